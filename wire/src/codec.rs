@@ -72,6 +72,7 @@ impl Codec {
     }
 
     /// Decodes a message of the v2 dialect like [`Codec::decode`], in SAMIRA/2 with the faster reader of [`table`].
+    /// A legacy codec stands for its successor, so that no v2 message is compiled for it.
     ///
     /// # Errors
     /// As for [`Codec::decode`].
@@ -79,20 +80,20 @@ impl Codec {
     pub fn decode_v2<'a, T: Deserialize<'a> + Whole<'a>>(self, message: &'a mut [u8]) -> Result<T, DecodeError> {
         match self {
             Self::Json | Self::Json2 => json::from_slice(message),
-            Self::Samira1 => samira1::from_slice(message),
-            Self::Samira2 => table::read(message),
+            Self::Samira1 | Self::Samira2 => table::read(message),
         }
     }
 
     /// Appends a frame of the v2 dialect like [`Codec::encode_frame_to_vec`], in SAMIRA/2 with the writer of [`table`].
+    /// A legacy codec stands for its successor.
     ///
     /// # Errors
     /// Fails if the codec has no form for the value.
     #[cfg(feature = "alloc")]
     #[inline(always)]
     pub fn encode_v2<'a, T: Serialize + Whole<'a>>(self, value: &T, out: &mut Vec<u8>) -> Result<(), EncodeError> {
-        if self != Self::Samira2 {
-            return self.encode_frame_to_vec(value, out);
+        if let Self::Json | Self::Json2 = self {
+            return append(out, |sink| json::write(value, sink, Style::Compact).and_then(|()| sink.write(b"\n")));
         }
         table::append_frame(value, out);
         Ok(())
@@ -189,6 +190,15 @@ impl Codec {
             Self::Samira1 | Self::Samira2 => 0,
         }
     }
+}
+
+/// [`Codec::encode_frame_to_vec`] for SAMIRA/2, which does not compile `T` for the other codecs.
+///
+/// # Errors
+/// Fails if the value is not a dictionary, or has no form in SAMIRA/2.
+#[cfg(feature = "alloc")]
+pub fn append_samira2_frame<T: Serialize + ?Sized>(value: &T, out: &mut Vec<u8>) -> Result<(), EncodeError> {
+    append(out, |sink| samira2::write_frame(value, sink))
 }
 
 #[cfg(feature = "alloc")]

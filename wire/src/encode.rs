@@ -49,7 +49,7 @@ pub(crate) trait Format: Sized {
     }
 
     /// Writes the content of an `Option`.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn some<T: Serialize + ?Sized>(self, value: &T) -> Result<(), EncodeError> {
         value.serialize(Serde(self))
     }
@@ -71,7 +71,7 @@ pub(crate) trait Container: Sized {
     /// Writes an item after [`Container::another`], or the value of a pair after its key.
     fn value<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), EncodeError>;
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn item<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), EncodeError> {
         self.another()?;
         self.value(value)
@@ -107,7 +107,7 @@ pub(crate) struct Serde<T>(pub(crate) T);
 /// Implements methods that differ only in the type they take.
 macro_rules! integers {
     ($($method:ident($kind:ty))*) => {
-        $(#[inline(always)]
+        $(#[cfg_attr(not(debug_assertions), inline(always))]
         fn $method(self, value: $kind) -> Result<(), EncodeError> {
             self.0.integer(value)
         })*
@@ -130,7 +130,7 @@ impl<F: Format> ser::Serializer for Serde<F> {
         serialize_u8(u8) serialize_u16(u16) serialize_u32(u32) serialize_u64(u64) serialize_u128(u128)
     }
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn serialize_bool(self, value: bool) -> Result<(), EncodeError> {
         self.0.boolean(value)
     }
@@ -147,7 +147,7 @@ impl<F: Format> ser::Serializer for Serde<F> {
         self.0.text(value.encode_utf8(&mut [0; 4]))
     }
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn serialize_str(self, value: &str) -> Result<(), EncodeError> {
         self.0.text(value)
     }
@@ -164,7 +164,7 @@ impl<F: Format> ser::Serializer for Serde<F> {
         self.0.null()
     }
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<(), EncodeError> {
         self.0.some(value)
     }
@@ -181,7 +181,7 @@ impl<F: Format> ser::Serializer for Serde<F> {
         self.0.text(variant)
     }
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn serialize_newtype_struct<T: Serialize + ?Sized>(self, _: &'static str, value: &T) -> Result<(), EncodeError> {
         value.serialize(self)
     }
@@ -198,7 +198,7 @@ impl<F: Format> ser::Serializer for Serde<F> {
         around.finish()
     }
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn serialize_seq(self, len: Option<usize>) -> Result<Self::SerializeSeq, EncodeError> {
         self.0.open(Kind::Array, len.unwrap_or(0)).map(Serde)
     }
@@ -222,12 +222,12 @@ impl<F: Format> ser::Serializer for Serde<F> {
         self.0.open_variant(variant, Kind::Array, len).map(Serde)
     }
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn serialize_map(self, len: Option<usize>) -> Result<Self::SerializeMap, EncodeError> {
         self.0.open(Kind::Dictionary, len.unwrap_or(0)).map(Serde)
     }
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn serialize_struct(self, _: &'static str, len: usize) -> Result<Self::SerializeStruct, EncodeError> {
         self.0.open(Kind::Dictionary, len).map(Serde)
     }
@@ -254,7 +254,7 @@ macro_rules! containers {
             type Ok = ();
             type Error = EncodeError;
 
-            #[inline(always)]
+            #[cfg_attr(not(debug_assertions), inline(always))]
             fn $method<T: Serialize + ?Sized>(
                 &mut self,
                 $($key: &'static str,)?
@@ -263,7 +263,7 @@ macro_rules! containers {
                 self.0.$write($($key,)? value)
             }
 
-            #[inline(always)]
+            #[cfg_attr(not(debug_assertions), inline(always))]
             fn end(self) -> Result<(), EncodeError> {
                 self.0.finish()
             }

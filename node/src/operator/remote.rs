@@ -4,12 +4,12 @@ use std::io::{self, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
 
 use serde::{Deserialize, Serialize};
-use wire::codec::Codec;
 use wire::limits::PROTOCOL_VERSION;
-use wire::v2::event::Event;
+use wire::v2::Code;
+use wire::v2::event::Bye;
 use wire::v2::item::Node;
+use wire::v2::reply::Welcome;
 use wire::v2::request::Hello;
-use wire::v2::{Code, FromClient, FromNode, Reply, Request};
 
 use crate::env::Clock;
 use crate::host::{is_host_port, valid_name};
@@ -111,15 +111,20 @@ pub fn ask(address: &str) -> Result<PublicStatus, RemoteError> {
     Ok(PublicStatus { pin: pin.to_string(), ..status })
 }
 
+/// The answers to a hello. With [`wire::v2::FromNode`], the server would have a decoder for every reply.
+#[derive(Deserialize)]
+struct Greeting<'a> {
+    #[serde(borrow)]
+    welcome: Option<Welcome<'a>>,
+    bye: Option<Bye<'a>>,
+}
+
 /// Greets the server in JSON/2, and reads its welcome. The pin is left empty.
 fn greet(mut stream: impl Read + Write) -> io::Result<PublicStatus> {
     let foreign = || io::Error::new(io::ErrorKind::InvalidData, "unexpected reply to hello");
     let clock = Clock::system();
-    let hello = Request::Hello(Hello { samira: PROTOCOL_VERSION, client: "node status", ..Default::default() });
-    let mut request = Vec::new();
-    let encoded = Codec::Json2.encode_frame_to_vec(&FromClient { id: 1, request: Some(hello) }, &mut request);
-    encoded.map_err(io::Error::other)?;
-    stream.write_all(&request)?;
+    let hello = Hello { samira: PROTOCOL_VERSION, client: "node status", ..Default::default() };
+    stream.write_all(format!("{{\"id\":1,\"hello\":{}}}\n", serde_json::to_string(&hello)?).as_bytes())?;
     let (mut answer, mut piece) = (Vec::new(), [0; 4096]);
     while !answer.contains(&b'\n') {
         let read = stream.read(&mut piece)?;
@@ -129,12 +134,9 @@ fn greet(mut stream: impl Read + Write) -> io::Result<PublicStatus> {
         }
     }
     let end = answer.iter().position(|&byte| byte == b'\n').unwrap_or(answer.len());
-    let message = Codec::Json2.decode::<FromNode<'_>>(&mut answer[..end]).map_err(|_| foreign())?;
-    let welcome = match message {
-        FromNode::Reply { reply: Some(Reply::Welcome(welcome)), .. } => welcome,
-        FromNode::Event(Some(Event::Bye(bye))) if bye.code == Code::Busy => {
-            return Err(io::ErrorKind::ResourceBusy.into());
-        }
+    let welcome = match wire::json::from_slice(&mut answer[..end]) {
+        Ok(Greeting { welcome: Some(welcome), .. }) => welcome,
+        Ok(Greeting { bye: Some(Bye { code: Code::Busy, .. }), .. }) => return Err(io::ErrorKind::ResourceBusy.into()),
         _ => return Err(foreign()),
     };
     let plausible = |node: &Node<'_>| valid_name(node.name) && is_host_port(node.address);
@@ -156,7 +158,8 @@ fn greet(mut stream: impl Read + Write) -> io::Result<PublicStatus> {
 mod tests {
     use std::io::Cursor;
 
-    use wire::v2::reply::Welcome;
+    use wire::codec::Codec;
+    use wire::v2::{FromNode, Reply};
 
     use super::*;
 
@@ -186,7 +189,7 @@ mod tests {
             let welcome = Welcome { cluster: "1af1a00774d2dcab", node: name, nodes: vec![node], ..Welcome::default() };
             let mut answer = Vec::new();
             let reply = FromNode::Reply { re: 1, reply: Some(Reply::Welcome(welcome)) };
-            Codec::Json2.encode_frame_to_vec(&reply, &mut answer).unwrap();
+            Codec::Json2.encode_v2(&reply, &mut answer).unwrap();
             greet(Fixed(Cursor::new(answer)))
         };
         assert_eq!(welcomed_by("n1").unwrap().name, "n1");

@@ -64,7 +64,7 @@ impl Refusal {
 fn encode_bye(codec: Codec, code: Code, text: &str) -> Vec<u8> {
     let mut out = Vec::new();
     let event = FromNode::Event(Some(Event::Bye(Bye { code, text })));
-    codec.encode_frame_to_vec(&event, &mut out).expect("a short text has a form in every codec");
+    codec.encode_v2(&event, &mut out).expect("a short text has a form in every codec");
     out
 }
 

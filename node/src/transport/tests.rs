@@ -182,7 +182,7 @@ fn rest(client: &mut TcpStream) -> Vec<u8> {
 /// Decodes the code of a frame that holds a `bye` event.
 #[track_caller]
 fn bye_code(codec: Codec, frame: &[u8]) -> v2::Code {
-    match codec.decode(wire::frame::body(codec, &mut frame.to_vec())).unwrap() {
+    match codec.decode_v2(wire::frame::body(codec, &mut frame.to_vec())).unwrap() {
         FromNode::Event(Some(v2::Event::Bye(bye))) => bye.code,
         other => panic!("{other:?}"),
     }
@@ -211,7 +211,7 @@ fn a_request_split_into_single_bytes_is_one_request() {
 /// Creates a frame of SAMIRA/2.
 fn samira2_request() -> Vec<u8> {
     let mut request = Vec::new();
-    Codec::Samira2.encode_frame_to_vec(&FromClient { id: 7, request: None }, &mut request).unwrap();
+    Codec::Samira2.encode_v2(&FromClient { id: 7, request: None }, &mut request).unwrap();
     request
 }
 

@@ -93,7 +93,7 @@ impl ChatProducer {
         match &self.dialect {
             Dialect::Legacy { stored, .. } if reply == stored.as_slice() => Ok(1),
             Dialect::Legacy { .. } => bail!("instead of an acknowledgement: {}", String::from_utf8_lossy(reply)),
-            Dialect::V2 { codec, .. } => match codec.decode(frame::body(*codec, reply))? {
+            Dialect::V2 { codec, .. } => match codec.decode_v2(frame::body(*codec, reply))? {
                 FromNode::Reply { reply: Some(Reply::Sent(_)), .. } => Ok(1),
                 // An election changes the list of nodes.
                 FromNode::Event(Some(Event::Nodes(_))) => Ok(0),
@@ -116,7 +116,7 @@ impl Producer for ChatProducer {
                 let conversation = conversations[turn % conversations.len()];
                 let send = Send { conversation, text, seq: *next_seq, ..Send::default() };
                 let request = FromClient { id: *next_id, request: Some(wire::v2::Request::Send(send)) };
-                codec.encode_frame_to_vec(&request, output)?;
+                codec.encode_v2(&request, output)?;
                 *next_id += 1;
                 *next_seq += 1;
             }

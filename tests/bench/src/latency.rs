@@ -191,7 +191,7 @@ fn send_loop(codec: Codec, client: Client, conversation: u64, receipts: &Receive
         // All messages that may be sent now go out in one write.
         for _ in 0..=receipts.try_iter().count() {
             let send = Request::Send(Send { conversation, text: &text, seq, ..Send::default() });
-            codec.encode_frame_to_vec(&FromClient { id, request: Some(send) }, &mut bytes)?;
+            codec.encode_v2(&FromClient { id, request: Some(send) }, &mut bytes)?;
             (id, seq) = (id + 1, seq + 1);
         }
         stream.write_all(&bytes)?;

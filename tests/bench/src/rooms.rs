@@ -216,7 +216,7 @@ impl Samira {
         let (first, mut id, mut seq) = streams.first().map(|(it, id, seq)| (it, *id, *seq)).context("nobody sends")?;
         let post = move |text: &str, out: &mut Vec<u8>| {
             let request = Some(Request::Send(Send { conversation, text, seq, ..Send::default() }));
-            Codec::Samira2.encode_frame_to_vec(&FromClient { id, request }, out).expect("every request encodes");
+            Codec::Samira2.encode_v2(&FromClient { id, request }, out).expect("every request encodes");
             (id, seq) = (id + 1, seq + 1);
         };
         let nodes = &self.cluster.nodes;

@@ -274,7 +274,7 @@ impl<S: Read + Write> Client<S> {
         loop {
             let mut frame = self.frame()?;
             let copy = frame.clone();
-            match self.codec.decode(frame::body(self.codec, &mut frame))? {
+            match self.codec.decode_v2(frame::body(self.codec, &mut frame))? {
                 FromNode::Reply { re, reply } if re == id => return inspect(reply.context("an unknown reply")?),
                 FromNode::Reply { .. } => {}
                 FromNode::Event(_) => self.events.push_back(copy),
@@ -291,7 +291,7 @@ impl<S: Read + Write> Client<S> {
         loop {
             let mut frame = self.frame()?;
             let copy = frame.clone();
-            match self.codec.decode(frame::body(self.codec, &mut frame))? {
+            match self.codec.decode_v2(frame::body(self.codec, &mut frame))? {
                 FromNode::Reply { re, .. } => return Ok(re),
                 FromNode::Event(_) => self.events.push_back(copy),
             }
@@ -306,7 +306,7 @@ impl<S: Read + Write> Client<S> {
         let id = self.next_id;
         self.next_id += 1;
         let mut bytes = Vec::new();
-        self.codec.encode_frame_to_vec(&FromClient { id, request: Some(request) }, &mut bytes)?;
+        self.codec.encode_v2(&FromClient { id, request: Some(request) }, &mut bytes)?;
         self.stream.write_all(&bytes).context("sending")?;
         Ok(id)
     }
@@ -326,7 +326,7 @@ impl<S: Read + Write> Client<S> {
                 Some(frame) => frame,
                 None => self.frame()?,
             };
-            if let FromNode::Event(event) = self.codec.decode(frame::body(self.codec, &mut frame))? {
+            if let FromNode::Event(event) = self.codec.decode_v2(frame::body(self.codec, &mut frame))? {
                 return inspect(event.context("an unknown event")?);
             }
         }

@@ -160,7 +160,7 @@ impl Flood {
             let (id, number) = (self.next_id, self.next);
             make(number, &mut |request| {
                 let request = FromClient { id, request: Some(request) };
-                let encoded = CODEC.encode_frame_to_vec(&request, &mut self.output);
+                let encoded = CODEC.encode_v2(&request, &mut self.output);
                 encoded.expect("requests have a form in every codec");
             });
             self.open.insert(id, number);
@@ -170,7 +170,7 @@ impl Flood {
 
     fn handle_reply(&mut self, from: usize, to: usize) -> Result<()> {
         let frame = &mut self.input[from..to];
-        let FromNode::Reply { re, reply } = CODEC.decode(frame::body(CODEC, frame))? else { return Ok(()) };
+        let FromNode::Reply { re, reply } = CODEC.decode_v2(frame::body(CODEC, frame))? else { return Ok(()) };
         let number = self.open.remove(&re);
         let Some(Reply::Error(error)) = reply else {
             self.answers.done += 1;

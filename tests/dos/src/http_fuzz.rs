@@ -51,7 +51,7 @@ fn frames() -> Vec<u8> {
     let encode = |id, request| {
         let mut bytes = Vec::new();
         Codec::Samira2
-            .encode_frame_to_vec(&FromClient { id, request: Some(request) }, &mut bytes)
+            .encode_v2(&FromClient { id, request: Some(request) }, &mut bytes)
             .expect("requests have a form in every codec");
         bytes
     };

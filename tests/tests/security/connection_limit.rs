@@ -20,7 +20,7 @@ const HERE: Ipv4Addr = Ipv4Addr::LOCALHOST;
 fn greeting() -> Vec<u8> {
     let hello = Request::Hello(Hello { samira: wire::limits::PROTOCOL_VERSION, client: "flood", ..Default::default() });
     let mut bytes = Vec::new();
-    Codec::Json2.encode_frame_to_vec(&FromClient { id: 1, request: Some(hello) }, &mut bytes).unwrap();
+    Codec::Json2.encode_v2(&FromClient { id: 1, request: Some(hello) }, &mut bytes).unwrap();
     bytes
 }
 

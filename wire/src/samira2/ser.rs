@@ -68,7 +68,7 @@ pub(super) struct Nothing;
 impl Before for Nothing {
     const LEN: usize = 0;
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn write<S: Sink>(self, sink: &mut S, tag: u8, tail: &[u8]) -> Result<(), EncodeError> {
         sink.write_both([tag], tail)
     }
@@ -81,7 +81,7 @@ pub(super) struct Index(u8);
 impl Before for Index {
     const LEN: usize = 1;
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn write<S: Sink>(self, sink: &mut S, tag: u8, tail: &[u8]) -> Result<(), EncodeError> {
         sink.write_both([self.0, tag], tail)
     }
@@ -89,13 +89,13 @@ impl Before for Index {
 
 impl<'s, S: Sink, B: Before> Serializer<'s, S, B> {
     /// Writes a tag and the bytes after it.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn tagged(self, tag: u8, tail: &[u8]) -> Result<&'s mut S, EncodeError> {
         self.before.write(self.sink, tag, tail)?;
         Ok(self.sink)
     }
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn unsigned(self, value: u64) -> Result<(), EncodeError> {
         if value <= u64::from(tag::SMALL_INTEGER_MAX) {
             self.tagged(value as u8, &[]).map(drop)
@@ -133,7 +133,7 @@ impl<'s, S: Sink, B: Before> Serializer<'s, S, B> {
     }
 }
 
-#[inline(always)]
+#[cfg_attr(not(debug_assertions), inline(always))]
 fn key<S: Sink>(sink: &mut S, name: &str) -> Result<(), EncodeError> {
     match keys::index(name).map(keys::split) {
         Some((first, second)) => sink.write_both([first], second.as_slice()),
@@ -182,23 +182,23 @@ fn head(kind: Kind, count: usize) -> (u8, Digits) {
 }
 
 impl<S: Sink> encode::Container for Container<'_, S> {
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn another(&mut self) -> Result<(), EncodeError> {
         self.count += 1;
         Ok(())
     }
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn key(&mut self, name: &str) -> Result<(), EncodeError> {
         key(self.sink, name)
     }
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn value<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), EncodeError> {
         value.serialize(Serde(Serializer { sink: self.sink, before: Nothing }))
     }
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn pair<T: Serialize + ?Sized>(&mut self, name: &str, value: &T) -> Result<(), EncodeError> {
         self.count += 1;
         match keys::index(name).map(keys::split) {
@@ -210,7 +210,7 @@ impl<S: Sink> encode::Container for Container<'_, S> {
         }
     }
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn finish(self) -> Result<(), EncodeError> {
         match self.head {
             Some(head) if head.announced != self.count => fix_head(self.sink, head, self.count),
@@ -230,7 +230,7 @@ impl<'s, S: Sink, B: Before> Format for Serializer<'s, S, B> {
     type Container = Container<'s, S>;
     const HUMAN_READABLE: bool = false;
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn integer(self, value: impl Integer) -> Result<(), EncodeError> {
         match value.try_into() {
             Ok(value) => self.unsigned(value),
@@ -238,7 +238,7 @@ impl<'s, S: Sink, B: Before> Format for Serializer<'s, S, B> {
         }
     }
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn boolean(self, value: bool) -> Result<(), EncodeError> {
         self.tagged(if value { tag::TRUE } else { tag::FALSE }, &[]).map(drop)
     }
@@ -247,7 +247,7 @@ impl<'s, S: Sink, B: Before> Format for Serializer<'s, S, B> {
         self.tagged(tag::FLOAT, &value.to_be_bytes()).map(drop)
     }
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn text(self, text: &str) -> Result<(), EncodeError> {
         if text.len() < tag::TEXT_BASE as usize {
             self.tagged(tag::SHORT_TEXT | text.len() as u8, text.as_bytes()).map(drop)
@@ -274,7 +274,7 @@ impl<'s, S: Sink, B: Before> Format for Serializer<'s, S, B> {
     }
 
     /// Writes a head for `len` items. [`Container`] corrects it if there are more or fewer in the end.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn open(self, kind: Kind, len: usize) -> Result<Self::Container, EncodeError> {
         let at = self.sink.position() + B::LEN;
         let sink = if len < tag::COUNT_BASE as usize {
@@ -301,7 +301,7 @@ impl<'s, S: Sink> Format for MessageFormat<'s, S> {
     const REFUSED: EncodeError = EncodeError::Unsupported("message that is not a dictionary");
     const HUMAN_READABLE: bool = false;
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn open(self, kind: Kind, _: usize) -> Result<Self::Container, EncodeError> {
         match kind {
             Kind::Array => Err(Self::REFUSED),

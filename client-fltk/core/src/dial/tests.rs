@@ -122,7 +122,7 @@ fn serve(bytes: &[u8], stale: bool, listed: &str) -> Vec<u8> {
     let (codec, mut rest) = (Codec::Samira2, bytes[replies.len()..].to_vec());
     while let Some(len) = Splitter::new(codec).push(&rest).unwrap() {
         let mut whole: Vec<_> = rest.drain(..len).collect();
-        let FromClient { id, request } = codec.decode(frame::body(codec, &mut whole)).unwrap();
+        let FromClient { id, request } = codec.decode_v2(frame::body(codec, &mut whole)).unwrap();
         let nodes = vec![Node { name: "n", address: listed, leader: !stale }];
         let reply = match request.unwrap() {
             Request::Hello(_) => Reply::Welcome(Welcome { samira: 2, cluster: "c", nodes, ..Welcome::default() }),
@@ -132,7 +132,7 @@ fn serve(bytes: &[u8], stale: bool, listed: &str) -> Vec<u8> {
             Request::Sync(_) => Reply::Changes(Changes { stale, ..Changes::default() }),
             _ => Reply::Done(Default::default()),
         };
-        codec.encode_frame_to_vec(&FromNode::Reply { re: id, reply: Some(reply) }, &mut replies).unwrap();
+        codec.encode_v2(&FromNode::Reply { re: id, reply: Some(reply) }, &mut replies).unwrap();
     }
     replies
 }

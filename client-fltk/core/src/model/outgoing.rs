@@ -68,8 +68,8 @@ impl EncodedRequest {
     pub(crate) fn new(mut request: Request<'_>) -> Self {
         request.set_seq(0);
         let (message, mut bytes) = (FromClient { id: 0, request: Some(request) }, Vec::new());
-        Codec::Samira2.encode_to_vec(&message, &mut bytes).expect("every request has a form in SAMIRA/2");
-        Self(bytes)
+        table::append_frame(&message, &mut bytes);
+        Self(wire::frame::body(Codec::Samira2, &mut bytes).to_vec())
     }
 
     /// Decodes the request; `None` if this build does not know it.

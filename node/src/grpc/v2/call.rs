@@ -9,7 +9,7 @@ use serde::Serialize;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot, watch};
 use tonic::Status;
-use wire::codec::Codec;
+use wire::codec::append_samira2_frame;
 use wire::session::server::Identity;
 use wire::v2::Code;
 use wire::v2::reply::Error;
@@ -200,8 +200,7 @@ impl Call {
     /// A batch with one request.
     pub(super) fn batch(&self, id: u64, name: &'static str, request: &impl Serialize) -> InputBatch {
         let mut bytes = Vec::new();
-        Codec::Samira2
-            .encode_frame_to_vec(&ToService { id, name, request }, &mut bytes)
+        append_samira2_frame(&ToService { id, name, request }, &mut bytes)
             .expect("requests hold texts, lists, bytes and numbers, which all encode");
         let range = 0..bytes.len();
         InputBatch { bytes, events: vec![Event::Frame { conn: self.conn, range }], ..InputBatch::default() }

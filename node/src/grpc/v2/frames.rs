@@ -80,6 +80,6 @@ impl<'a> FromService<'a> {
     /// `Internal` for an unreadable frame, which cannot occur because both ends are in one process.
     pub(super) fn decode(bytes: &'a mut [u8]) -> Result<Self, Status> {
         let body = frame::body(Codec::Samira2, bytes);
-        Codec::Samira2.decode(body).map_err(|error| Status::internal(format!("malformed reply: {error}")))
+        wire::samira2::from_slice(body).map_err(|error| Status::internal(format!("malformed reply: {error}")))
     }
 }

@@ -88,9 +88,9 @@ impl Server {
 
 /// Decodes a node's frame and converts it to JSON, whatever its codec.
 pub(super) fn read(codec: Codec, bytes: &mut [u8]) -> Value {
-    let frame: FromNode<'_> = codec.decode(frame::body(codec, bytes)).unwrap();
+    let frame: FromNode<'_> = codec.decode_v2(frame::body(codec, bytes)).unwrap();
     let mut json = Vec::new();
-    Codec::Json2.encode_to_vec(&frame, &mut json).unwrap();
+    Codec::Json2.encode_v2(&frame, &mut json).unwrap();
     serde_json::from_slice(&json).unwrap()
 }
 

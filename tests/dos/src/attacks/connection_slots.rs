@@ -59,9 +59,9 @@ struct Kind {
 fn mixed() -> Result<Vec<Kind>> {
     let mut greeting = Vec::new();
     let hello = Request::Hello(Hello { samira: PROTOCOL_VERSION, client: "dos", ..Default::default() });
-    Codec::Json2.encode_frame_to_vec(&FromClient { id: 1, request: Some(hello) }, &mut greeting)?;
+    Codec::Json2.encode_v2(&FromClient { id: 1, request: Some(hello) }, &mut greeting)?;
     let mut ping = Vec::new();
-    Codec::Json2.encode_frame_to_vec(&FromClient { id: 2, request: Some(Request::Ping(Nothing {})) }, &mut ping)?;
+    Codec::Json2.encode_v2(&FromClient { id: 2, request: Some(Request::Ping(Nothing {})) }, &mut ping)?;
     let legacy = br#"{"client_id": "dos", "message": "connection_request"}"#;
     Ok(vec![
         Kind { first: greeting, again: ping },

@@ -48,7 +48,7 @@ fn prepare(ctx: &AttackContext<'_>) -> Result<AttackFn> {
         for id in next_id..next_id + REQUESTS {
             let history = History { conversation, limit: MESSAGES, ..History::default() };
             let request = FromClient { id, request: Some(Request::History(history)) };
-            codec.encode_frame_to_vec(&request, &mut requests)?;
+            codec.encode_v2(&request, &mut requests)?;
         }
         connections.push((stream, requests));
     }

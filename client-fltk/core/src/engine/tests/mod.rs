@@ -20,13 +20,13 @@ fn request_of(engine: &mut Engine) -> (u64, &'static str) {
     let bytes = engine.persisted(Now::default()).bytes;
     let mut bytes = bytes.strip_prefix(&PREFACE).unwrap_or(&bytes).to_vec();
     assert_eq!(Splitter::new(CODEC).push(&bytes).unwrap(), Some(bytes.len()), "expected one request");
-    let FromClient { id, request } = CODEC.decode(frame::body(CODEC, &mut bytes)).unwrap();
+    let FromClient { id, request } = CODEC.decode_v2(frame::body(CODEC, &mut bytes)).unwrap();
     (id, request.unwrap().name())
 }
 
 fn answer(engine: &mut Engine, re: u64, reply: Reply<'_>) {
     let mut bytes = if engine.is_greeting() { PREFACE.to_vec() } else { Vec::new() };
-    CODEC.encode_frame_to_vec(&FromNode::Reply { re, reply: Some(reply) }, &mut bytes).unwrap();
+    CODEC.encode_v2(&FromNode::Reply { re, reply: Some(reply) }, &mut bytes).unwrap();
     engine.received(&mut bytes, Now::default());
 }
 

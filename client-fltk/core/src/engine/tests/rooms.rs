@@ -104,7 +104,7 @@ impl Client {
         let mut rest = bytes.strip_prefix(&PREFACE).unwrap_or(&bytes).to_vec();
         while let Some(len) = Splitter::new(CODEC).push(&rest).unwrap() {
             let mut whole: Vec<_> = rest.drain(..len).collect();
-            let frame: FromClient<'_> = CODEC.decode(frame::body(CODEC, &mut whole)).unwrap();
+            let frame: FromClient<'_> = CODEC.decode_v2(frame::body(CODEC, &mut whole)).unwrap();
             let name = frame.request.as_ref().unwrap().name();
             if name != "ping" {
                 self.requests.push((frame.id, name, serde_json::to_value(&frame).unwrap()[name].take()));
@@ -114,13 +114,13 @@ impl Client {
 
     fn receive(&mut self, frame: &FromNode<'_>) {
         let mut bytes = if self.engine.is_greeting() { PREFACE.to_vec() } else { Vec::new() };
-        CODEC.encode_frame_to_vec(frame, &mut bytes).unwrap();
+        CODEC.encode_v2(frame, &mut bytes).unwrap();
         self.engine.received(&mut bytes, self.now);
         self.turn();
     }
 
     pub(super) fn push(&mut self, frame: Value) {
-        self.receive(&Codec::Json2.decode(&mut frame.to_string().into_bytes()).unwrap());
+        self.receive(&Codec::Json2.decode_v2(&mut frame.to_string().into_bytes()).unwrap());
     }
 
     /// Removes the oldest request of that name, and returns its id and content.

@@ -250,7 +250,7 @@ impl Node {
 
 fn send(stream: &mut TcpStream, codec: Codec, frame: &FromNode<'_>) {
     let mut bytes = Vec::new();
-    codec.encode_frame_to_vec(frame, &mut bytes).unwrap();
+    codec.encode_v2(frame, &mut bytes).unwrap();
     // The thread that reads notices a client that is gone.
     let _ = stream.write_all(&bytes);
 }
@@ -295,7 +295,7 @@ fn serve(state: &Mutex<ClusterState>, mut stream: TcpStream, cluster: &'static s
     'connection: loop {
         while let Some(len) = splitter.push(&buffer).unwrap() {
             let mut whole: Vec<u8> = buffer.drain(..len).collect();
-            let request: FromClient<'_> = codec.decode(frame::body(codec, &mut whole)).unwrap();
+            let request: FromClient<'_> = codec.decode_v2(frame::body(codec, &mut whole)).unwrap();
             match server.handle_frame(request) {
                 Step::Execute { id: re, request } => {
                     let mut state = state.lock().unwrap();
