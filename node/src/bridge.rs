@@ -222,7 +222,7 @@ pub struct Outgoing {
     /// Whether to throttle reads from the connection, see [`Outgoing::slowing`].
     pub slows: bool,
     /// How long the transport may wait for a later message with which to share a write. The order is kept.
-    pub linger_ms: u16,
+    pub delay_ms: u16,
 }
 
 impl Outgoing {
@@ -238,7 +238,7 @@ impl Outgoing {
             logged_in: None,
             held: None,
             slows: false,
-            linger_ms: 0,
+            delay_ms: 0,
         }
     }
 

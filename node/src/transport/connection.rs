@@ -44,8 +44,8 @@ const LINGER: Duration = Duration::from_secs(1);
 /// Bytes encrypted for one write. Encryption copies a shared frame, so it waits until the socket takes more.
 const ENCRYPT_AHEAD_BYTES: usize = 16 << 10;
 
-/// Waiting bytes from which no message lingers. They nearly fill a packet, and are far from filling the outbox.
-pub(super) const LINGERING_BYTES_MAX: usize = 1 << 10;
+/// Waiting bytes from which no message is delayed. They nearly fill a packet, and are far from filling the outbox.
+pub(super) const DELAYED_BYTES_MAX: usize = 1 << 10;
 
 /// Resources of the poll loop that a connection uses while it is served.
 pub(super) struct Io<'a> {
@@ -122,8 +122,8 @@ pub(super) struct Connection {
     permit: Permit,
     tls: Option<Box<Tls>>,
     outbox: Outbox,
-    /// When the outbox is due, if it has only lingering messages.
-    flush_at: Option<Instant>,
+    /// Whether the outbox has only delayed messages ([`Outgoing::delay_ms`]), which wait for [`Connection::deadline`].
+    pub(super) is_flush_delayed: bool,
     /// Whether the service knows the connection, and must be notified when it is closed.
     pub(super) announced: bool,
     pub(super) noted: LoopState,
@@ -144,7 +144,7 @@ impl Connection {
             permit: Permit::NotRequested,
             tls: None,
             outbox: Outbox::default(),
-            flush_at: None,
+            is_flush_delayed: false,
             announced: false,
             noted: LoopState::default(),
         }
@@ -234,19 +234,14 @@ impl Connection {
             OutgoingKind::Push | OutgoingKind::Ephemeral => {}
         }
         exchange.handle_outgoing(&outgoing, now);
-        let may_linger = (self.outbox.is_empty() || self.is_flush_delayed()) && waiting < LINGERING_BYTES_MAX;
-        let due = now + Duration::from_millis(outgoing.linger_ms.into());
-        self.flush_at = (may_linger && due > now).then(|| self.flush_at.unwrap_or(due).min(due));
-        self.send(outgoing.bytes, outgoing.held, self.flush_at.unwrap_or(now))?;
+        let may_delay = (self.outbox.is_empty() || self.is_flush_delayed) && waiting < DELAYED_BYTES_MAX;
+        let delay_ms = if may_delay { outgoing.delay_ms } else { 0 };
+        self.is_flush_delayed = delay_ms > 0;
+        self.send(outgoing.bytes, outgoing.held, now + Duration::from_millis(delay_ms.into()))?;
         if outgoing.close {
             self.drain(now);
         }
         Ok(())
-    }
-
-    /// Whether the outbox waits for [`Connection::deadline`], see [`Outgoing::linger_ms`].
-    pub(super) fn is_flush_delayed(&self) -> bool {
-        self.flush_at.is_some()
     }
 
     /// Stops reading because the server stops. Earlier requests are still answered. Returns `false` if nothing is owed
@@ -292,12 +287,13 @@ impl Connection {
 
     /// Returns the earliest deadline. The client may leave its replies unread for `stall_timeout`.
     pub(super) fn deadline(&self, stall_timeout: Duration) -> Option<Instant> {
-        self.deadlines(stall_timeout).into_iter().filter_map(|(deadline, _)| deadline).chain(self.flush_at).min()
+        let flush_at = self.outbox.untaken_since().filter(|_| self.is_flush_delayed);
+        self.deadlines(stall_timeout).into_iter().filter_map(|(deadline, _)| deadline).chain(flush_at).min()
     }
 
     /// Handles a deadline that may have passed. Returns the reason if the connection must be removed.
     pub(super) fn handle_deadline(&mut self, now: Instant, stall_timeout: Duration) -> Option<CloseReason> {
-        self.flush_at = None;
+        self.is_flush_delayed = false;
         let mut deadlines = self.deadlines(stall_timeout).into_iter();
         let (_, reason) = deadlines.find(|(deadline, _)| deadline.is_some_and(|at| at <= now))?;
         match self.phase.exchange() {
@@ -336,7 +332,7 @@ impl Connection {
             return Err(CloseReason::Reset);
         }
         let had_ended = self.receiving == Receiving::Ended;
-        self.flush_at = None;
+        self.is_flush_delayed = false;
         self.flush(io.now)?;
         if self.permit == Permit::Granted {
             self.handle_plaintext(&[], io)?;

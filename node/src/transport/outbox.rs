@@ -76,7 +76,7 @@ impl Outbox {
         self.bytes == 0
     }
 
-    /// Time since which the client has taken nothing, although bytes wait for it.
+    /// Time since which the client has taken nothing, although bytes wait for it. Delayed bytes wait from when they are due.
     pub(super) fn untaken_since(&self) -> Option<Instant> {
         self.untaken_since
     }
@@ -110,7 +110,7 @@ impl Outbox {
         if !piece.bytes.is_empty() {
             self.bytes += piece.bytes.len();
             self.shared_bytes += piece.shared_bytes();
-            self.untaken_since.get_or_insert(now);
+            self.untaken_since = Some(self.untaken_since.unwrap_or(now).min(now));
             self.pieces.insert(index, piece);
         }
         Ok(())

@@ -267,7 +267,7 @@ impl PollLoop {
             self.admission.note_login(connection.kind, logged_in);
         }
         match connection.handle_outgoing(outgoing, now) {
-            Ok(()) if connection.is_flush_delayed() && !stopping => self.after_change(slot),
+            Ok(()) if connection.is_flush_delayed && !stopping => self.after_change(slot),
             Ok(()) => {
                 if stopping {
                     connection.drain_if_answered(now);

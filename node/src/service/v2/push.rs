@@ -33,7 +33,7 @@ const FRAME_VARIANTS_MAX: usize = 16;
 /// A room's reactions grow with its size and go to all members, so at a large site most pushes are reactions (ADR 53).
 const REACTION_GROUP: usize = 32;
 const REACTION_INTERVAL_MS: usize = 150;
-const REACTION_LINGER_MS_MAX: usize = 10_000;
+const REACTION_DELAY_MS_MAX: usize = 10_000;
 
 /// The frames of one event, each encoded when the first session needs it.
 #[derive(Default)]
@@ -98,7 +98,7 @@ impl<C: Cluster> V2<C> {
                 EffectKind::Account { .. } if session.who().is_some_and(|who| who.device == 0) => self.recheck(session),
                 _ => {}
             }
-            self.push(session, &effect, frames.as_mut(), linger_ms(&effect, session, index));
+            self.push(session, &effect, frames.as_mut(), delay_ms(&effect, session, index));
         }
         self.recent.push(effect);
     }
@@ -139,7 +139,7 @@ impl<C: Cluster> V2<C> {
     }
 
     /// Pushes an effect to a session, if it is for that session. With `frames` it shares its frame with others.
-    fn push(&mut self, session: &mut V2Session, effect: &Effect, frames: Option<&mut Frames>, linger_ms: u16) {
+    fn push(&mut self, session: &mut V2Session, effect: &Effect, frames: Option<&mut Frames>, delay_ms: u16) {
         let Some(who) = session.who().filter(|who| is_receiver(effect, who.user, session)) else { return };
         let (conn, form) = (session.client.conn, session.form);
         let is_own = matches!(&effect.kind, EffectKind::Message(it) if it.device == who.device && it.device != 0);
@@ -164,7 +164,7 @@ impl<C: Cluster> V2<C> {
                 session.event(Event::Update(Changes { conversations, cursor, ..Changes::default() }))
             }
         };
-        self.work.out.push(Outgoing { linger_ms, ..outgoing });
+        self.work.out.push(Outgoing { delay_ms, ..outgoing });
     }
 
     /// Makes the sessions that `affects` selects read from their cursors, because effects for them were dropped.
@@ -209,12 +209,12 @@ impl<C: Cluster> V2<C> {
 }
 
 /// How long an effect may wait for the session, which is at `index` among its receivers.
-fn linger_ms(effect: &Effect, session: &V2Session, index: usize) -> u16 {
+fn delay_ms(effect: &Effect, session: &V2Session, index: usize) -> u16 {
     let is_reaction =
         matches!(&effect.kind, EffectKind::Revised { revision, .. } if matches!(**revision, Revision::Reaction { .. }));
     let is_unseen = matches!(effect.scope, Scope::Room(room) if room != session.room_in_view && !session.takes_all);
     if is_reaction && is_unseen {
-        (index / REACTION_GROUP * REACTION_INTERVAL_MS % REACTION_LINGER_MS_MAX) as u16
+        (index / REACTION_GROUP * REACTION_INTERVAL_MS % REACTION_DELAY_MS_MAX) as u16
     } else {
         0
     }

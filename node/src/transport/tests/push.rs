@@ -309,16 +309,16 @@ fn slow_reader_gets_bye_after_its_queued_output() {
 }
 
 #[test]
-fn lingering_push_goes_with_the_next_message_a_full_packet_or_its_deadline() {
+fn delayed_push_goes_with_the_next_message_a_full_packet_or_its_deadline() {
     let mut rig = Rig::new();
     let (mut client, conn) = rig.connected();
-    let lingering = |linger_ms, bytes: &[u8]| Outgoing { linger_ms, ..Outgoing::push(conn, bytes.to_vec()) };
-    let packet = [b'b'; crate::transport::connection::LINGERING_BYTES_MAX];
-    for (linger_ms, next) in [(0, &b"b"[..]), (u16::MAX, &packet), (1, b"b")] {
-        rig.deliver(vec![lingering(u16::MAX, b"a")]);
+    let delayed = |delay_ms, bytes: &[u8]| Outgoing { delay_ms, ..Outgoing::push(conn, bytes.to_vec()) };
+    let packet = [b'b'; crate::transport::connection::DELAYED_BYTES_MAX];
+    for (delay_ms, next) in [(0, &b"b"[..]), (u16::MAX, &packet), (1, b"b")] {
+        rig.deliver(vec![delayed(u16::MAX, b"a")]);
         rig.settle();
         assert_eq!(rig.buffered_bytes(), 1);
-        rig.deliver(vec![lingering(linger_ms, next)]);
+        rig.deliver(vec![delayed(delay_ms, next)]);
         rig.poll_loop.expire(now() + Duration::from_millis(1));
         rig.settle();
         assert_eq!(rig.buffered_bytes(), 0);

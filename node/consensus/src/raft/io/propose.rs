@@ -213,7 +213,8 @@ impl Proposer {
         }
         let Some(run) = self.lock().runs.pop_front_if(fits) else { return std::future::pending().await };
         self.lock().writes -= run.tickets.len();
-        run
+        // A full run leaves before it is due.
+        Packed { since: run.since.min(self.clock.now()), ..run }
     }
 
     /// The time until which the only queued run still waits for further writes.

@@ -214,7 +214,7 @@ async fn next_login_on_a_connection_does_not_inherit_the_rooms() {
 }
 
 #[tokio::test]
-async fn only_reactions_linger_and_only_in_a_large_room_that_is_out_of_view() {
+async fn only_reactions_are_delayed_and_only_in_a_large_room_that_is_out_of_view() {
     let (mut node, [ann, bob]) = Node::with_users(["ann", "bob"]).await;
     let room = node.create(ann, json!({"name": "town"}), &[bob]).await;
     let hello = |all| json!({"rooms": true, "revisions": true, "all": all});
@@ -226,5 +226,5 @@ async fn only_reactions_linger_and_only_in_a_large_room_that_is_out_of_view() {
     node.get(viewer, "watch", json!({"conversation": room})).await;
     let number = node.post(ann, room, "hello").await;
     node.write(viewer, "react", json!({"conversation": room, "number": number, "emoji": "👍", "on": true})).await;
-    assert_eq!(node.lingering, [absent.client.conn]);
+    assert_eq!(node.delayed, [absent.client.conn]);
 }

@@ -35,7 +35,7 @@ pub(super) struct Node {
     /// Codec of each v2 connection.
     codecs: HashMap<ConnId, Codec>,
     /// Receivers of frames that the transport may delay.
-    lingering: Vec<ConnId>,
+    delayed: Vec<ConnId>,
 }
 
 impl Node {
@@ -45,7 +45,7 @@ impl Node {
 
     /// Wraps a service that runs its queries on its own thread.
     pub(super) fn on(server: Server) -> Node {
-        Node { server, seqs: HashMap::new(), events: HashMap::new(), codecs: HashMap::new(), lingering: Vec::new() }
+        Node { server, seqs: HashMap::new(), events: HashMap::new(), codecs: HashMap::new(), delayed: Vec::new() }
     }
 
     pub(super) async fn with_users<const N: usize>(names: [&'static str; N]) -> (Node, [User; N]) {
@@ -99,7 +99,7 @@ impl Node {
             }
             for (conn, codec) in &self.codecs {
                 for outgoing in self.server.received.remove(conn).unwrap_or_default() {
-                    self.lingering.extend((outgoing.linger_ms > 0).then_some(*conn));
+                    self.delayed.extend((outgoing.delay_ms > 0).then_some(*conn));
                     let mut bytes = outgoing.bytes.to_vec();
                     if !bytes.is_empty() {
                         self.events.entry(*conn).or_default().push(read(*codec, &mut bytes));
