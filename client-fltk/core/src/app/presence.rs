@@ -15,7 +15,7 @@ pub(super) fn handle_delta(app: &mut App, delta: &Delta) {
     if matches!(delta, Delta::Link(link) if (link.state == LinkState::Online) != was_online) {
         app.presence_due_ms = Some(app.now_ms + GRACE_MS);
         if was_online {
-            app.model.presumed_online = app.model.online.clone();
+            app.model.presumed_online.extend(&app.model.online);
         }
     }
 }
