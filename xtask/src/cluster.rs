@@ -112,7 +112,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
 
 /// Builds the server and the browser client, and returns the path of the server.
 fn build(release: bool) -> Result<PathBuf> {
-    println!("Building the server, then the browser client. The first time, this takes about 5 minutes on two cores.");
+    println!("Building the server, then the browser client. The first time, this takes 5 to 10 minutes on two cores.");
     let server = timed("server", || cargo::build_binary("node", release))?;
     if let Err(error) = web::build(if release { Profile::Release } else { Profile::Quick }, &[]) {
         println!("The browser client could not be built: {error:#}");
