@@ -30,7 +30,7 @@ use crate::service::sessions::Sessions;
 const FRAME_VARIANTS_MAX: usize = 16;
 
 /// Sessions that get a reaction together if they do not have its room in view, and the time until the next such group.
-/// A room's reactions grow with its size and go to all members, so at a large site most pushes are reactions (ADR 53).
+/// A room's reactions grow with its size and go to all members, so their cost is quadratic (ADR 53).
 const REACTION_GROUP: usize = 32;
 const REACTION_INTERVAL_MS: usize = 150;
 const REACTION_DELAY_MS_MAX: usize = 10_000;
