@@ -143,13 +143,12 @@ fn when(condition: impl Fn() -> bool + Send + Sync + 'static, view: impl Fn() ->
 
 fn connection(ui: Ui, session: Session) -> AnyView {
     let state = ui.memo(move |app| {
-        let text = app.banner().filter(|_| app.page() == Page::Main)?;
-        let text = eviction(app, session).map_or_else(|| text.clone(), |warning| format!("{text} {warning}"));
-        Some((
-            text,
-            app.banner_action().map(|(label, _)| label),
-            is_cut_off(app) && session.certificate.get() == Certificate::Unknown,
-        ))
+        let mut sentences = vec![app.banner().filter(|_| app.page() == Page::Main)?];
+        let suspects_certificate = is_cut_off(app) && session.certificate.get() == Certificate::Unknown;
+        let expired_on = suspects_certificate.then(certificate::expired_on).flatten();
+        sentences.extend(expired_on.map(|day| strings::expired_certificate(&day)));
+        sentences.extend(eviction(app, session).map(str::to_owned));
+        Some((sentences.join(" "), app.banner_action().map(|(label, _)| label), suspects_certificate))
     });
     let act = move || ui.with(App::banner_action).into_iter().for_each(|(_, msg)| ui.post(msg));
     show_some(state, move |(text, action, suspects_certificate)| {
