@@ -36,6 +36,7 @@ use wire::v2::admin::Setting;
 
 use super::machine::progress::Progress;
 use super::schema::{self, OpenError};
+use super::sqlite::transaction::Transaction;
 use super::tables::rows::{self, Prepared, sql, u64_at};
 use crate::tables::device_rows;
 
@@ -165,10 +166,10 @@ impl StateReader {
     /// # Errors
     /// The error of `queries`, or [`QueryError::Sqlite`].
     pub fn snapshot<T>(&self, queries: impl FnOnce(&StateReader) -> Result<T, QueryError>) -> Result<T, QueryError> {
-        let transaction = self.connection.unchecked_transaction()?;
-        let answer = queries(self);
-        transaction.finish()?;
-        answer
+        let transaction = Transaction::begin_read(&self.connection)?;
+        let answer = queries(self)?;
+        transaction.commit()?;
+        Ok(answer)
     }
 
     /// The last applied entry in this reader's state.

@@ -169,7 +169,7 @@ pub(super) fn prepare_writer(path: &Path, connection: &mut Connection) -> Result
         .map_err(sqlite)?;
     // No checkpoint on close either, because the last fsync may have failed. The next start-up checkpoints everything.
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true).map_err(sqlite)?;
-    connection.set_prepared_statement_cache_capacity(128);
+    cache_statements(connection).map_err(sqlite)?;
     migrate(connection, MIGRATIONS).map_err(sqlite)
 }
 
@@ -196,8 +196,15 @@ pub(super) fn open_any_version(path: &Path, name: &Path) -> Result<Connection, O
              PRAGMA cache_size = -{READER_CACHE_KIB};"
         ))
         .map_err(sqlite)?;
-    connection.set_prepared_statement_cache_capacity(128);
+    cache_statements(&connection).map_err(sqlite)?;
     Ok(connection)
+}
+
+/// Keeps statements compiled. Without the query planner stability guarantee, SQLite compiles one with `LIMIT ?` again
+/// whenever that is bound (<https://sqlite.org/queryplanner-ng.html#qpstab>).
+fn cache_statements(connection: &Connection) -> rusqlite::Result<()> {
+    connection.set_prepared_statement_cache_capacity(128);
+    connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true).map(drop)
 }
 
 /// SQLite's URI for a file, with a parameter such as `nolock=1` (<https://sqlite.org/uri.html>).
@@ -332,6 +339,19 @@ pub(super) fn directory_of(path: &Path) -> &Path {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn statement_with_a_limit_is_compiled_once() {
+        let connection = Connection::open_in_memory().unwrap();
+        let recompilations = || {
+            let mut statement = connection.prepare("SELECT name FROM sqlite_schema LIMIT ?1").unwrap();
+            assert_eq!([1, 2].map(|limit| statement.exists([limit]).unwrap()), [false; 2]);
+            statement.get_status(rusqlite::StatementStatus::RePrepare)
+        };
+        assert_eq!(recompilations(), 2);
+        cache_statements(&connection).unwrap();
+        assert_eq!(recompilations(), 0);
+    }
 
     #[test]
     fn vacuum_uses_a_temporary_file_next_to_the_database() {

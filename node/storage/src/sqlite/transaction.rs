@@ -1,4 +1,4 @@
-//! Transactions of the two writing threads, with statements that are prepared once.
+//! Transactions with statements that are prepared once.
 //!
 //! Parsing `BEGIN` and `COMMIT` takes as long as writing a row. An unbatched message pays for both, in two databases.
 
@@ -20,6 +20,12 @@ impl<'c> Transaction<'c> {
     /// The error of SQLite.
     pub(crate) fn begin(connection: &'c mut Connection) -> rusqlite::Result<Self> {
         connection.prepare_cached("BEGIN IMMEDIATE")?.execute([])?;
+        Ok(Self { connection, is_open: true })
+    }
+
+    /// Begins a transaction that only reads, with the same errors.
+    pub(crate) fn begin_read(connection: &'c Connection) -> rusqlite::Result<Self> {
+        connection.prepare_cached("BEGIN")?.execute([])?;
         Ok(Self { connection, is_open: true })
     }
 
