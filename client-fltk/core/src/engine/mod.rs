@@ -486,7 +486,8 @@ impl Engine {
             NodeEvent::Nodes(nodes) => {
                 self.learn_pin(nodes.pin);
                 self.addresses.learn(&nodes.nodes, &mut self.local);
-                self.sync.handle_node_list(&nodes.nodes, self.local.model.link.stale, self.local.now());
+                let is_stale = self.local.model.link.stale || self.login.read_only;
+                self.sync.handle_node_list(&nodes.nodes, is_stale, self.local.now());
             }
             NodeEvent::Update(changes) => self.handle_sync_flags(changes),
             _ => {}

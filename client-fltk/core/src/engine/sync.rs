@@ -154,6 +154,9 @@ impl SyncState {
         let is_led = nodes.iter().any(|node| node.leader);
         if is_led == is_stale {
             self.probe_at = Some(if is_led { now } else { now.after(MAJORITY_PROBE_MS) });
+        } else if is_led && self.is_confirmed {
+            // Otherwise every client of the site would sync at the same moment after each election.
+            self.probe_at = None;
         }
     }
 }
@@ -255,6 +258,17 @@ mod tests {
             let mut sync = SyncState::default();
             sync.handle_node_list(&led(leader), is_stale, at(9));
             assert_eq!(sync.probe_at, expected, "leader {leader}, stale {is_stale}");
+        }
+    }
+
+    #[test]
+    fn short_election_causes_no_probe_once_a_sync_is_confirmed() {
+        for is_confirmed in [true, false] {
+            let mut sync = SyncState { is_confirmed, ..SyncState::default() };
+            for (leader, ms) in [(false, 0), (true, 50)] {
+                sync.handle_node_list(&[Node { leader, ..Node::default() }], false, at(ms));
+            }
+            assert_eq!(sync.poll_probe(at(MAJORITY_PROBE_MS)), !is_confirmed);
         }
     }
 
