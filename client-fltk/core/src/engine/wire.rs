@@ -270,9 +270,13 @@ impl Wire {
     /// Encodes a request whose reply will carry `tag`. Returns false if there is no capacity.
     pub(super) fn request(&mut self, tag: u64, request: &Request<'_>, now: Millis) -> bool {
         let Ok(id) = self.client.request(tag, now) else { return false };
-        self.keepalive.handle_request(now);
         let queued = self.out.len();
         self.encode(&FromClient { id, request: Some(request.clone()) });
+        // Nobody waits for receipts, and nodes delay their replies on purpose.
+        if matches!(request, Request::Mark(_)) {
+            return true;
+        }
+        self.keepalive.handle_request(now);
         let upload_ms = (self.out.len() - queued) as u64 / BYTES_PER_MS_MIN;
         self.liveness = match self.liveness {
             Liveness::Alive => Liveness::Asked(now.after(SUSPICION_MS + upload_ms)),
@@ -396,6 +400,18 @@ pub(super) mod tests {
         wire.hang_up("maintenance");
         feed(&mut wire, &bytes(Codec::Json2, &[bye("")]));
         assert_eq!(wire.take_hangup().as_deref(), Some("maintenance"));
+    }
+
+    #[test]
+    fn slow_reply_causes_a_ping_unless_it_is_for_receipts() {
+        let is_pinged = |request| {
+            let mut wire = ready();
+            wire.request(5, &request, NOW);
+            wire.out.clear();
+            wire.pump(NOW.after(PING_MS - 1));
+            !wire.out.is_empty()
+        };
+        assert!(is_pinged(Request::Devices(Default::default())) && !is_pinged(Request::Mark(Default::default())));
     }
 
     #[test]
