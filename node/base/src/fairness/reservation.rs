@@ -75,11 +75,14 @@ pub struct Reserved<G: Copy + Ord, K: Copy + Ord> {
 
 impl<G: Copy + Ord, K: Copy + Ord> Held<G, K> {
     fn fits(&self, group: G, key: K, bytes: usize) -> bool {
+        let free = self.bytes_max.saturating_sub(self.bytes);
+        if bytes > free {
+            return false;
+        }
         let by_group = self.by_group.get(&group).copied().unwrap_or_default();
         let by_key = self.by_key.get(&(group, key)).copied().unwrap_or_default();
-        let free = self.bytes_max.saturating_sub(self.bytes);
         let threshold = if by_key == 0 { FIRST_SHARE * free } else { free };
-        bytes == 0 || by_group + by_key + bytes <= threshold && bytes <= free
+        bytes == 0 || by_group + by_key + bytes <= threshold
     }
 
     fn add(&mut self, group: G, key: K, bytes: usize) {
