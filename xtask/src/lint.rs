@@ -8,7 +8,7 @@ use crate::cargo::{cargo, in_workspace};
 use crate::set_up::{BARE_METAL, BOT_PACKAGE, add_component, add_target, boards, python, tool};
 use crate::steps::{heading, step, timed};
 use crate::system::DESKTOP;
-use crate::{docs, firmware, size, tidy, web};
+use crate::{docs, firmware, size, test, tidy, web};
 
 /// A version that conda-forge has, so that CI need not compile it.
 const CARGO_DENY: &str = "0.19.0";
@@ -32,6 +32,7 @@ pub(crate) fn run() -> Result<()> {
     }
     heading("tidy");
     tidy::run()?;
+    test::check_features_are_shared()?;
     heading("links");
     docs::lint()?;
     bot_package()?;

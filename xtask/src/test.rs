@@ -3,7 +3,7 @@
 mod runner;
 mod suite;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::process::Command;
 
@@ -127,6 +127,17 @@ fn cargo_for(subcommand: &str, suites: &[Suite], env: Env<'_>) -> Command {
         Suite::value_variants().iter().filter(|other| suites.iter().all(|suite| suite.crates() != other.crates()));
     command.args(others.flat_map(|suite| suite.crates()).map(|name| format!("--exclude={name}")));
     command
+}
+
+/// Fails if an optional suite turns on a feature of a dependency of `core`, because CI would then compile the server twice.
+pub(crate) fn check_features_are_shared() -> Result<()> {
+    let crates = |suites| {
+        let tree = output(cargo_for("tree", suites, &[]).args(["--prefix=none", "--format={p} {f}", "--color=never"]))?;
+        anyhow::Ok(BTreeSet::from_iter(tree.lines().map(|line| line.replace(" (*)", ""))))
+    };
+    let changed = &crates(&[Suite::Core])? - &crates(Suite::value_variants())?;
+    ensure!(changed.is_empty(), "other suites add features to these; turn them on in tests/Cargo.toml: {changed:?}");
+    Ok(())
 }
 
 /// Fails if no test has compared some golden, as `cargo insta test` does.
