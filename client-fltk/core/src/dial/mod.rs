@@ -234,7 +234,7 @@ impl Dialler {
             }
             self.cache.handle_connected(name, target);
             engine.connected(encrypted, certified, now);
-            self.phase = Phase::Connected { id, deadline: since.after(CONNECT_MS_MAX) };
+            self.phase = Phase::Connected { id, deadline: since.after(CONNECT_MS_MAX).max(engine.grace_until()) };
         }
     }
 
@@ -344,9 +344,8 @@ impl Dialler {
             Phase::Resolving { deadline, .. }
             | Phase::Discovering { deadline, .. }
             | Phase::Probing { deadline, .. } => Some(deadline),
-            Phase::Connecting { since, ref rest, .. } => {
-                Some(since.after(if rest.len() > 0 { ATTEMPT_DELAY_MS } else { CONNECT_MS_MAX }))
-            }
+            Phase::Connecting { since, ref rest, .. } if rest.len() > 0 => Some(since.after(ATTEMPT_DELAY_MS)),
+            Phase::Connecting { since, .. } => Some(since.after(CONNECT_MS_MAX).max(engine.grace_until())),
             Phase::Connected { deadline, .. } => engine.is_greeting().then_some(deadline),
         }
     }
@@ -448,7 +447,8 @@ impl Dialler {
         let Some(target) = rest.next() else { return false };
         let link_pin = if let LinkPin::New(pin) = self.link_pin { Some(pin) } else { None };
         attempts.push((self.actions.connect(target.clone(), link_pin, engine.identity()), target));
-        (*since, self.slow_at) = (now.monotonic, Some(now.monotonic.after(SLOW_HANDSHAKE_MS)));
+        (*since, self.slow_at) =
+            (now.monotonic, Some(now.monotonic.after(SLOW_HANDSHAKE_MS).max(engine.grace_until())));
         true
     }
 

@@ -294,23 +294,40 @@ fn addresses_of_a_name_are_raced() {
     assert_eq!(interleaved(vec![61, 62, 63, 41, 42, 64], |ip| *ip > 60), [61, 41, 62, 42, 63, 64]);
 }
 
+/// A member of a room of this size, whose connection to the first node has just been reset.
+fn after_reset(link: &str, size: u64) -> Harness {
+    let (mut model, room) = (Model::default(), Some(RoomSettings { size, ..RoomSettings::default() }));
+    model.apply(&Delta::Conversation(Summary {
+        conversation: 1,
+        room,
+        role: Some(Role::Member),
+        ..Summary::default()
+    }));
+    let mut client = Harness::with(link, LinkPin::Same, "", false, model);
+    client.run(10_000);
+    let id = client.dialler.connection().unwrap();
+    client.dialler.handle_error(&mut client.engine, id, ErrorKind::Network, "reset", client.now);
+    while client.step() {}
+    client
+}
+
 #[test]
 fn client_of_a_large_site_waits_to_reconnect_unless_its_user_acts() {
     for (size, command, is_delayed) in [(499, None, false), (500, None, true), (500, Some(Command::View(None)), false)]
     {
-        let (mut model, room) = (Model::default(), Some(RoomSettings { size, ..RoomSettings::default() }));
-        model.apply(&Delta::Conversation(Summary {
-            conversation: 1,
-            room,
-            role: Some(Role::Member),
-            ..Summary::default()
-        }));
-        let mut client = Harness::with("a,b", LinkPin::Same, "", false, model);
-        client.run(10_000);
-        let (id, now) = (client.dialler.connection().unwrap(), client.now);
-        client.dialler.handle_error(&mut client.engine, id, ErrorKind::Network, "reset", now);
-        while client.step() {}
+        let mut client = after_reset("a,b", size);
+        let reset_ms = client.now.monotonic.as_ms();
         command.inspect(|command| client.dialler.handle_command(&mut client.engine, command));
-        assert_eq!(client.run(20_000), format!("b@{}", now.monotonic.as_ms() + 50 * u64::from(is_delayed)));
+        assert_eq!(client.run(20_000), format!("b@{}", reset_ms + 50 * u64::from(is_delayed)));
+    }
+}
+
+#[test]
+fn client_of_a_large_site_gives_a_slow_node_time_after_a_failure() {
+    for (link, size, wait_ms) in [("a,frozen", 499, 1_000), ("a,frozen", 5_000, 24_000), ("a,unplugged", 5_000, 24_000)]
+    {
+        let mut client = after_reset(link, size);
+        let retry = format!("a@{}", client.now.monotonic.as_ms() + wait_ms);
+        assert_eq!(client.run(60_000).split(' ').nth(1), Some(&*retry), "{link}, {size}");
     }
 }

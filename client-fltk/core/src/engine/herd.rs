@@ -1,5 +1,7 @@
 //! Keeps the clients of a dead node from overloading the other nodes (a thundering herd).
 
+use wire::time::Millis;
+
 use super::Engine;
 use crate::model::LinkState;
 
@@ -9,7 +11,21 @@ const SITE_MIN: u64 = 500;
 /// Longest window. It leaves time to be in sync again within ten seconds.
 const WINDOW_MS_MAX: u64 = 8_000;
 
+/// Windows after a failure in which the other nodes are expected to be slow.
+const GRACE_WINDOWS: u64 = 3;
+
 impl Engine {
+    /// Handles a sign that a node has failed: the end of a connection, or a list of nodes without a leader.
+    pub(super) fn expect_herd(&mut self) {
+        self.wire.grace_until = self.local.now().after(GRACE_WINDOWS * self.reconnect_window_ms());
+    }
+
+    /// Time before which no connection or attempt times out. A retry costs an overloaded node further handshakes, and
+    /// thousands of them keep it overloaded.
+    pub(crate) fn grace_until(&self) -> Millis {
+        self.wire.grace_until
+    }
+
     /// Time over which the clients of this site spread their reconnections: 4 ms for each member of the largest room.
     pub(crate) fn reconnect_window_ms(&self) -> u64 {
         let size = self.local.model.rooms().map(|(_, room)| room.settings.size).max().filter(|&size| size >= SITE_MIN);

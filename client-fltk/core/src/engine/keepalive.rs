@@ -57,8 +57,9 @@ impl Keepalive {
         is_due
     }
 
-    /// Whether the connection has just timed out.
-    pub(super) fn poll_dead(&mut self, now: Millis) -> bool {
+    /// Whether the connection has just timed out, which it does not before `earliest`.
+    pub(super) fn poll_dead(&mut self, now: Millis, earliest: Millis) -> bool {
+        self.dead_at = self.dead_at.map(|at| at.max(earliest));
         self.dead_at.take_if(|at| now >= *at).is_some()
     }
 
@@ -76,7 +77,7 @@ mod tests {
         keepalive.handle_login(Millis::default());
         [(); 5].map(|()| {
             let now = keepalive.poll_timeout().unwrap();
-            assert!(keepalive.poll_ping(now) && !keepalive.poll_dead(now));
+            assert!(keepalive.poll_ping(now) && !keepalive.poll_dead(now, now));
             keepalive.handle_bytes(now);
             now.since(Millis::default()) / 1000
         })
@@ -88,6 +89,13 @@ mod tests {
         let browser = &mut Keepalive::new(BROWSER_PING_MS_MAX);
         assert_eq!([idle(browser), idle(browser)], [[4, 12, 28, 53, 78]; 2]);
         browser.handle_request(Millis::from_ms(80_000));
-        assert_eq!([87_999, 88_000].map(|ms| browser.poll_dead(Millis::from_ms(ms))), [false, true]);
+        assert_eq!([87_999, 88_000].map(|ms| browser.poll_dead(Millis::from_ms(ms), Millis::default())), [false, true]);
+    }
+
+    #[test]
+    fn grace_period_postpones_the_timeout() {
+        let (mut keepalive, at) = (Keepalive::new(PING_MS), Millis::from_ms);
+        keepalive.handle_login(at(0));
+        assert_eq!([8_000, 24_000].map(|ms| keepalive.poll_dead(at(ms), at(24_000))), [false, true]);
     }
 }

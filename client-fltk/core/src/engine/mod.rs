@@ -230,7 +230,7 @@ impl Engine {
         self.local.time = now;
         let now = self.local.now();
         self.wire.client.handle_timeout(now);
-        if self.wire.keepalive.poll_dead(now) {
+        if self.wire.keepalive.poll_dead(now, self.wire.grace_until) {
             self.wire.hang_up("the connection timed out");
         }
         self.outbox.handle_timeout(now);
@@ -409,6 +409,9 @@ impl Engine {
     /// Handles a closed connection. Idempotent requests are queued for the next one.
     pub(crate) fn lost(&mut self, why: String, now: Now) {
         self.local.time = now;
+        if self.begins_outage() {
+            self.expect_herd();
+        }
         let commands = self.requests.lost(&self.wire.lost());
         self.local.record_error(why, true);
         self.outbox.writes.handle_lost();
@@ -484,6 +487,9 @@ impl Engine {
     fn event(&mut self, event: &NodeEvent<'_>) {
         match event {
             NodeEvent::Nodes(nodes) => {
+                if !nodes.nodes.iter().any(|node| node.leader) {
+                    self.expect_herd();
+                }
                 self.learn_pin(nodes.pin);
                 self.addresses.learn(&nodes.nodes, &mut self.local);
                 let is_stale = self.local.model.link.stale || self.login.read_only;

@@ -51,6 +51,8 @@ pub(crate) struct Wire {
     pub(super) keepalive: Keepalive,
     /// Further time for the answer to the ping of [`Liveness`].
     pub(super) tolerance_ms: u64,
+    /// See [`Engine::grace_until`](super::Engine::grace_until).
+    pub(super) grace_until: Millis,
     /// Bytes to send once all changes are on disk.
     pub(crate) out: Vec<u8>,
     /// Cluster id in the certificate of this connection; `None` without TLS.
@@ -74,6 +76,7 @@ impl Wire {
             client: Client::new(PROGRAM),
             keepalive: Keepalive::new(PING_MS),
             tolerance_ms: 0,
+            grace_until: Millis::default(),
             splitter: None,
             incoming: Incoming::default(),
             liveness: Liveness::Alive,
@@ -236,7 +239,7 @@ impl Wire {
         match self.liveness {
             Liveness::Asked(at) if now >= at => {
                 is_ping_due = true;
-                self.liveness = Liveness::Pinged(now.after(SUSPICION_MS + self.tolerance_ms));
+                self.liveness = Liveness::Pinged(now.after(SUSPICION_MS + self.tolerance_ms).max(self.grace_until));
             }
             Liveness::Pinged(at) if now >= at => self.liveness = Liveness::Silent,
             _ => {}
