@@ -174,6 +174,7 @@ impl Dialler {
         if let Phase::Backoff(_) | Phase::Lost | Phase::Jitter(_) = self.phase {
             self.phase = Phase::Idle;
         }
+        engine.end_grace();
         engine.reset_backoff();
     }
 
@@ -234,7 +235,7 @@ impl Dialler {
             }
             self.cache.handle_connected(name, target);
             engine.connected(encrypted, certified, now);
-            self.phase = Phase::Connected { id, deadline: since.after(CONNECT_MS_MAX).max(engine.grace_until()) };
+            self.phase = Phase::Connected { id, deadline: since.after(CONNECT_MS_MAX) };
         }
     }
 
@@ -346,7 +347,7 @@ impl Dialler {
             | Phase::Probing { deadline, .. } => Some(deadline),
             Phase::Connecting { since, ref rest, .. } if rest.len() > 0 => Some(since.after(ATTEMPT_DELAY_MS)),
             Phase::Connecting { since, .. } => Some(since.after(CONNECT_MS_MAX).max(engine.grace_until())),
-            Phase::Connected { deadline, .. } => engine.is_greeting().then_some(deadline),
+            Phase::Connected { deadline, .. } => engine.is_greeting().then_some(deadline.max(engine.grace_until())),
         }
     }
 

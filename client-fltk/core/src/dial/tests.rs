@@ -324,10 +324,21 @@ fn client_of_a_large_site_waits_to_reconnect_unless_its_user_acts() {
 
 #[test]
 fn client_of_a_large_site_gives_a_slow_node_time_after_a_failure() {
-    for (link, size, wait_ms) in [("a,frozen", 499, 1_000), ("a,frozen", 5_000, 24_000), ("a,unplugged", 5_000, 24_000)]
+    for (link, size, wait_ms) in [("a,frozen", 499, 1_000), ("a,frozen", 5_000, 20_000), ("a,unplugged", 5_000, 20_000)]
     {
         let mut client = after_reset(link, size);
         let retry = format!("a@{}", client.now.monotonic.as_ms() + wait_ms);
         assert_eq!(client.run(60_000).split(' ').nth(1), Some(&*retry), "{link}, {size}");
     }
+}
+
+#[test]
+fn retry_restores_the_usual_timeout_at_a_large_site() {
+    let mut client = after_reset("a,unplugged", 5_000);
+    let retry = format!("a@{}", client.now.monotonic.as_ms() + 50 + CONNECT_MS_MAX);
+    client.now.monotonic = client.now.monotonic.after(50);
+    client.dialler.handle_timeout(&mut client.engine, client.now);
+    while client.step() {}
+    client.dialler.handle_command(&mut client.engine, &Command::ConnectNow);
+    assert_eq!(client.run(60_000).split(' ').nth(1), Some(&*retry));
 }

@@ -1,5 +1,6 @@
 //! Keeps the clients of a dead node from overloading the other nodes (a thundering herd).
 
+use wire::limits::REPLY_TIMEOUT_MS;
 use wire::time::Millis;
 
 use super::Engine;
@@ -17,10 +18,16 @@ const GRACE_WINDOWS: u64 = 3;
 impl Engine {
     /// Handles a sign that a node has failed: the end of a connection, or a list of nodes without a leader.
     pub(super) fn expect_herd(&mut self) {
-        self.wire.grace_until = self.local.now().after(GRACE_WINDOWS * self.reconnect_window_ms());
+        let grace_ms = REPLY_TIMEOUT_MS.min(GRACE_WINDOWS * self.reconnect_window_ms());
+        self.wire.grace_until = self.local.now().after(grace_ms);
     }
 
-    /// Time before which no connection or attempt times out. A retry costs an overloaded node further handshakes, and
+    /// Restores the usual timeouts, because the user has asked for a connection.
+    pub(crate) fn end_grace(&mut self) {
+        self.wire.grace_until = Millis::default();
+    }
+
+    /// Time before which no handshake or ping times out. A retry costs an overloaded node further handshakes, and
     /// thousands of them keep it overloaded.
     pub(crate) fn grace_until(&self) -> Millis {
         self.wire.grace_until
