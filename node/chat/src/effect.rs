@@ -391,6 +391,7 @@ impl Effects {
             | Change::FileStored(_)
             | Change::FileDropped(_)
             | Change::WebhookAdded { .. }
+            | Change::CreatorSet { .. }
             | Change::WebhookKeyUsed { .. }
             | Change::JoinCodesCleared
             | Change::OrphanKeysDropped => return Ok(()),

@@ -195,6 +195,9 @@ proptest! {
         for user in (1..=data.people.len() as u64).filter(|&user| before.user(user).unwrap().unwrap().live) {
             assert_eq!(view(&before, user), view(&after, user));
         }
+        for user in 1..=data.people.len() as u64 {
+            assert_eq!(before.person(user).unwrap().unwrap().creator, after.person(user).unwrap().unwrap().creator);
+        }
         assert_eq!(exported(&before), exported(&after));
     }
 }

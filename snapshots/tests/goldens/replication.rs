@@ -237,6 +237,7 @@ fn import_items<'a>(names: Signup<'a>, settings: rooms::settings::Settings<'a>) 
             hashes: Vec::new(),
             reactions: vec![("👍", vec![2, 3])],
         }),
+        Item::RevokedWebhook { person: 3, by: person },
     ]
 }
 

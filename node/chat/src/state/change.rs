@@ -601,4 +601,11 @@ pub enum Change<'a> {
         /// The number.
         value: u64,
     },
+    /// An imported account was a webhook before it was deleted.
+    CreatorSet {
+        /// User id of the webhook.
+        user: u64,
+        /// User id of its creator.
+        by: u64,
+    },
 }

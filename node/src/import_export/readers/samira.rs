@@ -125,6 +125,13 @@ impl Reader {
                 });
                 Ok(())
             }
+            Line::RevokedWebhook { person, by } => {
+                self.require_people([by])?;
+                let is_deleted = self.data.person(person).is_some_and(|person| person.deleted_ms.is_some());
+                require(is_deleted && by < person, "a revoked webhook is a deleted account, and follows its creator")?;
+                self.data.push(&Item::RevokedWebhook { person, by });
+                Ok(())
+            }
             Line::Profile { person, ref status, jpeg } => {
                 self.require_people([person])?;
                 self.add_valid(&Item::Profile { person, status, jpeg: &picture(&jpeg)? })

@@ -546,6 +546,7 @@ impl Rows for Tx<'_> {
                 self.files.push(id);
             }
             Change::WebhookAdded { digest, webhook } => webhooks::add(db, digest, webhook)?,
+            Change::CreatorSet { user, by } => webhooks::set_creator(db, user, by)?,
             Change::WebhookKeyUsed { user, key, message, time_ms, since_ms } => {
                 webhooks::use_key(db, (user, key), [message, time_ms, since_ms])?
             }

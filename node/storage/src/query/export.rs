@@ -64,6 +64,10 @@ pub enum Line {
         by: u64,
         sha256: String,
     },
+    RevokedWebhook {
+        person: u64,
+        by: u64,
+    },
     Profile {
         person: u64,
         status: String,
@@ -430,7 +434,12 @@ impl<'c> Export<'c> {
             let (person, by) = (self.person_at(row, 0)?, self.person_at(row, 1)?);
             let conversation = number_in(&self.conversations, u64_at(row, 2)?);
             Ok(Some(Line::Webhook { person, conversation, by, sha256: HEXLOWER.encode(row.get_ref(3)?.as_blob()?) }))
-        })
+        })?;
+        self.each(
+            emit,
+            "SELECT id, creator FROM users WHERE creator > 0 AND deleted_ms IS NOT NULL ORDER BY id",
+            |row| Ok(Some(Line::RevokedWebhook { person: self.person_at(row, 0)?, by: self.person_at(row, 1)? })),
+        )
     }
 
     fn profiles(&self, emit: Emit<'_>) -> Result<(), ExportError> {

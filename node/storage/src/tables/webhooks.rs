@@ -22,10 +22,14 @@ pub(crate) fn users(connection: &Connection, which: WebhookFilter) -> rusqlite::
 }
 
 pub(crate) fn add(connection: &Connection, digest: &[u8; 32], webhook: Webhook) -> rusqlite::Result<()> {
-    super::usage::set_payer(connection, webhook.user, webhook.by)?;
-    connection.write("UPDATE users SET creator = ?2 WHERE id = ?1", [webhook.user, webhook.by].map(sql))?;
+    set_creator(connection, webhook.user, webhook.by)?;
     let row = params![sql(webhook.user), digest, sql(webhook.room), sql(webhook.by)];
     connection.write("INSERT INTO webhooks (user, digest, room, by) VALUES (?1, ?2, ?3, ?4)", row)
+}
+
+pub(crate) fn set_creator(connection: &Connection, user: u64, by: u64) -> rusqlite::Result<()> {
+    super::usage::set_payer(connection, user, by)?;
+    connection.write("UPDATE users SET creator = ?2 WHERE id = ?1", [user, by].map(sql))
 }
 
 /// Removes the webhook with this account, if it is one.

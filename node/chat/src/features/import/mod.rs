@@ -222,6 +222,13 @@ pub enum Item<'a> {
     },
     /// Appends a message, unless an earlier import has.
     Post(#[serde(borrow)] incremental::Post<'a>),
+    /// Names the creator of a deleted webhook, so that blocks, reports and erasure cover its messages.
+    RevokedWebhook {
+        /// Number of its account.
+        person: u64,
+        /// Number of its creator.
+        by: u64,
+    },
 }
 
 /// Content of [`Item::Member`].
@@ -340,6 +347,7 @@ impl Item<'_> {
             }
             // Deleting an account deletes its webhooks, which must not lead back to it.
             Item::Webhook { webhook, .. } => webhook.by < webhook.user,
+            Item::RevokedWebhook { person, by } => by < person,
             Item::Member(_) | Item::PersonKey { .. } | Item::RoomKey { .. } => true,
             Item::Post(ref post) => post.validate(),
             Item::Profile { jpeg, status, .. } => jpeg.len() <= AVATAR_BYTES_MAX && profiles::is_valid_status(status),
@@ -407,6 +415,11 @@ impl<S: State> Importer<'_, S> {
             }
             Item::Direct { conversation, people, created_ms } => self.add_direct(conversation, people, created_ms),
             Item::Webhook { webhook, ref digest } => self.add_webhook(webhook, digest),
+            Item::RevokedWebhook { person, by } => {
+                let (user, by) = (self.user(person)?, self.user(by)?);
+                require(!self.is_live(user)?, Refusal::Malformed)?;
+                self.write(&Change::CreatorSet { user, by })
+            }
             Item::Message { ref message, ref hashes } => self.append(self.resolve(message)?, hashes).map(drop),
             Item::Post(ref post) => self.add_post(post),
             Item::Reaction { conversation, number, person, emoji } => {
