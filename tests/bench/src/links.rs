@@ -45,7 +45,7 @@ pub struct Case {
     pub message_bytes: usize,
 }
 
-/// The cases of the table in `docs/performance.md`.
+/// The cases of `cargo xtask bench links`.
 pub const CASES: [Case; 10] = {
     const fn long(round_trip_ms: u64) -> Case {
         Case { round_trip_ms, megabits: None, loss_percent: 0, message_bytes: TEXT_BYTES }
