@@ -274,7 +274,7 @@ impl Dialler {
         if self.probe.until.take_if(|until| now.monotonic >= *until).is_some() {
             self.probe.cancel(&mut self.actions);
         }
-        self.slow_at.take_if(|at| now.monotonic >= *at);
+        self.slow_at.take_if(|at| now.monotonic >= engine.grace_until().max(*at));
         if self.deadline(engine).is_none_or(|deadline| now.monotonic < deadline) {
             return;
         }
@@ -326,7 +326,7 @@ impl Dialler {
     pub fn poll_timeout(&self, engine: &Engine) -> Option<Millis> {
         let next_round = self.http_probe.next_round.filter(|_| engine.why_leave().is_some());
         let refresh = self.http_probe.refresh_at.filter(|_| self.is_welcomed(engine));
-        let slow_at = self.slow_at.filter(|_| self.is_handshaking(engine));
+        let slow_at = self.slow_at.filter(|_| self.is_handshaking(engine)).map(|at| at.max(engine.grace_until()));
         [self.deadline(engine), self.probe.until, slow_at, next_round, refresh].into_iter().flatten().min()
     }
 
@@ -448,8 +448,7 @@ impl Dialler {
         let Some(target) = rest.next() else { return false };
         let link_pin = if let LinkPin::New(pin) = self.link_pin { Some(pin) } else { None };
         attempts.push((self.actions.connect(target.clone(), link_pin, engine.identity()), target));
-        (*since, self.slow_at) =
-            (now.monotonic, Some(now.monotonic.after(SLOW_HANDSHAKE_MS).max(engine.grace_until())));
+        (*since, self.slow_at) = (now.monotonic, Some(now.monotonic.after(SLOW_HANDSHAKE_MS)));
         true
     }
 

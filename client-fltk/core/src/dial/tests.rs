@@ -335,7 +335,7 @@ fn client_of_a_large_site_gives_a_slow_node_time_after_a_failure() {
 #[test]
 fn retry_restores_the_usual_timeout_at_a_large_site() {
     let mut client = after_reset("a,unplugged", 5_000);
-    let retry = format!("a@{}", client.now.monotonic.as_ms() + 50 + CONNECT_MS_MAX);
+    let retry = format!("a@{}", client.now.monotonic.as_ms() + 50 + SLOW_HANDSHAKE_MS);
     client.now.monotonic = client.now.monotonic.after(50);
     client.dialler.handle_timeout(&mut client.engine, client.now);
     while client.step() {}

@@ -59,12 +59,11 @@ impl Keepalive {
 
     /// Whether the connection has just timed out, which it does not before `earliest`.
     pub(super) fn poll_dead(&mut self, now: Millis, earliest: Millis) -> bool {
-        self.dead_at = self.dead_at.map(|at| at.max(earliest));
-        self.dead_at.take_if(|at| now >= *at).is_some()
+        self.dead_at.take_if(|at| now >= earliest.max(*at)).is_some()
     }
 
-    pub(super) fn poll_timeout(&self) -> Option<Millis> {
-        Millis::earlier(self.ping_at, self.dead_at)
+    pub(super) fn poll_timeout(&self, earliest: Millis) -> Option<Millis> {
+        Millis::earlier(self.ping_at, self.dead_at.map(|at| at.max(earliest)))
     }
 }
 
@@ -76,7 +75,7 @@ mod tests {
     fn idle(keepalive: &mut Keepalive) -> [u64; 5] {
         keepalive.handle_login(Millis::default());
         [(); 5].map(|()| {
-            let now = keepalive.poll_timeout().unwrap();
+            let now = keepalive.poll_timeout(Millis::default()).unwrap();
             assert!(keepalive.poll_ping(now) && !keepalive.poll_dead(now, now));
             keepalive.handle_bytes(now);
             now.since(Millis::default()) / 1000
@@ -93,9 +92,11 @@ mod tests {
     }
 
     #[test]
-    fn grace_period_postpones_the_timeout() {
+    fn grace_period_postpones_the_timeout_until_it_ends() {
         let (mut keepalive, at) = (Keepalive::new(PING_MS), Millis::from_ms);
         keepalive.handle_login(at(0));
-        assert_eq!([8_000, 24_000].map(|ms| keepalive.poll_dead(at(ms), at(24_000))), [false, true]);
+        assert!(keepalive.poll_ping(at(8_000)) && !keepalive.poll_dead(at(8_000), at(20_000)));
+        assert_eq!(keepalive.poll_timeout(at(20_000)), Some(at(20_000)));
+        assert!(keepalive.poll_dead(at(9_000), at(0)));
     }
 }

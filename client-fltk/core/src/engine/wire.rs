@@ -109,8 +109,12 @@ impl Wire {
 
     /// Time at which a turn is due for the connection's sake.
     pub(super) fn poll_timeout(&self) -> Option<Millis> {
-        let early = if let Liveness::Asked(at) | Liveness::Pinged(at) = self.liveness { Some(at) } else { None };
-        [early, self.keepalive.poll_timeout(), self.client.poll_timeout()].into_iter().flatten().min()
+        let early = match self.liveness {
+            Liveness::Asked(at) => Some(at),
+            Liveness::Pinged(at) => Some(at.max(self.grace_until)),
+            Liveness::Alive | Liveness::Silent => None,
+        };
+        [early, self.keepalive.poll_timeout(self.grace_until), self.client.poll_timeout()].into_iter().flatten().min()
     }
 
     /// Whether another request may be sent. Provides backpressure.
@@ -239,9 +243,9 @@ impl Wire {
         match self.liveness {
             Liveness::Asked(at) if now >= at => {
                 is_ping_due = true;
-                self.liveness = Liveness::Pinged(now.after(SUSPICION_MS + self.tolerance_ms).max(self.grace_until));
+                self.liveness = Liveness::Pinged(now.after(SUSPICION_MS + self.tolerance_ms));
             }
-            Liveness::Pinged(at) if now >= at => self.liveness = Liveness::Silent,
+            Liveness::Pinged(at) if now >= at.max(self.grace_until) => self.liveness = Liveness::Silent,
             _ => {}
         }
         if is_ping_due {
