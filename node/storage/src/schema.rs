@@ -202,7 +202,7 @@ pub(super) fn open_any_version(path: &Path, name: &Path) -> Result<Connection, O
 
 /// Keeps statements compiled. Without the query planner stability guarantee, SQLite compiles one with `LIMIT ?` again
 /// whenever that is bound (<https://sqlite.org/queryplanner-ng.html#qpstab>).
-fn cache_statements(connection: &Connection) -> rusqlite::Result<()> {
+pub(crate) fn cache_statements(connection: &Connection) -> rusqlite::Result<()> {
     connection.set_prepared_statement_cache_capacity(128);
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true).map(drop)
 }

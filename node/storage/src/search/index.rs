@@ -9,7 +9,7 @@ use rusqlite::{Connection, ErrorCode, OpenFlags, params};
 use wire::search::{Query, fold, tokens};
 
 use crate::query::{QueryError, StateReader};
-use crate::schema::no_mutex;
+use crate::schema::{cache_statements, no_mutex};
 use crate::tables::rows::{Prepared as _, sql, u64_at};
 
 /// Version of the schema and the tokens. A file with another one is rebuilt, and so is one of another Unicode version.
@@ -63,6 +63,7 @@ impl Index {
         connection.execute_batch(
             "PRAGMA synchronous = NORMAL; PRAGMA secure_delete = ON; PRAGMA temp_store = MEMORY; PRAGMA cache_size = -512;",
         )?;
+        cache_statements(&connection)?;
         Ok(connection)
     }
 
