@@ -116,4 +116,14 @@ test("containers", async (t) => {
     for (const name of names) await waitFor(`${name} to be ready`, () => probe(name, container.readinessProbe));
     assert.deepEqual((await node(names[2]).command("web", "show")).warnings, []);
   });
+
+  await t.test("an encrypted backup is restored with a read-only root", async () => {
+    await podman("exec", "chat_n1_1", "samira-node", "backup", "samira.backup", "--passphrase-file=/run/secrets/admin-password");
+    const volumes = ["restored:/var/lib/samira", "chat_n1:/in:ro", `${process.cwd()}/secrets/admin-password:/passphrase`];
+    const container = ["--network=none", "--read-only", "--read-only-tmpfs=false", ...volumes.map((it) => `--volume=${it}`), "samira:0.1.0"];
+    await podman("run", ...container, "restore", "/in/samira.backup", "--passphrase-file=/passphrase", "--yes");
+    await podman("run", "--detach", "--name=restored", ...container);
+    await healthy("restored");
+    assert.match(await podman("exec", "restored", "samira-node", "export"), /a large file/);
+  });
 });

@@ -10,9 +10,10 @@ FROM scratch
 COPY --from=build /image/root /
 COPY --from=build --chown=65532:65532 /image/state /var/lib
 USER 65532:65532
-# SQLite puts its temporary files into the working directory if there is no /tmp.
 WORKDIR /var/lib/samira
 VOLUME /var/lib/samira
+# Only the volume is writable, and a restore decrypts its backup into a temporary file.
+ENV TMPDIR=/var/lib/samira
 # The server can make a subdirectory private, whoever owns the volume.
 ENV PATH=/usr/bin \
     SAMIRA_DATA_DIR=/var/lib/samira/data \
