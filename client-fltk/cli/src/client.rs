@@ -51,6 +51,7 @@ pub(crate) struct Client {
     pub(crate) timeout: Duration,
     /// Where the password comes from if a write needs it again.
     pub(crate) passwords: password::Source,
+    has_warned_stale: bool,
 }
 
 impl Client {
@@ -104,6 +105,7 @@ impl Client {
             keys: HashMap::new(),
             timeout,
             passwords: password::Source { stdin: false },
+            has_warned_stale: false,
         }
     }
 
@@ -205,10 +207,17 @@ impl Client {
     pub(crate) fn connect_or_use_local(&mut self) -> Result<(), CliError> {
         if let Some(why) = self.connect_unless(!self.model.conversations.is_empty())? {
             warn(format_args!("{}: showing local data", for_line(&why)));
-        } else if self.model.link.stale {
-            warn("this server reaches no majority, so newer messages may be missing");
+        } else {
+            self.warn_if_stale(self.model.link.stale);
         }
         Ok(())
+    }
+
+    /// Warns, at most once, that no majority has confirmed what is printed.
+    pub(crate) fn warn_if_stale(&mut self, is_stale: bool) {
+        if is_stale && !std::mem::replace(&mut self.has_warned_stale, true) {
+            warn("this server reaches no majority, so recent changes may be missing");
+        }
     }
 
     pub(crate) fn unreachable(&self) -> CliError {
@@ -325,8 +334,11 @@ impl Client {
 
     /// Sends a command and waits for its answer.
     pub(crate) fn ask(&mut self, command: Command) -> Result<Answer, CliError> {
+        let is_read = command.as_read().is_some();
         let ticket = self.send(command)?;
-        self.answer(ticket)
+        let answer = self.answer(ticket)?;
+        self.warn_if_stale(is_read && self.model.link.stale);
+        Ok(answer)
     }
 
     /// Like [`Client::ask`], but leaves the answer, which may be a refusal, for [`Client::answer`].

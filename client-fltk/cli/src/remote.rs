@@ -12,8 +12,7 @@ use wire::v2::{Code, Request, request};
 
 use crate::CliError;
 use crate::client::{Client, unexpected_answer};
-use crate::output::CHAT;
-use crate::output::warn;
+use crate::output::{CHAT, warn};
 use crate::secrets::{new_secret, write_and_print};
 
 /// Reads pages until the list ends or has `count_max` items. `query` gets the items so far.
@@ -23,18 +22,15 @@ fn paged<'r, T>(
     query: impl Fn(&[T]) -> Request<'r>,
     page_of: impl Fn(Answer) -> Option<Page<T>>,
 ) -> Result<Vec<T>, CliError> {
-    let (mut all, mut is_stale) = (Vec::new(), false);
+    let mut all = Vec::new();
     loop {
         let page = page_of(client.ask(Command::read(query(&all)))?).ok_or_else(unexpected_answer)?;
         let is_last = !page.more || page.items.is_empty();
-        is_stale |= page.stale;
+        client.warn_if_stale(page.stale);
         all.extend(page.items);
         if is_last || all.len() >= count_max {
             break;
         }
-    }
-    if is_stale {
-        warn("this server reaches no majority, so the list may be outdated");
     }
     all.truncate(count_max);
     Ok(all)
@@ -183,9 +179,7 @@ impl Cluster for Remote<'_> {
             let text = "nothing was changed: no majority answers, so the messages that this deletes cannot be counted";
             return Err(CliError::Unreachable(text.to_owned()));
         }
-        if policy.stale {
-            warn("this server reaches no majority, so these settings may be outdated");
-        }
+        self.client.warn_if_stale(policy.stale);
         Ok(policy)
     }
 

@@ -239,7 +239,10 @@ fn quorum_loss_does_not_log_out_devices() {
     let reading_only = "no majority answers: reading only, and not remembered: log in again once it does";
     assert!(welcome.contains("logged in as ann") && welcome.contains(reading_only), "{welcome}");
     assert_eq!(ann.texts("ann"), ["before"]);
-    assert!(ann.chat(&["history", "ann"]).err.contains("newer messages may be missing"));
+    for read in ["history ann", "search before", "users", "devices", "blocked", "room list --public"] {
+        let warnings = ann.chat(&Vec::from_iter(read.split(' '))).err;
+        assert_eq!(warnings.matches("recent changes may be missing").count(), 1, "{read}: {warnings}");
+    }
     cluster.restart(&[1, 2]);
     ann.chat(&["send", "ann", "after"]).done();
 
