@@ -34,7 +34,7 @@ use crate::os::progress::ProgressBar;
 use crate::os::terminal;
 use crate::service::admin::import::BatchAnswer;
 use crate::service::admin::protocol::{Action, Secret};
-use crate::service::hash_password;
+use crate::service::{hash_password, parse_hash};
 use crate::storage::query::{QueryError, StateReader};
 
 /// How long a request is retried. It covers a failover, and the restart of a server that a majority needs.
@@ -157,7 +157,13 @@ fn read(args: &ImportArgs) -> Result<Export, Malformed> {
             ));
         }
     };
-    Ok(Export { digest, data: data?, attachments: None })
+    let mut data = data?;
+    for person in &mut data.people {
+        if person.password_hash.take_if(|hash| hash.starts_with("$argon2id$") && parse_hash(hash).is_none()).is_some() {
+            data.changes.note("Passwords omitted, because their hashes are damaged", &person.name);
+        }
+    }
+    Ok(Export { digest, data, attachments: None })
 }
 
 /// Opens a file, and computes its SHA-256.

@@ -173,8 +173,11 @@ impl Imported {
         if self.dry_run {
             return format!("{}\nNothing was changed, because of --dry-run.", self.preview());
         }
-        let mut text = format!("Imported {}, with {}.", self.counts, self.kept);
-        text.extend(self.changes.0.iter().map(|(kind, places)| format!("\n  {kind}: {}", places.len())));
+        let mut text = "Nothing was imported again.".to_owned();
+        if self.resumed_at_percent != Some(100) {
+            text = format!("Imported {}, with {}.", self.counts, self.kept);
+            text.extend(self.changes.0.iter().map(|(kind, places)| format!("\n  {kind}: {}", places.len())));
+        }
         if !self.reset_links.is_empty() {
             text.push_str("\nThese people have no password. Give each their own link, which works once, for 30 days:");
         }

@@ -90,7 +90,7 @@ pub use admin::AdminHandle;
 pub use auth::login_throttle::Counts as LoginFailureCounts;
 use auth::login_throttle::LoginThrottle;
 use auth::passwords::Passwords;
-pub(crate) use auth::passwords::{hash_password, is_digest};
+pub(crate) use auth::passwords::{hash_password, is_digest, parse_hash};
 use rate_limits::RateLimits;
 
 /// Interval between checks for a process stall.

@@ -79,6 +79,27 @@ fn export_import_and_export_give_the_same_lines() {
 }
 
 #[test]
+fn import_reports_damaged_passwords_and_working_webhooks() {
+    let cluster = new_cluster();
+    let (node, file) = (&cluster.nodes[0], cluster.profile("export.jsonl"));
+    let truncated = "$argon2id$v=19$m=400,t=4,p=1$XxBN1ZsoZSrLjGmG";
+    let lines = [
+        json!({"type": "samira", "version": 1}),
+        json!({"type": "person", "id": 1, "name": "ann", "nickname": "Ann", "created_ms": 1, "password_hash": truncated}),
+        json!({"type": "person", "id": 2, "name": "alerts", "nickname": "Alerts", "created_ms": 1, "bot": true}),
+        json!({"type": "room", "id": 1, "name": "lab"}),
+        json!({"type": "webhook", "person": 2, "conversation": 1, "by": 1, "sha256": "0".repeat(64)}),
+        json!({"type": "end", "lines": 5}),
+    ];
+    fs::write(&file, lines.map(|line| line.to_string()).join("\n")).unwrap();
+    let answer = import(node, &file, &["--from", "samira", "--yes"]).unwrap();
+    assert_eq!(Vec::from_iter(answer["changes"].as_object().unwrap().values()), [&json!(["ann"]), &json!(["Alerts"])]);
+    assert_eq!(answer["reset_links"][0]["username"], "ann");
+    let again = node.cli(&["import", file.to_str().unwrap(), "--from", "samira", "--yes"]);
+    assert!(String::from_utf8_lossy(&again.stdout).contains("Nothing was imported again"));
+}
+
+#[test]
 fn import_resumes_after_the_leader_is_killed() {
     let mut lines = vec![
         r#"{"type":"samira","version":1}"#.to_owned(),

@@ -37,6 +37,7 @@ pub(in crate::import_export) fn read(mut input: impl BufRead, now_ms: u64) -> Re
             Ok(0) if reader.has_ended => return Ok(reader.data),
             Ok(0) => Err("the file is truncated: it lacks the line of type `end`".to_owned()),
             Ok(length) if length as u64 == LINE_BYTES_MAX => Err("the line is too long".to_owned()),
+            Ok(_) if reader.has_ended && bytes.trim_ascii().is_empty() => Ok(()),
             Ok(_) => parse(&bytes).and_then(|line| reader.add(line)),
             Err(error) => Err(error.to_string()),
         };
@@ -45,8 +46,10 @@ pub(in crate::import_export) fn read(mut input: impl BufRead, now_ms: u64) -> Re
 }
 
 fn parse(line: &[u8]) -> Result<Line, String> {
-    serde_json::from_slice(line.trim_ascii_end())
-        .map_err(|error| error.to_string().replace("at line 1 column", "at column"))
+    require(!line.starts_with(b"\x1f\x8b"), "the file is compressed: unpack it with gunzip first")?;
+    let line = line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(line).trim_ascii_end();
+    require(line.trim_ascii_start().starts_with(b"{"), "this is not a JSON object in UTF-8, as `export` writes it")?;
+    serde_json::from_slice(line).map_err(|error| error.to_string().replace("at line 1 column", "at column"))
 }
 
 fn require(condition: bool, otherwise: &str) -> Result<(), String> {
@@ -114,10 +117,11 @@ impl Reader {
             }
             Line::Webhook { person, conversation, by, sha256 } => {
                 self.require_people([by])?;
-                let is_bot = |number| {
-                    self.data.person(number).is_some_and(|person| person.bot && person.password_hash.is_none())
-                };
-                require(is_bot(person) && by < person, "a webhook is a bot without a token, and follows its creator")?;
+                let bot = self.data.person(person).filter(|bot| bot.bot && bot.password_hash.is_none() && by < person);
+                let name = bot.ok_or("a webhook is a bot without a token, and follows its creator")?.nickname.clone();
+                self.data
+                    .changes
+                    .note("Webhooks whose URLs will work here, even if they were revoked after the export", name);
                 require(self.is_room(conversation), "unknown room")?;
                 self.data.push(&Item::Webhook {
                     webhook: Webhook { user: person, room: conversation, by },
@@ -317,6 +321,21 @@ mod tests {
         assert_eq!((data.members[0].role, data.members[0].read), (Role::Owner, 1));
         assert_eq!((&data.blocks[..], data.policy[&Setting::DefaultRoom]), (&[(1, 2)][..], 1));
         assert!(data.changes.0.is_empty());
+    }
+
+    #[test]
+    fn byte_order_mark_and_line_ends_of_an_editor_are_accepted() {
+        let edited = format!("\u{feff}{EXPORT}\n\n").replace('\n', "\r\n");
+        assert_eq!(read(edited.as_bytes(), 100).unwrap().counts().messages, 1);
+    }
+
+    #[test]
+    fn other_kinds_of_file_get_a_hint() {
+        for (start, hint) in
+            [(&b"\x1f\x8b\x08"[..], "gunzip"), (b"\xff\xfe{\0", "UTF-8"), (b"SQLite format 3", "`export`")]
+        {
+            assert!(read(start, 100).err().unwrap().0.contains(hint), "{hint}");
+        }
     }
 
     #[test]

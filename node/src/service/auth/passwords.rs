@@ -345,6 +345,16 @@ fn serve(queue: &Queue, entropy: Entropy) {
     }
 }
 
+/// Splits an Argon2id hash in PHC form. `None` if it is malformed, or too costly to verify.
+pub(crate) fn parse_hash(hash: &str) -> Option<(Params, Salt, Output)> {
+    let hash = PasswordHash::new(hash).ok()?;
+    let params = Params::try_from(&hash).ok()?;
+    let is_known = hash.algorithm == Algorithm::Argon2id.ident() && hash.version == Some(Version::V0x13.into());
+    // Somebody may have changed the backup from which this hash comes.
+    let is_bounded = params.m_cost() <= COST_MAX.0 && params.t_cost() <= COST_MAX.1 && params.p_cost() <= COST_MAX.2;
+    (is_known && is_bounded).then_some((params, hash.salt?, hash.hash?))
+}
+
 /// Whether a stored hash is cheaper to attack than a new one would be.
 pub(in crate::service) fn is_weak(hash: &str) -> bool {
     let (memory, passes, _) = tunables().password_cost;
@@ -410,18 +420,10 @@ impl Hasher {
     }
 
     fn verify(&mut self, password: &str, hash: &str) -> Option<bool> {
-        let hash = PasswordHash::new(hash).ok()?;
-        if hash.algorithm != Algorithm::Argon2id.ident() || hash.version != Some(Version::V0x13.into()) {
-            return None;
-        }
-        let params = Params::try_from(&hash).ok()?;
-        // Somebody may have changed the backup from which this hash comes.
-        if params.m_cost() > COST_MAX.0 || params.t_cost() > COST_MAX.1 || params.p_cost() > COST_MAX.2 {
-            return None;
-        }
-        let output = self.derive(&params, password, &hash.salt?)?;
+        let (params, salt, expected) = parse_hash(hash)?;
+        let output = self.derive(&params, password, &salt)?;
         // The comparison of two `Output`s takes constant time.
-        Some(output == hash.hash?)
+        Some(output == expected)
     }
 
     fn derive(&mut self, params: &Params, password: &str, salt: &[u8]) -> Option<Output> {
