@@ -14,7 +14,7 @@ use crate::cargo::{cargo, empty_directory, files_in, in_workspace, root, target_
 use crate::processor::Processor;
 use crate::set_up::tool;
 use crate::steps::{heading, output, run, step};
-use crate::system::{BROWSERS, CONTAINERS, DESKTOP, PACKAGING};
+use crate::system::{BROWSERS, CONTAINERS, DESKTOP, MINGW, PACKAGING};
 use crate::{web, windows};
 
 const CARGO_DEB: &str = "3.8.0";
@@ -53,7 +53,15 @@ pub(crate) fn run_dist(args: &Args) -> Result<()> {
     let processor = args.arch.unwrap_or(host);
     let out = args.out.clone().unwrap_or_else(|| root().join("target/dist").join(processor.name()));
     let (out, stage) = (std::path::absolute(out)?, root().join("target/dist/stage"));
+    let has_windows = processor == Processor::X86_64 && args.programs.is_none() && !args.no_windows;
+    // The builds are long, so report missing tools first.
     PACKAGING.require()?;
+    if processor == host {
+        DESKTOP.require()?;
+    }
+    if has_windows {
+        MINGW.require()?;
+    }
     empty_directory(&out)?;
     empty_directory(&stage)?;
 
@@ -78,7 +86,7 @@ pub(crate) fn run_dist(args: &Args) -> Result<()> {
         ensure!(depends.contains("libx11-6"), "dpkg-shlibdeps has not found the desktop client's libraries");
     }
 
-    if processor.name() == "x86_64" && args.programs.is_none() && !args.no_windows {
+    if has_windows {
         windows::package(&stage, &out)?;
     }
     let name = format!("samira-{}-linux-{}", env!("CARGO_PKG_VERSION"), processor.name());
@@ -149,7 +157,6 @@ fn check_chat(stage: &Path, processor: Processor) -> Result<()> {
 
 /// Builds the desktop client, and returns its directory. The client uses the system's libraries for text and windows.
 fn build_desktop() -> Result<PathBuf> {
-    DESKTOP.require()?;
     let mut command = cargo();
     command.args(["build", "--release", "--locked", "--package", "client-fltk"]);
     step("desktop client", &mut command)?;

@@ -27,8 +27,6 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: &Args) -> Result<()> {
     let (processor, dist) = (Processor::host()?, root().join("target/dist"));
-    // The image has no C library, so this must not fall back to the machine's.
-    processor.provide_tools()?;
     let (programs, out) = (processor.build_server()?, args.out.clone().unwrap_or_else(|| dist.join("image")));
     for directory in ["root/usr/bin", "root/etc/ssl/certs", "state/samira"] {
         fs::create_dir_all(out.join(directory))?;

@@ -54,7 +54,7 @@ impl Processor {
     }
 
     /// Installs what static programs need, if the user may do that. Returns the target of the compiler.
-    pub(crate) fn provide_tools(self) -> Result<String> {
+    fn provide_tools(self) -> Result<String> {
         let needs = if self == Processor::X86_64 { FOR_X86_64 } else { FOR_AARCH64 };
         if !self.is_host() {
             if !needs.is_installed() && rustix::process::geteuid().is_root() {
@@ -71,26 +71,18 @@ impl Processor {
         Ok(target)
     }
 
-    /// Builds the programs of a server, and returns their directory. They are static, and then run on every Linux. On
-    /// this machine's own processor they may also use its C library, if something is missing. The server embeds the
-    /// browser client.
+    /// Builds the programs of a server, and returns their directory. They are static, so they run on every Linux.
+    /// The server embeds the browser client.
     ///
     /// # Errors
     /// When a tool is missing, or the build fails.
     pub(crate) fn build_server(self) -> Result<PathBuf> {
+        let target = self.provide_tools()?;
         web::build(Profile::Release, &[])?;
         let mut command = cargo();
         command.env("SAMIRA_WEB_FILES", web::files());
         command.args(["build", "--release", "--locked", "--package", "node", "--package", "chat"]);
-        let target = match self.provide_tools() {
-            Ok(target) => target,
-            Err(missing) if self.is_host() => {
-                println!("   the programs will need the C library of this machine: {missing:#}");
-                step("programs", &mut command)?;
-                return Ok(target_dir().join("release"));
-            }
-            Err(missing) => return Err(missing),
-        };
+
         let (tools, name) = (format!("{}-linux", self.name()), target.replace('-', "_"));
         command.env(format!("CC_{name}"), format!("{tools}-musl-gcc"));
         command.env(format!("AR_{name}"), format!("{tools}-gnu-ar"));
