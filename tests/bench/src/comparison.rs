@@ -133,7 +133,12 @@ pub fn svg(results: &[Compared]) -> String {
     let panel = |Compared { load, systems }: &Compared| {
         let bars = systems.iter().enumerate().map(|(index, runs)| {
             let (value, p99_ms) = (runs.median(|row| row.ops_per_s), runs.median(|row| row.p99_ms));
-            Bar { label: runs.system, value, text: format!("{value:.0}/s, p99 {p99_ms:.1} ms"), is_ours: index == 0 }
+            Bar {
+                label: runs.system.into(),
+                value,
+                text: format!("{value:.0}/s, p99 {p99_ms:.1} ms"),
+                is_ours: index == 0,
+            }
         });
         Panel {
             title: format!("{load}: messages of {TEXT_BYTES} bytes, on disk at two of three servers"),

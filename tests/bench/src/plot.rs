@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 const WIDTH: f64 = 720.0;
-const LABEL: f64 = 92.0;
+const LABEL: f64 = 112.0;
 const BAR: f64 = 14.0;
 const GAP: f64 = 8.0;
 const TITLE: f64 = 34.0;
@@ -22,7 +22,7 @@ pub(super) struct Panel {
 }
 
 pub(super) struct Bar {
-    pub(super) label: &'static str,
+    pub(super) label: String,
     pub(super) value: f64,
     /// Text after the end of the bar, with the value in it.
     pub(super) text: String,
@@ -60,7 +60,7 @@ mod tests {
     #[test]
     fn each_panel_has_a_scale_of_its_own() {
         let panel = |values: [f64; 2]| {
-            let bars = values.map(|value| Bar { label: "bar", value, text: String::new(), is_ours: false });
+            let bars = values.map(|value| Bar { label: "bar".into(), value, text: String::new(), is_ours: false });
             Panel { title: String::new(), bars: bars.into() }
         };
         let plot = svg(&[panel([100.0, 200.0]), panel([10.0, 10.0])]);

@@ -7,7 +7,7 @@ use crate::plot::{self, Bar, Panel};
 pub fn svg(rows: &[CodecRow]) -> String {
     let panel = |title: &str, unit: &str, figure: fn(&CodecRow) -> f64| {
         let bars = rows.iter().filter(|row| row.message == MEDIUM).map(|row| Bar {
-            label: row.codec,
+            label: row.codec.into(),
             value: figure(row),
             text: format!("{:.0}", figure(row)),
             is_ours: row.codec.ends_with('2'),

@@ -158,14 +158,13 @@ pub fn quiet() -> Result<Quiet> {
     })
 }
 
-/// Plots the latency of delivery, with a panel for each number of users.
+/// Plots the latency of delivery, with a bar for each system and number of users.
 pub fn svg(days: &[Day]) -> String {
-    let mut panels = BTreeMap::<_, Vec<_>>::new();
-    for day in days {
+    let bar = |day: &Day| {
         let (value, is_ours) = (day.delivery_p99_ms(), day.system == "Samira");
         let text = format!("{value:.0} ms, {:.2} cores", day.usage.server_cores);
-        panels.entry(day.users).or_default().push(Bar { label: day.system, value, text, is_ours });
-    }
-    let panel = |(users, bars)| Panel { title: format!("{users} users: p99 from send to last delivery"), bars };
-    plot::svg(&Vec::from_iter(panels.into_iter().map(panel)))
+        Bar { label: format!("{}, {}", day.system, day.users), value, text, is_ours }
+    };
+    let title = "From send to last delivery, p99, by number of users".into();
+    plot::svg(&[Panel { title, bars: days.iter().map(bar).collect() }])
 }
