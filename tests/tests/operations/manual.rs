@@ -19,7 +19,7 @@ const ELSEWHERE: &[&str] = &[
     "cargo ",
     "SAMIRA_WEB_FILES=",
     // The first runs on a pre-release build. `storage/pre_release.rs` restores such a backup.
-    "node backup samira.backup --with-ca",
+    "node backup samira.backup --passphrase-file FILE --data-dir OLD",
     "node restore samira.backup",
     // These need three machines, which `cluster/joining.rs` has.
     "(umask 077; openssl ",
@@ -51,7 +51,8 @@ impl Page {
     /// Returns the words of a command, after changes of the form "the page's text, the text here". The page must have this
     /// command in a block, or within a sentence.
     fn words(&self, command: &str, changes: &[(&str, &str)]) -> Vec<String> {
-        let is_there = self.blocks().any(|line| line == command) || self.text.contains(&format!("`{command}`"));
+        let is_there = self.blocks().any(|line| line.trim_start_matches("sudo ") == command)
+            || self.text.contains(&format!("`{command}`"));
         assert!(is_there, "docs/operations no longer has {command:?}");
         self.run.borrow_mut().insert(command.to_owned());
         let changed = changes.iter().fold(command.to_owned(), |line, (from, to)| {
