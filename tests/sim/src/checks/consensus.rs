@@ -24,8 +24,9 @@ pub(crate) struct Consensus {
     leaders: BTreeMap<LeaderId, u32>,
     /// For each index, the entry that was applied and the hash of the state after it.
     applied: Vec<(LogId, [u8; 32])>,
-    /// Applied entries that are on a majority only if a learner has become a voter, each with its holders and the last
-    /// index that was logged then. A leader counts a promotion before its log thread has written it.
+    /// Applied entries that are on a majority only if one voter was added or removed, each with its holders and the last
+    /// index that was logged then. A leader counts such a change before its log thread has written it. That is safe,
+    /// because the old and new majorities overlap (Ongaro's dissertation, section 4.1).
     unproven: Vec<(LogId, BTreeSet<u64>, u64)>,
 }
 
@@ -146,11 +147,13 @@ impl Consensus {
         let holders = BTreeSet::from_iter(self.nodes.iter().filter_map(holds));
         let mut unsafe_entry = self.unproven.iter().find(|(_, _, logged)| *logged < id.index).map(|(id, ..)| *id);
         if !self.memberships.values().any(|members| is_majority(&holders, &members.configs)) {
-            let promoted = |members: &Membership| {
-                let with = |learner| BTreeSet::from_iter(members.configs.concat().into_iter().chain([learner]));
-                members.nodes.iter().any(|member| is_majority(&holders, &[Vec::from_iter(with(member.id))]))
+            let is_safe_after_change = |members: &Membership| {
+                let voters = BTreeSet::from_iter(members.configs.concat());
+                let mut changed =
+                    members.nodes.iter().map(|member| Vec::from_iter(&voters ^ &BTreeSet::from([member.id])));
+                changed.any(|voters| is_majority(&holders, &[voters]))
             };
-            match self.entries.keys().next_back().filter(|_| self.memberships.values().any(promoted)) {
+            match self.entries.keys().next_back().filter(|_| self.memberships.values().any(is_safe_after_change)) {
                 Some(logged) => self.unproven.push((id, holders, logged.index)),
                 None => unsafe_entry = Some(id),
             }
