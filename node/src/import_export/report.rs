@@ -173,7 +173,7 @@ impl Imported {
         if self.dry_run {
             return format!("{}\nNothing was changed, because of --dry-run.", self.preview());
         }
-        let mut text = "Nothing was imported again.".to_owned();
+        let mut text = "No account or message was imported again.".to_owned();
         if self.resumed_at_percent != Some(100) {
             text = format!("Imported {}, with {}.", self.counts, self.kept);
             text.extend(self.changes.0.iter().map(|(kind, places)| format!("\n  {kind}: {}", places.len())));

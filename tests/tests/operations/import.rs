@@ -82,7 +82,7 @@ fn export_import_and_export_give_the_same_lines() {
 fn import_reports_damaged_passwords_and_working_webhooks() {
     let cluster = new_cluster();
     let (node, file) = (&cluster.nodes[0], cluster.profile("export.jsonl"));
-    let truncated = "$argon2id$v=19$m=400,t=4,p=1$XxBN1ZsoZSrLjGmG";
+    let truncated = "$argon2id$v=19$m=400,t=4,p=1$XxBN1ZsoZSrLjGmG$ClQSHF9HEPx5qhYc";
     let lines = [
         json!({"type": "samira", "version": 1}),
         json!({"type": "person", "id": 1, "name": "ann", "nickname": "Ann", "created_ms": 1, "password_hash": truncated}),
@@ -96,7 +96,7 @@ fn import_reports_damaged_passwords_and_working_webhooks() {
     assert_eq!(Vec::from_iter(answer["changes"].as_object().unwrap().values()), [&json!(["ann"]), &json!(["Alerts"])]);
     assert_eq!(answer["reset_links"][0]["username"], "ann");
     let again = node.cli(&["import", file.to_str().unwrap(), "--from", "samira", "--yes"]);
-    assert!(String::from_utf8_lossy(&again.stdout).contains("Nothing was imported again"));
+    assert!(String::from_utf8_lossy(&again.stdout).contains("No account or message was imported again"));
 }
 
 #[test]

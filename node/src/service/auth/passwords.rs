@@ -352,7 +352,8 @@ pub(crate) fn parse_hash(hash: &str) -> Option<(Params, Salt, Output)> {
     let is_known = hash.algorithm == Algorithm::Argon2id.ident() && hash.version == Some(Version::V0x13.into());
     // Somebody may have changed the backup from which this hash comes.
     let is_bounded = params.m_cost() <= COST_MAX.0 && params.t_cost() <= COST_MAX.1 && params.p_cost() <= COST_MAX.2;
-    (is_known && is_bounded).then_some((params, hash.salt?, hash.hash?))
+    let output = hash.hash.filter(|output| output.len() == Params::DEFAULT_OUTPUT_LEN)?;
+    (is_known && is_bounded).then_some((params, hash.salt?, output))
 }
 
 /// Whether a stored hash is cheaper to attack than a new one would be.
