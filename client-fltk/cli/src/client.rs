@@ -4,8 +4,8 @@ use std::collections::{BTreeSet, HashMap};
 use std::thread;
 use std::time::Duration;
 
-use client_core::command::Credentials;
-use client_core::command::{Answer, Command, Event, Failure, Ticket};
+use client_core::admin::Page;
+use client_core::command::{Answer, Command, Credentials, Event, Failure, Ticket};
 use client_core::model::{Conversation, Delta, LinkState, Message, Model, Person, Target};
 use client_core::sanitize::for_line;
 use client_native::env::Clock;
@@ -337,7 +337,19 @@ impl Client {
         let is_read = command.as_read().is_some();
         let ticket = self.send(command)?;
         let answer = self.answer(ticket)?;
-        self.warn_if_stale(is_read && self.model.link.stale);
+        self.warn_if_stale(match &answer {
+            Answer::Found { is_local: true, .. } => false,
+            Answer::Found { stale, .. }
+            | Answer::Members { stale, .. }
+            | Answer::People { stale, .. }
+            | Answer::Rooms(Page { stale, .. })
+            | Answer::Accounts(Page { stale, .. })
+            | Answer::Invitations(Page { stale, .. })
+            | Answer::Reports(Page { stale, .. })
+            | Answer::Audit(Page { stale, .. }) => *stale,
+            Answer::Policy(policy) => policy.stale,
+            _ => is_read && self.model.link.stale,
+        });
         Ok(answer)
     }
 

@@ -242,7 +242,7 @@ fn search(mut client: Client, wanted: &Search, out: &mut Output) -> Result<(), C
     };
     let (mut screen, mut left, mut has_warned) = (Screen::new(), wanted.number, false);
     while left > 0 {
-        let Answer::Found { mut hits, before, indexing, is_local, stale } =
+        let Answer::Found { mut hits, before, indexing, is_local, .. } =
             client.ask(Command::read(Request::Search(search.wire())))?
         else {
             return Err(unexpected_answer());
@@ -250,7 +250,6 @@ fn search(mut client: Client, wanted: &Search, out: &mut Output) -> Result<(), C
         if (indexing > 0 || is_local) && !std::mem::replace(&mut has_warned, true) {
             warn(if is_local { strings::FOUND_LOCALLY.to_owned() } else { strings::indexing(&indexing) });
         }
-        client.warn_if_stale(stale && !is_local);
         hits.truncate(left);
         client.fetch_names(&hits.iter().map(|(_, hit)| hit.clone()).collect::<Vec<Message>>());
         hits.iter().for_each(|(conversation, hit)| screen.print(out, &client.model, *conversation, hit, true));

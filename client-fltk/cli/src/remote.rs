@@ -26,7 +26,6 @@ fn paged<'r, T>(
     loop {
         let page = page_of(client.ask(Command::read(query(&all)))?).ok_or_else(unexpected_answer)?;
         let is_last = !page.more || page.items.is_empty();
-        client.warn_if_stale(page.stale);
         all.extend(page.items);
         if is_last || all.len() >= count_max {
             break;
@@ -179,7 +178,6 @@ impl Cluster for Remote<'_> {
             let text = "nothing was changed: no majority answers, so the messages that this deletes cannot be counted";
             return Err(CliError::Unreachable(text.to_owned()));
         }
-        self.client.warn_if_stale(policy.stale);
         Ok(policy)
     }
 

@@ -282,8 +282,7 @@ fn members(client: &mut Client, room: &str, filter: &request::Members<'_>, out: 
     let mut after = 0;
     loop {
         let ask = Command::read(Request::Members(request::Members { conversation, after, ..*filter }));
-        let Answer::Members { members, more, stale, .. } = client.ask(ask)? else { return Ok(()) };
-        client.warn_if_stale(stale);
+        let Answer::Members { members, more, .. } = client.ask(ask)? else { return Ok(()) };
         for member in &members {
             let text = format!("{:<10} {}", json::role(member.role), listed(&member.person));
             out.either(&json::member(conversation, member), &text);
