@@ -359,9 +359,7 @@ pub(crate) fn parse_hash(hash: &str) -> Option<(Params, Salt, Output)> {
 /// Whether a stored hash is cheaper to attack than a new one would be.
 pub(in crate::service) fn is_weak(hash: &str) -> bool {
     let (memory, passes, _) = tunables().password_cost;
-    let parsed = PasswordHash::new(hash).ok().filter(|_| hash.starts_with("$argon2id$"));
-    let params = parsed.and_then(|hash| Params::try_from(&hash).ok());
-    params.is_none_or(|params| params.m_cost().saturating_mul(params.t_cost()) < memory * passes)
+    parse_hash(hash).is_none_or(|(params, ..)| params.m_cost().saturating_mul(params.t_cost()) < memory * passes)
 }
 
 /// Hashes a new password on the calling thread, for a command that runs outside the node. `None` without randomness.
