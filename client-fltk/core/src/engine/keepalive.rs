@@ -93,10 +93,13 @@ mod tests {
 
     #[test]
     fn grace_period_postpones_the_timeout_until_it_ends() {
-        let (mut keepalive, at) = (Keepalive::new(PING_MS), Millis::from_ms);
-        keepalive.handle_login(at(0));
-        assert!(keepalive.poll_ping(at(8_000)) && !keepalive.poll_dead(at(8_000), at(20_000)));
-        assert_eq!(keepalive.poll_timeout(at(20_000)), Some(at(20_000)));
-        assert!(keepalive.poll_dead(at(9_000), at(0)));
+        // The grace period expires, or Retry ends it early.
+        for (now, earliest) in [(20_000, 20_000), (9_000, 0)] {
+            let (mut keepalive, at) = (Keepalive::new(PING_MS), Millis::from_ms);
+            keepalive.handle_login(at(0));
+            assert!(keepalive.poll_ping(at(8_000)) && !keepalive.poll_dead(at(8_000), at(20_000)));
+            assert_eq!(keepalive.poll_timeout(at(20_000)), Some(at(20_000)));
+            assert!(keepalive.poll_dead(at(now), at(earliest)));
+        }
     }
 }
