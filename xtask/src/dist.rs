@@ -56,11 +56,16 @@ pub(crate) fn run_dist(args: &Args) -> Result<()> {
     let has_windows = processor == Processor::X86_64 && args.programs.is_none() && !args.no_windows;
     // The builds are long, so report missing tools first.
     PACKAGING.require()?;
-    if processor == host {
+    if processor == host && args.programs.is_none() {
         DESKTOP.require()?;
     }
     if has_windows {
         MINGW.require()?;
+    }
+    if args.test {
+        CONTAINERS.require()?;
+        BROWSERS.require()?;
+        web::install_packages()?;
     }
     empty_directory(&out)?;
     empty_directory(&stage)?;
@@ -116,9 +121,6 @@ fn write_chat_completions(stage: &Path, processor: Processor) -> Result<()> {
 
 /// Runs `tests/web/packages.js` on the server's package.
 fn test_in_containers(package: &Path) -> Result<()> {
-    CONTAINERS.require()?;
-    BROWSERS.require()?;
-    web::install_packages()?;
     let system = root().join("target/dist/debian");
     // debootstrap deletes its own directory last.
     if !system.exists() || system.join("debootstrap").exists() {

@@ -26,6 +26,9 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
+    if args.test {
+        PODMAN.require().and_then(|()| BROWSERS.require()).and_then(|()| web::install_packages())?;
+    }
     let (processor, dist) = (Processor::host()?, root().join("target/dist"));
     let (programs, out) = (processor.build_server()?, args.out.clone().unwrap_or_else(|| dist.join("image")));
     for directory in ["root/usr/bin", "root/etc/ssl/certs", "state/samira"] {
@@ -34,7 +37,6 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     processor.strip(&programs.join("node"), &out.join("root/usr/bin/samira-node"))?;
     fs::copy(format!("/{CA_BUNDLE}"), out.join("root").join(CA_BUNDLE)).context("install ca-certificates")?;
     if args.test {
-        PODMAN.require().and_then(|()| BROWSERS.require()).and_then(|()| web::install_packages())?;
         step(
             "containers",
             Command::new("node").arg("--test-reporter=spec").args([root().join("tests/web/image.js"), dist]),
