@@ -1,6 +1,6 @@
 //! Answers multicast DNS queries (RFC 6762) for the cluster's `.local` name, and for its service (DNS-SD, RFC 6763).
 //!
-//! Every node answers with the addresses of all members, so the name outlives any of them. For the same reason there is
+//! Every node answers for all members that it reaches, so the name outlives any of them. For the same reason there is
 //! no probing and no goodbye. The responder keeps nothing that it receives, so a flood costs it no memory.
 
 use std::convert::Infallible;
@@ -71,7 +71,7 @@ pub(super) async fn find_members(Announcement { name, own, port, .. }: Announcem
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Announcement {
     pub(super) name: String,
-    /// Addresses of all members.
+    /// Addresses of the reachable members. Avahi passes only one on to programs, so none may be dead.
     pub(super) addresses: Vec<IpAddr>,
     /// Address of this node, on whose interface it listens.
     pub(super) own: IpAddr,

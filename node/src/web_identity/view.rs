@@ -180,18 +180,18 @@ impl View {
         }
     }
 
-    /// The members' addresses to announce under the mDNS name; empty if this node announces nothing.
-    fn announced(&self) -> Vec<IpAddr> {
+    /// The addresses of `members` that the mDNS name can have; empty if this node announces nothing.
+    fn announced<'a>(&self, members: impl Iterator<Item = &'a u64>) -> Vec<IpAddr> {
         if !self.config.mdns {
             return Vec::new();
         }
-        let ips = self.addresses.values().filter_map(|address| literal(address)).map(|address| address.ip());
+        let ips = members.filter_map(|node| literal(&self.addresses[node])).map(|address| address.ip());
         ips.filter(|ip| !ip.is_loopback()).collect::<BTreeSet<_>>().into_iter().collect()
     }
 
     /// `None` if nothing is announced, or if this node's own address is a name.
     pub(super) fn announcement(&self) -> Option<Announcement> {
-        let (addresses, own) = (self.announced(), literal(self.address())?.ip());
+        let (addresses, own) = (self.announced(self.reachable.iter()), literal(self.address())?.ip());
         let attributes = self
             .cluster_ca
             .iter()
@@ -315,7 +315,8 @@ impl View {
 
     /// The URL to print. A shared name comes before an address, because a browser keeps its data per origin.
     fn url(&self) -> String {
-        let is_announced = self.config.url.is_none() && self.ca().is_some() && !self.announced().is_empty();
+        let is_announced =
+            self.config.url.is_none() && self.ca().is_some() && !self.announced(self.addresses.keys()).is_empty();
         let name = self.dns_name().or(is_announced.then_some(&self.local_name));
         let port = match &self.config.url {
             Some(url) if url.starts_with("http:") || !self.config.proxies.is_empty() => return url.clone(),
@@ -385,7 +386,7 @@ mod tests {
     #[test]
     fn loopback_cluster_writes_and_announces_nothing() {
         let view = view(&["127.0.0.1:5555", "127.0.0.1:5556"]);
-        assert!(is_settled(&view) && view.announced().is_empty());
+        assert!(is_settled(&view) && view.announcement().is_none());
         assert_eq!(view.site().url, "http://127.0.0.1:5555");
         assert_eq!(view.site().urls, ["http://127.0.0.1:5555", "http://127.0.0.1:5556"]);
     }
@@ -412,7 +413,6 @@ mod tests {
         commit(&mut view);
         assert_eq!(view.site().url, "https://samira-0123.local:5555");
         assert_eq!(view.site().hosts, ["10.0.0.1", "fd00::2", "samira-0123.local"]);
-        assert_eq!(view.announced().len(), 2);
         view.config.mdns = false;
         assert_eq!(view.site().url, "https://10.0.0.1:5555");
         view.config.url = Some("https://chat.example".into());
@@ -420,6 +420,13 @@ mod tests {
         assert_eq!(view.site().url, "https://chat.example");
         (view.node, view.config.url) = (2, None);
         assert_eq!(view.site().urls, ["https://[fd00::2]:5555", "https://chat.example"]);
+    }
+
+    #[test]
+    fn only_reachable_members_are_announced() {
+        let mut view = view(&["10.0.0.1:5555", "10.0.0.2:5555", "[fd00::3]:5555"]);
+        view.reachable.insert(3);
+        assert_eq!(format!("{:?}", view.announcement().unwrap().addresses), "[10.0.0.1, fd00::3]");
     }
 
     #[test]

@@ -163,14 +163,15 @@ fn resolve(name: &str, own: Ipv4Addr, candidates: &BTreeSet<Ipv4Addr>) -> BTreeS
 
 #[test]
 #[ignore = "namespaces"]
-fn mdns_name_lists_all_members_and_outlives_the_first() {
+fn mdns_name_lists_the_running_members() {
     let Some(lan) = Lan::for_test(4) else { return };
     let cluster = cluster_on(&lan, 3);
     let url = show(&cluster.nodes[2])["url"].as_str().unwrap().to_owned();
     let name = url.strip_prefix("https://").unwrap().strip_suffix(":5555").unwrap();
     let (client, all) = (&lan.machines[3], lan.machines[..3].iter().map(|machine| machine.ip()).collect());
-    for node in &cluster.nodes {
-        wait_until("all addresses under the name", || client.run(|| resolve(name, client.ip(), &all)) == all);
+    for (killed, node) in cluster.nodes.iter().enumerate() {
+        let running = lan.machines[killed..3].iter().map(|machine| machine.ip()).collect();
+        wait_until("their addresses under the name", || client.run(|| resolve(name, client.ip(), &all)) == running);
         node.kill();
     }
 }
