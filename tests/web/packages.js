@@ -60,7 +60,8 @@ test("three blank machines become a cluster", async (t) => {
 
   const root = join(shared, "root.pem");
   const [, link] = welcome.match(/keep it secret:\s+(\S+)/);
-  await writeFile(root, new X509Certificate(Buffer.from(await (await fetch(`http://${first.address}:5555/root.crt`)).arrayBuffer())).toString());
+  const saveRoot = async () => writeFile(root, new X509Certificate(Buffer.from(await (await fetch(`http://${first.address}:5555/root.crt`)).arrayBuffer())).toString());
+  await saveRoot();
   // The rule stands in for multicast DNS.
   const browser = await startBrowser(t, { roots: [root], args: [`--host-resolver-rules=MAP *.local ${first.address}`] });
   const page = await browser.open(link);
@@ -163,6 +164,19 @@ test("three blank machines become a cluster", async (t) => {
     const page = await browser.open(printed.match(/https:..chat.example.org\/#\S+/)[0]);
     await signUp(page, "ann");
     await openConversation(page, "General");
+  });
+
+  await t.test("the name from setup --web-name is in the links, and leads to every server", async (t) => {
+    await Promise.all(machines.map(reinstall));
+    await fails(first.shell("sudo samira-node setup --web-name caht.example.org"), "does not resolve");
+    const printed = await first.shell("sudo samira-node setup --web-name chat.example.org");
+    await fails(first.shell("sudo samira-node setup --web-name other.example.org"), "web rotate");
+    await second.shell(nextLine(printed));
+    await saveRoot();
+    const browser = await startBrowser(t, { roots: [root], args: [`--host-resolver-rules=MAP chat.example.org ${second.address}`] });
+    const page = await browser.open(printed.match(/http:..chat.example.org:5555\S+#\S+/)[0]);
+    await signUp(page, "ann");
+    assert.equal(new URL(page.url()).origin, "https://chat.example.org:5555");
   });
 
   await t.test("servers with one configuration are set up at once, and the timer's service gets their certificate", async () => {

@@ -371,6 +371,9 @@ pub struct SetupArgs {
     /// ACME directory of another CA
     #[arg(long, value_name = "URL", value_parser = https_url, requires = "domain")]
     pub acme_directory: Option<String>,
+    /// DNS name with a record for each server of a new cluster on a LAN, in place of its `.local` name
+    #[arg(long, value_name = "NAME", value_parser = dns_name, conflicts_with_all = ["join", "domain"])]
+    pub web_name: Option<String>,
     /// Name of this server [default: host name]
     #[arg(long)]
     pub name: Option<String>,

@@ -116,7 +116,14 @@ pub fn run(args: &SetupArgs) -> Result<Ready, Failure> {
     if let Some(domain) = &args.domain {
         check_domain(domain, &config).map_err(unchanged)?;
     }
-    let identity = match config.data_dir.join(IDENTITY).exists() {
+    let is_member = config.data_dir.join(IDENTITY).exists();
+    if let Some(name) = new_web_name(args, &config) {
+        let too_late = format!(
+            "the cluster has its web root already. Set `web_name` in {CONFIG}, restart, and run `{NODE} web rotate`"
+        );
+        if is_member { Err(too_late.into()) } else { check_resolves(name) }.map_err(unchanged)?;
+    }
+    let identity = match is_member {
         true => existing(&config, args.join.as_ref()),
         false => check_machine(&config, args.join.as_ref()).and_then(|bound| become_member(&config, bound)),
     };
@@ -245,12 +252,20 @@ fn existing(config: &Config, link: Option<&JoinLink>) -> Result<Identity, Failur
 
 /// Checks what a certificate needs, because a CA allows only a few failures an hour.
 fn check_domain(domain: &str, config: &Config) -> Result<(), Failure> {
-    let unknown = |_| {
-        format!("{domain} does not resolve. Create its DNS record with this machine's public address, and try again")
-    };
-    let found = BTreeSet::from_iter((domain, 0).to_socket_addrs().map_err(unknown)?.map(|at| at.ip().to_string()));
-    done(format_args!("{domain} resolves to {}", Vec::from_iter(found).join(", ")));
+    check_resolves(domain)?;
     if config.web.listen.is_empty() { check_web_ports() } else { Ok(()) }
+}
+
+/// `--web-name`, unless the configuration file has it.
+fn new_web_name<'a>(args: &'a SetupArgs, config: &Config) -> Option<&'a String> {
+    args.web_name.as_ref().filter(|name| !config.web.names.contains(name))
+}
+
+fn check_resolves(name: &str) -> Result<(), Failure> {
+    let unknown = |_| format!("{name} does not resolve. Point its DNS record at this machine, and try again");
+    let found = BTreeSet::from_iter((name, 0).to_socket_addrs().map_err(unknown)?.map(|at| at.ip().to_string()));
+    done(format_args!("{name} resolves to {}", Vec::from_iter(found).join(", ")));
+    Ok(())
 }
 
 fn check_web_ports() -> Result<(), Failure> {
@@ -361,6 +376,7 @@ fn write_config(
         ("advertise", args.advertise.as_deref()),
     ];
     let given = settings.into_iter().filter_map(|(key, value)| Some((key, format!("{:?}", value?))));
+    let given = given.chain(new_web_name(args, config).map(|name| ("web_name", format!("[{name:?}]"))));
     let public = [("web_listen", format!("{WEB_LISTEN:?}")), ("web_mdns", "false".into())];
     let given = given.chain(public.into_iter().filter(|_| is_public && config.web.listen.is_empty()));
     let new =
