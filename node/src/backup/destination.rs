@@ -80,6 +80,12 @@ fn mount_point(path: &Path) -> Option<PathBuf> {
     }
 }
 
+/// Whether no bind mount, such as a container's volume, prevents hard links between two directories of one file system.
+pub(super) fn is_same_mount(a: &Path, b: &Path) -> bool {
+    // rename(2) has the same restriction, and checks it before it refuses to move `..`.
+    !fs::rename(a.join(".."), b.join("..")).is_err_and(|error| error.kind() == io::ErrorKind::CrossesDevices)
+}
+
 /// The highest ancestor of a canonical path that is on the same device.
 fn top_of_device(path: &Path) -> &Path {
     let device = |path: &Path| fs::metadata(path).ok().map(|metadata| metadata.dev());

@@ -221,14 +221,15 @@ impl Inner {
         destination::check(&self.plan.directory, self.disk.data())?;
         destination::make_private_directory(&self.directory)?;
         let passphrase = self.plan.passphrase_file.as_deref().map(sealed::passphrase).transpose()?;
-        // Encrypted copies beside the plain files would protect nothing, and halve the space for them.
-        let plain_files = is_on_data_disk(&self.directory, self.disk.data());
+        let on_data_disk = is_on_data_disk(&self.directory, self.disk.data());
+        // Encrypted copies in place of hard links would protect nothing, and halve the space for files.
+        let plain_files = on_data_disk && destination::is_same_mount(&self.directory, self.disk.data());
         let options =
             Options { passphrase: passphrase.as_deref().map(String::as_str), plain_files, ..Options::default() };
         let file = self.directory.join(format!("{}{ENDING}", stamp(self.clock.unix_ms())));
         let (manifest, keep) = match archive::make(&self.disk, &file, options) {
             // Old backups hold the space of deleted files, so they must go on rotating when uploads have filled the disk.
-            Err(BackupError::NoSpace(_)) if plain_files && !self.superseded(None)?.is_empty() => {
+            Err(BackupError::NoSpace(_)) if on_data_disk && !self.superseded(None)?.is_empty() => {
                 (archive::make(&self.disk, &file, Options { replaces: true, ..options })?, 1)
             }
             made => (made?, self.plan.keep),
