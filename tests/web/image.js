@@ -46,8 +46,19 @@ async function createNetwork(name) {
   await run("sh", ["-ec", `ip link add ${bridge} address 02:00:00:00:00:02 type bridge; ip address add ${gateway}/24 dev ${bridge}; ip link set ${bridge} up`]);
 }
 
+/** Runs a block of the manual, with one replacement. */
+const follow = (block, from, to) => run("sh", ["-ec", MANUAL.match(block)[0].replace(from, to).replaceAll("docker compose", "podman-compose")]);
+
+async function recreate(name, { withoutVolume } = {}) {
+  await podman("rm", "--force", "--time", "0", name);
+  if (withoutVolume) await podman("volume", "rm", name.slice(0, -2));
+  await run("podman-compose", ["up", "-d", "--no-recreate", name.split("_")[1]]);
+  await healthy(name);
+}
+
 test("containers", async (t) => {
   await prepare(t);
+  const names = ["n1", "n2", "n3"].map((name) => `chat_${name}_1`);
 
   await t.test("the image has at most 40 MB", async (t) => {
     const [{ Size }] = JSON.parse(await podman("image", "inspect", "samira:0.1.0"));
@@ -57,9 +68,7 @@ test("containers", async (t) => {
 
   await t.test("Compose serves a browser, and loses nothing when each volume is deleted", async (t) => {
     await createNetwork("chat_default");
-    const [steps] = MANUAL.match(/echo CHAT_HOST[^`]*/);
-    await run("sh", ["-ec", steps.replace("192.168.1.5", ROUTER).replace("docker compose", "podman-compose")]);
-    const names = ["n1", "n2", "n3"].map((name) => `chat_${name}_1`);
+    await follow(/echo CHAT_HOST[^`]*/, "192.168.1.5", ROUTER);
     const root = await waitFor("the balancer", () => fetch(`http://${ROUTER}:5555/root.crt`, { signal: AbortSignal.timeout(1000) }).then((it) => it.ok && it.arrayBuffer(), () => {}));
     for (const name of names) await healthy(name);
     t.diagnostic(`all are healthy ${Date.now() - Date.parse(JSON.parse(await podman("inspect", names[0]))[0].State.StartedAt)} ms after the first start`);
@@ -77,12 +86,7 @@ test("containers", async (t) => {
     const content = randomBytes(20 << 20);
     await writeFile("large", content);
     await bob.chat("send", "room:General", "a large file", "--file", "large");
-    for (const name of names) {
-      await podman("rm", "--force", "--time", "0", name);
-      await podman("volume", "rm", name.slice(0, -2));
-      await run("podman-compose", ["up", "-d", "--no-recreate", name.split("_")[1]]);
-      await healthy(name);
-    }
+    for (const name of names) await recreate(name, { withoutVolume: true });
     assert.ok(content.equals(await readFile((await bob.download("a large file")).path)));
     await bob.download("photo before");
     await converse(page, bob, "after");
@@ -117,13 +121,25 @@ test("containers", async (t) => {
     assert.deepEqual((await node(names[2]).command("web", "show")).warnings, []);
   });
 
-  await t.test("an encrypted backup is restored with a read-only root", async () => {
-    await podman("exec", "chat_n1_1", "samira-node", "backup", "samira.backup", "--passphrase-file=/run/secrets/admin-password");
-    const volumes = ["restored:/var/lib/samira", "chat_n1:/in:ro", `${process.cwd()}/secrets/admin-password:/passphrase`];
-    const container = ["--network=none", "--read-only", "--read-only-tmpfs=false", ...volumes.map((it) => `--volume=${it}`), "samira:0.1.0"];
-    await podman("run", ...container, "restore", "/in/samira.backup", "--passphrase-file=/passphrase", "--yes");
-    await podman("run", "--detach", "--name=restored", ...container);
+  await t.test("a scheduled backup is encrypted and restores the cluster, which still survives a lost volume", async () => {
+    await follow(/openssl.*backup-passphrase[^`]*/, "sudo ", "");
+    await recreate(names[0]);
+    const { file } = await waitFor("a backup", async () => (await node(names[0]).command("status")).backups.newest);
+    assert.equal(await run("sh", ["-c", "find backups -type f -exec cmp --silent --bytes=4096 large {} ';' -print"]), "");
+    await follow(/docker compose down[^`]*/, "/backups/FILE", file);
+    for (const name of names) await healthy(name);
+    await recreate(names[0], { withoutVolume: true });
+    const { members } = await node(names[0]).command("status");
+    assert.deepEqual(members.map(({ address }) => address).sort(), ["n1:5555", "n2:5555", "n3:5555"]);
+    assert.match(await podman("exec", names[0], "samira-node", "export"), /a large file/);
+    assert.deepEqual((await node(names[0]).command("files", "check")).missing, []);
+
+    // A restore needs neither /tmp nor a network, and its server does not keep the loopback address.
+    const volumes = ["restored:/var/lib/samira", "./backups:/backups:ro", "./secrets/backup-passphrase:/passphrase"];
+    const container = ["--read-only", "--read-only-tmpfs=false", ...volumes.map((it) => `--volume=${it}`), "samira:0.1.0"];
+    await podman("run", "--network=none", ...container, "restore", file, "--passphrase-file=/passphrase", "--yes");
+    await podman("run", "--detach", "--name=restored", "--network=pods", ...container);
     await healthy("restored");
-    assert.match(await podman("exec", "restored", "samira-node", "export"), /a large file/);
+    assert.match((await node("restored").command("status")).address, /^10\./);
   });
 });

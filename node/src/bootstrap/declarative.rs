@@ -14,6 +14,7 @@ use super::{BootstrapError, JOIN_RETRY_INTERVAL, JoiningNode, Progress, about, b
 use crate::cluster::identity::{DataDir, Identity, IdentityError, Names};
 use crate::config::resolved::Config;
 use crate::env::Entropy;
+use crate::host::literal;
 use crate::quic::discovery;
 use crate::quic::join_client::JoinError;
 use crate::trust::ca;
@@ -133,6 +134,21 @@ impl EmptyNode<'_> {
     }
 }
 
+/// The `NAME:PORT` in `--peers` that means this server, for one that a restore has created. Only a member with its
+/// listed address is replaced when it loses its data. This may block on DNS.
+pub(super) fn listed_name(config: &Config, listen: SocketAddr) -> Option<String> {
+    config.cluster_secret_file.as_ref()?;
+    let port = format!(":{}", listen.port());
+    let names = config.peers.iter().filter(|peer| literal(peer).is_none()).filter_map(|peer| peer.strip_suffix(&port));
+    let the_only = |is_own: &dyn Fn(&str) -> bool| match Vec::from_iter(names.clone().filter(|name| is_own(name)))[..] {
+        [name] => Some(format!("{name}{port}")),
+        _ => None,
+    };
+    // The name of a new pod does not resolve yet.
+    the_only(&|name| name.split('.').next() == Some(&config.name))
+        .or_else(|| the_only(&|name| UdpSocket::bind((name, 0)).is_ok()))
+}
+
 /// The sorted addresses with which this node may bootstrap; none if it may only join.
 fn expected_peers(config: &Config) -> Vec<String> {
     let may_bootstrap = config.bootstrap_with_peers && config.expect_cluster.is_none();
@@ -181,9 +197,11 @@ fn decide(config: &Config, poll: &Poll<'_>, own: &PeerState) -> Result<(Action, 
     match own_list.first() {
         Some(first) if listed.as_ref() == Some(first) => Ok((Action::Bootstrap, listed)),
         Some(first) => Err(format!("all servers are new, and {first} creates the cluster")),
-        None => {
-            Err("none has data; to create a cluster, start all with --bootstrap-expect and no --expect-cluster".into())
-        }
+        None => Err(
+            "none has data; restore a backup on one, or to create a cluster, start all with --bootstrap-expect and \
+                     no --expect-cluster"
+                .into(),
+        ),
     }
 }
 
@@ -209,6 +227,24 @@ mod tests {
         decide(&config, &peers.iter().zip(states.chars().map(state)).collect(), &state('0').unwrap())
             .ok()
             .map(|it| it.0)
+    }
+
+    #[test]
+    fn restored_node_takes_the_only_listed_name_that_is_its_own() {
+        for (peers, expected) in [
+            (["a.invalid:7", "b.invalid:7"], Some("b.invalid:7")),
+            (["localhost:6", "localhost:7"], Some("localhost:7")),
+            (["localhost:7", "LOCALHOST:7"], None),
+            (["127.0.0.1:7", "b.invalid:8"], None),
+        ] {
+            let config = Config {
+                name: "b".into(),
+                peers: peers.map(String::from).into(),
+                cluster_secret_file: Some("secret".into()),
+                ..Config::resolve(Default::default()).unwrap()
+            };
+            assert_eq!(listed_name(&config, ([0, 0, 0, 0], 7).into()).as_deref(), expected, "{peers:?}");
+        }
     }
 
     #[test]
