@@ -523,7 +523,7 @@ pub(super) const DISK_HANGS: &str = "a write to state.db has been stalled for se
 
 fn how_to_start(directory: &Path) -> String {
     match crate::os::service::runs_in(directory) {
-        true => format!("`sudo systemctl start samira` starts the service, and `{NODE} setup` installs it"),
+        true => format!("on a new machine run `sudo {NODE} setup`, and otherwise `sudo systemctl start samira`"),
         false => "start one, or pass its --data-dir".into(),
     }
 }

@@ -280,7 +280,11 @@ fn redundancy(cluster: &Members) -> Result<String, String> {
             "{} run on one machine ({machine}), so its failure stops all writes. Give each voter its own machine",
             names.join(" and ")
         )),
-        None => Ok(format!("{} voters run on {} machines", voters.len(), machines.len())),
+        None => Ok(format!(
+            "{} voters at {} addresses. Containers and virtual machines on one host still fail together",
+            voters.len(),
+            machines.len()
+        )),
     }
 }
 

@@ -461,7 +461,8 @@ impl RunningNode {
         let wanted = std::io::stdout().is_terminal();
         let join_code = if wanted { self.new_code(None).await.ok().map(|new| new.code) } else { None };
         let welcome = welcome.filter(|_| wanted);
-        let needs_administrator = welcome.is_none() && self.needs_administrator().await;
+        let needs_administrator =
+            welcome.is_none() && self.consensus.apply.publish().await && self.needs_administrator().await;
         let members = leadership.members();
         let (role, term) = leadership.role();
         let leader = leadership.leader().and_then(|id| members.iter().find(|(member, _)| member.id == id));
