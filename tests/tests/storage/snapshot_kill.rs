@@ -174,6 +174,28 @@ fn full_disk_only_delays_a_snapshot_install() {
     finish(&cluster);
 }
 
+/// The installation outlasts both the timeout of an append and the leader's log.
+#[test]
+fn slow_install_under_load_needs_only_one_snapshot() {
+    let mut cluster = long_history();
+    let mut writer = Client::logged_in(cluster.nodes[0].address(), Codec::Json, "scribe").unwrap();
+    let chat = writer.start_chat("scribe", "reader").unwrap();
+    let (cluster, node, disk, invitation) = joiner(&mut cluster);
+    let snapshots = || cluster.nodes[0].printed().matches("sending a snapshot").count();
+    disk.set("state.db write 300 slow:7000");
+    let ready = node.spawn(Some(&invitation));
+    wait_until("a snapshot", || snapshots() > 0);
+    wait_until("it to vote", || {
+        for _ in 0..4 {
+            writer.send(&chat, "scribe", "meanwhile").unwrap();
+        }
+        cluster.nodes[0].members().iter().all(|member| member["voter"] == true)
+    });
+    assert_eq!(snapshots(), 1);
+    node.wait_ready(&ready);
+    finish(cluster);
+}
+
 #[test]
 fn deleted_text_is_erased_from_all_files_after_log_purge() {
     let cluster = Cluster::start_prepared(1, |node| node.env.push(short_log(LOG_ENTRIES)));

@@ -304,7 +304,8 @@ impl Peer {
         outcome.unwrap_or(Err(if sent { CallError::TimedOut } else { CallError::Unreachable }))
     }
 
-    /// Sends a request with `content` behind it, and waits for the answer. No step may take longer than `stall`.
+    /// Sends a request with `content` behind it, and waits for the answer. No step may take longer than `stall`,
+    /// except that the peer has `processing` more for its answer.
     ///
     /// # Errors
     /// See [`CallError`].
@@ -313,6 +314,7 @@ impl Peer {
         request: &PeerRequest<'_>,
         mut content: impl std::io::Read,
         stall: Duration,
+        processing: Duration,
     ) -> Result<PeerReply, CallError> {
         let opened = tokio::time::timeout(stall, self.open(Lane::Snapshot)).await;
         let (Requests(mut send), mut replies) = opened.map_err(|_| CallError::Unreachable)??;
@@ -326,7 +328,7 @@ impl Peer {
             let read = content.read(&mut chunk)?;
             chunk.truncate(read);
         }
-        Ok(tokio::time::timeout(stall, replies.next()).await.map_err(|_| CallError::TimedOut)??)
+        Ok(tokio::time::timeout(stall + processing, replies.next()).await.map_err(|_| CallError::TimedOut)??)
     }
 
     /// Waits for a link, and returns a stream that belongs to the caller alone.

@@ -420,6 +420,7 @@ impl Consensus {
             durable_end: log.durable_end(),
             log: log.clone(),
             time: time.clone(),
+            transfers: Arc::new(adapter::transfers::Transfers::new(clock, fault_latch.clone())),
         };
 
         let server = Arc::new(PeerServer::new(parts.secret_file));
@@ -434,7 +435,7 @@ impl Consensus {
         )?;
         peers.set_reached_before(data.reached());
         let contact = LeaderContact::new(clock);
-        let network = Network { clock, peers: peers.clone(), log: log.clone() };
+        let network = Network { clock, peers: peers.clone(), log: log.clone(), transfers: machine.transfers.clone() };
         let me = Member { id: identity.node, address: identity.address.clone(), name: identity.name.clone() };
         let raft = start_raft(identity, &me, network, &log, machine).await?;
         data.begun(identity)?;

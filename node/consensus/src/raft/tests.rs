@@ -25,6 +25,7 @@ impl StoreBuilder<TypeConfig, RaftLog, ChatStateMachine, tempfile::TempDir> for 
         let log = RaftLog::open(open_log(&directory.path().join("log.db"), fault_latch.clone()), clock).unwrap();
         let path = directory.path().join("state.db");
         let machine = ChatStateMachine {
+            transfers: Arc::new(super::adapter::transfers::Transfers::new(clock, fault_latch.clone())),
             apply: ApplyThread::start(StateDb::open(&path).unwrap(), fault_latch.clone(), clock).unwrap(),
             builder: SnapshotBuilder::new(Arc::new(StateFiles::open(&path, fault_latch).unwrap())),
             applied: Arc::default(),

@@ -6,6 +6,7 @@ pub mod log_storage;
 pub(super) mod network;
 pub mod snapshot;
 pub mod state_machine;
+pub(super) mod transfers;
 pub mod types;
 
 /// openraft on this node.

@@ -26,6 +26,7 @@ use wire::replication::rpc::{AppendOutcome, Heartbeat, PeerReply, PeerRequest};
 use super::commit_notification::CommitNotifications;
 use super::log_storage::RaftLog;
 use super::snapshot::{Snapshot, SnapshotContent, header_of};
+use super::transfers::Transfers;
 use super::types::{LogId, Peer as Node, TypeConfig, Vote, entry_out, log_id_in, log_id_out, vote_in, vote_out};
 use crate::quic::endpoint::Peers;
 use crate::quic::peer::{Lane, Peer, Replies, Requests};
@@ -60,9 +61,11 @@ const SNAPSHOT_BACKOFF_MIN: Duration = Duration::from_secs(1);
 /// Maximum snapshot backoff. A snapshot costs a pass over the whole state, and only an operator can free disk space.
 const SNAPSHOT_BACKOFF_MAX: Duration = Duration::from_secs(16);
 
-/// Time without progress after which a snapshot transfer is abandoned. The receiver is silent while it verifies and
-/// installs the snapshot, which takes seconds per gigabyte.
+/// Time without progress after which a snapshot transfer is abandoned.
 const SNAPSHOT_STALL: Duration = Duration::from_secs(60);
+
+/// Slowest rate at which a receiver verifies and installs a snapshot, in bytes per second. It is silent meanwhile.
+const INSTALL_BYTES_PER_S_MIN: u64 = 1 << 20;
 
 type Append = AppendEntriesRequest<TypeConfig>;
 type Answer = Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>;
@@ -85,6 +88,7 @@ pub(in crate::raft) struct Network {
     pub(in crate::raft) clock: Clock,
     pub(in crate::raft) peers: Arc<Peers>,
     pub(in crate::raft) log: RaftLog,
+    pub(in crate::raft) transfers: Arc<Transfers>,
 }
 
 impl RaftNetworkFactory<TypeConfig> for Network {
@@ -96,6 +100,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
             clock: self.clock,
             peer,
             log,
+            transfers: self.transfers.clone(),
             is_for_heartbeats: false,
             bytes_per_ms: BYTES_PER_MS_START.into(),
             snapshot_backoff: SNAPSHOT_BACKOFF_MIN,
@@ -113,6 +118,7 @@ pub(in crate::raft) struct Link {
     clock: Clock,
     peer: Arc<Peer>,
     log: RaftLog,
+    transfers: Arc<Transfers>,
     is_for_heartbeats: bool,
     /// Rate for which the timeout of an append allows. Each timeout halves it, so that a slower link makes progress too.
     bytes_per_ms: AtomicU64,
@@ -229,6 +235,10 @@ impl Link {
         let transfer = Duration::from_millis(sent.bytes as u64 / bytes_per_ms);
         let time = APPEND_TIMEOUT + 3 * self.peer.round_trip() + 2 * self.peer_fsync() + transfer;
         let Ok(reply) = timeout(time, replies.next()).await else {
+            // Commit notifications go on during a transfer, and wait for the installation. A redial would abort it.
+            if self.transfers.is_sending_to(self.peer.id()) {
+                return Err(failed("the peer is installing a snapshot").into());
+            }
             tracing::info!(peer = format_args!("{:016x}", self.peer.id()), sent.bytes, "an append has stalled");
             self.bytes_per_ms.store(bytes_per_ms.div_ceil(2), Relaxed);
             // A connection can live on while its streams are stuck.
@@ -257,11 +267,16 @@ impl Link {
     }
 
     async fn send_snapshot(&self, vote: Vote, content: SnapshotContent) -> Result<PeerReply, Unreachable<TypeConfig>> {
+        let _transfer = self.transfers.begin(self.peer.id());
         let file = tokio::task::spawn_blocking(move || content.into_file()).await.map_err(failed)?.map_err(failed)?;
         tracing::info!(peer = format_args!("{:016x}", self.peer.id()), bytes = file.bytes(), "sending a snapshot");
         // The file may be newer than the snapshot that openraft asked for, so it has its own header.
         let request = PeerRequest::Snapshot { vote: vote_out(&vote), header: header_of(&file) };
-        self.peer.call_with_content(&request, file.open().map_err(failed)?, SNAPSHOT_STALL).await.map_err(failed)
+        let install = Duration::from_secs(file.bytes() / INSTALL_BYTES_PER_S_MIN);
+        self.peer
+            .call_with_content(&request, file.open().map_err(failed)?, SNAPSHOT_STALL, install)
+            .await
+            .map_err(failed)
     }
 }
 

@@ -15,6 +15,7 @@ use wire::replication::decode_prefix;
 use super::job::ask;
 use super::log_storage::RaftLog;
 use super::snapshot::{Meta, Snapshot, SnapshotBuilder, SnapshotContent};
+use super::transfers::Transfers;
 use super::types::{Applied, LogId, StoredMembership, TypeConfig, log_id_in, log_id_out, stored_membership_in};
 
 /// The chat state as openraft sees it.
@@ -29,6 +30,7 @@ pub struct ChatStateMachine {
     pub(in crate::raft) log: RaftLog,
     /// Receives the times in the entries.
     pub(in crate::raft) time: LogTime,
+    pub(in crate::raft) transfers: Arc<Transfers>,
 }
 
 impl ChatStateMachine {
@@ -82,6 +84,10 @@ impl RaftStateMachine<TypeConfig> for ChatStateMachine {
                 }
             }
         }
+    }
+
+    async fn try_create_snapshot_builder(&mut self, force: bool) -> Option<Self::SnapshotBuilder> {
+        if force || !self.transfers.defers_compaction() { Some(self.get_snapshot_builder().await) } else { None }
     }
 
     async fn get_snapshot_builder(&mut self) -> Self::SnapshotBuilder {

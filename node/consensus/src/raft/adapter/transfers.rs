@@ -1,0 +1,118 @@
+//! Tracks outgoing snapshots, so that the log outlasts them.
+//!
+//! openraft purges the log during a transfer. Under load, a slow receiver would then find the entries after its snapshot
+//! gone, and need one snapshot after another.
+
+use std::sync::{Mutex, MutexGuard};
+use std::time::Duration;
+
+use node_base::env::Clock;
+use node_storage::fault::FaultLatch;
+use tokio::time::Instant;
+
+/// Longest deferral of log compaction. The log holds deleted text, which must be erased within a day.
+const DEFERRAL_MAX: Duration = Duration::from_secs(60 * 60);
+
+/// The snapshots that this node is sending, each until its receiver has installed it.
+#[derive(Debug)]
+pub(in crate::raft) struct Transfers {
+    clock: Clock,
+    fault_latch: FaultLatch,
+    state: Mutex<State>,
+}
+
+#[derive(Debug)]
+struct State {
+    receivers: Vec<u64>,
+    /// Since when the log has been needed without a break.
+    needed_since: Instant,
+    /// A receiver gets as long to catch up as its transfer took.
+    catch_up_until: Instant,
+}
+
+impl State {
+    fn new(now: Instant) -> Self {
+        State { receivers: Vec::new(), needed_since: now, catch_up_until: now }
+    }
+
+    fn begin(&mut self, peer: u64, now: Instant) {
+        if !self.needs_log(now) {
+            self.needed_since = now;
+        }
+        self.receivers.push(peer);
+    }
+
+    fn end(&mut self, peer: u64, began: Instant, now: Instant) {
+        // A cancelled transfer may overlap with the next one to the same peer.
+        let at = self.receivers.iter().position(|&it| it == peer).expect("`begin` has added it");
+        self.receivers.swap_remove(at);
+        self.catch_up_until = self.catch_up_until.max(now + (now - began));
+    }
+
+    fn defers(&self, now: Instant) -> bool {
+        self.needs_log(now) && now < self.needed_since + DEFERRAL_MAX
+    }
+
+    fn needs_log(&self, now: Instant) -> bool {
+        !self.receivers.is_empty() || now < self.catch_up_until
+    }
+}
+
+impl Transfers {
+    pub(in crate::raft) fn new(clock: Clock, fault_latch: FaultLatch) -> Self {
+        Transfers { clock, fault_latch, state: Mutex::new(State::new(clock.now())) }
+    }
+
+    /// Records a transfer to `peer`, until the result is dropped.
+    pub(super) fn begin(&self, peer: u64) -> Transfer<'_> {
+        let began = self.clock.now();
+        self.state().begin(peer, began);
+        Transfer { all: self, peer, began }
+    }
+
+    pub(super) fn is_sending_to(&self, peer: u64) -> bool {
+        self.state().receivers.contains(&peer)
+    }
+
+    pub(super) fn defers_compaction(&self) -> bool {
+        self.state().defers(self.clock.now()) && !self.fault_latch.is_disk_low()
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().expect("nobody panics while holding this lock")
+    }
+}
+
+pub(super) struct Transfer<'a> {
+    all: &'a Transfers,
+    peer: u64,
+    began: Instant,
+}
+
+impl Drop for Transfer<'_> {
+    fn drop(&mut self) {
+        self.all.state().end(self.peer, self.began, self.all.clock.now());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn compaction_waits_for_transfer_and_catch_up_but_not_for_ever() {
+        let start = Clock::system().now();
+        let (mut state, minute) = (State::new(start), |count: u64| start + Duration::from_secs(60 * count));
+        assert!(!state.defers(start));
+        state.begin(7, start);
+        assert!(state.defers(minute(10)));
+        state.end(7, start, minute(10));
+        assert!(state.defers(minute(19)) && !state.defers(minute(20)));
+
+        // A retry does not extend the hour.
+        state.begin(7, minute(100));
+        state.end(7, minute(100), minute(150));
+        state.begin(7, minute(151));
+        assert!(state.defers(minute(159)) && !state.defers(minute(160)));
+    }
+}
