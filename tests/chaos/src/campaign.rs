@@ -403,6 +403,8 @@ impl Campaign<'_> {
                 node.thaw();
             }
             self.workload.stop();
+            // A follower that is killed before it has applied the last entries would seem to have lost them.
+            found.guard(|| self.cluster.settle());
         }
         let (term, snapshots) = (self.cluster.term(), self.snapshots_sent());
         drop(self.watch);
