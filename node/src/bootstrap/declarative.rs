@@ -199,7 +199,7 @@ fn decide(config: &Config, poll: &Poll<'_>, own: &PeerState) -> Result<(Action, 
         Some(first) => Err(format!("all servers are new, and {first} creates the cluster")),
         None => Err(
             "none has data; restore a backup on one, or to create a cluster, start all with --bootstrap-expect and \
-                     no --expect-cluster"
+             no --expect-cluster"
                 .into(),
         ),
     }

@@ -138,7 +138,7 @@ fn ops_match_the_goldens() {
                 old_hash: HASH,
                 new_hash: [0xcd; 32],
                 incarnation_hash: Some([0x12; 32]),
-                family_hash: [0xef; 32],
+                family_hash: [0xef; 32], was_valid: true,
             },
             revoke: RevokeDevice { device: DEVICE },
             send: SendMessage::plain(Recipient::Chat(Chat::Id(9)), "hello"),

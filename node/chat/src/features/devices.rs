@@ -12,9 +12,9 @@
 //! digest of that prefix is stored as the token *family*. So an invalid token of the family is known to be retired,
 //! whatever its age. The stored ones are still needed for tokens without a family, from a pre-release backup.
 //!
-//! The one exception is a request that was delayed in transit while its sender moved on. It carries the *incarnation*
-//! of the client process that received the newest token: a random number that a process picks at start-up and never
-//! writes to disk. Such a request is refused without a logout.
+//! The exception is a request that was delayed while its sender moved on, which is refused without a logout. If a node
+//! has delayed it, its token was still valid on arrival. If the network has, it carries the *incarnation* of the client
+//! process that received the newest token: a random number that a process picks at start-up and never writes to disk.
 
 use serde::{Deserialize, Serialize};
 use wire::limits::{DEVICE_NAME_BYTES_MAX, DEVICES_PER_USER_MAX};
@@ -162,6 +162,8 @@ pub struct ResumeDevice {
     pub incarnation_hash: Option<[u8; 32]>,
     /// Digest of the device id and the prefix that the token shares with its successors.
     pub family_hash: [u8; 32],
+    /// Whether the token was still valid when the proposing node checked it, after a read barrier.
+    pub was_valid: bool,
 }
 
 impl Op for ResumeDevice {
@@ -178,7 +180,8 @@ impl Op for ResumeDevice {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        let ResumeDevice { device, ref old_hash, ref new_hash, ref incarnation_hash, ref family_hash } = *self;
+        let ResumeDevice { device, ref old_hash, ref new_hash, ref incarnation_hash, ref family_hash, was_valid } =
+            *self;
         let incarnation = incarnation_hash.as_ref();
         let user = match state.device(device)? {
             Some(found) if found.live => found.user,
@@ -203,7 +206,7 @@ impl Op for ResumeDevice {
             None => return Err(Rejection::Refused(Refusal::TokenUnknown)),
         };
         if presented == TokenRole::Retired {
-            if is_same_process {
+            if is_same_process || was_valid {
                 return Err(Rejection::Refused(Refusal::Superseded));
             }
             log_out(state, at, user, device, Revocation::TokenReused)?;

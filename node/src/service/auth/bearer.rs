@@ -101,15 +101,17 @@ fn family_hash(device: u64, token: &Token) -> [u8; 32] {
     digest.chain_update(&token.0[..FAMILY_BYTES]).finalize().into()
 }
 
-/// The op that rotates the token `old` to the one with `new_hash`.
+/// The op that rotates the token `old`, which was found to have `status`, to the one with `new_hash`.
 pub(in crate::service) fn resume_op(
     device: u64,
     old: &Token,
     new_hash: [u8; 32],
     incarnation_hash: Option<[u8; 32]>,
+    status: TokenStatus,
 ) -> EncodedOp {
     let (old_hash, family_hash) = (token_hash(old), family_hash(device, old));
-    EncodedOp::new(&ResumeDevice { device, old_hash, new_hash, incarnation_hash, family_hash })
+    let was_valid = matches!(status, TokenStatus::Valid { .. });
+    EncodedOp::new(&ResumeDevice { device, old_hash, new_hash, incarnation_hash, family_hash, was_valid })
 }
 
 /// Result of checking a token that a client has sent.
@@ -253,7 +255,8 @@ pub(crate) async fn verify<C: Cluster>(
 async fn revoke_on_token_reuse<C: Cluster>(backend: &Backend<C>, Bearer { device, token }: Bearer) {
     // The op needs a successor, but apply never issues it for a used token.
     let new_hash = Sha256::digest(token_hash(&token)).into();
-    let logged_out = backend.write(Auth::Anonymous, &resume_op(device, &token, new_hash, None)).await;
+    let logged_out =
+        backend.write(Auth::Anonymous, &resume_op(device, &token, new_hash, None, TokenStatus::Replaced)).await;
     tracing::warn!(device = format_args!("{device:x}"), ?logged_out, "token reuse detected");
 }
 

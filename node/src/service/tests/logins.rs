@@ -173,3 +173,27 @@ async fn resumes_are_rate_limited_without_hiding_token_reuse() {
     assert_eq!(server.proposals(), before);
     assert_eq!(code(&server.resume_on_new_connection(&first).await), 103);
 }
+
+/// A node that was frozen or cut off retries its proposals later, when the client may have restarted.
+#[tokio::test]
+async fn resume_that_is_committed_late_is_not_token_reuse() {
+    let mut server = Server::start().await;
+    let first = server.token_of_new_account("alice").await;
+    let (abandoned, before) = (server.greet(Codec::Json2).await, server.proposals());
+    server.hold();
+    server.send_frames(abandoned, &[json!({"id": 1, "resume": first})]).await;
+    while server.proposals() == before {
+        tokio::task::yield_now().await;
+    }
+    let delayed = server.with(|inner| inner.held.take());
+
+    let mut token = first.clone();
+    for _ in 0..2 {
+        token["token"] = server.resume_on_new_connection(&token).await["session"]["token"].take();
+    }
+    server.with(|inner| inner.held = delayed);
+    server.release();
+    assert_eq!(code(&server.frame(abandoned).await), 2);
+    assert_eq!(server.resume_on_new_connection(&token).await["session"]["username"], "alice");
+    assert_eq!(code(&server.resume_on_new_connection(&first).await), 103, "a thief who retries is detected");
+}

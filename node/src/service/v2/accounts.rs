@@ -286,7 +286,7 @@ async fn resume<C: Cluster>(
     let mut token = new_token(backend.entropy)?;
     token.0[..FAMILY_BYTES].copy_from_slice(&old.0[..FAMILY_BYTES]);
     let incarnation = (incarnation != 0).then(|| incarnation_hash(device, incarnation));
-    match backend.write(Auth::Anonymous, &resume_op(device, &old, token_hash(&token), incarnation)).await? {
+    match backend.write(Auth::Anonymous, &resume_op(device, &old, token_hash(&token), incarnation, status)).await? {
         Outcome::Resumed { user } => Ok(Authenticated { user, device, token: Some(token), stale: false }),
         // It was logged out since the check above, which finds the reason at the next attempt.
         Outcome::Refused(Refusal::DeviceGone) => Err(Rejection::unconfirmed("this token is valid")),
