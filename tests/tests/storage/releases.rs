@@ -129,6 +129,7 @@ impl Release {
         self.check_contents();
         self.check_import_keys();
         self.chat("dee", &format!("--connect {} signup dee", self.invitation()));
+        self.check_outbox_is_sent();
         self.cluster.finish();
     }
 }
