@@ -110,8 +110,7 @@ pub(super) fn is_starting(reason: &ConnectionError) -> bool {
 }
 
 /// Error for a server that does not speak the peer protocol. A joining node answers only probes until it is admitted.
-pub(super) const NOT_A_MEMBER_YET: &str =
-    "that server has not joined a cluster yet, or runs an incompatible (pre-release) build";
+pub(super) const NOT_A_MEMBER_YET: &str = "that server has not joined a cluster yet (if it has, compare the versions)";
 
 /// Whether ALPN negotiation failed. The other side then has a different role (joining node or member) than expected, or
 /// another version of the protocol.

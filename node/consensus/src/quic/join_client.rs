@@ -13,7 +13,7 @@ use rustls::pki_types::CertificateDer;
 use wire::limits::PEER_FRAME_BYTES_MAX;
 use wire::replication::join::{CaCertificates, JoinReply, JoinRequest, KnownPeers};
 
-use super::connection::{client_config, close_when_silent, explain_connect_error, is_alpn_mismatch};
+use super::connection::{NOT_A_MEMBER_YET, client_config, close_when_silent, explain_connect_error, is_alpn_mismatch};
 use super::dial;
 use super::frame::{encode_frame, read_message, write_frame};
 use crate::trust::certificate;
@@ -174,10 +174,7 @@ fn unreached(error: ConnectionError) -> String {
         ConnectionError::TimedOut => {
             "no answer over UDP; check that the server is running and that no firewall blocks UDP".to_owned()
         }
-        // A joining node answers only the probes of members.
-        error if is_alpn_mismatch(&error) => {
-            "that server has not joined a cluster yet, or runs an incompatible (pre-release) build".to_owned()
-        }
+        error if is_alpn_mismatch(&error) => NOT_A_MEMBER_YET.to_owned(),
         error => error.to_string(),
     }
 }
