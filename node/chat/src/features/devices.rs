@@ -13,8 +13,9 @@
 //! whatever its age. The stored ones are still needed for tokens without a family, from a pre-release backup.
 //!
 //! The exception is a request that was delayed while its sender moved on, which is refused without a logout. If a node
-//! has delayed it, its token was still valid on arrival. If the network has, it carries the *incarnation* of the client
-//! process that received the newest token: a random number that a process picks at start-up and never writes to disk.
+//! has delayed it, the ranks of the tokens show what has changed since that node checked it. If the network has, it carries
+//! the *incarnation* of the client process that received the newest token: a random number that a process picks at start-up
+//! and never writes to disk.
 
 use serde::{Deserialize, Serialize};
 use wire::limits::{DEVICE_NAME_BYTES_MAX, DEVICES_PER_USER_MAX};
@@ -162,8 +163,8 @@ pub struct ResumeDevice {
     pub incarnation_hash: Option<[u8; 32]>,
     /// Digest of the device id and the prefix that the token shares with its successors.
     pub family_hash: [u8; 32],
-    /// Whether the token was still valid when the proposing node checked it, after a read barrier.
-    pub was_valid: bool,
+    /// Highest [`Token::rank`] of the device when the proposing node checked the token, after a read barrier.
+    pub checked_rank: u64,
 }
 
 impl Op for ResumeDevice {
@@ -180,7 +181,7 @@ impl Op for ResumeDevice {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        let ResumeDevice { device, ref old_hash, ref new_hash, ref incarnation_hash, ref family_hash, was_valid } =
+        let ResumeDevice { device, ref old_hash, ref new_hash, ref incarnation_hash, ref family_hash, checked_rank } =
             *self;
         let incarnation = incarnation_hash.as_ref();
         let user = match state.device(device)? {
@@ -199,18 +200,27 @@ impl Op for ResumeDevice {
         let is_known_family = family == Some(TokenRole::Family);
         let is_same_process =
             incarnation.is_some_and(|incarnation| incarnations.iter().any(|known| known.hash == *incarnation));
-        let presented = match tokens.iter().find(|token| token.hash == *old_hash) {
-            Some(token) => token.role,
+        let has_changed_since_check = |token: &Token| token.rank > checked_rank;
+        let (presented, is_late) = match tokens.iter().find(|token| token.hash == *old_hash) {
+            Some(token) => (token.role, has_changed_since_check(token)),
             // After a rollback the owner's token is newer than this state. Retrying it would never succeed.
-            None if is_known_family && !is_same_process => TokenRole::Retired,
+            None if is_known_family && !is_same_process => {
+                (TokenRole::Retired, tokens.first().is_some_and(has_changed_since_check))
+            }
             None => return Err(Rejection::Refused(Refusal::TokenUnknown)),
         };
         if presented == TokenRole::Retired {
-            if is_same_process || was_valid {
+            if is_same_process || is_late {
                 return Err(Rejection::Refused(Refusal::Superseded));
             }
             log_out(state, at, user, device, Revocation::TokenReused)?;
             return Err(Rejection::Refused(Refusal::TokenReused));
+        }
+        // The client may hold that successor, from a later request.
+        if presented == TokenRole::Current
+            && successor_to_evict(&mut tokens).is_some_and(|it| has_changed_since_check(it))
+        {
+            return Err(Rejection::Refused(Refusal::Superseded));
         }
         refuse_known_token(state, Some(new_hash))?;
         rotate(state, device, tokens, (old_hash, presented), new_hash)?;
@@ -231,6 +241,11 @@ impl Op for ResumeDevice {
     fn is_retry_of<R: Rows>(&self, _: &R, _: u64, _: &Outcome) -> Result<bool, R::Error> {
         Ok(false)
     }
+}
+
+/// The oldest pending token, if there is no room for another.
+fn successor_to_evict(tokens: &mut [Token]) -> Option<&mut Token> {
+    tokens.iter_mut().filter(|token| token.role == TokenRole::Pending).nth_back(PENDING_TOKENS_MAX - 1)
 }
 
 /// Changes the roles of a device's `tokens` after the valid token `old_hash` was presented, and adds its successor.
@@ -255,13 +270,8 @@ fn rotate<S: State>(
                 set(state, token, TokenRole::Retired)?;
             }
         }
-    } else {
-        let pending = tokens.iter().filter(|token| token.role == TokenRole::Pending).count();
-        if pending >= PENDING_TOKENS_MAX
-            && let Some(oldest) = tokens.iter_mut().find(|token| token.role == TokenRole::Pending)
-        {
-            set(state, oldest, TokenRole::Retired)?;
-        }
+    } else if let Some(oldest) = successor_to_evict(&mut tokens) {
+        set(state, oldest, TokenRole::Retired)?;
     }
     set(state, &mut Token { hash: *new_hash, role: TokenRole::Pending, rank: 0 }, TokenRole::Pending)?;
 

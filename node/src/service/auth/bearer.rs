@@ -101,17 +101,16 @@ fn family_hash(device: u64, token: &Token) -> [u8; 32] {
     digest.chain_update(&token.0[..FAMILY_BYTES]).finalize().into()
 }
 
-/// The op that rotates the token `old`, which was found to have `status`, to the one with `new_hash`.
+/// The op that rotates the token `old` to the one with `new_hash`.
 pub(in crate::service) fn resume_op(
     device: u64,
     old: &Token,
     new_hash: [u8; 32],
     incarnation_hash: Option<[u8; 32]>,
-    status: TokenStatus,
+    checked_rank: u64,
 ) -> EncodedOp {
     let (old_hash, family_hash) = (token_hash(old), family_hash(device, old));
-    let was_valid = matches!(status, TokenStatus::Valid { .. });
-    EncodedOp::new(&ResumeDevice { device, old_hash, new_hash, incarnation_hash, family_hash, was_valid })
+    EncodedOp::new(&ResumeDevice { device, old_hash, new_hash, incarnation_hash, family_hash, checked_rank })
 }
 
 /// Result of checking a token that a client has sent.
@@ -123,6 +122,8 @@ pub(in crate::service) enum TokenStatus {
         who: Identity,
         /// Last recorded use of the device, in milliseconds since 1970, UTC.
         seen_ms: u64,
+        /// See [`ResumeDevice::checked_rank`].
+        rank: u64,
     },
     /// The token is not valid and never will be again.
     Void,
@@ -130,7 +131,10 @@ pub(in crate::service) enum TokenStatus {
     Revoked,
     /// The token belongs to the device but is not valid. Two programs hold tokens of this device, so one of them is a
     /// copy. Without a majority that proves nothing, because the token may be a successor that is missing here.
-    Replaced,
+    Replaced {
+        /// See [`ResumeDevice::checked_rank`].
+        rank: u64,
+    },
     /// This node does not know the token. Without a majority that proves nothing, because newer entries may be missing
     /// here.
     Unknown,
@@ -144,6 +148,7 @@ impl TokenStatus {
         device: u64,
         token: &Token,
     ) -> Result<TokenStatus, QueryError> {
+        let rank = reader.newest_token_rank(device)?;
         let role = match reader.token_role(device, &token_hash(token))? {
             None => reader.token_role(device, &family_hash(device, token))?,
             role => role,
@@ -155,11 +160,12 @@ impl TokenStatus {
             }
             (Some(_), Some(known)) if known.revoked => TokenStatus::Revoked,
             (Some(TokenRole::Retired | TokenRole::Family | TokenRole::RestoredFamily), Some(_)) => {
-                TokenStatus::Replaced
+                TokenStatus::Replaced { rank }
             }
             (Some(TokenRole::Current | TokenRole::Pending), Some(known)) => TokenStatus::Valid {
                 who: Identity { user: known.user, device, read_only: false },
                 seen_ms: known.seen_ms,
+                rank,
             },
             _ => TokenStatus::Unknown,
         })
@@ -181,7 +187,7 @@ impl<C: Cluster> Backend<C> {
         let stale = self.cluster.barrier().await == Freshness::Stale;
         let status = match self.queries.run(move |reader| TokenStatus::look(reader, device, &token)).await? {
             TokenStatus::Unknown if !stale => TokenStatus::Void,
-            TokenStatus::Replaced if stale => TokenStatus::Unknown,
+            TokenStatus::Replaced { .. } if stale => TokenStatus::Unknown,
             status => status,
         };
         if status == TokenStatus::Void {
@@ -235,14 +241,14 @@ pub(crate) async fn verify<C: Cluster>(
         status = backend.asked_from(origin).token_status(bearer.device, bearer.token).await?.value;
     }
     match status {
-        TokenStatus::Valid { who, seen_ms } => {
+        TokenStatus::Valid { who, seen_ms, .. } => {
             backend.note_use(who.device, seen_ms);
             Ok(who)
         }
-        TokenStatus::Replaced => {
+        TokenStatus::Replaced { rank } => {
             let allowed = backend.rate_limits.resume(origin.network, bearer.device, true);
             allowed.map_err(|_| AuthError::NotNow(text::BUSY.into()))?;
-            revoke_on_token_reuse(backend, bearer).await;
+            revoke_on_token_reuse(backend, bearer, rank).await;
             Err(AuthError::UsedToken(REPLACED))
         }
         TokenStatus::Void | TokenStatus::Revoked => Err(AuthError::BadToken(UNKNOWN)),
@@ -252,11 +258,10 @@ pub(crate) async fn verify<C: Cluster>(
 
 /// Proposes to resume the session with a used token, which makes apply log the device out. If the write fails, nothing
 /// is repeated: the token either comes again or is no longer in use.
-async fn revoke_on_token_reuse<C: Cluster>(backend: &Backend<C>, Bearer { device, token }: Bearer) {
+async fn revoke_on_token_reuse<C: Cluster>(backend: &Backend<C>, Bearer { device, token }: Bearer, rank: u64) {
     // The op needs a successor, but apply never issues it for a used token.
     let new_hash = Sha256::digest(token_hash(&token)).into();
-    let logged_out =
-        backend.write(Auth::Anonymous, &resume_op(device, &token, new_hash, None, TokenStatus::Replaced)).await;
+    let logged_out = backend.write(Auth::Anonymous, &resume_op(device, &token, new_hash, None, rank)).await;
     tracing::warn!(device = format_args!("{device:x}"), ?logged_out, "token reuse detected");
 }
 

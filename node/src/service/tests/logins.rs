@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use chat_state::features::devices::{PENDING_TOKENS_MAX, RETIRED_TOKENS_MAX};
+
 use super::v2::code;
 use super::*;
 
@@ -174,26 +176,38 @@ async fn resumes_are_rate_limited_without_hiding_token_reuse() {
     assert_eq!(code(&server.resume_on_new_connection(&first).await), 103);
 }
 
-/// A node that was frozen or cut off retries its proposals later, when the client may have restarted.
+/// A node that was frozen or cut off retries its proposals later, when the client may have restarted. Their token is then
+/// still current, retired, or known only by its family.
 #[tokio::test]
-async fn resume_that_is_committed_late_is_not_token_reuse() {
-    let mut server = Server::start().await;
-    let first = server.token_of_new_account("alice").await;
-    let (abandoned, before) = (server.greet(Codec::Json2).await, server.proposals());
-    server.hold();
-    server.send_frames(abandoned, &[json!({"id": 1, "resume": first})]).await;
-    while server.proposals() == before {
-        tokio::task::yield_now().await;
-    }
-    let delayed = server.with(|inner| inner.held.take());
+async fn resumes_that_are_committed_late_leave_the_device_logged_in() {
+    for rotations in [1, 2, RETIRED_TOKENS_MAX + 2] {
+        let mut server = Server::start().await;
+        let first = server.token_of_new_account("alice").await;
+        let mut abandoned = Vec::new();
+        server.hold();
+        for _ in 0..PENDING_TOKENS_MAX {
+            let (connection, before) = (server.greet(Codec::Json2).await, server.proposals());
+            server.send_frames(connection, &[json!({"id": 1, "resume": first})]).await;
+            while server.proposals() == before {
+                tokio::task::yield_now().await;
+            }
+            abandoned.push(connection);
+        }
+        let delayed = server.with(|inner| inner.held.take());
 
-    let mut token = first.clone();
-    for _ in 0..2 {
-        token["token"] = server.resume_on_new_connection(&token).await["session"]["token"].take();
+        let mut token = first.clone();
+        for _ in 0..rotations {
+            token["token"] = server.resume_on_new_connection(&token).await["session"]["token"].take();
+        }
+        server.with(|inner| inner.held = delayed);
+        server.release();
+        let mut last = Value::Null;
+        for connection in abandoned {
+            last = server.frame(connection).await;
+        }
+
+        assert_eq!(server.resume_on_new_connection(&token).await["session"]["username"], "alice", "{rotations}");
+        assert_eq!(code(&last), 2);
+        assert_eq!(code(&server.resume_on_new_connection(&first).await), 103, "a thief who retries is detected");
     }
-    server.with(|inner| inner.held = delayed);
-    server.release();
-    assert_eq!(code(&server.frame(abandoned).await), 2);
-    assert_eq!(server.resume_on_new_connection(&token).await["session"]["username"], "alice");
-    assert_eq!(code(&server.resume_on_new_connection(&first).await), 103, "a thief who retries is detected");
 }

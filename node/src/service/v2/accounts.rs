@@ -267,7 +267,7 @@ async fn resume<C: Cluster>(
     let old = token.ok_or(Rejection::from(&Refusal::TokenUnknown))?;
     // The sender is not authenticated yet, so only a token that the state knows may cause a log entry.
     let Read { value: status, stale } = backend.token_status(device, old).await?;
-    match status {
+    let rank = match status {
         TokenStatus::Void => return Err(Rejection::from(&Refusal::TokenUnknown)),
         TokenStatus::Revoked => {
             let why =
@@ -280,13 +280,13 @@ async fn resume<C: Cluster>(
         }
         TokenStatus::Unknown => return Err(Rejection::unconfirmed("this token is valid")),
         // A used token may be a late request of the owner. Only apply can distinguish that from theft.
-        TokenStatus::Valid { .. } | TokenStatus::Replaced => {}
-    }
-    backend.rate_limits.resume(backend.origin.network, device, status == TokenStatus::Replaced)?;
+        TokenStatus::Valid { rank, .. } | TokenStatus::Replaced { rank } => rank,
+    };
+    backend.rate_limits.resume(backend.origin.network, device, matches!(status, TokenStatus::Replaced { .. }))?;
     let mut token = new_token(backend.entropy)?;
     token.0[..FAMILY_BYTES].copy_from_slice(&old.0[..FAMILY_BYTES]);
     let incarnation = (incarnation != 0).then(|| incarnation_hash(device, incarnation));
-    match backend.write(Auth::Anonymous, &resume_op(device, &old, token_hash(&token), incarnation, status)).await? {
+    match backend.write(Auth::Anonymous, &resume_op(device, &old, token_hash(&token), incarnation, rank)).await? {
         Outcome::Resumed { user } => Ok(Authenticated { user, device, token: Some(token), stale: false }),
         // It was logged out since the check above, which finds the reason at the next attempt.
         Outcome::Refused(Refusal::DeviceGone) => Err(Rejection::unconfirmed("this token is valid")),
@@ -304,7 +304,7 @@ async fn resume_on_serial_link<C: Cluster>(
     let shown = token.ok_or(Rejection::from(&Refusal::TokenUnknown))?;
     let Read { value: status, stale } = backend.token_status(device, shown).await?;
     match status {
-        TokenStatus::Valid { who, seen_ms } => {
+        TokenStatus::Valid { who, seen_ms, .. } => {
             backend.note_use(device, seen_ms);
             Ok(Authenticated { user: who.user, device, token: None, stale })
         }

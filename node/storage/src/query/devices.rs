@@ -77,6 +77,11 @@ impl StateReader {
         )?)
     }
 
+    /// Highest rank among a device's tokens, or 0 if it has none. Every rotation raises it.
+    pub fn newest_token_rank(&self, device: u64) -> Result<u64, QueryError> {
+        Ok(device_rows::tokens(&self.connection, device)?.last().map_or(0, |newest| newest.rank))
+    }
+
     /// SHA-256 of each token with which a device may resume now.
     pub fn valid_token_hashes(&self, device: u64) -> Result<Vec<[u8; 32]>, QueryError> {
         if self.device(device)?.is_none_or(|known| known.revoked) {

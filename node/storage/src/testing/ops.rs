@@ -106,7 +106,7 @@ pub fn login_legacy(device: u64, name: &str) -> EncodedOp {
 pub fn resume(device: u64, old: u8, new: u8, incarnation: Option<u8>, family: u8) -> EncodedOp {
     let (old_hash, new_hash, family_hash) = ([old; 32], [new; 32], [family; 32]);
     let incarnation_hash = incarnation.map(|byte| [byte; 32]);
-    EncodedOp::new(&ResumeDevice { device, old_hash, new_hash, incarnation_hash, family_hash, was_valid: false })
+    EncodedOp::new(&ResumeDevice { device, old_hash, new_hash, incarnation_hash, family_hash, checked_rank: u64::MAX })
 }
 
 pub fn revoke(device: u64) -> EncodedOp {

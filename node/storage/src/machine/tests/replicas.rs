@@ -1,5 +1,6 @@
 //! Determinism: the same log leads to the same state, whatever the commands are and however the entries are grouped.
 
+use chat_state::features::devices::ResumeDevice;
 use chat_state::op::EncodedOp;
 use chat_state::resolve::Chat;
 use proptest::prelude::*;
@@ -114,12 +115,14 @@ fn cluster_commands() -> impl Strategy<Value = Command<'static>> {
 /// Names and ids are drawn from small sets, so that commands often concern the same rows.
 fn commands() -> impl Strategy<Value = Command<'static>> {
     let sequenced = || (devices(), 0..4u64).prop_map(|(device, seq)| Auth::Sequenced { device, seq });
-    let resumes = (devices(), 0..9u8, 0..9u8, prop::option::of(100..103u8), 200..202u8);
+    let resumes = (devices(), 0..9u8, 0..9u8, prop::option::of(100..103u8), 200..202u8, 0..6u64);
     let noise = (0..16u16, prop::collection::vec(any::<u8>(), 0..5));
     prop_oneof![
         3 => names().prop_map(|name| anonymous(ops::signup(&name))),
-        3 => resumes.prop_map(|(device, old, new, incarnation, family)| {
-            anonymous(ops::resume(device, old, new, incarnation, family))
+        3 => resumes.prop_map(|(device, old, new, incarnation, family, checked_rank)| {
+            let [old_hash, new_hash, family_hash] = [old, new, family].map(|byte| [byte; 32]);
+            let incarnation_hash = incarnation.map(|byte| [byte; 32]);
+            anonymous(EncodedOp::new(&ResumeDevice { device, old_hash, new_hash, incarnation_hash, family_hash, checked_rank }))
         }),
         4 => (ids(), password_ops()).prop_map(|(user, op)| with_password(user, op)),
         12 => (ids(), session_ops()).prop_map(|(user, op)| as_device(user, op)),
