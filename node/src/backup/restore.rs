@@ -21,6 +21,7 @@ use crate::cluster::addresses::own_address;
 use crate::cluster::identity::{DataDir, Identity, IdentityError, LOCK, Names};
 use crate::config::resolved::{PORT_DEFAULT, default_name};
 use crate::env::{Clock, Entropy};
+use crate::host::{host_of, is_loopback};
 use crate::os::service;
 use crate::storage::fault::FaultLatch;
 use crate::storage::files::{Directory, Writer};
@@ -166,7 +167,10 @@ pub fn restore(
     }
     // The clock of a new machine may be wrong, and a restore is always later than its backup.
     let restored_ms = Some(Clock::system().unix_ms().max(manifest.time_ms.saturating_add(1)));
-    identity.provisional_address = true;
+    // A server keeps a loopback address, which here only means that there is no network. Without one it chooses again.
+    if is_loopback(host_of(&identity.address)) {
+        identity.address.clear();
+    }
     data.keep(&Identity { bootstrapped: false, begun: true, restored_ms, former_pins, superseded, ..identity })?;
     // Whoever stole the old CA has the old passphrase too.
     if let Some(passphrase) = passphrase.filter(|_| same_ca && service::runs_in(directory)) {

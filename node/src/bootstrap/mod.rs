@@ -267,11 +267,9 @@ pub async fn bootstrap_or_join(
             let (name, given) = (&identity.name, &config.name);
             tracing::warn!(name, given, "--name is ignored: a server keeps the name it joined with");
         }
-        if std::mem::take(&mut identity.provisional_address) {
-            (identity.address, identity.advertise) = (own_address(listen), declarative::listed_name(config, listen));
-            data.keep(&identity)?;
-        }
         let advertise = config.advertise.clone().or_else(|| identity.advertise.clone());
+        let advertise =
+            advertise.or_else(|| identity.restored_ms.and_then(|_| declarative::listed_name(config, listen)));
         let address = advertise.clone().unwrap_or_else(|| address_now(listen, &identity.address, &[]));
         if identity.recovered || (&address, &advertise) != (&identity.address, &identity.advertise) {
             (identity.address, identity.advertise, identity.recovered) = (address, advertise, false);

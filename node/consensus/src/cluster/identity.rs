@@ -204,9 +204,6 @@ pub struct Identity {
     pub cluster_name: String,
     /// Address under which the others know this node: `HOST:PORT`.
     pub address: String,
-    /// Whether the next start chooses the address. `node restore` has neither the server's settings nor, at times, a network.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub provisional_address: bool,
     /// The address, if an operator chose it (`--advertise`). It is kept for starts without that flag.
     pub advertise: Option<String>,
     /// Whether this node bootstrapped the cluster, and so must initialise the log if that has not happened yet.
