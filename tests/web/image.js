@@ -126,7 +126,8 @@ test("containers", async (t) => {
     await recreate(names[0]);
     const { file } = await waitFor("a backup", async () => (await node(names[0]).command("status")).backups.newest);
     assert.equal(await run("sh", ["-c", "find backups -type f -exec cmp --silent --bytes=4096 large {} ';' -print"]), "");
-        await podman("exec", names[1], "samira-node", "backup", "manual.backup", "--passphrase-file=/run/secrets/admin-password");
+    // A manual backup works with a read-only root too.
+    await podman("exec", names[1], "samira-node", "backup", "manual.backup", "--passphrase-file=/run/secrets/admin-password");
     await follow(/docker compose run.*--check/, "/backups/FILE", file);
     await follow(/docker compose down[^`]*/, "/backups/FILE", file);
     for (const name of names) await healthy(name);
