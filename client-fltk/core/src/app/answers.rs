@@ -74,11 +74,15 @@ pub(super) fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, 
         (Purpose::Admin { page, action, secret }, outcome) => {
             return panel::admin::applied(app, page, &action, secret.as_ref(), outcome);
         }
-        // A late answer must not replace a conversation in which the user is typing.
-        (Purpose::Opening, Ok(Answer::Opened(id))) if app.chat.is_none() => return open(app, id),
+        // A late answer must not replace what the user has chosen since.
+        (ref purpose @ (Purpose::Opening(_) | Purpose::Linked { .. }), _) if app.opening.as_ref() != Some(purpose) => {}
+        (Purpose::Opening(_), Ok(Answer::Opened(id))) => return open(app, id),
+        (Purpose::Linked { place, skip }, Ok(Answer::Rooms(rooms))) => {
+            return route::found_rooms(app, place, skip, &rooms);
+        }
         (Purpose::History { conversation, before }, outcome) => history(app, conversation, before, outcome),
         (Purpose::People { serial }, outcome) if serial == app.search.serial => {
-            app.search.waiting = false;
+            app.search.awaits_people = false;
             match outcome {
                 Ok(Answer::People { people, total, .. }) => {
                     app.search.people.extend(people);
@@ -89,11 +93,13 @@ pub(super) fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, 
                 Err(failure) => app.search.failure = Some(strings::failure(&failure)),
             }
         }
-        (Purpose::Rooms(serial), Ok(Answer::Rooms(rooms))) if serial == app.search.serial => {
-            app.search.rooms = rooms.items
+        (Purpose::Rooms(serial), outcome) if serial == app.search.serial => {
+            app.search.awaits_rooms = false;
+            if let Ok(Answer::Rooms(rooms)) = outcome {
+                app.search.rooms = rooms.items;
+            }
         }
         (Purpose::People { .. } | Purpose::Rooms(_), _) => {}
-        (Purpose::Linked(id), outcome) => return route::found_rooms(app, id, outcome),
         (Purpose::Membership { conversation, user }, outcome) => {
             completion::found_members(app, conversation, user, outcome)
         }
@@ -127,10 +133,14 @@ pub(super) fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, 
         }
         (Purpose::CountUnread | Purpose::DeleteAccount, Ok(_)) => app.settings.waiting = None,
         (
-            Purpose::ReportFailure | Purpose::Opening | Purpose::Sending { .. } | Purpose::Detaching { .. },
+            Purpose::ReportFailure
+            | Purpose::Opening(_)
+            | Purpose::Linked { .. }
+            | Purpose::Sending { .. }
+            | Purpose::Detaching { .. },
             Err(failure),
         ) => app.notice = notice(&failure),
-        (Purpose::Opening, Ok(_)) => {}
+        (Purpose::Opening(_) | Purpose::Linked { .. }, Ok(_)) => {}
     }
     Vec::new()
 }

@@ -99,6 +99,8 @@ pub struct App {
     pub positions: std::collections::BTreeMap<chat::Place, Option<chat::Position>>,
     /// Place of a link that waits for the first sync.
     linked: Option<chat::Place>,
+    /// The request whose answer opens a conversation or its preview. `None` once the user has gone elsewhere.
+    opening: Option<Purpose>,
     /// Screens about rooms and administration, beside or in place of the conversation.
     pub panel: Panel,
     /// Policy of the cluster as it was last fetched. It only decides what is offered.
@@ -189,13 +191,19 @@ pub struct Search {
     pub rooms: Vec<ListedRoom>,
     /// Number of all people that match.
     pub total: u64,
-    /// True until the answer has come.
-    pub waiting: bool,
     /// Why the search has failed.
     pub failure: Option<String>,
+    awaits_rooms: bool,
+    awaits_people: bool,
     serial: u64,
     /// True from Enter until a row is chosen.
     is_submitted: bool,
+}
+
+impl Search {
+    fn is_waiting(&self) -> bool {
+        self.awaits_rooms || self.awaits_people
+    }
 }
 
 /// Prompt that the user must confirm before an action runs.
@@ -460,6 +468,10 @@ impl App {
             }
             // A person comes before the groups that are named after them.
             listed.sort_by_key(|row| matches!(row, &Listed::Conversation(id) if self.model.title(id).contains(", ")));
+            // Rooms come before people, whichever are found first. So no row moves, and Enter chooses the same one.
+            if self.search.awaits_rooms {
+                return listed;
+            }
             let is_new = |room: &&ListedRoom| !self.model.conversations.contains_key(&room.conversation);
             listed.extend(self.search.rooms.iter().filter(is_new).map(Listed::Room));
         }
@@ -478,7 +490,7 @@ impl App {
             listed.push(Listed::More(self.search.total - held));
         }
         // Enter chooses the first row, which must not be this one while a person may yet be found.
-        if self.tab != Tab::People && !self.search.waiting && self.search.failure.is_none() {
+        if self.tab != Tab::People && !self.search.awaits_people && self.search.failure.is_none() {
             listed.push(Listed::Messages(text));
         }
         listed
@@ -490,7 +502,7 @@ impl App {
         if let Some(failure) = self.search.failure.as_ref().filter(|_| people || !self.search.text.is_empty()) {
             return Some(failure.clone());
         }
-        if self.search.waiting {
+        if self.search.is_waiting() {
             return Some(strings::SEARCHING.to_owned());
         }
         Some(match (people, self.search.text.is_empty()) {

@@ -295,8 +295,8 @@ pub enum Purpose {
     ReportCount,
     /// Fetches the problems of the servers.
     Alerts,
-    /// Opens a conversation with a person.
-    Opening,
+    /// Opens a conversation with the person who has this user name.
+    Opening(String),
     /// Fetches older messages.
     History {
         /// Id of the conversation.
@@ -373,7 +373,12 @@ pub enum Purpose {
     /// Fetches the public rooms that match the search with this number.
     Rooms(u64),
     /// Looks for the room of a link among the public ones.
-    Linked(u64),
+    Linked {
+        /// What the link names.
+        place: Place,
+        /// Number of rooms on the earlier pages.
+        skip: u64,
+    },
     /// Finds out whether a user is in a room.
     Membership {
         /// Id of the room.

@@ -23,6 +23,7 @@ pub(super) fn open(app: &mut App, id: u64) -> Vec<Cmd> {
     }
     app.prompt = None;
     app.notice = None;
+    app.opening = None;
     app.panel.close();
     if app.model.is_marked_unread(id) {
         cmds.push(Cmd::Ask(Command::mark_unread(id, false, app.model.me()), Purpose::Nothing));
@@ -43,6 +44,12 @@ pub(super) fn open(app: &mut App, id: u64) -> Vec<Cmd> {
     let text = composer::text(app).to_owned();
     cmds.extend([position.map_or(Cmd::ShowChat, Cmd::ShowAt), Cmd::Write { conversation: id, text }]);
     cmds
+}
+
+/// Sends a request whose answer opens something. It supersedes any earlier one.
+pub(super) fn ask_to_open(app: &mut App, command: Command, purpose: Purpose) -> Cmd {
+    app.opening = Some(purpose.clone());
+    Cmd::Ask(command, purpose)
 }
 
 /// Opens a conversation at a message.
@@ -70,6 +77,7 @@ pub(super) fn jump(app: &mut App, conversation: u64, number: u64) -> Vec<Cmd> {
 /// Closes the conversation and the panel.
 pub(super) fn uncover(app: &mut App) {
     app.prompt = None;
+    app.opening = None;
     close_chat(app);
     app.panel.close();
 }
@@ -96,13 +104,12 @@ pub(super) fn end_search(app: &mut App) -> Vec<Cmd> {
 
 pub(super) fn search(app: &mut App) -> Vec<Cmd> {
     let text = std::mem::take(&mut app.search.text);
-    let waiting = app.tab == Tab::People || !text.trim().is_empty();
-    app.search = Search { text, waiting, serial: app.search.serial + 1, ..Search::default() };
+    let awaits_rooms = app.tab != Tab::People && !text.trim().is_empty();
+    app.search = Search { text, awaits_rooms, serial: app.search.serial + 1, ..Search::default() };
     let rooms =
         request::Rooms { pattern: &strings::pattern(&app.search.text), limit: FOUND_ROOMS_MAX, ..Default::default() };
-    let rooms = (waiting && app.tab != Tab::People)
-        .then(|| Cmd::Ask(Command::read(Request::Rooms(rooms)), Purpose::Rooms(app.search.serial)));
-    rooms.into_iter().chain(waiting.then(|| ask_people(app))).collect()
+    let rooms = awaits_rooms.then(|| Cmd::Ask(Command::read(Request::Rooms(rooms)), Purpose::Rooms(app.search.serial)));
+    rooms.into_iter().chain((awaits_rooms || app.tab == Tab::People).then(|| ask_people(app))).collect()
 }
 
 /// Input for Enter in the search field, once there is a row for it: the person with exactly that user name, or else the first.
@@ -117,12 +124,13 @@ pub(super) fn poll_submitted(app: &mut App) -> Option<Msg> {
         person.is_some_and(|person| found_by(&person.username) == typed)
     };
     let chosen = listed.iter().copied().filter(is_exact).chain(listed.iter().copied()).find_map(Listed::chosen);
-    app.search.is_submitted = chosen.is_none() && app.search.waiting && !typed.is_empty();
+    app.search.is_submitted = chosen.is_none() && app.search.is_waiting() && !typed.is_empty();
     chosen
 }
 
 /// Requests the next page of the current search.
-pub(super) fn ask_people(app: &App) -> Cmd {
+pub(super) fn ask_people(app: &mut App) -> Cmd {
+    app.search.awaits_people = true;
     let (skip, serial) = (app.search.people.len() as u64, app.search.serial);
     let pattern = strings::pattern(&app.search.text);
     Cmd::Ask(

@@ -6,14 +6,18 @@ use wire::v2::{Request, request};
 
 use super::chat::{Composing, Place};
 pub use super::msg::Route;
-use super::navigation::{close_chat, end_search, jump, keep_position, open, search, uncover};
+use super::navigation::{ask_to_open, close_chat, end_search, jump, keep_position, open, search, uncover};
 use super::panel::admin::AdminScreen;
 use super::panel::state::{Input, List, Scope, Screen};
 use super::panel::update as panel;
 use super::{App, Chat, Cmd, Msg, Page, Purpose, Tab, Top, composer, strings};
-use crate::command::{Answer, Command, Failure};
+use crate::admin;
+use crate::command::{Command, ListedRoom};
 use crate::link::path_of;
 use crate::model::LinkState;
+
+/// Public rooms after which the search for that of a link stops.
+const LINKED_ROOMS_MAX: u64 = 10_000;
 
 /// Values of `view` in a URL. They name what a reload keeps.
 const TABS: [(&str, Tab); 2] = [("people", Tab::People), ("settings", Tab::Settings)];
@@ -97,9 +101,7 @@ pub(super) fn follow(app: &mut App, place @ (id, number): Place) -> Vec<Cmd> {
         return Vec::new();
     }
     match number {
-        _ if found.is_none() => {
-            vec![Cmd::Ask(Command::read(Request::Rooms(request::Rooms::default())), Purpose::Linked(id))]
-        }
+        _ if found.is_none() => ask_rooms(app, place, 0),
         Some(number) if has_message => {
             app.panel.close();
             jump(app, id, number)
@@ -122,12 +124,26 @@ pub(super) fn poll_link(app: &mut App) -> Option<Msg> {
     Some(Msg::Navigate(Box::new(Route { place: Some(place), ..Route::default() })))
 }
 
-/// Shows the room of a link if the user can join it.
-pub(super) fn found_rooms(app: &mut App, id: u64, outcome: Result<Answer, Failure>) -> Vec<Cmd> {
-    if let Ok(Answer::Rooms(rooms)) = outcome
-        && let Some(room) = rooms.items.into_iter().find(|room| room.conversation == id)
-    {
-        return panel::input(app, Input::Show(Screen::preview(&room)));
+fn ask_rooms(app: &mut App, place: Place, skip: u64) -> Vec<Cmd> {
+    let command = Command::read(Request::Rooms(request::Rooms { skip, ..Default::default() }));
+    vec![ask_to_open(app, command, Purpose::Linked { place, skip })]
+}
+
+/// Shows the room of a link if the user can join it, or was added meanwhile.
+pub(super) fn found_rooms(
+    app: &mut App,
+    place @ (id, _): Place,
+    skip: u64,
+    rooms: &admin::Page<ListedRoom>,
+) -> Vec<Cmd> {
+    if app.model.conversations.contains_key(&id) {
+        return follow(app, place);
+    }
+    if let Some(room) = rooms.items.iter().find(|room| room.conversation == id) {
+        return panel::input(app, Input::Show(Screen::preview(room)));
+    }
+    if rooms.more && !rooms.items.is_empty() && skip < LINKED_ROOMS_MAX {
+        return ask_rooms(app, place, skip + rooms.items.len() as u64);
     }
     app.notice = Some(strings::CONVERSATION_HIDDEN.to_owned());
     Vec::new()
@@ -155,6 +171,8 @@ pub(super) fn navigate(app: &mut App, route: Route) -> Vec<Cmd> {
             cmds = follow(app, place);
         }
     }
+    // The route's own tab and screens do not cancel the request for its place.
+    let opening = app.opening.take().filter(|_| route.place != present.place);
     if app.tab != route.tab {
         show_tab(app, route.tab, &mut cmds);
     }
@@ -163,6 +181,7 @@ pub(super) fn navigate(app: &mut App, route: Route) -> Vec<Cmd> {
     for screen in route.screens.into_iter().skip(kept).take_while(Screen::is_restorable) {
         cmds.extend(panel::input(app, if app.panel.depth() == 0 { Input::Show(screen) } else { Input::Push(screen) }));
     }
+    app.opening = opening;
     cmds
 }
 
@@ -187,6 +206,7 @@ pub(super) fn back(app: &mut App) -> Vec<Cmd> {
 
 pub(super) fn show_tab(app: &mut App, tab: Tab, cmds: &mut Vec<Cmd>) {
     app.tab = tab;
+    app.opening = None;
     app.panel.close();
     app.search.text.clear();
     if tab == Tab::Settings {

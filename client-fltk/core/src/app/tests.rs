@@ -2,6 +2,7 @@
 
 mod links;
 mod messaging;
+mod reply_order;
 
 use std::collections::BTreeSet;
 
@@ -344,11 +345,6 @@ fn text_for_a_new_contact_cannot_go_to_the_open_conversation() {
     let mut app = opened(1);
     update(&mut app, Msg::OpenPerson("stranger".into()), NOW);
     assert!(app.chat.is_none());
-    // The reverse: the user has stopped waiting.
-    update(&mut app, Msg::Open(CHAT), NOW);
-    receive(&mut app, vec![empty(CHAT + 1)]);
-    update(&mut app, Msg::Answered(Purpose::Opening, Ok(Answer::Opened(CHAT + 1))), NOW);
-    assert_eq!(app.chat.as_ref().unwrap().id, CHAT);
 }
 
 #[test]
@@ -467,7 +463,7 @@ fn an_answer_to_an_older_search_is_not_shown() {
         Ok(Answer::People { people, total, stale: false })
     };
     update(&mut app, Msg::Answered(Purpose::People { serial: first }, people(&["stu"], 1)), NOW);
-    assert!(app.listed().is_empty() && app.search.waiting);
+    assert!(app.listed().is_empty() && app.search.is_waiting());
     update(&mut app, Msg::Answered(Purpose::People { serial: second }, people(&["sal", "sam"], 3)), NOW);
     assert!(matches!(app.listed()[..], [Listed::Person(_), Listed::Person(_), Listed::More(1)]));
     let cmds = update(&mut app, Msg::MorePeople, NOW);

@@ -10,7 +10,7 @@ use super::chat::{Composing, Missing};
 use super::chat::{PAGE, RowId};
 use super::composer;
 use super::messages;
-use super::navigation::{ask_people, end_search, jump, open, poll_submitted, search, uncover};
+use super::navigation::{ask_people, ask_to_open, end_search, jump, open, poll_submitted, search, uncover};
 use super::panel::admin::AdminScreen;
 use super::panel::state::{Input, Scope, Screen};
 use super::panel::update::{self as panel};
@@ -156,6 +156,7 @@ fn handle(app: &mut App, msg: Msg, cmds: &mut Vec<Cmd>) {
             cmds.extend(search(app));
         }
         Msg::SubmitSearch => app.search.is_submitted = true,
+        Msg::MorePeople if app.search.awaits_people => {}
         Msg::MorePeople => cmds.push(ask_people(app)),
         Msg::Open(id) => cmds.extend(open(app, id)),
         Msg::Step(step) => open_neighbour(app, step, cmds),
@@ -304,6 +305,7 @@ fn connect(app: &mut App, link: String, cmds: &mut Vec<Cmd>) {
     app.server = Some(String::new());
     // The new driver has another model, and the settings page would hide a notice about the link.
     (app.chat, app.tab, app.about) = (None, Tab::Chats, None);
+    cmds.extend(end_search(app));
     let host = link.trim().split_once("://").map_or(link.trim(), |(_, rest)| rest);
     host.split(['/', '#']).next().unwrap_or_default().clone_into(&mut app.wanted);
     cmds.extend(app.drafts.save());
@@ -335,7 +337,8 @@ fn open_person(app: &mut App, username: String, cmds: &mut Vec<Cmd>) {
             // Whatever the user types next is not meant for the open conversation.
             cmds.extend(sending::stop_typing(app));
             uncover(app);
-            cmds.push(Cmd::Ask(Command::OpenConversation { username }, Purpose::Opening));
+            let purpose = Purpose::Opening(username.clone());
+            cmds.push(ask_to_open(app, Command::OpenConversation { username }, purpose));
         }
     }
 }
@@ -618,7 +621,7 @@ fn typed(app: &mut App, conversation: u64, text: &str, caret: usize) -> Vec<Cmd>
     let has_new_mention = text.matches('@').count() > composer::text(app).matches('@').count();
     composer::set_text(app, text);
     // A late answer must not take the user away in mid-sentence.
-    app.search.is_submitted = false;
+    (app.search.is_submitted, app.opening) = (false, None);
     let mut cmds = completion::typed(app, text, caret);
     // The list looks up a name that is being typed, but not those that were pasted.
     if has_new_mention && !text[..text.floor_char_boundary(caret)].ends_with('@') && rooms::open(app).is_some() {

@@ -174,6 +174,7 @@ fn push(app: &mut App, screen: Screen) -> Vec<Cmd> {
     if !is_possible(app, &screen) {
         return Vec::new();
     }
+    app.opening = None;
     // The panel may cover these, and Escape would then leave something that the user does not see.
     (app.prompt, app.notice) = (None, None);
     app.chat.iter_mut().for_each(Chat::end_selection);
