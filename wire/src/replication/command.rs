@@ -324,8 +324,7 @@ pub enum Refusal {
     /// The sequence number of a device's write is neither the next one nor a recent one. It differs from
     /// [`Refusal::SequenceGap`], after which a node discards its own numbers.
     DeviceSequenceGap,
-    /// The resume request arrived after a later one from the same client incarnation, or a compare-and-set after
-    /// another.
+    /// A resume request arrived after a later one of the same device, or a compare-and-set after another.
     Superseded,
     /// The state has a different key for the node.
     OtherKey,
