@@ -24,7 +24,7 @@ use super::callers::{Callers, octets};
 use super::dispatch::{self, LegacyPlan};
 use super::job::{self, LegacyDone, LegacyJob, LegacyUpdate};
 use super::login::LegacyLogin;
-use super::pages::Pages;
+use super::pages::{Deletion, Pages};
 use crate::bridge::Origin;
 use crate::raft::io::read::Freshness;
 use crate::service::auth::bearer::{AuthError, Bearer};
@@ -94,10 +94,7 @@ impl<C: Cluster> Calls<C> {
                 Some(who) if !who.is_read_only() => {
                     return Ok(self.write(call_origin, who, &pages, &op).await);
                 }
-                _ => {
-                    lock(&pages).before(&op);
-                    LegacyJob::WriteWithDevice(op)
-                }
+                _ => LegacyJob::WriteWithDevice(op),
             },
             Ok(LegacyPlan::Job(LegacyJob::DeleteAccount)) if !self.has_proven(call_origin, who.as_ref()) => {
                 return Ok(Answer::Refused(text::DELETE_AFTER_LOGIN.into()));
@@ -112,16 +109,20 @@ impl<C: Cluster> Calls<C> {
         let connected = Arc::default();
         let mut backend = self.backend.asked_from(origin);
         backend.passwords = backend.passwords.while_connected(&connected);
+        let deletion = job.deletion();
+        lock(&pages).before(deletion.as_ref());
         let done = backend.run(job, who.clone(), Form::Call).await;
+        lock(&pages).after(deletion.as_ref(), &done.answer);
         self.close(call_origin, who, &pages, done).await
     }
 
     /// Proposes a write and waits for its outcome. Meanwhile a legacy client requests nothing else, so its pages do not
     /// time out.
     async fn write(&self, call_origin: &CallOrigin, who: &LegacyLogin, pages: &Mutex<Pages>, op: &EncodedOp) -> Answer {
+        let deletion = Deletion::of(op);
         {
             let mut pages = lock(pages);
-            pages.before(op);
+            pages.before(deletion.as_ref());
             pages.wait(self.backend.clock.monotonic());
         }
         let result = self.backend.write_for(who.identity(), op).await;
@@ -131,7 +132,9 @@ impl<C: Cluster> Calls<C> {
         {
             connection.leave(who.id);
         }
-        Answer::of_write(&result)
+        let answer = Answer::of_write(&result);
+        lock(pages).after(deletion.as_ref(), &answer);
+        answer
     }
 
     /// Applies the changes that a job makes to the client's logins and pages.

@@ -16,6 +16,7 @@ use super::answer::{Account, Answer, ErrorText, SUSPENDED, admin_refusal_text};
 use super::budget::Form;
 use super::history::{View, history};
 use super::login::{Credential, LegacyLogin};
+use super::pages::Deletion;
 use super::positions::{Ambiguous, Page};
 use crate::bridge::Origin;
 use crate::limits::STALE_AFTER;
@@ -61,6 +62,14 @@ pub(super) enum LegacyJob {
     },
     /// Write of a session that has no device yet. The job gets one first.
     WriteWithDevice(EncodedOp),
+}
+
+impl LegacyJob {
+    /// Messages that the job asks to delete.
+    pub(super) fn deletion(&self) -> Option<Deletion> {
+        let LegacyJob::WriteWithDevice(op) = self else { return None };
+        Deletion::of(op)
+    }
 }
 
 /// Result of a job.

@@ -47,6 +47,7 @@ use self::answer::Answer;
 use self::dispatch::LegacyPlan;
 use self::job::{LegacyDone, LegacyJob, LegacyUpdate};
 use self::login::LegacyLogin;
+use self::pages::Deletion;
 use self::session::{LegacySession, Stage, Waiting};
 use super::backend::{Backend, Cluster};
 use super::sessions::Sessions;
@@ -61,11 +62,13 @@ use budget::Form;
 const CLIENT_ID_CHARS_MAX: usize = 64;
 
 /// Reply that a session has yet to send.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug)]
 pub(super) struct PendingReply {
     conn: ConnId,
     /// Number of the reply, see [`LegacySession::begin`].
     number: u64,
+    /// Messages that the request asks to delete.
+    deletion: Option<Deletion>,
 }
 
 /// State that all sessions of this dialect share.
@@ -102,7 +105,7 @@ impl<C: Cluster> Legacy<C> {
 
     /// Handles the outcome of a write, and sends the replies that are next in order.
     pub(super) fn written(&mut self, sessions: &mut Sessions, write: u64, result: &Result<Outcome, ProposeError>) {
-        let Some(PendingReply { conn, number }) = self.work.written(write) else { return };
+        let Some(PendingReply { conn, number, deletion }) = self.work.written(write) else { return };
         let Some(session) = sessions.legacy(conn) else { return };
         session.writes -= 1;
         if session.writes == 0 && session.pages.any() {
@@ -111,7 +114,9 @@ impl<C: Cluster> Legacy<C> {
         if job::ends_session(result) {
             session.change_identity(None);
         }
-        session.finish(number, reply::encode(session.client.codec, &Answer::of_write(result)));
+        let answer = Answer::of_write(result);
+        session.pages.after(deletion.as_ref(), &answer);
+        session.finish(number, reply::encode(session.client.codec, &answer));
         self.proceed(session);
     }
 
@@ -122,7 +127,7 @@ impl<C: Cluster> Legacy<C> {
         ended: (PendingReply, LegacyDone),
         held: Option<AnswerMemory>,
     ) {
-        let (PendingReply { conn, number }, done) = ended;
+        let (PendingReply { conn, number, deletion }, done) = ended;
         let Some(session) = sessions.legacy(conn) else { return };
         session.busy = false;
         session.client.connected = None;
@@ -138,6 +143,7 @@ impl<C: Cluster> Legacy<C> {
             LegacyUpdate::Shown { chat, page } => session.pages.remember(&chat, page, self.work.now()),
             LegacyUpdate::Opening { chat } => session.pages.close_page(&chat),
         }
+        session.pages.after(deletion.as_ref(), &done.answer);
         session.finish_with(number, reply::encode(session.client.codec, &done.answer), held);
         self.proceed(session);
     }
@@ -181,28 +187,28 @@ impl<C: Cluster> Legacy<C> {
         match dispatch::plan(session.who.as_ref(), &session.pages, request) {
             Err(text) => answer(session, reply::encode(session.client.codec, &Answer::Refused(text))),
             Ok(LegacyPlan::Answer(found)) => answer(session, reply::encode(session.client.codec, &found)),
-            Ok(LegacyPlan::Write(op)) => {
-                session.pages.before(&op);
-                match session.who.as_ref().map(LegacyLogin::identity) {
-                    Some(who) if !who.read_only => self.write(session, who, &op),
-                    _ => self.begin(session, LegacyJob::WriteWithDevice(op)),
-                }
-            }
+            Ok(LegacyPlan::Write(op)) => match session.who.as_ref().map(LegacyLogin::identity) {
+                Some(who) if !who.read_only => self.write(session, who, &op),
+                _ => self.begin(session, LegacyJob::WriteWithDevice(op)),
+            },
             Ok(LegacyPlan::Job(job)) => self.begin(session, job),
         }
     }
 
     fn write(&mut self, session: &mut LegacySession, who: Identity, op: &EncodedOp) {
-        let pending = PendingReply { conn: session.client.conn, number: session.begin() };
+        let number = session.begin();
+        let deletion = Deletion::of(op);
+        let pending = PendingReply { conn: session.client.conn, number, deletion: deletion.clone() };
         let admitted = self.work.backend.admit(who.user, op.cost());
         match admitted.and_then(|()| self.work.submit(&op.command(Auth::Device { device: who.device }), pending)) {
             Ok(()) => {
                 session.writes += 1;
+                session.pages.before(deletion.as_ref());
                 if session.pages.any() {
                     session.pages.wait(self.work.now());
                 }
             }
-            Err(error) => session.finish(pending.number, reply::encode(session.client.codec, &Answer::from(&error))),
+            Err(error) => session.finish(number, reply::encode(session.client.codec, &Answer::from(&error))),
         }
     }
 
@@ -222,7 +228,10 @@ impl<C: Cluster> Legacy<C> {
             *open = session.pages.open_page(chat, self.work.now());
         }
         let hashes = matches!(job, LegacyJob::Login { .. } | LegacyJob::Signup { .. });
-        let (pending, who) = (PendingReply { conn: session.client.conn, number }, session.who.clone());
+        let deletion = job.deletion();
+        session.pages.before(deletion.as_ref());
+        let pending = PendingReply { conn: session.client.conn, number, deletion };
+        let who = session.who.clone();
         let form = Form::Socket(session.client.codec);
         self.work.spawn(&mut session.client, hashes, LEGACY_REPLY_BYTES_MAX, move |backend| async move {
             match backend {

@@ -6,6 +6,7 @@ use chat_state::features::DeleteMessages;
 use chat_state::op::EncodedOp;
 use chat_state::resolve::Chat;
 
+use super::answer::Answer;
 use super::positions::Page;
 
 /// Conversation pages remembered per legacy connection, so that a page continues from what it shows and
@@ -37,6 +38,21 @@ enum PageState {
     Closed,
 }
 
+/// Messages that a write asks to delete.
+#[derive(Debug, Clone)]
+pub(super) struct Deletion {
+    conversation: u64,
+    numbers: Vec<u64>,
+}
+
+impl Deletion {
+    /// Returns `None` if the write is of another kind.
+    pub(super) fn of(op: &EncodedOp) -> Option<Deletion> {
+        let DeleteMessages { chat: Chat::Id(conversation), numbers } = op.decode()? else { return None };
+        Some(Deletion { conversation, numbers })
+    }
+}
+
 impl Pages {
     /// Remembers the content of a page after a reply.
     pub(super) fn remember(&mut self, chat: &str, page: Page, now: Instant) {
@@ -64,18 +80,24 @@ impl Pages {
         }
     }
 
-    /// Records the deletions of a write that is about to be proposed.
-    pub(super) fn before(&mut self, op: &EncodedOp) {
-        if let Some(DeleteMessages { chat: Chat::Id(conversation), numbers }) = op.decode() {
-            self.ask_deletion(conversation, &numbers);
+    /// Records the deletion of a write that is about to be proposed.
+    pub(super) fn before(&mut self, deletion: Option<&Deletion>) {
+        let Some(deletion) = deletion else { return };
+        for page in self.of_conversation(deletion.conversation) {
+            page.ask_deletion(&deletion.numbers);
         }
     }
 
-    /// Records in the pages of a conversation that these messages may be deleted.
-    fn ask_deletion(&mut self, conversation: u64, numbers: &[u64]) {
-        for known in self.0.iter_mut().filter(|known| known.page.conversation == conversation) {
-            known.page.ask_deletion(numbers);
+    /// Records the answer that the client gets to that write.
+    pub(super) fn after(&mut self, deletion: Option<&Deletion>, answer: &Answer) {
+        let Some(deletion) = deletion.filter(|_| *answer != Answer::Done) else { return };
+        for page in self.of_conversation(deletion.conversation) {
+            page.withdraw_deletion(&deletion.numbers);
         }
+    }
+
+    fn of_conversation(&mut self, conversation: u64) -> impl Iterator<Item = &mut Page> {
+        self.0.iter_mut().map(|known| &mut known.page).filter(move |page| page.conversation == conversation)
     }
 
     /// Number of positions that all pages together remember.

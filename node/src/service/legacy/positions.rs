@@ -38,7 +38,7 @@ pub(super) struct Page {
     pending: usize,
     /// Whether the page has received the notice that it is full.
     has_notice: bool,
-    /// Messages that the page has asked to delete since the last list.
+    /// Messages that the page has asked to delete since the last list, unless it was told of a failure.
     asked: Vec<u64>,
 }
 
@@ -121,7 +121,13 @@ impl Page {
         }
     }
 
-    /// Messages that the page has asked to delete since the last list.
+    /// Records that the page was told that the deletion of these messages has failed. It keeps their rows, so they keep
+    /// their positions even if they are deleted after all.
+    pub(super) fn withdraw_deletion(&mut self, numbers: &[u64]) {
+        self.asked.retain(|number| !numbers.contains(number));
+    }
+
+    /// Messages that the page has asked to delete since the last list, unless it was told of a failure.
     pub(super) fn asked(&self) -> &[u64] {
         &self.asked
     }

@@ -152,6 +152,30 @@ async fn messages_are_deleted_by_position_in_the_last_list() {
 }
 
 #[tokio::test]
+async fn refused_deletion_moves_no_position() {
+    let (mut server, alice, bob) = Server::with_alice_and_bob().await;
+    server.say(bob, "bob", "alice_bob", "m0").await;
+    for text in ["m1", "m2", "m3", "m4"] {
+        server.say(alice, "alice", "alice_bob", text).await;
+    }
+    let delete = |index: usize| delete_messages("alice", "alice_bob", json!([index]));
+    let foreign = refused("You can only delete messages that you have sent.");
+    server.messages(alice, "alice", "alice_bob").await;
+
+    // A page that has removed the row of m1 has m4 at position 3, where the last list has m3.
+    assert_eq!(server.ask(alice, delete(0)).await, foreign);
+    assert_eq!(server.ask(alice, delete(1)).await, done());
+    assert_eq!(server.ask(alice, delete(3)).await, refused(wire::legacy::text::PLACE_AMBIGUOUS));
+    assert_eq!(contents(&server.messages(alice, "alice", "alice_bob").await), ["m0", "m2", "m3", "m4"]);
+
+    // Alice's page keeps the row of m0, although Bob deletes that message before her next poll.
+    assert_eq!(server.ask(alice, delete(0)).await, foreign);
+    server.messages(bob, "bob", "alice_bob").await;
+    assert_eq!(server.ask(bob, delete_messages("bob", "alice_bob", json!([0]))).await, done());
+    assert_eq!(contents(&server.messages(alice, "alice", "alice_bob").await), ["(deleted)", "m2", "m3", "m4"]);
+}
+
+#[tokio::test]
 async fn user_search_is_paginated() {
     let mut server = Server::start().await;
     let me = server.join("user01").await;
