@@ -52,14 +52,14 @@ pub(crate) fn test() -> Result<()> {
         // The few seeds of a plan keep only one core busy.
         let plans = scope.spawn(run_plans);
         run("a seed gives one trace", &["--seed", "0", "--seeds", REPEATED_SEEDS, "--twice"])?;
-        run("fresh seeds", &["--seed", &first_seed().to_string(), "--seeds", FRESH_SEEDS])?;
+        run("fresh seeds", &["--seed", &fresh_seed().to_string(), "--seeds", FRESH_SEEDS])?;
         plans.join().expect("running a plan does not panic")
     })
 }
 
 /// A seed from the hash of the committed files; 0 outside a repository. So each change meets new seeds, and a second run of
 /// the tests cannot make a failure go away.
-fn first_seed() -> u64 {
+pub(crate) fn fresh_seed() -> u64 {
     let hash = Command::new("git").current_dir(root()).args(["rev-parse", "HEAD^{tree}"]).output();
     hash.ok().and_then(|hash| u64::from_str_radix(str::from_utf8(hash.stdout.get(..10)?).ok()?, 16).ok()).unwrap_or(0)
 }

@@ -91,9 +91,9 @@ pub(crate) fn run(args: &Args, env: Env<'_>) -> Result<()> {
         else {
             continue;
         };
-        let own: Vec<&Test> = tests.iter().filter(|test| test.suite == suite && args.matches(test)).collect();
+        let own: Vec<&Test> = tests.iter().filter(|test| test.is_in(suite) && args.matches(test)).collect();
         if !own.is_empty() {
-            let results = timed(&format!("{suite}: {} tests", own.len()), || runner::run(&own, suite.jobs(), env));
+            let results = timed(&format!("{suite}: {} tests", own.len()), || runner::run(&own, suite, env));
             results.into_iter().for_each(|result| tally.add(result));
         }
         match suite {
@@ -107,6 +107,7 @@ pub(crate) fn run(args: &Args, env: Env<'_>) -> Result<()> {
             Suite::Browser => tally.add(web::test(web::Profile::Release, &[])),
             Suite::Simulator => tally.add(timed("simulator", sim::test)),
             Suite::Exhaustive
+            | Suite::FreshSeeds
             | Suite::Desktop
             | Suite::Wine
             | Suite::Firmware

@@ -199,7 +199,7 @@ impl Run {
 }
 
 #[test]
-fn two_devices_of_one_account_converge() {
+fn two_devices_of_one_account_converge_after_random_operations() {
     let number = |name: &str| std::env::var(name).ok().map(|text| text.parse::<u64>().unwrap());
     let operations = number("SAMIRA_TEST_OPERATIONS").map_or(OPERATIONS, |count| usize::try_from(count).unwrap());
     let seed = number("SAMIRA_TEST_SEED").unwrap_or(SEED);

@@ -10,7 +10,7 @@ use harness::legacy_client::Client;
 use harness::legacy_page::{AfterDeletion, Counting, Original, Page};
 use harness::oracle::stored_texts;
 use proptest::prelude::*;
-use proptest::test_runner::{Config, RngAlgorithm, TestCaseResult, TestRng, TestRunner};
+use proptest::test_runner::{Config, TestCaseResult, TestRunner, contextualize_config};
 use wire::codec::Codec;
 use wire::limits::LEGACY_REPLY_BYTES_MAX;
 
@@ -252,15 +252,15 @@ fn page_is_right(
 }
 
 #[test]
-fn rows_stay_ordered_and_deletions_hit_the_selected_message() {
+fn random_steps_keep_rows_ordered_and_deletions_hit_the_selected_message() {
     let mut cluster = Cluster::empty();
     let address = cluster.add_node().address();
     let run = Cell::new(0);
     for (tag, codec, counting) in combinations() {
         for after in [AfterDeletion::Reload, AfterDeletion::RemoveRow] {
             let config = Config { cases: 2, max_shrink_iters: 60, failure_persistence: None, ..Config::default() };
-            // The random choices are the same in every run, so that a failure can be repeated.
-            TestRunner::new_with_rng(config, TestRng::deterministic_rng(RngAlgorithm::ChaCha))
+            // As in `proptest!`, the environment overrides the configuration.
+            TestRunner::new(contextualize_config(config))
                 .run(&steps(), |steps| {
                     run.set(run.get() + 1);
                     let mut pair = Pair::new(address, codec, &format!("{tag}-{}", run.get()), 24);

@@ -219,35 +219,59 @@ proptest! {
     #[test]
     fn decodable_bytes_are_canonical(bytes in vec(prop_oneof![0..8_u8, 0x40..0x44_u8, 0x80..0xb4_u8, any::<u8>()], 0..24)) {
         if let Ok(value) = Codec::Samira2.decode::<Value>(&mut bytes.clone()) {
-            let again = encode(Codec::Samira2, &value);
-            // Only keys have two forms. A key with an index may be written in full, and all unknown indices read as one
-            // name.
-            if !bytes.iter().any(|byte| *byte as usize >= keys::KEYS.len()) {
-                prop_assert_eq!(again, bytes);
-            } else {
-                prop_assert_eq!(format!("{:?}", Codec::Samira2.decode::<Value>(&mut again.clone())), format!("{:?}", Ok::<_, DecodeError>(value)));
+            check_canonical(&bytes, &value);
+        }
+    }
+}
+
+/// Checks that `value`, which was decoded from `bytes`, is encoded as those bytes again.
+///
+/// Only keys have two forms: a key with an index may be written in full, and all unknown indices read as one name. With
+/// such a key, the new bytes must still decode to the same value.
+fn check_canonical(bytes: &[u8], value: &Value) {
+    let is_in_full = |key: &str| bytes.windows(key.len()).any(|window| window == key.as_bytes());
+    let has_second_form = |key: &str| key == keys::UNKNOWN || (keys::KEYS.contains(&key) && is_in_full(key));
+    let mut found = BTreeSet::new();
+    keys_of(value, &mut found);
+    let mut again = encode(Codec::Samira2, value);
+    if found.iter().any(|key| has_second_form(key)) {
+        let decoded: Value = Codec::Samira2.decode(&mut again).expect("a message");
+        // The values are compared by their encodings, because NaN is not equal to itself.
+        assert_eq!(encode(Codec::Samira2, &decoded), encode(Codec::Samira2, value));
+    } else {
+        assert_eq!(again, bytes);
+    }
+}
+
+#[test]
+fn keys_with_a_second_form_are_exempt_from_being_canonical() {
+    // These bytes begin with index 280. The property test failed on them when the table had 277 names.
+    let regression = b"\xd8\x40\x00\x00\x00\x00\xb0\x00\x00\x00".as_slice();
+    let unknown_index = b"\xdf\xff\x00".as_slice();
+    let known_key_in_full = b"\xe2id\x00".as_slice();
+    for bytes in [regression, unknown_index, known_key_in_full] {
+        let value: Value = Codec::Samira2.decode(&mut bytes.to_vec()).expect("a message");
+        check_canonical(bytes, &value);
+    }
+}
+
+/// Collects the keys of a dictionary, at any depth.
+fn keys_of(value: &Value, found: &mut BTreeSet<String>) {
+    match value {
+        Value::Map(pairs) => {
+            for (key, value) in pairs {
+                found.insert(key.clone());
+                keys_of(value, found);
             }
         }
+        Value::List(items) => items.iter().for_each(|item| keys_of(item, found)),
+        _ => {}
     }
 }
 
 /// Takes the keys of every message from the types themselves.
 #[test]
 fn every_protocol_key_is_encoded_as_an_index() {
-    /// Collects the keys of a dictionary, at any depth.
-    fn keys_of(value: &Value, found: &mut BTreeSet<String>) {
-        match value {
-            Value::Map(pairs) => {
-                for (key, value) in pairs {
-                    found.insert(key.clone());
-                    keys_of(value, found);
-                }
-            }
-            Value::List(items) => items.iter().for_each(|item| keys_of(item, found)),
-            _ => {}
-        }
-    }
-
     let texts = ["text".to_owned()];
     let mut found = BTreeSet::new();
     let mut look = |bytes: &mut [u8]| keys_of(&Codec::Samira2.decode(bytes).expect("a message"), &mut found);

@@ -33,7 +33,7 @@ pub(crate) type Env<'a> = &'a [(&'a str, &'a str)];
 pub(super) struct Test {
     /// Path of the function in its program.
     pub(super) name: String,
-    pub(super) suite: Suite,
+    suite: Suite,
     package: String,
     directory: PathBuf,
     program: PathBuf,
@@ -94,14 +94,15 @@ fn parse_list(printed: &str) -> Result<Vec<(String, Option<Suite>)>> {
     tests.filter(|(name, _)| *name != "result:").map(parse).collect()
 }
 
-/// Runs `jobs` tests at a time, and prints the output of those that fail.
-pub(super) fn run(tests: &[&Test], jobs: usize, env: Env<'_>) -> Vec<Result<()>> {
+/// Runs tests as a part of `suite`, and prints the output of those that fail.
+pub(super) fn run(tests: &[&Test], suite: Suite, env: Env<'_>) -> Vec<Result<()>> {
+    let suite_env = &suite.env();
     let (next, (sender, results)) = (&AtomicUsize::new(0), mpsc::channel());
     thread::scope(|scope| {
-        for (job, sender) in vec![sender; jobs].into_iter().enumerate() {
+        for (job, sender) in vec![sender; suite.jobs()].into_iter().enumerate() {
             scope.spawn(move || {
                 while let Some(test) = tests.get(next.fetch_add(1, Ordering::Relaxed)) {
-                    let result = test.run(&scratch_dir().join(job.to_string()), env);
+                    let result = test.run(&scratch_dir().join(job.to_string()), env, suite_env);
                     _ = sender.send(result.with_context(|| format!("{} {}", test.package, test.name)));
                 }
             });
@@ -117,13 +118,23 @@ pub(super) fn run(tests: &[&Test], jobs: usize, env: Env<'_>) -> Vec<Result<()>>
 }
 
 impl Test {
+    /// Whether `suite` runs this test.
+    pub(super) fn is_in(&self, suite: Suite) -> bool {
+        if suite != Suite::FreshSeeds {
+            return self.suite == suite;
+        }
+        // A program's list does not say which tests are property tests, so all unit tests run again. The end-to-end tests
+        // are too slow for that.
+        self.suite == Suite::Core && (self.package != "tests" || self.name.contains("random"))
+    }
+
     /// Output goes to the file `log`, because a leaked child would keep a pipe open.
-    fn run(&self, log: &Path, env: Env<'_>) -> Result<()> {
-        let Self { package, name, .. } = self;
+    fn run(&self, log: &Path, env: Env<'_>, suite_env: &[(&str, String)]) -> Result<()> {
+        let Self { package, name, suite, .. } = self;
         let (file, mut command) = (File::create(log)?, Command::new(&self.program));
         command.args([name, "--exact", "--include-ignored", "--nocapture"]).current_dir(&self.directory);
         command.envs(env.iter().copied()).env("INSTA_UPDATE", "no").env("INSTA_WORKSPACE_ROOT", root());
-        command.env("INSTA_SNAPSHOT_REFERENCES_FILE", compared_goldens());
+        command.env("INSTA_SNAPSHOT_REFERENCES_FILE", compared_goldens()).envs(suite_env.iter().cloned());
         die_with_parent(command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file));
         let (started, mut child) = (now(), command.spawn()?);
         let status = wait_for(TIMEOUT, || child.try_wait().transpose()).transpose()?;
@@ -140,7 +151,8 @@ impl Test {
             None => child.kill().and_then(|()| child.wait()).map(|_| format!("timed out after {TIMEOUT:?}"))?,
         };
         println!("   FAILED {package} {name}\n{printed}");
-        bail!(problem)
+        let variables: String = suite_env.iter().map(|(variable, value)| format!("{variable}={value} ")).collect();
+        bail!("{problem}\n         to repeat it: {variables}cargo xtask test --suite {suite} {name}")
     }
 }
 

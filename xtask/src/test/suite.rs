@@ -9,7 +9,7 @@ use clap::builder::PossibleValue;
 
 use crate::set_up::{BOT_PACKAGE, GRPC_PACKAGES, boards, python};
 use crate::system::{ACCESSIBILITY, DESKTOP, MACHINES, SCREEN, THIRD_PARTY, WINE};
-use crate::web;
+use crate::{sim, web};
 
 /// A test is in the suite that it names with `#[ignore = "SUITE"]`, or else in that of its crate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
@@ -18,6 +18,8 @@ pub(super) enum Suite {
     Core,
     /// Slow tests that go through every fsync, every dialect or every line
     Exhaustive,
+    /// The randomised tests of core, with a seed that changes with each commit
+    FreshSeeds,
     /// The desktop client on a virtual display
     Desktop,
     /// The clients for Windows, under Wine
@@ -44,12 +46,21 @@ impl Suite {
             Self::ThirdParty => &["proto-generate"],
             Self::Load => &["bench", "chaos", "dos"],
             Self::Simulator => &["sim"],
-            Self::Core | Self::Exhaustive | Self::Firmware | Self::Namespaces | Self::Browser => &[],
+            Self::Core | Self::Exhaustive | Self::FreshSeeds | Self::Firmware | Self::Namespaces | Self::Browser => &[],
         }
     }
 
     pub(super) fn of_crate(name: &str) -> Self {
         Self::value_variants().iter().copied().find(|suite| suite.crates().contains(&name)).unwrap_or(Self::Core)
+    }
+
+    /// Environment variables for the suite's tests.
+    pub(super) fn env(self) -> Vec<(&'static str, String)> {
+        if self != Self::FreshSeeds {
+            return Vec::new();
+        }
+        let seed = sim::fresh_seed().to_string();
+        vec![("PROPTEST_RNG_SEED", seed.clone()), ("SAMIRA_TEST_SEED", seed)]
     }
 
     /// Installs what the suite needs.
@@ -58,7 +69,7 @@ impl Suite {
     /// When something is missing and cannot be installed. The error says how to get it.
     pub(super) fn prepare(self) -> Result<()> {
         match self {
-            Self::Core | Self::Exhaustive | Self::Simulator => Ok(()),
+            Self::Core | Self::Exhaustive | Self::FreshSeeds | Self::Simulator => Ok(()),
             Self::Desktop => [DESKTOP, SCREEN, ACCESSIBILITY, MACHINES].iter().try_for_each(|needs| needs.require()),
             Self::Wine => {
                 Self::Desktop.prepare().and_then(|()| WINE.require()).and_then(|()| crate::windows::build_for_wine())

@@ -93,7 +93,7 @@ mod tests {
 
     #[test]
     fn join_code_round_trips_case_insensitively() {
-        let code = JoinCode::generate(Pin([7; 16]), Entropy::system()).unwrap();
+        let code = JoinCode::generate(Pin([7; 16]), Entropy::seeded(1)).unwrap();
         let text = code.to_string();
         assert_eq!(text.parse(), Ok(code.clone()));
         assert_eq!(text.to_uppercase().parse(), Ok(code));
@@ -101,7 +101,7 @@ mod tests {
 
     #[test]
     fn damaged_codes_are_refused() {
-        let text = JoinCode::generate(Pin([7; 16]), Entropy::system()).unwrap().to_string();
+        let text = JoinCode::generate(Pin([7; 16]), Entropy::seeded(1)).unwrap().to_string();
         for damaged in
             ["", "-", "abc", &text[1..], &text[..text.len() - 1], &text.replace('-', ""), &format!("{text}a")]
         {

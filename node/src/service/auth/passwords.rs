@@ -459,7 +459,7 @@ mod tests {
     }
 
     fn attempt() -> LoginAttempt {
-        LoginThrottle::new(Clock::system(), Entropy::system())
+        LoginThrottle::new(Clock::system(), Entropy::seeded(1))
             .attempt(AccountHash::of("alice"), AttemptSource { origin: Origin::NODE, device: 0 })
     }
 
@@ -624,7 +624,7 @@ mod tests {
         let passwords = start();
         // The clock of the throttle stands still, and clients that have left do not wait for it.
         let (login_throttle, passwords) =
-            (LoginThrottle::new(Clock::manual(0), Entropy::system()), passwords.while_connected(&Arc::new(())));
+            (LoginThrottle::new(Clock::manual(0), Entropy::seeded(1)), passwords.while_connected(&Arc::new(())));
         let attempt =
             login_throttle.attempt(AccountHash::of("alice"), AttemptSource { origin: Origin::NODE, device: 0 });
         let mut attempts = tokio::task::JoinSet::new();

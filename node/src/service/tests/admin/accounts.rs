@@ -53,7 +53,7 @@ async fn reset_lifts_the_lockout_on_another_node_once() {
     let (mut node, [admin, ann]) = Node::with_admin(Rates::OFF, ["admin", "ann"]).await;
     // The clock of the throttle stands still, so no lockout ends by itself.
     let other =
-        Backend { login_throttle: LoginThrottle::new(Clock::manual(0), Entropy::system()), ..other_node(&node) };
+        Backend { login_throttle: LoginThrottle::new(Clock::manual(0), Entropy::seeded(1)), ..other_node(&node) };
     let is_right =
         async |password| other.check_login::<Answer>("ann", sha256(password), 0).await.unwrap().value.is_some();
     let lock_out = async || {
