@@ -80,7 +80,8 @@ const median = (values) => [...values].sort((one, other) => one - other)[values.
 
 const starts = await scoped(measureStarts);
 const results = {
-  gzip_kb: Math.round(downloadBytes() / 1000),
+  brotli_kb: Math.round(downloadBytes(".br") / 1000),
+  gzip_kb: Math.round(downloadBytes(".gz") / 1000),
   start_ms: median(starts.starts_ms),
   photo_start_ms: median(starts.photo_starts_ms),
   throttled_start_ms: median(starts.throttled_starts_ms),

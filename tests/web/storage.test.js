@@ -160,7 +160,7 @@ test("the service worker installs only a whole build, and never an older one", a
   /** Serves a copy of the build under another hash, and returns the state in which its service worker ends. */
   async function deploy(hash, age, { isWhole = true, indexHash = hash } = {}) {
     await cp(join(WEB_FILES, base), join(webFiles, "v", hash), { recursive: true });
-    const remove = (path) => Promise.all([path, `${path}.gz`].map((it) => rm(join(webFiles, it), { force: true })));
+    const remove = (path) => Promise.all([path, `${path}.br`, `${path}.gz`].map((it) => rm(join(webFiles, it), { force: true })));
     await Promise.all(["sw.js", "index.html", `v/${hash}/main.js`].map(remove));
     const rebase = (text, hash) => text.replaceAll(base, `/v/${hash}`);
     const main = await read(`${base}/main.js`);

@@ -1,7 +1,7 @@
 //! The files of the page, embedded in the binary or from `--web-files`.
 //!
-//! The tree mirrors the URLs, and a file may have a gzipped sibling with the suffix `.gz`. Each file is in memory once,
-//! however many clients are receiving it.
+//! The tree mirrors the URLs, and a file may have compressed siblings with the suffixes `.br` and `.gz`. Each file is in
+//! memory once, however many clients are receiving it.
 
 use std::collections::HashMap;
 use std::fs;
@@ -36,6 +36,10 @@ const CONTENT_TYPES: [(&str, &str); 7] = [
     ("png", "image/png"),
 ];
 
+/// Content codings and the suffixes of their files, in the order of preference. Brotli is smaller, but browsers do not
+/// ask for it over plain HTTP.
+const CODINGS: [(&str, &str); 2] = [("br", ".br"), ("gzip", ".gz")];
+
 /// Serves the files in `directory`, or else the embedded ones, for every path that has no other route.
 pub(super) fn routes(directory: Option<PathBuf>) -> Router {
     let files = directory.map_or(Files::Embedded, |root| Files::Directory { root, cache: Mutex::default() });
@@ -44,7 +48,7 @@ pub(super) fn routes(directory: Option<PathBuf>) -> Router {
 
 async fn answer(State(files): State<Arc<Files>>, uri: Uri, headers: HeaderMap) -> Response {
     let path = uri.path().strip_prefix('/').filter(|path| !path.is_empty()).unwrap_or(INDEX);
-    files.respond(path, accepts_gzip(&headers)).unwrap_or_else(|| match (path, &*files) {
+    files.respond(path, &headers).unwrap_or_else(|| match (path, &*files) {
         (INDEX, Files::Embedded) => {
             let text = "This server was built without the browser client: run `cargo xtask web --release`, and start \
                         it with `--web-files target/web`.";
@@ -71,11 +75,15 @@ enum Files {
 
 impl Files {
     /// Returns the response with the file at a relative `path`, or `None` if no such file is served.
-    fn respond(&self, path: &str, accepts_gzip: bool) -> Option<Response> {
+    fn respond(&self, path: &str, request: &HeaderMap) -> Option<Response> {
         let caching = if path.starts_with(HASHED) { "public, max-age=31536000, immutable" } else { "no-cache" };
         let headers = [(CONTENT_TYPE, content_type(path)?), (CACHE_CONTROL, caching), (VARY, "accept-encoding")];
-        if accepts_gzip && let Some(gzipped) = self.read(&format!("{path}.gz")) {
-            return Some((headers, [(CONTENT_ENCODING, "gzip")], Body::from(gzipped)).into_response());
+        for (coding, suffix) in CODINGS {
+            if accepts(request, coding)
+                && let Some(compressed) = self.read(&format!("{path}{suffix}"))
+            {
+                return Some((headers, [(CONTENT_ENCODING, coding)], Body::from(compressed)).into_response());
+            }
         }
         Some((headers, Body::from(self.read(path)?)).into_response())
     }
@@ -119,12 +127,12 @@ fn content_type(path: &str) -> Option<&'static str> {
     CONTENT_TYPES.iter().find(|(known, _)| *known == extension).map(|&(_, content_type)| content_type)
 }
 
-/// Whether `Accept-Encoding` lists gzip with a weight above zero (RFC 9110, 12.5.3).
-fn accepts_gzip(headers: &HeaderMap) -> bool {
+/// Whether `Accept-Encoding` lists `coding` with a weight above zero (RFC 9110, 12.5.3).
+fn accepts(headers: &HeaderMap, coding: &str) -> bool {
     let lines = headers.get_all(ACCEPT_ENCODING).iter().filter_map(|line| line.to_str().ok());
     lines.flat_map(|line| line.split(',')).any(|entry| {
-        let (coding, weight) = entry.split_once(';').unwrap_or((entry, ""));
+        let (listed, weight) = entry.split_once(';').unwrap_or((entry, ""));
         let weight = weight.trim().strip_prefix("q=").and_then(|weight| weight.parse::<f32>().ok());
-        coding.trim().eq_ignore_ascii_case("gzip") && weight.is_none_or(|weight| weight > 0.0)
+        listed.trim().eq_ignore_ascii_case(coding) && weight.is_none_or(|weight| weight > 0.0)
     })
 }

@@ -43,7 +43,8 @@ fn serves_the_files_as_they_appear_and_nothing_else() {
     assert_eq!(get(node, "/", &[]).status, 503);
 
     fs::create_dir_all(files.join("v/1")).unwrap();
-    for name in ["index.html", "v/1/a.js", "v/1/a.js.gz", "node.key", ".hidden.js", "../outside.js"] {
+    let scripts = ["v/1/a.js", "v/1/a.js.br", "v/1/a.js.gz", "v/1/b.js", "v/1/b.js.gz"];
+    for name in scripts.into_iter().chain(["index.html", "node.key", ".hidden.js", "../outside.js"]) {
         fs::write(files.join(name), name).unwrap();
     }
     let page = get(node, "/?query", &[]);
@@ -53,8 +54,15 @@ fn serves_the_files_as_they_appear_and_nothing_else() {
     fs::File::open(files.join("index.html")).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
     assert_eq!(get(node, "/", &[]).body, b"next build");
 
-    for (accepted, name, encoding) in [("br, gzip", "v/1/a.js.gz", Some("gzip")), ("gzip;q=0", "v/1/a.js", None)] {
-        let script = get(node, "/v/1/a.js", &[&format!("Accept-Encoding: {accepted}")]);
+    for (path, accepted, name, encoding) in [
+        ("/v/1/a.js", "gzip, deflate, br, zstd", "v/1/a.js.br", Some("br")),
+        ("/v/1/a.js", "gzip, deflate", "v/1/a.js.gz", Some("gzip")),
+        ("/v/1/a.js", "br;q=0, gzip", "v/1/a.js.gz", Some("gzip")),
+        ("/v/1/a.js", "gzip;q=0", "v/1/a.js", None),
+        ("/v/1/b.js", "br, gzip", "v/1/b.js.gz", Some("gzip")),
+    ] {
+        let script = get(node, path, &[&format!("Accept-Encoding: {accepted}")]);
+        assert_eq!(script.header("vary"), Some("accept-encoding"));
         assert_eq!((script.body.as_slice(), script.header("content-encoding")), (name.as_bytes(), encoding));
         assert_eq!(script.header("content-type"), Some("text/javascript; charset=utf-8"));
         assert!(script.header("cache-control").unwrap().ends_with("immutable"));

@@ -13,9 +13,13 @@ export function builtFiles() {
   return readdirSync(WEB_FILES, { recursive: true }).filter((path) => statSync(join(WEB_FILES, path)).isFile());
 }
 
-/** Bytes that a browser downloads for all files, with gzip where a node offers it. */
-export function downloadBytes() {
+/** Whether a file is the compressed sibling of another. */
+export const isCompressed = (path) => path.endsWith(".br") || path.endsWith(".gz");
+
+/** Bytes that a browser downloads for all files, if it prefers the siblings with this suffix: ".br" or ".gz". */
+export function downloadBytes(suffix) {
   const files = builtFiles();
-  const sent = files.filter((path) => !files.includes(`${path}.gz`));
+  const originals = files.filter((path) => !isCompressed(path));
+  const sent = originals.map((path) => (files.includes(path + suffix) ? path + suffix : path));
   return sent.reduce((sum, path) => sum + statSync(join(WEB_FILES, path)).size, 0);
 }

@@ -1,8 +1,8 @@
 //! `bundle WASM ASSETS OUT`: writes the files that a node serves, as a tree that mirrors their URLs.
 //!
 //! The files in [`ENTRY_POINTS`] have fixed URLs. All others go below `/v/HASH`, where the hash covers the whole build, so
-//! browsers may cache them for good. With the feature `compress`, text and WebAssembly get a `.gz` sibling. In text these
-//! placeholders are replaced:
+//! browsers may cache them for good. With the feature `compress`, text and WebAssembly get a `.br` and a `.gz` sibling.
+//! In text these placeholders are replaced:
 //!
 //! | placeholder | value |
 //! |---|---|
@@ -41,7 +41,7 @@ fn main() -> Result<()> {
     let version = format!("v/{:016x}", hasher.finish());
     let mut download_bytes = 0;
     for (path, content) in lay_out(files, &version, built)? {
-        download_bytes += write_with_gzip(out, &path, &content).with_context(|| format!("cannot write {path}"))?;
+        download_bytes += write_with_siblings(out, &path, &content).with_context(|| format!("cannot write {path}"))?;
     }
     for entry in fs::read_dir(out.join("v"))? {
         let path = entry?.path();
@@ -119,18 +119,34 @@ fn is_text(path: &str) -> bool {
     TEXT_EXTENSIONS.iter().any(|extension| path.ends_with(extension))
 }
 
-/// Writes a file, and its `.gz` sibling if it is compressible. Returns the bytes that a browser downloads.
-fn write_with_gzip(out: &Path, path: &str, content: &[u8]) -> Result<usize> {
-    let sibling = out.join(format!("{path}.gz"));
-    let compressed = (is_text(path) || path.ends_with(".wasm")).then(|| gzip(content)).flatten();
-    match &compressed {
-        Some(compressed) => write_if_changed(&sibling, compressed)?,
-        // A node would serve that of an earlier build.
-        None if sibling.exists() => fs::remove_file(sibling)?,
-        None => {}
+/// Writes a file, and its `.br` and `.gz` siblings if it is compressible. Returns the size of the smallest of them.
+fn write_with_siblings(out: &Path, path: &str, content: &[u8]) -> Result<usize> {
+    let is_compressible = is_text(path) || path.ends_with(".wasm");
+    let siblings = if is_compressible { [brotli(content), gzip(content)] } else { [None, None] };
+    for (extension, compressed) in ["br", "gz"].into_iter().zip(&siblings) {
+        let sibling = out.join(path).with_added_extension(extension);
+        match compressed {
+            Some(compressed) => write_if_changed(&sibling, compressed)?,
+            // A node would serve that of an earlier build.
+            None if sibling.exists() => fs::remove_file(sibling)?,
+            None => {}
+        }
     }
     write_if_changed(&out.join(path), content)?;
-    Ok(compressed.as_deref().unwrap_or(content).len())
+    Ok(siblings.iter().flatten().map(Vec::len).fold(content.len(), usize::min))
+}
+
+#[cfg(feature = "compress")]
+fn brotli(mut content: &[u8]) -> Option<Vec<u8>> {
+    let best = brotli::enc::BrotliEncoderParams { quality: 11, size_hint: content.len(), ..Default::default() };
+    let mut compressed = Vec::new();
+    brotli::BrotliCompress(&mut content, &mut compressed, &best).expect("reading and writing memory does not fail");
+    Some(compressed)
+}
+
+#[cfg(not(feature = "compress"))]
+fn brotli(_: &[u8]) -> Option<Vec<u8>> {
+    None
 }
 
 #[cfg(feature = "compress")]

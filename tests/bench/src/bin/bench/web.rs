@@ -41,7 +41,8 @@ fn in_browser(messages: u32) -> Result<Value> {
     let scroll = &found["scroll"];
     let scrolled = format!("longest task while scrolling {} of {messages} messages", scroll["rows_scrolled"]);
     for (what, value, unit, goal) in [
-        ("all files, with gzip", &found["gzip_kb"], "KB", "1,200 KB"),
+        ("all files, with Brotli", &found["brotli_kb"], "KB", "1,300 KB"),
+        ("  with gzip", &found["gzip_kb"], "KB", "-"),
         ("from the cache to a drawn list, 10 x 1 000 messages", &found["start_ms"], "ms", "500 ms"),
         ("  in a room of 200 photos with 200 avatars", &found["photo_start_ms"], "ms", "500 ms"),
         ("  with 4x CPU throttling", &found["throttled_start_ms"], "ms", "1500 ms"),
