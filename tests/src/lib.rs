@@ -11,6 +11,7 @@
 //! * [`faults::disk`], [`faults::clock`]: disk faults and clock skew.
 //! * [`faults::proxy`]: a proxy between nodes that injects network partitions, per direction.
 //! * [`faults::shaping`]: latency, bandwidth limits and packet loss for that proxy.
+//! * [`faults::relay`]: a slow link between clients and a node, which can be cut.
 //! * [`netns`]: network namespaces on a bridge that can be partitioned.
 //!
 //! Clients:

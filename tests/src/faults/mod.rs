@@ -3,4 +3,5 @@
 pub mod clock;
 pub mod disk;
 pub mod proxy;
+pub mod relay;
 pub mod shaping;

@@ -21,7 +21,7 @@ const CHROMIUM_ARGS = ["--disable-gpu", "--disable-quic"];
  * Starts Chromium with a new profile, which is one device.
  *
  * - `roots`: PEM files of CAs to trust.
- * - `proxy`: whether its traffic passes through `browser.proxy`, which has `drop()` and `restore()`.
+ * - `proxy`: whether its traffic passes through `browser.proxy`, which can delay and cut it. See `startProxy`.
  * - `args`: further flags.
  * - `preferences`: the profile's settings, as in Chromium's file `Preferences`.
  * - Anything else is an option of Playwright's `launchPersistentContext`, such as `colorScheme` or `...PHONE`.

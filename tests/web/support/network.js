@@ -1,8 +1,9 @@
-// Network faults without privileges: proxies that can drop what passes through them.
+// Network faults without privileges: proxies that can delay or drop what passes through them.
 
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 
 import { defer } from "./scope.js";
 
@@ -24,43 +25,81 @@ async function listen(t, accept) {
   return { port: server.address().port, sockets };
 }
 
-/** Forwards between two sockets until one closes. While `isCut()`, data is lost and the client learns of no close. */
-function splice(client, server, isCut = () => false) {
-  client.on("data", (data) => isCut() || server.write(data)).on("close", () => server.end());
-  server.on("data", (data) => isCut() || client.write(data)).on("close", () => isCut() || client.end());
+/** Returns a function that runs each action `delayMs()` after it was given, and never before an earlier one. */
+function delayQueue(delayMs) {
+  let previous = Promise.resolve();
+  return (action) => {
+    const due = performance.now() + delayMs();
+    previous = previous.then(async () => {
+      // A timer may fire a fraction of a millisecond early.
+      while (performance.now() < due) await sleep(due - performance.now());
+      action();
+    });
+  };
+}
+
+/**
+ * Forwards between two sockets until one closes. Data and the close take `delayMs()` in each direction. While `isSilent()`,
+ * data is lost and the client learns of no close.
+ */
+function splice(client, server, { isSilent = () => false, delayMs = () => 0 } = {}) {
+  const toServer = delayQueue(delayMs);
+  client.on("data", (data) => toServer(() => isSilent() || server.write(data)));
+  client.on("close", () => toServer(() => server.end()));
+  const toClient = delayQueue(delayMs);
+  server.on("data", (data) => toClient(() => isSilent() || client.write(data)));
+  server.on("close", () => toClient(() => isSilent() || client.end()));
   server.on("error", () => {});
 }
 
 /**
- * Starts a SOCKS5 proxy (RFC 1928) for one browser, in which every host is this machine.
+ * Starts a SOCKS5 proxy (RFC 1928) for one browser, in which every host is this machine. All connections of the browser
+ * pass through it, whichever addresses the client learns from the nodes.
  *
- * After `drop()` nothing passes, and new connections hang. After `restore()` new connections work, but the earlier ones
- * stay silent for good, as behind a NAT router that has forgotten them.
+ * - `setDelay(ms)` sets the one-way delay of both directions, also for open connections. Bytes keep their order.
+ * - `cut()` closes all connections and refuses new ones, so the client notices at once.
+ * - `drop()` lets nothing pass, and new connections hang, so the client notices only by a timeout.
+ * - `restore()` lets new connections work again. Those from before a `drop()` stay silent for good, as behind a NAT router
+ *   that has forgotten them.
+ *
+ * Bytes that are under way at a `cut()` or a `drop()` are lost.
  */
 export async function startProxy(t) {
   const [NO_AUTHENTICATION, SUCCEEDED] = [Buffer.of(5, 0), Buffer.of(5, 0, 0, 1, 0, 0, 0, 0, 0, 0)];
-  const cut = new WeakSet();
-  let isDropping = false;
+  const silent = new WeakSet();
+  let state = "open";
+  let delayMs = 0;
   const { port, sockets } = await listen(t, (client) => {
-    if (isDropping) return;
+    if (state === "cut") client.destroy();
+    if (state !== "open") return;
     // Chromium sends the greeting and the request in one segment each. The request ends with the port.
     client.once("data", () => {
       client.write(NO_AUTHENTICATION);
       client.once("data", (request) => {
         const server = connect({ host: LOOPBACK, port: request.readUInt16BE(request.length - 2), noDelay: true });
         server.once("connect", () => client.write(SUCCEEDED));
-        splice(client, server, () => cut.has(client));
+        splice(client, server, { isSilent: () => silent.has(client), delayMs: () => delayMs });
       });
     });
   });
   return {
     port,
+    setDelay(ms) {
+      delayMs = ms;
+    },
+    cut() {
+      state = "cut";
+      for (const socket of sockets) {
+        silent.add(socket);
+        socket.destroy();
+      }
+    },
     drop() {
-      isDropping = true;
-      for (const socket of sockets) cut.add(socket);
+      state = "dropping";
+      for (const socket of sockets) silent.add(socket);
     },
     restore() {
-      isDropping = false;
+      state = "open";
     },
   };
 }

@@ -47,7 +47,7 @@ pub(crate) fn sign_up(window: &Window<'_>, name: &str, nickname: &str) {
 }
 
 /// Switches the login page to the form for existing accounts, and fills it in.
-fn log_in(window: &Window<'_>, name: &str) {
+pub(crate) fn log_in(window: &Window<'_>, name: &str) {
     let before = window.picture();
     // The button comes after two fields for names, the password and the first button.
     window.press_often("Tab", 4);

@@ -8,5 +8,6 @@ mod conversations;
 mod integration;
 mod messaging;
 mod rooms;
+mod slow_link;
 mod window;
 mod wine;

@@ -1,0 +1,75 @@
+// The browser client on a link with a round trip of one second, which is sometimes cut.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import { composer, logIn, message, messages, openConversation, startBrowser, startCluster } from "./harness.js";
+
+const ROUND_TRIP_MS = 1000;
+
+/**
+ * Bob has written "hello" to Ann. She logs in over the slow `link`, and opens that conversation in `page`. Bob is scripted,
+ * and reaches the node directly.
+ */
+async function startScene(t) {
+  const cluster = await startCluster(t);
+  await cluster.user("ann");
+  const bob = await cluster.user("bob");
+  await bob.send("ann", "hello");
+
+  const browser = await startBrowser(t, { proxy: true });
+  const link = browser.proxy;
+  link.setDelay(ROUND_TRIP_MS / 2);
+  const page = await browser.open(cluster.url);
+  await logIn(page, "ann");
+  await openConversation(page, "bob");
+  return { cluster, bob, browser, link, page };
+}
+
+/** Types a text into whatever has the focus, and presses Enter. It waits for nothing. */
+async function say(page, text) {
+  await page.keyboard.type(text);
+  await page.keyboard.press("Enter");
+}
+
+/** Locator of Ann's message with this text, once the node has confirmed it. */
+const confirmed = (page, text) => message(page, text).filter({ has: page.getByText("sent", { exact: true }) });
+
+/** Sends a text, and checks that its confirmation takes a round trip. It would not if the client had left the proxy. */
+async function sayAndAssertSlow(page, text) {
+  await page.keyboard.type(text);
+  const started = performance.now();
+  await page.keyboard.press("Enter");
+  await confirmed(page, text).waitFor();
+  const elapsedMs = performance.now() - started;
+  assert.ok(elapsedMs >= ROUND_TRIP_MS, `"${text}" was confirmed after ${elapsedMs} ms`);
+}
+
+test("messages arrive once and in order over a slow link that is cut", async (t) => {
+  const { bob, link, page } = await startScene(t);
+
+  await composer(page).focus();
+  await say(page, "one");
+  await say(page, "two");
+  await confirmed(page, "two").waitFor();
+  await bob.send("ann", "three");
+  await message(page, "three").waitFor();
+  await sayAndAssertSlow(page, "before the cut");
+
+  link.cut();
+  await say(page, "during the cut");
+  await message(page, "during the cut").filter({ hasText: "queued" }).waitFor();
+  // A client that knew a way around the proxy would use it in this time.
+  await sleep(2 * ROUND_TRIP_MS);
+  assert.deepEqual(await bob.texts("ann"), ["hello", "one", "two", "three", "before the cut"]);
+
+  link.restore();
+  await confirmed(page, "during the cut").waitFor();
+  await sayAndAssertSlow(page, "after the cut");
+
+  const expected = ["hello", "one", "two", "three", "before the cut", "during the cut", "after the cut"];
+  assert.deepEqual(await bob.texts("ann"), expected);
+  const shown = await messages(page).allTextContents();
+  assert.deepEqual(shown.map((row) => expected.find((text) => row.includes(text))), expected);
+});
