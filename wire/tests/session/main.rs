@@ -177,6 +177,12 @@ fn simulation_is_deterministic() {
     assert_ne!(once.trace, check(78, inject_faults).trace);
 }
 
+/// With this seed a connection breaks in the middle of a request, and the client sends another before it notices.
+#[test]
+fn broken_connection_delivers_no_later_bytes() {
+    assert_done(&check(11_691_264_037_736_591_786, inject_faults));
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 20, failure_persistence: None, ..ProptestConfig::default() })]
 

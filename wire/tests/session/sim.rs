@@ -45,16 +45,21 @@ struct Pipe {
     buffer: Vec<u8>,
     /// Time at which the receiver notices the end of the connection.
     closed: Option<Millis>,
+    /// Whether bytes were lost. As in TCP, no later bytes arrive then.
+    is_broken: bool,
 }
 
 impl Pipe {
     fn new(splitter: Splitter) -> Self {
-        Self { splitter, chunks: VecDeque::new(), buffer: Vec::new(), closed: None }
+        Self { splitter, chunks: VecDeque::new(), buffer: Vec::new(), closed: None, is_broken: false }
     }
 
     /// Sends bytes in two pieces. A frame is whole only with the second piece. Otherwise JSON/2 would show the end of a
     /// frame one byte early, before its line feed, and the two codecs would behave differently.
     fn send(&mut self, bytes: &[u8], now: Millis, random: &mut Rng) {
+        if self.is_broken {
+            return;
+        }
         let cut = 1 + random.usize(..1 << 30) % (bytes.len() - 2);
         let (first, second) = bytes.split_at(cut);
         for piece in [first, second] {
@@ -69,6 +74,12 @@ impl Pipe {
 
     fn close(&mut self, now: Millis) {
         self.closed = Some(self.last_arrival(now));
+    }
+
+    /// Loses the bytes that are on their way, and all later ones.
+    fn break_off(&mut self) {
+        self.chunks.clear();
+        self.is_broken = true;
     }
 
     fn last_arrival(&self, now: Millis) -> Millis {
@@ -219,7 +230,7 @@ impl Sim {
             && mode != Mode::Frozen
         {
             connection.answers.clear();
-            connection.to_node.chunks.clear();
+            connection.to_node.break_off();
             connection.to_client.close(self.now);
         }
     }
