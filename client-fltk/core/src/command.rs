@@ -166,10 +166,11 @@ pub enum Command {
         /// Key of the file's content.
         content: u64,
     },
-    /// Queues a message like [`Command::Write`], and discards the refused one that it repeats. If the new one is not
-    /// taken, the old one stays, with the bytes of its attachments.
+    /// Queues a message like [`Command::Write`], and discards the refused or queued one that it repeats. If the new one is
+    /// not taken, the old one stays, with the bytes of its attachments. Fails with [`Failure::TooLate`] if the old one has
+    /// been sent or discarded.
     Resend {
-        /// Key of the refused message.
+        /// Key of the refused or queued message.
         key: u64,
         /// The new message.
         write: Write,

@@ -3,6 +3,9 @@
 //! A write is queued under a local key, and gets a sequence number once a session has capacity for it. The number and
 //! the content are on disk before it is sent. A write without a number was therefore never sent, and can be cancelled.
 //!
+//! The messages of one conversation are sent in the order in which they were queued. So a message whose files are still
+//! being uploaded holds up the later ones to the same recipient, and nothing else.
+//!
 //! A message that is refused because the servers' disks are full has consumed its sequence number. It is requeued and
 //! retried under a new one, unless a later message may have been stored. In that case it stays refused, to preserve
 //! ordering.
@@ -16,6 +19,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use wire::limits::{ATTACHMENTS_MAX, ITEMS_PER_REQUEST_MAX, MESSAGE_TEXT_BYTES_MAX, NAME_RESERVATION_MS};
+use wire::names::found_by;
 use wire::session::Writes;
 use wire::session::writes::{Disposition, blank, uses_number};
 use wire::text::{self, TextError};
@@ -77,6 +81,38 @@ struct DiskFull {
     refused: Vec<u64>,
     /// Time before which no message is sent.
     retry_at: Option<Millis>,
+}
+
+/// Where a message goes, in a form that is equal for all the ways to address the same conversation.
+#[derive(Debug, PartialEq, Eq)]
+enum Recipient {
+    Conversation(u64),
+    /// An account with which this device has no conversation yet.
+    User(u64),
+    /// The search key of a user name that this device does not know.
+    Name(String),
+}
+
+impl Recipient {
+    /// Returns `None` for a write that adds no message to a conversation.
+    fn of(model: &Model, write: &Write) -> Option<Self> {
+        let of_user =
+            |user| model.conversation_with(user).map_or(Self::User(user), |found| Self::Conversation(found.id));
+        let recipient = match write {
+            Write::Send { to: Target::Conversation(id), .. } => Self::Conversation(*id),
+            Write::Send { to: Target::Account { user, .. }, .. } => of_user(*user),
+            Write::Send { to: Target::Username(name), .. } => match model.person_typed(name) {
+                Some(person) => of_user(person.user),
+                None => Self::Name(found_by(name)),
+            },
+            Write::Request { request, .. } => match request.decode()? {
+                Request::Forward(forward) if forward.conversation == 0 => of_user(forward.user),
+                Request::Forward(forward) => Self::Conversation(forward.conversation),
+                _ => return None,
+            },
+        };
+        Some(recipient)
+    }
 }
 
 impl Outbox {
@@ -189,6 +225,10 @@ impl Outbox {
 
     /// Queues a write and, if that succeeds, cancels the write with `key`.
     pub(super) fn resend(&mut self, local: &mut Local, ticket: Ticket, key: u64, write: Write) {
+        let is_unsent = |outgoing: &Outgoing| matches!(outgoing.state, WriteState::Queued | WriteState::Refused(_));
+        if !local.model.outbox.get(&key).is_some_and(is_unsent) {
+            return local.answer(ticket, Err(Failure::TooLate));
+        }
         let new_key = self.next_key;
         // In this order, the bytes of its attachments always belong to a message.
         self.queue(local, ticket, write);
@@ -303,8 +343,23 @@ impl Outbox {
     fn next_queued(&self, model: &Model) -> Option<u64> {
         let holds_messages =
             self.disk_full.as_ref().is_some_and(|full| full.retry_at.is_some() || self.awaits_a_message(model));
-        let is_ready = |key| model.outbox.get(&key).is_none_or(|outgoing| self.uploader.is_ready(outgoing));
-        self.queued.iter().copied().find(|&key| (!holds_messages || !is_message(model, key)) && is_ready(key))
+        let mut uploading_to = Vec::new();
+        for &key in &self.queued {
+            if holds_messages && is_message(model, key) {
+                continue;
+            }
+            let Some(outgoing) = model.outbox.get(&key) else { return Some(key) };
+            if !self.uploader.is_ready(outgoing) {
+                uploading_to.extend(Recipient::of(model, &outgoing.write));
+                continue;
+            }
+            let is_held_up = !uploading_to.is_empty()
+                && Recipient::of(model, &outgoing.write).is_some_and(|recipient| uploading_to.contains(&recipient));
+            if !is_held_up {
+                return Some(key);
+            }
+        }
+        None
     }
 
     fn awaits_a_message(&self, model: &Model) -> bool {

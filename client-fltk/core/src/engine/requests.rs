@@ -71,8 +71,8 @@ impl Engine {
                     self.local.change(Delta::ReadHere { conversation, upto });
                 }
             }
-            // It was under way when the others were erased.
-            Command::Draft { .. } if self.local.model.is_revoked() => {}
+            // The draft was under way when a logout or a revocation erased the others.
+            Command::Draft { .. } if self.local.model.account.is_none() || self.local.model.is_revoked() => {}
             Command::Draft { conversation, draft } => self.local.change(Delta::Draft { conversation, draft }),
             Command::Typing { conversation, on } => {
                 // Typing notifications are ephemeral, so they are dropped while disconnected.

@@ -78,3 +78,67 @@ fn rate_limited_upload_is_not_given_up() {
         client.turn();
     }
 }
+
+/// Texts of the messages that have a sequence number, in the order of those numbers.
+fn sent_texts(client: &Client) -> Vec<&str> {
+    let mut sent = Vec::from_iter(client.model.outbox.values().filter(|outgoing| outgoing.seq != 0));
+    sent.sort_by_key(|outgoing| outgoing.seq);
+    let texts = sent.into_iter().map(|outgoing| match &outgoing.write {
+        Write::Send { text, .. } => &**text,
+        Write::Request { .. } => "a request",
+    });
+    texts.collect()
+}
+
+fn send_text(client: &mut Client, conversation: u64, text: &str) {
+    client.command(Command::Send { to: Target::Conversation(conversation), text: text.into() });
+}
+
+#[test]
+fn upload_holds_up_only_the_later_messages_of_its_conversation() {
+    let mut client = Client::in_room(json!({}));
+    send_file(&mut client, 7);
+    send_text(&mut client, ROOM, "after the file");
+    client.command(Command::forward((ROOM + 1, 1), ROOM, 0));
+    send_text(&mut client, ROOM + 1, "elsewhere");
+    assert_eq!(sent_texts(&client), ["elsewhere"]);
+
+    client.answer("upload", "transfer", json!({"file": 9, "size": 5, "offset": 5, "stored": true}));
+    assert_eq!(sent_texts(&client), ["elsewhere", "look", "after the file", "a request"]);
+}
+
+#[test]
+fn resending_a_queued_file_lets_later_texts_go_first() {
+    let mut client = Client::in_room(json!({}));
+    send_file(&mut client, 7);
+    send_text(&mut client, ROOM, "urgent");
+    let file = client.model.outbox.values().next().unwrap().clone();
+    client.command(Command::Resend { key: file.key, write: file.write });
+    assert_eq!(sent_texts(&client), ["urgent"]);
+
+    client.answer("upload", "transfer", json!({"file": 9, "size": 5, "offset": 5, "stored": true}));
+    assert_eq!(sent_texts(&client), ["urgent", "look"]);
+}
+
+#[test]
+fn resend_never_duplicates_a_message() {
+    let (mut client, key) = with_refused_file();
+    let write = client.model.outbox[&key].write.clone();
+    for _double_click in 0..2 {
+        client.command(Command::Resend { key, write: write.clone() });
+    }
+    assert_eq!(client.model.outbox.len(), 1);
+
+    client.answer("upload", "transfer", json!({"file": 9, "size": 5, "offset": 5, "stored": true}));
+    client.command(Command::Resend { key: key + 1, write });
+    assert_eq!(client.model.outbox.len(), 1, "it is in flight");
+}
+
+#[test]
+fn draft_that_arrives_after_a_logout_is_not_stored() {
+    let mut client = Client::in_room(json!({}));
+    client.command(Command::LogOut);
+    client.answer("logout", "done", json!({}));
+    client.command(Command::Draft { conversation: ROOM, draft: "private".into() });
+    assert!(client.model.is_empty());
+}
