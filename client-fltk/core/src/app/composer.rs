@@ -79,7 +79,7 @@ pub(super) fn record(app: &mut App) {
     let closed = app.unfinished.iter().map(|(&id, (composing, chosen))| (id, composing, chosen));
     let all = closed.chain(app.chat.iter().map(|chat| (chat.id, &chat.composing, &chat.chosen)));
     let mut states = BTreeMap::from_iter(all.map(|(id, composing, chosen)| {
-        (id, DraftState { composing: composing.clone(), chosen: chosen.clone(), files: Vec::new() })
+        (id, DraftState { composing: composing.clone(), chosen: chosen.clone(), ..DraftState::default() })
     }));
     files::drafted(app).for_each(|(id, file)| states.entry(id).or_default().files.push(file));
     app.drafts.set_states(states, app.now_ms);
@@ -87,7 +87,7 @@ pub(super) fn record(app: &mut App) {
 
 /// The inverse of [`record`], for one conversation.
 pub(super) fn restore(app: &mut App, conversation: u64) {
-    let DraftState { composing, chosen, files } = app.drafts.state(conversation);
+    let DraftState { composing, chosen, files, .. } = app.drafts.state(conversation);
     files::restore(app, conversation, files);
     match app.chat.as_mut().filter(|chat| chat.id == conversation) {
         Some(chat) => (chat.composing, chat.chosen) = (composing, chosen),

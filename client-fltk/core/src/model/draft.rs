@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Attachment, Text};
+use super::{Attachment, Contact, Text};
 
 /// The content of one composer. The default is no draft.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
@@ -22,6 +22,9 @@ pub struct DraftState {
     pub chosen: Vec<u64>,
     /// Attached files, each with whether its original is to be sent.
     pub files: Vec<(Prepared, bool)>,
+    /// The other side of the conversation, if that is [provisional](super::provisional).
+    #[serde(default)]
+    pub recipient: Option<Contact>,
 }
 
 impl From<&str> for Draft {

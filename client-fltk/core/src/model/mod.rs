@@ -11,6 +11,7 @@
 //! * [`room`]: what rooms add to that, and `notice` for the wording of their notices.
 //! * [`revisions`]: edits, reactions and mentions.
 //! * [`orphaned`]: orphaned conversations, which the servers have lost.
+//! * [`provisional`]: direct conversations for which the cluster has no id yet.
 //! * [`outgoing`]: outbox entries, this device's pending writes.
 //! * [`records`]: small synced tables, with the pending writes to them. `admin` reads the blocks from them.
 //! * [`link`]: state of the connection.
@@ -36,6 +37,7 @@ mod name_collisions;
 mod notice;
 pub mod orphaned;
 pub mod outgoing;
+pub mod provisional;
 pub mod records;
 pub mod revisions;
 pub mod room;
@@ -54,6 +56,7 @@ pub use item::{Account, Details, Message, Node, Notice, Person, Reaction, Receip
 pub use link::{Link, LinkState, Outage};
 pub use orphaned::is_orphaned;
 pub use outgoing::{EncodedRequest, Outgoing, Refusal, Target, Write, WriteState};
+pub use provisional::{Contact, Renumbered, is_provisional};
 pub use records::Records;
 pub use revisions::{Revision, Revisions};
 pub use room::{ReadOnly, Room, RoomChange, RoomSettings};
@@ -99,6 +102,9 @@ pub struct Model {
     /// Users who were online when the last connection ended. The view model sets and expires them.
     #[serde(skip)]
     pub(crate) presumed_online: BTreeSet<u64>,
+    /// The other side of each provisional conversation, by its id.
+    #[serde(skip)]
+    provisional: BTreeMap<u64, Contact>,
     #[serde(skip)]
     typing: BTreeMap<(u64, u64), u64>,
     #[serde(skip)]
@@ -260,6 +266,7 @@ impl Model {
         let others: Vec<_> = found.members.keys().filter(|&&user| user != me).map(|&user| self.name(user)).collect();
         let title = match &found.room {
             Some(room) => room.settings.name.clone(),
+            None if let Some(name) = self.unconfirmed_name(conversation) => name.to_owned(),
             None if others.is_empty() => NOTES.to_owned(),
             None => others.join(", "),
         };

@@ -72,6 +72,7 @@ impl Model {
             let joined = self.conversations.entry(kept.id).or_insert_with(|| Conversation::new(kept.id));
             joined.join(kept);
         }
+        self.forget_provisional_users();
         self.records = Records::default();
         self.cursor = 0;
         self.synced = false;

@@ -270,14 +270,7 @@ impl Model {
     pub fn outgoing(&self, conversation: u64) -> impl Iterator<Item = &Outgoing> {
         self.outbox.values().filter(move |outgoing| match (&outgoing.state, &outgoing.write) {
             (WriteState::Stored { conversation: stored, .. }, _) => *stored == conversation,
-            (_, Write::Send { to: Target::Conversation(to), .. }) => *to == conversation,
-            (_, Write::Send { to: Target::Username(username), .. }) => {
-                // The servers decide who has the name, so this is only the likely conversation.
-                self.direct_typed(username).is_some_and(|found| found.id == conversation)
-            }
-            (_, Write::Send { to: Target::Account { user, .. }, .. }) => {
-                self.conversation_with(*user).is_some_and(|found| found.id == conversation)
-            }
+            (_, Write::Send { to, .. }) => self.conversation_of(to) == Some(conversation),
             (_, Write::Request { .. }) => false,
         })
     }
