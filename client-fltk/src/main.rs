@@ -1,6 +1,6 @@
 //! Desktop client for a Samira cluster.
 //!
-//! [`client_core::app`] has the state and its logic, `look` the colours, shapes and text layout, and `view` the
+//! [`client_core::old_app`] has the state and its logic, `look` the colours, shapes and text layout, and `view` the
 //! widgets. This file parses the command line and runs the event loop: driver events and user actions become messages,
 //! messages update the state and return commands, and then the views are synced. `frames` measures how
 //! long that takes. `transfers` does the slow work for attachments.
@@ -32,11 +32,11 @@ use std::thread;
 use std::time::Duration;
 
 use clap::Parser;
-use client_core::app::route::Route;
-use client_core::app::{App, Cmd, Msg, Page, Purpose, Theme, files, notifications, strings, update};
 use client_core::command::{Event, Failure, Ticket};
 use client_core::link::Link;
 use client_core::model::LinkState;
+use client_core::old_app::route::Route;
+use client_core::old_app::{App, Cmd, Msg, Page, Purpose, Theme, files, notifications, strings, update};
 use client_native::env::Clock;
 use client_native::net::driver::{Driver, SendError, Settings, StartError};
 use client_native::options::Options;

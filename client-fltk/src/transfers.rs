@@ -1,4 +1,4 @@
-//! Carries out the actions of [`client_core::app::files`] on threads of their own.
+//! Carries out the actions of [`client_core::old_app::files`] on threads of their own.
 //!
 //! FLTK's own decoders are written in C, and never see a file.
 
@@ -13,10 +13,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::Duration;
 
-use client_core::app::files::{Action, Ended, Input, Job, Prepared, Use};
-use client_core::app::{Msg, panel, strings};
 use client_core::files::{Location, PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX};
 use client_core::model::Attachment;
+use client_core::old_app::files::{Action, Ended, Input, Job, Prepared, Use};
+use client_core::old_app::{Msg, panel, strings};
 use client_core::picture::Picture;
 use client_native::env::{Clock, random};
 use client_native::net::files::{self, Download, DownloadError, Outbox};

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
-use client_core::app::{notifications, quiet_hours, strings};
 use client_core::command::{Answer, Command, MessageSearch};
 use client_core::model::{LinkState, Message};
+use client_core::old_app::{notifications, quiet_hours, strings};
 use client_core::{emoji, mentions};
 use serde_json::json;
 use wire::v2::Request;

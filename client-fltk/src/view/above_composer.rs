@@ -1,7 +1,7 @@
 //! The strip above the composer: the list of people to mention, the message that is answered or edited, and the files to send.
 
 use accesskit::Role;
-use client_core::app::{App, Msg, completion, composer, files, strings};
+use client_core::old_app::{App, Msg, completion, composer, files, strings};
 use fltk::app;
 use fltk::enums::Event;
 use fltk::prelude::*;

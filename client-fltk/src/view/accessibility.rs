@@ -16,7 +16,7 @@ use accesskit::{
     ActionData, ActionHandler, ActionRequest, ActivationHandler, DeactivationHandler, Live, Node, NodeId, Rect, Role,
     TreeId, TreeInfo, TreeUpdate,
 };
-use client_core::app::App;
+use client_core::old_app::App;
 use fltk::app;
 use fltk::prelude::*;
 use fltk::widget::Widget;

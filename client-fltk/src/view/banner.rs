@@ -1,7 +1,7 @@
 //! The banner at the top of the window, which says what is wrong with the connection or the servers.
 
 use accesskit::Role;
-use client_core::app::{App, Msg};
+use client_core::old_app::{App, Msg};
 use fltk::prelude::*;
 use fltk::widget::Widget;
 

@@ -5,8 +5,8 @@ use std::ops::{Deref, DerefMut};
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
-use client_core::app::{App, Msg};
 use client_core::icon::Icon;
+use client_core::old_app::{App, Msg};
 use fltk::app;
 use fltk::button;
 use fltk::draw;

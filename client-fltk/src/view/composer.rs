@@ -3,7 +3,7 @@
 use std::cell::Cell;
 use std::ops::{Deref, DerefMut};
 
-use client_core::app::sending::trimmed;
+use client_core::old_app::sending::trimmed;
 use fltk::app;
 use fltk::enums::Event;
 use fltk::prelude::*;

@@ -11,9 +11,9 @@ use std::cell::{OnceCell, RefCell};
 use std::rc::Rc;
 
 use accesskit::{Action, Invalid, Node, NodeId, Role};
-use client_core::app::sending::FIELD_BYTES_MAX;
-use client_core::app::{App, Msg};
 use client_core::icon::Icon;
+use client_core::old_app::sending::FIELD_BYTES_MAX;
+use client_core::old_app::{App, Msg};
 use client_core::sanitize;
 use fltk::draw;
 use fltk::enums::Event;

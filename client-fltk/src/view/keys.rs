@@ -1,8 +1,8 @@
 //! Key bindings. [`in_window`] has the global ones; the others depend on which widget has focus. Keys that are not
 //! listed here are left to FLTK.
 
-use client_core::app::panel::{AdminScreen, Scope, Screen};
-use client_core::app::{App, Msg, Tab, conversations};
+use client_core::old_app::panel::{AdminScreen, Scope, Screen};
+use client_core::old_app::{App, Msg, Tab, conversations};
 use fltk::app;
 use fltk::enums::Key;
 

@@ -4,8 +4,8 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
-use client_core::app::{App, Avatar, ListEntry, Listed, Msg, Tab, conversations, strings};
 use client_core::icon::Icon;
+use client_core::old_app::{App, Avatar, ListEntry, Listed, Msg, Tab, conversations, strings};
 use fltk::app;
 use fltk::draw;
 use fltk::enums::{Cursor, Event};

@@ -1,8 +1,8 @@
 //! Page for logging in and signing up.
 
 use accesskit::Role;
-use client_core::app::login::steps::Input;
-use client_core::app::{App, LoginField, Msg, strings};
+use client_core::old_app::login::steps::Input;
+use client_core::old_app::{App, LoginField, Msg, strings};
 use fltk::enums::FrameType;
 use fltk::group::Group;
 use fltk::prelude::*;

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
-use client_core::app::{App, Msg, Page};
+use client_core::old_app::{App, Msg, Page};
 use fltk::enums::{Cursor, Event, Key};
 use fltk::prelude::*;
 use fltk::widget::Widget;

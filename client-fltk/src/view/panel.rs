@@ -7,12 +7,12 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use accesskit::Role;
-use client_core::app::Msg;
-use client_core::app::files::missing_previews;
-use client_core::app::panel::form::FIELDS_MAX;
-use client_core::app::panel::state::Status;
-use client_core::app::panel::{self, Form, Input, form};
 use client_core::icon::Icon;
+use client_core::old_app::Msg;
+use client_core::old_app::files::missing_previews;
+use client_core::old_app::panel::form::FIELDS_MAX;
+use client_core::old_app::panel::state::Status;
+use client_core::old_app::panel::{self, Form, Input, form};
 use fltk::enums::{Event, FrameType};
 use fltk::group::Group;
 use fltk::prelude::*;
@@ -129,7 +129,7 @@ impl Panel {
             widget.place(left, top + label.h, width, sizes::FIELD);
             widget.set_name(field.label);
             widget.hint(field.hint);
-            widget.conceal(field.field == client_core::app::panel::Field::Password);
+            widget.conceal(field.field == client_core::old_app::panel::Field::Password);
             widget.set_value(&field.value);
             widget.set_wrong(wrong == Some(field.field));
             layout.fields.push((field.field, field.label, label));
@@ -153,7 +153,7 @@ impl Panel {
             return self.rows.focus();
         };
         self.fields[0].focus();
-        if first == client_core::app::panel::Field::Filter {
+        if first == client_core::old_app::panel::Field::Filter {
             self.fields[0].select_all();
         }
     }

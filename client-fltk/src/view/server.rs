@@ -4,8 +4,8 @@ use std::cell::Cell;
 use std::rc::Rc;
 
 use accesskit::Role;
-use client_core::app::{App, Msg, Page};
 use client_core::link::{Link, Pin};
+use client_core::old_app::{App, Msg, Page};
 use fltk::enums::FrameType;
 use fltk::group::Group;
 use fltk::prelude::*;

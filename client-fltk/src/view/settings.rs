@@ -6,12 +6,12 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use accesskit::Role;
-use client_core::app::login::steps;
-use client_core::app::panel::SecurityScreen;
-use client_core::app::panel::{AdminScreen, Input, Screen};
-use client_core::app::{App, Confirmation, Msg, Setting, Theme, strings};
 use client_core::icon::Icon;
 use client_core::layout::fitted;
+use client_core::old_app::login::steps;
+use client_core::old_app::panel::SecurityScreen;
+use client_core::old_app::panel::{AdminScreen, Input, Screen};
+use client_core::old_app::{App, Confirmation, Msg, Setting, Theme, strings};
 use fltk::enums::{Event, FrameType};
 use fltk::group::{Group, Scroll, ScrollType};
 use fltk::prelude::*;

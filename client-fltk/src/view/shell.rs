@@ -1,8 +1,8 @@
 //! The top-level window, which switches between the pages.
 
 use accesskit::Role;
-use client_core::app::panel::{Input, Screen};
-use client_core::app::{Cmd, Confirmation, Msg, Page, Tab, Theme, Top, files};
+use client_core::old_app::panel::{Input, Screen};
+use client_core::old_app::{Cmd, Confirmation, Msg, Page, Tab, Theme, Top, files};
 use fltk::app;
 use fltk::enums::{Event, FrameType};
 use fltk::prelude::*;

@@ -1,10 +1,10 @@
 //! Sidebar with the user's name, the search field, the list, and the tabs.
 
 use accesskit::Role;
-use client_core::app::panel::{self, AdminScreen, Input, Screen};
-use client_core::app::{App, Avatar, Msg, Tab, conversations, notifications, rooms, strings};
 use client_core::icon::Icon;
 use client_core::model::LinkState;
+use client_core::old_app::panel::{self, AdminScreen, Input, Screen};
+use client_core::old_app::{App, Avatar, Msg, Tab, conversations, notifications, rooms, strings};
 use fltk::enums::{Event, FrameType};
 use fltk::group::Group;
 use fltk::prelude::*;

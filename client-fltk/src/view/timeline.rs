@@ -15,10 +15,10 @@ use std::cmp::Ordering;
 use std::ops::Range;
 use std::rc::Rc;
 
-use client_core::app::chat::{Position, RowContent, RowId};
-use client_core::app::{App, Msg, files, messages, strings};
 use client_core::mentions;
 use client_core::model::LinkState;
+use client_core::old_app::chat::{Position, RowContent, RowId};
+use client_core::old_app::{App, Msg, files, messages, strings};
 use fltk::prelude::*;
 use fltk::widget::Widget;
 

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId};
-use client_core::app::{App, Msg, Theme};
+use client_core::old_app::{App, Msg, Theme};
 use fltk::enums::Event;
 use fltk::prelude::*;
 use fltk::widget::Widget;

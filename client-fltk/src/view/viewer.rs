@@ -4,9 +4,9 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use accesskit::Role;
-use client_core::app::files::{self, Card};
-use client_core::app::{App, Msg, strings};
 use client_core::icon::Icon;
+use client_core::old_app::files::{self, Card};
+use client_core::old_app::{App, Msg, strings};
 use fltk::app;
 use fltk::enums::{Event, FrameType, Key};
 use fltk::group::Group;

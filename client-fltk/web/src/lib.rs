@@ -1,4 +1,4 @@
-//! The browser client's page, on the view model that it shares with the desktop client ([`client_core::app`]).
+//! The browser client's page, on the view model that it shares with the desktop client ([`client_core::old_app`]).
 //!
 //! The same WebAssembly module runs the engine in a worker ([`web_worker`]). `assets/main.js` loads it and calls
 //! [`start_page`]. Views use Leptos's builder API, because the `view!` macro needs `innerHTML`, which the CSP forbids.

@@ -1,7 +1,7 @@
 //! Page for logging in and signing up, also with an invitation or a password reset link.
 
-use client_core::app::login::steps::Input;
-use client_core::app::{Cmd, LoginField, Msg};
+use client_core::old_app::login::steps::Input;
+use client_core::old_app::{Cmd, LoginField, Msg};
 
 use crate::browser::{asset_url, preferences};
 use crate::leptos::prelude::*;

@@ -1,10 +1,10 @@
 //! The panel for rooms and administration. It shows whatever [`form()`] describes: a few fields, a status and rows.
 
-use client_core::app::files::missing_previews;
-use client_core::app::panel::form::FormField;
-use client_core::app::panel::state::Status;
-use client_core::app::panel::{self, Input, RowKind, form};
-use client_core::app::{App, Cmd, Msg};
+use client_core::old_app::files::missing_previews;
+use client_core::old_app::panel::form::FormField;
+use client_core::old_app::panel::state::Status;
+use client_core::old_app::panel::{self, Input, RowKind, form};
+use client_core::old_app::{App, Cmd, Msg};
 use wasm_bindgen::JsCast;
 
 use crate::browser::files::picture_url;

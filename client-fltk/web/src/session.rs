@@ -2,12 +2,12 @@
 
 use std::collections::HashMap;
 
-use client_core::app::login::steps::Input;
-use client_core::app::notifications::Preferences;
-use client_core::app::route::Route;
-use client_core::app::{App, Cmd, Msg, Page, Purpose, Theme};
 use client_core::command::{Event, Ticket};
 use client_core::link::Link;
+use client_core::old_app::login::steps::Input;
+use client_core::old_app::notifications::Preferences;
+use client_core::old_app::route::Route;
+use client_core::old_app::{App, Cmd, Msg, Page, Purpose, Theme};
 use client_core::secret::Secret;
 use web_sys::SharedWorker;
 use web_worker::{Connection, Stop, Update};

@@ -1,8 +1,8 @@
 //! Page for the settings of the account and of this browser.
 
-use client_core::app::login::steps;
-use client_core::app::panel::{AdminScreen, Input, Screen, SecurityScreen};
-use client_core::app::{App, Avatar, Cmd, Msg, Setting, Theme, quiet_hours};
+use client_core::old_app::login::steps;
+use client_core::old_app::panel::{AdminScreen, Input, Screen, SecurityScreen};
+use client_core::old_app::{App, Avatar, Cmd, Msg, Setting, Theme, quiet_hours};
 
 use crate::browser::alerts::{Alerts, Permission};
 use crate::leptos::prelude::*;

@@ -1,8 +1,8 @@
 //! The frame of the page: banners on top, and below them the login page or the columns.
 
-use client_core::app::panel::Screen;
-use client_core::app::{App, Cmd, Confirmation, Msg, Page, Tab, conversations};
 use client_core::link::TRUST_PATH;
+use client_core::old_app::panel::Screen;
+use client_core::old_app::{App, Cmd, Confirmation, Msg, Page, Tab, conversations};
 use web_worker::Stop;
 
 use crate::browser::alerts::Alerts;

@@ -1,10 +1,10 @@
 //! Sidebar with the user's name, the search field and the list, and the tabs below it.
 
-use client_core::app::conversations::{list_actions, main_actions, start_actions};
-use client_core::app::panel::{AdminScreen, Input, List, Screen};
-use client_core::app::{App, Avatar, Cmd, ListEntry, Listed, Msg, Tab, notifications, rooms};
 use client_core::command::ListedRoom;
 use client_core::model::{Delivery, LinkState};
+use client_core::old_app::conversations::{list_actions, main_actions, start_actions};
+use client_core::old_app::panel::{AdminScreen, Input, List, Screen};
+use client_core::old_app::{App, Avatar, Cmd, ListEntry, Listed, Msg, Tab, notifications, rooms};
 
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};

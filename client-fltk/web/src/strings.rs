@@ -1,8 +1,8 @@
 //! Catalogue of the page's strings. No view contains text of its own.
 //!
-//! It includes [`client_core::app::strings`], which the desktop client shares.
+//! It includes [`client_core::old_app::strings`], which the desktop client shares.
 
-pub(crate) use client_core::app::strings::*;
+pub(crate) use client_core::old_app::strings::*;
 
 // Everywhere.
 pub(crate) const PRODUCT: &str = "Samira";

@@ -7,7 +7,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::rc::{Rc, Weak};
 
-use client_core::app::{App, Cmd, Msg, update};
+use client_core::old_app::{App, Cmd, Msg, update};
 use wasm_bindgen_futures::spawn_local;
 
 use crate::leptos::prelude::*;

@@ -122,7 +122,7 @@ pub fn banner(model: &Model, now_ms: u64) -> Option<String> {
         format!("{failed} since your last visit. If that was not you, change your password in Settings.")
     });
     connection_warning(&model.link, now_ms).or(failed).or_else(|| {
-        let waiting = super::unconfirmed(model).count() as u64;
+        let waiting = model.unconfirmed_conversations().count() as u64;
         (waiting > 0).then(|| unconfirmed_messages(&count(waiting, MESSAGE_NOUN)))
     })
 }

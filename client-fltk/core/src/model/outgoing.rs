@@ -266,6 +266,16 @@ impl Model {
         }
     }
 
+    /// For each message that [needs the user's confirmation](Outgoing::needs_confirmation), the id of its conversation.
+    pub fn unconfirmed_conversations(&self) -> impl Iterator<Item = u64> {
+        let unconfirmed = self.outbox.values().filter(|outgoing| outgoing.needs_confirmation());
+        let ids = unconfirmed.filter_map(|outgoing| match &outgoing.write {
+            Write::Send { to, .. } => self.conversation_of(to),
+            Write::Request { .. } => None,
+        });
+        ids.filter(|id| self.conversations.contains_key(id))
+    }
+
     /// Pending messages for a conversation, in the order in which they were written.
     pub fn outgoing(&self, conversation: u64) -> impl Iterator<Item = &Outgoing> {
         self.outbox.values().filter(move |outgoing| match (&outgoing.state, &outgoing.write) {

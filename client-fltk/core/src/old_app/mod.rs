@@ -34,7 +34,7 @@ pub mod rooms;
 pub mod route;
 pub mod sending;
 mod settings;
-pub mod strings;
+pub use crate::app::strings;
 #[cfg(test)]
 mod tests;
 pub mod timeline;

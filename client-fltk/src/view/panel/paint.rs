@@ -1,8 +1,8 @@
 //! Height and look of each kind of row in the panel.
 
-use client_core::app::panel::{Row, RowKind};
 use client_core::icon::Icon;
 use client_core::layout::lay_out;
+use client_core::old_app::panel::{Row, RowKind};
 
 use crate::look::paint::{self, BOLD, Face, PLAIN, Rect, SMALL, SMALL_BOLD};
 use crate::look::{Palette, avatars, sizes};

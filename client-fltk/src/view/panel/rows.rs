@@ -4,8 +4,8 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use accesskit::{Action, Live, Node, NodeId, Role};
-use client_core::app::panel::{Row, RowKind};
-use client_core::app::{App, Msg};
+use client_core::old_app::panel::{Row, RowKind};
+use client_core::old_app::{App, Msg};
 use fltk::app;
 use fltk::draw;
 use fltk::enums::{Cursor, Event, Key};

@@ -4,8 +4,8 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
-use client_core::app::chat::{RowContent, RowId};
-use client_core::app::{App, Msg, blocks, files, messages, strings};
+use client_core::old_app::chat::{RowContent, RowId};
+use client_core::old_app::{App, Msg, blocks, files, messages, strings};
 use fltk::prelude::*;
 use fltk::widget::Widget;
 

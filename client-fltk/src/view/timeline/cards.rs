@@ -1,9 +1,9 @@
 //! Layout and drawing of the attachments in a bubble.
 
-use client_core::app::chat::RowId;
-use client_core::app::files::{self, Card};
-use client_core::app::{App, Msg};
 use client_core::icon::Icon;
+use client_core::old_app::chat::RowId;
+use client_core::old_app::files::{self, Card};
+use client_core::old_app::{App, Msg};
 
 use crate::look::images::{self, Images};
 use crate::look::paint::{self, BOLD, Rect, SMALL, SMALL_BOLD};

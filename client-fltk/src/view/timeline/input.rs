@@ -3,10 +3,10 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use client_core::app::chat::{RowContent, RowId};
-use client_core::app::panel::{Input, Screen};
-use client_core::app::{App, Msg, blocks, files, messages, rooms, strings, timeline};
 use client_core::layout::word_at;
+use client_core::old_app::chat::{RowContent, RowId};
+use client_core::old_app::panel::{Input, Screen};
+use client_core::old_app::{App, Msg, blocks, files, messages, rooms, strings, timeline};
 use fltk::app;
 use fltk::draw;
 use fltk::enums::{Cursor, Event};

@@ -4,13 +4,13 @@ use std::collections::HashMap;
 use std::hash::BuildHasher as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use client_core::app::chat::{MessageBody, RowContent, RowId};
-use client_core::app::timeline::{Heading, delivery_label};
-use client_core::app::{App, Msg, files, messages, strings};
 use client_core::format::{BlockKind, Formatted, SpanKind, Style, link_target};
 use client_core::icon::Icon;
 use client_core::layout::{Layout, TextLine, lay_out_formatted};
 use client_core::model::Reaction;
+use client_core::old_app::chat::{MessageBody, RowContent, RowId};
+use client_core::old_app::timeline::{Heading, delivery_label};
+use client_core::old_app::{App, Msg, files, messages, strings};
 use client_core::{emoji, mentions};
 
 use super::cards;

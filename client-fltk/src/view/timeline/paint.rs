@@ -1,9 +1,9 @@
 //! Drawing of the rows in view.
 
-use client_core::app::chat::{RowContent, RowId};
-use client_core::app::{App, Avatar, messages, strings, timeline};
 use client_core::format::{BlockKind, SpanKind};
 use client_core::layout::TextLine;
+use client_core::old_app::chat::{RowContent, RowId};
+use client_core::old_app::{App, Avatar, messages, strings, timeline};
 use fltk::draw;
 use fltk::prelude::*;
 use fltk::widget::Widget;

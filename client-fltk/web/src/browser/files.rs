@@ -1,8 +1,8 @@
-//! Carries out the actions of [`client_core::app::files`] with `assets/files.js`. Ids and keys are exact as doubles.
+//! Carries out the actions of [`client_core::old_app::files`] with `assets/files.js`. Ids and keys are exact as doubles.
 
-use client_core::app::files::{Action, Ended, Input, Job, Prepared, Use};
-use client_core::app::{Msg, panel};
 use client_core::files::{Location, PICTURE_PIXELS_MAX, media_type, name_to_save};
+use client_core::old_app::files::{Action, Ended, Input, Job, Prepared, Use};
+use client_core::old_app::{Msg, panel};
 use client_core::picture;
 use js_sys::{Array, Error, Promise, Uint8Array};
 use sha2::Digest as _;

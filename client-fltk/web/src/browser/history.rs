@@ -4,10 +4,10 @@
 
 use std::collections::BTreeMap;
 
-use client_core::app::chat::{Place, Position};
-use client_core::app::panel::Screen;
-use client_core::app::route::Route;
-use client_core::app::{App, Msg, Page};
+use client_core::old_app::chat::{Place, Position};
+use client_core::old_app::panel::Screen;
+use client_core::old_app::route::Route;
+use client_core::old_app::{App, Msg, Page};
 
 use super::listen;
 use crate::leptos::prelude::*;

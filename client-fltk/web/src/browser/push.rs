@@ -1,7 +1,7 @@
 //! Keeps the browser's push subscription and the badge of the app in step with the view model.
 
-use client_core::app::push::{Browser, Input};
-use client_core::app::{Msg, Page, notifications};
+use client_core::old_app::push::{Browser, Input};
+use client_core::old_app::{Msg, Page, notifications};
 use js_sys::Array;
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::spawn_local;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use client_core::app::panel::{Input, Screen};
-use client_core::app::{App, Msg, Page, Theme, conversations};
+use client_core::old_app::panel::{Input, Screen};
+use client_core::old_app::{App, Msg, Page, Theme, conversations};
 use js_sys::{Function, Reflect};
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::{JsFuture, spawn_local};

@@ -1,8 +1,8 @@
 //! The field for writing messages, and its button.
 
-use client_core::app::panel::{Input, Screen};
-use client_core::app::sending::{self, FIELD_BYTES_MAX};
-use client_core::app::{Cmd, Msg, Tab, completion, composer, files, rooms};
+use client_core::old_app::panel::{Input, Screen};
+use client_core::old_app::sending::{self, FIELD_BYTES_MAX};
+use client_core::old_app::{Cmd, Msg, Tab, completion, composer, files, rooms};
 use wasm_bindgen::JsCast;
 use web_sys::KeyboardEvent;
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;

@@ -1,7 +1,7 @@
 //! Attachments: in a message, above the composer, and in the viewer.
 
-use client_core::app::Msg;
-use client_core::app::files::{self, Card, Input};
+use client_core::old_app::Msg;
+use client_core::old_app::files::{self, Card, Input};
 use wasm_bindgen_futures::spawn_local;
 
 use crate::browser::files::{copy_picture, picture_url, settled};

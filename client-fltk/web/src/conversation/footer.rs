@@ -1,8 +1,8 @@
 //! The bar below the messages. It holds the composer, which a confirmation replaces, and so does the reason why the user
 //! cannot post.
 
-use client_core::app::chat::Candidate;
-use client_core::app::{Confirmation, Msg, completion, composer, rooms, sending};
+use client_core::old_app::chat::Candidate;
+use client_core::old_app::{Confirmation, Msg, completion, composer, rooms, sending};
 
 use super::composer::Composer;
 use crate::leptos::prelude::*;

@@ -1,7 +1,7 @@
 //! The bar above the messages: the conversation's name and menu, or the actions on the selected messages.
 
-use client_core::app::panel::{Input, List, Screen};
-use client_core::app::{App, Avatar, Msg, conversations, notifications, rooms, timeline};
+use client_core::old_app::panel::{Input, List, Screen};
+use client_core::old_app::{App, Avatar, Msg, conversations, notifications, rooms, timeline};
 
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};

@@ -3,9 +3,9 @@
 use std::mem;
 use std::time::Duration;
 
-use client_core::app::chat::RowId;
-use client_core::app::panel::{Input, Screen};
-use client_core::app::{App, Cmd, Msg, blocks, files, messages, route, timeline};
+use client_core::old_app::chat::RowId;
+use client_core::old_app::panel::{Input, Screen};
+use client_core::old_app::{App, Cmd, Msg, blocks, files, messages, route, timeline};
 use wasm_bindgen::JsCast;
 use wasm_bindgen::closure::Closure;
 use web_sys::{Element, Event, HtmlElement, KeyboardEvent, MouseEvent, ResizeObserver};

@@ -4,11 +4,11 @@
 
 use std::ops::Range;
 
-use client_core::app::chat::{RowContent, RowId};
-use client_core::app::timeline::{self, Heading};
-use client_core::app::{App, Avatar, blocks, files, messages};
 use client_core::format::{Block, BlockKind, Formatted, SpanKind, Style, link_target};
 use client_core::model::{Delivery, Reaction};
+use client_core::old_app::chat::{RowContent, RowId};
+use client_core::old_app::timeline::{self, Heading};
+use client_core::old_app::{App, Avatar, blocks, files, messages};
 use client_core::sanitize;
 use client_core::{emoji, mentions};
 use wire::v2::item::is_mentioned;

@@ -9,9 +9,9 @@
 
 use std::ops::Range;
 
-use client_core::app::chat::{Position, RowId};
-use client_core::app::{App, Chat, Msg};
 use client_core::model::LinkState;
+use client_core::old_app::chat::{Position, RowId};
+use client_core::old_app::{App, Chat, Msg};
 use web_sys::HtmlElement;
 
 use super::list::{Entry, List};
@@ -288,7 +288,7 @@ impl Scroller {
         let near =
             &self.list.entries[start.saturating_sub(PREVIEW_MARGIN)..self.list.entries.len().min(end + PREVIEW_MARGIN)];
         let mut near = near.iter().rev().map(|entry| entry.id());
-        inputs.extend(client_core::app::files::missing_previews(app, &mut near, &|id| {
+        inputs.extend(client_core::old_app::files::missing_previews(app, &mut near, &|id| {
             crate::browser::files::picture_url(id).is_some()
         }));
         inputs

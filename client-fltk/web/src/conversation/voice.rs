@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use client_core::app::{App, Msg, Page, composer, conversations, files};
+use client_core::old_app::{App, Msg, Page, composer, conversations, files};
 use wasm_bindgen_futures::spawn_local;
 
 use crate::browser::files::{end_recording, record, settled};

@@ -7,8 +7,8 @@ pub(crate) mod menu;
 use std::fmt::Write;
 use std::sync::Arc;
 
-use client_core::app::panel::admin::QrCode;
-use client_core::app::{Avatar, strings as shared};
+use client_core::old_app::panel::admin::QrCode;
+use client_core::old_app::{Avatar, strings as shared};
 use tachys::reactive_graph::OwnedView;
 use wasm_bindgen::JsCast;
 use web_sys::{HtmlElement, MouseEvent};

@@ -14,13 +14,13 @@ mod window;
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
 
-use client_core::app::chat::RowId;
-use client_core::app::files::{self, Input, Prepared};
-use client_core::app::panel::{self, Change, Screen};
-use client_core::app::route::Route;
-use client_core::app::{ListEntry, Msg, completion, composer};
 use client_core::command::{Answer, Command};
 use client_core::model::{Attachment, LinkState, Message, Target};
+use client_core::old_app::chat::RowId;
+use client_core::old_app::files::{self, Input, Prepared};
+use client_core::old_app::panel::{self, Change, Screen};
+use client_core::old_app::route::Route;
+use client_core::old_app::{ListEntry, Msg, completion, composer};
 use fastrand::Rng;
 use harness::cluster::Cluster;
 use harness::device::{Device, link};

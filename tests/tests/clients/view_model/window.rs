@@ -3,11 +3,11 @@
 use std::collections::HashMap;
 use std::path::Path;
 
-use client_core::app::chat::RowId;
-use client_core::app::files::Action;
-use client_core::app::{App, Cmd, Msg, Purpose, update};
 use client_core::command::{Event, Ticket};
 use client_core::link::Link;
+use client_core::old_app::chat::RowId;
+use client_core::old_app::files::Action;
+use client_core::old_app::{App, Cmd, Msg, Purpose, update};
 use client_native::env::Clock;
 use client_native::net::driver::{Driver, Settings};
 use client_native::net::files::Outbox;

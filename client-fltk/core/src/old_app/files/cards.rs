@@ -6,10 +6,10 @@ use wire::v2::file::Size;
 
 use super::downloads::{self, Download, State, Use};
 use super::{Input, attachments, id_of, preview_of};
-use crate::app::chat::RowId;
-use crate::app::{App, Msg, strings};
 use crate::files::media_type;
 use crate::model::{Attachment, WriteState};
+use crate::old_app::chat::RowId;
+use crate::old_app::{App, Msg, strings};
 
 /// Largest and smallest box of a picture in the timeline, in pixels.
 const BOX_MAX: (u64, u64) = (320, 240);
@@ -100,7 +100,7 @@ fn box_of(width: u64, height: u64) -> (u32, u32) {
 }
 
 /// The card of an attachment, which is in a row of the timeline or else on the panel.
-pub(in crate::app) fn card(app: &App, row_id: Option<RowId>, attachment: &Attachment) -> Card {
+pub(in crate::old_app) fn card(app: &App, row_id: Option<RowId>, attachment: &Attachment) -> Card {
     let picture = preview_of(attachment).map(|preview| Picture {
         preview: id_of(preview),
         content: id_of(&attachment.content),
@@ -220,7 +220,7 @@ fn short_name(name: &str) -> String {
 }
 
 /// Items for the menu of a row, so that the keyboard reaches every attachment.
-pub(in crate::app) fn actions(app: &App, row_id: RowId) -> Vec<(String, Msg)> {
+pub(in crate::old_app) fn actions(app: &App, row_id: RowId) -> Vec<(String, Msg)> {
     let mut items = Vec::new();
     let cards = cards(app, row_id);
     // The viewer reaches the other pictures of a grid.

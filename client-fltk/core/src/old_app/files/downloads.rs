@@ -3,11 +3,11 @@
 use wire::v2::{Request, request};
 
 use super::{Action, Input, attachments, id_of, preview_of, staging};
-use crate::app::chat::RowId;
-use crate::app::{App, Cmd, Msg, Purpose, strings};
 use crate::command::{Answer, Command, Failure};
 use crate::files::{cache_key, evicted};
 use crate::model::{Blob, Delta, LinkState, Text};
+use crate::old_app::chat::RowId;
+use crate::old_app::{App, Cmd, Msg, Purpose, strings};
 
 /// Previews that are downloaded at a time.
 const PREVIEWS_MAX: usize = 4;
@@ -127,7 +127,7 @@ pub fn missing_previews(app: &App, rows: &mut dyn Iterator<Item = RowId>, cached
 }
 
 /// Keeps the preview of a message that is deleted from entering the cache afterwards.
-pub(in crate::app) fn cancel_evicted(app: &mut App, deltas: &[Delta]) -> Vec<Cmd> {
+pub(in crate::old_app) fn cancel_evicted(app: &mut App, deltas: &[Delta]) -> Vec<Cmd> {
     cancel(app, |job| {
         job.cache_key.as_ref().is_some_and(|key| deltas.iter().filter_map(evicted).any(|keys| keys.contains(key)))
     })
@@ -155,7 +155,7 @@ pub(super) fn start(app: &mut App, purpose: Use, blob: &Blob, name: &str, cache_
     cmds
 }
 
-pub(in crate::app) fn fetched(app: &mut App, serial: u64, outcome: Result<Answer, Failure>) -> Vec<Cmd> {
+pub(in crate::old_app) fn fetched(app: &mut App, serial: u64, outcome: Result<Answer, Failure>) -> Vec<Cmd> {
     let is_online = app.model.link.state == LinkState::Online;
     let Some(download) = by_serial(app, serial) else { return Vec::new() };
     match outcome {
@@ -202,7 +202,7 @@ pub(super) fn cancel(app: &mut App, is_cancelled: impl Fn(&Job) -> bool) -> Vec<
 }
 
 /// Continues the downloads that wait for a connection. Views ask again for the previews that they still need.
-pub(in crate::app) fn retry_offline(app: &mut App) -> Vec<Cmd> {
+pub(in crate::old_app) fn retry_offline(app: &mut App) -> Vec<Cmd> {
     app.files.downloads.retain(|download| download.job.purpose != Use::Preview || download.state == State::Running);
     let is_due = |it: &&mut Download| {
         it.state == State::Offline || (it.job.purpose == Use::Avatar && it.attempts >= ATTEMPTS_MAX)

@@ -5,10 +5,10 @@ use wire::v2::file::Size;
 
 use super::{Action, Input};
 use crate::admin::Setting;
-use crate::app::panel::update::admin::ask_policy;
-use crate::app::{App, Cmd, Msg, rooms, strings};
 use crate::files::name_to_send;
 use crate::model::{Attachment, Prepared, Text};
+use crate::old_app::panel::update::admin::ask_policy;
+use crate::old_app::{App, Cmd, Msg, rooms, strings};
 
 /// In place of a conversation: the form for a report.
 pub(super) const REPORT: u64 = 0;
@@ -60,12 +60,12 @@ impl Staged {
 
 impl super::Files {
     /// Whether none of these sources is still being read.
-    pub(in crate::app) fn are_read(&self, sources: &[u64]) -> bool {
+    pub(in crate::old_app) fn are_read(&self, sources: &[u64]) -> bool {
         self.staged.iter().all(|staged| staged.prepared.is_some() || !sources.contains(&staged.source))
     }
 
     /// Whether a conversation has files that are not yet in the outbox.
-    pub(in crate::app) fn has_any(&self, conversation: u64) -> bool {
+    pub(in crate::old_app) fn has_any(&self, conversation: u64) -> bool {
         self.staged.iter().any(|staged| staged.conversation == conversation)
     }
 }
@@ -93,7 +93,7 @@ fn in_composer(app: &App) -> impl Iterator<Item = &Staged> {
     shown(app).filter(|staged| caption(app, staged).is_none())
 }
 
-pub(in crate::app) fn in_composer_sources(app: &App) -> Vec<u64> {
+pub(in crate::old_app) fn in_composer_sources(app: &App) -> Vec<u64> {
     in_composer(app).map(|staged| staged.source).collect()
 }
 
@@ -157,7 +157,7 @@ pub fn picture_choice(app: &App) -> Option<(bool, &'static str)> {
 }
 
 /// Items for the menu of the conversation, so that the keyboard reaches the staged files.
-pub(in crate::app) fn staged_actions(app: &App) -> impl Iterator<Item = (&'static str, Input)> {
+pub(in crate::old_app) fn staged_actions(app: &App) -> impl Iterator<Item = (&'static str, Input)> {
     let label = |(as_files, _)| if as_files { strings::SEND_AS_PICTURES } else { strings::SEND_AS_FILES };
     let toggle = picture_choice(app).map(|choice| (label(choice), Input::ToggleAsFiles));
     let remove = shown(app).last().map(|staged| (strings::REMOVE_LAST_FILE, Input::Remove(staged.source)));
@@ -187,12 +187,12 @@ pub(super) fn add(app: &mut App, source: u64, name: &str, size: u64) -> Vec<Cmd>
 }
 
 /// The files in the form for a report; `None` until all are read.
-pub(in crate::app) fn screenshots(app: &App) -> Option<Vec<&Attachment>> {
+pub(in crate::old_app) fn screenshots(app: &App) -> Option<Vec<&Attachment>> {
     shown(app).map(|staged| Some(staged.prepared.as_ref()?.choose(staged.as_file).0)).collect()
 }
 
 /// Takes the files of a message, and adds the commands that release their other forms.
-pub(in crate::app) fn take(app: &mut App, sources: &[u64], cmds: &mut Vec<Cmd>) -> Vec<Attachment> {
+pub(in crate::old_app) fn take(app: &mut App, sources: &[u64], cmds: &mut Vec<Cmd>) -> Vec<Attachment> {
     let taken = app.files.staged.extract_if(.., |staged| sources.contains(&staged.source));
     let choose = |staged: Staged| {
         let (sent, other) = staged.prepared.as_ref()?.choose(staged.as_file);
@@ -203,21 +203,21 @@ pub(in crate::app) fn take(app: &mut App, sources: &[u64], cmds: &mut Vec<Cmd>) 
 }
 
 /// Returns the files of a message that the driver did not accept to the composer.
-pub(in crate::app) fn put_back(app: &mut App, conversation: u64, files: Vec<Attachment>) {
+pub(in crate::old_app) fn put_back(app: &mut App, conversation: u64, files: Vec<Attachment>) {
     app.files
         .staged
         .extend(files.into_iter().map(|file| Staged::new(conversation, (Prepared { file, picture: None }, false))));
 }
 
 /// The files that belong into drafts, with their conversations.
-pub(in crate::app) fn drafted(app: &App) -> impl Iterator<Item = (u64, (Prepared, bool))> {
+pub(in crate::old_app) fn drafted(app: &App) -> impl Iterator<Item = (u64, (Prepared, bool))> {
     let unsent =
         app.files.staged.iter().filter(|staged| staged.conversation != REPORT && caption(app, staged).is_none());
     unsent.filter_map(|staged| Some((staged.conversation, (staged.prepared.clone()?, staged.as_file))))
 }
 
 /// Replaces the [`drafted`] files of a conversation.
-pub(in crate::app) fn restore(app: &mut App, conversation: u64, files: Vec<(Prepared, bool)>) {
+pub(in crate::old_app) fn restore(app: &mut App, conversation: u64, files: Vec<(Prepared, bool)>) {
     let mut all = std::mem::take(&mut app.files.staged);
     all.retain(|staged| {
         staged.conversation != conversation || staged.prepared.is_none() || caption(app, staged).is_some()
@@ -226,7 +226,7 @@ pub(in crate::app) fn restore(app: &mut App, conversation: u64, files: Vec<(Prep
 }
 
 /// Attaches the draft of a conversation as a file, which is sent once it is stored.
-pub(in crate::app) fn attach_text(app: &mut App, conversation: u64) -> Vec<Cmd> {
+pub(in crate::old_app) fn attach_text(app: &mut App, conversation: u64) -> Vec<Cmd> {
     app.files.last_serial += 1;
     let (source, text) = (app.files.last_serial, Text::from(app.drafts.of(conversation)));
     let mut cmds = vec![Cmd::Files(Action::Keep(source, text.clone()))];

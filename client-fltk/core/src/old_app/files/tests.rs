@@ -1,10 +1,10 @@
 use super::*;
-use crate::app::Cmd;
-use crate::app::tests::{NOW, commands, opened, receive, typed};
-use crate::app::update;
 use crate::command::{Command, Failure};
 use crate::model::tests::{CHAT, ME, message};
 use crate::model::{Delta, Message, MessageSource, Outgoing, References, Target, Write, WriteState};
+use crate::old_app::Cmd;
+use crate::old_app::tests::{NOW, commands, opened, receive, typed};
+use crate::old_app::update;
 
 fn blob(key: u64) -> Blob {
     Blob { key, size: 5, ..Blob::default() }

@@ -1,12 +1,12 @@
 //! Applies each [`Input`], and sends the messages that were waiting for a file.
 
 use super::{Action, Input, Prepared, Use, cards, downloads, id_of, staging};
-use crate::app::{App, Cmd, Purpose, composer, sending, strings};
 use crate::command::Command;
 use crate::files::{cache_key, media_type};
 use crate::model::{Blob, Write};
+use crate::old_app::{App, Cmd, Purpose, composer, sending, strings};
 
-pub(in crate::app) fn update(app: &mut App, input: Input) -> Vec<Cmd> {
+pub(in crate::old_app) fn update(app: &mut App, input: Input) -> Vec<Cmd> {
     match input {
         Input::Choose => return vec![Cmd::Files(Action::Choose)],
         Input::Add { source, name, size } => return staging::add(app, source, &name, size),
@@ -56,7 +56,7 @@ fn detach(app: &App, key: u64, content: u64) -> Option<Cmd> {
 
 /// Stops what has lost its purpose: the download for a viewer that is closed, and everything after a logout or on the
 /// server page.
-pub(in crate::app) fn release_unused(app: &mut App) -> Vec<Cmd> {
+pub(in crate::old_app) fn release_unused(app: &mut App) -> Vec<Cmd> {
     let is_logged_out = app.model.account.is_none() || app.model.is_revoked();
     let is_session_over = is_logged_out || app.server.is_some();
     let viewed = cards::viewed_attachment(app).map(|(_, attachment)| id_of(&attachment.content));

@@ -6,11 +6,11 @@ use wire::v2::Code;
 use wire::v2::reply::OwnedChallenge;
 use wire::v2::request::Method;
 
-use crate::app::panel::admin::QrCode;
-use crate::app::panel::state::{self, Screen, SecurityScreen};
-use crate::app::{App, Cmd, LoginField, LoginView, Msg, Purpose, strings};
 use crate::command::{Answer, Command, Credentials, Failure};
 use crate::limits::DAY_MS;
+use crate::old_app::panel::admin::QrCode;
+use crate::old_app::panel::state::{self, Screen, SecurityScreen};
+use crate::old_app::{App, Cmd, LoginField, LoginView, Msg, Purpose, strings};
 use crate::qr;
 
 /// Time before the end of a login at which the user is warned.
@@ -50,12 +50,12 @@ enum Step {
 }
 
 #[derive(Debug, Default)]
-pub(in crate::app) struct Steps {
-    pub(in crate::app) intent: Option<Intent>,
+pub(in crate::old_app) struct Steps {
+    pub(in crate::old_app) intent: Option<Intent>,
     pub(super) chosen: Option<Method>,
     step: Step,
     /// What was entered so far. Each step sends all of it again.
-    pub(in crate::app) entered: Box<Credentials>,
+    pub(in crate::old_app) entered: Box<Credentials>,
 }
 
 impl App {
@@ -158,7 +158,7 @@ impl Steps {
     }
 }
 
-pub(in crate::app) fn input(app: &mut App, input: Input) -> Option<Cmd> {
+pub(in crate::old_app) fn input(app: &mut App, input: Input) -> Option<Cmd> {
     let form = &mut app.login;
     match input {
         Input::Choose(_) if form.waiting => None,
@@ -199,12 +199,12 @@ pub(in crate::app) fn input(app: &mut App, input: Input) -> Option<Cmd> {
 }
 
 /// Whether [`submit`] handles the form, and not the requests for a password alone.
-pub(in crate::app) fn applies(app: &App) -> bool {
+pub(in crate::old_app) fn applies(app: &App) -> bool {
     app.login_method() != Method::Password || !app.login.steps.is_first() || app.login.steps.intent.is_some()
 }
 
 /// `typed` is the text of the form's last field.
-pub(in crate::app) fn submit(app: &mut App, username: &str, typed: &str) -> Option<Cmd> {
+pub(in crate::old_app) fn submit(app: &mut App, username: &str, typed: &str) -> Option<Cmd> {
     let (method, view, form) = (app.login_method(), app.login_view(), &mut app.login);
     let username =
         app.model.account.as_ref().filter(|_| !view.has_username).map_or(username.trim(), |own| &own.username);
@@ -248,7 +248,7 @@ fn challenge(app: &mut App, url: String) -> Cmd {
 }
 
 /// Handles the outcome of a login. Returns a command if another step follows.
-pub(in crate::app) fn advance(app: &mut App, outcome: &Result<Answer, Failure>) -> Option<Cmd> {
+pub(in crate::old_app) fn advance(app: &mut App, outcome: &Result<Answer, Failure>) -> Option<Cmd> {
     let Steps { intent, step, entered, chosen } = &mut app.login.steps;
     let code = match outcome {
         Ok(_) if *intent == Some(Intent::TwoFactor(true)) && matches!(step, Step::First) => Code::EnrolmentNeeded,
@@ -284,7 +284,7 @@ pub(in crate::app) fn advance(app: &mut App, outcome: &Result<Answer, Failure>) 
 }
 
 /// Handles the answers to the other requests of this module.
-pub(in crate::app) fn answered(app: &mut App, purpose: &Purpose, outcome: Result<Answer, Failure>) -> Option<Cmd> {
+pub(in crate::old_app) fn answered(app: &mut App, purpose: &Purpose, outcome: Result<Answer, Failure>) -> Option<Cmd> {
     match (purpose, outcome) {
         (Purpose::Challenge, Ok(Answer::Challenge(challenge))) if std::mem::take(&mut app.login.waiting) => {
             let (organisation, Steps { intent, step, entered, .. }) =

@@ -78,7 +78,7 @@ pub enum Reportable {
 }
 
 impl AdminScreen {
-    /// Whether the screen needs a fresh [`App::policy`](crate::app::App::policy) besides its list.
+    /// Whether the screen needs a fresh [`App::policy`](crate::old_app::App::policy) besides its list.
     pub(super) fn needs_policy(&self) -> bool {
         match self {
             Self::Home | Self::Invitations | Self::NewInvitation | Self::Period(_) | Self::NewReport(_) => true,

@@ -18,10 +18,10 @@ use admin::Question;
 
 use super::admin::{AdminScreen, Period, QrCode};
 use super::state::{Change, Field, Input, List, Listing, Page, Scope, Screen, Status, Switch};
-use crate::app::chat::RowId;
-use crate::app::{App, Avatar, Msg, files, rooms, strings};
 use crate::command::ListedRoom;
 use crate::model::{Attachment, LinkState, Model, Person, Role, Room, RoomSettings, Text};
+use crate::old_app::chat::RowId;
+use crate::old_app::{App, Avatar, Msg, files, rooms, strings};
 
 /// Fields that a form has at most.
 pub const FIELDS_MAX: usize = 3;
@@ -69,7 +69,7 @@ pub struct Row {
     pub label: String,
     /// Smaller text below it, which may be empty.
     pub detail: String,
-    /// Input to [`crate::app::update()`] when the row is chosen; `None` if it cannot be.
+    /// Input to [`crate::old_app::update()`] when the row is chosen; `None` if it cannot be.
     pub msg: Option<Msg>,
 }
 
@@ -435,7 +435,8 @@ fn listed(model: &Model, page: &Page, if_empty: &str) -> Vec<Row> {
 
 fn readers(app: &App, page: &Page, number: u64) -> Vec<Row> {
     let text = app.shown(RowId::Message(number)).and_then(|message| message.text());
-    let mut rows = Vec::from_iter(text.map(|text| Row::text(format!("“{}”", crate::app::messages::excerpt(&text)))));
+    let mut rows =
+        Vec::from_iter(text.map(|text| Row::text(format!("“{}”", crate::old_app::messages::excerpt(&text)))));
     rows.extend(listed(&app.model, page, strings::NO_READERS));
     rows
 }

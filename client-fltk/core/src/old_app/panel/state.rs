@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use super::admin::{Action, AdminScreen, Fetched};
 use crate::admin::Invitation;
-use crate::app::quiet_hours;
 use crate::command::{ListedMember, ListedRoom};
 use crate::model::Model;
 use crate::model::{Attachment, Message, Person, Role, RoomSettings, Text};
+use crate::old_app::quiet_hours;
 use crate::secret::Secret;
 
 /// Content of the panel.
@@ -115,12 +115,12 @@ pub enum List {
 }
 
 impl Screen {
-    pub(in crate::app) fn preview(room: &ListedRoom) -> Self {
+    pub(in crate::old_app) fn preview(room: &ListedRoom) -> Self {
         Self::Messages(List::Preview(Box::new(room.clone())))
     }
 
     /// Whether the Forward button of a browser may show it again. A question or a secret must not come back.
-    pub(in crate::app) fn is_restorable(&self) -> bool {
+    pub(in crate::old_app) fn is_restorable(&self) -> bool {
         match self {
             Self::Admin(screen) => matches!(screen, AdminScreen::Home | AdminScreen::Blocked | AdminScreen::Health),
             other => !matches!(other, Self::Confirm(_) | Self::Unsaved | Self::RemovePicture(_)),
@@ -389,7 +389,7 @@ pub(super) struct Page {
 pub struct Panel {
     pub(super) pages: Vec<Page>,
     /// Codes of the links that were created here since the start, the newest first.
-    pub(in crate::app) codes: Vec<Secret>,
+    pub(in crate::old_app) codes: Vec<Secret>,
     /// Text of the last search for messages, with which the next one opens.
     pub searched: String,
     /// Last number that was given to a page or a request.
@@ -418,12 +418,12 @@ impl Panel {
     }
 
     /// Whether the form for a report is on top.
-    pub(in crate::app) fn is_report_form(&self) -> bool {
+    pub(in crate::old_app) fn is_report_form(&self) -> bool {
         matches!(self.screen(), Some(Screen::Admin(AdminScreen::NewReport(_))))
     }
 
     /// The files that the screen on top shows.
-    pub(in crate::app) fn attachments(&self) -> Vec<&Attachment> {
+    pub(in crate::old_app) fn attachments(&self) -> Vec<&Attachment> {
         match self.pages.last().map(|page| (&page.screen, &page.listing.hits)) {
             Some((Screen::Admin(AdminScreen::Report(report)), _)) => {
                 report.files.iter().chain(&report.screenshots).collect()
@@ -439,7 +439,7 @@ impl Panel {
     }
 
     /// If a search or a list of the open conversation is on top, lets it be shown beside a conversation, and returns true.
-    pub(in crate::app) fn move_search_beside(&mut self) -> bool {
+    pub(in crate::old_app) fn move_search_beside(&mut self) -> bool {
         let Some(Screen::Search(scope)) = self.pages.last_mut().map(|page| &mut page.screen) else {
             return matches!(self.screen(), Some(screen @ Screen::Messages(_)) if screen.is_of_chat());
         };

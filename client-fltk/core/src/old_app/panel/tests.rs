@@ -7,15 +7,15 @@ use wire::v2::Code;
 use wire::v2::{Request, request};
 
 use super::{Change, Field, Input, Screen, form};
-use crate::app::chat::{RowContent, RowId};
-use crate::app::tests::{NOW, app, commands, receive, refused};
-use crate::app::{App, CONFIRM_DELAY_MS, Cmd, Confirmation, Msg, Purpose, conversations, rooms, update};
 use crate::command::{Answer, Command, Failure, ListedMember, ListedRoom};
 use crate::model::tests::{BO, CHAT, ME, message, person, streamed, summary};
 use crate::model::{
     Act, Delta, Link, LinkState, Message, MessageSource, Notice, Outgoing, Refusal, Role, RoomSettings, Summary,
     Target, Write, WriteState,
 };
+use crate::old_app::chat::{RowContent, RowId};
+use crate::old_app::tests::{NOW, app, commands, receive, refused};
+use crate::old_app::{App, CONFIRM_DELAY_MS, Cmd, Confirmation, Msg, Purpose, conversations, rooms, update};
 
 fn lab() -> RoomSettings {
     RoomSettings { name: "Lab".into(), size: 3, changed: 5, ..RoomSettings::default() }
@@ -237,7 +237,7 @@ fn removed_user_sees_the_reason_and_keeps_the_draft_and_the_refused_message() {
     assert_eq!(app.panel.screen(), None);
     assert_eq!(rooms::why_read_only(&app), Some("You are no longer a member of this room."));
     assert!(matches!(rooms::read_only_action(&app), Some((_, Msg::Copy(text))) if text == "half"));
-    assert_eq!(crate::app::ListEntry::of(&app, CHAT).unwrap().preview, "not a member");
+    assert_eq!(crate::old_app::ListEntry::of(&app, CHAT).unwrap().preview, "not a member");
     assert_eq!(app.refusal().as_deref(), Some("Not sent: you were removed."));
     assert_eq!(app.shown(RowId::Outgoing(1)).unwrap().text().as_deref(), Some("late"));
     let panels =

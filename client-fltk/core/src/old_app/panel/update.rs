@@ -1,7 +1,7 @@
 //! Inputs of the panel, its requests, and their answers.
 
-pub(in crate::app) mod admin;
-pub(in crate::app) mod search;
+pub(in crate::old_app) mod admin;
+pub(in crate::old_app) mod search;
 
 use wire::limits::{NAME_CHARS_MAX, PEOPLE_PER_REPLY_MAX, SEARCH_HITS_MAX, STATUS_BYTES_MAX, TOPIC_BYTES_MAX};
 use wire::names::found_by;
@@ -10,10 +10,10 @@ use wire::v2::{Request, request};
 
 use super::admin::AdminScreen;
 use super::state::{Change, Field, Input, List, Listing, Scope, Screen, Status, Switch};
-use crate::app::{App, Chat, Cmd, Msg, Purpose, Tab, Top, messages, quiet_hours, rooms, strings};
 use crate::command::{Answer, Command, Failure};
 use crate::emoji;
 use crate::model::{Role, RoomSettings};
+use crate::old_app::{App, Chat, Cmd, Msg, Purpose, Tab, Top, messages, quiet_hours, rooms, strings};
 
 /// Rooms or people on one page of a list.
 const PAGE: u64 = 50;
@@ -22,7 +22,7 @@ const PAGE: u64 = 50;
 const MEMBERS_PAGE: u64 = PEOPLE_PER_REPLY_MAX as u64;
 
 /// Handles what the user has done.
-pub(in crate::app) fn input(app: &mut App, input: Input) -> Vec<Cmd> {
+pub(in crate::old_app) fn input(app: &mut App, input: Input) -> Vec<Cmd> {
     match input {
         Input::Show(Screen::Admin(AdminScreen::Home)) if !app.model.is_admin() => Vec::new(),
         Input::Show(screen) => {
@@ -145,7 +145,7 @@ fn unsaved(app: &App) -> Option<usize> {
 }
 
 /// Replaces an input that would drop changed settings with the question whether to save them.
-pub(in crate::app) fn guard_unsaved(app: &App, msg: Msg) -> Msg {
+pub(in crate::old_app) fn guard_unsaved(app: &App, msg: Msg) -> Msg {
     let Some(at) = unsaved(app) else { return msg };
     let is_on_top = at + 1 == app.panel.depth();
     let leaves = match msg {
@@ -301,7 +301,12 @@ fn load(app: &mut App, is_next: bool) -> Vec<Cmd> {
 }
 
 /// Handles a page of a list.
-pub(in crate::app) fn listed(app: &mut App, serial: u64, is_next: bool, outcome: Result<Answer, Failure>) -> Vec<Cmd> {
+pub(in crate::old_app) fn listed(
+    app: &mut App,
+    serial: u64,
+    is_next: bool,
+    outcome: Result<Answer, Failure>,
+) -> Vec<Cmd> {
     fn store<T>(held: &mut Vec<T>, page: Vec<T>, is_next: bool) {
         if is_next { held.extend(page) } else { *held = page }
     }
@@ -480,7 +485,7 @@ fn apply(app: &mut App, change: Change) -> Vec<Cmd> {
 }
 
 /// What follows from the answer to a write.
-pub(in crate::app) enum Outcome {
+pub(in crate::old_app) enum Outcome {
     /// Only these commands.
     Cmds(Vec<Cmd>),
     /// The room with this id is to be opened, with this screen beside it.
@@ -488,7 +493,7 @@ pub(in crate::app) enum Outcome {
 }
 
 /// Handles the answer to a write from the page with this id.
-pub(in crate::app) fn applied(app: &mut App, id: u64, change: Change, outcome: Result<Answer, Failure>) -> Outcome {
+pub(in crate::old_app) fn applied(app: &mut App, id: u64, change: Change, outcome: Result<Answer, Failure>) -> Outcome {
     let is_on_top = app.panel.pages.last().is_some_and(|page| page.id == id);
     let mut page = app.panel.pages.iter_mut().find(|page| page.id == id);
     page.iter_mut().for_each(|page| page.is_writing = false);
@@ -544,7 +549,7 @@ pub(in crate::app) fn applied(app: &mut App, id: u64, change: Change, outcome: R
 }
 
 /// Follows a change of the model. `is_outdated`: the members may have changed, or the connection is back.
-pub(in crate::app) fn changed(app: &mut App, is_outdated: bool) -> Vec<Cmd> {
+pub(in crate::old_app) fn changed(app: &mut App, is_outdated: bool) -> Vec<Cmd> {
     match app.panel.screen() {
         Some(screen) if !is_possible(app, screen) => input(app, Input::Close),
         Some(_) if app.panel.is_administration() && !app.model.is_admin() => input(app, Input::Close),

@@ -2,9 +2,9 @@
 
 use super::*;
 use crate::admin::Page;
-use crate::app::panel::{Input, Screen};
 use crate::command::ListedRoom;
 use crate::model::{Role, RoomSettings};
+use crate::old_app::panel::{Input, Screen};
 
 const CHESS: u64 = CHAT + 7;
 

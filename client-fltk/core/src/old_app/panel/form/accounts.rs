@@ -2,10 +2,10 @@
 
 use super::{FormField, Question, Row, RowKind, with_state};
 use crate::admin::AccountInfo;
-use crate::app::panel::admin::{AccountAction, Action, AdminScreen};
-use crate::app::panel::state::{Field, Input, Page, Screen};
-use crate::app::{App, Msg, Tab, strings};
 use crate::model::{self, Person};
+use crate::old_app::panel::admin::{AccountAction, Action, AdminScreen};
+use crate::old_app::panel::state::{Field, Input, Page, Screen};
+use crate::old_app::{App, Msg, Tab, strings};
 
 fn entry(app: &App, account: &AccountInfo) -> Row {
     let tag = match () {

@@ -3,11 +3,11 @@
 
 use super::{FormField, Row, RowKind, accounts, invitations, policy, reports, with_state};
 use crate::admin::Health;
-use crate::app::panel::admin::{Action, AdminScreen, Period, Reportable, RoomAction, SecretKind};
-use crate::app::panel::state::{Field, Input, Listing, Page};
-use crate::app::{App, Avatar, Msg, rooms, strings};
 use crate::command::ListedRoom;
 use crate::model::{LinkState, Model, Role};
+use crate::old_app::panel::admin::{Action, AdminScreen, Period, Reportable, RoomAction, SecretKind};
+use crate::old_app::panel::state::{Field, Input, Listing, Page};
+use crate::old_app::{App, Avatar, Msg, rooms, strings};
 use crate::sanitize::isolated;
 
 /// Texts of a confirmation.

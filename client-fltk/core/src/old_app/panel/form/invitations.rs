@@ -3,10 +3,10 @@
 use super::{FormField, Row, RowKind, with_state};
 use crate::admin::invitation_warning;
 use crate::admin::{Invitation, Setting, SignupMode};
-use crate::app::panel::admin::{Action, AdminScreen, DAYS_DEFAULT, SecretKind, SecretView, USES_DEFAULT};
-use crate::app::panel::state::{Field, Input, Listing, Page};
-use crate::app::{App, rooms, strings};
 use crate::model::Role;
+use crate::old_app::panel::admin::{Action, AdminScreen, DAYS_DEFAULT, SecretKind, SecretView, USES_DEFAULT};
+use crate::old_app::panel::state::{Field, Input, Listing, Page};
+use crate::old_app::{App, rooms, strings};
 
 /// Explains that sign-up is open or closed, and offers to switch it to invitations. Empty if it needs one already.
 pub(super) fn signup_switch(app: &App) -> Vec<Row> {

@@ -3,9 +3,9 @@
 use super::super::state::{Change, Input, List, Page};
 use super::super::update::search;
 use super::{Row, RowKind, with_state};
-use crate::app::chat::RowId;
-use crate::app::{App, Avatar, Msg, messages, rooms, strings};
 use crate::model::{Conversation, Message};
+use crate::old_app::chat::RowId;
+use crate::old_app::{App, Avatar, Msg, messages, rooms, strings};
 
 /// The messages that were found, without those that the user has lost sight of since.
 fn visible<'p>(App { model, .. }: &'p App, page: &'p Page) -> impl DoubleEndedIterator<Item = &'p (u64, Message)> {

@@ -4,10 +4,10 @@ use wire::v2::notify::NotifyLevel;
 
 use super::super::state::{Field, Input, Page, Screen};
 use super::{FormField, Row, RowKind, with_state};
-use crate::app::chat::RowId;
-use crate::app::{App, Msg, messages, notifications, strings};
 use crate::command::Command;
 use crate::emoji;
+use crate::old_app::chat::RowId;
+use crate::old_app::{App, Msg, messages, notifications, strings};
 
 const HOUR_MS: u64 = 60 * 60 * 1000;
 const DAY_MS: u64 = 24 * HOUR_MS;

@@ -1,11 +1,11 @@
 //! The settings for notifications.
 
 use super::{FormField, Row, RowKind};
-use crate::app::panel::admin::QrCode;
-use crate::app::panel::state::{Change, Field, Input, Page, Screen};
-use crate::app::push::{self, Browser};
-use crate::app::{App, Msg, notifications, quiet_hours, strings};
 use crate::model::Model;
+use crate::old_app::panel::admin::QrCode;
+use crate::old_app::panel::state::{Change, Field, Input, Page, Screen};
+use crate::old_app::push::{self, Browser};
+use crate::old_app::{App, Msg, notifications, quiet_hours, strings};
 use crate::qr;
 
 fn switch((label, detail, is_on, msg): (&str, &str, bool, Msg)) -> Row {

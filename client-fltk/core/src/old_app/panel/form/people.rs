@@ -5,8 +5,8 @@ use wire::names::Pattern;
 use super::super::admin::{AdminScreen, Reportable};
 use super::super::state::{Change, Field, Input, Page, Screen};
 use super::{FormField, Row, RowKind, with_state};
-use crate::app::{App, Avatar, Msg, blocks, conversations, files, messages, rooms, strings};
 use crate::model::{Model, Person};
+use crate::old_app::{App, Avatar, Msg, blocks, conversations, files, messages, rooms, strings};
 
 /// Picture, names and status of a person with this `role`, and what anybody can do with them.
 pub(super) fn card(app: &App, person: &Person, role: &str) -> Vec<Row> {

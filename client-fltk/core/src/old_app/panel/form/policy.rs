@@ -2,10 +2,10 @@
 
 use super::{FormField, Row, RowKind, with_state};
 use crate::admin::{Setting, SignupMode};
-use crate::app::panel::admin::{Action, AdminScreen, Period};
-use crate::app::panel::state::{Field, Input, Listing, Page};
-use crate::app::{App, rooms, strings};
 use crate::model::Model;
+use crate::old_app::panel::admin::{Action, AdminScreen, Period};
+use crate::old_app::panel::state::{Field, Input, Listing, Page};
+use crate::old_app::{App, rooms, strings};
 
 /// Word for a period of 0 days. A room without one of its own is still subject to that of the cluster.
 fn unset(period: Period) -> &'static str {

@@ -2,11 +2,11 @@
 
 use super::{FormField, Row, RowKind, with_state};
 use crate::admin::{Report, SOLE_ADMIN_WARNING, report_notes};
-use crate::app::chat::RowId;
-use crate::app::panel::admin::{AccountAction, Action, AdminScreen, Reportable};
-use crate::app::panel::state::{Field, Input, Listing, Page, Screen};
-use crate::app::{App, Avatar, Msg, blocks, files, strings};
 use crate::model::Model;
+use crate::old_app::chat::RowId;
+use crate::old_app::panel::admin::{AccountAction, Action, AdminScreen, Reportable};
+use crate::old_app::panel::state::{Field, Input, Listing, Page, Screen};
+use crate::old_app::{App, Avatar, Msg, blocks, files, strings};
 
 /// Characters of a reported message in the list.
 const EXCERPT_CHARS: usize = 80;
@@ -88,7 +88,7 @@ pub(super) fn new(app: &App, page: &Page, what: Reportable) -> (Vec<FormField>, 
             Some(body) => vec![
                 Row::new(RowKind::Heading, strings::message_from(&model.name(body.by.unwrap_or_default()))),
                 quote(
-                    &crate::app::messages::references(app, RowId::Message(number))
+                    &crate::old_app::messages::references(app, RowId::Message(number))
                         .map_or(body.text.into(), |it| it.text_with(body.text)),
                     strings::MESSAGE,
                 ),

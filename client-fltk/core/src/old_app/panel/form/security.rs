@@ -3,10 +3,10 @@
 use wire::v2::request::Method;
 
 use super::{Row, RowKind};
-use crate::app::login::steps::{Input, Intent};
-use crate::app::panel::admin::QrCode;
-use crate::app::panel::state::SecurityScreen;
-use crate::app::{App, Msg, strings};
+use crate::old_app::login::steps::{Input, Intent};
+use crate::old_app::panel::admin::QrCode;
+use crate::old_app::panel::state::SecurityScreen;
+use crate::old_app::{App, Msg, strings};
 use crate::qr;
 
 pub(super) fn title(screen: &SecurityScreen) -> &'static str {

@@ -5,13 +5,13 @@ use wire::v2::{Request, request};
 use super::*;
 use crate::admin::Health;
 use crate::admin::{AccountInfo, AdminAct, AuditEntry, Invitation, Page, Policy, Report, Setting, SignupMode};
-use crate::app::panel::admin::{AccountAction, Action};
-use crate::app::panel::{AdminScreen, RowKind};
-use crate::app::tests::opened;
-use crate::app::tests::reads;
-use crate::app::{Tab, blocks};
 use crate::limits::DAY_MS;
 use crate::model::{Account, BLOCKED_MESSAGE, Record};
+use crate::old_app::panel::admin::{AccountAction, Action};
+use crate::old_app::panel::{AdminScreen, RowKind};
+use crate::old_app::tests::opened;
+use crate::old_app::tests::reads;
+use crate::old_app::{Tab, blocks};
 use crate::secret::Secret;
 
 /// Time at which a confirmation that has just appeared can be confirmed.

@@ -4,7 +4,7 @@ use wire::v2::Request;
 
 use super::super::RowKind;
 use super::*;
-use crate::app::tests::reads;
+use crate::old_app::tests::reads;
 
 fn search(typed: &str) -> (App, Vec<Cmd>) {
     let mut app = in_room(Role::Member);

@@ -10,17 +10,17 @@ use wire::v2::{Request, request};
 
 use super::{PAGE, focus_and_load, load, push};
 use crate::admin::{self, AdminAct, Health, Invitation, Setting};
-use crate::app::login::steps;
-use crate::app::panel::admin::{
-    AccountAction, Action, AdminScreen, DAYS_DEFAULT, Period, QrCode, Reportable, RoomAction, SecretKind, SecretView,
-    USES_DEFAULT,
-};
-use crate::app::panel::state::{Edits, Field, Listing, Screen, Status};
-use crate::app::push;
-use crate::app::{App, Cmd, Purpose, blocks, files, rooms, strings};
 use crate::command::{Answer, Command, Failure, Password};
 use crate::limits::DAY_MS;
 use crate::model::{Model, Person, Role, RoomSettings, Text};
+use crate::old_app::login::steps;
+use crate::old_app::panel::admin::{
+    AccountAction, Action, AdminScreen, DAYS_DEFAULT, Period, QrCode, Reportable, RoomAction, SecretKind, SecretView,
+    USES_DEFAULT,
+};
+use crate::old_app::panel::state::{Edits, Field, Listing, Screen, Status};
+use crate::old_app::push;
+use crate::old_app::{App, Cmd, Purpose, blocks, files, rooms, strings};
 use crate::qr;
 use crate::secret::Secret;
 
@@ -31,7 +31,7 @@ const CODES_MAX: usize = 64;
 const DEVICE_DAYS_MIN: u64 = 7;
 
 /// Asks for the policy, of which [`App::policy`] is a copy.
-pub(in crate::app) fn ask_policy() -> Cmd {
+pub(in crate::old_app) fn ask_policy() -> Cmd {
     Cmd::Ask(Command::read(Request::Policy(request::Policy { days: 0, conversation: 0 })), Purpose::Policy)
 }
 
@@ -294,7 +294,7 @@ pub(super) fn act(app: &mut App, action: Action) -> Vec<Cmd> {
 }
 
 /// Sends a write. `secret` is the new code or token if the action needs one, or the reason why there is none.
-pub(in crate::app) fn send(app: &mut App, action: Action, secret: Result<Option<Secret>, String>) -> Vec<Cmd> {
+pub(in crate::old_app) fn send(app: &mut App, action: Action, secret: Result<Option<Secret>, String>) -> Vec<Cmd> {
     let Some(page) = app.panel.pages.last().filter(|page| !page.is_writing) else { return Vec::new() };
     let secret = secret.map_err(|why| Status::error(strings::random_code_failed(&why), None));
     let (outcome, mut cmds) =
@@ -417,7 +417,7 @@ pub(super) fn show_link(app: &mut App, invitation: &Invitation) -> Vec<Cmd> {
 }
 
 /// Handles the answer to a write from the page with this id.
-pub(in crate::app) fn applied(
+pub(in crate::old_app) fn applied(
     app: &mut App,
     id: u64,
     action: &Action,
@@ -597,7 +597,7 @@ fn result(model: &Model, action: &Action) -> String {
 }
 
 /// Takes the health that was polled for the banner, and keeps an open health page up to date.
-pub(in crate::app) fn polled(app: &mut App, health: Health) {
+pub(in crate::old_app) fn polled(app: &mut App, health: Health) {
     app.alerts.set(&health);
     if let Some(shown) = app.panel.pages.last_mut().and_then(|page| page.listing.admin.health.as_mut()) {
         *shown = health;
@@ -620,7 +620,7 @@ fn reauthenticate(app: &mut App, action: Action) -> Option<Cmd> {
 }
 
 /// Repeats the action that needed the password, unless the user has left its page.
-pub(in crate::app) fn reauthenticated(app: &mut App, id: u64, action: Action, failure: Option<String>) -> Vec<Cmd> {
+pub(in crate::old_app) fn reauthenticated(app: &mut App, id: u64, action: Action, failure: Option<String>) -> Vec<Cmd> {
     let Some(page) = app.panel.pages.last_mut().filter(|page| page.id == id) else { return Vec::new() };
     page.is_writing = false;
     if let Some(text) = failure {

@@ -8,11 +8,11 @@ use wire::v2::item::is_mentioned;
 use wire::v2::{Request, request};
 
 use super::super::state::{Field, List, Page, Screen, Status};
-use crate::app::{App, Cmd, Purpose, conversations, strings};
 use crate::command::{Command, MessageSearch};
 use crate::format::Formatted;
 use crate::model::Text;
 use crate::model::{Delta, Message, MessageSource, Model, Person, Revision};
+use crate::old_app::{App, Cmd, Purpose, conversations, strings};
 
 /// Bytes of a hit that are shown before its first match, and in all.
 const LEAD_BYTES: usize = 40;
@@ -84,7 +84,7 @@ pub(super) fn looked_up(model: &Model, page: &mut Page, people: Vec<Person>) -> 
 }
 
 /// The words in the search field.
-pub(in crate::app::panel) fn query(model: &Model, page: &Page) -> Query {
+pub(in crate::old_app::panel) fn query(model: &Model, page: &Page) -> Query {
     Query::parse(&parse(model, page).unwrap_or_default().pattern)
 }
 
@@ -112,7 +112,7 @@ pub(super) fn list_request(list: &List, open: u64, before: u64) -> Command {
 }
 
 /// Whether changes add to the list on top, or unpin one of its messages.
-pub(in crate::app) fn is_list_outdated(app: &App, deltas: &[Delta]) -> bool {
+pub(in crate::old_app) fn is_list_outdated(app: &App, deltas: &[Delta]) -> bool {
     let Some(Screen::Messages(list)) = app.panel.screen() else { return false };
     let is_open = |id: &u64| app.chat.as_ref().is_some_and(|chat| chat.id == *id);
     let is_listed =
@@ -183,7 +183,7 @@ pub(super) fn request(app: &mut App, is_here: bool, is_next: bool) -> Option<Com
 }
 
 /// Keeps the hits on the screen from showing a text that was deleted or edited since.
-pub(in crate::app) fn changed(app: &mut App, deltas: &[Delta]) {
+pub(in crate::old_app) fn changed(app: &mut App, deltas: &[Delta]) {
     for page in app.panel.pages.iter_mut().filter(|page| !page.listing.hits.is_empty()) {
         for delta in deltas {
             match delta {
@@ -227,7 +227,7 @@ pub(super) fn jump_to(app: &App, time_ms: u64) -> Vec<Cmd> {
 }
 
 /// Shows why the jump to a date has failed.
-pub(in crate::app) fn fail(app: &mut App, why: String) {
+pub(in crate::old_app) fn fail(app: &mut App, why: String) {
     if let Some(page) = app.panel.pages.last_mut().filter(|page| page.screen == Screen::Date) {
         page.status = Some(Status::error(why, Some(Field::Date)));
     }
