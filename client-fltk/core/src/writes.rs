@@ -244,6 +244,24 @@ impl Command {
         Self::write(Request::QuietHours(hours), None)
     }
 
+    /// Lists up to `limit` people whose names match a pattern, after the first `skip`.
+    #[must_use]
+    pub fn find_people(pattern: &str, skip: u64, limit: u64) -> Self {
+        Self::read(Request::Users(request::Users { pattern, skip, limit }))
+    }
+
+    /// Lists up to `limit` public rooms whose names match a pattern, after the first `skip`.
+    #[must_use]
+    pub fn find_public_rooms(pattern: &str, skip: u64, limit: u64) -> Self {
+        Self::read(Request::Rooms(request::Rooms { pattern, skip, limit, all: false }))
+    }
+
+    /// Asks for the state of the servers.
+    #[must_use]
+    pub fn health() -> Self {
+        Self::read(Request::Health(request::Nothing {}))
+    }
+
     /// Asks how the user logs in.
     #[must_use]
     pub fn security() -> Self {

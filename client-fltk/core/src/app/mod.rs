@@ -1,3 +1,3 @@
-//! View model of a graphical client. Its parts are moving here from [`crate::old_app`].
+//! View model of a graphical client, independent of the GUI toolkit (ADR 69).
 
 pub mod strings;

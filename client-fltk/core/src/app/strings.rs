@@ -17,6 +17,7 @@ mod sign_in;
 mod timeline;
 
 use chrono::{DateTime, Datelike, Days, Local, NaiveDate, TimeZone};
+use wire::v2::Code;
 
 use crate::command::{Failure, ListedDevice};
 use crate::model::{Delivery, Link, LinkState, Model};
@@ -240,6 +241,30 @@ pub fn failure(failure: &Failure) -> String {
     match failure {
         Failure::Offline(_) => "This needs a connection.".to_owned(),
         failure => sentence(&failure.to_string()),
+    }
+}
+
+/// Text of a failure that belongs to no field.
+pub fn notice(error: &Failure) -> String {
+    match error {
+        Failure::Refused(refusal) if refusal.code == Code::PeerGone => PEER_GONE.to_owned(),
+        other => failure(other),
+    }
+}
+
+/// Text of a failure under a field for the user's own password.
+pub fn password_failure(error: &Failure) -> String {
+    match error {
+        Failure::Refused(refusal) if refusal.code == Code::WrongPassword => INCORRECT_PASSWORD.to_owned(),
+        other => failure(other),
+    }
+}
+
+/// Why a user who was logged in has to log in again.
+pub fn why_logged_out(model: &Model) -> Option<String> {
+    match &model.link.state {
+        LinkState::LogInNeeded { why } if model.account.is_some() => Some(sentence(why)),
+        _ => None,
     }
 }
 

@@ -102,6 +102,9 @@ pub struct Model {
     /// Users who were online when the last connection ended. The view model sets and expires them.
     #[serde(skip)]
     pub(crate) presumed_online: BTreeSet<u64>,
+    /// Until when nobody is assumed to be offline, in Unix milliseconds. The view model sets and expires it.
+    #[serde(skip)]
+    pub(crate) presence_grace_until_ms: Option<u64>,
     /// The other side of each provisional conversation, by its id.
     #[serde(skip)]
     provisional: BTreeMap<u64, Contact>,
@@ -191,6 +194,13 @@ impl Model {
                 && members.contains_key(&me)
                 && members.contains_key(&user)
         })
+    }
+
+    /// Other member of a conversation of two.
+    #[must_use]
+    pub fn peer(&self, conversation: u64) -> Option<&Person> {
+        let members = &self.conversations.get(&conversation)?.members;
+        self.people.get(only(members.keys().filter(|&&user| user != self.me()))?)
     }
 
     /// Direct conversation with the person of exactly that user name, if there is one.

@@ -249,6 +249,13 @@ pub struct Outgoing {
 }
 
 impl Outgoing {
+    /// Whether the write is a message that waits until its files are uploaded.
+    #[must_use]
+    pub fn is_uploading(&self) -> bool {
+        let has_files = matches!(&self.write, Write::Send { references, .. } if !references.files.is_empty());
+        has_files && self.state == WriteState::Queued
+    }
+
     /// Whether the write was waiting when the device was logged out, so that the user decides whether it is sent.
     #[must_use]
     pub fn needs_confirmation(&self) -> bool {

@@ -109,7 +109,7 @@ impl Model {
             if let Some(existing) = self.conversation_with(person.user) {
                 return existing.id;
             }
-            if !self.people.contains_key(&person.user) {
+            if !self.people.contains_key(&person.user) && person.user != self.me() {
                 self.person(person);
             }
             conversation.members.extend([self.me(), person.user].map(|user| (user, Receipts::default())));
@@ -118,6 +118,12 @@ impl Model {
         self.conversations.insert(id, conversation);
         self.provisional.insert(id, contact.clone());
         id
+    }
+
+    /// Takes over the provisional conversations of the model that this one replaces. [`Model::settle_provisional`] has to
+    /// follow.
+    pub fn inherit_provisional(&mut self, previous: Self) {
+        self.provisional = previous.provisional;
     }
 
     /// Removes a provisional conversation.

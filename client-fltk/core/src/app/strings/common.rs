@@ -32,7 +32,23 @@ pub const NO_SUCH_PERSON: &str = "No people found.";
 pub const DELETE_ROOM: &str = "Delete room";
 pub const ARCHIVE_ROOM: &str = "Archive room";
 pub const STEP_DOWN: &str = "Step down";
+pub const PRODUCT_NAME: &str = "Samira";
+pub const ON: &str = "On";
+pub const OFF: &str = "Off";
+pub const ONE_MOMENT: &str = "One moment…";
+pub const DISCARD_INPUT_PROMPT: &str = "Discard what you have entered?";
+pub const SAVE_CHANGES_PROMPT: &str = "Save your changes?";
+pub const QUIT_ANYWAY: &str = "Quit anyway";
+pub const QUIT_LOSES_FILES: &str = "Some files are still being read, and would not be sent.";
+pub const QUIT_LEAVES_MESSAGES: &str = "Some messages are not sent yet, and would stay as drafts.";
+pub const QUIT_LOSES_INPUT: &str = "What you have entered is not saved.";
+pub const OPENING_LINK: &str = "Opening the link";
+pub const CHARACTER_NOUN: &str = "character";
 
 pub fn archive_room_question(room: &dyn Display) -> String {
     format!("Members can still read “{room}”, but nobody can post or join.")
+}
+
+pub fn quit_prompt(loss: &dyn Display) -> String {
+    format!("Quit? {loss}")
 }

@@ -118,6 +118,7 @@ pub fn many_typing(name: &dyn Display, others: &dyn Display) -> String {
 }
 
 pub const NO_VIEW_LIMIT: &str = "No limit";
+pub const DISCARD_EDIT_PROMPT: &str = "Discard your changes to this message?";
 
 /// Text in the field of the view limit. The highest stands for none.
 pub fn view_limit(limit: u64) -> String {
@@ -146,4 +147,12 @@ pub fn unread_count(count: &dyn Display) -> String {
 
 pub fn sender_action(verb: &dyn Display) -> String {
     format!("{verb} sender")
+}
+
+pub fn first_message_to(name: &dyn Display) -> String {
+    format!("Write your first message to {name}.")
+}
+
+pub fn show_backlog(step: &dyn Display, waiting: &dyn Display) -> String {
+    format!("Show {step} more ({waiting} waiting)")
 }

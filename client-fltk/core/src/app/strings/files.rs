@@ -39,6 +39,10 @@ pub const NEXT_PICTURE: &str = "Next picture";
 pub const PREVIOUS_PICTURE: &str = "Previous picture";
 pub const COPY_PICTURE: &str = "Copy picture";
 pub const CANNOT_OPEN: &str = "This file cannot be opened";
+pub const WAITS_FOR_UPLOAD: &str = "Your text is sent after the file above it.";
+pub const SEND_TEXT_FIRST: &str = "Send text first";
+pub const NO_COMPOSER_LOWER: &str = "no message is being written";
+pub const SERVER_CHANGED_LOWER: &str = "the connection was changed while it was being read";
 
 pub fn too_many_files(count: &dyn Display) -> String {
     format!("A message can have at most {count} files.")
@@ -108,4 +112,8 @@ pub fn voice_duration(name: &str) -> Option<String> {
     let seconds: u32 =
         split_extension(name).0.strip_prefix(VOICE_MESSAGE)?.strip_prefix(" (")?.strip_suffix(" s)")?.parse().ok()?;
     Some(format!("{}:{:02}", seconds / 60, seconds % 60))
+}
+
+pub fn waits_for_file(text: &dyn Display) -> String {
+    format!("“{text}” is sent after the file before it.")
 }

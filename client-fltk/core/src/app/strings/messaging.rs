@@ -171,3 +171,4 @@ pub const HELP_SECTIONS: [(&str, &[(&str, &str)]); 4] = [
     ),
     ("On a message", &[("Reply", "R"), ("React", "A"), ("Edit", "E"), ("Select", "Space"), ("Delete", "Delete")]),
 ];
+pub const DATE_HINT: &str = "year-month-day";

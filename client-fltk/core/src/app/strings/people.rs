@@ -4,6 +4,8 @@
 
 use wire::limits::NAME_CHARS_MAX;
 
+use std::fmt::Display;
+
 pub const PROFILE: &str = "Profile";
 pub const VIEW_PROFILE: &str = "View profile";
 pub const PICTURE_AND_STATUS: &str = "Picture and status";
@@ -23,10 +25,43 @@ pub const GROUP_ABOUT: &str = "Choose who is in it.";
 pub const START_GROUP: &str = "Start conversation";
 pub const OPEN_EXISTING_GROUP: &str = "Open the group that already has these names";
 pub const ADDED: &str = "Added";
+pub const CHOOSE_RECIPIENTS: &str = "Choose who gets this message.";
+pub const NO_SUCH_RECIPIENT: &str = "No people or rooms found.";
+pub const COMMENT: &str = "Add a comment";
+pub const NOT_SENT: &str = "Not sent";
+pub const SENDING: &str = "Sending…";
 
 pub fn group_name<'n>(names: impl Iterator<Item = &'n str>) -> String {
     let mut first_names = Vec::from_iter(names.filter_map(|name| name.split(' ').next()));
     first_names.sort_unstable();
     let all = first_names.join(", ");
     all.char_indices().nth(NAME_CHARS_MAX - 1).map_or_else(|| all.clone(), |(end, _)| format!("{}…", &all[..end]))
+}
+
+pub fn forward_to(names: &dyn Display) -> String {
+    format!("To: {names}")
+}
+
+pub fn looking_up(names: &dyn Display) -> String {
+    format!("Looking up {names}…")
+}
+
+pub fn checking_recipient(name: &dyn Display, text: &dyn Display) -> String {
+    format!("Looking up {name} before “{text}” is sent…")
+}
+
+pub fn nobody_has_username(name: &dyn Display) -> String {
+    format!("Nobody has the username “{name}”.")
+}
+
+pub fn somebody_else_is_called(name: &dyn Display, title: &dyn Display) -> String {
+    format!("This conversation is with {title}, but somebody else has the username “{name}”.")
+}
+
+pub fn write_to(shown: &dyn Display, username: &dyn Display) -> String {
+    format!("Write to {shown} (@{username})")
+}
+
+pub fn name_not_checked(name: &dyn Display, why: &dyn Display) -> String {
+    format!("“{name}” could not be looked up. {why}")
 }

@@ -89,6 +89,7 @@ pub fn leave_room_question(room: &dyn Display) -> String {
 }
 
 pub const LEAVE_PRIVATE_ROOM: &str = " It is private, so you cannot join it again by yourself.";
+pub const JOINING: &str = "Joining…";
 
 pub fn delete_room_question(room: &dyn Display) -> String {
     format!("“{room}” and all its messages are deleted for all its members. This cannot be undone.")
@@ -144,4 +145,8 @@ pub fn member_is_owner(name: &dyn Display) -> String {
 
 pub fn added_you(name: &dyn Display) -> String {
     format!("{name} added you")
+}
+
+pub fn creating(name: &dyn Display) -> String {
+    format!("Creating “{name}”…")
 }
