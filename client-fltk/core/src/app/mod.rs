@@ -1,3 +1,4 @@
 //! View model of a graphical client, independent of the GUI toolkit (ADR 69).
 
 pub mod strings;
+mod base;

@@ -1,0 +1,185 @@
+//! What parts and views ask of the root.
+
+use super::device::Preferences;
+use super::question::Question;
+use super::route::{Destination, Screen};
+use super::transfer::AvatarOwner;
+use crate::admin::{Health, Invitation, Policy};
+use crate::command::Command;
+use crate::model::{Attachment, Person, Text};
+use crate::secret::Secret;
+
+/// A wish that goes beyond one part. The root carries it out, or passes it to the part that can.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Action {
+    /// Goes somewhere else, after a question if that would drop unsaved input.
+    Go(Destination),
+    /// Goes to a destination in place of the conversation with this id, unless the user has left or covered that.
+    Redirect(u64, Destination),
+    /// Reports that what the user has entered in the conversation with this id is meant for this person.
+    Identify(u64, Box<Person>),
+    /// Asks the user before something is done.
+    Ask(Question),
+    /// Shows an error that belongs to no field.
+    Notice(String),
+    /// Sends a command to the driver. Only its failure is shown.
+    Send(Command),
+    /// Puts text on the clipboard.
+    Copy(Text),
+    /// Opens a URL. A link to this cluster opens in the client itself.
+    OpenUrl(String),
+    /// Marks the conversations with these ids as read.
+    MarkRead(Vec<u64>),
+    /// Marks a conversation as unread, and closes it.
+    MarkUnread(u64),
+    /// Hides a conversation until it has something new, and closes it.
+    Hide(u64),
+    /// Changes the composer of the open conversation.
+    Compose(Compose),
+    /// Enters text into the search field of the page on top.
+    TypeIntoPanel(TypeAhead),
+    /// Does something with a file.
+    File(FileAction),
+    /// Tells the cache what a part has learned, or what has to be fetched again.
+    Cache(CacheUpdate),
+    /// Replaces how this device notifies.
+    SetNotifications(Preferences),
+    /// Shows the login page to a user who is logged in, for something that needs a recent login.
+    Reauthenticate(Intent),
+    /// Shows the login page for the user's own password reset link or login link, which has this code.
+    UseLink(Secret, Box<Invitation>),
+}
+
+impl From<Destination> for Action {
+    fn from(destination: Destination) -> Self {
+        Self::Go(destination)
+    }
+}
+
+impl From<Screen> for Action {
+    fn from(screen: Screen) -> Self {
+        Self::Go(Destination::Screen(screen))
+    }
+}
+
+impl From<Compose> for Action {
+    fn from(change: Compose) -> Self {
+        Self::Compose(change)
+    }
+}
+
+impl From<FileAction> for Action {
+    fn from(action: FileAction) -> Self {
+        Self::File(action)
+    }
+}
+
+impl From<CacheUpdate> for Action {
+    fn from(update: CacheUpdate) -> Self {
+        Self::Cache(update)
+    }
+}
+
+/// A change to the composer that comes from outside it.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Compose {
+    /// Begins a reply to the message with this number.
+    Reply(u64),
+    /// Begins to edit the message with this number.
+    Edit(u64),
+    /// Inserts a text at the caret.
+    Insert(String),
+    /// Takes the unsent message with this outbox key back into the composer.
+    Rewrite(u64),
+    /// Sends the refused message with this outbox key again.
+    Resend(u64),
+    /// Cancels one file of an unsent message; see [`Command::Detach`].
+    Detach {
+        /// Outbox key of the message.
+        key: u64,
+        /// Key of the file's content.
+        content: u64,
+    },
+    /// Lets the texts that wait behind files go first.
+    SendTextsFirst,
+    /// Moves what is in the composer to the conversation with this person, and opens that.
+    WriteTo(Box<Person>),
+    /// Makes sure that nobody else has this name, with which the user has found the open conversation.
+    CheckName(String),
+    /// Takes over what the user has typed before the conversation could be opened.
+    TypedAhead(TypeAhead),
+}
+
+/// What the user has typed while the place for it was still being opened.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct TypeAhead {
+    /// The texts that were ended with Enter.
+    pub entered: Vec<Text>,
+    /// The text after the last of them.
+    pub rest: Text,
+}
+
+impl TypeAhead {
+    pub(in crate::app) fn is_empty(&self) -> bool {
+        self.entered.is_empty() && self.rest.is_empty()
+    }
+}
+
+/// What the user does with files.
+#[derive(Debug, Clone, PartialEq)]
+pub enum FileAction {
+    /// Chooses files to attach.
+    Choose,
+    /// Chooses a picture for this owner.
+    ChooseAvatar(AvatarOwner),
+    /// Removes the file with this source before it is sent.
+    Remove(u64),
+    /// Switches between sending pictures and sending their original files.
+    ToggleAsFiles,
+    /// Plays or opens a file.
+    Open(Attachment),
+    /// Saves a file.
+    Save(Attachment),
+    /// Shows the picture with this content id in the viewer.
+    View(u64),
+    /// Cancels the download with this serial.
+    Cancel(u64),
+    /// Shows the directory of the saved file at this path.
+    ShowFolder(String),
+}
+
+/// An input of the session's cache.
+#[derive(Debug, Clone, PartialEq)]
+pub enum CacheUpdate {
+    /// Fetches the policy and the name of the organisation again.
+    Refresh,
+    /// Fetches how the user logs in again.
+    RefreshSecurity,
+    /// A page has fetched this policy.
+    Policy(Policy),
+    /// A page has found so many open reports.
+    ReportCount(usize),
+    /// An administrator is looking at this state of the servers.
+    HealthRead(Health),
+    /// The code of a new link, so that the link can be shown again.
+    LinkCode(Secret),
+    /// The text of a search for messages, with which the next one opens.
+    Searched(Text),
+    /// Compares this device's push subscription with the cluster's, and repairs it.
+    CheckPush,
+    /// Turns ntfy on or off for this device.
+    UseNtfy(bool),
+    /// Asks for a test notification.
+    TestPush,
+}
+
+/// Why a user who is logged in logs in again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Intent {
+    /// Only to have a recent login.
+    Confirm,
+    /// To create a login link.
+    Link,
+    /// To turn the second factor on (true) or off.
+    TwoFactor(bool),
+}

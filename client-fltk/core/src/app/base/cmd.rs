@@ -1,0 +1,87 @@
+//! What the view model asks of the program that runs it.
+
+use super::device::{Preferences, Theme};
+use super::route::Position;
+use super::transfer::Task;
+use crate::command::Command;
+use crate::model::Text;
+
+/// Number that matches a reply with its request. It is never reused, not even after a logout.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct RequestId(pub(super) u64);
+
+/// Work that follows from an input. The view model only returns it, and the program carries it out in order.
+#[derive(Debug, PartialEq)]
+pub enum Cmd {
+    /// Sends a command to the driver. The program must answer each, with a failure if the driver cannot.
+    Ask(Command, RequestId),
+    /// Starts a driver for this client link.
+    Connect(String),
+    /// Ends the program.
+    Quit,
+    /// Reads, downloads or deletes a file.
+    Files(Task),
+    /// Puts text on the clipboard.
+    Copy(Text),
+    /// Opens a URL.
+    OpenUrl(String),
+    /// Leaves the page for this URL, and keeps this text for the return.
+    Redirect(String, String),
+    /// Sets or clears the window's urgency hint.
+    Attention(bool),
+    /// Shows a notification, in place of the one for the same conversation.
+    Notify(Notification),
+    /// Removes the notification of the conversation with this id.
+    Withdraw(u64),
+    /// Stores the theme.
+    SaveTheme(Theme),
+    /// Stores how this device notifies.
+    SaveNotifications(Preferences),
+
+    /// Gives focus to whatever is on top: the question, the panel, the settings, the composer or else the search field.
+    FocusTop,
+    /// Focuses the search field.
+    FocusSearch,
+    /// Like [`Cmd::FocusSearch`], unless that would open an on-screen keyboard.
+    OfferSearch,
+    /// Empties the password fields of the settings.
+    ClearPasswords,
+    /// Fills the composer, puts the caret at the end, and binds the composer to a conversation. Focus does not move.
+    Write {
+        /// Id of the conversation.
+        conversation: u64,
+        /// The whole text.
+        text: String,
+    },
+    /// Moves the caret of the composer to this byte of its text.
+    Caret(usize),
+    /// Inserts a text at the caret of the composer, as if it was typed.
+    Insert(String),
+    /// Scrolls to the first new message, or else to the newest.
+    ShowNew,
+    /// Scrolls to the newest message.
+    ShowNewest,
+    /// Scrolls to the message with this number, which may have to be fetched first.
+    ShowMessage(u64),
+    /// Like [`Cmd::ShowMessage`], unless the message is in view.
+    Reveal(u64),
+    /// Scrolls to a position that the user has left.
+    ShowAt(Position),
+}
+
+/// A notification of the system. A click on it opens its conversation.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Notification {
+    /// Id of the conversation.
+    pub conversation: u64,
+    /// Number of the message.
+    pub number: u64,
+    /// Whether it is about an edit of that message.
+    pub is_edit: bool,
+    /// Name of the conversation.
+    pub title: String,
+    /// One line of plain text.
+    pub body: Text,
+    /// Whether to play a sound.
+    pub has_sound: bool,
+}

@@ -1,0 +1,113 @@
+//! A value that is fetched from the cluster, with the states in which it is not there.
+
+use wire::v2::reply::OwnedSecurity;
+
+use super::output::Output;
+use super::request::{Reply, Request};
+use crate::admin::{About, Health, Policy};
+use crate::app::strings;
+use crate::command::{Answer, Command, Failure, ListedDevice};
+
+/// A value that one command fetches. It tells "still loading" from "not available", so that a screen says neither falsely.
+#[derive(Debug)]
+pub(in crate::app) struct Fetch<T> {
+    value: Option<T>,
+    failure: Option<String>,
+    request: Request,
+}
+
+impl<T> Default for Fetch<T> {
+    fn default() -> Self {
+        Self { value: None, failure: None, request: Request::default() }
+    }
+}
+
+impl<T: FromAnswer> Fetch<T> {
+    /// Fetches the value again. The old one stays until the reply, so nothing flickers.
+    pub(in crate::app) fn ask(&mut self, command: Command, out: &mut Output) {
+        self.failure = None;
+        self.request.ask(command, out);
+    }
+
+    /// Takes the reply if it is to the latest request. Returns the value if it has just arrived.
+    pub(in crate::app) fn handle_reply(&mut self, reply: &mut Reply) -> Option<&T> {
+        match self.request.claim(reply)? {
+            Ok(answer) => Some(self.value.insert(T::from_answer(answer)?)),
+            Err(failure) => {
+                self.failure = Some(list_failure(&failure));
+                None
+            }
+        }
+    }
+
+    /// Stores a value that was fetched elsewhere. A request in flight is older, so its reply is dropped.
+    pub(in crate::app) fn set(&mut self, value: T) {
+        *self = Self { value: Some(value), ..Self::default() };
+    }
+
+    pub(in crate::app) fn value(&self) -> Option<&T> {
+        self.value.as_ref()
+    }
+
+    pub(in crate::app) fn value_mut(&mut self) -> Option<&mut T> {
+        self.value.as_mut()
+    }
+
+    pub(in crate::app) fn is_loading(&self) -> bool {
+        self.request.is_waiting()
+    }
+
+    /// Why the latest request has failed.
+    pub(in crate::app) fn failure(&self) -> Option<&str> {
+        self.failure.as_deref()
+    }
+
+    /// Text that stands in for a missing value.
+    pub(in crate::app) fn placeholder(&self) -> &str {
+        self.failure().unwrap_or(if self.is_loading() { strings::LOADING } else { strings::LIST_OFFLINE })
+    }
+}
+
+/// Text in place of something that could not be fetched, and that is fetched again after a reconnect.
+pub(in crate::app) fn list_failure(failure: &Failure) -> String {
+    match failure {
+        Failure::Offline(_) | Failure::Unknown => strings::LIST_OFFLINE.to_owned(),
+        other => strings::failure(other),
+    }
+}
+
+/// A value that is the whole content of an [`Answer`].
+pub(in crate::app) trait FromAnswer: Sized {
+    /// Returns `None` for another kind of answer.
+    fn from_answer(answer: Answer) -> Option<Self>;
+}
+
+impl FromAnswer for About {
+    fn from_answer(answer: Answer) -> Option<Self> {
+        if let Answer::About(about) = answer { Some(about) } else { None }
+    }
+}
+
+impl FromAnswer for Policy {
+    fn from_answer(answer: Answer) -> Option<Self> {
+        if let Answer::Policy(policy) = answer { Some(policy) } else { None }
+    }
+}
+
+impl FromAnswer for Health {
+    fn from_answer(answer: Answer) -> Option<Self> {
+        if let Answer::Health(health) = answer { Some(health) } else { None }
+    }
+}
+
+impl FromAnswer for OwnedSecurity {
+    fn from_answer(answer: Answer) -> Option<Self> {
+        if let Answer::Security(security) = answer { Some(security) } else { None }
+    }
+}
+
+impl FromAnswer for Vec<ListedDevice> {
+    fn from_answer(answer: Answer) -> Option<Self> {
+        if let Answer::Devices(devices) = answer { Some(devices) } else { None }
+    }
+}

@@ -1,0 +1,27 @@
+//! What all parts of the view model are built on. Nothing here knows any part.
+//!
+//! A part writes to an [`Output`]: [`Cmd`]s for the program, and [`Action`]s for the root. It asks the driver through a
+//! [`Request`], which is the only way to get a [`Reply`].
+
+mod action;
+mod cmd;
+mod device;
+mod fetch;
+mod output;
+mod question;
+mod request;
+mod route;
+mod transfer;
+
+pub use action::{Action, CacheUpdate, Compose, FileAction, Intent, TypeAhead};
+pub use cmd::{Cmd, Notification, RequestId};
+pub use device::{Device, Preferences, PushSubscription, Theme};
+pub(super) use fetch::{Fetch, list_failure};
+pub(super) use output::Output;
+pub use output::SecretSource;
+pub(super) use question::CONFIRM_DELAY_MS;
+pub use question::{Question, Wording};
+pub use request::Outcome;
+pub(super) use request::{Reply, Request, Requests};
+pub use route::{Destination, List, Place, Position, Reportable, Route, Scope, Screen, Tab};
+pub use transfer::{AvatarOwner, Ended, Job, Task, Use};

@@ -1,0 +1,88 @@
+//! Everything that a part can do to the world outside it.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::mem;
+
+use super::action::Action;
+use super::cmd::{Cmd, RequestId};
+use crate::command::Command;
+use crate::secret::Secret;
+
+/// The program's source of random codes and tokens. The error says why there is no randomness.
+pub type SecretSource = fn() -> Result<Secret, String>;
+
+/// Collects what follows from one input. The root drains it before it returns.
+#[derive(Debug)]
+pub(in crate::app) struct Output {
+    cmds: Vec<Cmd>,
+    actions: VecDeque<Action>,
+    /// Requests in flight whose failure the user must learn of, even if the part that made them is gone.
+    writes: BTreeSet<RequestId>,
+    last_id: u64,
+    secret_source: SecretSource,
+}
+
+impl Output {
+    pub(in crate::app) fn new(secret_source: SecretSource) -> Self {
+        Self { cmds: Vec::new(), actions: VecDeque::new(), writes: BTreeSet::new(), last_id: 0, secret_source }
+    }
+
+    /// Adds work for the program.
+    pub(in crate::app) fn push(&mut self, cmd: Cmd) {
+        self.cmds.push(cmd);
+    }
+
+    /// Asks the root for something. It is done after the part has returned, and before the next input.
+    pub(in crate::app) fn act(&mut self, action: impl Into<Action>) {
+        self.actions.push_back(action.into());
+    }
+
+    /// Shows an error that belongs to no field.
+    pub(in crate::app) fn notice(&mut self, text: impl Into<String>) {
+        self.act(Action::Notice(text.into()));
+    }
+
+    /// Sends a command whose failure becomes a notice, unless a part claims the reply.
+    pub(in crate::app) fn send(&mut self, command: Command) -> RequestId {
+        let id = self.send_quietly(command);
+        self.writes.insert(id);
+        id
+    }
+
+    /// Sends a command whose outcome the user need not know, such as a read or a typing notification.
+    pub(in crate::app) fn send_quietly(&mut self, command: Command) -> RequestId {
+        let id = RequestId(self.new_id());
+        self.cmds.push(Cmd::Ask(command, id));
+        id
+    }
+
+    /// Returns a number that no request, page or download has had since the program started.
+    pub(in crate::app) fn new_id(&mut self) -> u64 {
+        self.last_id += 1;
+        self.last_id
+    }
+
+    /// Generates a random code or token.
+    pub(in crate::app) fn new_secret(&self) -> Result<Secret, String> {
+        (self.secret_source)()
+    }
+
+    /// Notes that a request was answered. Returns whether its failure has to be shown.
+    pub(in crate::app) fn finish(&mut self, id: RequestId) -> bool {
+        self.writes.remove(&id)
+    }
+
+    /// Forgets what the parts of a login that has ended still wanted.
+    pub(in crate::app) fn forget_session(&mut self) {
+        self.actions.clear();
+        self.writes.clear();
+    }
+
+    pub(in crate::app) fn poll_action(&mut self) -> Option<Action> {
+        self.actions.pop_front()
+    }
+
+    pub(in crate::app) fn take_cmds(&mut self) -> Vec<Cmd> {
+        mem::take(&mut self.cmds)
+    }
+}

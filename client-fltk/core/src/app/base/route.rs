@@ -1,0 +1,300 @@
+//! The names of the places to which a user can go, and their URLs.
+//!
+//! A link is `/?c=CONVERSATION&m=NUMBER`. Ids and numbers are the same on every node, and grant no access.
+
+use crate::command::ListedRoom;
+use crate::link::path_of;
+use crate::model::{Contact, Text, is_provisional};
+use crate::secret::Secret;
+
+/// The id of a conversation, and the number of a message in it, as a link names them.
+pub type Place = (u64, Option<u64>);
+
+/// The number of a message, and the distance in pixels from the top of the view to its row.
+pub type Position = (u64, i32);
+
+/// Where the user wants to go. None of these waits for a server.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Destination {
+    /// The conversation with this id.
+    Conversation(u64),
+    /// The direct conversation with somebody, which need not exist yet.
+    Contact(Contact),
+    /// A message. A search that has found it stays open if there is space.
+    Message {
+        /// Id of the conversation.
+        conversation: u64,
+        /// Number of the message.
+        number: u64,
+    },
+    /// What a link names, which this device may not have yet.
+    Link(Place),
+    /// The list, which a conversation or the panel may cover.
+    List,
+    /// The search field above the list.
+    Search,
+    /// The search for messages in all conversations, with this text.
+    SearchMessages(Text),
+    /// A tab.
+    Tab(Tab),
+    /// The panel, with this screen alone.
+    Screen(Screen),
+    /// The panel with only so many of its pages, from the bottom up. With 0 it is closed.
+    Panel(usize),
+    /// An entry of the browser's history.
+    Route(Box<Route>),
+}
+
+/// Tab of the sidebar.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Tab {
+    /// List of conversations.
+    #[default]
+    Chats,
+    /// List of users.
+    People,
+    /// The settings page.
+    Settings,
+}
+
+/// A page of the panel that can be opened from outside it. Numbers of messages refer to the open conversation.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Screen {
+    /// Public rooms.
+    Directory,
+    /// Form for a new room.
+    Create,
+    /// Choice of the people for a group.
+    Group,
+    /// Members of the open room, with links to the other screens about it.
+    Members,
+    /// Search for people to add to the open room.
+    Add,
+    /// Users who are banned from the open room.
+    Banned,
+    /// Settings of the open room.
+    RoomSettings,
+    /// Question whether to leave the open room.
+    Leave,
+
+    /// Search for messages.
+    Search(Scope),
+    /// A list of messages.
+    Messages(List),
+    /// Jump to a date.
+    Date,
+    /// Emoji picker for the message with this number, or else for the composer. It shows the group with this index, or
+    /// else its first page.
+    Emoji(Option<u64>, Option<usize>),
+    /// People who have reacted to the message with this number, with this emoji.
+    Reactors(u64, String),
+    /// Members who have read the user's message with this number.
+    Readers(u64),
+    /// Where to forward the message with this number.
+    Forward(u64),
+    /// When the open conversation notifies.
+    Notify,
+
+    /// Card of the user with this id.
+    Person(u64),
+    /// Question whether to block the user with this id.
+    Block(u64),
+    /// Form that reports something to the administrators.
+    Report(Reportable),
+
+    /// The user's own picture and status.
+    Profile,
+    /// People whom the user has blocked.
+    Blocked,
+    /// How this device notifies.
+    NotificationSettings,
+    /// Notifications for a locked phone.
+    Push,
+    /// The daily time without notifications.
+    QuietHours,
+    /// Whether the account has a second factor.
+    TwoFactor,
+    /// New recovery codes, one in each line.
+    RecoveryCodes(Text),
+    /// A new link that logs another device in.
+    LinkDevice,
+    /// Warning that the user's password was reset with a link at this time, in Unix milliseconds.
+    PasswordReset(u64),
+    /// Formatting and keyboard shortcuts.
+    Help,
+
+    /// The first screen of administration.
+    Admin,
+    /// State of the servers.
+    Health,
+    /// Form for a new invitation.
+    NewInvitation,
+
+    /// Waits until it is known what a link to a conversation leads to.
+    Link(Place),
+    /// Waits until the first of these rooms, to which the user was invited, has arrived.
+    InvitedRooms(Vec<u64>),
+    /// Finds out what the code in a link is for, while the user is logged in.
+    Code(Secret),
+}
+
+/// Where a search for messages looks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Scope {
+    /// In the open conversation.
+    Here,
+    /// In all conversations.
+    Everywhere,
+    /// Like [`Scope::Everywhere`], but shown beside the conversation of the hit that was chosen.
+    EverywhereBeside,
+}
+
+/// Which messages [`Screen::Messages`] lists.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum List {
+    /// The pinned ones of the open conversation.
+    Pinned,
+    /// Its files.
+    Files,
+    /// The replies to the one with this number.
+    Replies(u64),
+    /// Those that mention the user, anywhere.
+    Mentions,
+    /// The newest of a room that the user may join.
+    Preview(Box<ListedRoom>),
+}
+
+/// What a user reports.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Reportable {
+    /// The message with this number in the open conversation.
+    Message(u64),
+    /// The open room.
+    Room,
+    /// The user with this id.
+    Person(u64),
+}
+
+impl Screen {
+    /// The newest messages of a room, with the button that joins it.
+    pub fn preview(room: &ListedRoom) -> Self {
+        Self::Messages(List::Preview(Box::new(room.clone())))
+    }
+
+    /// Whether it is about the open room, so that only a member can see it.
+    pub(in crate::app) fn needs_membership(&self) -> bool {
+        matches!(self, Self::Members | Self::Add | Self::Banned | Self::RoomSettings | Self::Leave | Self::Readers(_))
+    }
+
+    /// Whether it belongs to the open conversation, so that it may be shown beside its messages.
+    pub fn is_of_chat(&self) -> bool {
+        match self {
+            Self::Search(scope) => *scope != Scope::Everywhere,
+            Self::Messages(list) => !matches!(list, List::Mentions | List::Preview(_)),
+            Self::Date | Self::Emoji(..) | Self::Reactors(..) | Self::Forward(_) | Self::Notify | Self::Person(_) => {
+                true
+            }
+            other => other.needs_membership(),
+        }
+    }
+
+    /// Whether it opens on top of the settings page, and returns there.
+    pub(in crate::app) fn is_of_settings(&self) -> bool {
+        matches!(
+            self,
+            Self::Profile
+                | Self::Blocked
+                | Self::NotificationSettings
+                | Self::Push
+                | Self::QuietHours
+                | Self::TwoFactor
+                | Self::RecoveryCodes(_)
+                | Self::LinkDevice
+                | Self::Help
+        )
+    }
+
+    /// Whether the Forward button of a browser may show it again. A question or a secret must not come back.
+    pub(in crate::app) fn is_restorable(&self) -> bool {
+        !matches!(
+            self,
+            Self::Leave
+                | Self::Block(_)
+                | Self::Report(_)
+                | Self::RecoveryCodes(_)
+                | Self::LinkDevice
+                | Self::PasswordReset(_)
+                | Self::NewInvitation
+                | Self::Link(_)
+                | Self::InvitedRooms(_)
+                | Self::Code(_)
+        )
+    }
+}
+
+/// What is on the screen, as one entry in the history of a browser.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct Route {
+    /// Tab of the sidebar.
+    pub tab: Tab,
+    /// The open conversation.
+    pub place: Option<Place>,
+    /// The pages of the panel from the bottom up, as far as they can be restored.
+    pub screens: Vec<Screen>,
+    /// Number of other things that Back leaves, such as further pages, a question or the viewer.
+    pub overlays: usize,
+}
+
+/// Values of `view` in a URL. They name what a reload keeps.
+const TABS: [(&str, Tab); 2] = [("people", Tab::People), ("settings", Tab::Settings)];
+const SCREENS: [(&str, Screen); 9] = [
+    ("rooms", Screen::Directory),
+    ("admin", Screen::Admin),
+    ("members", Screen::Members),
+    ("search", Screen::Search(Scope::Everywhere)),
+    ("hits", Screen::Search(Scope::EverywhereBeside)),
+    ("find", Screen::Search(Scope::Here)),
+    ("mentions", Screen::Messages(List::Mentions)),
+    ("pinned", Screen::Messages(List::Pinned)),
+    ("files", Screen::Messages(List::Files)),
+];
+
+impl Route {
+    /// Number of times that Back leaves something.
+    pub fn depth(&self) -> usize {
+        usize::from(self.tab == Tab::Settings) + usize::from(self.place.is_some()) + self.screens.len() + self.overlays
+    }
+
+    /// Whether its conversation is provisional. The next route then replaces it in the history, because it is most likely
+    /// the same conversation under its real id.
+    pub fn is_provisional(&self) -> bool {
+        self.place.is_some_and(|(conversation, _)| is_provisional(conversation))
+    }
+
+    /// Reads the query of a URL. Unknown and malformed parts are ignored.
+    pub fn parse(query: &str) -> Self {
+        let value = |key: &str| query.split(['?', '&', '#']).find_map(|pair| pair.strip_prefix(key)?.strip_prefix('='));
+        let number = |key| value(key)?.parse().ok().filter(|&number| number != 0);
+        let view = value("view");
+        let tab = TABS.into_iter().find(|&(name, _)| view == Some(name));
+        let screen = SCREENS.into_iter().find(|&(name, _)| view == Some(name));
+        Self {
+            tab: tab.map_or(Tab::Chats, |(_, tab)| tab),
+            place: number("c").map(|id| (id, number("m"))),
+            screens: Vec::from_iter(screen.map(|(_, screen)| screen)),
+            overlays: 0,
+        }
+    }
+
+    /// Path and query of its URL.
+    pub fn url(&self) -> String {
+        let screen = SCREENS.into_iter().find(|(_, screen)| self.screens.first() == Some(screen));
+        let tab = TABS.into_iter().find(|&(_, tab)| tab == self.tab);
+        let view = screen.map(|(name, _)| name).or(tab.map(|(name, _)| name));
+        match (self.place.map(path_of), view) {
+            (Some(path), Some(view)) => format!("{path}&view={view}"),
+            (None, Some(view)) => format!("/?view={view}"),
+            (path, None) => path.unwrap_or_else(|| "/".to_owned()),
+        }
+    }
+}

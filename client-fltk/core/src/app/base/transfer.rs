@@ -1,0 +1,88 @@
+//! The work on files that the program does for the view model: all reading, decoding and HTTP.
+
+use crate::files::Location;
+use crate::model::Text;
+
+/// Work on a file. Its results are inputs of [`files`](crate::app::files).
+#[derive(Debug, PartialEq)]
+pub enum Task {
+    /// Lets the user choose files, and reports each as added.
+    Choose,
+    /// Lets the user choose a picture, crops it, and reports it for this owner.
+    ChooseAvatar(AvatarOwner),
+    /// Stores the bytes of this source for the outbox under this name, and reports them as prepared.
+    Prepare(u64, String),
+    /// Keeps a text under this source.
+    Keep(u64, Text),
+    /// Forgets this source, or deletes the bytes with this key.
+    Release(u64),
+    /// Starts or resumes a download, and reports its end. Without a location, the bytes are in the cache or the outbox.
+    Download(Job, Option<Box<Location>>),
+    /// Ends the download of an avatar with these bytes.
+    Decode(Job, Vec<u8>),
+    /// Stops the download with this serial, and drops what has arrived.
+    Cancel(u64),
+    /// Opens the directory of the file at this path.
+    ShowFolder(String),
+}
+
+/// Whose picture is being chosen. The user may have moved on by the time it is read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum AvatarOwner {
+    /// The user, who has this id.
+    User(u64),
+    /// The room with this id.
+    Room(u64),
+}
+
+impl AvatarOwner {
+    /// Id of the room; `None` for the user.
+    pub(in crate::app) fn room(self) -> Option<u64> {
+        if let Self::Room(room) = self { Some(room) } else { None }
+    }
+}
+
+/// What a file is downloaded for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Use {
+    /// The program decodes it, if it has at most [`crate::files::PREVIEW_PIXELS_MAX`] pixels, and caches it.
+    Preview,
+    /// The same for the viewer, up to [`crate::files::PICTURE_PIXELS_MAX`] pixels.
+    View,
+    /// The program saves it.
+    Save,
+    /// The program plays it, or opens it in a viewer of the system or the browser.
+    Open,
+    /// Like [`Use::Preview`], for the picture of a person or a room.
+    Avatar,
+}
+
+/// A download, as the program needs to know it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Job {
+    /// Number that tells this download from all others, and is the same in each attempt.
+    pub serial: u64,
+    /// Id of the file, or the key of its bytes in the outbox.
+    pub id: u64,
+    /// Size that the message has announced, in bytes.
+    pub size: u64,
+    /// What the file is for.
+    pub purpose: Use,
+    /// Name that the sender has chosen, for [`Use::Save`].
+    pub name: Text,
+    /// [`cache_key`](crate::files::cache_key) under which the program keeps the bytes, if it does.
+    pub cache_key: Option<String>,
+}
+
+/// How an attempt at a download has ended.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Ended {
+    /// The file is complete and verified. If it was saved, and the program knows where, this has the path.
+    Done(Option<String>),
+    /// It can be resumed. The program has waited for a second before it reports this.
+    Interrupted(String),
+    /// The cache does not have it.
+    NotCached,
+    /// Another attempt would fail too.
+    Failed(String),
+}
