@@ -2,3 +2,5 @@
 
 pub mod strings;
 mod base;
+pub mod describe;
+pub mod quiet_hours;

@@ -1,0 +1,135 @@
+//! Order of the conversation list, and the texts that describe a conversation.
+
+use std::cmp::Reverse;
+
+use wire::v2::Request;
+use wire::v2::request::{Hide, Pin};
+
+use super::rooms;
+use crate::app::base::{Action, Place};
+use crate::app::strings;
+use crate::command::Command;
+use crate::model::{LinkState, Model, Record, is_orphaned, is_provisional};
+use crate::sanitize::isolated;
+
+/// Whether the user has pinned a conversation, on any device. A pin that is still in the outbox counts.
+pub fn is_pinned(model: &Model, conversation: u64) -> bool {
+    model.record(Pin::TABLE, conversation) != 0
+}
+
+/// Command that pins or unpins a conversation.
+pub fn pin(conversation: u64, pinned: bool) -> Command {
+    let record = Record { table: Pin::TABLE.into(), key: conversation, value: pinned.into() };
+    Command::write(Request::Pin(Pin { conversation, pinned, seq: 0 }), Some(record))
+}
+
+/// Whether the cluster knows a conversation by this id, so that a request may name it.
+pub fn is_on_cluster(conversation: u64) -> bool {
+    !is_orphaned(conversation) && !is_provisional(conversation)
+}
+
+/// Ids of all conversations in the order of the list. Pinned ones come before the others. In each group the one with
+/// the newest message is first, and those without a message are last. Notices count only in a room that has nothing
+/// else, so that a new room is easy to find. A room that the user was added to leads its group until somebody writes
+/// in it, because its summary does not say when that was.
+pub fn in_order(model: &Model) -> Vec<u64> {
+    let mut all: Vec<_> = model.conversations.values().collect();
+    all.sort_by_cached_key(|found| {
+        let newest = found.newest().or_else(|| found.messages.values().rfind(|message| message.notice.is_some()));
+        Reverse((
+            is_pinned(model, found.id),
+            model.just_added_by(found.id).is_some(),
+            newest.map_or(0, |message| message.id),
+            found.id,
+        ))
+    });
+    all.into_iter().map(|found| found.id).collect()
+}
+
+/// Whether a conversation belongs into the list. Opening a person creates a direct conversation for both, which must not
+/// tell the other one that somebody has looked.
+pub fn is_begun(model: &Model, conversation: u64) -> bool {
+    model.conversations.get(&conversation).is_some_and(|found| found.last_number > 0 || found.room.is_some())
+        || model.outgoing(conversation).next().is_some()
+        || is_pinned(model, conversation)
+}
+
+/// Whether a conversation has a message with this number that the user may see.
+pub(in crate::app) fn has_message(model: &Model, conversation: u64, number: u64) -> bool {
+    model
+        .conversations
+        .get(&conversation)
+        .is_some_and(|found| (found.cleared + 1..=found.last_number).contains(&number))
+}
+
+/// Whether this device has the conversation of a link, and knows whether its message exists.
+pub(in crate::app) fn can_open(model: &Model, (conversation, number): Place) -> bool {
+    let is_message_known = model.synced || number.is_none_or(|number| has_message(model, conversation, number));
+    model.conversations.contains_key(&conversation) && is_message_known
+}
+
+/// Whether the user has hidden a conversation, and has not opened it since.
+pub fn is_hidden(model: &Model, conversation: u64) -> bool {
+    model.record(Hide::TABLE, conversation) != 0
+}
+
+/// Whether a conversation has unread messages, or is marked as if it had.
+pub fn has_unread(model: &Model, conversation: u64) -> bool {
+    model.unread(conversation) > 0 || model.is_marked_unread(conversation)
+}
+
+/// Text under the name of a conversation, with the presence of the other member, or the size and topic of a room.
+pub fn presence(model: &Model, conversation: u64) -> String {
+    if is_orphaned(conversation) {
+        return strings::ORPHANED.to_owned();
+    }
+    if let Some(room) = model.room(conversation) {
+        return match room.role.is_member() {
+            true => rooms::summary(&room.settings),
+            false if room.is_deleted() => strings::DELETED_LOWER.to_owned(),
+            false => strings::NOT_A_MEMBER_LOWER.to_owned(),
+        };
+    }
+    match model.peer(conversation) {
+        Some(person) if person.gone => strings::DELETED_THEIR_ACCOUNT_LOWER.to_owned(),
+        Some(person) if model.is_blocked(person.user) => strings::BLOCKED_LOWER.to_owned(),
+        Some(person) if model.is_online(person.user) => strings::ONLINE_LOWER.to_owned(),
+        _ if model.link.state != LinkState::Online || is_provisional(conversation) => String::new(),
+        Some(_) if model.presence_grace_until_ms.is_some() => String::new(),
+        Some(_) => strings::OFFLINE_LOWER.to_owned(),
+        None => match model.conversations.get(&conversation).map_or(0, |found| found.members.len()) {
+            0 | 1 => strings::ONLY_YOU_LOWER.to_owned(),
+            members => strings::people_count(&members),
+        },
+    }
+}
+
+/// Text about the people who type in a conversation.
+pub fn typing(model: &Model, conversation: u64, now_ms: u64) -> Option<String> {
+    let names: Vec<_> = model.typing(conversation, now_ms).map(|user| isolated(&model.name(user))).collect();
+    match names.as_slice() {
+        [] => None,
+        [one] => Some(strings::one_typing(one)),
+        [_, _] => Some(strings::two_typing(&names.join(strings::AND))),
+        [first, others @ ..] => Some(strings::many_typing(first, &others.len())),
+    }
+}
+
+/// Label and action that pin or unpin a conversation; `None` if the cluster cannot store a pin for it.
+pub fn toggle_pin(model: &Model, conversation: u64) -> Option<(&'static str, Action)> {
+    let pinned = is_pinned(model, conversation);
+    let label = if pinned { strings::UNPIN_CONVERSATION } else { strings::PIN_CONVERSATION };
+    is_on_cluster(conversation).then(|| (label, Action::Send(pin(conversation, !pinned))))
+}
+
+/// Labels and actions of the items in the menu of a row of the list.
+pub fn list_actions(model: &Model, conversation: u64) -> Vec<(&'static str, Action)> {
+    let Some(pin) = toggle_pin(model, conversation) else { return Vec::new() };
+    let mark = if has_unread(model, conversation) {
+        (strings::MARK_READ, Action::MarkRead(vec![conversation]))
+    } else {
+        (strings::MARK_UNREAD, Action::MarkUnread(conversation))
+    };
+    let copy_link = (strings::COPY_LINK, Action::Copy(model.url(conversation, None).into()));
+    vec![pin, mark, copy_link, (strings::HIDE_CONVERSATION, Action::Hide(conversation))]
+}

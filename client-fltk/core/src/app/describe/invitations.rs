@@ -1,0 +1,43 @@
+//! What the code in a link is good for.
+
+use wire::v2::Code;
+
+use crate::admin::Invitation;
+use crate::app::base::Outcome;
+use crate::app::strings;
+use crate::command::{Answer, Failure};
+use crate::model::Model;
+
+/// Why the code of a link cannot be used. Both variants hold the explanation.
+pub(in crate::app) enum Unusable {
+    /// It never will work here.
+    Invalid(String),
+    /// No server has answered.
+    Unchecked(String),
+}
+
+/// The link that a lookup has found, if this device can use it. One that holds an account can use only that account's own
+/// links, and invitations to rooms.
+pub(in crate::app) fn usable(lookup: Outcome, model: &Model) -> Result<Box<Invitation>, Unusable> {
+    let invitation = match lookup {
+        Ok(Answer::Invitation(invitation)) => invitation,
+        Ok(_) => return Err(Unusable::Invalid(strings::INVALID_LINK.to_owned())),
+        Err(Failure::Refused(refusal)) if refusal.code == Code::BadInvitation => {
+            return Err(Unusable::Invalid(strings::INVALID_LINK.to_owned()));
+        }
+        Err(failure) => {
+            return Err(Unusable::Unchecked(strings::link_unchecked(&strings::sentence(&failure.to_string()))));
+        }
+    };
+    let Some(own) = &model.account else { return Ok(invitation) };
+    let is_own = invitation.person.as_ref().is_some_and(|person| person.user == own.user);
+    if is_own || has_rooms(&invitation) {
+        return Ok(invitation);
+    }
+    Err(Unusable::Invalid(strings::link_for_other_account(&own.username)))
+}
+
+/// Whether an invitation adds its user to rooms.
+pub(in crate::app) fn has_rooms(invitation: &Invitation) -> bool {
+    !invitation.admin && invitation.room_names.iter().any(|name| !name.is_empty())
+}

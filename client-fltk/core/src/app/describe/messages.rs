@@ -1,0 +1,92 @@
+//! Messages on one line, for quotes, previews and notifications.
+
+use wire::limits::{PEOPLE_PER_REPLY_MAX, UNREAD_MENTIONS_MAX};
+
+use crate::app::strings;
+use crate::command::Command;
+use crate::format::Formatted;
+use crate::model::{BLOCKED_MESSAGE, Message, Model};
+use crate::sanitize::isolated;
+
+/// Bytes of a message that are parsed for a quote or a preview.
+const EXCERPT_BYTES: usize = 2048;
+
+/// The message that a reply refers to. It is looked up each time, so it follows an edit or a deletion.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Quote {
+    /// Number of the message.
+    pub number: u64,
+    /// Name of its sender; `None` if the message cannot be shown.
+    pub sender: Option<String>,
+    /// Its beginning on one line, or why it cannot be shown.
+    pub text: String,
+}
+
+impl Quote {
+    /// Quotes a message, or says why the user may not see it. `None` if it is merely not in memory.
+    pub fn of(model: &Model, conversation: u64, number: u64) -> Option<Self> {
+        let found = model.conversations.get(&conversation)?;
+        if number <= found.cleared {
+            return Some(Self::unavailable(number, strings::QUOTE_HIDDEN));
+        }
+        let message = found.messages.get(&number)?;
+        if message.deleted {
+            return Some(Self::unavailable(number, strings::QUOTE_DELETED));
+        }
+        if model.is_collapsed(conversation, message) {
+            return Some(Self::unavailable(number, BLOCKED_MESSAGE));
+        }
+        Some(match model.notice_text(message).filter(|_| message.notice.is_some()) {
+            Some(text) => Self { number, sender: None, text },
+            None => Self { number, sender: Some(model.name(message.sender)), text: excerpt(&message.text) },
+        })
+    }
+
+    pub(in crate::app) fn unavailable(number: u64, why: &str) -> Self {
+        Self { number, sender: None, text: why.to_owned() }
+    }
+}
+
+/// A message that is in memory and not deleted.
+pub fn find(model: &Model, conversation: u64, number: u64) -> Option<&Message> {
+    model.conversations.get(&conversation)?.messages.get(&number).filter(|message| !message.deleted)
+}
+
+/// Command that adds the user's reaction to a message, or removes it if they have it.
+pub fn toggle_reaction(model: &Model, conversation: u64, number: u64, emoji: &str) -> Option<Command> {
+    let reactions = model.reactions(conversation, find(model, conversation, number)?);
+    let has_it = reactions.iter().any(|reaction| reaction.own && reaction.emoji == emoji);
+    Some(Command::react(conversation, number, emoji, !has_it))
+}
+
+/// The beginning of a message on one line, without markup.
+pub fn excerpt(text: &str) -> String {
+    let beginning = &text[..text.floor_char_boundary(EXCERPT_BYTES)];
+    strings::one_line(&Formatted::parse(&strings::with_files_described(beginning)).text)
+}
+
+/// Text of a message on one line, for the list. In a room it begins with the name of the `sender`.
+pub fn preview(model: &Model, conversation: u64, sender: Option<u64>, text: &str) -> String {
+    match sender.filter(|&user| user != model.me() && model.room(conversation).is_some()) {
+        Some(user) if model.is_blocked(user) => BLOCKED_MESSAGE.to_owned(),
+        Some(user) => format!("{}: {}", isolated(&model.name(user)), excerpt(text)),
+        None => excerpt(text),
+    }
+}
+
+/// Name above a message. A display name comes with the user name if it could be taken for that of another member. In a
+/// room whose members this device does not fetch, any could.
+pub fn sender_name(model: &Model, conversation: u64, user: u64) -> String {
+    let is_large = model.room(conversation).is_some_and(|room| room.settings.size > PEOPLE_PER_REPLY_MAX as u64);
+    let is_bot = model.people.get(&user).is_some_and(|person| person.bot);
+    if is_large && !is_bot { model.sender_name(conversation, user) } else { model.name(user) }
+}
+
+/// Text of the badge for the unread mentions in a conversation, such as `@2`.
+pub fn mention_badge(model: &Model, conversation: u64) -> Option<String> {
+    match model.mention_count(conversation) {
+        0 => None,
+        UNREAD_MENTIONS_MAX => Some("@99+".to_owned()),
+        count => Some(format!("@{count}")),
+    }
+}

@@ -1,0 +1,13 @@
+//! Pure functions that describe the model to the user: names, summaries, permissions and the order of the list.
+//!
+//! They hold no state and send nothing. The parts, the views and `chat` share them.
+
+mod avatar;
+pub mod conversations;
+pub(super) mod invitations;
+pub mod messages;
+pub mod notifications;
+pub mod people;
+pub mod rooms;
+
+pub use avatar::Avatar;
