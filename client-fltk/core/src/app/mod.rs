@@ -4,3 +4,6 @@ pub mod strings;
 mod base;
 pub mod describe;
 pub mod quiet_hours;
+pub mod files;
+pub mod cache;
+mod context;

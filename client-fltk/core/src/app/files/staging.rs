@@ -1,0 +1,236 @@
+//! The files that wait to be sent. They are read at once, so that errors show before the user sends.
+
+use wire::limits::ATTACHMENTS_MAX;
+use wire::v2::file::Size;
+
+use crate::admin::{Policy, Setting};
+use crate::app::base::{Action, CacheUpdate, Cmd, Output, Task};
+use crate::app::strings;
+use crate::files::{media_type, name_to_send};
+use crate::model::{Attachment, Prepared, Text};
+
+/// The files of one message or report. Their owner must [release](Staging::release) or [take](Staging::take) them, or
+/// their bytes stay on disk until the next start.
+#[derive(Debug, Default)]
+pub(in crate::app) struct Staging {
+    files: Vec<Staged>,
+}
+
+#[derive(Debug)]
+struct Staged {
+    source: u64,
+    name: Text,
+    /// `None` while the program reads the file.
+    prepared: Option<Prepared>,
+    /// Whether it is sent byte for byte even if it is a picture.
+    as_file: bool,
+}
+
+/// A file that waits to be sent, as a view shows it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StagedFile {
+    /// Its number for [`FileAction::Remove`](crate::app::FileAction::Remove).
+    pub source: u64,
+    /// Its name.
+    pub name: String,
+    /// Its size or its state.
+    pub detail: String,
+    /// Number under which the program caches its preview, if it is a picture.
+    pub preview: Option<u64>,
+}
+
+impl Staged {
+    /// The form that is sent; `None` until the file is read.
+    fn attachment(&self) -> Option<&Attachment> {
+        let prepared = self.prepared.as_ref()?;
+        Some(prepared.picture.as_ref().filter(|_| !self.as_file).unwrap_or(&prepared.file))
+    }
+
+    fn picture(&self) -> Option<&Attachment> {
+        self.prepared.as_ref()?.picture.as_ref()
+    }
+
+    /// Whether it may be a photo, and its metadata cannot be removed.
+    fn keeps_location(&self) -> bool {
+        self.prepared.is_some() && self.picture().is_none() && is_photo(&self.name)
+    }
+
+    fn detail(&self) -> String {
+        let Some(attachment) = self.attachment() else { return strings::READING_FILE.to_owned() };
+        let warning = if self.keeps_location() { strings::KEEPS_LOCATION } else { "" };
+        strings::dotted([warning, &Size(attachment.content.size).to_string()])
+    }
+}
+
+impl Staging {
+    /// Restores files that were read earlier, each with whether its original is to be sent.
+    pub(in crate::app) fn restored(files: impl IntoIterator<Item = (Prepared, bool)>) -> Self {
+        let staged = files.into_iter().map(|(prepared, as_file)| Staged {
+            source: prepared.file.content.key,
+            name: prepared.file.name.as_str().into(),
+            prepared: Some(prepared),
+            as_file,
+        });
+        Self { files: staged.collect() }
+    }
+
+    /// The files that are read, as a draft stores them.
+    pub(in crate::app) fn drafted(&self) -> impl Iterator<Item = (Prepared, bool)> {
+        self.files.iter().filter_map(|staged| Some((staged.prepared.clone()?, staged.as_file)))
+    }
+
+    /// Replaces the files that are read, and keeps those that are still being read.
+    pub(in crate::app) fn replace_drafted(&mut self, drafted: Self) {
+        self.files.retain(|staged| staged.prepared.is_none());
+        self.prepend(drafted);
+    }
+
+    pub(in crate::app) fn prepend(&mut self, earlier: Self) {
+        self.files.splice(..0, earlier.files);
+    }
+
+    pub(in crate::app) fn is_empty(&self) -> bool {
+        self.files.is_empty()
+    }
+
+    pub(in crate::app) fn has(&self, source: u64) -> bool {
+        self.files.iter().any(|staged| staged.source == source)
+    }
+
+    /// Sources of the files that the program is still reading.
+    pub(in crate::app) fn unread(&self) -> impl Iterator<Item = u64> {
+        self.files.iter().filter(|staged| staged.prepared.is_none()).map(|staged| staged.source)
+    }
+
+    pub(in crate::app) fn are_read(&self) -> bool {
+        self.unread().next().is_none()
+    }
+
+    /// Whether the file with this source may show where a photo was taken.
+    pub(in crate::app) fn keeps_location(&self, source: u64) -> bool {
+        self.files.iter().any(|staged| staged.source == source && staged.keeps_location())
+    }
+
+    pub(in crate::app) fn shown(&self) -> impl Iterator<Item = StagedFile> {
+        self.files.iter().map(|staged| StagedFile {
+            source: staged.source,
+            name: staged.name.to_string(),
+            detail: staged.detail(),
+            preview: staged.picture().and_then(|picture| picture.preview.as_ref()).map(|preview| preview.key),
+        })
+    }
+
+    pub(in crate::app) fn pictures(&self) -> impl Iterator<Item = &Attachment> {
+        self.files.iter().filter_map(Staged::picture)
+    }
+
+    /// Whether pictures are sent as their original files.
+    pub(in crate::app) fn as_files(&self) -> bool {
+        self.files.iter().any(|staged| staged.as_file)
+    }
+
+    pub(in crate::app) fn toggle_as_files(&mut self) {
+        let as_file = !self.as_files();
+        for staged in &mut self.files {
+            staged.as_file = as_file;
+        }
+    }
+
+    /// Has the program read a file of `size` bytes, or says why it cannot be sent. Returns whether it was added.
+    pub(in crate::app) fn add(
+        &mut self,
+        source: u64,
+        name: &str,
+        size: u64,
+        policy: Option<&Policy>,
+        out: &mut Output,
+    ) -> bool {
+        let name = name_to_send(name);
+        if let Some(refusal) = self.refusal(&name, size, policy) {
+            out.push(Cmd::Files(Task::Release(source)));
+            out.notice(refusal);
+            // An administrator may have raised the limit since the policy was read.
+            out.act(Action::Cache(CacheUpdate::Refresh));
+            return false;
+        }
+        self.files.push(Staged { source, name: name.as_str().into(), prepared: None, as_file: self.as_files() });
+        out.push(Cmd::Files(Task::Prepare(source, name)));
+        true
+    }
+
+    fn refusal(&self, name: &str, size: u64, policy: Option<&Policy>) -> Option<String> {
+        if self.files.len() >= ATTACHMENTS_MAX {
+            return Some(strings::too_many_files(&ATTACHMENTS_MAX));
+        }
+        match policy?.value(Setting::FileMaxMb) {
+            0 => Some(strings::FILES_OFF.to_owned()),
+            limit if size.div_ceil(1 << 20) > limit => Some(strings::file_too_large(&name, &strings::mebibytes(limit))),
+            _ => None,
+        }
+    }
+
+    /// Takes the result of reading a file. One that could not be read is removed with a notice, and false is returned.
+    pub(in crate::app) fn handle_prepared(
+        &mut self,
+        source: u64,
+        outcome: Result<Box<Prepared>, String>,
+        out: &mut Output,
+    ) -> bool {
+        let Some(staged) = self.files.iter_mut().find(|staged| staged.source == source) else { return false };
+        match outcome {
+            Ok(mut prepared) => {
+                media_type(&staged.name).unwrap_or_default().clone_into(&mut prepared.file.media_type);
+                staged.prepared = Some(*prepared);
+                true
+            }
+            Err(why) => {
+                out.notice(strings::cannot_attach(&&*staged.name, &why));
+                self.remove(source, out);
+                false
+            }
+        }
+    }
+
+    pub(in crate::app) fn remove(&mut self, source: u64, out: &mut Output) {
+        for removed in self.files.extract_if(.., |staged| staged.source == source) {
+            removed.prepared.inspect(|prepared| release(prepared, out));
+        }
+    }
+
+    /// Removes all files, and has the program delete their bytes.
+    pub(in crate::app) fn release(&mut self, out: &mut Output) {
+        for removed in self.files.drain(..) {
+            removed.prepared.inspect(|prepared| release(prepared, out));
+        }
+    }
+
+    /// Hands the files over to the outbox, and has the program delete the form of each that is not sent.
+    pub(in crate::app) fn take(&mut self, out: &mut Output) -> Vec<Attachment> {
+        let mut taken = Vec::new();
+        for staged in self.files.drain(..) {
+            let Some(Prepared { file, picture }) = staged.prepared else { continue };
+            let (sent, unused) = match picture {
+                Some(picture) if !staged.as_file => (picture, Some(file)),
+                picture => (file, picture),
+            };
+            for blob in unused.iter().flat_map(Attachment::blobs) {
+                out.push(Cmd::Files(Task::Release(blob.key)));
+            }
+            taken.push(sent);
+        }
+        taken
+    }
+}
+
+/// Has the program delete the bytes of both forms of a file.
+pub(in crate::app) fn release(prepared: &Prepared, out: &mut Output) {
+    for key in prepared.keys() {
+        out.push(Cmd::Files(Task::Release(key)));
+    }
+}
+
+/// Whether a file with this name may come from a camera.
+fn is_photo(name: &str) -> bool {
+    let extension = name.rsplit('.').next().unwrap_or_default();
+    ["jpg", "jpeg", "heic", "heif", "avif", "dng"].iter().any(|known| extension.eq_ignore_ascii_case(known))
+}
