@@ -7,3 +7,4 @@ pub mod quiet_hours;
 pub mod files;
 pub mod cache;
 mod context;
+pub mod login;

@@ -1,0 +1,174 @@
+//! The choice of a method, and what may follow the password: a user name, a one-time code, or its enrolment.
+
+use serde::{Deserialize, Serialize};
+use wire::v2::Code;
+use wire::v2::reply::OwnedChallenge;
+use wire::v2::request::Method;
+
+use super::state::{Login, LoginError, LoginField, Step};
+use crate::app::base::{Cmd, Intent, Outcome, Output};
+use crate::app::context::Context;
+use crate::app::strings;
+use crate::command::{Command, Credentials, Failure};
+use crate::qr::QrCode;
+
+/// What a browser keeps while it visits the provider (OpenID Connect Core, section 3.1).
+#[derive(Default, Serialize, Deserialize)]
+struct ProviderVisit {
+    /// The value that the provider must return, which ties its answer to this browser.
+    state: String,
+    /// The PKCE code verifier (RFC 7636).
+    verifier: String,
+    /// Code of a link that ties the provider's account to an existing one.
+    invitation: String,
+    /// The user name that the user has chosen, because the provider's is taken.
+    name: String,
+    /// True if the user logs in again in order to create a login link.
+    wants_link: bool,
+}
+
+impl Login {
+    /// The method that the page asks for. Its heading names a directory, which gets the password itself.
+    pub fn method(&self, cx: Context<'_>) -> Method {
+        let knows_account = cx.model.account.is_some() && cx.cache.security().is_some();
+        match self.chosen_method {
+            Some(chosen) => chosen,
+            None if self.invitation().is_some_and(|invitation| invitation.login_link) => Method::Link,
+            None if self.is_signup || self.link_owner().is_some() => Method::Password,
+            None if self.intent.is_some() || knows_account => cx.method(),
+            None if cx.about.is_some_and(|about| !about.directory.is_empty()) => Method::Directory,
+            None if cx.about.is_some_and(|about| !about.provider.is_empty()) => Method::Provider,
+            None => Method::Password,
+        }
+    }
+
+    pub(super) fn choose(&mut self, method: Method, cx: Context<'_>, out: &mut Output) {
+        self.chosen_method = Some(method);
+        self.is_signup = false;
+        self.error = None;
+        if method == Method::Provider {
+            self.submit_step("", "", cx, out);
+        } else {
+            out.push(Cmd::FocusTop);
+        }
+    }
+
+    /// Submits anything but the first step with a local password. `typed` is the text of the form's last field.
+    pub(super) fn submit_step(&mut self, username: &str, typed: &str, cx: Context<'_>, out: &mut Output) {
+        let method = self.method(cx);
+        let view = self.view(cx);
+        let own_username = cx.model.account.as_ref().filter(|_| !view.has_username).map(|own| &*own.username);
+        let username = own_username.unwrap_or(username.trim());
+        self.error = None;
+        if (view.has_password && typed.is_empty()) || (view.has_username && username.is_empty()) {
+            return out.push(Cmd::FocusTop);
+        }
+        let link_code = self.link_owner().and(self.code()).map(|code| code.as_str().to_owned()).unwrap_or_default();
+        match self.step {
+            Step::First if method == Method::Link => self.entered = Credentials::new(method, "", &link_code),
+            Step::First => {
+                self.entered = Credentials::new(method, username, typed);
+                self.entered.invitation = link_code;
+                self.entered.remove = self.intent == Some(Intent::TwoFactor(false));
+            }
+            Step::Name => self.entered.name = typed.trim().into(),
+            Step::Code | Step::Enrol(..) => self.entered.otp = typed.into(),
+        }
+        match (method, &cx.device.page_url) {
+            // A provider's code works once, so a chosen name takes another visit.
+            (Method::Provider, Some(url)) => self.ask_challenge(url.clone(), out),
+            (Method::Provider, None) => {
+                self.error = Some(LoginError::advice(strings::LOG_IN_BY_BROWSER));
+                if let Some(origin) = &cx.model.link.origin {
+                    out.push(Cmd::OpenUrl(origin.to_string()));
+                }
+            }
+            _ => self.login_request.ask(Command::SignIn(self.entered.clone()), out),
+        }
+    }
+
+    /// Begins a visit to the provider, which returns to `url`, or with an empty one the enrolment of a second factor.
+    fn ask_challenge(&mut self, url: String, out: &mut Output) {
+        self.challenge_request.ask(Command::Challenge { url, reauthenticate: self.intent.is_some() }, out);
+    }
+
+    pub(super) fn handle_challenge(&mut self, challenge: Box<OwnedChallenge>, cx: Context<'_>, out: &mut Output) {
+        if challenge.url.starts_with("https://") {
+            let visit = ProviderVisit {
+                state: challenge.state.to_string(),
+                verifier: challenge.secret.to_string(),
+                invitation: self.entered.invitation.clone(),
+                name: self.entered.name.clone(),
+                wants_link: self.intent == Some(Intent::Link),
+            };
+            let kept = serde_json::to_string(&visit).unwrap_or_default();
+            return out.push(Cmd::Redirect(challenge.url.to_string(), kept));
+        }
+        self.entered.secret = challenge.secret.to_string();
+        self.entered.remove = false;
+        self.step = Step::Enrol(challenge, QrCode::of(&authenticator_uri(cx.organisation(), &self.entered)));
+        out.push(Cmd::FocusTop);
+    }
+
+    /// Goes on with the provider's answer.
+    pub(super) fn handle_returned(&mut self, kept: &str, state: &str, code: &str, cx: Context<'_>, out: &mut Output) {
+        let Some(url) = cx.device.page_url.clone() else { return };
+        let visit: ProviderVisit = serde_json::from_str(kept).unwrap_or_default();
+        let intent = if visit.wants_link { Intent::Link } else { Intent::Confirm };
+        let entered = Credentials {
+            verifier: visit.verifier,
+            invitation: visit.invitation,
+            name: visit.name,
+            url,
+            ..*Credentials::new(Method::Provider, "", code)
+        };
+        *self = Self {
+            intent: cx.model.account.as_ref().map(|_| intent),
+            chosen_method: Some(Method::Provider),
+            entered: Box::new(entered),
+            ..Self::default()
+        };
+        if visit.state.is_empty() || visit.state != state {
+            self.error = Some(LoginError::fault(LoginField::Form, strings::PROVIDER_STATE_WRONG));
+        } else if code.is_empty() {
+            self.error = Some(LoginError::fault(LoginField::Form, strings::PROVIDER_REFUSED));
+        } else {
+            self.login_request.ask(Command::SignIn(self.entered.clone()), out);
+        }
+    }
+
+    /// Begins the step that the outcome of a login calls for. Returns false if there is none.
+    pub(super) fn begin_next_step(&mut self, outcome: &Outcome, out: &mut Output) -> bool {
+        let code = match outcome {
+            Ok(_) if self.intent == Some(Intent::TwoFactor(true)) && self.is_first_step() => Code::EnrolmentNeeded,
+            Err(Failure::Refused(refusal)) => refusal.code,
+            Ok(_) | Err(_) => return false,
+        };
+        match (code, &self.step) {
+            (Code::NameTaken | Code::NameRefused, Step::First) if self.entered.method != Method::Password => {
+                self.step = Step::Name;
+            }
+            (Code::OtpNeeded, Step::First | Step::Name) => {
+                // The link has done its work.
+                self.entered.invitation.clear();
+                self.step = Step::Code;
+            }
+            (Code::EnrolmentNeeded, _) => {
+                self.entered.invitation.clear();
+                self.ask_challenge(String::new(), out);
+                return true;
+            }
+            _ => return false,
+        }
+        self.chosen_method = Some(self.entered.method);
+        out.push(Cmd::FocusTop);
+        true
+    }
+}
+
+/// The URI from which an authenticator app takes the secret of a new second factor.
+pub fn authenticator_uri(organisation: &str, Credentials { username, secret, .. }: &Credentials) -> String {
+    let escape = |byte: u8| if byte.is_ascii_alphanumeric() { char::from(byte).into() } else { format!("%{byte:02X}") };
+    let [issuer, name] = [organisation, username].map(|text| String::from_iter(text.bytes().map(escape)));
+    format!("otpauth://totp/{issuer}:{name}?secret={secret}&issuer={issuer}")
+}
