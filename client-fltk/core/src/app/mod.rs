@@ -8,3 +8,4 @@ pub mod files;
 pub mod cache;
 mod context;
 pub mod login;
+pub mod settings;
