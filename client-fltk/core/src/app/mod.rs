@@ -9,3 +9,4 @@ pub mod cache;
 mod context;
 pub mod login;
 pub mod settings;
+pub mod composer;

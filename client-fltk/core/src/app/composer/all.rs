@@ -1,0 +1,429 @@
+//! The composers of a session: their inputs, and the saving of their drafts.
+//!
+//! Saving is debounced, because people type faster than disks write. A draft is saved at once when the field loses focus,
+//! and when a message leaves it.
+
+use std::collections::BTreeMap;
+
+use wire::v2::Request;
+
+use super::membership;
+use super::recipient::{Check, RecipientCheck};
+use super::state::Composer;
+use crate::app::base::{Action, Cmd, Compose, Destination, Output, Reply, TypeAhead};
+use crate::app::context::Context;
+use crate::app::files::Staging;
+use crate::app::strings;
+use crate::command::Command;
+use crate::model::{Composing, Contact, Delta, Draft, Model, Prepared, Renumbered, WriteState};
+
+/// Milliseconds that typed text may be in memory alone. That much is lost if the machine fails.
+pub(in crate::app) const SAVE_AFTER_MS: u64 = 300;
+
+/// What the user does in the field. `conversation` is the one to which [`Cmd::Write`] has last bound the field.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Input {
+    /// The text has changed.
+    Typed {
+        /// Id of the conversation.
+        conversation: u64,
+        /// The whole text.
+        text: String,
+        /// Position of the caret, in bytes.
+        caret: usize,
+    },
+    /// The user has pressed Enter, and the view has taken the text out of the field.
+    Send {
+        /// Id of the conversation.
+        conversation: u64,
+        /// The whole text.
+        text: String,
+    },
+    /// The user has pressed Enter on a text that is too long for one message. It stays in the field of this conversation.
+    SendLong(u64),
+    /// The user has added a text that does not fit into the field.
+    TooLong,
+    /// The field has lost focus, or the window is closed. So nothing more is typed for now.
+    Left,
+    /// Ends a reply or an edit without sending it.
+    Cancel,
+    /// Moves the selection in the completion list by so many rows.
+    StepCompletion(i32),
+    /// Inserts the row of that list with this index, or else the selected or first one.
+    Complete(Option<usize>),
+}
+
+#[derive(Debug, Default)]
+pub(in crate::app) struct Composers {
+    by_conversation: BTreeMap<u64, Composer>,
+    /// The new id of each provisional conversation that was renumbered. The field may still be bound to the old one.
+    renumbered: BTreeMap<u64, u64>,
+    /// When the drafts that have changed must be saved, in Unix milliseconds.
+    save_at_ms: Option<u64>,
+}
+
+impl Composers {
+    pub(in crate::app) fn get(&self, conversation: u64) -> Option<&Composer> {
+        self.by_conversation.get(&conversation)
+    }
+
+    /// The composer of the open conversation.
+    pub(in crate::app) fn shown(&self) -> Option<&Composer> {
+        self.by_conversation.values().find(|composer| composer.is_shown)
+    }
+
+    /// The present id of a conversation that may have been provisional.
+    pub(in crate::app) fn current_id(&self, conversation: u64) -> u64 {
+        let ids = std::iter::successors(Some(conversation), |id| self.renumbered.get(id).copied());
+        ids.last().unwrap_or(conversation)
+    }
+
+    /// Returns a composer in order to change it, and schedules the save of its draft.
+    fn edit(&mut self, conversation: u64, now_ms: u64) -> &mut Composer {
+        self.save_at_ms.get_or_insert(now_ms + SAVE_AFTER_MS);
+        let conversation = self.current_id(conversation);
+        self.by_conversation.entry(conversation).or_insert_with(|| Composer::new(conversation))
+    }
+
+    fn edit_shown(&mut self, now_ms: u64) -> Option<&mut Composer> {
+        let conversation = self.shown()?.conversation;
+        Some(self.edit(conversation, now_ms))
+    }
+
+    /// Shows the composer of a conversation, in place of any other.
+    pub(in crate::app) fn show(&mut self, conversation: u64, model: &Model, out: &mut Output) {
+        self.hide(model, out);
+        // The user has typed the same name again, which may now lead to somebody else.
+        self.renumbered.remove(&conversation);
+        let composer = self.by_conversation.entry(conversation).or_insert_with(|| Composer::new(conversation));
+        composer.is_shown = true;
+        composer.has_focus = true;
+        composer.show_text(out);
+        if let Some(name) = model.unconfirmed_name(conversation).filter(|_| composer.recipient.is_none()) {
+            composer.recipient = Some(RecipientCheck::start(Check::Exists, name, out));
+        }
+    }
+
+    /// Closes the composer that is shown. Its content stays as a draft.
+    pub(in crate::app) fn hide(&mut self, model: &Model, out: &mut Output) {
+        let Some(composer) = self.by_conversation.values_mut().find(|composer| composer.is_shown) else { return };
+        composer.is_shown = false;
+        composer.has_focus = false;
+        composer.completer.close();
+        composer.stop_typing(out);
+        composer.recipient.take_if(|check| !check.is_asking());
+        self.save(model, out);
+    }
+
+    pub(in crate::app) fn update(&mut self, input: Input, cx: Context<'_>, out: &mut Output) -> Option<()> {
+        match input {
+            Input::Typed { conversation, text, caret } => {
+                self.edit(conversation, cx.now_ms).handle_typed(&text, caret, cx, out);
+            }
+            Input::Send { conversation, text } => self.send(conversation, &text, cx, out),
+            Input::SendLong(conversation) => {
+                self.get(self.current_id(conversation))
+                    .filter(|composer| composer.is_shown)?
+                    .ask_about_long_text(cx, out);
+            }
+            Input::TooLong => out.notice(strings::PASTE_TOO_LONG),
+            Input::Left => {
+                self.by_conversation.values_mut().for_each(|composer| composer.has_focus = false);
+                self.save(cx.model, out);
+            }
+            Input::Cancel => self.edit_shown(cx.now_ms)?.request_mode(Composing::New, cx.model, out),
+            Input::StepCompletion(rows) => self.edit_shown(cx.now_ms)?.completer.step(rows),
+            Input::Complete(index) => self.edit_shown(cx.now_ms)?.complete(index, out),
+        }
+        Some(())
+    }
+
+    fn send(&mut self, conversation: u64, text: &str, cx: Context<'_>, out: &mut Output) {
+        let composer = self.edit(conversation, cx.now_ms);
+        if !composer.is_shown {
+            // The user has just left the conversation, and may have meant the next. The text stays where it was typed.
+            return composer.set_text(text);
+        }
+        composer.send(text, cx, out);
+        if composer.text.is_empty() {
+            composer.recipient.take_if(|check| check.kind == Check::NoBetterMatch && check.doubt.is_some());
+        }
+        // The draft is deleted after the message was queued. So the text may be on disk twice, but is never missing.
+        self.save(cx.model, out);
+    }
+
+    /// Returns a text to the field out of which the view has taken it.
+    pub(in crate::app) fn put_back(&mut self, conversation: u64, text: &str, now_ms: u64, out: &mut Output) {
+        let composer = self.edit(conversation, now_ms);
+        composer.set_text(text);
+        composer.show_text(out);
+    }
+
+    /// Handles a change that comes from a menu or from the panel.
+    pub(in crate::app) fn compose(&mut self, change: Compose, cx: Context<'_>, out: &mut Output) -> Option<()> {
+        let model = cx.model;
+        match change {
+            Compose::Reply(number) => self.edit_shown(cx.now_ms)?.request_mode(Composing::Reply(number), model, out),
+            Compose::Edit(number) => self.edit_shown(cx.now_ms)?.begin_edit(number, model, out),
+            Compose::Insert(text) => out.push(Cmd::Insert(text)),
+            Compose::Rewrite(key) => {
+                if self.edit_shown(cx.now_ms)?.rewrite(key, model, out) {
+                    self.save(model, out);
+                    out.send(Command::Discard { key });
+                }
+            }
+            Compose::Resend(key) => {
+                self.edit_shown(cx.now_ms)?.resend(model.outbox.get(&key)?, model, out);
+                out.push(Cmd::ShowNewest);
+            }
+            Compose::Detach { key, content } => self.edit_shown(cx.now_ms)?.detach(key, content, model, out),
+            Compose::SendTextsFirst => self.edit_shown(cx.now_ms)?.send_texts_first(model, out),
+            Compose::WriteTo(person) => {
+                out.act(Action::Identify(self.shown()?.conversation, person.clone()));
+                out.act(Destination::Contact(Contact::Person(*person)));
+            }
+            Compose::CheckName(name) => {
+                let composer = self.edit_shown(cx.now_ms)?;
+                composer.recipient.get_or_insert_with(|| RecipientCheck::start(Check::NoBetterMatch, &name, out));
+            }
+            Compose::TypedAhead(TypeAhead { entered, rest }) => {
+                let composer = self.edit_shown(cx.now_ms)?;
+                for text in entered {
+                    composer.send_typed_ahead(&text, model, out);
+                }
+                composer.append_text(&rest, out);
+            }
+        }
+        Some(())
+    }
+
+    /// Closes the completion list.
+    pub(in crate::app) fn close_completion(&mut self) {
+        self.by_conversation.values_mut().for_each(|composer| composer.completer.close());
+    }
+
+    /// Drops the edit in the open composer, after the user has confirmed that.
+    pub(in crate::app) fn discard_edit(&mut self, mode: Composing, cx: Context<'_>, out: &mut Output) {
+        if let Some(composer) = self.edit_shown(cx.now_ms) {
+            composer.set_mode(mode, cx.model, out);
+        }
+    }
+
+    /// Sends the long text in the open composer, after the user has confirmed that.
+    pub(in crate::app) fn send_long_text(&mut self, as_file: bool, cx: Context<'_>, out: &mut Output) {
+        match self.edit_shown(cx.now_ms) {
+            Some(composer) if as_file => composer.send_as_file(cx, out),
+            Some(composer) => composer.send_in_parts(cx, out),
+            None => {}
+        }
+        self.save(cx.model, out);
+    }
+
+    /// The files of the new message in the open composer; `None` if none can be attached.
+    pub(in crate::app) fn staging(&mut self, cx: Context<'_>) -> Option<&mut Staging> {
+        let composer = self.edit_shown(cx.now_ms).filter(|composer| composer.may_attach(cx.model))?;
+        Some(&mut composer.files)
+    }
+
+    /// Id of the conversation whose composer has the file with this source.
+    pub(in crate::app) fn owner_of(&self, source: u64) -> Option<u64> {
+        let has_file = |composer: &&Composer| composer.stagings().any(|files| files.has(source));
+        self.by_conversation.values().find(has_file).map(|composer| composer.conversation)
+    }
+
+    /// Sources of all files that the program is still reading. They are in no draft yet.
+    pub(in crate::app) fn unread_files(&self) -> impl Iterator<Item = u64> {
+        self.by_conversation.values().flat_map(Composer::stagings).flat_map(Staging::unread)
+    }
+
+    /// Number of messages that the user has sent, and that are not in the outbox yet.
+    pub(in crate::app) fn waiting_count(&self) -> usize {
+        self.by_conversation.values().map(|composer| composer.waiting.len()).sum()
+    }
+
+    /// Number of conversations in which the user has entered something and not sent it.
+    pub(in crate::app) fn draft_count(&self) -> usize {
+        let has_draft = |composer: &&Composer| !composer.text().is_empty() || !composer.files.is_empty();
+        self.by_conversation.values().filter(has_draft).count()
+    }
+
+    pub(in crate::app) fn handle_prepared(
+        &mut self,
+        conversation: u64,
+        source: u64,
+        outcome: Result<Box<Prepared>, String>,
+        cx: Context<'_>,
+        out: &mut Output,
+    ) {
+        self.edit(conversation, cx.now_ms).handle_prepared(source, outcome, cx.model, out);
+        self.save(cx.model, out);
+    }
+
+    pub(in crate::app) fn remove_file(&mut self, conversation: u64, source: u64, cx: Context<'_>, out: &mut Output) {
+        self.edit(conversation, cx.now_ms).remove_file(source, cx.model, out);
+        self.save(cx.model, out);
+    }
+
+    pub(in crate::app) fn handle_reply(&mut self, reply: &mut Reply, cx: Context<'_>, out: &mut Output) {
+        for composer in self.by_conversation.values_mut() {
+            if composer.handle_reply(reply, cx, out) {
+                self.save_at_ms.get_or_insert(cx.now_ms + SAVE_AFTER_MS);
+            }
+        }
+    }
+
+    /// Takes the drafts of a driver that has started, except where this session has a newer one.
+    pub(in crate::app) fn handle_started(&mut self, model: &Model, out: &mut Output) {
+        let known = Vec::from_iter(self.by_conversation.keys().chain(model.drafts.keys()).copied());
+        for conversation in known {
+            self.adopt(conversation, model.drafts.get(&conversation).unwrap_or(&Draft::default()), model, out);
+        }
+    }
+
+    /// Keeps the texts of the edits that these changes refuse. Call it before the model applies them, because the outbox
+    /// then forgets the edits. One that was queued before a restart has no reply.
+    pub(in crate::app) fn keep_refused_edits(&mut self, deltas: &[Delta], cx: Context<'_>, out: &mut Output) {
+        for delta in deltas {
+            if let Delta::WriteState { key, state: WriteState::Refused(refusal), .. } = delta
+                && let Some(Request::Edit(edit)) = cx.model.outbox.get(key).and_then(|it| it.write.request(0))
+            {
+                self.edit(edit.conversation, cx.now_ms).take_back_edit(edit.text, &refusal.text, out);
+            }
+        }
+    }
+
+    /// Follows changes that are already in the model.
+    pub(in crate::app) fn handle_changes(&mut self, deltas: &[Delta], cx: Context<'_>, out: &mut Output) {
+        for delta in deltas {
+            match delta {
+                Delta::Draft { conversation, draft } => self.adopt(*conversation, draft, cx.model, out),
+                // The check of a recipient holds messages back only while a server can answer it.
+                Delta::Link(_) if self.waiting_count() > 0 => {
+                    self.by_conversation.values_mut().for_each(|composer| composer.flush(cx.model, out));
+                    self.save(cx.model, out);
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Repeats the checks that no server has answered.
+    pub(in crate::app) fn handle_connected(&mut self, out: &mut Output) {
+        let checks = self.by_conversation.values_mut().filter_map(|composer| composer.recipient.as_mut());
+        for check in checks.filter(|check| check.has_failed()) {
+            *check = RecipientCheck::start(check.kind, &check.name, out);
+        }
+    }
+
+    /// Takes a draft that another tab of a browser has stored, unless this one has changes of its own.
+    fn adopt(&mut self, conversation: u64, draft: &Draft, model: &Model, out: &mut Output) {
+        // Its text has moved on to the new id already.
+        if self.renumbered.contains_key(&conversation) {
+            return;
+        }
+        let composer = self.by_conversation.entry(conversation).or_insert_with(|| Composer::new(conversation));
+        // The driver reports a change before it answers the save, so this also skips the echo of an own one.
+        let is_settled = !composer.save.is_waiting() && composer.waiting.is_empty();
+        if is_settled && composer.stored == Some(composer.draft(model)) {
+            composer.load(draft, out);
+        }
+    }
+
+    /// Continues the composer of a provisional conversation under its new id.
+    pub(in crate::app) fn renumber(&mut self, Renumbered { from, to }: Renumbered, cx: Context<'_>, out: &mut Output) {
+        self.renumbered.insert(from, to);
+        self.renumbered.remove(&to);
+        let Some(mut moved) = self.by_conversation.remove(&from) else { return };
+        if moved.stored != Some(Draft::default()) {
+            out.send_quietly(Command::Draft { conversation: from, draft: Draft::default() });
+        }
+        let composer = self.edit(to, cx.now_ms);
+        // The field keeps its text, caret and undo history, unless there is an earlier draft to add.
+        let was_shown = moved.is_shown;
+        let shown_text = moved.text().to_owned();
+        composer.absorb(&mut moved, out);
+        composer.writes.absorb(moved.writes);
+        if let Some(check) = moved.recipient.filter(|check| check.kind == Check::NoBetterMatch) {
+            composer.recipient = Some(check);
+        }
+        if was_shown {
+            composer.is_shown = true;
+            composer.has_focus = moved.has_focus;
+            composer.completer = moved.completer;
+            composer.bytes_after_caret = moved.bytes_after_caret;
+            if composer.text() != shown_text {
+                composer.show_text(out);
+            }
+        }
+        composer.flush(cx.model, out);
+        self.save(cx.model, out);
+    }
+
+    /// Moves what the user has entered in one conversation to another, for which it was meant.
+    pub(in crate::app) fn move_content(&mut self, from: u64, to: u64, cx: Context<'_>, out: &mut Output) {
+        let Some(mut source) = self.by_conversation.remove(&from) else { return };
+        source.recipient = None;
+        self.edit(to, cx.now_ms).absorb(&mut source, out);
+        source.show_text(out);
+        self.by_conversation.insert(from, source);
+    }
+
+    /// Drops the composer of a conversation that no longer exists, and the bytes of its files.
+    pub(in crate::app) fn forget(&mut self, conversation: u64, out: &mut Output) {
+        let Some(mut composer) = self.by_conversation.remove(&conversation) else { return };
+        composer.files.release(out);
+        composer.waiting.iter_mut().for_each(|message| message.files.release(out));
+    }
+
+    /// Drops all composers, because the login has ended.
+    pub(in crate::app) fn close(mut self, out: &mut Output) {
+        while let Some(&conversation) = self.by_conversation.keys().next() {
+            self.forget(conversation, out);
+        }
+    }
+
+    /// Stops the waiting messages after a history change, because the ids of their conversations may be reused. Their texts
+    /// stay in the drafts.
+    pub(in crate::app) fn handle_orphaned(&mut self, now_ms: u64, out: &mut Output) {
+        for composer in self.by_conversation.values_mut() {
+            composer.take_back_waiting(out);
+            if let Composing::Edit(_, edited) = std::mem::take(&mut composer.mode) {
+                composer.append_text(&edited, out);
+            }
+            composer.chosen.clear();
+        }
+        self.save_at_ms.get_or_insert(now_ms + SAVE_AFTER_MS);
+    }
+
+    /// Sends all drafts that have changed to the driver.
+    pub(in crate::app) fn save(&mut self, model: &Model, out: &mut Output) {
+        self.save_at_ms = None;
+        for (&conversation, composer) in &mut self.by_conversation {
+            let draft = composer.draft(model);
+            if composer.stored.as_ref() != Some(&draft) {
+                composer.stored = Some(draft.clone());
+                composer.save.ask(Command::Draft { conversation, draft }, out);
+            }
+        }
+        self.by_conversation.retain(|_, composer| !composer.is_unused() || composer.recipient.is_some());
+    }
+
+    /// Checks the mentions in the field, and saves the drafts if they have waited long enough.
+    pub(in crate::app) fn poll(&mut self, cx: Context<'_>, out: &mut Output) {
+        if let Some(composer) = self.by_conversation.values_mut().find(|composer| composer.is_shown) {
+            // A name that is still being completed is not a mention yet.
+            let text = if composer.completion().is_some() { "" } else { composer.text() };
+            let mentioned = membership::mentioned(composer.conversation, text, &composer.chosen, cx.model);
+            composer.membership.follow(composer.conversation, &mentioned, out);
+        }
+        // A clock that is set back must not delay the save.
+        if self.save_at_ms.is_some_and(|at_ms| at_ms <= cx.now_ms || at_ms > cx.now_ms + SAVE_AFTER_MS) {
+            self.save(cx.model, out);
+        }
+    }
+
+    /// When [`Composers::poll`] has drafts to save, in Unix milliseconds.
+    pub(in crate::app) fn poll_timeout(&self) -> Option<u64> {
+        self.save_at_ms
+    }
+}

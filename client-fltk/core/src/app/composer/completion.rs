@@ -1,0 +1,286 @@
+//! The lists that open in the composer: of people after `@`, and of emoji after `:`.
+//!
+//! Enter sends what the user has typed, unless a row is selected. So a row is selected unasked only if the text is clearly
+//! the beginning of its name: `:tad` is, and the `:10` of a time is not.
+
+use std::ops::Range;
+
+use wire::limits::NAME_CHARS_MAX;
+use wire::names::{Pattern, found_by};
+use wire::v2::item::MENTION_ALL;
+use wire::v2::{Request, request};
+
+use crate::app::base::{Output, Reply, Requests};
+use crate::app::describe::{people, rooms};
+use crate::app::strings;
+use crate::command::{Answer, Command};
+use crate::emoji;
+use crate::format::mention_starts;
+use crate::mentions::{self, ALL};
+use crate::model::{Conversation, Model, Person};
+
+/// Rows in the list.
+const SHOWN_MAX: usize = 6;
+
+/// Members to ask for. The node does not rank them, so the best match may be far down.
+const FETCHED_MAX: u64 = 50;
+
+/// Newest messages whose senders are offered before the node has answered.
+const RECENT_MESSAGES: usize = 200;
+
+/// Characters of an emoji's name that open the list, and that select its first row. Two letters after a colon are often
+/// a smiley or an abbreviation.
+const EMOJI_LISTED_CHARS: usize = 2;
+const EMOJI_SELECTED_CHARS: usize = 3;
+
+/// Slack's words for [`ALL`].
+const WORDS_FOR_ALL: [&str; 3] = ["here", "channel", "everyone"];
+
+/// The list of people to mention, or of emoji.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Completion {
+    /// The rows.
+    pub candidates: Vec<Candidate>,
+    /// Index of the row that Enter chooses. With `None`, Enter sends, and Tab chooses the first row.
+    pub selected: Option<usize>,
+    /// Bytes of the composer's text from the `@` or `:` to the caret.
+    range: Range<usize>,
+    /// What was typed after that sign.
+    typed: String,
+    /// True once the user has moved the selection.
+    is_stepped: bool,
+}
+
+/// Row of a [`Completion`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Candidate {
+    /// What is inserted: `@` and a name, or an emoji.
+    pub mention: String,
+    /// The other name of the person, or that of the emoji.
+    pub detail: String,
+    /// Id of the user; `None` for an emoji.
+    user: Option<u64>,
+    rank: Rank,
+}
+
+/// How well a name matches what was typed, best first: `@ann` means ann rather than anna, and anna rather than joanna.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Rank {
+    Exact,
+    Prefix,
+    Weak,
+}
+
+/// A change to the composer's text.
+pub(super) struct Replacement {
+    pub(super) range: Range<usize>,
+    pub(super) text: String,
+    /// The person whom the new text mentions.
+    pub(super) user: Option<u64>,
+}
+
+/// The open list, and the requests for more of its people.
+#[derive(Debug, Default)]
+pub(super) struct Completer {
+    list: Option<Completion>,
+    lookups: Requests<()>,
+}
+
+impl Candidate {
+    fn of_person(model: &Model, person: &Person, typed: &str) -> Self {
+        let typed = found_by(typed);
+        let username = found_by(&person.username);
+        let nickname = found_by(&person.nickname);
+        let mut words = [&*username, &nickname].into_iter().chain(nickname.split(' '));
+        let rank = match () {
+            () if username == typed => Rank::Exact,
+            () if words.any(|word| word.starts_with(&typed)) => Rank::Prefix,
+            () => Rank::Weak,
+        };
+        let (inserted, other) = match mentions::display_name(model, person.user) {
+            Some(display_name) => (display_name, &*person.username),
+            None => (&*person.username, &*person.nickname),
+        };
+        let detail = if inserted == other { String::new() } else { other.to_owned() };
+        Self { mention: format!("@{inserted}"), detail, user: Some(person.user), rank }
+    }
+
+    /// The row that mentions everybody, if it matches. It is selected unasked only if a whole word was typed.
+    fn of_everybody(typed: &str) -> Option<Self> {
+        let rank = match typed {
+            _ if typed == ALL || WORDS_FOR_ALL.contains(&typed) => Rank::Exact,
+            _ if ALL.starts_with(typed) => Rank::Weak,
+            _ => return None,
+        };
+        Some(Self { mention: format!("@{ALL}"), detail: strings::EVERYBODY.to_owned(), user: Some(MENTION_ALL), rank })
+    }
+
+    fn of_emoji(emoji: &str, name: &str, typed: &str) -> Self {
+        let is_word = typed.len() >= EMOJI_SELECTED_CHARS && typed.starts_with(|c: char| c.is_ascii_alphabetic());
+        let rank = if is_word && name.starts_with(typed) { Rank::Prefix } else { Rank::Weak };
+        Self { mention: emoji.to_owned(), detail: format!(":{name}:"), user: None, rank }
+    }
+}
+
+impl Completion {
+    fn new(range: Range<usize>, typed: &str, candidates: Vec<Candidate>) -> Self {
+        let mut list = Self { candidates, selected: None, range, typed: typed.to_owned(), is_stepped: false };
+        list.candidates.truncate(SHOWN_MAX);
+        list.select_first_if_clear();
+        list
+    }
+
+    fn select_first_if_clear(&mut self) {
+        self.selected = self.candidates.first().filter(|first| first.rank != Rank::Weak).map(|_| 0);
+    }
+
+    /// Adds people whom the node has found. The user may be about to press Enter, so the row that it chooses changes only
+    /// to the person whose exact name was typed.
+    fn add_late(&mut self, mut found: Vec<Candidate>) {
+        found.retain(|new| self.candidates.iter().all(|listed| listed.user != new.user));
+        self.candidates.append(&mut found);
+        match self.selected {
+            _ if self.is_stepped => {}
+            Some(_) => self.candidates.sort_by_key(|candidate| candidate.rank != Rank::Exact),
+            None => self.candidates.sort_by_key(|candidate| candidate.rank),
+        }
+        self.candidates.truncate(SHOWN_MAX);
+        if !self.is_stepped {
+            self.select_first_if_clear();
+        }
+    }
+}
+
+impl Completer {
+    /// The list, while it is shown.
+    pub(super) fn shown(&self) -> Option<&Completion> {
+        // After a space the list waits for the rest of a name.
+        self.list.as_ref().filter(|list| !list.candidates.is_empty() && !list.typed.ends_with(' '))
+    }
+
+    pub(super) fn close(&mut self) {
+        *self = Self::default();
+    }
+
+    /// Follows a change of the text. Returns the replacement for a whole `:name:` before the caret.
+    pub(super) fn handle_typed(
+        &mut self,
+        conversation: u64,
+        text: &str,
+        caret: usize,
+        model: &Model,
+        out: &mut Output,
+    ) -> Option<Replacement> {
+        let previous = self.list.take();
+        self.close();
+        let before = &text[..caret];
+        if let Some(closed) = before.strip_suffix(':')
+            && let Some((start, typed)) = emoji_name_at_end(closed, 1)
+            && let Some(&(emoji, _)) = emoji::by_short_name(typed).first().filter(|(_, name)| *name == typed)
+        {
+            return Some(Replacement { range: start..caret, text: emoji.to_owned(), user: None });
+        }
+        if let Some((start, typed)) = emoji_name_at_end(before, EMOJI_LISTED_CHARS) {
+            let found = emoji::by_short_name(typed).into_iter().take(SHOWN_MAX);
+            let candidates = found.map(|(emoji, name)| Candidate::of_emoji(emoji, name, typed)).collect();
+            self.list = Some(Completion::new(start..caret, typed, candidates));
+        } else if let Some(start) = mention_at_end(before, previous.as_ref()) {
+            self.offer_people(model.conversations.get(&conversation)?, start..caret, &before[start + 1..], model, out);
+        }
+        None
+    }
+
+    fn offer_people(
+        &mut self,
+        found: &Conversation,
+        range: Range<usize>,
+        typed: &str,
+        model: &Model,
+        out: &mut Output,
+    ) {
+        let pattern = Pattern::parse(typed);
+        // Those who have written last come first. The node adds the other members.
+        let senders = found.messages.values().rev().take(RECENT_MESSAGES).map(|message| message.sender);
+        let mut candidates: Vec<Candidate> = Vec::new();
+        for person in senders.chain(found.members.keys().copied()).filter_map(|user| model.people.get(&user)) {
+            let is_listed = candidates.iter().any(|listed| listed.user == Some(person.user));
+            if !is_listed && !person.gone && person.user != model.me() && people::matches(person, &pattern) {
+                candidates.push(Candidate::of_person(model, person, typed));
+            }
+        }
+        candidates.sort_by_key(|candidate| candidate.rank);
+        if let Some(room) = rooms::joined(model, found.id) {
+            if let Some(everybody) = Candidate::of_everybody(typed).filter(|_| room.may_address_all()) {
+                candidates.truncate(SHOWN_MAX - 1);
+                candidates.insert(candidates.partition_point(|listed| listed.rank <= everybody.rank), everybody);
+            }
+            let members =
+                request::Members { conversation: found.id, pattern: typed, limit: FETCHED_MAX, ..Default::default() };
+            self.lookups.add(Command::read(Request::Members(members)), (), out);
+            if candidates.is_empty() {
+                self.lookups.add(Command::find_people(&format!("{typed}*"), 0, SHOWN_MAX as u64), (), out);
+            }
+        }
+        self.list = Some(Completion::new(range, typed, candidates));
+    }
+
+    pub(super) fn handle_reply(&mut self, reply: &mut Reply, model: &Model, out: &mut Output) {
+        let (Some(((), outcome)), Some(list)) = (self.lookups.claim(reply), &mut self.list) else { return };
+        match outcome {
+            Ok(Answer::Members { members, .. }) => {
+                let others = members.iter().map(|member| &member.person).filter(|person| person.user != model.me());
+                list.add_late(others.map(|person| Candidate::of_person(model, person, &list.typed)).collect());
+            }
+            // Somebody outside the room is added to the model, so that the user can be warned of mentioning them.
+            Ok(Answer::People { people, .. }) => {
+                for outsider in people.iter().filter(|person| is_new_and_named(model, person, &list.typed)) {
+                    out.send_quietly(Command::read(Request::People(request::People { users: vec![outsider.user] })));
+                }
+            }
+            Ok(_) | Err(_) => {}
+        }
+    }
+
+    /// Moves the selection by so many rows, around the ends.
+    pub(super) fn step(&mut self, rows: i32) {
+        let Some(list) = self.list.as_mut().filter(|list| !list.candidates.is_empty()) else { return };
+        let from = list.selected.map_or(if rows > 0 { -1 } else { 0 }, |index| index as i32);
+        list.selected = Some((from + rows).rem_euclid(list.candidates.len() as i32) as usize);
+        list.is_stepped = true;
+    }
+
+    /// Closes the list, and returns the change to `text` that inserts the row with this index, or else the selected one.
+    pub(super) fn choose(&mut self, index: Option<usize>, text: &str) -> Option<Replacement> {
+        let list = self.list.take()?;
+        self.close();
+        let candidate = list.candidates.get(index.or(list.selected).unwrap_or(0))?;
+        let has_space = text.get(list.range.end..)?.starts_with(' ');
+        let range = list.range.start..list.range.end + usize::from(has_space);
+        Some(Replacement { range, text: format!("{} ", candidate.mention), user: candidate.user })
+    }
+}
+
+/// The position of the colon and the name in a text that ends with `:name`, outside code and at the start of a word.
+fn emoji_name_at_end(text: &str, chars_min: usize) -> Option<(usize, &str)> {
+    let (lead, name) = text.rsplit_once(':')?;
+    let is_name = name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"_+-".contains(&byte));
+    let begins_word = !lead.ends_with(|c: char| c.is_alphanumeric() || c.is_ascii_punctuation());
+    let is_in_code = lead.matches('`').count() % 2 == 1;
+    (is_name && name.len() >= chars_min && begins_word && !is_in_code).then_some((lead.len(), name))
+}
+
+/// The position of the `@` in a text that ends with a mention. That may have spaces for as long as somebody matches.
+fn mention_at_end(text: &str, previous: Option<&Completion>) -> Option<usize> {
+    let earliest = text.ceil_char_boundary(text.len().saturating_sub(NAME_CHARS_MAX));
+    let start = mention_starts(text).next_back().filter(|&start| start >= earliest)?;
+    let typed = &text[start + 1..];
+    let still_matches = previous.is_some_and(|list| list.range.start == start && !list.candidates.is_empty());
+    let has_ended = typed.starts_with(' ') || typed.contains('\n') || (typed.contains(' ') && !still_matches);
+    (!has_ended).then_some(start)
+}
+
+/// Whether the model lacks a person whose user name or first name was typed.
+fn is_new_and_named(model: &Model, person: &Person, typed: &str) -> bool {
+    let is_typed = |name: &str| name.split(' ').next().map(found_by) == Some(found_by(typed));
+    !model.people.contains_key(&person.user) && (is_typed(&person.username) || is_typed(&person.nickname))
+}

@@ -1,0 +1,211 @@
+//! Changes to the text in the field: typing, completion, drafts from disk, and replies and edits.
+
+use std::ops::Range;
+
+use super::completion::Replacement;
+use super::state::Composer;
+use super::text::join_lines;
+use crate::app::base::{Action, Cmd, Output, Question};
+use crate::app::context::Context;
+use crate::app::describe::conversations::is_on_cluster;
+use crate::app::describe::{messages, rooms};
+use crate::app::files::Staging;
+use crate::command::Command;
+use crate::mentions;
+use crate::model::{Composing, Draft, Model, Text, Write};
+
+/// Interval between typing notifications.
+pub(in crate::app) const TYPING_REPEAT_MS: u64 = 3_000;
+
+impl Composer {
+    /// Takes the text of the field after a key. The caret is at the byte `caret`.
+    pub(super) fn handle_typed(&mut self, text: &str, caret: usize, cx: Context<'_>, out: &mut Output) {
+        if self.text() == text {
+            return;
+        }
+        let caret = text.floor_char_boundary(caret);
+        let has_new_mention = text.matches('@').count() > self.text().matches('@').count();
+        self.set_text(text);
+        self.bytes_after_caret = text.len() - caret;
+        if !self.is_shown {
+            return;
+        }
+        if let Some(replacement) = self.completer.handle_typed(self.conversation, text, caret, cx.model, out) {
+            self.replace(replacement, out);
+        }
+        // The list looks up a name that is being typed, but not those that were pasted.
+        if has_new_mention && !text[..caret].ends_with('@') && rooms::joined(cx.model, self.conversation).is_some() {
+            for lookup in mentions::lookups(self.conversation, text) {
+                out.send_quietly(lookup);
+            }
+        }
+        if text.is_empty() {
+            self.stop_typing(out);
+        } else {
+            self.announce_typing(cx.now_ms, out);
+        }
+    }
+
+    fn announce_typing(&mut self, now_ms: u64, out: &mut Output) {
+        let is_due = self.typing_until_ms.is_none_or(|until_ms| now_ms >= until_ms);
+        if is_due && !self.is_editing() && is_on_cluster(self.conversation) {
+            self.typing_until_ms = Some(now_ms + TYPING_REPEAT_MS);
+            out.send_quietly(Command::Typing { conversation: self.conversation, on: true });
+        }
+    }
+
+    /// Tells the other members that the user has stopped typing.
+    pub(super) fn stop_typing(&mut self, out: &mut Output) {
+        if self.typing_until_ms.take().is_some() {
+            out.send_quietly(Command::Typing { conversation: self.conversation, on: false });
+        }
+    }
+
+    /// Records the text in the field.
+    pub(super) fn set_text(&mut self, text: &str) {
+        match &mut self.mode {
+            Composing::Edit(_, edited) => *edited = text.into(),
+            Composing::New | Composing::Reply(_) => self.text = text.into(),
+        }
+    }
+
+    /// Has the view show the text, with the caret at its end.
+    pub(super) fn show_text(&mut self, out: &mut Output) {
+        self.bytes_after_caret = 0;
+        self.completer.close();
+        if self.is_shown {
+            out.push(Cmd::Write { conversation: self.conversation, text: self.text().to_owned() });
+        }
+    }
+
+    /// Inserts the candidate of the completion list with this index, or else the selected or first one.
+    pub(super) fn complete(&mut self, index: Option<usize>, out: &mut Output) {
+        let text = self.text().to_owned();
+        if let Some(replacement) = self.completer.choose(index, &text) {
+            self.replace(replacement, out);
+        }
+    }
+
+    fn replace(&mut self, replacement: Replacement, out: &mut Output) {
+        let Replacement { range: Range { start, end }, text: inserted, user } = replacement;
+        let (Some(before), Some(after)) = (self.text().get(..start), self.text().get(end..)) else { return };
+        let bytes_after_caret = after.len();
+        let text = [before, &inserted, after].concat();
+        self.set_text(&text);
+        self.chosen.extend(user);
+        self.show_text_with_caret(bytes_after_caret, out);
+    }
+
+    fn show_text_with_caret(&mut self, bytes_after_caret: usize, out: &mut Output) {
+        self.show_text(out);
+        self.bytes_after_caret = bytes_after_caret;
+        if self.is_shown {
+            out.push(Cmd::Caret(self.text().len().saturating_sub(bytes_after_caret)));
+        }
+    }
+
+    /// Returns the text of a message that could not be sent. It goes before whatever the user has typed since, so that a
+    /// sentence in progress is not split, and after the texts that have come back earlier.
+    pub(super) fn take_back_text(&mut self, text: &str, out: &mut Output) {
+        if text.is_empty() {
+            return;
+        }
+        let (earlier, typed_since) = match self.text.strip_prefix(&*self.returned) {
+            Some(rest) => (&*self.returned, rest),
+            None => ("", &*self.text),
+        };
+        // The line feed is there even if nothing follows yet, because the next key begins another message.
+        let returned = format!("{earlier}{text}\n");
+        self.text = format!("{returned}{typed_since}").into();
+        self.returned = returned.into();
+        if !self.is_editing() {
+            self.show_text_with_caret(self.bytes_after_caret, out);
+        }
+    }
+
+    /// Adds a text below that of the new message, because the user has asked for it.
+    pub(super) fn append_text(&mut self, text: &str, out: &mut Output) {
+        if text.is_empty() {
+            return;
+        }
+        self.text = join_lines([self.text.trim_end(), text]).into();
+        if !self.is_editing() {
+            self.show_text(out);
+        }
+    }
+
+    /// Replaces the content with a draft that the driver has stored.
+    pub(super) fn load(&mut self, draft: &Draft, out: &mut Output) {
+        let previous_text = self.text().to_owned();
+        self.text = draft.text.clone();
+        self.mode = draft.state.composing.clone();
+        self.chosen = draft.state.chosen.clone();
+        self.files.replace_drafted(Staging::restored(draft.state.files.clone()));
+        self.stored = Some(draft.clone());
+        if self.text() != previous_text {
+            self.show_text(out);
+        }
+    }
+
+    /// Changes what the composer is used for. It asks first if that would drop the changes to a message.
+    pub(super) fn request_mode(&mut self, mode: Composing, model: &Model, out: &mut Output) {
+        match (&self.mode, &mode) {
+            (Composing::Edit(current, _), Composing::Edit(wanted, _)) if current == wanted => out.push(Cmd::FocusTop),
+            (Composing::Edit(number, edited), _) if self.editable_text(*number, model).as_ref() != Some(edited) => {
+                out.act(Action::Ask(Question::DiscardEdit(mode)));
+            }
+            _ => self.set_mode(mode, model, out),
+        }
+    }
+
+    /// Changes what the composer is used for, and shows the text that belongs to that.
+    pub(super) fn set_mode(&mut self, mode: Composing, model: &Model, out: &mut Output) {
+        self.mode = mode;
+        self.show_text(out);
+        out.push(Cmd::FocusTop);
+        let Composing::Edit(number, _) = self.mode else { return };
+        out.push(Cmd::Reveal(number));
+        let pending = model.pending_edit(self.conversation, number).map(|(_, mentions)| mentions);
+        let stored =
+            messages::find(model, self.conversation, number).map(|it| it.details().references.mentions.clone());
+        self.chosen.extend(pending.or(stored).unwrap_or_default());
+    }
+
+    /// Begins to edit one of the user's messages.
+    pub(super) fn begin_edit(&mut self, number: u64, model: &Model, out: &mut Output) {
+        if let Some(text) = self.editable_text(number, model) {
+            self.request_mode(Composing::Edit(number, text), model, out);
+        }
+    }
+
+    /// The text with which an edit of a message begins.
+    fn editable_text(&self, number: u64, model: &Model) -> Option<Text> {
+        let message = messages::find(model, self.conversation, number)?;
+        let pending = model.pending_edit(self.conversation, number).map(|(text, _)| text);
+        Some(message.caption_in(pending.unwrap_or(&message.text)).into())
+    }
+
+    /// Copies an unsent message into the field. Returns false if the outbox has no such message.
+    pub(super) fn rewrite(&mut self, key: u64, model: &Model, out: &mut Output) -> bool {
+        let write = model.outbox.get(&key).map(|outgoing| &outgoing.write);
+        let Some(Write::Send { text, references, .. }) = write else { return false };
+        self.chosen.extend(&references.mentions);
+        self.append_text(text, out);
+        let cleared = model.conversations.get(&self.conversation).map_or(0, |found| found.cleared);
+        let mode = if references.reply_to > cleared { Composing::Reply(references.reply_to) } else { Composing::New };
+        self.request_mode(mode, model, out);
+        true
+    }
+
+    /// The number of the user's last message, which the Up arrow edits in an empty field; `None` if there is none.
+    pub fn last_editable(&self, model: &Model) -> Option<u64> {
+        // While a later message is pending, an older one is not what the user means.
+        let is_sending = !self.waiting.is_empty() || model.outgoing(self.conversation).next().is_some();
+        if self.mode != Composing::New || is_sending {
+            return None;
+        }
+        let mut messages = model.conversations.get(&self.conversation)?.messages.values();
+        let last = messages.rfind(|message| message.sender == model.me() && !message.deleted)?;
+        rooms::may_edit(model, self.conversation, last).then_some(last.number)
+    }
+}

@@ -1,0 +1,28 @@
+//! The composers: one for each conversation that is open or has something unsent.
+//!
+//! A composer outlives the view of its conversation, and so do its requests. Text is never lost: it is part of the draft
+//! until the driver has the message, and returns to the field if the driver does not take it.
+//!
+//! * `all`: the composers of a session, and the saving of their drafts.
+//! * `state`: one composer, and what it shows.
+//! * `editing`: typing, and the switch between a new message, a reply and an edit.
+//! * `sending`: Enter, and the messages that wait before they reach the driver.
+//! * `completion`: the lists after `@` and `:`. `membership` warns of a mention that reaches nobody.
+//! * `recipient`: the check of a name that the user entered before a server had answered the search.
+
+mod all;
+mod completion;
+mod editing;
+mod membership;
+mod offer;
+mod recipient;
+mod sending;
+mod state;
+mod text;
+
+pub(super) use all::Composers;
+pub use all::Input;
+pub use completion::{Candidate, Completion};
+pub use offer::Offer;
+pub use state::Composer;
+pub use text::{FIELD_BYTES_MAX, fits_one_message, trimmed};

@@ -1,0 +1,71 @@
+//! The bar above the field that says why a message has not gone yet, and offers what the user can do about it.
+
+use super::recipient::Check;
+use super::state::Composer;
+use crate::app::base::Compose;
+use crate::app::context::Context;
+use crate::app::describe::messages::excerpt;
+use crate::app::strings;
+use crate::model::{Model, Outgoing, Write, WriteState};
+use crate::sanitize::isolated;
+
+/// How long a text waits behind an upload before the user is offered to send it first. Most uploads end sooner.
+const HELD_UP_MS: u64 = 2_000;
+
+/// A sentence, and perhaps a button.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Offer {
+    /// What is happening.
+    pub text: String,
+    /// Label of the button, and what it does.
+    pub button: Option<(String, Compose)>,
+}
+
+impl Composer {
+    /// What the bar shows now; `None` while it is hidden.
+    pub fn offer(&self, cx: Context<'_>) -> Option<Offer> {
+        self.offer_about_recipient(cx.model).or_else(|| self.offer_about_files(cx))
+    }
+
+    fn offer_about_recipient(&self, model: &Model) -> Option<Offer> {
+        let check = self.recipient.as_ref()?;
+        let name = isolated(&check.name);
+        let Some(doubt) = &check.doubt else {
+            let held = self.waiting.last().filter(|_| self.is_checking_recipient(model))?;
+            return Some(Offer {
+                text: strings::checking_recipient(&name, &isolated(&excerpt(&held.text))),
+                button: None,
+            });
+        };
+        let text = match check.kind {
+            Check::Exists => strings::nobody_has_username(&name),
+            Check::NoBetterMatch => strings::somebody_else_is_called(&name, &isolated(&model.title(self.conversation))),
+        };
+        let button = doubt.suggestion.as_ref().map(|person| {
+            let label = strings::write_to(&isolated(&person.shown()), &isolated(&person.username));
+            (label, Compose::WriteTo(Box::new(person.clone())))
+        });
+        Some(Offer { text, button })
+    }
+
+    fn offer_about_files(&self, cx: Context<'_>) -> Option<Offer> {
+        let text = match self.waiting.iter().rfind(|message| message.files.is_empty()) {
+            Some(behind_reading) => strings::waits_for_file(&isolated(&excerpt(&behind_reading.text))),
+            None if self.held_up_offer_ms(cx.model)? <= cx.now_ms => strings::WAITS_FOR_UPLOAD.to_owned(),
+            None => return None,
+        };
+        Some(Offer { text, button: Some((strings::SEND_TEXT_FIRST.to_owned(), Compose::SendTextsFirst)) })
+    }
+
+    /// From when on the bar is shown for a text that an upload holds up, in Unix milliseconds. Without a connection there
+    /// is nothing to gain.
+    pub(in crate::app) fn held_up_offer_ms(&self, model: &Model) -> Option<u64> {
+        let is_queued_text = |outgoing: &&Outgoing| {
+            let is_text = matches!(&outgoing.write, Write::Send { references, .. } if references.files.is_empty());
+            is_text && outgoing.state == WriteState::Queued
+        };
+        let mut behind_upload = model.outgoing(self.conversation).skip_while(|outgoing| !outgoing.is_uploading());
+        let text = behind_upload.find(is_queued_text)?;
+        model.link.has_majority().then_some(text.created_ms + HELD_UP_MS)
+    }
+}

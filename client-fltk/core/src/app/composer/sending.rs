@@ -1,0 +1,292 @@
+//! Sending. Enter fixes the content of a message and its place in the conversation.
+//!
+//! A message reaches the driver once its files are read and its recipient is certain. Until then it waits here, and so do
+//! all later ones.
+
+use std::mem::take;
+
+use super::recipient::{Check, Finding};
+use super::state::{Composer, Pending, Submitted};
+use super::text::{split_into_messages, trimmed};
+use crate::admin::Setting;
+use crate::app::base::{Action, Cmd, Outcome, Output, Question, Reply, Task};
+use crate::app::context::Context;
+use crate::app::describe::messages;
+use crate::app::files::Staging;
+use crate::app::strings;
+use crate::command::{Answer, Command, Failure};
+use crate::mentions;
+use crate::model::{Composing, Model, Outgoing, Prepared, References, Write};
+
+/// Bytes of a caption. The rest of a message is enough for the lines that stand for its attachments.
+const CAPTION_BYTES_MAX: usize = 60 << 10;
+
+impl Composer {
+    /// Sends a text that the view has taken out of the field, in as many messages as it needs.
+    pub(super) fn send(&mut self, text: &str, cx: Context<'_>, out: &mut Output) {
+        let wanted = trimmed(text);
+        if wanted.is_empty() && !self.may_be_empty(cx.model) {
+            return;
+        }
+        self.completer.close();
+        if let Composing::Edit(number, _) = self.mode {
+            return self.send_edit(number, wanted, cx.model, out);
+        }
+        if self.recipient.as_mut().is_some_and(|check| check.stops_enter()) {
+            self.set_text(text);
+            return self.show_text(out);
+        }
+        self.set_text(wanted);
+        self.submit(false, cx, out);
+    }
+
+    fn send_edit(&mut self, number: u64, caption: &str, model: &Model, out: &mut Output) {
+        let mentions = mentions::find(model, self.conversation, caption, &take(&mut self.chosen));
+        let message = messages::find(model, self.conversation, number);
+        let text = message.map_or_else(|| caption.to_owned(), |message| message.with_caption(caption));
+        self.writes.add(Command::edit(self.conversation, number, &text, mentions), Pending::Edit(caption.into()), out);
+        self.set_mode(Composing::New, model, out);
+    }
+
+    /// Moves the new message behind those that wait.
+    fn submit(&mut self, is_text_in_file: bool, cx: Context<'_>, out: &mut Output) {
+        let reply_to = if let Composing::Reply(number) = take(&mut self.mode) { Some(number) } else { None };
+        self.waiting.push(Submitted {
+            text: take(&mut self.text),
+            is_text_in_file,
+            reply_to,
+            chosen: take(&mut self.chosen),
+            files: take(&mut self.files),
+        });
+        self.bytes_after_caret = 0;
+        self.stop_typing(out);
+        self.flush(cx.model, out);
+        out.push(Cmd::ShowNewest);
+    }
+
+    /// Hands the waiting messages to the driver, up to the first that is not ready.
+    pub(super) fn flush(&mut self, model: &Model, out: &mut Output) {
+        if self.is_checking_recipient(model) {
+            return;
+        }
+        let ready = self.waiting.iter().take_while(|message| message.files.are_read()).count();
+        for message in Vec::from_iter(self.waiting.drain(..ready)) {
+            self.queue(message, model, out);
+        }
+    }
+
+    /// Whether a server is about to say whom the messages are for. Without one, they go to whom the title names.
+    pub(super) fn is_checking_recipient(&self, model: &Model) -> bool {
+        model.link.has_majority() && self.recipient.as_ref().is_some_and(|check| check.is_asking())
+    }
+
+    fn queue(&mut self, mut message: Submitted, model: &Model, out: &mut Output) {
+        let mut files = message.files.take(out);
+        let mut parts = if message.is_text_in_file { Vec::new() } else { split_into_messages(&message.text) };
+        if !files.is_empty() && parts.first().is_none_or(|first| first.len() > CAPTION_BYTES_MAX) {
+            parts.insert(0, "");
+        }
+        for part in parts {
+            let reply_to = message.reply_to.take();
+            let references = References {
+                reply_to: reply_to.unwrap_or(0),
+                mentions: mentions::find(model, self.conversation, part, &message.chosen),
+                files: take(&mut files),
+                forwarded: false,
+            };
+            let restored = references.files.iter().map(|file| (Prepared { file: file.clone(), picture: None }, false));
+            let copy =
+                Submitted { text: part.into(), reply_to, files: Staging::restored(restored), ..Default::default() };
+            let write = Write::Send { to: model.target(self.conversation), text: part.into(), references };
+            self.writes.add(Command::Write(write), Pending::Message(copy), out);
+        }
+    }
+
+    /// Returns a message to the field, because it cannot be sent as it is.
+    fn take_back(&mut self, message: Submitted, out: &mut Output) {
+        if let (Some(number), Composing::New) = (message.reply_to, &self.mode) {
+            self.mode = Composing::Reply(number);
+        }
+        self.chosen.extend(message.chosen);
+        self.files.prepend(message.files);
+        self.take_back_text(&message.text, out);
+    }
+
+    pub(super) fn take_back_waiting(&mut self, out: &mut Output) {
+        for message in take(&mut self.waiting) {
+            self.take_back(message, out);
+        }
+    }
+
+    /// Asks whether a text that is too long for one message is sent as a file, or in parts where files are turned off.
+    pub(super) fn ask_about_long_text(&self, cx: Context<'_>, out: &mut Output) {
+        if self.is_editing() {
+            return out.notice(strings::EDIT_TOO_LONG);
+        }
+        let question = match cx.policy().is_some_and(|policy| policy.value(Setting::FileMaxMb) > 0) {
+            true => Question::SendAsFile,
+            false => Question::SendInParts(split_into_messages(&self.text).len()),
+        };
+        out.act(Action::Ask(question));
+    }
+
+    /// Sends the long text that is still in the field, in several messages.
+    pub(super) fn send_in_parts(&mut self, cx: Context<'_>, out: &mut Output) {
+        let text = self.text.clone();
+        self.send(&text, cx, out);
+        self.show_text(out);
+    }
+
+    /// Sends the long text that is still in the field, as a file.
+    pub(super) fn send_as_file(&mut self, cx: Context<'_>, out: &mut Output) {
+        if self.recipient.as_mut().is_some_and(|check| check.stops_enter()) {
+            return;
+        }
+        let source = out.new_id();
+        out.push(Cmd::Files(Task::Keep(source, self.text.clone())));
+        if self.files.add(source, strings::TEXT_FILE_NAME, self.text.len() as u64, cx.policy(), out) {
+            self.submit(true, cx, out);
+            self.show_text(out);
+        }
+    }
+
+    /// Sends texts that the user has ended with Enter before this composer was shown. The draft stays as it is.
+    pub(super) fn send_typed_ahead(&mut self, text: &str, model: &Model, out: &mut Output) {
+        self.waiting.push(Submitted { text: trimmed(text).into(), ..Submitted::default() });
+        self.flush(model, out);
+    }
+
+    /// Takes the result of reading one of this composer's files.
+    pub(super) fn handle_prepared(
+        &mut self,
+        source: u64,
+        outcome: Result<Box<Prepared>, String>,
+        model: &Model,
+        out: &mut Output,
+    ) {
+        let Some(index) = self.waiting.iter().position(|message| message.files.has(source)) else {
+            self.files.handle_prepared(source, outcome, out);
+            return;
+        };
+        let files = &mut self.waiting[index].files;
+        let is_read = files.handle_prepared(source, outcome, out);
+        // The user pressed Enter before the warning could be shown.
+        let keeps_location = files.keeps_location(source);
+        if keeps_location {
+            out.notice(strings::LOCATION_NOT_REMOVED);
+        }
+        if !is_read || keeps_location {
+            let message = self.waiting.remove(index);
+            self.take_back(message, out);
+        }
+        self.flush(model, out);
+    }
+
+    /// Removes a file. If it was the last of a waiting message, the caption returns to the field.
+    pub(super) fn remove_file(&mut self, source: u64, model: &Model, out: &mut Output) {
+        let Some(index) = self.waiting.iter().position(|message| message.files.has(source)) else {
+            return self.files.remove(source, out);
+        };
+        let message = &mut self.waiting[index];
+        message.files.remove(source, out);
+        if message.files.is_empty() || message.is_text_in_file {
+            let message = self.waiting.remove(index);
+            self.take_back(message, out);
+        }
+        self.flush(model, out);
+    }
+
+    /// Queues a message of the outbox again, behind all others.
+    pub(super) fn resend(&mut self, outgoing: &Outgoing, model: &Model, out: &mut Output) {
+        let Write::Send { text, references, .. } = outgoing.write.clone() else { return };
+        let write = Write::Send { to: model.target(self.conversation), text, references };
+        self.writes.add(Command::Resend { key: outgoing.key, write }, Pending::Resend, out);
+    }
+
+    /// Cancels one file of a message in the outbox.
+    pub(super) fn detach(&mut self, key: u64, content: u64, model: &Model, out: &mut Output) {
+        if let Some(Write::Send { text, .. }) = model.outbox.get(&key).map(|outgoing| &outgoing.write) {
+            self.writes.add(Command::Detach { key, content }, Pending::Detach(text.clone()), out);
+        }
+    }
+
+    /// Lets the texts that wait behind files go first.
+    pub(super) fn send_texts_first(&mut self, model: &Model, out: &mut Output) {
+        self.waiting.sort_by_key(|message| !message.files.is_empty());
+        self.flush(model, out);
+        for uploading in model.outgoing(self.conversation).filter(|outgoing| outgoing.is_uploading()) {
+            self.resend(uploading, model, out);
+        }
+    }
+
+    /// Returns the text of an edit that was refused. Both the model and the reply report that, and so does each tab.
+    pub(super) fn take_back_edit(&mut self, text: &str, why: &str, out: &mut Output) {
+        if !self.text.contains(&format!("{text}\n")) {
+            self.take_back_text(text, out);
+        }
+        out.notice(strings::sentence(why));
+    }
+
+    /// Takes a reply if it is to one of this composer's requests. Returns whether the draft may have changed.
+    pub(super) fn handle_reply(&mut self, reply: &mut Reply, cx: Context<'_>, out: &mut Output) -> bool {
+        self.completer.handle_reply(reply, cx.model, out);
+        self.membership.handle_reply(reply);
+        if let Some(finding) = self.recipient.as_mut().and_then(|check| check.handle_reply(reply, cx.model)) {
+            self.handle_finding(finding, cx.model, out);
+            return true;
+        }
+        if let Some((pending, outcome)) = self.writes.claim(reply) {
+            self.handle_written(pending, outcome, cx.model, out);
+            return true;
+        }
+        if let Some(Err(_)) = self.save.claim(reply) {
+            self.stored = None;
+            return true;
+        }
+        false
+    }
+
+    fn handle_finding(&mut self, finding: Finding, model: &Model, out: &mut Output) {
+        match finding {
+            Finding::Person(person) => out.act(Action::Identify(self.conversation, Box::new(person))),
+            Finding::NoDoubt => {
+                self.recipient.take_if(|check| check.kind == Check::NoBetterMatch);
+                self.flush(model, out);
+            }
+            Finding::Doubt { instead } => {
+                let is_untouched = self.has_focus && !self.has_content();
+                if let Some(destination) = instead.filter(|_| is_untouched) {
+                    out.act(Action::Redirect(self.conversation, destination));
+                }
+                self.take_back_waiting(out);
+            }
+        }
+    }
+
+    fn handle_written(&mut self, pending: Pending, outcome: Outcome, model: &Model, out: &mut Output) {
+        match (pending, outcome) {
+            // The caption of a message that has lost its last file is not sent by itself.
+            (Pending::Detach(caption), Ok(Answer::Count(0))) => self.take_back_text(&caption, out),
+            // After a restart of the driver, the outbox shows what has become of the write.
+            (_, Ok(_) | Err(Failure::Cancelled | Failure::Unknown)) | (Pending::Resend, Err(Failure::TooLate)) => {}
+            (Pending::Edit(text), Err(failure)) => self.take_back_edit(&text, &strings::failure(&failure), out),
+            // In these cases the driver has not taken the message.
+            (Pending::Message(message), Err(Failure::Busy(why) | Failure::LogInNeeded(why) | Failure::NotNow(why))) => {
+                self.take_back(message, out);
+                out.notice(strings::sentence(&why));
+            }
+            // The room shows the reason for as long as the refused message is there.
+            (_, Err(Failure::Refused(_))) if model.room(self.conversation).is_some() => {}
+            (_, Err(failure)) => out.notice(strings::notice(&failure)),
+        }
+    }
+
+    /// Takes over the content of a composer whose conversation has turned out to be this one, or was the wrong one.
+    pub(super) fn absorb(&mut self, other: &mut Self, out: &mut Output) {
+        self.waiting.append(&mut other.waiting);
+        self.chosen.append(&mut other.chosen);
+        self.files.prepend(take(&mut other.files));
+        let text = take(&mut other.text);
+        self.append_text(&text, out);
+    }
+}

@@ -1,0 +1,189 @@
+//! The state of one composer, its draft, and what it shows.
+
+use super::completion::{Completer, Completion};
+use super::membership::MembershipCheck;
+use super::recipient::RecipientCheck;
+use super::text::{fits_one_message, join_lines};
+use crate::app::base::{Request, Requests};
+use crate::app::describe::{messages, rooms};
+use crate::app::files::{StagedFile, Staging};
+use crate::app::strings;
+use crate::model::{Attachment, Composing, Draft, DraftState, Model, Text};
+use crate::sanitize::isolated;
+
+/// The composer of one conversation.
+#[derive(Debug, Default)]
+pub struct Composer {
+    pub(super) conversation: u64,
+    /// Text of the new message. During an edit it is hidden, and the field shows the text in `mode`.
+    pub(super) text: Text,
+    /// The beginning of `text` that has come back from messages which could not be sent.
+    pub(super) returned: Text,
+    /// Bytes between the caret and the end of the field, at the last key.
+    pub(super) bytes_after_caret: usize,
+    pub(super) mode: Composing,
+    /// Ids of those who were chosen from the completion list.
+    pub(super) chosen: Vec<u64>,
+    pub(super) files: Staging,
+    /// Messages that the user has sent and that the driver does not have yet, in the order of Enter.
+    pub(super) waiting: Vec<Submitted>,
+    pub(super) writes: Requests<Pending>,
+    pub(super) completer: Completer,
+    pub(super) membership: MembershipCheck,
+    pub(super) recipient: Option<RecipientCheck>,
+    /// True while a view shows this composer, and so needs to be told of changes to its text.
+    pub(super) is_shown: bool,
+    /// True from opening the conversation until the field loses focus.
+    pub(super) has_focus: bool,
+    /// When the others have to be told again that the user types, in Unix milliseconds; `None` if they were not told.
+    pub(super) typing_until_ms: Option<u64>,
+    /// The draft that the driver has or is storing; `None` after it has failed to.
+    pub(super) stored: Option<Draft>,
+    pub(super) save: Request,
+}
+
+/// What stood in the composer at Enter.
+#[derive(Debug, Default)]
+pub(super) struct Submitted {
+    pub(super) text: Text,
+    /// True if `text` is not sent, because one of the files holds it.
+    pub(super) is_text_in_file: bool,
+    pub(super) reply_to: Option<u64>,
+    pub(super) chosen: Vec<u64>,
+    pub(super) files: Staging,
+}
+
+/// A command in flight, with what has to return to the field if it fails.
+#[derive(Debug)]
+pub(super) enum Pending {
+    Message(Submitted),
+    Edit(Text),
+    /// Queues a message of the outbox again. After a failure the old one is still there.
+    Resend,
+    /// Takes a file out of a message with this caption.
+    Detach(Text),
+}
+
+impl Composer {
+    pub(super) fn new(conversation: u64) -> Self {
+        Self { conversation, stored: Some(Draft::default()), ..Self::default() }
+    }
+
+    /// The text in the field.
+    pub fn text(&self) -> &str {
+        match &self.mode {
+            Composing::Edit(_, edited) => edited,
+            Composing::New | Composing::Reply(_) => &self.text,
+        }
+    }
+
+    /// Text of the new message, also while an edit hides it.
+    pub fn draft_text(&self) -> &str {
+        &self.text
+    }
+
+    /// What Enter does.
+    pub fn mode(&self) -> &Composing {
+        &self.mode
+    }
+
+    /// The list of people or emoji, while it is shown.
+    pub fn completion(&self) -> Option<&Completion> {
+        self.completer.shown()
+    }
+
+    /// Whether Enter sends something although the field is empty, because there are files or their caption is edited.
+    pub fn may_be_empty(&self, model: &Model) -> bool {
+        match self.mode {
+            Composing::Edit(number, _) => {
+                messages::find(model, self.conversation, number).is_some_and(|message| !message.files().is_empty())
+            }
+            Composing::New | Composing::Reply(_) => !self.files.is_empty(),
+        }
+    }
+
+    /// Whether files can be added.
+    pub fn may_attach(&self, model: &Model) -> bool {
+        !self.is_editing() && rooms::may_write(model, self.conversation)
+    }
+
+    /// The files above the field: those of messages that wait until they are read, and those of the new message.
+    pub fn staged(&self, model: &Model) -> Vec<StagedFile> {
+        if !self.may_attach(model) {
+            return Vec::new();
+        }
+        let submitted = self.waiting.iter().flat_map(|message| {
+            let detail = strings::dotted([strings::SENDING_FILE, &strings::one_line(&message.text)]);
+            message.files.shown().map(move |file| StagedFile { detail: detail.clone(), ..file })
+        });
+        submitted.chain(self.files.shown()).collect()
+    }
+
+    /// Whether pictures are sent as their original files, and what that means; `None` if there is no picture to send.
+    pub fn picture_choice(&self, model: &Model) -> Option<(bool, &'static str)> {
+        self.files.pictures().next().filter(|_| self.may_attach(model))?;
+        let as_files = self.files.as_files();
+        Some((as_files, if as_files { strings::AS_FILES_ABOUT } else { strings::AS_PICTURES_ABOUT }))
+    }
+
+    /// Text in the empty field.
+    pub fn placeholder(&self, model: &Model) -> String {
+        if let Some(why) = rooms::why_disabled(model, self.conversation) {
+            return why.to_owned();
+        }
+        match model.title(self.conversation).as_str() {
+            strings::NOTES_TO_SELF => strings::PLACEHOLDER_NOTES.to_owned(),
+            title => strings::placeholder_for(&title),
+        }
+    }
+
+    /// Warning about the text in the field: it mentions somebody who is not in the room, or is too long.
+    pub fn warning(&self, model: &Model) -> Option<String> {
+        if let Some(absent) = self.membership.absent() {
+            return Some(strings::not_in_room(&isolated(&model.name(absent))));
+        }
+        (!fits_one_message(&self.text)).then(|| strings::EDIT_TOO_LONG.to_owned())
+    }
+
+    /// The pictures above the field, whose previews a view needs.
+    pub(in crate::app) fn pictures(&self) -> impl Iterator<Item = &Attachment> {
+        self.stagings().flat_map(Staging::pictures)
+    }
+
+    /// Whether the user has entered anything that is not in the outbox yet.
+    pub(in crate::app) fn has_content(&self) -> bool {
+        !self.text.is_empty() || !self.files.is_empty() || !self.waiting.is_empty()
+    }
+
+    /// Whether its conversation is open.
+    pub(in crate::app) fn is_shown(&self) -> bool {
+        self.is_shown
+    }
+
+    pub(super) fn is_editing(&self) -> bool {
+        matches!(self.mode, Composing::Edit(..))
+    }
+
+    /// The files of the waiting messages and of the new one.
+    pub(super) fn stagings(&self) -> impl Iterator<Item = &Staging> {
+        self.waiting.iter().map(|message| &message.files).chain([&self.files])
+    }
+
+    /// What is stored on disk. It includes the waiting messages, so that they are in the field after a crash.
+    pub(super) fn draft(&self, model: &Model) -> Draft {
+        let texts = self.waiting.iter().map(|message| &*message.text).chain([&*self.text]);
+        let state = DraftState {
+            composing: self.mode.clone(),
+            chosen: self.chosen.clone(),
+            files: self.stagings().flat_map(Staging::drafted).collect(),
+            recipient: model.contact(self.conversation).filter(|_| self.has_content()).cloned(),
+        };
+        Draft { text: join_lines(texts).into(), state }
+    }
+
+    /// Whether nothing would be lost by dropping the composer.
+    pub(super) fn is_unused(&self) -> bool {
+        let is_waiting = self.writes.is_waiting() || self.save.is_waiting();
+        !self.is_shown && !is_waiting && !self.has_content() && self.stored == Some(Draft::default())
+    }
+}
