@@ -10,3 +10,4 @@ mod context;
 pub mod login;
 pub mod settings;
 pub mod composer;
+pub mod sidebar;

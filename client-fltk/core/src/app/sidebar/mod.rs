@@ -1,0 +1,13 @@
+//! The sidebar: the list of conversations or people, and the search field above it.
+//!
+//! * `state`: the search, its requests, and what Enter chooses.
+//! * `entry`: what a row shows.
+//! * `menus`: the menus above the list.
+
+mod entry;
+mod menus;
+mod state;
+
+pub use entry::ListEntry;
+pub use menus::{main_actions, start_actions};
+pub use state::{Input, Listed, Sidebar, SidebarView};
