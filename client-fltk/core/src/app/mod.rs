@@ -11,3 +11,4 @@ pub mod login;
 pub mod settings;
 pub mod composer;
 pub mod sidebar;
+pub mod chat;

@@ -1,0 +1,57 @@
+//! The view limit: of the messages that the user has missed in a direct conversation, only so many are shown at a time.
+//!
+//! The rest is one row with a button. Messages that arrive while the conversation is open appear below it.
+
+use wire::limits::VIEW_LIMIT_MAX;
+
+use crate::model::{Conversation, Model, is_orphaned};
+
+/// The numbers of the messages that are held back. The range is never empty.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Backlog {
+    pub(super) first: u64,
+    pub(super) last: u64,
+}
+
+/// Unread messages that are shown at a time; `None` if there is no limit for this conversation.
+pub(super) fn view_limit(model: &Model, found: &Conversation) -> Option<u64> {
+    let limit = model.account.as_ref()?.view_limit;
+    let applies = found.room.is_none() && !is_orphaned(found.id) && (1..u64::from(VIEW_LIMIT_MAX)).contains(&limit);
+    applies.then_some(limit)
+}
+
+impl Backlog {
+    /// What is held back of the messages from `first` to `last`, once one step of them is shown.
+    pub(super) fn after_one_step(first: u64, last: u64, model: &Model, found: &Conversation) -> Option<Self> {
+        let step = usize::try_from(view_limit(model, found)?).ok()?;
+        let mut missed = (first..=last).filter(|&number| may_be_missed(number, model, found));
+        let first = missed.nth(step)?;
+        Some(Self { first, last: missed.next_back().unwrap_or(first) })
+    }
+
+    /// What is still held back once everything up to `number` is shown.
+    pub(super) fn above(self, number: u64) -> Option<Self> {
+        (number < self.last).then(|| Self { first: self.first.max(number + 1), ..self })
+    }
+
+    pub(super) fn contains(self, number: u64) -> bool {
+        (self.first..=self.last).contains(&number)
+    }
+
+    /// Number of messages that are held back.
+    pub(super) fn count(self, model: &Model, found: &Conversation) -> u64 {
+        let is_missed = |number: &u64| may_be_missed(*number, model, found);
+        let known_others =
+            found.messages.range(self.first..=self.last).filter(|(number, _)| !is_missed(number)).count();
+        let by_numbers = self.last - self.first + 1 - known_others as u64;
+        // Numbers that are not in memory may belong to deleted messages, which the unread count leaves out.
+        let unread_in_memory = found.messages.range(found.read(model.me()) + 1..).map(|(&number, _)| number);
+        let shown_unread = unread_in_memory.filter(|number| !self.contains(*number) && is_missed(number)).count();
+        by_numbers.min(found.unread(model.me()).saturating_sub(shown_unread as u64))
+    }
+}
+
+/// Whether a number is not known to belong to a deleted message or to one of the user's own.
+fn may_be_missed(number: u64, model: &Model, found: &Conversation) -> bool {
+    found.messages.get(&number).is_none_or(|message| !message.deleted && message.sender != model.me())
+}

@@ -1,0 +1,427 @@
+//! The state of the open conversation, its inputs and its requests.
+
+use std::cell::Cell;
+use std::collections::{BTreeMap, BTreeSet};
+
+use wire::limits::ITEMS_PER_REQUEST_MAX;
+use wire::v2::request;
+
+use super::backlog::Backlog;
+use crate::app::base::{Action, Cmd, Outcome, Output, Position, Question, Reply, Request, Requests};
+use crate::app::context::Context;
+use crate::app::describe::{messages, rooms};
+use crate::app::strings;
+use crate::command::{Answer, Command, Failure};
+use crate::model::{Contact, Conversation, Delta, Message, MessageSource, Model, Spans, Write, is_orphaned};
+
+/// Messages that one request fetches, which is enough for several screens.
+pub const PAGE: u64 = 200;
+
+/// Messages in memory at which those far from the user's view are dropped. They stay on disk.
+const HELD_MAX: usize = 4_000;
+
+/// Messages that are kept on each side of the user's view.
+const KEPT: u64 = 1_000;
+
+/// Quoted messages that are fetched at once.
+const QUOTE_REQUESTS_MAX: usize = 8;
+
+/// State of the open conversation.
+#[derive(Debug, Default)]
+pub struct Chat {
+    /// Id of the conversation.
+    pub id: u64,
+    /// Numbers of which everything is in memory.
+    pub loaded: Spans,
+    /// First message that was unread when the conversation was opened. A divider is drawn above it.
+    pub new_from: Option<u64>,
+    /// Number of messages that were unread at that time.
+    pub new_count: u64,
+    /// True in selection mode.
+    pub selecting: bool,
+    /// Numbers of the selected messages.
+    pub selected: BTreeSet<u64>,
+    /// Numbers of the messages, long or of blocked users, that the user has chosen to see.
+    pub expanded: BTreeSet<u64>,
+    /// True if missing messages are not on disk either, and no server answers.
+    pub history_unavailable: bool,
+    /// Number of the message that the user has jumped to, which is outlined.
+    pub target: Option<u64>,
+    /// Scroll position; `None` at the newest message. Views write it directly, because an input for each frame would
+    /// recompute the whole window.
+    pub position: Cell<Option<Position>>,
+    pub(super) backlog: Option<Backlog>,
+    /// If the conversation was opened before the device had caught up, the first number of the newest step that is shown.
+    /// What that sync brings was missed too, and has not arrived live.
+    catching_up_from: Option<u64>,
+    /// Quoted messages that could not be fetched, by number.
+    pub(super) missing_quotes: BTreeMap<u64, MissingQuote>,
+    /// The request for a page, with the number below which it ends.
+    history: Requests<u64>,
+    /// The requests for quoted messages, with their numbers.
+    quotes: Requests<u64>,
+    /// The request for the real id of a provisional conversation.
+    opening: Request,
+}
+
+/// Why a quoted message is not in memory.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum MissingQuote {
+    Deleted,
+    Offline,
+}
+
+/// What the user does in the conversation, or what its view needs.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Input {
+    /// Messages up to this number were visible.
+    Seen(u64),
+    /// A view needs messages.
+    Need {
+        /// Number below which they are needed.
+        before: u64,
+    },
+    /// Shows the next step of the messages that the view limit holds back.
+    ShowBacklog,
+    /// Shows all of the long or collapsed message with this number.
+    Expand(u64),
+    /// Scrolls to the newest message, whatever is unread before it.
+    Newest,
+    /// Scrolls to the first new message.
+    FirstNew,
+    /// Enters selection mode, optionally selecting this message.
+    StartSelection(Option<u64>),
+    /// Adds a message to the selected ones, or removes it.
+    Toggle(u64),
+    /// Copies the text of all selected messages.
+    CopySelected,
+    /// Deletes the selected messages. Only a moderator can delete those of others.
+    DeleteSelected,
+    /// Deletes the message with this number.
+    DeleteOne(u64),
+    /// Something that goes beyond the conversation, from one of its menus or buttons.
+    Act(Action),
+}
+
+impl<T: Into<Action>> From<T> for Input {
+    fn from(action: T) -> Self {
+        Self::Act(action.into())
+    }
+}
+
+impl Chat {
+    /// Creates the state of a conversation that is opened now, and fetches what it needs.
+    pub(in crate::app) fn open(id: u64, model: &Model, out: &mut Output) -> Self {
+        let mut chat = Self { id, ..Self::default() };
+        if let Some(found) = model.conversations.get(&id) {
+            chat.new_count = found.unread(model.me());
+            chat.new_from = first_unread(found, model.me());
+            let unread_from = found.read(model.me()).max(found.cleared) + 1;
+            chat.backlog = Backlog::after_one_step(unread_from, found.last_number, model, found);
+            chat.catching_up_from = (!model.synced).then_some(unread_from);
+        }
+        chat.refresh(model, out);
+        chat.ask_cluster(model, out);
+        chat
+    }
+
+    /// Asks for the members of a room, whose names tell which display names could be mistaken, or for the id of a
+    /// provisional conversation.
+    fn ask_cluster(&mut self, model: &Model, out: &mut Output) {
+        if rooms::joined(model, self.id).is_some() {
+            let members = request::Members { conversation: self.id, ..Default::default() };
+            out.send_quietly(Command::read(wire::v2::Request::Members(members)));
+        }
+        if let Some(Contact::Person(person)) = model.contact(self.id) {
+            self.opening.ask(Command::OpenConversation { username: person.username.clone() }, out);
+        }
+    }
+
+    /// Number below which messages are being fetched; 0 stands for the newest.
+    pub fn fetching_before(&self) -> Option<u64> {
+        self.history.purposes().next().copied()
+    }
+
+    /// Whether [`Input::Need`] would fetch messages now.
+    pub fn can_fetch(&self) -> bool {
+        !self.history.is_waiting() && !self.history_unavailable
+    }
+
+    /// Number up to which [`Input::Seen`] counts. Whoever skips unread messages has read them, unless they could not be
+    /// loaded, or the view limit holds them back.
+    pub fn readable(&self, found: &Conversation) -> u64 {
+        let loadable = if self.history_unavailable { found.readable() } else { found.last_number };
+        self.backlog.map_or(loadable, |backlog| loadable.min(backlog.first - 1))
+    }
+
+    pub(in crate::app) fn update(&mut self, input: Input, cx: Context<'_>, out: &mut Output) {
+        let Some(found) = cx.model.conversations.get(&self.id) else { return };
+        match input {
+            Input::Seen(upto) => {
+                let upto = upto.min(self.readable(found));
+                if cx.device.has_focus && upto > found.read(cx.model.me()) {
+                    out.send_quietly(Command::MarkRead { conversation: self.id, upto });
+                }
+            }
+            Input::Need { before } if self.can_fetch() => self.fetch(before, out),
+            Input::Need { .. } => {}
+            Input::ShowBacklog => self.show_backlog(cx.model, found, out),
+            Input::Expand(number) => {
+                let message = found.messages.get(&number);
+                if self.expanded.insert(number) && message.is_some_and(|it| !cx.model.is_collapsed(self.id, it)) {
+                    out.push(Cmd::ShowMessage(number));
+                }
+            }
+            Input::Newest => {
+                if !self.loaded.covers(found.last_number, found.last_number) && !self.history.is_waiting() {
+                    self.fetch(0, out);
+                }
+                out.push(Cmd::ShowNewest);
+            }
+            Input::FirstNew => out.push(Cmd::ShowNew),
+            Input::StartSelection(first) => {
+                self.selecting = true;
+                self.selected.extend(first);
+            }
+            Input::Toggle(number) => {
+                self.selecting = true;
+                if !self.selected.remove(&number) {
+                    self.selected.insert(number);
+                }
+            }
+            Input::CopySelected => self.copy_selected(cx.model, out),
+            Input::DeleteSelected => self.ask_to_delete(self.selected.iter().copied(), cx.model, out),
+            Input::DeleteOne(number) => self.ask_to_delete([number].into_iter(), cx.model, out),
+            Input::Act(action) => out.act(action),
+        }
+    }
+
+    fn show_backlog(&mut self, model: &Model, found: &Conversation, out: &mut Output) {
+        let Some(Backlog { first, last }) = self.backlog else { return };
+        self.backlog = Backlog::after_one_step(first, last, model, found);
+        self.catching_up_from = self.catching_up_from.map(|_| first);
+        out.push(Cmd::ShowMessage(first));
+    }
+
+    /// Outlines a message and scrolls to it. If the view limit holds it back, everything up to it is shown.
+    pub(in crate::app) fn jump_to(&mut self, number: u64, model: &Model, out: &mut Output) {
+        self.target = Some(number);
+        if let Some(backlog) = self.backlog.filter(|backlog| backlog.contains(number)) {
+            self.backlog = backlog.above(number);
+            self.catching_up_from = None;
+        }
+        self.check_target(model, out);
+        out.push(Cmd::ShowMessage(number));
+    }
+
+    /// Leaves selection mode.
+    pub(in crate::app) fn end_selection(&mut self) {
+        self.selecting = false;
+        self.selected.clear();
+    }
+
+    fn copy_selected(&mut self, model: &Model, out: &mut Output) {
+        let texts = self.selected.iter().filter_map(|&number| self.message_content(model, number)?.text());
+        out.push(Cmd::Copy(Vec::from_iter(texts).join("\n").into()));
+        self.end_selection();
+    }
+
+    fn ask_to_delete(&self, numbers: impl Iterator<Item = u64>, model: &Model, out: &mut Output) {
+        let is_allowed = |&number: &u64| {
+            messages::find(model, self.id, number).is_some_and(|message| rooms::may_delete(model, self.id, message))
+        };
+        let allowed = Vec::from_iter(numbers.filter(is_allowed));
+        let has_left = model.room(self.id).is_some() && rooms::joined(model, self.id).is_none();
+        match allowed.len() {
+            0 if has_left => out.notice(strings::ONLY_MEMBERS_DELETE),
+            0 => out.notice(strings::ONLY_OWN_MESSAGES),
+            1..=ITEMS_PER_REQUEST_MAX => out.act(Action::Ask(Question::Delete(allowed))),
+            _ => out.notice(strings::too_many_to_delete(&ITEMS_PER_REQUEST_MAX)),
+        }
+    }
+
+    /// Requests the page of history below `before`, or the newest page for 0.
+    fn fetch(&mut self, before: u64, out: &mut Output) {
+        // A step of a backlog is shorter than a page, and the messages before it need not come again.
+        let from = before.saturating_sub(PAGE).max(1);
+        let missing = self.loaded.missing(from, before.saturating_sub(1)).next();
+        let limit = missing.filter(|&(first, _)| first > from).map_or(PAGE, |(first, _)| before - first);
+        self.history.replace(Command::History { conversation: self.id, before, limit }, before, out);
+    }
+
+    pub(in crate::app) fn handle_reply(&mut self, reply: &mut Reply, model: &Model, out: &mut Output) {
+        let Some(found) = model.conversations.get(&self.id) else { return };
+        if let Some((before, outcome)) = self.history.claim(reply) {
+            self.handle_page(before, outcome, found);
+            self.refresh(model, out);
+        }
+        if let Some((number, outcome)) = self.quotes.claim(reply) {
+            if !found.messages.contains_key(&number) {
+                let is_deleted = outcome.is_ok() && found.spans.covers(number, number);
+                self.missing_quotes
+                    .insert(number, if is_deleted { MissingQuote::Deleted } else { MissingQuote::Offline });
+            }
+            self.fetch_quotes(found, out);
+        }
+        // Without a connection there is nothing to report, because messages wait in the outbox.
+        if let Some(Err(refusal @ Failure::Refused(_))) = self.opening.claim(reply) {
+            out.notice(strings::notice(&refusal));
+        }
+    }
+
+    fn handle_page(&mut self, before: u64, outcome: Outcome, found: &Conversation) {
+        let Ok(Answer::Messages { messages, more, stale, .. }) = outcome else {
+            self.history_unavailable = true;
+            return;
+        };
+        let numbers = Vec::from_iter(messages.iter().map(|message| message.number));
+        let last = before.saturating_sub(1);
+        // An empty page from disk is the beginning only if no node will ever have more.
+        let first_if_empty = if found.is_left() || is_orphaned(self.id) { before } else { last };
+        let first = numbers.iter().copied().min().unwrap_or(first_if_empty);
+        if stale && !found.spans.covers(first, last) {
+            // The messages are from disk, and others may be missing between them.
+            self.history_unavailable = true;
+            numbers.iter().for_each(|&number| self.loaded.add(number, number));
+        } else {
+            self.add_page(found, before, &numbers, more);
+        }
+    }
+
+    /// Notes the arrival of the messages below `before`, which have these `numbers`. `more`: there are older ones.
+    pub(super) fn add_page(&mut self, found: &Conversation, before: u64, numbers: &[u64], more: bool) {
+        let end = if before == 0 { found.last_number } else { before - 1 };
+        let first = match numbers.iter().min() {
+            _ if !more => found.cleared + 1,
+            Some(&first) => first,
+            // The page has only deleted messages.
+            None => (end + 1).saturating_sub(PAGE).max(found.cleared + 1),
+        };
+        self.loaded.add(first, end);
+    }
+
+    /// Follows changes that are already in the model.
+    pub(in crate::app) fn handle_changes(&mut self, deltas: &[Delta], model: &Model, out: &mut Output) {
+        for delta in deltas {
+            match delta {
+                // A user who has written here, on any device, has seen the new messages.
+                Delta::Message { conversation, message, source: MessageSource::Stream }
+                    if *conversation == self.id && message.sender == model.me() =>
+                {
+                    self.new_from = None;
+                }
+                Delta::Queued(outgoing) if matches!(&outgoing.write, Write::Send { to, .. } if model.conversation_of(to) == Some(self.id)) =>
+                {
+                    self.new_from = None;
+                    self.target = None;
+                }
+                // A node that has got a majority back may have what it could not confirm before.
+                Delta::Link(link) if link.has_majority() => self.retry_missing(),
+                _ => {}
+            }
+        }
+        self.refresh(model, out);
+    }
+
+    pub(in crate::app) fn handle_connected(&mut self, model: &Model, out: &mut Output) {
+        self.retry_missing();
+        self.ask_cluster(model, out);
+    }
+
+    fn retry_missing(&mut self) {
+        self.history_unavailable = false;
+        self.missing_quotes.retain(|_, why| *why != MissingQuote::Offline);
+    }
+
+    /// Follows the model, which always has the newest messages in memory.
+    fn refresh(&mut self, model: &Model, out: &mut Output) {
+        let Some(found) = model.conversations.get(&self.id) else {
+            self.loaded = Spans::default();
+            return;
+        };
+        let tail = found.tail_from(model.me()).max(found.cleared + 1);
+        for (first, last) in found.spans.iter().filter(|&(_, last)| last >= tail) {
+            self.loaded.add(first.max(tail), last);
+        }
+        self.loaded.cut(found.cleared);
+        self.selected.retain(|&number| messages::find(model, self.id, number).is_some());
+        self.refresh_backlog(model, found);
+        self.check_target(model, out);
+        self.fetch_quotes(found, out);
+    }
+
+    fn refresh_backlog(&mut self, model: &Model, found: &Conversation) {
+        if let Some(first) = self.catching_up_from {
+            self.backlog = Backlog::after_one_step(first, found.last_number, model, found);
+        }
+        if model.synced {
+            self.catching_up_from = None;
+        }
+        // What the user has read elsewhere is not held back, and neither is anything once the limit is removed.
+        let unread = self.backlog.and_then(|backlog| backlog.above(found.read(model.me()).max(found.cleared)));
+        let has_limit = super::backlog::view_limit(model, found).is_some();
+        self.backlog = unread.filter(|backlog| has_limit && backlog.count(model, found) > 0);
+    }
+
+    /// Says so, once, if the message that the user has jumped to turns out to be deleted.
+    fn check_target(&mut self, model: &Model, out: &mut Output) {
+        let (Some(number), Some(found)) = (self.target, model.conversations.get(&self.id)) else { return };
+        if found.messages.get(&number).map_or(self.loaded.covers(number, number), |message| message.deleted) {
+            self.target = None;
+            out.notice(strings::TARGET_DELETED);
+        }
+    }
+
+    /// Requests the quoted messages that are not in memory, those of the newest replies first.
+    fn fetch_quotes(&mut self, found: &Conversation, out: &mut Output) {
+        for reply in found.messages.values().rev() {
+            if self.quotes.purposes().count() >= QUOTE_REQUESTS_MAX {
+                return;
+            }
+            let number = reply.details().references.reply_to;
+            let is_needed = number > found.cleared
+                && !found.messages.contains_key(&number)
+                && !self.loaded.covers(number, number)
+                // A message that is only here as a quote does not pull in the whole thread.
+                && self.loaded.covers(reply.number, reply.number);
+            let was_asked =
+                || self.missing_quotes.contains_key(&number) || self.quotes.purposes().any(|&it| it == number);
+            if is_needed && !was_asked() {
+                let just_that = Command::History { conversation: self.id, before: number.saturating_add(1), limit: 1 };
+                self.quotes.add(just_that, number, out);
+            }
+        }
+    }
+
+    /// Drops messages far from the range `first` to `last`, once there are many.
+    pub(in crate::app) fn evict_distant(&mut self, first: u64, last: u64, model: &mut Model) {
+        let me = model.me();
+        let Some(found) = model.conversations.get_mut(&self.id) else { return };
+        if found.messages.len() <= HELD_MAX {
+            return;
+        }
+        let tail = found.tail_from(me);
+        let kept = first.saturating_sub(KEPT)..=last.saturating_add(KEPT);
+        let is_kept = |number: &u64| *number >= tail || kept.contains(number);
+        let replies = found.messages.values().filter(|message| is_kept(&message.number));
+        let quoted: Vec<u64> = replies.map(|reply| reply.details().references.reply_to).filter(|&to| to != 0).collect();
+        found.messages.retain(|number, _| is_kept(number) || quoted.contains(number));
+        let inside = |(start, end): (u64, u64)| {
+            let near = (start.max(*kept.start()), end.min(*kept.end()));
+            [near, (start.max(tail), end)].into_iter().filter(|(start, end)| start <= end)
+        };
+        self.loaded = Spans::from_ranges(self.loaded.iter().flat_map(inside).collect::<Vec<_>>());
+    }
+}
+
+/// Number of the message above which the divider for unread ones is drawn.
+fn first_unread(found: &Conversation, me: u64) -> Option<u64> {
+    let read = found.read(me).max(found.cleared);
+    let is_unread = |message: &Message| message.sender != me && !message.deleted && message.notice.is_none();
+    let in_memory = found.messages.range(read + 1..).find(|(_, message)| is_unread(message)).map(|(&number, _)| number);
+    // A device may lack the first unread messages. They are fetched when they are shown.
+    let first_known = in_memory.unwrap_or(found.last_number);
+    let has_all_before = read + 1 >= found.tail_from(me) && found.spans.covers(read + 1, first_known);
+    let may_lack_some = found.room.is_some() || first_known > found.readable();
+    if may_lack_some && found.unread(me) > 0 && !has_all_before { Some(read + 1) } else { in_memory }
+}
