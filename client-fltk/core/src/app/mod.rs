@@ -12,3 +12,4 @@ pub mod settings;
 pub mod composer;
 pub mod sidebar;
 pub mod chat;
+pub mod panel;

@@ -1,0 +1,168 @@
+//! What the panel shows: a header, a few fields, a status, and rows. `P` is what a press on a row yields.
+
+use std::ops::Range;
+
+use crate::app::describe::Avatar;
+use crate::app::files::Card;
+use crate::model::Text;
+use crate::qr::QrCode;
+
+/// Fields that a form has at most.
+pub const FIELDS_MAX: usize = 3;
+
+/// Description of the page on top.
+#[derive(Debug)]
+pub struct Form<P> {
+    /// Id of the page, which its inputs name. When it changes, a view resets its scroll position and its cursor.
+    pub id: u64,
+    /// Text of the header.
+    pub title: String,
+    /// Name of the conversation that the page belongs to, for a view in which the panel covers it.
+    pub room: Option<String>,
+    /// True if Back leads to another page.
+    pub is_nested: bool,
+    /// Fields at the top, which do not scroll.
+    pub fields: Vec<FormField>,
+    /// True if Enter in a field submits the form. Otherwise it moves focus to the rows.
+    pub submits: bool,
+    /// Result of the last action, shown below the fields.
+    pub status: Option<Status>,
+    /// Rows below that.
+    pub rows: Vec<Row<P>>,
+}
+
+/// What a text field is for. It decides the on-screen keyboard, and tells the fields of one form apart.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Field {
+    /// Name of a room, a bot or a person.
+    Name,
+    /// User name of an account.
+    Username,
+    /// Topic of a room.
+    Topic,
+    /// The user's status line.
+    Status,
+    /// Search text for the list.
+    Filter,
+    /// Text of a message.
+    Message,
+    /// Number of uses of an invitation.
+    Uses,
+    /// Validity of an invitation, or a period of the policy.
+    Days,
+    /// Reason for a report.
+    Reason,
+    /// The user's own password, which views conceal.
+    Password,
+    /// Day to jump to.
+    Date,
+    /// Beginning of the quiet hours.
+    Start,
+    /// Their end.
+    End,
+}
+
+/// Single-line text field.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FormField {
+    /// What it is for.
+    pub field: Field,
+    /// Text above the field; empty for a search.
+    pub label: &'static str,
+    /// Text in the field while it is empty.
+    pub hint: &'static str,
+    /// Text that was entered.
+    pub value: String,
+}
+
+impl FormField {
+    pub(super) fn new(field: Field, label: &'static str, value: impl Into<String>) -> Self {
+        Self { field, label, hint: "", value: value.into() }
+    }
+
+    pub(super) fn search(hint: &'static str, value: &str) -> Self {
+        Self::new(Field::Filter, "", value).with_hint(hint)
+    }
+
+    pub(super) fn with_hint(self, hint: &'static str) -> Self {
+        Self { hint, ..self }
+    }
+}
+
+/// Result of the last action.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Status {
+    /// One or two sentences.
+    pub text: String,
+    /// True if the action has failed.
+    pub is_error: bool,
+    /// Field that the error is about.
+    pub field: Option<Field>,
+}
+
+impl Status {
+    pub(super) fn info(text: impl Into<String>) -> Self {
+        Self { text: text.into(), is_error: false, field: None }
+    }
+
+    /// An error of the whole form.
+    pub fn error(text: impl Into<String>) -> Self {
+        Self { text: text.into(), is_error: true, field: None }
+    }
+
+    pub(super) fn error_in(field: Field, text: impl Into<String>) -> Self {
+        Self { field: Some(field), ..Self::error(text) }
+    }
+}
+
+/// Row of a form.
+#[derive(Debug)]
+pub struct Row<P> {
+    /// How the row is drawn.
+    pub kind: RowKind,
+    /// Main text.
+    pub label: String,
+    /// Smaller text below it, which may be empty.
+    pub detail: String,
+    /// What follows when the row is chosen; `None` if it cannot be.
+    pub press: Option<P>,
+}
+
+/// Kind of a [`Row`].
+#[derive(Debug, Clone, PartialEq)]
+#[expect(missing_docs, reason = "each variant describes its fields")]
+pub enum RowKind {
+    /// Heading of the rows below it.
+    Heading,
+    /// Paragraph, which is dimmed unless it needs the user's attention.
+    Text { is_dim: bool },
+    /// Setting that is on (true) or off.
+    Switch(bool),
+    /// Action, drawn as text.
+    Link { is_danger: bool },
+    /// Main action of the page.
+    Button { is_danger: bool },
+    /// Button that declines the main action.
+    Cancel,
+    /// Person or room, with a word at its right end: a role, or what choosing it does.
+    Entry { avatar: Avatar, tag: &'static str, is_tag_action: bool },
+    /// Line of a list or a menu, with a value at its right end, which may need the user's attention. It takes keyboard
+    /// focus even if it cannot be chosen, so that a long list can be read.
+    Item { tag: String, is_alert: bool },
+    /// One of several options, which is the current one (true) or not.
+    Choice(bool),
+    /// Paragraph that warns.
+    Warning,
+    /// Text in a box, such as a link or a message. The label only names it for screen readers.
+    Quote(Text),
+    /// QR code, which is always dark on white.
+    Qr(QrCode),
+    /// Large avatar, with the label and the detail below it.
+    Portrait(Avatar),
+    /// Attachment. A view loads its preview as for the timeline.
+    File(Box<Card>),
+    /// Cell of a grid with this emoji, whose label is its name. Consecutive cells share their lines.
+    Emoji(String),
+    /// Message that a search has found: a part of its text, and the bytes of that which match. The label is above it.
+    Hit { text: Text, matches: Vec<Range<usize>> },
+}

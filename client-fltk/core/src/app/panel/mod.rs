@@ -1,0 +1,6 @@
+//! The panel: a stack of pages beside or in place of the conversation.
+
+mod common;
+mod form;
+mod page;
+mod writer;
