@@ -3,4 +3,5 @@
 mod common;
 mod form;
 mod page;
+mod screens;
 mod writer;

@@ -1,0 +1,22 @@
+//! Formatting and keyboard shortcuts.
+
+use crate::app::context::Context;
+use crate::app::panel::page::{Content, Page, Row};
+use crate::app::strings;
+
+pub(in crate::app::panel) struct Help;
+
+impl Page for Help {
+    fn title(&self, _: Context<'_>) -> String {
+        strings::HELP.to_owned()
+    }
+
+    fn describe(&self, _: Context<'_>) -> Content {
+        let mut rows = Vec::new();
+        for (title, items) in strings::HELP_SECTIONS {
+            rows.push(Row::heading(title));
+            rows.extend(items.iter().map(|&(label, keys)| Row::text(label).tagged(keys, false)));
+        }
+        Content::rows(rows)
+    }
+}

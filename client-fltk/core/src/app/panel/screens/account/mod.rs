@@ -1,0 +1,11 @@
+//! The pages that the settings lead to: the user's profile, notifications and login.
+
+mod help;
+mod notifications;
+mod profile;
+mod security;
+
+pub(super) use help::Help;
+pub(super) use notifications::{LockedPhone, Notifications, QuietHours};
+pub(super) use profile::Profile;
+pub(super) use security::{LinkDevice, RecoveryCodes, ResetWarning, TwoFactor};

@@ -1,0 +1,129 @@
+//! The pages about the user's login.
+
+use wire::v2::Code;
+use wire::v2::request::Method;
+
+use crate::app::base::{Action, Destination, Intent, Output, Reply, Request, Tab};
+use crate::app::context::Context;
+use crate::app::panel::form::RowKind;
+use crate::app::panel::page::{Content, Event, Page, Row};
+use crate::app::strings;
+use crate::command::{Answer, Command, Failure};
+use crate::model::{self, Text};
+use crate::qr::QrCode;
+
+/// Whether the account has a second factor.
+pub(in crate::app::panel) struct TwoFactor;
+
+impl Page for TwoFactor {
+    fn title(&self, _: Context<'_>) -> String {
+        strings::TWO_FACTOR.to_owned()
+    }
+
+    fn describe(&self, cx: Context<'_>) -> Content {
+        let turn = |label, is_on| Row::button(label, Action::Reauthenticate(Intent::TwoFactor(is_on)));
+        Content::rows(match cx.cache.security() {
+            None => vec![Row::text(cx.cache.security.placeholder())],
+            Some(_) if cx.method() == Method::Provider => vec![Row::text(strings::TWO_FACTOR_AT_PROVIDER)],
+            Some(own) if own.second_factor => {
+                vec![Row::text(strings::two_factor_is_on(&own.count)), turn(strings::TURN_OFF, false)]
+            }
+            Some(_) => vec![Row::text(strings::TWO_FACTOR_ABOUT), turn(strings::TURN_ON, true)],
+        })
+    }
+}
+
+/// New recovery codes, one in each line.
+pub(in crate::app::panel) struct RecoveryCodes(pub(in crate::app::panel) Text);
+
+impl Page for RecoveryCodes {
+    fn title(&self, _: Context<'_>) -> String {
+        strings::RECOVERY_CODES.to_owned()
+    }
+
+    fn describe(&self, _: Context<'_>) -> Content {
+        Content::rows(vec![
+            Row::text(strings::RECOVERY_CODES_ABOUT),
+            Row::quote(&self.0, strings::RECOVERY_CODES),
+            Row::button(strings::COPY_CODES, Action::Copy(self.0.clone())),
+        ])
+    }
+}
+
+/// A new link that logs another device in.
+#[derive(Default)]
+pub(in crate::app::panel) struct LinkDevice {
+    request: Request,
+    /// The link or why there is none, once a server has answered.
+    link: Option<Result<LoginLink, String>>,
+}
+
+struct LoginLink {
+    text: Text,
+    qr: Option<QrCode>,
+}
+
+impl Page for LinkDevice {
+    fn title(&self, _: Context<'_>) -> String {
+        strings::LINK_A_DEVICE.to_owned()
+    }
+
+    fn describe(&self, _: Context<'_>) -> Content {
+        let link = match &self.link {
+            None => return Content::rows(vec![Row::text(strings::LOADING)]),
+            Some(Err(why)) => {
+                return Content::rows(vec![Row::warning(why), Row::link(strings::TRY_AGAIN, Event::Reload)]);
+            }
+            Some(Ok(link)) => link,
+        };
+        let mut rows = vec![Row::text(strings::LINK_A_DEVICE_ABOUT)];
+        rows.extend(link.qr.clone().map(|code| Row::new(RowKind::Qr(code), strings::LOGIN_LINK_QR)));
+        rows.push(Row::quote(&link.text, strings::LOGIN_LINK));
+        rows.push(Row::button(strings::COPY_LINK, Action::Copy(link.text.clone())));
+        Content::rows(rows)
+    }
+
+    fn load(&mut self, _: Context<'_>, out: &mut Output) -> Option<Event> {
+        if !self.request.is_waiting() && !matches!(self.link, Some(Ok(_))) {
+            self.link = None;
+            self.request.ask(Command::LoginLink, out);
+        }
+        None
+    }
+
+    fn handle_reply(&mut self, reply: &mut Reply, cx: Context<'_>, _: &mut Output) -> Option<Event> {
+        match self.request.claim(reply)? {
+            Ok(Answer::Challenge(made)) => {
+                let text = cx.model.share_link(&made.secret.parse().ok()?).to_string();
+                self.link = Some(Ok(LoginLink { qr: QrCode::of(&text), text: text.into() }));
+            }
+            Err(Failure::Refused(refusal)) if refusal.code == Code::PasswordNeeded => {
+                return Some(Event::Leave(vec![Action::Reauthenticate(Intent::Link)]));
+            }
+            Err(failure) => self.link = Some(Err(strings::failure(&failure))),
+            Ok(_) => {}
+        }
+        None
+    }
+}
+
+/// The warning that the user's password was reset with a link.
+pub(in crate::app::panel) struct ResetWarning {
+    /// Time of the reset, in Unix milliseconds.
+    pub(in crate::app::panel) time_ms: u64,
+}
+
+impl Page for ResetWarning {
+    fn title(&self, _: Context<'_>) -> String {
+        strings::YOUR_PASSWORD_WAS_RESET.to_owned()
+    }
+
+    fn describe(&self, _: Context<'_>) -> Content {
+        Content::rows(vec![
+            Row::warning(model::reset_warning(&strings::day_and_time(self.time_ms))),
+            Row::text(strings::RESET_WARNING_ABOUT),
+            Row::link(strings::CHANGE_PASSWORD_IN_SETTINGS, Action::Go(Destination::Tab(Tab::Settings))),
+            Row::back(strings::THAT_WAS_ME),
+        ])
+    }
+}

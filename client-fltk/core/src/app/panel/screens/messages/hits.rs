@@ -1,0 +1,198 @@
+//! The messages that a search has found, for the pages that list them.
+
+use wire::limits::SEARCH_HITS_MAX;
+use wire::search::Query;
+use wire::v2::Request;
+use wire::v2::event::OwnedEdited;
+
+use crate::app::base::{Action, Destination, Output, Reply, Requests, list_failure};
+use crate::app::context::Context;
+use crate::app::panel::common::list_rows;
+use crate::app::panel::form::{RowKind, Status};
+use crate::app::panel::page::{Press, Row};
+use crate::app::strings;
+use crate::command::{Answer, Command, MessageSearch};
+use crate::format::Formatted;
+use crate::model::{Delta, Message, Model, Revision, Text};
+
+/// Bytes of a hit that are shown before its first match, and in all.
+const LEAD_BYTES: usize = 40;
+const SNIPPET_BYTES: usize = 160;
+
+/// Bytes of a message that a list without search words shows.
+const LISTED_BYTES: usize = 600;
+
+/// One search, and its results so far.
+#[derive(Default)]
+pub(super) struct Hits {
+    search: MessageSearch,
+    /// The words of `search`.
+    query: Query,
+    items: Vec<Hit>,
+    /// Where the search continues; 0 after its last part.
+    before: u64,
+    /// Percentage of the node's index that is missing.
+    pub(super) indexing: u64,
+    /// True if only the messages on this device were searched.
+    is_local: bool,
+    failure: Option<String>,
+    /// The request in flight, with whether it is for the first part.
+    request: Requests<bool>,
+}
+
+pub(super) struct Hit {
+    pub(super) conversation: u64,
+    /// The message, whose text is cut to what is shown.
+    pub(super) message: Message,
+}
+
+impl Hits {
+    /// Begins a search. Earlier hits stay until the reply if they match it too, so that the list does not flicker.
+    pub(super) fn start(&mut self, search: MessageSearch, out: &mut Output) {
+        let query = Query::parse(&search.pattern);
+        let has_same_filters = MessageSearch { pattern: search.pattern.clone(), ..self.search.clone() } == search;
+        let is_same = has_same_filters && query == self.query;
+        let mut items = std::mem::take(&mut self.items);
+        items.retain(|hit| is_same || (has_same_filters && query.matches(&hit.message.text)));
+        *self = Self { search, query, items, ..Self::default() };
+        self.ask(true, out);
+    }
+
+    pub(super) fn load_more(&mut self, out: &mut Output) {
+        if self.before != 0 && !self.is_loading() {
+            self.ask(false, out);
+        }
+    }
+
+    fn ask(&mut self, is_first: bool, out: &mut Output) {
+        let part = MessageSearch { before: self.before, ..self.search.clone() };
+        self.request.replace(Command::read(Request::Search(part.wire())), is_first, out);
+    }
+
+    pub(super) fn is_loading(&self) -> bool {
+        self.request.is_waiting()
+    }
+
+    /// Whether a connection would bring more than there is.
+    pub(super) fn is_incomplete(&self) -> bool {
+        self.failure.is_some() || self.is_local
+    }
+
+    pub(super) fn status(&self) -> Option<Status> {
+        self.is_local.then(|| Status::info(strings::FOUND_LOCALLY))
+    }
+
+    pub(super) fn all(&self) -> &[Hit] {
+        &self.items
+    }
+
+    /// The hits that the user has not lost sight of since they were found.
+    pub(super) fn visible<'a>(&'a self, model: &'a Model) -> impl Iterator<Item = &'a Hit> {
+        self.items.iter().filter(|Hit { conversation, message }| {
+            let Some(found) = model.conversations.get(conversation) else { return false };
+            let is_deleted = found.messages.get(&message.number).is_some_and(|held| held.deleted);
+            message.number > found.cleared
+                && !found.is_left()
+                && !is_deleted
+                && !model.is_collapsed(*conversation, message)
+        })
+    }
+
+    /// The row that jumps to a hit. It may name the conversation.
+    pub(super) fn entry(&self, hit: &Hit, names_conversation: bool, cx: Context<'_>) -> Row {
+        let Hit { conversation, ref message } = *hit;
+        let sender = cx.model.name(message.sender);
+        let place = Some(cx.model.title(conversation)).filter(|title| names_conversation && *title != sender);
+        let time = format!("{}, {}", strings::day(message.time_ms, cx.now_ms), strings::clock(message.time_ms));
+        let kind = RowKind::Hit { matches: self.query.hits(&message.text), text: message.text.clone() };
+        let jump = Action::Go(Destination::Message { conversation, number: message.number });
+        Row::new(kind, strings::dotted([&*sender, &place.unwrap_or_default(), &time])).on(jump)
+    }
+
+    /// Completes the rows of the hits with the state of the search. `more` fetches its next part.
+    pub(super) fn rows(&self, entries: impl IntoIterator<Item = Row>, more: Press, if_empty: &str) -> Vec<Row> {
+        list_rows(entries, self.is_loading(), self.failure.as_deref(), (self.before != 0).then_some(more), if_empty)
+    }
+
+    pub(super) fn handle_reply(&mut self, reply: &mut Reply, out: &mut Output) {
+        let Some((is_first, outcome)) = self.request.claim(reply) else { return };
+        if is_first {
+            self.items.clear();
+        }
+        let (hits, before, indexing, is_local) = match outcome {
+            Ok(Answer::Found { hits, before, indexing, is_local, .. }) => (hits, before, indexing, is_local),
+            Ok(_) => return,
+            Err(failure) => {
+                self.failure = Some(list_failure(&failure));
+                return;
+            }
+        };
+        // The node has stopped to let others in, and not because the page is full.
+        let was_interrupted = hits.len() < SEARCH_HITS_MAX / 5;
+        for (conversation, message) in hits {
+            let text = shown_text(&self.query, &message.text).into();
+            self.items.push(Hit { conversation, message: Message { text, ..message } });
+        }
+        self.before = before;
+        self.indexing = indexing;
+        self.is_local = is_local;
+        if was_interrupted && self.items.len() < SEARCH_HITS_MAX {
+            self.load_more(out);
+        }
+    }
+
+    /// Keeps the hits from showing a text that was deleted or edited since.
+    pub(super) fn handle_changes(&mut self, deltas: &[Delta]) {
+        for delta in deltas {
+            let (conversation, number, new_text) = match delta {
+                Delta::Deleted { conversation, number } => (conversation, number, None),
+                Delta::Revised {
+                    conversation,
+                    revision:
+                        Revision::Edited(OwnedEdited { number, text, .. })
+                        | Revision::Current(Message { number, text: Text(text), .. }),
+                } => (conversation, number, Some(text)),
+                _ => continue,
+            };
+            let is_changed = |hit: &Hit| hit.conversation == *conversation && hit.message.number == *number;
+            match (self.items.iter().position(is_changed), new_text) {
+                (Some(index), Some(text)) => self.items[index].message.text = shown_text(&self.query, text).into(),
+                (Some(index), None) => _ = self.items.remove(index),
+                (None, _) => {}
+            }
+        }
+    }
+}
+
+/// What a list shows of a message.
+fn shown_text(query: &Query, source: &str) -> String {
+    if *query != Query::default() {
+        return snippet(query, source);
+    }
+    let text = Formatted::parse(&strings::with_files_described(source)).text;
+    let end = text.floor_char_boundary(LISTED_BYTES);
+    let words = Vec::from_iter(text[..end].split_whitespace()).join(" ").replace(crate::sanitize::is_direction, "");
+    if end < text.len() { words + "…" } else { words }
+}
+
+/// The part of a text around its first match, on one line. It has no marks, unless the match needs them.
+fn snippet(query: &Query, source: &str) -> String {
+    let shown = Formatted::parse(source).text;
+    let text = if query.matches(&shown) { &shown } else { source };
+    // Finding positions is slower than matching. So a long text is searched in pieces.
+    let bound = |at: usize| text.floor_char_boundary(at);
+    let piece = |start: usize| (bound(start), &text[bound(start)..bound(start + 3 * SNIPPET_BYTES)]);
+    let mut pieces =
+        (0..text.len()).step_by(2 * SNIPPET_BYTES).map(piece).filter(|(_, piece)| query.has_any_term(piece));
+    let first = pieces.find_map(|(start, piece)| Some(start + query.hits(piece).first()?.start)).unwrap_or(0);
+    // An attachment is shown from the start of its line, where its extension cannot be cut off.
+    let line = &text[text[..first].rfind('\n').map_or(0, |end| end + 1)..];
+    if line.starts_with("[file: ") && line.lines().next().is_some_and(|line| line.ends_with("B]")) {
+        return strings::one_line(&crate::files::with_extensions_first(line));
+    }
+    let lead = bound(first.saturating_sub(LEAD_BYTES));
+    let start = if lead == 0 { 0 } else { text[lead..first].find(' ').map_or(lead, |space| lead + space + 1) };
+    let end = bound(start + SNIPPET_BYTES);
+    let dots = |is_cut| if is_cut { "…" } else { "" };
+    format!("{}{}{}", dots(start > 0), strings::one_line(&text[start..end]), dots(end < text.len()))
+}

@@ -1,0 +1,163 @@
+//! The pages that list messages: pins, files, replies, mentions, and a room before joining it.
+
+use wire::v2::item::is_mentioned;
+
+use super::hits::{Hit, Hits};
+use crate::app::base::{Action, Compose, List, Output, Reply};
+use crate::app::context::Context;
+use crate::app::describe::messages::{self, Quote};
+use crate::app::describe::{Avatar, rooms};
+use crate::app::panel::common::{Arrival, Opening};
+use crate::app::panel::form::RowKind;
+use crate::app::panel::page::{Content, Event, Page, Press, Row, Update};
+use crate::app::strings;
+use crate::command::{Command, ListedRoom, MessageSearch};
+use crate::model::{Attachment, Delta, MessageSource, Model, Revision, Role};
+
+pub(in crate::app::panel) struct MessageList {
+    list: List,
+    /// The open conversation, or 0 if there is none. Only some lists are about it.
+    conversation: u64,
+    hits: Hits,
+}
+
+pub(in crate::app::panel) struct LoadMore;
+
+impl MessageList {
+    pub(in crate::app::panel) fn new(list: List, open: Option<u64>) -> Self {
+        Self { list, conversation: open.unwrap_or(0), hits: Hits::default() }
+    }
+
+    fn search(&self) -> MessageSearch {
+        let here = MessageSearch { conversation: self.conversation, ..MessageSearch::default() };
+        match self.list {
+            List::Pinned => MessageSearch { pinned: true, ..here },
+            List::Files => MessageSearch { has_file: true, ..here },
+            List::Replies(reply_to) => MessageSearch { reply_to, ..here },
+            List::Mentions => MessageSearch { mentioned: true, conversation: 0, ..here },
+            List::Preview(ref room) => MessageSearch { unjoined: true, conversation: room.conversation, ..here },
+        }
+    }
+
+    fn with_state(&self, entries: impl IntoIterator<Item = Row>, if_empty: &str) -> Vec<Row> {
+        self.hits.rows(entries, Self::press(LoadMore), if_empty)
+    }
+
+    fn entries<'a>(&'a self, cx: Context<'a>) -> impl Iterator<Item = Row> + 'a {
+        self.hits.visible(cx.model).map(move |hit| self.hits.entry(hit, self.list == List::Mentions, cx))
+    }
+
+    fn file_rows(&self, cx: Context<'_>) -> Vec<Row> {
+        let mut rows = Vec::new();
+        for hit in self.hits.visible(cx.model).filter(|hit| !cx.model.is_blocked(hit.message.sender)) {
+            rows.push(Row::heading(self.hits.entry(hit, false, cx).label));
+            rows.extend(hit.message.files().iter().map(|file| Row::file(file, cx)));
+        }
+        self.with_state(rows, strings::NO_FILES)
+    }
+
+    /// The original, and below it the replies, oldest first.
+    fn reply_rows(&self, number: u64, cx: Context<'_>) -> Vec<Row> {
+        let mut rows = Vec::new();
+        if let Some(original) = Quote::of(cx.model, self.conversation, number) {
+            rows.extend(original.sender.map(Row::heading));
+            rows.push(Row::quote(&original.text, ""));
+        }
+        rows.extend(self.with_state(self.entries(cx), strings::NO_REPLIES).into_iter().rev());
+        if rooms::may_write(cx.model, self.conversation)
+            && messages::find(cx.model, self.conversation, number).is_some()
+        {
+            rows.push(Row::button(strings::REPLY, Action::Compose(Compose::Reply(number))));
+        }
+        rows
+    }
+
+    fn preview_rows(&self, room: &ListedRoom, cx: Context<'_>) -> Vec<Row> {
+        let portrait = Row::new(RowKind::Portrait(Avatar::of_room(&room.settings, false)), &*room.settings.name);
+        let join = Command::set_role(room.conversation, Vec::new(), Role::Member);
+        let opening = Opening::new(strings::JOINING, join, Arrival::Joined(vec![room.conversation]));
+        let mut rows = vec![
+            portrait.with_detail(rooms::summary(&room.settings)),
+            Row::button(strings::JOIN, Press::push(opening)),
+            Row::heading(strings::LATEST_MESSAGES),
+        ];
+        let shown = self.hits.all().iter().filter(|hit| !cx.model.is_blocked(hit.message.sender));
+        let entries = shown.map(|hit| Row { press: None, ..self.hits.entry(hit, false, cx) });
+        let if_empty = if room.settings.history { strings::NO_MESSAGES_YET } else { strings::HISTORY_NOT_SHARED };
+        rows.extend(self.with_state(entries, if_empty).into_iter().rev());
+        rows
+    }
+
+    /// Whether a change adds a message to the list, or unpins one of them.
+    fn is_outdated_by(&self, delta: &Delta, model: &Model) -> bool {
+        let is_listed = |number| self.hits.all().iter().any(|hit| hit.message.number == number);
+        match (&self.list, delta) {
+            (&List::Replies(number), Delta::Revised { conversation, revision: Revision::Annotated(annotated) }) => {
+                *conversation == self.conversation && annotated.number == number
+            }
+            (List::Pinned, Delta::Revised { conversation, revision: Revision::Annotated(annotated) }) => {
+                *conversation == self.conversation && annotated.pinned != is_listed(annotated.number)
+            }
+            (List::Files, Delta::Message { conversation, message, source: MessageSource::Stream }) => {
+                *conversation == self.conversation && !message.files().is_empty()
+            }
+            (List::Mentions, Delta::Message { message, source: MessageSource::Stream, .. }) => {
+                is_mentioned(&message.details().references.mentions, model.me())
+            }
+            _ => false,
+        }
+    }
+}
+
+impl Page for MessageList {
+    fn title(&self, _: Context<'_>) -> String {
+        let title = match &self.list {
+            List::Pinned => strings::PINNED_MESSAGES,
+            List::Files => strings::FILES,
+            List::Replies(_) => strings::REPLIES,
+            List::Mentions => strings::MENTIONS,
+            List::Preview(room) => &room.settings.name,
+        };
+        title.to_owned()
+    }
+
+    fn describe(&self, cx: Context<'_>) -> Content {
+        let rows = match &self.list {
+            List::Pinned => self.with_state(self.entries(cx), strings::NO_PINNED_MESSAGES),
+            List::Mentions => self.with_state(self.entries(cx), strings::NO_MENTIONS),
+            List::Files => self.file_rows(cx),
+            List::Replies(number) => self.reply_rows(*number, cx),
+            List::Preview(room) => self.preview_rows(room, cx),
+        };
+        Content { status: self.hits.status(), ..Content::rows(rows) }
+    }
+
+    fn load(&mut self, _: Context<'_>, out: &mut Output) -> Option<Event> {
+        self.hits.start(self.search(), out);
+        None
+    }
+
+    fn handle_reply(&mut self, reply: &mut Reply, _: Context<'_>, out: &mut Output) -> Option<Event> {
+        self.hits.handle_reply(reply, out);
+        None
+    }
+
+    fn handle_changes(&mut self, deltas: &[Delta], cx: Context<'_>, _: &mut Output) -> Option<Event> {
+        self.hits.handle_changes(deltas);
+        deltas.iter().any(|delta| self.is_outdated_by(delta, cx.model)).then_some(Event::Reload)
+    }
+
+    fn attachments(&self, model: &Model) -> Vec<&Attachment> {
+        let is_shown = |hit: &&Hit| self.list == List::Files && !model.is_blocked(hit.message.sender);
+        self.hits.all().iter().filter(is_shown).flat_map(|hit| hit.message.files()).collect()
+    }
+}
+
+impl Update for MessageList {
+    type Input = LoadMore;
+
+    fn update(&mut self, LoadMore: LoadMore, _: Context<'_>, out: &mut Output) -> Option<Event> {
+        self.hits.load_more(out);
+        None
+    }
+}

@@ -1,0 +1,121 @@
+//! The search for messages.
+
+use wire::limits::PEOPLE_PER_REPLY_MAX;
+
+use super::filters::{self, Invalid};
+use super::hits::Hits;
+use crate::app::base::{Action, CacheUpdate, Destination, Output, Reply, Request, Scope};
+use crate::app::context::Context;
+use crate::app::panel::form::{Field, FormField, Status};
+use crate::app::panel::page::{Content, Event, Page, Row, Update};
+use crate::app::strings;
+use crate::command::{Answer, Command, MessageSearch};
+use crate::model::{Delta, Model, Person};
+
+pub(in crate::app::panel) struct Search {
+    /// The conversation to which the search is limited.
+    here: Option<u64>,
+    text: String,
+    /// `None` while the text is no search.
+    hits: Option<Hits>,
+    /// The request for the person whom `from:` names.
+    sender_lookup: Request,
+}
+
+pub(in crate::app::panel) struct LoadMore;
+
+impl Search {
+    pub(in crate::app::panel) fn new(scope: Scope, open: Option<u64>, text: &str) -> Self {
+        let here = open.filter(|_| scope == Scope::Here);
+        Self { here, text: text.to_owned(), hits: None, sender_lookup: Request::default() }
+    }
+
+    /// Searches for the text. `looked_up` are the people whom a server has found for `from:`, if one was asked.
+    fn search(&mut self, looked_up: Option<&[Person]>, model: &Model, out: &mut Output) -> Option<Event> {
+        self.sender_lookup = Request::default();
+        let previous = self.hits.take();
+        match filters::parse(&self.text, looked_up.unwrap_or_default(), model) {
+            Ok(search) if search == MessageSearch::default() => {}
+            Ok(search) => {
+                let conversation = self.here.filter(|_| search.conversation == 0).unwrap_or(search.conversation);
+                self.hits.insert(previous.unwrap_or_default()).start(MessageSearch { conversation, ..search }, out);
+            }
+            Err(Invalid::Sender(name)) if looked_up.is_some() => {
+                return Some(Status::info(strings::unknown_sender(&name)).into());
+            }
+            Err(Invalid::Sender(name)) => {
+                self.sender_lookup.ask(Command::find_people(&(name + "*"), 0, PEOPLE_PER_REPLY_MAX as u64), out);
+            }
+            Err(Invalid::Filter(why)) => return Some(Status::info(why).into()),
+        }
+        None
+    }
+}
+
+impl Page for Search {
+    fn title(&self, _: Context<'_>) -> String {
+        if self.here.is_some() { strings::SEARCH_HERE_TITLE } else { strings::SEARCH_MESSAGES }.to_owned()
+    }
+
+    fn describe(&self, cx: Context<'_>) -> Content {
+        let mut rows = Vec::new();
+        match &self.hits {
+            Some(hits) => {
+                if hits.indexing > 0 {
+                    rows.push(Row::text(strings::indexing(&hits.indexing)));
+                }
+                let entries = hits.visible(cx.model).map(|hit| hits.entry(hit, self.here.is_none(), cx));
+                rows.extend(hits.rows(entries, Self::press(LoadMore), strings::NO_MESSAGES_FOUND));
+            }
+            None if self.sender_lookup.is_waiting() => rows.push(Row::text(strings::LOADING)),
+            None => rows.push(Row::text(strings::SEARCH_ABOUT)),
+        }
+        // Until the hits have come, this would be the row that Enter chooses.
+        let is_loading = self.sender_lookup.is_waiting() || self.hits.as_ref().is_some_and(Hits::is_loading);
+        if self.here.is_some() && !is_loading {
+            let everywhere = Destination::SearchMessages(self.text.as_str().into());
+            rows.push(Row::link(strings::SEARCH_EVERYWHERE, Action::Go(everywhere)));
+        }
+        let content = Content::searchable(FormField::search(strings::SEARCH_HINT, &self.text), rows);
+        Content { status: self.hits.as_ref().and_then(Hits::status), ..content }
+    }
+
+    fn load(&mut self, cx: Context<'_>, out: &mut Output) -> Option<Event> {
+        // A search that has its results would lose its later pages.
+        if self.hits.as_ref().is_some_and(|hits| !hits.is_incomplete()) {
+            return None;
+        }
+        self.search(None, cx.model, out)
+    }
+
+    fn type_text(&mut self, _: Field, text: String, cx: Context<'_>, out: &mut Output) -> Option<Event> {
+        out.act(Action::Cache(CacheUpdate::Searched(text.as_str().into())));
+        self.text = text;
+        self.search(None, cx.model, out)
+    }
+
+    fn handle_reply(&mut self, reply: &mut Reply, cx: Context<'_>, out: &mut Output) -> Option<Event> {
+        if let Some(hits) = &mut self.hits {
+            hits.handle_reply(reply, out);
+        }
+        match self.sender_lookup.claim(reply)? {
+            Ok(Answer::People { people, .. }) => self.search(Some(&people), cx.model, out),
+            Ok(_) => None,
+            Err(failure) => Some(Status::error(strings::failure(&failure)).into()),
+        }
+    }
+
+    fn handle_changes(&mut self, deltas: &[Delta], _: Context<'_>, _: &mut Output) -> Option<Event> {
+        self.hits.as_mut()?.handle_changes(deltas);
+        None
+    }
+}
+
+impl Update for Search {
+    type Input = LoadMore;
+
+    fn update(&mut self, LoadMore: LoadMore, _: Context<'_>, out: &mut Output) -> Option<Event> {
+        self.hits.as_mut()?.load_more(out);
+        None
+    }
+}

@@ -1,0 +1,6 @@
+//! The pages of the panel, by subject.
+
+mod account;
+mod links;
+mod messages;
+mod people;
