@@ -4,3 +4,5 @@ mod account;
 mod links;
 mod messages;
 mod people;
+mod admin;
+mod rooms;

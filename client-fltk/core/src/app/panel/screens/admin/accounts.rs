@@ -1,0 +1,309 @@
+//! The pages about accounts and bots.
+
+use wire::v2::{Request, request};
+
+use super::super::people::remove_profile_link;
+use crate::admin::{AccountInfo, AdminAct};
+use crate::app::base::{Output, Screen};
+use crate::app::context::Context;
+use crate::app::panel::common::{Confirm, Grant, Listing, PAGE};
+use crate::app::panel::form::{Field, FormField, Status};
+use crate::app::panel::page::{Content, Event, List, Page, Press, Row, Unsaved, Write};
+use crate::app::strings;
+use crate::command::Command;
+use crate::model::{Model, Person};
+
+/// The pages that a change to an account closes: its confirmation, and the account, whose details are then outdated.
+const CONFIRMATION_AND_ACCOUNT: usize = 2;
+
+fn entry(account: &AccountInfo, model: &Model) -> Row {
+    let tag = match () {
+        () if account.suspended => strings::SUSPENDED,
+        () if account.admin => strings::ADMINISTRATOR,
+        () => "",
+    };
+    Row::person(model, &account.person, tag)
+}
+
+/// The search for accounts.
+pub(super) struct Accounts {
+    accounts: Listing<AccountInfo>,
+}
+
+impl Accounts {
+    pub(super) fn new() -> Self {
+        let accounts = Listing::new(|pattern, held| {
+            Command::read(Request::Accounts(request::Users { pattern, skip: held.len() as u64, limit: PAGE }))
+        });
+        Self { accounts }
+    }
+}
+
+impl Page for Accounts {
+    fn title(&self, _: Context<'_>) -> String {
+        strings::PEOPLE.to_owned()
+    }
+
+    fn describe(&self, cx: Context<'_>) -> Content {
+        let mut rows = Vec::new();
+        if self.accounts.filter().is_empty() {
+            rows.push(Row::link(strings::INVITE_PEOPLE, Screen::NewInvitation));
+            rows.push(Row::link(strings::ADD_A_BOT, Press::push(NewBot { username: String::new() })));
+            rows.push(Row::heading(strings::ACCOUNTS));
+        }
+        let entries = self.accounts.items().iter().map(|it| entry(it, cx.model).on(Press::push(Account(it.clone()))));
+        rows.extend(self.accounts.rows(entries, strings::NO_SUCH_PERSON));
+        Content::searchable(self.accounts.search_field(strings::SEARCH_ACCOUNTS), rows)
+    }
+
+    fn list(&mut self) -> Option<&mut dyn List> {
+        Some(&mut self.accounts)
+    }
+}
+
+/// One account, with its actions.
+struct Account(AccountInfo);
+
+impl Account {
+    fn facts(&self) -> String {
+        let devices = match self.0.devices {
+            0 => strings::NO_DEVICES.to_owned(),
+            count => strings::logged_in_on(
+                &strings::count(count, strings::DEVICE_NOUN),
+                &strings::calendar_day(self.0.seen_ms),
+            ),
+        };
+        strings::account_facts(&strings::calendar_day(self.0.created_ms), &devices)
+    }
+
+    fn suspension_link(&self) -> Row {
+        let person = &self.0.person;
+        if !self.0.suspended {
+            return suspend(person, CONFIRMATION_AND_ACCOUNT).link(strings::SUSPEND_ITEM);
+        }
+        let question = strings::unsuspend_question(&handle(person));
+        let change = administer(AdminAct::Unsuspend, person, strings::DONE_UNSUSPENDED, CONFIRMATION_AND_ACCOUNT);
+        Confirm::new(strings::END_SUSPENSION_TITLE, question, strings::END_SUSPENSION, change)
+            .link(strings::END_SUSPENSION_ITEM)
+    }
+
+    fn step_down_link(&self) -> Row {
+        let change = administer(AdminAct::Demote, &self.0.person, strings::DONE_STEPPED_DOWN, CONFIRMATION_AND_ACCOUNT);
+        let confirm =
+            Confirm::new(strings::STEP_DOWN_TITLE, strings::ADMIN_STEP_DOWN_QUESTION, strings::STEP_DOWN, change);
+        confirm.dangerous().link(strings::STEP_DOWN_AS_ADMINISTRATOR_ITEM)
+    }
+
+    fn demote_link(&self) -> Row {
+        let person = &self.0.person;
+        let change = administer(AdminAct::Demote, person, strings::DONE_STEPPED_DOWN, CONFIRMATION_AND_ACCOUNT);
+        let question = strings::demote_question(&handle(person));
+        Confirm::new(format!("{}?", strings::DEMOTE), question, strings::DEMOTE, change)
+            .dangerous()
+            .link(strings::DEMOTE_ITEM)
+    }
+
+    fn promote_link(&self) -> Row {
+        let person = &self.0.person;
+        let change = administer(AdminAct::Promote, person, strings::DONE_PROMOTED, CONFIRMATION_AND_ACCOUNT);
+        let question = strings::promote_question(&handle(person));
+        let confirm =
+            Confirm::new(strings::promote_title(&person.nickname), question, strings::MAKE_ADMINISTRATOR, change);
+        confirm.link(strings::MAKE_ADMINISTRATOR_ITEM)
+    }
+
+    fn reset_link(&self) -> Row {
+        let person = self.0.person.clone();
+        let question = strings::reset_password_question(&handle(&person));
+        let confirm =
+            Confirm::new(strings::RESET_PASSWORD_TITLE, question, strings::CREATE_RESET_LINK, move |cx, out| {
+                let grant = Grant::reset(&person.username, cx.now_ms);
+                Some(grant.create(|code| Command::reset_link(code, person.user), CONFIRMATION_AND_ACCOUNT, cx, out))
+            });
+        confirm.link(strings::RESET_PASSWORD_ITEM)
+    }
+
+    fn replace_token_link(&self) -> Row {
+        let bot = self.0.person.clone();
+        let question = strings::replace_token_question(&handle(&bot));
+        let confirm = Confirm::new(strings::REPLACE_TOKEN_TITLE, question, strings::REPLACE_TOKEN, move |cx, out| {
+            let grant = Grant::Token { username: bot.username.clone() };
+            Some(grant.create(|token| Command::set_bot_token(bot.user, Some(token)), CONFIRMATION_AND_ACCOUNT, cx, out))
+        });
+        confirm.link(strings::REPLACE_TOKEN_ITEM)
+    }
+
+    fn revoke_token_link(&self) -> Row {
+        let bot = &self.0.person;
+        let change =
+            change(Command::set_bot_token(bot.user, None), bot, strings::DONE_NO_TOKEN, CONFIRMATION_AND_ACCOUNT);
+        let question = strings::revoke_token_question(&handle(bot));
+        Confirm::new(strings::REVOKE_TOKEN_TITLE, question, strings::REVOKE_TOKEN, change)
+            .dangerous()
+            .link(strings::REVOKE_TOKEN_ITEM)
+    }
+
+    fn deletion_links(&self) -> [Row; 2] {
+        let person = &self.0.person;
+        let webhooks = &self.0.webhooks;
+        let confirm = |act, question, button, done| {
+            let change = administer(act, person, done, CONFIRMATION_AND_ACCOUNT);
+            let lost_webhooks = (!webhooks.is_empty()).then(|| strings::webhooks_stop(&webhooks.join(", ")));
+            Confirm::new(strings::delete_account_title(&person.nickname), question, button, change)
+                .dangerous()
+                .with_warning(lost_webhooks)
+        };
+        let keeping_messages = strings::delete_account_question(&handle(person));
+        let with_messages = strings::erase_account_question(&handle(person));
+        [
+            confirm(AdminAct::DeleteAccount, keeping_messages, strings::DELETE_ACCOUNT, strings::DONE_DELETED)
+                .link(strings::DELETE_ACCOUNT_ITEM),
+            confirm(AdminAct::EraseAccount, with_messages, strings::DELETE_ACCOUNT_AND_MESSAGES, strings::DONE_ERASED)
+                .link(strings::DELETE_ACCOUNT_AND_MESSAGES_ITEM),
+        ]
+    }
+}
+
+impl Page for Account {
+    fn title(&self, _: Context<'_>) -> String {
+        self.0.person.nickname.clone()
+    }
+
+    fn describe(&self, cx: Context<'_>) -> Content {
+        let account = &self.0;
+        let mut rows = vec![entry(account, cx.model), Row::text(self.facts())];
+        rows.extend(remove_profile_link(&account.person, cx.model));
+        let rename = Row::link(strings::RENAME_ITEM, Press::push(Rename::of(&account.person)));
+        if account.person.user == cx.model.me() {
+            rows.extend([self.step_down_link(), rename]);
+        } else if account.admin {
+            rows.extend([Row::text(strings::OTHER_ADMINISTRATOR), self.demote_link(), self.suspension_link(), rename]);
+        } else {
+            match () {
+                () if account.suspended => rows.extend([self.suspension_link(), rename]),
+                () if account.person.bot => {
+                    rows.extend([self.replace_token_link(), self.revoke_token_link(), rename, self.suspension_link()]);
+                }
+                () => rows.extend([self.reset_link(), self.promote_link(), rename, self.suspension_link()]),
+            }
+            rows.extend(self.deletion_links());
+        }
+        Content::rows(rows)
+    }
+}
+
+/// How a question names an account. The user name is unique, which a display name is not.
+fn handle(person: &Person) -> String {
+    format!("@{}", person.username)
+}
+
+/// The change of a [`Confirm`] that sends a command about an account. `done` is the predicate that reports its success.
+fn change(
+    command: Command,
+    person: &Person,
+    done: &str,
+    closes: usize,
+) -> impl Fn(Context<'_>, &mut Output) -> Option<Event> + use<> {
+    let success = format!("{} {done}.", person.nickname);
+    move |_, _| Some(Write::admin(command.clone()).closing(closes).reporting(&success).into())
+}
+
+fn administer(
+    act: AdminAct,
+    person: &Person,
+    done: &str,
+    closes: usize,
+) -> impl Fn(Context<'_>, &mut Output) -> Option<Event> + use<> {
+    change(Command::administer(act, person.user), person, done, closes)
+}
+
+/// The question whether to suspend an account. Doing so closes so many pages.
+pub(super) fn suspend(person: &Person, closes: usize) -> Confirm {
+    let change = administer(AdminAct::Suspend, person, strings::DONE_SUSPENDED, closes);
+    let question = strings::suspend_question(&handle(person));
+    Confirm::new(strings::suspend_title(&person.nickname), question, strings::SUSPEND, change).dangerous()
+}
+
+/// The form for the names of an account.
+struct Rename {
+    old: Person,
+    username: String,
+    nickname: String,
+}
+
+impl Rename {
+    fn of(person: &Person) -> Self {
+        Self { old: person.clone(), username: person.username.clone(), nickname: person.nickname.clone() }
+    }
+}
+
+impl Page for Rename {
+    fn title(&self, _: Context<'_>) -> String {
+        strings::RENAME.to_owned()
+    }
+
+    fn describe(&self, _: Context<'_>) -> Content {
+        let fields = vec![
+            FormField::new(Field::Name, strings::DISPLAY_NAME, &self.nickname),
+            FormField::new(Field::Username, strings::USERNAME, &self.username),
+        ];
+        Content::form(fields, vec![Row::button(strings::SAVE, Press::Submit)])
+    }
+
+    fn type_text(&mut self, field: Field, text: String, _: Context<'_>, _: &mut Output) -> Option<Event> {
+        if field == Field::Username {
+            self.username = text;
+        } else {
+            self.nickname = text;
+        }
+        None
+    }
+
+    fn submit(&mut self, _: Option<Field>, _: Context<'_>, _: &mut Output) -> Option<Event> {
+        let username = self.username.trim().to_owned();
+        // An account without a display name of its own goes on showing its user name.
+        let nickname = if self.nickname.trim() == self.old.username { &username } else { self.nickname.trim() };
+        let renamed = Person { nickname: nickname.to_owned(), username, ..self.old.clone() };
+        let command = Command::rename(renamed.user, &renamed.username, &renamed.nickname);
+        let change = change(command, &renamed, strings::DONE_RENAMED, CONFIRMATION_AND_ACCOUNT + 1);
+        let question = strings::rename_question(&renamed.nickname, &handle(&renamed));
+        Some(Event::push(Confirm::new(format!("{}?", strings::RENAME), question, strings::RENAME, change)))
+    }
+
+    fn unsaved(&self, _: Context<'_>) -> Option<Unsaved> {
+        (self.username != self.old.username || self.nickname != self.old.nickname).then_some(Unsaved::Entry)
+    }
+}
+
+struct NewBot {
+    username: String,
+}
+
+impl Page for NewBot {
+    fn title(&self, _: Context<'_>) -> String {
+        strings::NEW_BOT.to_owned()
+    }
+
+    fn describe(&self, _: Context<'_>) -> Content {
+        let rows = vec![Row::text(strings::BOT_ABOUT), Row::button(strings::ADD_BOT, Press::Submit)];
+        Content::form(vec![FormField::new(Field::Name, strings::USERNAME, &self.username)], rows)
+    }
+
+    fn type_text(&mut self, _: Field, text: String, _: Context<'_>, _: &mut Output) -> Option<Event> {
+        self.username = text;
+        None
+    }
+
+    fn submit(&mut self, _: Option<Field>, cx: Context<'_>, out: &mut Output) -> Option<Event> {
+        let username = self.username.trim();
+        if username.is_empty() {
+            return Some(Status::error_in(Field::Name, strings::ENTER_A_USERNAME).into());
+        }
+        let grant = Grant::Token { username: username.to_owned() };
+        Some(grant.create(|token| Command::add_bot(username, "", token), 1, cx, out))
+    }
+
+    fn unsaved(&self, _: Context<'_>) -> Option<Unsaved> {
+        (!self.username.trim().is_empty()).then_some(Unsaved::Entry)
+    }
+}

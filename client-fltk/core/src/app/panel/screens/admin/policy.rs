@@ -1,0 +1,172 @@
+//! The settings of the cluster, and the choice of the room that new accounts join.
+
+use super::period::{Period, period_item};
+use crate::admin::{Policy, Setting, SignupMode};
+use crate::app::base::{Action, CacheUpdate, Fetch, Output, Reply};
+use crate::app::cache::ask_policy;
+use crate::app::context::Context;
+use crate::app::panel::common::{Listing, PAGE};
+use crate::app::panel::form::RowKind;
+use crate::app::panel::page::{Content, Event, List, Page, Press, Row, Write};
+use crate::app::strings;
+use crate::command::{Command, ListedRoom};
+use crate::model::Model;
+
+/// The values that are offered. `chat admin policy` can set any other.
+const PASSWORD_LENGTHS: [u64; 4] = [6, 8, 12, 15];
+const FILE_SIZES_MB: [u64; 4] = [0, 100, 1 << 10, 16 << 10];
+const QUOTAS_MB: [u64; 4] = [1 << 10, 4 << 10, 32 << 10, 0];
+
+fn set(setting: Setting, value: u64) -> Write {
+    let is_restriction = setting == Setting::Signup && value == SignupMode::Invitation.number();
+    let success = if is_restriction { strings::SIGNUP_RESTRICTED } else { strings::SAVED };
+    Write::admin(Command::set_policy(setting, value)).reporting(success)
+}
+
+fn choice(label: impl Into<String>, detail: &str, setting: Setting, value: u64, policy: &Policy) -> Row {
+    Row::new(RowKind::Choice(value == policy.value(setting)), label).with_detail(detail).on(set(setting, value))
+}
+
+fn restriction(label: &str, detail: &str, setting: Setting, policy: &Policy) -> Row {
+    let is_on = policy.value(setting) != 0;
+    Row::switch(label, detail, is_on, set(setting, (!is_on).into()))
+}
+
+/// A heading, and a choice for each `offered` value and the present one.
+fn sizes(
+    heading: &str,
+    setting: Setting,
+    offered: [u64; 4],
+    label: impl Fn(u64) -> String,
+    policy: &Policy,
+) -> Vec<Row> {
+    let present = Some(policy.value(setting)).filter(|present| !offered.contains(present));
+    let choices = offered.into_iter().chain(present).map(|value| choice(label(value), "", setting, value, policy));
+    [Row::heading(heading)].into_iter().chain(choices).collect()
+}
+
+#[derive(Default)]
+pub(super) struct PolicyPage {
+    policy: Fetch<Policy>,
+}
+
+fn policy_rows(policy: &Policy, model: &Model) -> Vec<Row> {
+    let signup = |label, detail, mode: SignupMode| choice(label, detail, Setting::Signup, mode.number(), policy);
+    let two_factor = |label, detail, level| choice(label, detail, Setting::TwoFactor, level, policy);
+    let default_room = policy.value(Setting::DefaultRoom);
+    let default_room_name = match model.room(default_room) {
+        Some(room) => room.settings.name.clone(),
+        None if default_room == 0 => strings::NONE.to_owned(),
+        None => strings::unknown_room(&default_room),
+    };
+    let mut rows = vec![
+        Row::heading(strings::SIGNUP_HEADING),
+        signup(strings::OPEN, strings::SIGNUP_OPEN_ABOUT, SignupMode::Open),
+        signup(strings::BY_INVITATION, strings::SIGNUP_INVITATION_ABOUT, SignupMode::Invitation),
+        signup(strings::CLOSED, strings::SIGNUP_CLOSED_ABOUT, SignupMode::Closed),
+        Row::heading(strings::ROOMS),
+        restriction(
+            strings::ONLY_ADMINISTRATORS_CREATE_ROOMS,
+            strings::ROOM_CREATION_ABOUT,
+            Setting::RoomCreation,
+            policy,
+        ),
+        Row::item(strings::DEFAULT_ROOM, strings::DEFAULT_ROOM_ABOUT, Press::push(DefaultRoom::new(default_room)))
+            .tagged(default_room_name, false),
+        Row::heading(strings::EXPIRY),
+        period_item(Period::Messages, policy.value(Setting::MessageDays)),
+        period_item(Period::Devices, policy.value(Setting::DeviceDays)),
+        Row::heading(strings::SAFETY),
+        restriction(
+            strings::LIMIT_DIRECT_MESSAGES,
+            strings::LIMIT_DIRECT_MESSAGES_ABOUT,
+            Setting::DirectMessages,
+            policy,
+        ),
+        restriction(strings::LIMIT_WEBHOOKS, strings::LIMIT_WEBHOOKS_ABOUT, Setting::Webhooks, policy),
+        Row::heading(strings::TWO_FACTOR),
+        two_factor(strings::TWO_FACTOR_OPTIONAL, "", 0),
+        two_factor(strings::TWO_FACTOR_ADMINS, strings::TWO_FACTOR_LEVEL_ABOUT, 1),
+        two_factor(strings::TWO_FACTOR_ALL, strings::TWO_FACTOR_LEVEL_ABOUT, 2),
+    ];
+    let characters = |count| strings::count(count, strings::CHARACTER_NOUN);
+    let size_or = |zero: &'static str| move |size| if size == 0 { zero.to_owned() } else { strings::mebibytes(size) };
+    rows.extend(sizes(strings::PASSWORD_LENGTH_HEADING, Setting::PasswordLength, PASSWORD_LENGTHS, characters, policy));
+    rows.extend(sizes(
+        strings::FILES_HEADING,
+        Setting::FileMaxMb,
+        FILE_SIZES_MB,
+        size_or(strings::FILES_OFF_CHOICE),
+        policy,
+    ));
+    rows.extend(sizes(strings::QUOTA_HEADING, Setting::FileQuotaMb, QUOTAS_MB, size_or(strings::NO_QUOTA), policy));
+    rows
+}
+
+impl Page for PolicyPage {
+    fn title(&self, _: Context<'_>) -> String {
+        strings::POLICY.to_owned()
+    }
+
+    fn describe(&self, cx: Context<'_>) -> Content {
+        Content::rows(match (self.policy.failure(), self.policy.value()) {
+            (Some(failure), _) => vec![Row::text(failure), Row::link(strings::TRY_AGAIN, Event::Reload)],
+            (None, Some(policy)) => policy_rows(policy, cx.model),
+            (None, None) => vec![Row::text(strings::LOADING)],
+        })
+    }
+
+    fn load(&mut self, _: Context<'_>, out: &mut Output) -> Option<Event> {
+        self.policy.ask(ask_policy(), out);
+        None
+    }
+
+    fn handle_reply(&mut self, reply: &mut Reply, _: Context<'_>, out: &mut Output) -> Option<Event> {
+        let policy = self.policy.handle_reply(reply)?;
+        out.act(Action::Cache(CacheUpdate::Policy(*policy)));
+        None
+    }
+}
+
+struct DefaultRoom {
+    /// Id of the present default room, or 0.
+    present: u64,
+    rooms: Listing<ListedRoom>,
+}
+
+impl DefaultRoom {
+    fn new(present: u64) -> Self {
+        Self {
+            present,
+            rooms: Listing::new(|pattern, held| Command::find_public_rooms(pattern, held.len() as u64, PAGE)),
+        }
+    }
+
+    fn choice(&self, label: &str, detail: &str, room: u64) -> Row {
+        Row::new(RowKind::Choice(room == self.present), label)
+            .with_detail(detail)
+            .on(set(Setting::DefaultRoom, room).closing(1))
+    }
+}
+
+impl Page for DefaultRoom {
+    fn title(&self, _: Context<'_>) -> String {
+        strings::DEFAULT_ROOM.to_owned()
+    }
+
+    fn describe(&self, _: Context<'_>) -> Content {
+        let mut rows = Vec::new();
+        if self.rooms.filter().is_empty() {
+            rows.push(self.choice(strings::NONE, strings::NO_DEFAULT_ROOM_ABOUT, 0));
+        }
+        let entries = self.rooms.items().iter().map(|ListedRoom { conversation, settings, .. }| {
+            self.choice(&settings.name, &strings::count(settings.size, strings::MEMBER_NOUN), *conversation)
+        });
+        rows.extend(self.rooms.rows(entries, strings::NO_PUBLIC_ROOM_FOUND));
+        Content::searchable(self.rooms.search_field(strings::SEARCH_PUBLIC_ROOMS), rows)
+    }
+
+    fn list(&mut self) -> Option<&mut dyn List> {
+        Some(&mut self.rooms)
+    }
+}

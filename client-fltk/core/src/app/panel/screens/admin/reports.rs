@@ -1,0 +1,210 @@
+//! The open reports, and what an administrator can do about each.
+
+use wire::v2::{Request, request};
+
+use super::accounts::suspend;
+use crate::admin::{Report, report_notes};
+use crate::app::base::{Action, CacheUpdate, Output, Reply};
+use crate::app::context::Context;
+use crate::app::panel::common::{Confirm, Listing, PAGE};
+use crate::app::panel::page::{Content, Event, List, Page, Press, Row, Write};
+use crate::app::strings;
+use crate::command::Command;
+use crate::model::{Attachment, Model};
+
+/// Characters of a reported message in the list.
+const EXCERPT_CHARS: usize = 80;
+
+/// The list of open reports, which also keeps the badge of the tab current.
+pub(super) struct OpenReports {
+    pub(super) listing: Listing<Report>,
+    /// The count that the cache was last told.
+    reported: Option<usize>,
+}
+
+impl OpenReports {
+    pub(super) fn new() -> Self {
+        let listing = Listing::new(|_, held: &[Report]| {
+            Command::read(Request::Reports(request::Before {
+                before: held.last().map_or(0, |last| last.id),
+                limit: PAGE,
+            }))
+        });
+        Self { listing, reported: None }
+    }
+
+    /// `3 open`; empty if there is none.
+    pub(super) fn tag(&self) -> String {
+        match self.listing.items().len() {
+            0 => String::new(),
+            count => strings::open_reports(&count, &if self.listing.has_more() { "+" } else { "" }),
+        }
+    }
+
+    pub(super) fn update_badge(&mut self, out: &mut Output) {
+        let count = self.listing.is_current().then(|| self.listing.items().len());
+        if let Some(count) = count.filter(|&count| self.reported != Some(count)) {
+            self.reported = Some(count);
+            out.act(Action::Cache(CacheUpdate::ReportCount(count)));
+        }
+    }
+}
+
+pub(super) struct Reports(OpenReports);
+
+impl Reports {
+    pub(super) fn new() -> Self {
+        Self(OpenReports::new())
+    }
+}
+
+impl Page for Reports {
+    fn title(&self, _: Context<'_>) -> String {
+        strings::REPORTS.to_owned()
+    }
+
+    fn describe(&self, cx: Context<'_>) -> Content {
+        let entries = self.0.listing.items().iter().map(|report| {
+            let item = Row::item(origin(report), excerpt(report), Press::push(Details(report.clone())));
+            item.tagged(strings::short(report.time_ms, cx.now_ms), false)
+        });
+        Content::rows(self.0.listing.rows(entries, strings::NO_REPORTS))
+    }
+
+    fn list(&mut self) -> Option<&mut dyn List> {
+        Some(&mut self.0.listing)
+    }
+
+    fn handle_reply(&mut self, _: &mut Reply, _: Context<'_>, out: &mut Output) -> Option<Event> {
+        self.0.update_badge(out);
+        None
+    }
+}
+
+/// Who has sent a reported message, and where.
+fn origin(report: &Report) -> String {
+    match report.name.as_str() {
+        _ if report.conversation != 0 && report.number == 0 => strings::REPORTED_ROOM.to_owned(),
+        "" => format!("@{}", report.person.username),
+        room => strings::sender_in_room(&report.person.username, &room),
+    }
+}
+
+fn excerpt(report: &Report) -> String {
+    let mut excerpt = strings::one_line(&strings::with_files_described(&report.text));
+    if let Some((end, _)) = excerpt.char_indices().nth(EXCERPT_CHARS) {
+        excerpt.replace_range(end.., "…");
+    }
+    if excerpt.is_empty() { strings::THIS_MESSAGE_WAS_DELETED.to_owned() } else { format!("“{excerpt}”") }
+}
+
+/// One report.
+struct Details(Report);
+
+impl Details {
+    /// What was reported, by whom and when.
+    fn facts(&self) -> String {
+        let report = &self.0;
+        let reported = strings::reported_by(&report.by.username, &strings::exact(report.time_ms));
+        match (report.conversation, report.number, report.name.as_str()) {
+            (0, ..) => strings::about_a_person(&reported),
+            (_, 0, _) => strings::about_a_room(&reported),
+            (_, _, "") => strings::sent_in(&strings::REPORTED_DIRECT, &reported),
+            (_, _, room) => strings::sent_in(&strings::reported_room(&room), &reported),
+        }
+    }
+
+    fn reason(&self) -> Option<String> {
+        (!self.0.reason.is_empty()).then(|| strings::report_reason(&self.0.reason))
+    }
+
+    /// The whole report as text, for an administrator's own records.
+    fn record(&self) -> String {
+        let mut lines = vec![self.facts()];
+        lines.extend(self.reason());
+        lines.push(strings::reported_message_from(&self.0.person.username, &self.0.text));
+        lines.extend(report_notes(&self.0));
+        lines.join("\n")
+    }
+
+    fn evidence_rows(&self, cx: Context<'_>) -> Vec<Row> {
+        let report = &self.0;
+        let (tag, label) = match (report.conversation, report.number) {
+            (0, _) => ("", strings::NAME),
+            (_, 0) => (strings::NAMED_IT, strings::REPORTED_ROOM),
+            _ => (strings::SENDER, strings::REPORTED_MESSAGE),
+        };
+        let mut rows = Vec::new();
+        if report.person.user != 0 {
+            rows.push(Row::person(cx.model, &report.person, tag));
+        }
+        rows.extend(report.files.iter().map(|file| Row::file(file, cx)));
+        let caption = wire::v2::file::caption(report.files.iter().map(Attachment::fallback_line), &report.text);
+        if !caption.is_empty() {
+            rows.push(Row::quote(caption, label));
+        }
+        rows.extend(report_notes(report).into_iter().map(Row::warning));
+        rows.extend(self.reason().map(Row::statement));
+        rows.push(Row::text(self.facts()));
+        if !report.screenshots.is_empty() {
+            rows.push(Row::heading(strings::ADDED_BY_REPORTER));
+            rows.extend(report.screenshots.iter().map(|file| Row::file(file, cx)));
+        }
+        rows
+    }
+
+    /// The question whether to remove the report, and perhaps its message. Its files go with it.
+    fn resolve(&self, deletes_message: bool) -> Confirm {
+        let id = self.0.id;
+        let success =
+            if deletes_message { strings::THE_MESSAGE_WAS_DELETED } else { strings::THE_REPORT_WAS_DISMISSED };
+        let change = move |_: Context<'_>, _: &mut Output| {
+            Some(Write::admin(Command::resolve_report(id, deletes_message)).closing(2).reporting(success).into())
+        };
+        let confirm = if deletes_message {
+            Confirm::new(
+                strings::DELETE_MESSAGE_TITLE,
+                strings::DELETE_REPORTED_QUESTION,
+                strings::DELETE_MESSAGE,
+                change,
+            )
+            .dangerous()
+        } else {
+            Confirm::new(
+                strings::DISMISS_REPORT_TITLE,
+                strings::DISMISS_REPORT_QUESTION,
+                strings::DISMISS_REPORT,
+                change,
+            )
+        };
+        let has_files = !self.0.files.is_empty() || !self.0.screenshots.is_empty();
+        confirm.with_warning(has_files.then(|| strings::SAVE_FILES_FIRST.to_owned()))
+    }
+}
+
+impl Page for Details {
+    fn title(&self, _: Context<'_>) -> String {
+        strings::REPORT.to_owned()
+    }
+
+    fn describe(&self, cx: Context<'_>) -> Content {
+        let report = &self.0;
+        let mut rows = self.evidence_rows(cx);
+        rows.push(Row::heading(strings::ACTIONS));
+        rows.push(Row::link(strings::COPY_REPORT, Action::Copy(self.record().into())));
+        rows.push(self.resolve(false).link(strings::DISMISS_REPORT_ITEM));
+        if report.number != 0 && !report.deleted {
+            rows.push(self.resolve(true).link(strings::DELETE_MESSAGE_ITEM));
+        }
+        // The report stays open when its sender is suspended.
+        if !report.person.gone && report.person.user != 0 {
+            let label = if report.number == 0 { strings::SUSPEND_ITEM } else { strings::SUSPEND_SENDER_ITEM };
+            rows.push(suspend(&report.person, 1).link(label));
+        }
+        Content::rows(rows)
+    }
+
+    fn attachments(&self, _: &Model) -> Vec<&Attachment> {
+        self.0.files.iter().chain(&self.0.screenshots).collect()
+    }
+}

@@ -1,0 +1,287 @@
+//! The members of a room, and what the user's role allows about each.
+
+use std::cmp::Reverse;
+
+use wire::limits::PEOPLE_PER_REPLY_MAX;
+use wire::v2::{Request, request};
+
+use super::super::people::card_rows;
+use crate::app::base::{Output, Screen};
+use crate::app::context::Context;
+use crate::app::describe::{messages, rooms};
+use crate::app::panel::common::{Confirm, Listing};
+use crate::app::panel::page::{Content, Event, List, Page, Press, Row, Write};
+use crate::app::strings;
+use crate::command::{Command, ListedMember};
+use crate::model::{Delta, Model, Person, Role, Room};
+
+/// The list of a room's members who have a `role`, or have `read` the message with that number. 0 stands for any.
+///
+/// A page holds most rooms whole, so that their owners and moderators are listed first.
+pub(super) fn member_listing(room: u64, role: u64, read: u64) -> Listing<ListedMember> {
+    Listing::new(move |pattern, held: &[ListedMember]| {
+        let after = held.last().map_or(0, |member| member.person.user);
+        let limit = PEOPLE_PER_REPLY_MAX as u64;
+        let members = request::Members { conversation: room, pattern, role, read, after, limit, ..Default::default() };
+        Command::read(Request::Members(members))
+    })
+}
+
+/// Rows for the members that were fetched: higher roles first, and then by name.
+fn member_rows(room: u64, members: &Listing<ListedMember>, if_empty: &str, model: &Model) -> Vec<Row> {
+    let mut sorted = Vec::from_iter(members.items());
+    // Sorting would scatter each further page among the rows that the user has passed.
+    if members.total() <= PEOPLE_PER_REPLY_MAX as u64 {
+        sorted.sort_by_cached_key(|member| (Reverse(member.role), member.person.nickname.to_lowercase()));
+    }
+    let entries = sorted.into_iter().map(|ListedMember { person, role }| {
+        let tag = if *role > Role::Member { rooms::role_name(*role) } else { "" };
+        Row::person(model, person, tag).on(Press::push(Member { room, person: person.clone(), role: *role }))
+    });
+    members.rows(entries, if_empty)
+}
+
+fn user_ids(members: &Listing<ListedMember>) -> Vec<u64> {
+    members.items().iter().map(|member| member.person.user).collect()
+}
+
+/// Values that change when the members of a room do.
+#[derive(Default, PartialEq, Eq)]
+pub(super) struct Membership {
+    size: u64,
+    own_role: Option<Role>,
+    newest_notice: Option<u64>,
+}
+
+impl Membership {
+    fn of(room: u64, model: &Model) -> Self {
+        let Some(found) = model.conversations.get(&room) else { return Self::default() };
+        Self {
+            size: found.room.as_ref().map_or(0, |room| room.settings.size),
+            own_role: found.room.as_ref().map(|room| room.role),
+            newest_notice: found.messages.values().rfind(|message| message.notice.is_some()).map(|it| it.number),
+        }
+    }
+
+    /// Takes the present values, and asks for a reload if they differ.
+    pub(super) fn follow(&mut self, room: u64, model: &Model) -> Option<Event> {
+        let previous = std::mem::replace(self, Self::of(room, model));
+        (previous != *self).then_some(Event::Reload)
+    }
+}
+
+/// All members, with links to the other pages about the room.
+pub(in crate::app::panel) struct Members {
+    room: u64,
+    members: Listing<ListedMember>,
+    membership: Membership,
+}
+
+impl Members {
+    pub(in crate::app::panel) fn new(room: u64, model: &Model) -> Self {
+        Self { room, members: member_listing(room, 0, 0), membership: Membership::of(room, model) }
+    }
+
+    fn links(&self, room: &Room, model: &Model) -> Vec<Row> {
+        let mut rows = Vec::new();
+        // The header of the conversation shortens a long topic.
+        if !room.settings.topic.is_empty() {
+            rows.push(Row::text(strings::topic_line(&room.settings.topic)));
+        }
+        rows.push(match rooms::may_add(room) {
+            true => Row::link(strings::ADD_PEOPLE, Screen::Add),
+            false if room.settings.archived => Row::text(strings::READ_ONLY_ARCHIVED),
+            false => Row::text(strings::MODERATORS_ADD),
+        });
+        if room.role >= Role::Moderator {
+            rows.push(Row::link(strings::ROOM_SETTINGS, Screen::RoomSettings));
+            rows.push(Row::link(strings::BANNED_PEOPLE, Screen::Banned));
+        }
+        rows.extend(leave(self.room, model).map(|confirm| confirm.link(strings::LEAVE_ROOM_ITEM)));
+        let size = if self.members.is_current() { self.members.total() } else { room.settings.size };
+        rows.push(Row::heading(strings::count(size, strings::MEMBER_NOUN)));
+        rows
+    }
+}
+
+impl Page for Members {
+    fn title(&self, _: Context<'_>) -> String {
+        strings::MEMBERS.to_owned()
+    }
+
+    fn describe(&self, cx: Context<'_>) -> Content {
+        let room = rooms::joined(cx.model, self.room).filter(|_| self.members.filter().is_empty());
+        let mut rows = room.map(|room| self.links(room, cx.model)).unwrap_or_default();
+        rows.extend(member_rows(self.room, &self.members, strings::NO_SUCH_MEMBER, cx.model));
+        Content::searchable(self.members.search_field(strings::SEARCH_MEMBERS), rows)
+    }
+
+    fn list(&mut self) -> Option<&mut dyn List> {
+        Some(&mut self.members)
+    }
+
+    fn handle_changes(&mut self, _: &[Delta], cx: Context<'_>, _: &mut Output) -> Option<Event> {
+        self.membership.follow(self.room, cx.model)
+    }
+
+    fn users(&self) -> Vec<u64> {
+        user_ids(&self.members)
+    }
+}
+
+/// The banned users of a room, or the members who have read a message.
+pub(in crate::app::panel) struct MemberSubset {
+    room: u64,
+    /// Number of the message; `None` for the banned users.
+    read: Option<u64>,
+    members: Listing<ListedMember>,
+}
+
+impl MemberSubset {
+    pub(in crate::app::panel) fn banned(room: u64) -> Self {
+        Self { room, read: None, members: member_listing(room, Role::Banned.number(), 0) }
+    }
+
+    pub(in crate::app::panel) fn readers(room: u64, number: u64) -> Self {
+        Self { room, read: Some(number), members: member_listing(room, 0, number) }
+    }
+}
+
+impl Page for MemberSubset {
+    fn title(&self, _: Context<'_>) -> String {
+        if self.read.is_some() { strings::READ_BY } else { strings::BANNED_PEOPLE }.to_owned()
+    }
+
+    fn describe(&self, cx: Context<'_>) -> Content {
+        let message = self.read.and_then(|number| messages::find(cx.model, self.room, number));
+        let mut rows =
+            Vec::from_iter(message.map(|message| Row::text(format!("“{}”", messages::excerpt(&message.text)))));
+        let if_empty = if self.read.is_some() { strings::NO_READERS } else { strings::NOBODY_IS_BANNED };
+        rows.extend(member_rows(self.room, &self.members, if_empty, cx.model));
+        Content::rows(rows)
+    }
+
+    fn list(&mut self) -> Option<&mut dyn List> {
+        Some(&mut self.members)
+    }
+
+    fn users(&self) -> Vec<u64> {
+        user_ids(&self.members)
+    }
+}
+
+/// One member or banned user.
+struct Member {
+    room: u64,
+    person: Person,
+    role: Role,
+}
+
+impl Member {
+    /// The write that gives the member a role, and then returns to the list, which is so many pages down.
+    fn set_role(room: u64, person: &Person, role: Role, closes: usize) -> Write {
+        let users = vec![person.user];
+        let command =
+            if role == Role::Member { Command::demote(room, users) } else { Command::set_role(room, users, role) };
+        let success = match role {
+            Role::Banned => strings::member_banned(&person.nickname),
+            Role::Out => strings::member_removed(&person.nickname),
+            Role::Member => strings::member_demoted(&person.nickname),
+            Role::Moderator => strings::member_is_moderator(&person.nickname),
+            Role::Owner => strings::member_is_owner(&person.nickname),
+        };
+        Write::new(command).closing(closes).reporting(success)
+    }
+
+    fn confirm(&self, role: Role, title: String, question: String, button: &'static str) -> Confirm {
+        let room = self.room;
+        let person = self.person.clone();
+        let confirm =
+            Confirm::new(title, question, button, move |_, _| Some(Self::set_role(room, &person, role, 2).into()));
+        if role.is_member() { confirm } else { confirm.dangerous() }
+    }
+
+    fn own_rows(&self, room: &Room, model: &Model) -> Vec<Row> {
+        let mut rows = Vec::new();
+        if room.role > Role::Member {
+            let question = strings::STEP_DOWN_QUESTION.to_owned();
+            let step_down =
+                self.confirm(Role::Member, strings::STEP_DOWN_TITLE.to_owned(), question, strings::STEP_DOWN);
+            rows.push(step_down.link(strings::STEP_DOWN_ITEM));
+        }
+        rows.extend(leave(self.room, model).map(|confirm| confirm.link(strings::LEAVE_ROOM_ITEM)));
+        rows
+    }
+
+    fn moderation_rows(&self, room: &Room) -> Vec<Row> {
+        let name = &self.person.nickname;
+        if self.role == Role::Banned {
+            let lift = Self::set_role(self.room, &self.person, Role::Out, 1).reporting(strings::member_unbanned(name));
+            return vec![Row::link(strings::LIFT_BAN, lift)];
+        }
+        let mut rows = Vec::new();
+        if room.role == Role::Owner {
+            let (label, role) = match self.role {
+                Role::Moderator => (strings::DEMOTE_TO_MEMBER, Role::Member),
+                _ => (strings::MAKE_MODERATOR, Role::Moderator),
+            };
+            rows.push(Row::link(label, Self::set_role(self.room, &self.person, role, 1)));
+        }
+        if self.person.is_webhook() {
+            let title = format!("{}?", strings::REVOKE_WEBHOOK);
+            let revoke =
+                self.confirm(Role::Out, title, strings::revoke_webhook_question(name), strings::REVOKE_WEBHOOK);
+            rows.push(revoke.link(strings::REVOKE_WEBHOOK_ITEM));
+            return rows;
+        }
+        if room.role == Role::Owner {
+            let question = strings::make_owner_question(name);
+            let make_owner = self.confirm(Role::Owner, strings::make_owner_title(name), question, strings::MAKE_OWNER);
+            rows.push(make_owner.link(strings::MAKE_OWNER_ITEM));
+        }
+        let removal = |role, question, button| self.confirm(role, format!("{button} {name}?"), question, button);
+        let remove = removal(Role::Out, strings::remove_member_question(name, &room.settings.name), strings::REMOVE);
+        let ban = removal(Role::Banned, strings::ban_question(name, &room.settings.name), strings::BAN);
+        rows.extend([remove.link(strings::REMOVE_FROM_ROOM_ITEM), ban.link(strings::BAN_ITEM)]);
+        rows
+    }
+}
+
+impl Page for Member {
+    fn title(&self, _: Context<'_>) -> String {
+        self.person.shown()
+    }
+
+    fn describe(&self, cx: Context<'_>) -> Content {
+        let mut rows = card_rows(&self.person, rooms::role_name(self.role), Some(self.room), cx.model);
+        match rooms::joined(cx.model, self.room) {
+            Some(room) if self.person.user == cx.model.me() => rows.extend(self.own_rows(room, cx.model)),
+            Some(room) if room.role >= Role::Moderator && room.role > self.role => {
+                rows.extend(self.moderation_rows(room))
+            }
+            Some(_) | None => {}
+        }
+        Content::rows(rows)
+    }
+
+    fn users(&self) -> Vec<u64> {
+        vec![self.person.user]
+    }
+}
+
+/// The question whether to leave a room; `None` if the user is not in it.
+pub(in crate::app::panel) fn leave(id: u64, model: &Model) -> Option<Confirm> {
+    let room = rooms::joined(model, id)?;
+    let has_others = room.settings.size > 1;
+    let mut question = strings::leave_room_question(&room.settings.name);
+    if !room.settings.public && has_others {
+        question += strings::LEAVE_PRIVATE_ROOM;
+    }
+    if room.role == Role::Owner {
+        question += if has_others { strings::LEAVE_AS_OWNER } else { strings::LEAVE_AS_LAST_MEMBER };
+    }
+    let confirm = Confirm::new(format!("{}?", strings::LEAVE_ROOM), question, strings::LEAVE_ROOM, move |_, _| {
+        Some(Write::new(Command::set_role(id, Vec::new(), Role::Out)).closing(1).into())
+    });
+    Some(confirm.dangerous())
+}
