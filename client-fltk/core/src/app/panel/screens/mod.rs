@@ -1,8 +1,59 @@
 //! The pages of the panel, by subject.
 
 mod account;
+mod admin;
 mod links;
 mod messages;
 mod people;
-mod admin;
 mod rooms;
+
+use super::page::Page;
+use crate::app::base::Screen;
+use crate::app::context::Context;
+
+/// Creates the page that a screen names. `None` if it is about a conversation and none is `open`, or about something that
+/// no longer exists.
+pub(super) fn page_of(screen: &Screen, open: Option<u64>, cx: Context<'_>) -> Option<Box<dyn Page>> {
+    Some(match screen.clone() {
+        Screen::Directory => Box::new(rooms::Directory::new()),
+        Screen::Create => Box::new(rooms::NewRoom::default()),
+        Screen::Group => Box::new(people::NewGroup::new()),
+        Screen::Members => Box::new(rooms::Members::new(open?, cx.model)),
+        Screen::Add => Box::new(rooms::AddPeople::new(open?)),
+        Screen::Banned => Box::new(rooms::MemberSubset::banned(open?)),
+        Screen::Readers(number) => Box::new(rooms::MemberSubset::readers(open?, number)),
+        Screen::RoomSettings => Box::new(rooms::Settings::new(open?)),
+        Screen::Leave => Box::new(rooms::leave(open?, cx.model)?),
+
+        Screen::Search(scope) => Box::new(messages::Search::new(scope, open, &cx.cache.searched)),
+        Screen::Messages(list) => Box::new(messages::MessageList::new(list, open)),
+        Screen::Date => Box::new(messages::JumpToDate::new(open?)),
+        Screen::Emoji(number, group) => Box::new(messages::EmojiPicker::new(open?, number, group)),
+        Screen::Reactors(number, emoji) => Box::new(messages::Reactors::new(open?, number, emoji, cx.model)),
+        Screen::Forward(number) => Box::new(messages::Forward::new(open?, number)),
+        Screen::Notify => Box::new(messages::Notify::new(open?)),
+
+        Screen::Person(user) => Box::new(people::Card::new(user, open)),
+        Screen::Block(user) => Box::new(people::block(user, cx.model)),
+        Screen::Report(what) => Box::new(people::NewReport::new(what, open)?),
+        Screen::Blocked => Box::new(people::Blocked),
+
+        Screen::Profile => Box::new(account::Profile::default()),
+        Screen::NotificationSettings => Box::new(account::Notifications),
+        Screen::Push => Box::new(account::LockedPhone),
+        Screen::QuietHours => Box::new(account::QuietHours::default()),
+        Screen::TwoFactor => Box::new(account::TwoFactor),
+        Screen::RecoveryCodes(codes) => Box::new(account::RecoveryCodes(codes)),
+        Screen::LinkDevice => Box::new(account::LinkDevice::default()),
+        Screen::PasswordReset(time_ms) => Box::new(account::ResetWarning { time_ms }),
+        Screen::Help => Box::new(account::Help),
+
+        Screen::Admin => Box::new(admin::Home::new()),
+        Screen::Health => Box::new(admin::Health::default()),
+        Screen::NewInvitation => Box::new(admin::NewInvitation::default()),
+
+        Screen::Link(place) => Box::new(links::ConversationLink::new(place)),
+        Screen::InvitedRooms(rooms) => Box::new(links::InvitedRooms(rooms)),
+        Screen::Code(code) => Box::new(links::CodeLink::new(code)),
+    })
+}
