@@ -1,0 +1,246 @@
+//! What views read. Nothing here changes the state.
+
+use super::gallery::Gallery;
+use super::msg::Msg;
+use super::state::{App, DriverState, Page};
+use super::workspace::Top;
+use crate::app::base::{Action, Destination, Intent, Place, Position, Question, Route, Screen, Tab};
+use crate::app::chat::{OpenChat, RowId};
+use crate::app::describe::notifications;
+use crate::app::login::{self, Login, LoginView};
+use crate::app::panel::{Form, Panel};
+use crate::app::settings::Settings;
+use crate::app::sidebar::SidebarView;
+use crate::app::strings;
+use crate::command::Command;
+
+/// Milliseconds between two checks whether somebody still types. The end of typing is an estimate anyway.
+const TYPING_POLL_MS: u64 = 1_000;
+
+/// The warning at the top of the window.
+#[derive(Debug)]
+pub struct Banner {
+    /// What is wrong.
+    pub text: String,
+    /// Label and input of its button; `None` if nothing can be done.
+    pub button: Option<(&'static str, Msg)>,
+}
+
+impl App {
+    /// Whether a driver runs, so that the server page can be left.
+    pub fn is_started(&self) -> bool {
+        self.driver == DriverState::Running
+    }
+
+    /// The error on the server page, which is empty if there is none. `None` while the page is not needed, or while the
+    /// first driver is being started.
+    pub fn server_error(&self) -> Option<&str> {
+        self.server_page.as_deref()
+    }
+
+    /// Why nothing works any more, on [`Page::Broken`].
+    pub fn why_broken(&self) -> Option<&str> {
+        if let DriverState::Broken(why) = &self.driver { Some(why) } else { None }
+    }
+
+    /// State of the login page.
+    pub fn login(&self) -> &Login {
+        &self.login
+    }
+
+    /// Texts and fields of the login page.
+    pub fn login_view(&self) -> LoginView {
+        self.login.view(self.cx())
+    }
+
+    /// Whether it is not known yet which form the login page has to show.
+    pub fn is_login_loading(&self) -> bool {
+        self.model.account.is_none() && self.about.value().is_none() && self.about.is_loading()
+    }
+
+    /// The selected tab.
+    pub fn tab(&self) -> Tab {
+        self.session.workspace.tab()
+    }
+
+    /// The list and its search.
+    pub fn sidebar(&self) -> SidebarView<'_> {
+        self.session.workspace.sidebar_view(self.cx())
+    }
+
+    /// The open conversation, with its composer.
+    pub fn chat(&self) -> Option<OpenChat<'_>> {
+        self.session.workspace.open_chat(self.cx())
+    }
+
+    /// Id of the open conversation.
+    pub fn conversation(&self) -> Option<u64> {
+        self.session.workspace.conversation()
+    }
+
+    /// The present id of the conversation to which [`Cmd::Write`](crate::app::Cmd::Write) has bound a composer. It differs
+    /// once a provisional conversation has got its real id.
+    pub fn current_id(&self, conversation: u64) -> u64 {
+        self.session.workspace.composers.current_id(conversation)
+    }
+
+    /// Whether the settings or the panel hide the open conversation, however wide the window is.
+    pub fn is_chat_covered(&self) -> bool {
+        self.session.workspace.is_chat_covered()
+    }
+
+    /// Whether the user is looking at this conversation.
+    pub fn is_in_view(&self, conversation: u64) -> bool {
+        self.session.workspace.conversation_in_view(self.cx()) == Some(conversation)
+    }
+
+    /// The pages of the panel.
+    pub fn panel(&self) -> &Panel {
+        &self.session.workspace.panel
+    }
+
+    /// The page on top of the panel; `None` if that is closed.
+    pub fn form(&self) -> Option<Form> {
+        self.panel().form(self.cx())
+    }
+
+    /// The settings page, while it is open.
+    pub fn settings(&self) -> Option<&Settings> {
+        self.session.workspace.settings.as_ref()
+    }
+
+    /// The pictures that are shown, and the viewer.
+    pub fn gallery(&self) -> Gallery<'_> {
+        self.session.workspace.gallery(self.cx())
+    }
+
+    /// The open question.
+    pub fn question(&self) -> Option<&Question> {
+        self.session.workspace.question.as_ref().map(|asked| &asked.question)
+    }
+
+    /// The error that belongs to no field.
+    pub fn notice(&self) -> Option<&str> {
+        self.session.workspace.notice.as_ref().map(|notice| notice.text.as_str())
+    }
+
+    /// What [`Msg::Back`] leaves; `None` if there is only the list.
+    pub fn on_top(&self) -> Option<Top> {
+        if self.can_leave_server_page() && self.question().is_none() {
+            return Some(Top::Server);
+        }
+        self.session.workspace.layers().first().copied()
+    }
+
+    fn can_leave_server_page(&self) -> bool {
+        self.server_page.is_some() && self.is_started()
+    }
+
+    /// What is on the screen, as an entry of a browser's history.
+    pub fn route(&self) -> Route {
+        self.session.workspace.route()
+    }
+
+    /// The scroll position of each place that the user has visited, for [`Msg::Restore`].
+    pub fn positions(&self) -> Vec<(Place, Option<Position>)> {
+        let workspace = &self.session.workspace;
+        let open = workspace.chat.as_ref().map(|chat| ((chat.id, chat.target), chat.position.get()));
+        workspace.positions.clone().into_iter().chain(open).collect()
+    }
+
+    /// Whether a row is outlined, because the question or the panel is about it, or the user has jumped to it.
+    pub fn is_marked(&self, row_id: RowId) -> bool {
+        let Some(number) = row_id.number() else { return false };
+        if let Some(Question::Delete(numbers)) = self.question() {
+            return numbers.contains(&number);
+        }
+        self.panel().marked_message().or_else(|| self.session.workspace.chat.as_ref()?.target) == Some(number)
+    }
+
+    /// Whether the end of the program would lose input that is not on disk, so that a browser has to ask first.
+    pub fn would_lose_input(&self) -> bool {
+        self.session.workspace.loss_on_quit(self.cx()).is_some()
+    }
+
+    /// Whether there are drafts or unsent messages. They are lost with a profile that is not stored.
+    pub fn has_unsent(&self) -> bool {
+        let has_queued = self.model.outbox.values().any(|outgoing| outgoing.write.is_send());
+        has_queued || self.session.workspace.composers.draft_count() > 0
+    }
+
+    /// The most urgent warning, if something is wrong.
+    pub fn banner(&self) -> Option<Banner> {
+        if let Some(text) = strings::banner(&self.model, self.now_ms) {
+            return Some(Banner { text, button: self.remedy() });
+        }
+        let cache = &self.session.cache;
+        if let Some(text) = cache.administration.banner(self.now_ms) {
+            return Some(Banner { text, button: Some((strings::PROBLEM_DETAILS, Screen::Health.into())) });
+        }
+        cache.expires_soon(self.now_ms).then(|| Banner {
+            text: strings::LOGIN_EXPIRES.to_owned(),
+            button: Some((strings::LOG_IN, Action::Reauthenticate(Intent::Confirm).into())),
+        })
+    }
+
+    /// The button for [`strings::banner`].
+    fn remedy(&self) -> Option<(&'static str, Msg)> {
+        match () {
+            () if self.is_logged_out() => Some((strings::LOG_IN, login::Input::Open.into())),
+            () if self.model.link.outage.is_some() => Some((strings::RETRY, Action::Send(Command::ConnectNow).into())),
+            () if strings::connection_warning(&self.model.link, self.now_ms).is_some() => None,
+            () if self.model.failed_logins > 0 => Some((strings::DISMISS, Msg::FailedLoginsSeen)),
+            () => {
+                let conversation = self.model.unconfirmed_conversations().next()?;
+                Some((strings::REVIEW_UNSENT, Destination::Conversation(conversation).into()))
+            }
+        }
+    }
+
+    /// Number of unread messages that may notify, for the title of the window and the icon of the app.
+    pub fn unread_total(&self) -> u64 {
+        notifications::unread_total(&self.model, None, self.now_ms)
+    }
+
+    /// Text of the badge for what is unread outside the open conversation; `None` if nothing is.
+    pub fn unread_badge(&self) -> Option<String> {
+        match notifications::unread_total(&self.model, self.conversation(), self.now_ms) {
+            0 => None,
+            count @ ..100 => Some(count.to_string()),
+            _ => Some("99+".to_owned()),
+        }
+    }
+
+    /// Title of the window, with the number of unread messages.
+    pub fn window_title(&self) -> String {
+        if self.page() == Page::Login {
+            return self.cx().organisation().to_owned();
+        }
+        let unread = match self.unread_total() {
+            0 => String::new(),
+            unread => format!("({unread}) "),
+        };
+        let conversation = self.conversation().filter(|_| !self.panel().covers_chat()).map(|id| self.model.title(id));
+        let names = self.panel().title(self.cx()).into_iter().chain(conversation).filter(|_| self.page() == Page::Main);
+        strings::window_title(&unread, &String::from_iter(names.map(|name| name + " – ")))
+    }
+
+    /// Milliseconds after which the program has to send [`Msg::Tick`], because the window changes or a request is due.
+    pub fn changes_in_ms(&self) -> u64 {
+        let model = &self.model;
+        let is_ahead = |time_ms: &u64| *time_ms > self.now_ms;
+        let is_anybody_typing = self.conversation().is_some_and(|id| model.typing(id, self.now_ms).next().is_some());
+        let deadlines = [
+            self.session.cache.poll_timeout(),
+            self.session.workspace.composers.poll_timeout(),
+            model.presence_grace_until_ms,
+            model.link.outage.as_ref().map(|outage| outage.since_ms.saturating_add(strings::GRACE_MS)).filter(is_ahead),
+            self.chat().and_then(|chat| chat.composer.held_up_offer_ms(model)).filter(is_ahead),
+            is_anybody_typing.then_some(self.now_ms + TYPING_POLL_MS),
+        ];
+        let ends_of_muting = model.conversations.keys().map(|&id| notifications::choice(model, id).1).filter(is_ahead);
+        let delays =
+            deadlines.into_iter().flatten().chain(ends_of_muting).map(|time_ms| time_ms.saturating_sub(self.now_ms));
+        delays.fold(strings::until_midnight(self.now_ms), u64::min)
+    }
+}

@@ -1,0 +1,136 @@
+//! What the driver reports: its model, the changes to that, and the answers to commands.
+
+use super::state::{App, DriverState, Page, Parts};
+use super::subscriptions::Subscriptions;
+use crate::app::base::{Cmd, Outcome, Reply, RequestId};
+use crate::app::login::Login;
+use crate::app::strings;
+use crate::command::{Command, Failure};
+use crate::model::{Delta, LinkState, Model};
+
+/// Time after a connection ends or begins in which nobody is assumed to be offline. Nodes wait as long (ADR 14).
+///
+/// A new connection reports who is online only after `watch`, and nothing marks the end of that report. Those who were on
+/// the same node have to reconnect too.
+const PRESENCE_GRACE_MS: u64 = 4_000;
+
+impl App {
+    fn is_online(&self) -> bool {
+        self.model.link.state == LinkState::Online
+    }
+
+    /// Takes the model of a driver that has started. A browser's worker may send it again at any time.
+    pub(super) fn handle_started(&mut self, model: Model) {
+        let previous = std::mem::replace(&mut self.model, model);
+        let username = |model: &Model| model.account.as_ref().map(|account| account.username.clone());
+        if previous.account.is_some() && (username(&previous) != username(&self.model) || self.model.is_revoked()) {
+            self.end_session();
+        } else {
+            self.model.inherit_provisional(previous);
+        }
+        self.driver = DriverState::Running;
+        self.server_page = None;
+        self.session.subscriptions = Subscriptions::default();
+        self.login = Login::new(self.cx());
+        self.login.is_wanted = !self.is_online();
+
+        self.session.workspace.composers.handle_started(&self.model, &mut self.out);
+        self.settle_provisional();
+        let Parts { cx, workspace, out, .. } = self.parts();
+        workspace.reopen_chat(cx, out);
+        if self.is_online() {
+            self.handle_connected();
+        } else if self.model.account.is_none() {
+            self.about.ask(Command::About, &mut self.out);
+        }
+    }
+
+    pub(super) fn handle_changes(&mut self, deltas: &[Delta]) {
+        let was_online = self.is_online();
+        // What comes before a logout belongs to a session that is dropped, and no part of the next may see it.
+        let session_start = deltas.iter().rposition(|delta| matches!(delta, Delta::Wipe)).map_or(0, |index| index + 1);
+        let (ended, deltas) = deltas.split_at(session_start);
+        if !ended.is_empty() {
+            self.apply(ended);
+            self.end_session();
+        }
+
+        let is_main = self.page() == Page::Main;
+        let Parts { cx, workspace, notifier, out, .. } = self.parts();
+        let open_room = workspace.open_room_name(cx.model);
+        workspace.composers.keep_refused_edits(deltas, cx, out);
+        notifier.note_unread(cx);
+        self.apply(deltas);
+
+        self.session.downloads.handle_changes(deltas, &mut self.out);
+        self.settle_provisional();
+        let Parts { cx, workspace, notifier, out, .. } = self.parts();
+        workspace.handle_changes(deltas, open_room, cx, out);
+        notifier.handle_changes(deltas, is_main, workspace.conversation_in_view(cx), cx, out);
+        if self.is_online() && (!was_online || !ended.is_empty()) {
+            self.handle_connected();
+        }
+    }
+
+    fn apply(&mut self, deltas: &[Delta]) {
+        for delta in deltas {
+            let was_online = self.is_online();
+            if matches!(delta, Delta::Link(link) if (link.state == LinkState::Online) != was_online) {
+                self.model.presence_grace_until_ms = Some(self.now_ms + PRESENCE_GRACE_MS);
+                if was_online {
+                    self.model.presumed_online.extend(&self.model.online);
+                }
+            }
+            self.model.apply(delta);
+        }
+    }
+
+    pub(super) fn expire_presence(&mut self) {
+        if self.model.presence_grace_until_ms.take_if(|until_ms| *until_ms <= self.now_ms).is_some() {
+            self.model.presumed_online.clear();
+        }
+    }
+
+    /// Follows the provisional conversations that have got another id.
+    fn settle_provisional(&mut self) {
+        for renumbered in self.model.settle_provisional() {
+            let Parts { cx, workspace, out, .. } = self.parts();
+            workspace.renumber(renumbered, cx, out);
+        }
+    }
+
+    /// Fetches what may have changed, or could not be fetched, while there was no connection.
+    fn handle_connected(&mut self) {
+        // A user who is logged out later keeps on reading, and the banner shows the logout.
+        self.login.is_wanted = false;
+        self.about.ask(Command::About, &mut self.out);
+        self.session.cache.handle_connected(&mut self.out);
+        self.session.downloads.handle_connected(&mut self.out);
+        let Parts { cx, workspace, out, .. } = self.parts();
+        workspace.handle_connected(cx, out);
+    }
+
+    /// Offers an answer to all parts. At most one of them holds its request.
+    pub(super) fn handle_answer(&mut self, id: RequestId, outcome: Outcome) {
+        let is_write = self.out.finish(id);
+        let mut reply = Reply::new(id, outcome);
+        let was_login_loading = self.is_login_loading();
+        let has_new_about = self.about.handle_reply(&mut reply).is_some();
+        if was_login_loading && !self.is_login_loading() {
+            self.out.push(Cmd::FocusTop);
+        }
+        self.session.cache.handle_reply(&mut reply, &self.device, &mut self.out);
+        self.session.downloads.handle_reply(&mut reply, &self.model, &mut self.out);
+
+        let Parts { cx, login, workspace, out, .. } = self.parts();
+        if has_new_about {
+            login.handle_about(cx);
+        }
+        login.handle_reply(&mut reply, cx, out);
+        workspace.handle_reply(&mut reply, cx, out);
+        match reply.into_unclaimed() {
+            Some(Err(failure)) if is_write && failure != Failure::Cancelled => out.notice(strings::notice(&failure)),
+            Some(_) | None => {}
+        }
+    }
+}

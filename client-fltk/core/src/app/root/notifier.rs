@@ -1,0 +1,244 @@
+//! Decides when a notification is raised or withdrawn, and when the window asks for attention. The clients only show it.
+//!
+//! A conversation has at most one notification, which the next replaces. It follows from the model and not from events,
+//! because after an outage a summary may be all that tells of new messages.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use wire::v2::event::OwnedEdited;
+use wire::v2::item::is_mentioned;
+
+use crate::app::base::{Cmd, Notification, Output};
+use crate::app::context::Context;
+use crate::app::describe::{messages, notifications};
+use crate::app::strings;
+use crate::model::{Conversation, Delta, Model, Revision};
+
+/// Mentions that are remembered, after which only the unread ones are.
+const MENTIONS_KEPT: usize = 4096;
+
+/// What was already considered, and what is being shown.
+#[derive(Debug, Default)]
+pub(super) struct Notifier {
+    /// True once the device has caught up. What was unread at that time is not new.
+    is_armed: bool,
+    /// Number of the newest unread message that was considered, by conversation.
+    newest: BTreeMap<u64, u64>,
+    /// Conversation and number of each mention that was considered.
+    mentions: BTreeSet<(u64, u64)>,
+    shown: BTreeMap<u64, Shown>,
+    /// Number of unread messages before the changes that are being handled.
+    unread_before: u64,
+    wants_attention: bool,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Shown {
+    number: u64,
+    /// The user's read position when the notification was raised.
+    read_before: u64,
+}
+
+/// A message that may be announced.
+#[derive(Clone, Copy)]
+struct Due {
+    number: u64,
+    is_mention: bool,
+    /// True if it replaces the notification for the same message, whose text has changed.
+    is_correction: bool,
+}
+
+impl Due {
+    fn new(number: u64, is_mention: bool) -> Self {
+        Self { number, is_mention, is_correction: false }
+    }
+}
+
+impl Notifier {
+    /// Counts the unread messages. Call it before the model applies changes.
+    pub(super) fn note_unread(&mut self, cx: Context<'_>) {
+        self.unread_before = notifications::unread_total(cx.model, None, cx.now_ms);
+    }
+
+    /// Handles changes that are already in the model. Nothing is announced unless the main page `is_shown`, and never for
+    /// the conversation that is `in_view`.
+    pub(super) fn handle_changes(
+        &mut self,
+        deltas: &[Delta],
+        is_shown: bool,
+        in_view: Option<u64>,
+        cx: Context<'_>,
+        out: &mut Output,
+    ) {
+        if deltas.iter().any(|delta| matches!(delta, Delta::OrphanHistory)) {
+            self.withdraw_all(out);
+        }
+        let mut due = self.find_unread(cx.model);
+        for delta in deltas {
+            self.withdraw_outdated(delta, cx.model, &mut due, out);
+            self.find_added_mention(delta, cx.model, &mut due);
+        }
+        self.forget_read_mentions(cx.model);
+        let was_armed = self.is_armed;
+        self.is_armed |= cx.model.synced;
+        if !is_shown || cx.are_notifications_paused() {
+            return;
+        }
+        let has_more_unread = notifications::unread_total(cx.model, None, cx.now_ms) > self.unread_before;
+        if has_more_unread && !cx.device.has_focus && !self.wants_attention {
+            self.wants_attention = true;
+            out.push(Cmd::Attention(true));
+        }
+        for (conversation, due) in due.into_iter().filter(|&(id, _)| was_armed && Some(id) != in_view) {
+            if let Some(found) = cx.model.conversations.get(&conversation)
+                && notifications::level(cx.model, conversation, cx.now_ms).admits(due.is_mention)
+            {
+                self.shown.insert(conversation, Shown { number: due.number, read_before: found.read(cx.model.me()) });
+                out.push(Cmd::Notify(notification(found, due, deltas, cx)));
+            }
+        }
+    }
+
+    /// The newest unread message or mention in each conversation, if it was not considered before.
+    fn find_unread(&mut self, model: &Model) -> BTreeMap<u64, Due> {
+        let mut due = BTreeMap::new();
+        for found in model.conversations.values() {
+            let is_text_on_its_way = self.is_armed && found.lacks_newest();
+            if let Some(number) = newest_unread(model, found).filter(|_| !is_text_on_its_way)
+                && self.newest.get(&found.id).is_none_or(|&considered| considered < number)
+            {
+                self.newest.insert(found.id, number);
+                due.insert(found.id, Due::new(number, false));
+            }
+            for number in found.unread_mentions(model.me()) {
+                if self.mentions.insert((found.id, number)) {
+                    due.insert(found.id, Due::new(number, true));
+                }
+            }
+        }
+        due
+    }
+
+    /// A notification must not keep a text that was deleted or replaced.
+    fn withdraw_outdated(&mut self, delta: &Delta, model: &Model, due: &mut BTreeMap<u64, Due>, out: &mut Output) {
+        let Some((conversation, number)) = outdated(delta) else { return };
+        if self.shown.get(&conversation).is_none_or(|shown| shown.number != number) {
+            return;
+        }
+        self.shown.remove(&conversation);
+        out.push(Cmd::Withdraw(conversation));
+        if !matches!(delta, Delta::Deleted { .. }) {
+            let is_mention =
+                model.conversations.get(&conversation).is_some_and(|found| found.mentions.contains(&number));
+            due.entry(conversation).or_insert(Due { number, is_mention, is_correction: true });
+        }
+    }
+
+    /// An edit makes nothing unread, so the mention that it adds to a message which was read is known only from its event.
+    fn find_added_mention(&mut self, delta: &Delta, model: &Model, due: &mut BTreeMap<u64, Due>) {
+        let Some((conversation, edit)) = edit_in(delta) else { return };
+        let me = model.me();
+        let earlier = Vec::from_iter(edit.mentions.iter().copied().filter(|user| !edit.new_mentions.contains(user)));
+        let is_added = is_mentioned(&edit.new_mentions, me) && !is_mentioned(&earlier, me);
+        let is_wanted = edit.sender != me && !model.is_blocked(edit.sender);
+        if is_added && is_wanted && self.mentions.insert((conversation, edit.number)) {
+            let is_correction = due.get(&conversation).is_some_and(|earlier| earlier.is_correction);
+            due.insert(conversation, Due { number: edit.number, is_mention: true, is_correction });
+        }
+    }
+
+    fn forget_read_mentions(&mut self, model: &Model) {
+        if self.mentions.len() > MENTIONS_KEPT {
+            let is_unread = |&(id, number): &(u64, u64)| {
+                model.conversations.get(&id).is_some_and(|it| it.mentions.contains(&number))
+            };
+            self.mentions.retain(is_unread);
+        }
+    }
+
+    /// Withdraws the notifications of the conversation `in_view`, and of those that were read on any device.
+    pub(super) fn poll(&mut self, in_view: Option<u64>, cx: Context<'_>, out: &mut Output) {
+        let is_over = |&id: &u64, shown: &mut Shown| Some(id) == in_view || shown.is_read(id, cx.model);
+        for (conversation, _) in self.shown.extract_if(.., is_over) {
+            out.push(Cmd::Withdraw(conversation));
+        }
+        if self.wants_attention && cx.device.has_focus {
+            self.wants_attention = false;
+            out.push(Cmd::Attention(false));
+        }
+    }
+
+    /// Takes back everything that is shown, and begins anew.
+    pub(super) fn withdraw_all(&mut self, out: &mut Output) {
+        let previous = std::mem::take(self);
+        for conversation in previous.shown.into_keys() {
+            out.push(Cmd::Withdraw(conversation));
+        }
+        if previous.wants_attention {
+            out.push(Cmd::Attention(false));
+        }
+    }
+}
+
+impl Shown {
+    /// Whether its message was read, or is gone.
+    fn is_read(self, conversation: u64, model: &Model) -> bool {
+        let found =
+            model.conversations.get(&conversation).filter(|found| !found.is_left() && found.cleared < self.number);
+        let Some(read) = found.map(|found| found.read(model.me())) else { return true };
+        let was_unread = self.number > self.read_before;
+        (was_unread && model.unread(conversation) == 0) || (read > self.read_before && read >= self.number)
+    }
+}
+
+fn notification(found: &Conversation, due: Due, deltas: &[Delta], cx: Context<'_>) -> Notification {
+    let preferences = cx.device.notifications;
+    let held = found.messages.get(&due.number).or(found.newest().filter(|newest| newest.number == due.number));
+    let edit = deltas.iter().filter_map(edit_in).rfind(|(id, edit)| *id == found.id && edit.number == due.number);
+    let content =
+        held.map(|message| (message.sender, &*message.text)).or(edit.map(|(_, edit)| (edit.sender, &*edit.text)));
+    let body = match content {
+        Some((sender, text)) if !preferences.hides_text => messages::preview(cx.model, found.id, Some(sender), text),
+        _ if due.is_mention => strings::NEW_MENTION.to_owned(),
+        _ => strings::NEW_MESSAGE.to_owned(),
+    };
+    Notification {
+        conversation: found.id,
+        number: due.number,
+        is_edit: edit.is_some() || due.is_correction,
+        title: cx.model.title(found.id),
+        body: body.into(),
+        has_sound: !preferences.is_silent && !due.is_correction,
+    }
+}
+
+fn edit_in(delta: &Delta) -> Option<(u64, &OwnedEdited)> {
+    match delta {
+        Delta::Revised { conversation, revision: Revision::Edited(edit) } => Some((*conversation, edit)),
+        _ => None,
+    }
+}
+
+/// Conversation and number of the message whose text a change removes or replaces.
+fn outdated(delta: &Delta) -> Option<(u64, u64)> {
+    match *delta {
+        Delta::Deleted { conversation, number } => Some((conversation, number)),
+        Delta::Revised { conversation, revision: Revision::Current(ref message) } => {
+            (message.details().edited_ms != 0).then_some((conversation, message.number))
+        }
+        _ => edit_in(delta).map(|(conversation, edit)| (conversation, edit.number)),
+    }
+}
+
+/// Number of the newest unread message, unless the user has blocked its sender.
+fn newest_unread(model: &Model, found: &Conversation) -> Option<u64> {
+    let me = model.me();
+    if found.unread(me) == 0 {
+        return None;
+    }
+    if found.lacks_newest() {
+        return Some(found.last_number);
+    }
+    let newest = found.newest()?;
+    (newest.sender != me && newest.number > found.read(me) && !model.is_blocked(newest.sender)).then_some(newest.number)
+}

@@ -1,0 +1,140 @@
+//! The state of the whole view model.
+
+use super::notifier::Notifier;
+use super::subscriptions::Subscriptions;
+use super::workspace::Workspace;
+use crate::admin::About;
+use crate::app::base::{Device, Fetch, Output, SecretSource};
+use crate::app::cache::Cache;
+use crate::app::context::Context;
+use crate::app::files::Downloads;
+use crate::app::login::Login;
+use crate::model::{LinkState, Model};
+
+/// Everything that a window shows.
+#[derive(Debug)]
+pub struct App {
+    /// Model of the driver, kept up to date by its events.
+    pub model: Model,
+    /// Time of the last input, in Unix milliseconds.
+    pub now_ms: u64,
+    /// The window, and the choices that the program has stored. The program sets them before the first input.
+    pub device: Device,
+    /// Host of the server that the user named last.
+    pub server: String,
+    pub(super) driver: DriverState,
+    /// While the server page is needed, its error, which may be empty.
+    pub(super) server_page: Option<String>,
+    pub(super) about: Fetch<About>,
+    pub(super) login: Login,
+    pub(super) session: Session,
+    pub(super) out: Output,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum DriverState {
+    NotStarted,
+    Running,
+    /// The disk has failed, for this reason.
+    Broken(String),
+}
+
+/// Everything that belongs to one login. A logout replaces it with an empty one, so nothing of it can reach the next user.
+#[derive(Debug, Default)]
+pub(super) struct Session {
+    pub(super) cache: Cache,
+    pub(super) downloads: Downloads,
+    pub(super) workspace: Workspace,
+    pub(super) notifier: Notifier,
+    pub(super) subscriptions: Subscriptions,
+}
+
+/// Page that fills the window.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Page {
+    /// The user has to name a server.
+    Server,
+    /// The user has to log in or sign up.
+    Login,
+    /// The user can read and write.
+    Main,
+    /// The disk has failed, and nothing works any more.
+    Broken,
+}
+
+/// The parts that can be changed while their context is borrowed.
+pub(super) struct Parts<'a> {
+    pub(super) cx: Context<'a>,
+    pub(super) login: &'a mut Login,
+    pub(super) workspace: &'a mut Workspace,
+    pub(super) notifier: &'a mut Notifier,
+    pub(super) subscriptions: &'a mut Subscriptions,
+    pub(super) out: &'a mut Output,
+}
+
+impl App {
+    /// Creates the state of a window that has no driver yet.
+    pub fn new(secret_source: SecretSource) -> Self {
+        Self {
+            model: Model::default(),
+            now_ms: 0,
+            device: Device::default(),
+            server: String::new(),
+            driver: DriverState::NotStarted,
+            server_page: None,
+            about: Fetch::default(),
+            login: Login::default(),
+            session: Session::default(),
+            out: Output::new(secret_source),
+        }
+    }
+
+    /// What parts need in order to describe themselves.
+    pub fn cx(&self) -> Context<'_> {
+        Context {
+            model: &self.model,
+            now_ms: self.now_ms,
+            device: &self.device,
+            about: self.about.value(),
+            cache: &self.session.cache,
+            downloads: &self.session.downloads,
+        }
+    }
+
+    pub(super) fn parts(&mut self) -> Parts<'_> {
+        let Session { cache, downloads, workspace, notifier, subscriptions } = &mut self.session;
+        let about = self.about.value();
+        let cx = Context { model: &self.model, now_ms: self.now_ms, device: &self.device, about, cache, downloads };
+        Parts { cx, login: &mut self.login, workspace, notifier, subscriptions, out: &mut self.out }
+    }
+
+    /// Page that is shown now.
+    pub fn page(&self) -> Page {
+        let needs_login = self.model.account.is_none() || self.model.is_revoked();
+        let wants_login = self.login.interrupts_session() || (self.is_logged_out() && self.login.is_wanted);
+        match self.driver {
+            DriverState::Broken(_) => Page::Broken,
+            DriverState::NotStarted => Page::Server,
+            DriverState::Running if self.server_page.is_some() => Page::Server,
+            DriverState::Running if needs_login || wants_login => Page::Login,
+            DriverState::Running => Page::Main,
+        }
+    }
+
+    /// Whether messages are shown although their user is not logged in any more.
+    pub fn is_logged_out(&self) -> bool {
+        self.model.account.is_some() && matches!(self.model.link.state, LinkState::LogInNeeded { .. })
+    }
+
+    /// Drops everything that belongs to the login, after telling the program what to release.
+    pub(super) fn end_session(&mut self) {
+        let Session { mut downloads, workspace, mut notifier, .. } = std::mem::take(&mut self.session);
+        workspace.close(&mut self.out);
+        downloads.cancel(|_| true, &mut self.out);
+        notifier.withdraw_all(&mut self.out);
+        self.out.forget_session();
+        if self.login.is_reauthenticating() {
+            self.login = Login::default();
+        }
+    }
+}

@@ -1,0 +1,177 @@
+//! The one entry point for inputs.
+
+use super::msg::Msg;
+use super::state::{App, DriverState, Page, Parts};
+use super::workspace::Top;
+use crate::app::base::{Action, CacheUpdate, Cmd, Destination, Question, Screen, Use};
+use crate::app::login::Login;
+use crate::app::strings;
+use crate::command::Command;
+use crate::model::LinkState;
+
+impl App {
+    /// Applies one input, and returns the work that follows from it. `now_ms` is the time in Unix milliseconds.
+    pub fn update(&mut self, msg: impl Into<Msg>, now_ms: u64) -> Vec<Cmd> {
+        self.now_ms = now_ms;
+        self.expire_presence();
+        let page = self.page();
+        self.handle(msg.into());
+        while let Some(action) = self.out.poll_action() {
+            self.act(action);
+        }
+        if self.page() != page {
+            self.handle_page_change();
+        }
+        self.poll();
+        self.out.take_cmds()
+    }
+
+    fn handle(&mut self, msg: Msg) {
+        let page = self.page();
+        let Parts { cx, login, workspace, out, .. } = self.parts();
+        match msg {
+            Msg::Started(model) => self.handle_started(*model),
+            Msg::NotStarted(why) => {
+                self.driver = DriverState::NotStarted;
+                self.server_page = Some(strings::sentence(&why));
+                self.out.push(Cmd::FocusTop);
+            }
+            Msg::Changed(deltas) => self.handle_changes(&deltas),
+            Msg::Answered(id, outcome) => self.handle_answer(id, outcome),
+            Msg::Broken(why) => self.driver = DriverState::Broken(strings::sentence(&why)),
+
+            Msg::Tick => {}
+            Msg::Focus(has_focus) => self.device.has_focus = has_focus,
+            Msg::Wide(is_wide) => self.device.is_wide = is_wide,
+            Msg::SystemTheme(theme) => self.device.system_theme = theme,
+            Msg::PushSubscription(subscription) => {
+                self.device.push = subscription;
+                self.out.act(CacheUpdate::CheckPush);
+            }
+            Msg::Restore { positions, searched } => {
+                workspace.positions.extend(positions);
+                out.act(CacheUpdate::Searched(searched));
+            }
+            Msg::Viewing { first, last } => {
+                if let Some(chat) = &mut self.session.workspace.chat {
+                    chat.evict_distant(first, last, &mut self.model);
+                }
+            }
+
+            Msg::ChangeServer => self.server_page = Some(String::new()),
+            Msg::Connect(link) => self.connect(link),
+            Msg::Code(code) if page == Page::Main => out.act(Screen::Code(code)),
+            Msg::Code(code) => login.look_up(code, out),
+            Msg::LinkRefused(why) => self.refuse_link(strings::sentence(&why)),
+
+            Msg::Back => self.back(),
+            Msg::Escape if workspace.layers().first() == Some(&Top::Chat) && page != Page::Server => {}
+            Msg::Escape => self.back(),
+            Msg::Confirm => workspace.confirm(cx, out),
+            Msg::Save => workspace.save_and_leave(cx, out),
+            Msg::Step(step) => workspace.open_neighbour(step, cx, out),
+            Msg::Theme(theme) => {
+                self.device.theme = theme;
+                self.out.push(Cmd::SaveTheme(theme));
+            }
+            Msg::FailedLoginsSeen => self.model.failed_logins = 0,
+            Msg::LogOut => self.ask_to_log_out(),
+            Msg::Quit => workspace.quit(cx, out),
+            Msg::Act(action) => out.act(action),
+
+            Msg::Login(input) => login.update(input, cx, out),
+            Msg::Sidebar(input) => workspace.update_sidebar(input, cx, out),
+            Msg::Chat(input) => workspace.update_chat(input, cx, out),
+            Msg::Composer(input) => workspace.update_composer(input, cx, out),
+            Msg::Files(input) => self.handle_file_report(input),
+            Msg::Settings(input) => workspace.update_settings(input, cx, out),
+            Msg::Panel(input) => workspace.update_panel(input, cx, out),
+        }
+    }
+
+    fn back(&mut self) {
+        if self.on_top() == Some(Top::Server) {
+            self.server_page = None;
+            return;
+        }
+        let Parts { cx, workspace, out, .. } = self.parts();
+        workspace.back(cx, out);
+    }
+
+    /// Has the program replace the driver.
+    fn connect(&mut self, link: String) {
+        let address = link.trim().split_once("://").map_or(link.trim(), |(_, rest)| rest);
+        self.server = address.split(['/', '#']).next().unwrap_or_default().to_owned();
+        self.server_page = Some(String::new());
+        self.about = Default::default();
+        self.session.downloads.cancel(|_| true, &mut self.out);
+        let Parts { cx, workspace, out, .. } = self.parts();
+        workspace.prepare_for_new_driver(cx, out);
+        out.push(Cmd::Connect(link));
+    }
+
+    fn refuse_link(&mut self, why: String) {
+        self.server.clear();
+        match self.page() {
+            Page::Server | Page::Broken => self.server_page = Some(why),
+            Page::Login => self.login.refuse_link(why),
+            Page::Main => self.out.notice(why),
+        }
+    }
+
+    fn ask_to_log_out(&mut self) {
+        let in_outbox = self.model.outbox.values().filter(|outgoing| outgoing.write.is_send()).count();
+        let composers = &self.session.workspace.composers;
+        self.out.act(Action::Ask(Question::LogOut {
+            unsent: in_outbox + composers.waiting_count() + composers.draft_count(),
+            local_only: self.model.orphaned().count(),
+            is_offline: self.model.link.state != LinkState::Online && !self.is_logged_out(),
+        }));
+    }
+
+    fn handle_page_change(&mut self) {
+        let page = self.page();
+        self.session.workspace.dismiss_overlays();
+        self.login.shows_password = false;
+        if page == Page::Main && !self.login.is_waiting() {
+            let is_wanted = self.login.is_wanted;
+            self.login = Login::default();
+            self.login.is_wanted = is_wanted;
+        }
+        if page == Page::Login && self.about.value().is_none() && !self.about.is_loading() {
+            self.about.ask(Command::About, &mut self.out);
+        }
+        self.out.push(Cmd::FocusTop);
+    }
+
+    /// Lets the parts catch up with the time, and with what is on the screen now. None of this may ask the root for more.
+    fn poll(&mut self) {
+        let is_main = self.page() == Page::Main;
+        let has_reset = is_main && !self.login.is_waiting() && self.model.reset_ms != 0;
+        let reset_ms = has_reset.then(|| std::mem::take(&mut self.model.reset_ms));
+        self.model.trim(self.session.workspace.conversation());
+        self.session.cache.poll(&self.model, &self.device, self.now_ms, &mut self.out);
+
+        let Parts { cx, workspace, notifier, subscriptions, out, .. } = self.parts();
+        if let Some(time_ms) = reset_ms {
+            workspace.panel.open(Screen::PasswordReset(time_ms), workspace.conversation(), cx, out);
+        }
+        workspace.poll(cx, out);
+        notifier.poll(workspace.conversation_in_view(cx), cx, out);
+        if is_main {
+            subscriptions.poll(workspace, cx.model, out);
+        }
+        let viewed = workspace.viewed;
+        self.session.downloads.cancel(|job| job.purpose == Use::View && viewed != Some(job.id), &mut self.out);
+    }
+
+    /// Goes somewhere, after giving a contact the conversation that it stands for.
+    pub(super) fn go(&mut self, destination: Destination) {
+        let destination = match destination {
+            Destination::Contact(contact) => Destination::Conversation(self.model.begin_direct(&contact)),
+            other => other,
+        };
+        let Parts { cx, workspace, out, .. } = self.parts();
+        workspace.go(destination, cx, out);
+    }
+}
