@@ -18,6 +18,9 @@ use crate::model::{Attachment, Delta, Model, Text};
 #[derive(Default)]
 pub struct Panel {
     entries: Vec<Entry>,
+    /// True while the user attends to something else: a question, the search field or the composer. No page may take focus
+    /// or lead anywhere then, just as if it was covered.
+    is_left: bool,
 }
 
 /// A page, with what the stack keeps for every one.
@@ -32,6 +35,8 @@ struct Entry {
     status: Option<Status>,
     /// True from submitting the form until that fails or the user changes it. Its input then counts as saved.
     is_submitted: bool,
+    /// True if it has wanted to lead elsewhere while the user was away. It is loaded again when the user returns.
+    is_held_back: bool,
 }
 
 /// What the user does with the panel. Each input names the page that it was aimed at, which is [`Form::id`].
@@ -323,7 +328,17 @@ impl Panel {
     ) {
         let id = out.new_id();
         let writer = Writer::default();
-        self.entries.push(Entry { id, screen, conversation, page, writer, status: None, is_submitted: false });
+        self.entries.push(Entry {
+            id,
+            screen,
+            conversation,
+            page,
+            writer,
+            status: None,
+            is_submitted: false,
+            is_held_back: false,
+        });
+        self.is_left = false;
         self.show_top(cx, out);
     }
 
@@ -337,6 +352,24 @@ impl Panel {
         if let Some(top) = self.depth().checked_sub(1) {
             self.handle_event(top, Event::Reload, cx, out);
         }
+    }
+
+    /// Notes that the user has turned to something outside the panel.
+    pub(in crate::app) fn leave(&mut self) {
+        self.is_left = true;
+    }
+
+    /// Notes that the user is back, and lets the page on top lead where it has wanted to.
+    pub(in crate::app) fn resume(&mut self, cx: Context<'_>, out: &mut Output) {
+        self.is_left = false;
+        if self.entries.last_mut().is_some_and(|top| std::mem::take(&mut top.is_held_back)) {
+            self.reload_top(cx, out);
+        }
+    }
+
+    /// Whether the user is at the page with this index.
+    fn is_attended(&self, index: usize) -> bool {
+        index + 1 == self.depth() && !self.is_left
     }
 
     /// Drops all but the lowest `kept` pages, without a question.
@@ -372,7 +405,16 @@ impl Panel {
         }
     }
 
-    pub(in crate::app) fn update(&mut self, input: Input, cx: Context<'_>, out: &mut Output) -> Option<()> {
+    pub(in crate::app) fn update(&mut self, input: Input, cx: Context<'_>, out: &mut Output) {
+        self.is_left = false;
+        let is_closing = matches!(input, Input::Back | Input::Close);
+        self.handle_input(input, cx, out);
+        if !is_closing {
+            self.resume(cx, out);
+        }
+    }
+
+    fn handle_input(&mut self, input: Input, cx: Context<'_>, out: &mut Output) -> Option<()> {
         let top = self.depth().checked_sub(1)?;
         let entry = &mut self.entries[top];
         let event = match input {
@@ -404,9 +446,9 @@ impl Panel {
 
     pub(in crate::app) fn handle_reply(&mut self, reply: &mut Reply, cx: Context<'_>, out: &mut Output) {
         for index in (0..self.depth()).rev() {
-            let is_on_top = index + 1 == self.depth();
+            let is_attended = self.is_attended(index);
             let Some(entry) = self.entries.get_mut(index) else { continue };
-            match entry.writer.handle_reply(reply, is_on_top, cx, out) {
+            match entry.writer.handle_reply(reply, is_attended, cx, out) {
                 Some(Written::Succeeded(write)) => return self.handle_success(index, write, cx, out),
                 Some(Written::Stopped(status)) => {
                     entry.is_submitted &= status.is_none();
@@ -455,6 +497,7 @@ impl Panel {
 
     fn handle_event(&mut self, index: usize, event: Event, cx: Context<'_>, out: &mut Output) {
         let is_on_top = index + 1 == self.depth();
+        let is_attended = self.is_attended(index);
         let entry = &mut self.entries[index];
         let conversation = entry.conversation;
         match event {
@@ -468,9 +511,10 @@ impl Panel {
                 entry.id = out.new_id();
                 entry.is_submitted = false;
                 self.report(index, status, out);
-                if is_on_top {
-                    self.show_top(cx, out);
+                if is_attended {
+                    out.push(Cmd::FocusTop);
                 }
+                self.handle_event(index, Event::Reload, cx, out);
             }
             _ if !is_on_top => {}
             Event::Reload => {
@@ -483,6 +527,7 @@ impl Panel {
                     list.load_more(out);
                 }
             }
+            _ if !is_attended => entry.is_held_back = true,
             Event::Open(screen) => self.open(screen, conversation, cx, out),
             Event::Push(page) => self.push(None, conversation, page, cx, out),
             Event::Finish(status) => self.finish(index, status, cx, out),
@@ -506,14 +551,14 @@ impl Panel {
     }
 
     fn handle_success(&mut self, index: usize, write: Write, cx: Context<'_>, out: &mut Output) {
-        let is_on_top = index + 1 == self.depth();
+        let is_attended = self.is_attended(index);
         let entry = &mut self.entries[index];
         let status = write.success.map(Status::info);
-        // The user has gone on typing, or has gone on to another page, and is not taken away from that.
-        let stays = !is_on_top || entry.unsaved(cx).is_some();
+        // The user has gone on typing, or has turned to something else, and is not taken away from that.
+        let stays = !is_attended || entry.unsaved(cx).is_some();
         let conversation = entry.conversation;
         match write.next {
-            Some(next) if !is_on_top => self.handle_event(index, Event::Replace(next, None), cx, out),
+            Some(next) if !is_attended => self.handle_event(index, Event::Replace(next, None), cx, out),
             Some(next) if stays || write.closes == 0 => self.push(None, conversation, next, cx, out),
             Some(next) => {
                 let lowest = (index + 1).saturating_sub(write.closes);

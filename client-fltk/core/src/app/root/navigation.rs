@@ -137,6 +137,11 @@ impl Workspace {
             self.panel.reload_top(cx, out);
         }
         let focus = self.arrive(destination, cx, out);
+        if focus == Cmd::FocusTop {
+            self.panel.resume(cx, out);
+        } else {
+            self.panel.leave();
+        }
         out.push(focus);
     }
 
@@ -270,12 +275,16 @@ impl Workspace {
             Some(Top::Question) => {
                 self.question = None;
                 out.push(Cmd::FocusTop);
+                self.panel.resume(cx, out);
             }
             Some(Top::Viewer) => self.viewed = None,
             Some(Top::Notice) => self.notice = None,
             Some(Top::Selecting) => self.chat.iter_mut().for_each(Chat::end_selection),
             Some(Top::Completion) => self.composers.close_completion(),
-            Some(Top::Search) => self.sidebar.end_search(cx.model, out),
+            Some(Top::Search) => {
+                self.sidebar.end_search(cx.model, out);
+                self.panel.resume(cx, out);
+            }
             Some(Top::Panel) => self.go(Destination::Panel(self.panel.depth() - 1), cx, out),
             Some(Top::Settings) => self.go(Destination::Tab(Tab::Chats), cx, out),
             Some(Top::Composing) => _ = self.composers.update(composer::Input::Cancel, cx, out),

@@ -134,6 +134,9 @@ impl Workspace {
     }
 
     pub(super) fn update_sidebar(&mut self, input: sidebar::Input, cx: Context<'_>, out: &mut Output) {
+        if matches!(input, sidebar::Input::Search(_)) {
+            self.panel.leave();
+        }
         if input != sidebar::Input::Submit || self.question.is_none() {
             self.sidebar.update(input, &self.composers, cx, out);
         }
@@ -152,7 +155,12 @@ impl Workspace {
                 self.composers.put_back(conversation, &text, cx.now_ms, out);
                 out.push(Cmd::FocusTop);
             }
-            input => _ = self.composers.update(input, cx, out),
+            input => {
+                if matches!(input, composer::Input::Typed { .. }) {
+                    self.panel.leave();
+                }
+                self.composers.update(input, cx, out);
+            }
         }
     }
 
@@ -196,6 +204,7 @@ impl Workspace {
 
     pub(super) fn ask(&mut self, question: Question, now_ms: u64, out: &mut Output) {
         self.question = Some(Asked { question, asked_ms: now_ms });
+        self.panel.leave();
         out.push(Cmd::FocusTop);
     }
 
