@@ -39,6 +39,9 @@ impl Composer {
         };
         let text = match check.kind {
             Check::Exists => strings::nobody_has_username(&name),
+            Check::NoBetterMatch if doubt.suggestion.is_none() => {
+                strings::recipient_not_checked(&name, &isolated(&model.title(self.conversation)))
+            }
             Check::NoBetterMatch => strings::somebody_else_is_called(&name, &isolated(&model.title(self.conversation))),
         };
         let button = doubt.suggestion.as_ref().map(|person| {

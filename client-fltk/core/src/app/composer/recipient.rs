@@ -47,7 +47,7 @@ pub(super) struct Doubt {
 pub(super) enum Finding {
     /// The name is this person's.
     Person(Person),
-    /// Nothing speaks against sending to whom the title names, or no server could be asked.
+    /// Nothing speaks against sending to whom the title names.
     NoDoubt,
     /// The user may mean somebody else. If nothing was typed yet, `instead` is where Enter would have led.
     Doubt { instead: Option<Destination> },
@@ -84,7 +84,7 @@ impl RecipientCheck {
     }
 
     /// Takes a reply. Returns the result if it was the last one.
-    pub(super) fn handle_reply(&mut self, reply: &mut Reply, model: &Model) -> Option<Finding> {
+    pub(super) fn handle_reply(&mut self, reply: &mut Reply, conversation: u64, model: &Model) -> Option<Finding> {
         match self.requests.claim(reply)?.1 {
             Ok(Answer::People { people, .. }) => {
                 for person in people {
@@ -96,15 +96,19 @@ impl RecipientCheck {
             Ok(Answer::Rooms(rooms)) => self.rooms = rooms.items,
             Ok(_) | Err(_) => self.has_failed = true,
         }
-        (!self.is_asking()).then(|| self.conclude())
+        (!self.is_asking()).then(|| self.conclude(&model.title(conversation)))
     }
 
-    fn conclude(&mut self) -> Finding {
+    fn conclude(&mut self, title: &str) -> Finding {
         let exact = people::with_username(&self.people, &self.name).cloned();
         let finding = match (self.kind, exact) {
             (Check::Exists, Some(person)) => return Finding::Person(person),
             (Check::NoBetterMatch, Some(person)) => {
                 self.doubt = Some(Doubt { suggestion: Some(person), is_seen: false });
+                return Finding::Doubt { instead: None };
+            }
+            (Check::NoBetterMatch, None) if self.has_failed && !self.is_spelled_out_in(title) => {
+                self.doubt = Some(Doubt { suggestion: None, is_seen: false });
                 return Finding::Doubt { instead: None };
             }
             (Check::NoBetterMatch, None) => return Finding::NoDoubt,
@@ -116,6 +120,11 @@ impl RecipientCheck {
         };
         self.doubt = Some(Doubt { suggestion: self.people.first().cloned(), is_seen: false });
         finding
+    }
+
+    /// Whether a title has the name as whole words, as `Ann Lee` has `ann` and `Joanna` has not.
+    fn is_spelled_out_in(&self, title: &str) -> bool {
+        format!(" {} ", found_by(title)).contains(&format!(" {} ", found_by(&self.name)))
     }
 
     /// What the user means by a name that nobody has, if there is only one reading.

@@ -29,12 +29,14 @@ impl Composer {
             return;
         }
         self.completer.close();
-        if let Composing::Edit(number, _) = self.mode {
-            return self.send_edit(number, wanted, cx.model, out);
-        }
-        if self.recipient.as_mut().is_some_and(|check| check.stops_enter()) {
+        // An edit cannot wait for the check as a message does, so it stays in the field.
+        let is_too_soon = self.is_editing() && self.is_checking_recipient(cx.model);
+        if is_too_soon || self.recipient.as_mut().is_some_and(|check| check.stops_enter()) {
             self.set_text(text);
             return self.show_text(out);
+        }
+        if let Composing::Edit(number, _) = self.mode {
+            return self.send_edit(number, wanted, cx.model, out);
         }
         self.set_text(wanted);
         self.submit(false, cx, out);
@@ -75,9 +77,11 @@ impl Composer {
         }
     }
 
-    /// Whether a server is about to say whom the messages are for. Without one, they go to whom the title names.
+    /// Whether a server has yet to say whom the messages are for. Those to a mere name need not wait for one that cannot be
+    /// reached, because they are addressed to exactly that name.
     pub(super) fn is_checking_recipient(&self, model: &Model) -> bool {
-        model.link.has_majority() && self.recipient.as_ref().is_some_and(|check| check.is_asking())
+        let check = self.recipient.as_ref().filter(|check| check.is_asking());
+        check.is_some_and(|check| check.kind == Check::NoBetterMatch || model.link.has_majority())
     }
 
     fn queue(&mut self, mut message: Submitted, model: &Model, out: &mut Output) {
@@ -231,7 +235,9 @@ impl Composer {
     pub(super) fn handle_reply(&mut self, reply: &mut Reply, cx: Context<'_>, out: &mut Output) -> bool {
         self.completer.handle_reply(reply, cx.model, out);
         self.membership.handle_reply(reply);
-        if let Some(finding) = self.recipient.as_mut().and_then(|check| check.handle_reply(reply, cx.model)) {
+        if let Some(finding) =
+            self.recipient.as_mut().and_then(|check| check.handle_reply(reply, self.conversation, cx.model))
+        {
             self.handle_finding(finding, cx.model, out);
             return true;
         }

@@ -58,6 +58,11 @@ pub fn somebody_else_is_called(name: &dyn Display, title: &dyn Display) -> Strin
     format!("This conversation is with {title}, but somebody else has the username “{name}”.")
 }
 
+/// Above a composer that was opened by a part of its title, if no server could say who has that name.
+pub fn recipient_not_checked(name: &dyn Display, title: &dyn Display) -> String {
+    format!("“{name}” could not be looked up. Make sure that you mean {title} before you send.")
+}
+
 pub fn write_to(shown: &dyn Display, username: &dyn Display) -> String {
     format!("Write to {shown} (@{username})")
 }
