@@ -66,6 +66,8 @@ struct State {
     last_ticket: u64,
     /// Commands that are neither answered nor in the outbox.
     pending: BTreeSet<Ticket>,
+    /// Commands that are in the outbox, and not answered yet.
+    queued: BTreeSet<Ticket>,
     /// Whether the next login is for a shared computer.
     wants_memory: bool,
     /// Whether the present worker keeps everything in memory.
@@ -119,8 +121,8 @@ impl Connection {
         this
     }
 
-    /// Sends a command. An [`Event::Answer`] with the same ticket answers it, unless the engine stops after
-    /// [`Event::Queued`].
+    /// Sends a command. An [`Event::Answer`] with the same ticket always answers it. If the worker is lost after
+    /// [`Event::Queued`], the outcome is [`Failure::Unknown`].
     pub fn send(&self, command: Command) -> Ticket {
         if command.is_login() {
             self.prepare_login();
@@ -208,7 +210,12 @@ impl Connection {
 
     fn disconnect(&self) {
         let state = &mut *self.0.state.borrow_mut();
-        (state.channel, state.is_switching) = (None, false);
+        state.channel = None;
+        state.is_switching = false;
+        // The next worker sends these writes from the outbox, but does not know their tickets.
+        for ticket in mem::take(&mut state.queued) {
+            self.emit(Update::Event(Event::Answer { ticket, outcome: Err(Failure::Unknown) }));
+        }
         mem::take(&mut state.pending).into_iter().for_each(|ticket| self.fail(ticket, state.stop));
     }
 
@@ -289,7 +296,14 @@ impl Connection {
                     event = Event::Changed(vec![Delta::Link(model.link.clone())]);
                 }
             }
-            Event::Queued { ticket, .. } | Event::Answer { ticket, .. } => _ = state.pending.remove(ticket),
+            Event::Queued { ticket, .. } => {
+                state.pending.remove(ticket);
+                state.queued.insert(*ticket);
+            }
+            Event::Answer { ticket, .. } => {
+                state.pending.remove(ticket);
+                state.queued.remove(ticket);
+            }
             Event::Changed(_) | Event::Broken(_) => {}
         }
         self.emit(Update::Event(event));
