@@ -1,6 +1,6 @@
 // Avatars, the player, the recorder and the gestures of the viewer. `src/browser/files.rs` calls these functions.
 
-import { filledCanvas, offer, pictureUrl, sleep } from "./files.js";
+import { filledCanvas, pictureUrl, sleep } from "./files.js";
 
 const ZOOM_MAX = 8;
 const SWIPE_PX = 60;
@@ -107,7 +107,7 @@ export async function endRecording(name) {
   recording = undefined;
   if (recorder.state !== "inactive") recorder.stop();
   for (const track of recorder.stream.getTracks()) track.stop();
-  if (name) offer([new File([await data], `${name}.${extension}`)]);
+  return new File([await data], `${name}.${extension}`);
 }
 
 // The viewer.

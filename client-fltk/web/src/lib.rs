@@ -1,4 +1,4 @@
-//! The browser client's page, on the view model that it shares with the desktop client ([`client_core::old_app`]).
+//! The browser client's page, on the view model that it shares with the desktop client ([`client_core::app`]).
 //!
 //! The same WebAssembly module runs the engine in a worker ([`web_worker`]). `assets/main.js` loads it and calls
 //! [`start_page`]. Views use Leptos's builder API, because the `view!` macro needs `innerHTML`, which the CSP forbids.
@@ -9,14 +9,17 @@
 //! * [`ui`]: the handle through which views read the view model and post inputs.
 //! * [`session`]: connects that to the worker.
 //! * [`shell`]: the frame, with [`login`], [`sidebar`], [`conversation`], [`panel`] and [`settings`] inside.
+//! * [`question`]: the modal dialog above all of them. [`focus`] decides which of them gets the next key.
 //! * [`widgets`], [`strings`], [`leptos`]: what the views are made of.
 //! * [`browser`]: history, notifications, files, the service worker and the window.
 
 mod browser;
 mod conversation;
+mod focus;
 mod leptos;
 mod login;
 mod panel;
+mod question;
 mod session;
 mod settings;
 mod shell;
@@ -39,7 +42,8 @@ pub async fn start_page(worker_url: String, worker: Option<web_sys::SharedWorker
     document().get_element_by_id("splash").inspect(|splash| splash.remove());
     let page = leptos::mount(move || {
         let (ui, session) = session::start(&worker_url, worker, certificate);
-        browser::window::attach(ui);
+        browser::window::attach(ui, session.is_shared);
+        focus::attach(ui);
         browser::files::attach(ui);
         browser::history::follow(ui, session.is_shared);
         let alerts = browser::alerts::Alerts::start(ui, session.connection());

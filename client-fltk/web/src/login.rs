@@ -1,7 +1,7 @@
 //! Page for logging in and signing up, also with an invitation or a password reset link.
 
-use client_core::old_app::login::steps::Input;
-use client_core::old_app::{Cmd, LoginField, Msg};
+use client_core::app::Msg;
+use client_core::app::login::{Input, LoginField};
 
 use crate::browser::{asset_url, preferences};
 use crate::leptos::prelude::*;
@@ -32,19 +32,18 @@ pub(crate) fn view(ui: Ui, session: Session) -> AnyView {
         let view = app.login_view();
         Some((!view.is_error, view.head))
     });
-    let server = ui.memo(|app| strings::server(&app.model.link, &app.wanted));
+    let server = ui.memo(|app| strings::server(&app.model.link, &app.server));
     let submit = ui.memo(|app| {
         let view = app.login_view();
         (view.submit, view.can_submit)
     });
     let enter = move || {
-        ui.post(Msg::Enter { username: USERNAME.value(), nickname: NICKNAME.value(), password: PASSWORD.value() });
+        ui.post(Input::Submit {
+            username: USERNAME.value(),
+            nickname: NICKNAME.value(),
+            password: PASSWORD.value().into(),
+        });
     };
-    ui.on_command(move |cmd| {
-        if *cmd == Cmd::FocusFirst {
-            focus(ui);
-        }
-    });
     let form = vec![
         fields(ui),
         shared_computer(ui, session),
@@ -52,7 +51,8 @@ pub(crate) fn view(ui: Ui, session: Session) -> AnyView {
         field::submit(Style::Primary, submit),
     ];
     let methods = ui.memo(|app| app.login_view().methods);
-    let (title, forgot) = (ui.memo(|app| app.login_view().title), ui.memo(|app| app.login_view().forgot));
+    let title = ui.memo(|app| app.login_view().title);
+    let forgot = ui.memo(|app| app.login_view().forgot);
     titled_card(
         show(move || title.get()),
         vec![
@@ -67,14 +67,12 @@ pub(crate) fn view(ui: Ui, session: Session) -> AnyView {
                     methods
                         .get()
                         .into_iter()
-                        .map(|(method, label)| {
-                            button(Style::Plain, label, move || ui.post(Msg::SignIn(Input::Choose(method))))
-                        })
+                        .map(|(method, label)| button(Style::Plain, label, move || ui.post(Input::Choose(method))))
                         .collect(),
                 )
             }),
             widgets::show_some(forgot, move |label| {
-                block("alternatives", vec![button(Style::Link, label, move || ui.post(Msg::ForgotPassword))])
+                block("alternatives", vec![button(Style::Link, label, move || ui.post(Input::ForgotPassword))])
             }),
             alternatives(ui),
             show(move || text("server", server.get())),
@@ -84,7 +82,7 @@ pub(crate) fn view(ui: Ui, session: Session) -> AnyView {
 
 fn error(ui: Ui, field: LoginField) -> Memo<Feedback> {
     ui.memo(move |app| {
-        app.login.error.clone().filter(|(at, _)| *at == field).map(|(_, text)| (app.login.is_advice(), text))
+        app.login().error.clone().filter(|error| error.field == field).map(|error| (error.is_advice, error.text))
     })
 }
 
@@ -100,7 +98,7 @@ fn fields(ui: Ui) -> AnyView {
             (_, true) => Kind::NewPassword,
             _ => Kind::Password,
         };
-        view.has_password.then_some((view.password, kind, app.login_method()))
+        view.has_password.then_some((view.password, kind, view.method))
     });
     let wrong_password = error(ui, LoginField::Password);
     let password = show(move || {
@@ -147,11 +145,11 @@ fn alternatives(ui: Ui) -> AnyView {
         let links = match is_held {
             false => [text("", question)]
                 .into_iter()
-                .chain(switch.map(|label| link(label, || Msg::SwitchLoginForm)))
+                .chain(switch.map(|label| link(label, || Input::SwitchForm.into())))
                 .collect(),
             true => {
                 let delete = may_delete.then(|| link(strings::DELETE_DATA_ITEM, || Msg::LogOut));
-                leave.map(|label| link(label, || Msg::ReadOffline)).into_iter().chain(delete).collect()
+                leave.map(|label| link(label, || Input::Close.into())).into_iter().chain(delete).collect()
             }
         };
         block("alternatives", links)
@@ -159,7 +157,7 @@ fn alternatives(ui: Ui) -> AnyView {
 }
 
 /// Fills in the known user name, and focuses the first empty field.
-fn focus(ui: Ui) {
+pub(crate) fn focus(ui: Ui) {
     let known = ui.with(|app| Some(app.model.account.as_ref()?.username.clone()));
     if let Some(known) = known.filter(|_| USERNAME.value().is_empty()) {
         USERNAME.set(&known);

@@ -1,10 +1,9 @@
-//! The panel for rooms and administration. It shows whatever [`form()`] describes: a few fields, a status and rows.
+//! The panel for rooms and administration. It shows whatever [`App::form`] describes: a few fields, a status and rows.
 
-use client_core::old_app::files::missing_previews;
-use client_core::old_app::panel::form::FormField;
-use client_core::old_app::panel::state::Status;
-use client_core::old_app::panel::{self, Input, RowKind, form};
-use client_core::old_app::{App, Cmd, Msg};
+use std::collections::HashMap;
+
+use client_core::app::panel::{self, FormField, Input, RowKind, Status};
+use client_core::app::{App, Screen};
 use wasm_bindgen::JsCast;
 
 use crate::browser::files::picture_url;
@@ -28,6 +27,8 @@ struct Form {
 
 #[derive(Clone, PartialEq)]
 struct Row {
+    /// A person or a room keeps its key when the list changes, so that focus and clicks cannot pass to somebody else.
+    key: u64,
     kind: RowKind,
     label: String,
     detail: String,
@@ -36,58 +37,81 @@ struct Row {
 
 impl Form {
     fn of(app: &App) -> Self {
-        let Some(panel::Form { title, room, is_nested, fields, status, rows, .. }) = form(app) else {
+        let Some(panel::Form { title, room, is_nested, fields, status, rows, .. }) = app.form() else {
             return Self::default();
         };
-        let row = |panel::Row { kind, label, detail, msg }| Row { kind, label, detail, is_enabled: msg.is_some() };
-        Self { title, room, is_nested, fields, status, rows: rows.into_iter().map(row).collect() }
+        let keys = keys(&rows);
+        let row = |(panel::Row { kind, label, detail, press }, key)| Row {
+            key,
+            kind,
+            label,
+            detail,
+            is_enabled: press.is_some(),
+        };
+        Self { title, room, is_nested, fields, status, rows: rows.into_iter().zip(keys).map(row).collect() }
     }
+
+    fn field(&self, key: u64) -> Option<&FormField> {
+        self.fields.iter().find(|shown| shown.field as u64 == key)
+    }
+}
+
+/// The key of each row. Entries are told apart by their names. The label of any other row may change, so its place counts.
+fn keys(rows: &[panel::Row]) -> Vec<u64> {
+    let mut counts = HashMap::new();
+    let mut keys = Vec::new();
+    for row in rows {
+        let name = if let RowKind::Entry { .. } = row.kind { row.label.as_str() } else { "" };
+        let count = counts.entry(name).or_insert(0);
+        *count += 1;
+        keys.push(widgets::key_of(name, *count));
+    }
+    keys
 }
 
 /// The screen on top of the panel, or nothing.
 pub(crate) fn view(ui: Ui) -> AnyView {
-    widgets::keyed(ui.memo(|app| form(app).map(|form| form.id).into_iter().collect()), move |_| screen(ui))
+    widgets::keyed(ui.memo(|app| app.form().map(|form| form.id).into_iter().collect()), move |page| screen(ui, page))
 }
 
-fn screen(ui: Ui) -> AnyView {
+/// Focuses the first field of the page on top, or else its first row.
+pub(crate) fn focus(ui: Ui) {
+    let is_search = ui.with(|app| matches!(app.panel().screen(), Some(Screen::Search(_))));
+    // On a phone the keyboard would cover the rows, but a search begins with typing.
+    let wants_rows = widgets::is_touch() && !is_search && !widgets::is_focus_on(".panel input");
+    if wants_rows || !widgets::focus(".panel input, .panel .rows button") {
+        widgets::focus(".panel h2");
+    }
+    // Typing replaces the previous search.
+    let field = document().get_element_by_id(input_of(panel::Field::Filter).0).filter(|_| is_search);
+    field.inspect(|field| field.unchecked_ref::<web_sys::HtmlInputElement>().select());
+}
+
+/// The page with the id `page`.
+fn screen(ui: Ui, page: u64) -> AnyView {
     let shown = ui.memo(Form::of);
-    let is_search = ui.with(|app| matches!(app.panel.screen(), Some(panel::Screen::Search(_))));
-    ui.on_command(move |cmd| {
-        if *cmd != Cmd::FocusFirst {
-            return;
-        }
-        // On a phone the keyboard would cover the rows, but a search begins with typing.
-        if (widgets::is_touch() && !is_search) || !widgets::focus(".panel input, .panel .rows button") {
-            widgets::focus(".panel h2");
-        }
-        // Typing replaces the previous search.
-        let field = document().get_element_by_id("panel-filter").filter(|_| is_search);
-        field.inspect(|field| field.unchecked_ref::<web_sys::HtmlInputElement>().select());
-    });
-    let missing = move |app: &App| missing_previews(app, &mut std::iter::empty(), &|id| picture_url(id).is_some());
+    let missing = |app: &App| app.gallery().missing_previews(std::iter::empty(), |id| picture_url(id).is_some());
     widgets::effect(move || {
         ui.track();
-        ui.with(missing).into_iter().for_each(|msg| ui.post(msg));
+        ui.with(missing).into_iter().for_each(|input| ui.post(input));
     });
-    let count = |of: fn(&Form) -> usize| Memo::new(move |_| (0..of(&shown.read()) as u64).collect());
-    let fields = widgets::keyed(count(|form| form.fields.len()), move |at| text_field(ui, shown, at as usize));
-    let rows = widgets::keyed(count(|form| form.rows.len()), move |at| {
-        let at = at as usize;
-        show_some(Memo::new(move |_| shown.read().rows.get(at).cloned()), move |one| row(ui, at, one))
+    // A page may add or remove fields while the user types in another, which must keep its element.
+    let field_keys = Memo::new(move |_| shown.read().fields.iter().map(|shown| shown.field as u64).collect());
+    let fields = widgets::keyed(field_keys, move |key| text_field(ui, page, shown, key));
+    let row_keys = Memo::new(move |_| shown.read().rows.iter().map(|row| row.key).collect());
+    let rows = widgets::keyed(row_keys, move |key| {
+        let found = Memo::new(move |_| shown.read().rows.iter().find(|row| row.key == key).cloned());
+        show_some(found, move |found| row(ui, found))
     });
     let status = Memo::new(move |_| {
         let form = shown.read();
         let is_of_field = |status: &&Status| form.fields.iter().any(|field| Some(field.field) == status.field);
         form.status.as_ref().filter(|status| !is_of_field(status)).map(feedback)
     });
-    let submit = move || match ui.with(|app| form(app).is_some_and(|form| form.submits)) {
-        true => ui.post(Msg::Panel(Input::Submit)),
-        false => _ = widgets::focus(".panel .rows button"),
-    };
     // Enter submits a form of several fields only if it has a submit button.
     let default_button = html::button().attr("hidden", true).into_any();
     let content = vec![
-        field::form("stack", submit, vec![fields, default_button]),
+        field::form("stack", move || submit(ui, page), vec![fields, default_button]),
         field::result("panel-status".to_owned(), status),
         block("rows", vec![rows]),
     ];
@@ -98,6 +122,20 @@ fn screen(ui: Ui) -> AnyView {
         .child(header(ui, shown))
         .child(html::div().class("scroll").attr("tabindex", "0").child(block("page", content)))
         .into_any()
+}
+
+/// Handles Enter in a field of the page with the id `page`.
+fn submit(ui: Ui, page: u64) {
+    let Some(form) = ui.with(App::form) else { return };
+    if !form.submits {
+        widgets::focus(".panel .rows button");
+        return;
+    }
+    let fields = || form.fields.iter().map(|shown| shown.field);
+    let focused = fields().find(|&field| widgets::is_focus_on(&format!("#{}", input_of(field).0)));
+    if let Some(field) = focused.or_else(|| fields().next()) {
+        ui.post(Input::Submit { page, field });
+    }
 }
 
 fn feedback(status: &Status) -> (bool, String) {
@@ -113,40 +151,43 @@ fn header(ui: Ui, shown: Memo<Form>) -> AnyView {
     let is_nested = Memo::new(move |_| shown.read().is_nested);
     html::div()
         .class(move || if is_nested.get() { "header nested" } else { "header" })
-        .child(icon_button(Icon::Back, strings::BACK, move |_| ui.post(Msg::Panel(Input::Back))))
+        .child(icon_button(Icon::Back, strings::BACK, move |_| ui.post(Input::Back)))
         .child(block("titles", vec![title.into_any(), room]))
-        .child(block(
-            "wide-only",
-            vec![icon_button(Icon::Close, strings::CLOSE, move |_| ui.post(Msg::Panel(Input::Close)))],
-        ))
+        .child(block("wide-only", vec![icon_button(Icon::Close, strings::CLOSE, move |_| ui.post(Input::Close))]))
         .into_any()
 }
 
-fn text_field(ui: Ui, shown: Memo<Form>, at: usize) -> AnyView {
-    let spec = Memo::new(move |_| shown.read().fields.get(at).map(|one| (one.field, one.label, one.hint)));
-    show_some(spec, move |(which, label, hint)| {
-        let (id, kind) = match which {
-            panel::Field::Name => ("panel-name", Kind::Text),
-            panel::Field::Username => ("panel-username", Kind::Text),
-            panel::Field::Topic => ("panel-topic", Kind::Text),
-            panel::Field::Status => ("panel-own-status", Kind::Text),
-            panel::Field::Reason => ("panel-reason", Kind::Text),
-            panel::Field::Password => ("panel-password", Kind::Password),
-            panel::Field::Date => ("panel-date", Kind::Date),
-            panel::Field::Start => ("panel-start", Kind::Text),
-            panel::Field::End => ("panel-end", Kind::Text),
-            panel::Field::Filter => ("panel-filter", Kind::Search),
-            panel::Field::Uses => ("panel-uses", Kind::Number),
-            panel::Field::Days => ("panel-days", Kind::Number),
-        };
-        let value = Memo::new(move |_| shown.read().fields.get(at).map(|one| one.value.clone()).unwrap_or_default());
-        let error = Memo::new(move |_| shown.read().status.as_ref().filter(|it| it.field == Some(which)).map(feedback));
-        let field = Field { id, label: if label.is_empty() { hint } else { label }, hint, kind };
-        field.bound(value, error, move |text| ui.post(Msg::Panel(Input::Type(which, text))))
+/// Id and kind of the element for a field.
+fn input_of(field: panel::Field) -> (&'static str, Kind) {
+    match field {
+        panel::Field::Name => ("panel-name", Kind::Text),
+        panel::Field::Username => ("panel-username", Kind::Text),
+        panel::Field::Topic => ("panel-topic", Kind::Text),
+        panel::Field::Status => ("panel-own-status", Kind::Text),
+        panel::Field::Reason => ("panel-reason", Kind::Text),
+        panel::Field::Password => ("panel-password", Kind::Password),
+        panel::Field::Date => ("panel-date", Kind::Date),
+        panel::Field::Start => ("panel-start", Kind::Text),
+        panel::Field::End => ("panel-end", Kind::Text),
+        panel::Field::Filter => ("panel-filter", Kind::Search),
+        panel::Field::Uses => ("panel-uses", Kind::Number),
+        panel::Field::Days => ("panel-days", Kind::Number),
+        panel::Field::Message => ("panel-message", Kind::Text),
+    }
+}
+
+fn text_field(ui: Ui, page: u64, shown: Memo<Form>, key: u64) -> AnyView {
+    let spec = Memo::new(move |_| shown.read().field(key).map(|shown| (shown.field, shown.label, shown.hint)));
+    show_some(spec, move |(field, label, hint)| {
+        let (id, kind) = input_of(field);
+        let value = Memo::new(move |_| shown.read().field(key).map(|shown| shown.value.clone()).unwrap_or_default());
+        let error = Memo::new(move |_| shown.read().status.as_ref().filter(|it| it.field == Some(field)).map(feedback));
+        let input = Field { id, label: if label.is_empty() { hint } else { label }, hint, kind };
+        input.bound(value, error, move |text| ui.post(Input::Type { page, field, text: text.into() }))
     })
 }
 
-fn row(ui: Ui, at: usize, Row { kind, label, detail, is_enabled }: Row) -> AnyView {
+fn row(ui: Ui, Row { key, kind, label, detail, is_enabled }: Row) -> AnyView {
     let lines = |label: AnyView| {
         let detail = (!detail.is_empty()).then(|| text("detail", &detail));
         block("lines", [label].into_iter().chain(detail).collect())
@@ -176,7 +217,8 @@ fn row(ui: Ui, at: usize, Row { kind, label, detail, is_enabled }: Row) -> AnyVi
             ("emoji", None, vec![picture.child(emoji).into_any()])
         }
         RowKind::Hit { text: found, matches } => {
-            let (mut parts, mut done) = (Vec::new(), 0);
+            let mut parts = Vec::new();
+            let mut done = 0;
             for range in matches {
                 parts.push(text("", &found[done..range.start]));
                 done = range.end;
@@ -204,9 +246,11 @@ fn row(ui: Ui, at: usize, Row { kind, label, detail, is_enabled }: Row) -> AnyVi
         return block(class, content);
     }
     let choose = move |_| {
-        if let Some(msg) = ui.with(|app| form(app)?.rows.into_iter().nth(at)?.msg) {
-            ui.post(msg);
-        }
+        ui.post_from(|app| {
+            let mut rows = app.form()?.rows;
+            let index = keys(&rows).into_iter().position(|other| other == key)?;
+            rows.swap_remove(index).press
+        });
     };
     html::button()
         .class(class)

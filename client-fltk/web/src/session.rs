@@ -2,12 +2,9 @@
 
 use std::collections::HashMap;
 
+use client_core::app::{Action, App, Cmd, Msg, Page, Preferences, RequestId, Theme, login};
 use client_core::command::{Event, Ticket};
 use client_core::link::Link;
-use client_core::old_app::login::steps::Input;
-use client_core::old_app::notifications::Preferences;
-use client_core::old_app::route::Route;
-use client_core::old_app::{App, Cmd, Msg, Page, Purpose, Theme};
 use client_core::secret::Secret;
 use web_sys::SharedWorker;
 use web_worker::{Connection, Stop, Update};
@@ -33,7 +30,8 @@ pub(crate) struct Session {
     /// True if the login is for a shared computer, and stores nothing.
     pub(crate) is_shared: RwSignal<bool>,
     connection: StoredValue<Option<Connection>, LocalStorage>,
-    purposes: StoredValue<HashMap<Ticket, Purpose>>,
+    /// The requests of the view model that the connection has yet to answer.
+    requests: StoredValue<HashMap<Ticket, RequestId>>,
 }
 
 /// Creates the view model, and connects to the worker.
@@ -44,20 +42,23 @@ pub(crate) fn start(worker_url: &str, worker: Option<SharedWorker>, certificate:
         is_persistent: RwSignal::new(false),
         is_shared: RwSignal::new(false),
         connection: StoredValue::new_local(None),
-        purposes: StoredValue::default(),
+        requests: StoredValue::default(),
     };
-    let mut app = App::default();
-    (app.settings.theme, app.settings.notifications) = (saved_theme(), saved_notifications());
-    app.wanted = window().location().host().unwrap_or_default();
-    app.page_url = window().location().origin().ok().map(|origin| origin + "/");
-    browser::history::restore(&mut app);
+    let mut app = App::new(secret);
+    app.device.theme = saved_theme();
+    app.device.notifications = saved_notifications();
+    app.server = window().location().host().unwrap_or_default();
+    app.device.page_url = window().location().origin().ok().map(|origin| origin + "/");
     let ui = Ui::new(app, move |ui, cmd| session.perform(ui, cmd));
+    ui.post(browser::history::restored());
     let may_share = certificate == Certificate::Unknown;
     let connection = Connection::start(worker_url, worker, may_share, move |update| session.handle(ui, update));
     browser::certificate::watch(ui, session.certificate);
     session.connection.set_value(Some(connection));
     preferences::on_change(preferences::THEME, move || ui.post(Msg::Theme(saved_theme())));
-    preferences::on_change(preferences::NOTIFICATION_STYLE, move || ui.post(Msg::Notifications(saved_notifications())));
+    preferences::on_change(preferences::NOTIFICATION_STYLE, move || {
+        ui.post(Action::SetNotifications(saved_notifications()))
+    });
     open_links(ui, session);
     (ui, session)
 }
@@ -94,8 +95,8 @@ impl Session {
             }
             Update::Event(Event::Changed(deltas)) => ui.post(Msg::Changed(deltas)),
             Update::Event(Event::Answer { ticket, outcome }) => {
-                if let Some(purpose) = self.purposes.write_value().remove(&ticket) {
-                    ui.post(Msg::Answered(purpose, outcome));
+                if let Some(request) = self.requests.write_value().remove(&ticket) {
+                    ui.post(Msg::Answered(request, outcome));
                 }
             }
             // The worker reports a failed store as a stop.
@@ -108,11 +109,11 @@ impl Session {
     /// Carries out a command, or returns it if it is meant for the views.
     fn perform(self, ui: Ui, cmd: Cmd) -> Option<Cmd> {
         match cmd {
-            Cmd::Ask(command, purpose) => {
-                _ = self.purposes.write_value().insert(self.connection().send(command), purpose)
+            Cmd::Ask(command, request) => {
+                let ticket = self.connection().send(command);
+                self.requests.write_value().insert(ticket, request);
             }
-            Cmd::NewSecret(action) => ui.post_first(Msg::Generated(action, secret())),
-            Cmd::Files(action) => browser::files::perform(ui, action, self.connection().memory_port()),
+            Cmd::Files(task) => browser::files::perform(ui, task, self.connection().memory_port()),
             Cmd::Copy(text) => browser::window::copy(&text),
             Cmd::OpenUrl(url) => {
                 _ = window().open_with_url_and_target_and_features(&url, "_blank", "noopener,noreferrer")
@@ -126,14 +127,14 @@ impl Session {
             }
             Cmd::SaveTheme(theme) => preferences::set(preferences::THEME, theme.name()),
             Cmd::SaveNotifications(chosen) => preferences::set(preferences::NOTIFICATION_STYLE, &chosen.to_words()),
-            // The page's address decides the cluster, and notifications take the place of the urgency hint.
-            Cmd::Connect(_) | Cmd::Attention(_) => {}
+            // The page's address decides the cluster, notifications take the place of the urgency hint, and only the user
+            // closes a tab.
+            Cmd::Connect(_) | Cmd::Attention(_) | Cmd::Quit => {}
             Cmd::Write { .. }
-            | Cmd::FocusFirst
+            | Cmd::FocusTop
             | Cmd::FocusSearch
             | Cmd::OfferSearch
-            | Cmd::ClearSettings
-            | Cmd::ShowChat
+            | Cmd::ClearPasswords
             | Cmd::ShowNewest
             | Cmd::ShowMessage(_)
             | Cmd::Reveal(_)
@@ -158,7 +159,7 @@ fn secret() -> Result<Secret, String> {
 ///
 /// The address keeps it until the login, so that it survives a reload and "Open in browser".
 fn open_links(ui: Ui, session: Session) {
-    let pending = RwSignal::new(returned(session).or_else(link));
+    let pending = RwSignal::new_local(returned(session).or_else(link));
     // A link that is opened in a tab that shows the page already does not load it again.
     listen(&window(), "hashchange", move |_| pending.set(link()));
     let page = ui.memo(App::page);
@@ -168,7 +169,7 @@ fn open_links(ui: Ui, session: Session) {
             pending.write_untracked().take().into_iter().for_each(|msg| ui.post(msg));
         }
         if page.get() == Page::Main && link().is_some() {
-            browser::history::set_url(&ui.with(Route::of).url());
+            browser::history::set_url(&ui.with(App::route).url());
         }
     });
 }
@@ -181,7 +182,8 @@ fn returned(session: Session) -> Option<Msg> {
             .ok()
             .map(String::from)
     };
-    let (state, storage) = (value("state=")?, window().session_storage().ok()??);
+    let state = value("state=")?;
+    let storage = window().session_storage().ok()??;
     let stored = storage.get_item(SIGN_IN).ok()?.unwrap_or_default();
     let (is_shared, kept) = stored.split_once(' ').unwrap_or_default();
     _ = storage.remove_item(SIGN_IN);
@@ -189,7 +191,8 @@ fn returned(session: Session) -> Option<Msg> {
     if is_shared == "true" {
         session.set_shared(true);
     }
-    Some(Msg::SignIn(Input::Returned([kept.into(), state, value("code=").unwrap_or_default()])))
+    let code = value("code=").unwrap_or_default();
+    Some(login::Input::Returned { kept: kept.into(), state, code: code.into() }.into())
 }
 
 /// The input for the link in the address bar, if that has a code.

@@ -1,8 +1,9 @@
 //! Page for the settings of the account and of this browser.
 
-use client_core::old_app::login::steps;
-use client_core::old_app::panel::{AdminScreen, Input, Screen, SecurityScreen};
-use client_core::old_app::{App, Avatar, Cmd, Msg, Setting, Theme, quiet_hours};
+use client_core::app::describe::{Avatar, notifications};
+use client_core::app::settings::{Input, Setting, Settings};
+use client_core::app::{Action, App, Cmd, Intent, Msg, Screen, Theme, quiet_hours};
+use client_core::model::Model;
 
 use crate::browser::alerts::{Alerts, Permission};
 use crate::leptos::prelude::*;
@@ -21,13 +22,11 @@ const REPEATED_PASSWORD: Field = Field::new("repeated-password", strings::REPEAT
 const LAST_PASSWORD: Field = Field::new("last-password", strings::YOUR_PASSWORD, Kind::Password);
 
 pub(crate) fn view(ui: Ui, alerts: Alerts) -> AnyView {
-    widgets::effect(move || {
-        reset(ui);
-        widgets::focus(".settings h2");
-    });
-    ui.on_command(move |cmd| {
-        if *cmd == Cmd::ClearSettings {
-            reset(ui);
+    ui.on_command(|cmd| {
+        if *cmd == Cmd::ClearPasswords {
+            for field in [OLD_PASSWORD, NEW_PASSWORD, REPEATED_PASSWORD, LAST_PASSWORD] {
+                field.set("");
+            }
         }
     });
     let sections = vec![
@@ -38,7 +37,7 @@ pub(crate) fn view(ui: Ui, alerts: Alerts) -> AnyView {
             strings::MESSAGES,
             vec![
                 view_limit(ui),
-                opener(ui, strings::BLOCKED_PEOPLE, |app| strings::blocked(&app.model), AdminScreen::Blocked.into()),
+                opener(ui, strings::BLOCKED_PEOPLE, |app| strings::blocked(&app.model), Screen::Blocked),
             ],
         ),
         section(
@@ -48,8 +47,8 @@ pub(crate) fn view(ui: Ui, alerts: Alerts) -> AnyView {
                 opener(
                     ui,
                     strings::TWO_FACTOR,
-                    |app| app.security.map_or("", |it| if it.second_factor { "On" } else { "" }).into(),
-                    Screen::Security(SecurityScreen::TwoFactor),
+                    |app| app.cx().cache.security().map_or("", |it| if it.second_factor { "On" } else { "" }).into(),
+                    Screen::TwoFactor,
                 ),
             ],
         ),
@@ -60,7 +59,7 @@ pub(crate) fn view(ui: Ui, alerts: Alerts) -> AnyView {
                 block(
                     "row",
                     vec![button(Style::Plain, strings::LINK_A_DEVICE, move || {
-                        ui.post(Msg::SignIn(steps::Input::LinkDevice))
+                        ui.post(Action::Reauthenticate(Intent::Link))
                     })],
                 ),
             ],
@@ -78,13 +77,10 @@ pub(crate) fn view(ui: Ui, alerts: Alerts) -> AnyView {
         .into_any()
 }
 
-/// Fills the fields with the present settings, and empties those for passwords.
-fn reset(ui: Ui) {
-    let Some(account) = ui.with(|app| app.model.account.clone()) else { return };
-    NICKNAME.set(&account.nickname);
-    VIEW_LIMIT.set(&strings::view_limit(account.view_limit));
-    for field in [OLD_PASSWORD, NEW_PASSWORD, REPEATED_PASSWORD, LAST_PASSWORD] {
-        field.set("");
+/// Focuses the page, unless the user is in it already. A field whose text could not be saved comes first.
+pub(crate) fn focus() {
+    if !widgets::focus(".settings [aria-invalid=true]") && !widgets::is_focus_on(".settings *") {
+        widgets::focus(".settings h2");
     }
 }
 
@@ -94,11 +90,15 @@ fn section(title: &'static str, content: Vec<AnyView>) -> AnyView {
 }
 
 fn feedback(ui: Ui, setting: Setting) -> Memo<Feedback> {
-    ui.memo(move |app| app.settings.under(setting).map(|(is_done, text)| (is_done, text.to_owned())))
+    ui.memo(move |app| app.settings()?.under(setting).map(|(is_done, text)| (is_done, text.to_owned())))
 }
 
 fn save(ui: Ui, setting: Setting, label: &'static str) -> AnyView {
-    field::submit(Style::Plain, ui.memo(move |app| (label, app.settings.waiting != Some(setting))))
+    field::submit(Style::Plain, ui.memo(move |app| (label, !is_saving(app, setting))))
+}
+
+fn is_saving(app: &App, setting: Setting) -> bool {
+    app.settings().is_some_and(|settings| settings.is_saving(setting))
 }
 
 /// Explanation that follows the view model.
@@ -107,10 +107,22 @@ fn about(ui: Ui, read: fn(&App) -> String) -> AnyView {
     html::p().class("about").attr("aria-live", "polite").child(show(move || text.get())).into_any()
 }
 
-/// Form of one field with a button beside it.
-fn single(ui: Ui, field: Field, setting: Setting, msg: fn(String) -> Msg, about: AnyView) -> AnyView {
-    let line = block("inline", vec![field.view(feedback(ui, setting)), save(ui, setting, strings::SAVE)]);
-    field::form("row stack", move || ui.post(msg(field.value())), vec![line, about])
+/// A setting that is edited as a text, with a button beside its field.
+struct TextSetting {
+    setting: Setting,
+    field: Field,
+    text: fn(&Settings, &Model) -> String,
+    typed: fn(String) -> Input,
+    save: Input,
+}
+
+impl TextSetting {
+    fn view(self, ui: Ui, about: AnyView) -> AnyView {
+        let text = ui.memo(move |app| app.settings().map(|it| (self.text)(it, &app.model)).unwrap_or_default());
+        let field = self.field.bound(text, feedback(ui, self.setting), move |text| ui.post((self.typed)(text)));
+        let line = block("inline", vec![field, save(ui, self.setting, strings::SAVE)]);
+        field::form("row stack", move || ui.post(self.save.clone()), vec![line, about])
+    }
 }
 
 fn portrait(ui: Ui) -> AnyView {
@@ -118,23 +130,33 @@ fn portrait(ui: Ui) -> AnyView {
         widgets::avatar(&own)
     });
     let content = vec![avatar, block("lines", vec![text("", strings::PICTURE_AND_STATUS)]), icon(Icon::Forward)];
-    html::button()
-        .class("row")
-        .on(ev::click, move |_| ui.post(Msg::Panel(Input::Show(Screen::Profile))))
-        .child(content)
-        .into_any()
+    html::button().class("row").on(ev::click, move |_| ui.post(Screen::Profile)).child(content).into_any()
 }
 
 fn nickname(ui: Ui) -> AnyView {
-    single(ui, NICKNAME, Setting::Nickname, Msg::Nickname, about(ui, |app| strings::known_as(&app.model)))
+    let setting = TextSetting {
+        setting: Setting::Nickname,
+        field: NICKNAME,
+        text: Settings::nickname,
+        typed: Input::TypeNickname,
+        save: Input::SaveNickname,
+    };
+    setting.view(ui, about(ui, |app| strings::known_as(&app.model)))
 }
 
 fn view_limit(ui: Ui) -> AnyView {
-    single(ui, VIEW_LIMIT, Setting::ViewLimit, Msg::ViewLimit, paragraph("about", strings::VIEW_LIMIT_ABOUT))
+    let setting = TextSetting {
+        setting: Setting::ViewLimit,
+        field: VIEW_LIMIT,
+        text: Settings::view_limit,
+        typed: Input::TypeViewLimit,
+        save: Input::SaveViewLimit,
+    };
+    setting.view(ui, paragraph("about", strings::VIEW_LIMIT_ABOUT))
 }
 
 fn themes(ui: Ui) -> AnyView {
-    let current = ui.memo(|app| app.settings.theme);
+    let current = ui.memo(|app| app.device.theme);
     let choice = |(theme, label): (Theme, &'static str)| {
         let radio = html::input()
             .attr("type", "radio")
@@ -174,15 +196,15 @@ fn notifications(ui: Ui, alerts: Alerts) -> AnyView {
         };
         switch(strings::SHOW_NOTIFICATIONS, detail, alerts.notifies(), move |is_on| alerts.set_notifies(is_on))
     });
-    let chosen = ui.memo(|app| app.settings.notifications);
+    let chosen = ui.memo(|app| app.device.notifications);
     let others = (0..3).map(|at| {
-        let switch_at = move || chosen.get().switches().into_iter().nth(at).expect("there are three");
+        let switch_at = move || notifications::switches(chosen.get()).into_iter().nth(at).expect("there are three");
         show(move || {
-            let (label, detail, is_on, _) = switch_at();
-            switch(label, detail, is_on, move |_| ui.post(untrack(switch_at).3))
+            let shown = switch_at();
+            switch(shown.label, shown.detail, shown.is_on, move |_| ui.post(shown.toggle.clone()))
         })
     });
-    let push = opener(ui, strings::LOCKED_PHONE, |app| app.push.summary().to_owned(), Screen::Push);
+    let push = opener(ui, strings::LOCKED_PHONE, |app| app.cx().cache.push.summary().to_owned(), Screen::Push);
     let quiet = opener(ui, strings::QUIET_HOURS, |app| quiet_hours::summary(&app.model), Screen::QuietHours);
     [notify, push].into_iter().chain(others).chain([quiet]).collect::<Vec<_>>().into_any()
 }
@@ -192,23 +214,23 @@ fn opener(ui: Ui, label: &'static str, detail: fn(&App) -> String, screen: Scree
     let detail = ui.memo(detail);
     html::button()
         .class("row")
-        .on(ev::click, move |_| ui.post(Msg::Panel(Input::Show(screen.clone()))))
+        .on(ev::click, move |_| ui.post(screen.clone()))
         .child(block("lines", vec![text("", label), show(move || text("detail", detail.get()))]))
         .child(icon(Icon::Forward))
         .into_any()
 }
 
 fn if_local(ui: Ui, form: fn(Ui) -> AnyView) -> AnyView {
-    let is_local = ui.memo(App::has_local_account);
+    let is_local = ui.memo(|app| app.cx().has_local_account());
     show(move || if is_local.get() { form(ui) } else { block("row", vec![text("detail", strings::MANAGED_ACCOUNT)]) })
 }
 
 fn password(ui: Ui) -> AnyView {
     let change = move || {
-        ui.post(Msg::Password {
-            old: OLD_PASSWORD.value(),
-            new: NEW_PASSWORD.value(),
-            again: REPEATED_PASSWORD.value(),
+        ui.post(Input::ChangePassword {
+            old: OLD_PASSWORD.value().into(),
+            new: NEW_PASSWORD.value().into(),
+            again: REPEATED_PASSWORD.value().into(),
         });
     };
     let none = Memo::new(|_| None);
@@ -220,23 +242,29 @@ fn password(ui: Ui) -> AnyView {
 }
 
 fn devices(ui: Ui) -> AnyView {
-    let devices = ui.memo(|app| {
-        let all = app.settings.devices.iter();
-        Vec::from_iter(all.map(|one| (strings::device(one, app.now_ms), (!one.own).then_some(one.device))))
+    let ids = ui.memo(|app| {
+        let listed = app.settings().and_then(|settings| settings.devices().ok());
+        listed.unwrap_or_default().iter().map(|listed| listed.device).collect()
     });
-    show(move || {
-        let row = |((name, seen), other): ((String, String), Option<u64>)| {
-            let revoke = other.map(|id| button(Style::Link, strings::LOG_OUT, move || ui.post(Msg::Revoke(id))));
-            block(
-                "row",
-                [block("lines", vec![text("", name), text("detail", seen)])].into_iter().chain(revoke).collect(),
-            )
-        };
-        let mut rows = Vec::from_iter(devices.get().into_iter().map(row));
-        if rows.is_empty() {
-            rows.push(block("row", vec![text("detail", strings::DEVICES_UNKNOWN)]));
+    let placeholder = ui.memo(|app| app.settings()?.devices().err().map(str::to_owned));
+    let placeholder = widgets::show_some(placeholder, |why| block("row", vec![text("detail", why)]));
+    // Each row has a key, so that a click or focus cannot pass to another device when the list changes.
+    block("rows", vec![widgets::keyed(ids, move |id| device(ui, id)), placeholder])
+}
+
+fn device(ui: Ui, id: u64) -> AnyView {
+    let state = ui.memo(move |app| {
+        let settings = app.settings()?;
+        let listed = settings.devices().ok()?.iter().find(|listed| listed.device == id)?;
+        let label = if settings.is_revoking(id) { strings::LOGGING_OUT } else { strings::LOG_OUT };
+        Some((strings::device(listed, app.now_ms), (!listed.own).then_some(label)))
+    });
+    widgets::show_some(state, move |((name, seen), revoke_label)| {
+        let mut content = vec![block("lines", vec![text("", name), text("detail", seen)])];
+        if let Some(label) = revoke_label {
+            content.push(button(Style::Link, label, move || ui.post(Input::Revoke(id))));
         }
-        block("rows", rows)
+        block("row", content)
     })
 }
 
@@ -247,13 +275,14 @@ fn log_out(ui: Ui) -> AnyView {
 
 fn delete_account(ui: Ui) -> AnyView {
     let state = ui.memo(|app| {
-        let label = if app.settings.loss.is_some() { strings::DELETE_FOREVER } else { strings::DELETE_ACCOUNT_ITEM };
-        (label, app.settings.waiting != Some(Setting::Account))
+        let is_counted = app.settings().and_then(Settings::loss).is_some();
+        let label = if is_counted { strings::DELETE_FOREVER } else { strings::DELETE_ACCOUNT_ITEM };
+        (label, !is_saving(app, Setting::Account))
     });
     let content = vec![
         LAST_PASSWORD.view(feedback(ui, Setting::Account)),
-        about(ui, |app| strings::account_loss(&app.model, app.settings.loss.as_ref())),
+        about(ui, |app| strings::account_loss(&app.model, app.settings().and_then(Settings::loss))),
         field::submit(Style::Danger, state),
     ];
-    field::form("row stack", move || ui.post(Msg::DeleteAccount { password: LAST_PASSWORD.value() }), content)
+    field::form("row stack", move || ui.post(Input::DeleteAccount(LAST_PASSWORD.value().into())), content)
 }

@@ -1,8 +1,7 @@
 //! The frame of the page: banners on top, and below them the login page or the columns.
 
+use client_core::app::{App, Msg, Page, Screen, Tab};
 use client_core::link::TRUST_PATH;
-use client_core::old_app::panel::Screen;
-use client_core::old_app::{App, Cmd, Confirmation, Msg, Page, Tab, conversations};
 use web_worker::Stop;
 
 use crate::browser::alerts::Alerts;
@@ -15,10 +14,10 @@ use crate::leptos::{ev, html};
 use crate::session::Session;
 use crate::ui::Ui;
 use crate::widgets::{self, Icon, Style, block, button, icon, icon_button, paragraph, show, show_some};
-use crate::{conversation, login, panel, settings, sidebar, strings};
+use crate::{conversation, login, panel, question, settings, sidebar, strings};
 
 pub(crate) fn view(ui: Ui, session: Session, installation: Installation, alerts: Alerts) -> AnyView {
-    let page = ui.memo(|app| if app.login.is_loading { Page::Server } else { app.page() });
+    let page = ui.memo(|app| if app.is_login_loading() { Page::Server } else { app.page() });
     let shown = Memo::new(move |_| session.stop.read().is_none().then(|| page.get()));
     // The columns stay mounted, so that the composer and the scroll position survive a stop or a new login.
     let content = vec![
@@ -30,7 +29,7 @@ pub(crate) fn view(ui: Ui, session: Session, installation: Installation, alerts:
     // `pages.css` shows only the first. A refused certificate explains an outage, and so replaces its banner.
     let banners = vec![certificate(ui, session), connection(ui, session), update(installation)];
     let banners = html::aside().attr("aria-label", strings::NOTICES).attr("aria-live", "polite").child(banners);
-    block("app", vec![banners.into_any(), content.into_any(), log_out_prompt(ui)])
+    block("app", vec![banners.into_any(), content.into_any(), question::view(ui)])
 }
 
 fn reload() {
@@ -71,16 +70,15 @@ enum Pane {
 
 impl Pane {
     fn of(app: &App) -> Self {
-        let is_of_tab = matches!(app.panel.screen(), Some(Screen::Directory | Screen::Admin(_)));
-        match app.panel.screen().map(Screen::is_of_chat) {
-            Some(true) => Self::Details,
-            Some(false) if !is_of_tab || app.panel.depth() > 1 || app.tab == Tab::Settings || app.chat.is_some() => {
-                Self::NestedPanel
-            }
-            Some(false) => Self::Panel,
-            None if app.tab == Tab::Settings => Self::Settings,
-            None if app.chat.is_some() => Self::Conversation,
-            None => Self::Nothing,
+        let panel = app.panel();
+        let is_first_of_tab = panel.depth() == 1 && matches!(panel.screen(), Some(Screen::Directory | Screen::Admin));
+        match () {
+            () if panel.is_of_chat() => Self::Details,
+            () if is_first_of_tab && app.chat().is_none() => Self::Panel,
+            () if panel.is_open() => Self::NestedPanel,
+            () if app.tab() == Tab::Settings => Self::Settings,
+            () if app.chat().is_some() => Self::Conversation,
+            () => Self::Nothing,
         }
     }
 
@@ -99,11 +97,6 @@ impl Pane {
 
 fn columns(ui: Ui, alerts: Alerts, is_hidden: Memo<bool>) -> AnyView {
     let pane = ui.memo(Pane::of);
-    ui.on_command(move |cmd| {
-        if *cmd == Cmd::FocusFirst && pane.get_untracked() == Pane::Nothing && !widgets::is_touch() {
-            widgets::focus("#search");
-        }
-    });
     let has_settings = Memo::new(move |_| Vec::from_iter((pane.get() == Pane::Settings).then_some(0)));
     let content = vec![
         block("blank", vec![icon(Icon::Chat), paragraph("", strings::CHOOSE_CONVERSATION)]),
@@ -112,8 +105,8 @@ fn columns(ui: Ui, alerts: Alerts, is_hidden: Memo<bool>) -> AnyView {
         panel::view(ui),
         conversation::files::viewer(ui),
     ];
-    // The conversation shows a notice above its composer.
-    let notice = ui.memo(|app| app.notice.clone().filter(|_| Pane::of(app) != Pane::Conversation));
+    // The conversation shows a notice above its composer, unless something may cover that.
+    let notice = ui.memo(|app| app.notice().filter(|_| !conversation::shows_notice(app)).map(str::to_owned));
     let toast = show_some(notice, move |notice| {
         block(
             "toast",
@@ -143,14 +136,15 @@ fn when(condition: impl Fn() -> bool + Send + Sync + 'static, view: impl Fn() ->
 
 fn connection(ui: Ui, session: Session) -> AnyView {
     let state = ui.memo(move |app| {
-        let mut sentences = vec![app.banner().filter(|_| app.page() == Page::Main)?];
+        let banner = app.banner().filter(|_| app.page() == Page::Main)?;
+        let mut sentences = vec![banner.text];
         let suspects_certificate = is_cut_off(app) && session.certificate.get() == Certificate::Unknown;
         let expired_on = suspects_certificate.then(certificate::expired_on).flatten();
         sentences.extend(expired_on.map(|day| strings::expired_certificate(&day)));
         sentences.extend(eviction(app, session).map(str::to_owned));
-        Some((sentences.join(" "), app.banner_action().map(|(label, _)| label), suspects_certificate))
+        Some((sentences.join(" "), banner.button.map(|(label, _)| label), suspects_certificate))
     });
-    let act = move || ui.with(App::banner_action).into_iter().for_each(|(_, msg)| ui.post(msg));
+    let act = move || ui.post_from(|app| app.banner()?.button.map(|(_, msg)| msg));
     show_some(state, move |(text, action, suspects_certificate)| {
         let check = suspects_certificate.then(|| trust_link(strings::CHECK));
         banner("banner", text, action.map(|label| button(Style::Link, label, act)).into_iter().chain(check).collect())
@@ -170,7 +164,8 @@ fn eviction(app: &App, session: Session) -> Option<&'static str> {
 
 /// Whether an outage has lasted for which the certificate may be the reason.
 fn is_cut_off(app: &App) -> bool {
-    let (link, has_lasted) = (&app.model.link, |since_ms| app.now_ms.saturating_sub(since_ms) >= strings::GRACE_MS);
+    let link = &app.model.link;
+    let has_lasted = |since_ms| app.now_ms.saturating_sub(since_ms) >= strings::GRACE_MS;
     !link.busy
         && link.outage.as_ref().is_some_and(|outage| has_lasted(outage.since_ms))
         && is_https()
@@ -194,8 +189,8 @@ fn update(Installation { has_update, .. }: Installation) -> AnyView {
 /// Explains a certificate that is not trusted. The cached page hides the browser's own warning, so during an outage this
 /// links to a page that is never cached.
 fn certificate(ui: Ui, Session { certificate, is_shared, .. }: Session) -> AnyView {
-    let (is_cut_off, is_alone) =
-        (ui.memo(is_cut_off), ui.memo(|app| app.page() != Page::Main || app.banner().is_none()));
+    let is_cut_off = ui.memo(is_cut_off);
+    let is_alone = ui.memo(|app| app.page() != Page::Main || app.banner().is_none());
     let is_wanted = RwSignal::new(preferences::is_on(preferences::CERTIFICATE_NOTICE));
     let dismiss = move |_| {
         preferences::set_on(preferences::CERTIFICATE_NOTICE, false);
@@ -236,7 +231,7 @@ fn certificate(ui: Ui, Session { certificate, is_shared, .. }: Session) -> AnyVi
 
 /// Offers notifications below the list, once there is something to be notified of.
 fn notification_offer(ui: Ui, alerts: Alerts) -> AnyView {
-    let has_conversations = ui.memo(|app| !conversations::listed(app).is_empty());
+    let has_conversations = ui.memo(|app| !app.sidebar().conversations().is_empty());
     when(
         move || has_conversations.get() && alerts.is_worth_asking(),
         move || {
@@ -248,27 +243,4 @@ fn notification_offer(ui: Ui, alerts: Alerts) -> AnyView {
             }
         },
     )
-}
-
-/// The only prompt that does not belong to a conversation.
-fn log_out_prompt(ui: Ui) -> AnyView {
-    let texts = ui.memo(|app| app.prompt.as_ref().filter(|prompt| !prompt.is_of_chat()).map(Confirmation::texts));
-    show_some(texts, move |(question, label)| {
-        let dialog = NodeRef::<html::Dialog>::new();
-        dialog.on_load(|dialog| _ = dialog.show_modal());
-        let cancel = move || dialog.get_untracked().into_iter().for_each(|dialog| dialog.close());
-        // Cancel comes first and so has focus.
-        let buttons = vec![
-            button(Style::Plain, strings::CANCEL, cancel),
-            button(Style::Danger, label, move || ui.post(Msg::Confirm)),
-        ];
-        html::dialog()
-            .node_ref(dialog)
-            .class("prompt")
-            .attr("role", "alertdialog")
-            .attr("aria-label", question.clone())
-            .on(ev::close, move |_| ui.post(Msg::Back))
-            .child(vec![paragraph("statement", question), block("buttons", buttons)])
-            .into_any()
-    })
 }

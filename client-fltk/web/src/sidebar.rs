@@ -1,10 +1,10 @@
 //! Sidebar with the user's name, the search field and the list, and the tabs below it.
 
-use client_core::command::ListedRoom;
+use client_core::app::describe::Avatar;
+use client_core::app::describe::conversations::list_actions;
+use client_core::app::sidebar::{Input, ListEntry, Listed, main_actions, start_actions};
+use client_core::app::{Action, App, Context, Destination, List, Screen, Tab};
 use client_core::model::{Delivery, LinkState};
-use client_core::old_app::conversations::{list_actions, main_actions, start_actions};
-use client_core::old_app::panel::{AdminScreen, Input, List, Screen};
-use client_core::old_app::{App, Avatar, Cmd, ListEntry, Listed, Msg, Tab, notifications, rooms};
 
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
@@ -12,39 +12,35 @@ use crate::strings;
 use crate::ui::Ui;
 use crate::widgets::field::{self, Field, Kind};
 use crate::widgets::{
-    self, Icon, Style, avatar, block, button, icon, icon_button, menu, paragraph, show, show_some, text,
+    self, Icon, Style, avatar, block, button, icon, icon_button, key_of, menu, paragraph, show, show_some, text,
 };
 
 const SEARCH: Field = Field { hint: strings::SEARCH, ..Field::new("search", strings::SEARCH, Kind::Search) };
 
 pub(crate) fn view(ui: Ui) -> AnyView {
-    ui.on_command(|cmd| {
-        if *cmd == Cmd::FocusSearch || (*cmd == Cmd::OfferSearch && !widgets::is_touch()) {
-            SEARCH.focus();
-        }
-    });
-    let search = SEARCH
-        .bound(ui.memo(|app| app.search.text.clone()), Memo::new(|_| None), move |text| ui.post(Msg::Search(text)));
-    let name = ui.memo(|app| if app.tab == Tab::People { strings::PEOPLE } else { strings::CONVERSATIONS });
+    let search_text = ui.memo(|app| app.sidebar().search_text().to_owned());
+    let search = SEARCH.bound(search_text, Memo::new(|_| None), move |text| ui.post(Input::Search(text)));
+    let name = ui.memo(|app| if app.tab() == Tab::People { strings::PEOPLE } else { strings::CONVERSATIONS });
     html::nav()
         .class("sidebar")
         .attr("aria-label", move || name.get())
         .on(ev::keydown, |event| menu::step_focus(&event, "#search, .listed"))
         .child(head(ui))
-        .child(field::form("", move || ui.post(Msg::SubmitSearch), vec![search]))
-        .child(block("list", vec![conversations(ui), public_rooms(ui), people(ui), empty(ui)]))
+        .child(field::form("", move || ui.post(Input::Submit), vec![search]))
+        .child(block("list", vec![conversations(ui), found(ui), empty(ui)]))
         .into_any()
 }
 
-/// Opens the panel beside the conversations. A search would otherwise be the first thing that Back leaves, although it is covered.
+pub(crate) fn focus_search() {
+    SEARCH.focus();
+}
+
+/// Opens the panel beside the conversations, and not beside the list of people.
 fn show_screen(ui: Ui, screen: Screen) {
-    if ui.with(|app| app.tab == Tab::People) {
-        ui.post(Msg::Tab(Tab::Chats));
+    if ui.with(|app| app.tab() == Tab::People && !app.panel().is_open()) {
+        ui.post(Destination::Tab(Tab::Chats));
     }
-    if ui.with(|app| !app.search.text.is_empty()) {
-        ui.post(Msg::Search(String::new()));
-    }
-    ui.post(Msg::Panel(Input::Show(screen)));
+    ui.post(screen);
 }
 
 fn head(ui: Ui) -> AnyView {
@@ -61,8 +57,8 @@ fn head(ui: Ui) -> AnyView {
         let titles = vec![html::h1().child(widgets::name(&name, false)).into_any(), text(health, status)];
         block("account", vec![avatar(&picture), block("titles", titles)])
     });
-    let with_menu = |symbol, label, items: fn(&App) -> Vec<(&'static str, Msg)>| {
-        icon_button(symbol, label, move |event| menu::open(ui, menu::below(&event), ui.with(items)))
+    let with_menu = |symbol, label, items: fn(Context<'_>) -> Vec<(&'static str, Action)>| {
+        icon_button(symbol, label, move |event| menu::open(ui, menu::below(&event), ui.with(|app| items(app.cx()))))
     };
     let mentions = icon_button(Icon::At, strings::MENTIONS, move |_| show_screen(ui, Screen::Messages(List::Mentions)));
     block(
@@ -79,16 +75,15 @@ fn head(ui: Ui) -> AnyView {
 fn conversations(ui: Ui) -> AnyView {
     let ids = ui.memo(|app| {
         let id = |listed| if let Listed::Conversation(id) = listed { Some(id) } else { None };
-        app.listed().into_iter().filter_map(id).collect()
+        app.sidebar().listed().into_iter().filter_map(id).collect()
     });
     widgets::keyed(ids, move |id| {
-        let entry = ui.memo(move |app| ListEntry::of(app, id));
-        let is_open =
-            ui.memo(move |app| Place::of(app) == Place::Chats && app.chat.as_ref().is_some_and(|chat| chat.id == id));
+        let entry = ui.memo(move |app| app.sidebar().entry(id));
+        let is_open = ui.memo(move |app| Place::of(app) == Place::Chats && app.conversation() == Some(id));
         html::button()
             .class("listed")
             .attr("aria-current", move || widgets::aria(is_open.get()))
-            .on(ev::click, move |_| ui.post(Msg::Open(id)))
+            .on(ev::click, move |_| ui.post(Destination::Conversation(id)))
             .on(ev::contextmenu, move |event| {
                 event.prevent_default();
                 menu::open(
@@ -144,85 +139,90 @@ fn summary(entry: ListEntry) -> AnyView {
     block("summary", vec![avatar(&entry.avatar), block(class, vec![block("top", top), block("bottom", bottom)])])
 }
 
-/// Rooms that a search has found, and that the user may join.
-fn public_rooms(ui: Ui) -> AnyView {
-    let found = ui.memo(|app| {
-        Vec::from_iter(
-            app.listed()
-                .into_iter()
-                .filter_map(|listed| if let Listed::Room(room) = listed { Some(room.clone()) } else { None }),
-        )
-    });
-    let row = move |room: ListedRoom| {
-        let lines =
-            block("lines", vec![widgets::name(&room.settings.name, false), text("detail", strings::NOT_JOINED)]);
-        let content = block("summary", vec![avatar(&Avatar::of_room(&room.settings, false)), lines]);
-        html::button()
-            .class("listed")
-            .on(ev::click, move |_| Listed::Room(&room).chosen().into_iter().for_each(|msg| ui.post(msg)))
-            .child(content)
-            .into_any()
-    };
-    show(move || Vec::from_iter(found.get().into_iter().map(row)))
+/// A row below the conversations.
+#[derive(Clone, PartialEq)]
+enum Found {
+    Heading(&'static str),
+    /// A person or a public room.
+    Entry {
+        picture: Avatar,
+        name: String,
+        detail: String,
+    },
+    /// The button for so many more people.
+    More(u64),
+    /// The button that searches the messages for this text.
+    Messages(String),
 }
 
-/// People that a search has found, between their heading and the button for more.
-fn people(ui: Ui) -> AnyView {
-    let heading = ui.memo(|app| {
-        app.listed().into_iter().find_map(|listed| if let Listed::Heading(words) = listed { Some(words) } else { None })
-    });
-    let more = ui.memo(|app| {
-        app.listed().into_iter().find_map(|listed| if let Listed::More(more) = listed { Some(more) } else { None })
-    });
-    let messages = ui
-        .memo(|app| if let Some(&Listed::Messages(text)) = app.listed().last() { Some(text.to_owned()) } else { None });
-    let users = ui.memo(|app| {
-        let user = |listed| if let Listed::Person(person) = listed { Some(person.user) } else { None };
-        app.listed().into_iter().filter_map(user).collect()
-    });
-    let person = move |user| {
-        let found = ui.memo(move |app| {
-            let person = app.search.people.iter().find(|person| person.user == user)?;
-            Some((person.clone(), Avatar::of_person(&app.model, person)))
-        });
-        show_some(found, move |(person, picture)| {
-            let (name, username) = (person.shown(), person.username.clone());
-            let lines = vec![widgets::name(&name, person.bot), text("detail", format!("@{username}"))];
-            html::button()
-                .class("listed")
-                .on(ev::click, move |_| ui.post(Msg::OpenPerson(person.username.clone())))
-                .child(block("summary", vec![avatar(&picture), block("lines", lines)]))
-                .into_any()
-        })
-    };
-    vec![
-        show_some(heading, |words| html::h2().class("heading").child(words).into_any()),
-        widgets::keyed(users, person),
-        show_some(more, move |more| button(Style::Link, strings::show_more(more), move || ui.post(Msg::MorePeople))),
-        show_some(messages, move |typed| {
-            let label = text("action", strings::search_messages_for(&typed));
-            let search = move |_| ui.post(Msg::SearchMessages(Some(typed.clone())));
-            html::button()
-                .class("listed")
-                .on(ev::click, search)
-                .child(block("summary", vec![icon(Icon::Search), label]))
-                .into_any()
-        }),
-    ]
-    .into_any()
+/// A [`Found`] with what choosing it does.
+#[derive(Clone, PartialEq)]
+struct FoundRow {
+    /// It stays the same while the row stands for the same thing, so that focus and clicks cannot pass to another.
+    key: u64,
+    content: Found,
+    input: Option<Input>,
+}
+
+impl FoundRow {
+    /// `None` for a conversation.
+    fn of(listed: Listed<'_>, app: &App) -> Option<Self> {
+        let (key, content) = match listed {
+            Listed::Conversation(_) => return None,
+            Listed::Heading(words) => (key_of(words, 0), Found::Heading(words)),
+            Listed::Person(person) => {
+                let picture = Avatar::of_person(&app.model, person);
+                let detail = format!("@{}", person.username);
+                (key_of("person", person.user), Found::Entry { picture, name: person.shown(), detail })
+            }
+            Listed::Room(room) => {
+                let picture = Avatar::of_room(&room.settings, false);
+                let name = room.settings.name.clone();
+                (key_of("room", room.conversation), Found::Entry { picture, name, detail: strings::NOT_JOINED.into() })
+            }
+            Listed::More(count) => (key_of("more", 0), Found::More(count)),
+            Listed::Messages(typed) => (key_of("messages", 0), Found::Messages(typed.to_owned())),
+        };
+        Some(Self { key, content, input: listed.chosen() })
+    }
+
+    fn view(self, ui: Ui) -> AnyView {
+        let choose = move || self.input.iter().for_each(|input| ui.post(input.clone()));
+        let content = match self.content {
+            Found::Heading(words) => return html::h2().class("heading").child(words).into_any(),
+            Found::More(count) => return button(Style::Link, strings::show_more(count), choose),
+            Found::Entry { picture, name, detail } => {
+                let lines = vec![widgets::name(&name, picture.is_bot()), text("detail", detail)];
+                vec![avatar(&picture), block("lines", lines)]
+            }
+            Found::Messages(typed) => vec![icon(Icon::Search), text("action", strings::search_messages_for(&typed))],
+        };
+        html::button().class("listed").on(ev::click, move |_| choose()).child(block("summary", content)).into_any()
+    }
+}
+
+/// The people and rooms that a search has found, with their headings and buttons.
+fn found(ui: Ui) -> AnyView {
+    let rows =
+        ui.memo(|app| Vec::from_iter(app.sidebar().listed().into_iter().filter_map(|row| FoundRow::of(row, app))));
+    let keys = Memo::new(move |_| rows.read().iter().map(|row| row.key).collect());
+    widgets::keyed(keys, move |key| {
+        let row = Memo::new(move |_| rows.read().iter().find(|row| row.key == key).cloned());
+        show_some(row, move |row| row.view(ui))
+    })
 }
 
 /// Explanation of an empty list, with the first steps for a new user.
 fn empty(ui: Ui) -> AnyView {
     let state = ui.memo(|app| {
-        let why = app.why_empty().filter(|_| app.listed().is_empty())?;
-        Some((why, app.is_new_user(), rooms::may_create(app)))
+        let sidebar = app.sidebar();
+        sidebar.listed().is_empty().then(|| (sidebar.why_empty(), sidebar.is_new_user(), app.cx().may_create_rooms()))
     });
     show_some(state, move |(why, is_new_user, may_create)| {
         let mut content = vec![paragraph("", why)];
         if is_new_user {
             let step = |label, screen: Screen| button(Style::Plain, label, move || show_screen(ui, screen.clone()));
-            content.push(button(Style::Primary, strings::FIND_PEOPLE, move || ui.post(Msg::Tab(Tab::People))));
+            content.push(button(Style::Primary, strings::FIND_PEOPLE, move || ui.post(Destination::Tab(Tab::People))));
             content.push(step(strings::BROWSE_ROOMS, Screen::Directory));
             content.extend(may_create.then(|| step(strings::CREATE_A_ROOM, Screen::Create)));
         }
@@ -242,9 +242,9 @@ enum Place {
 
 impl Place {
     fn of(app: &App) -> Self {
-        match app.tab {
-            _ if app.panel.is_administration() => Self::Admin,
-            _ if matches!(app.panel.screen(), Some(Screen::Directory | Screen::Create)) => Self::Rooms,
+        match app.tab() {
+            _ if app.panel().is_administration() => Self::Admin,
+            _ if matches!(app.panel().screen(), Some(Screen::Directory | Screen::Create)) => Self::Rooms,
             Tab::Chats => Self::Chats,
             Tab::People => Self::People,
             Tab::Settings => Self::Settings,
@@ -252,15 +252,16 @@ impl Place {
     }
 
     fn open(self, ui: Ui) {
-        if !widgets::is_wide() {
-            ui.post(Msg::Uncover);
+        // A narrow window shows the tabs above the settings too, and a conversation may be open below those.
+        if !widgets::is_wide() && ui.with(|app| app.chat().is_some() && !app.panel().is_open()) {
+            ui.post(Destination::List);
         }
         match self {
-            Self::Chats => ui.post(Msg::Tab(Tab::Chats)),
-            Self::People => ui.post(Msg::Tab(Tab::People)),
-            Self::Settings => ui.post(Msg::Tab(Tab::Settings)),
+            Self::Chats => ui.post(Destination::Tab(Tab::Chats)),
+            Self::People => ui.post(Destination::Tab(Tab::People)),
+            Self::Settings => ui.post(Destination::Tab(Tab::Settings)),
             Self::Rooms => show_screen(ui, Screen::Directory),
-            Self::Admin => show_screen(ui, AdminScreen::Home.into()),
+            Self::Admin => show_screen(ui, Screen::Admin),
         }
     }
 }
@@ -279,11 +280,11 @@ pub(crate) fn tabs(ui: Ui) -> AnyView {
     };
     let is_admin = ui.memo(|app| app.model.is_admin());
     let admin = show(move || match is_admin.get() {
-        true => tab(Place::Admin, Icon::Shield, strings::ADMIN, |app| app.report_count.badge()),
+        true => tab(Place::Admin, Icon::Shield, strings::ADMIN, |app| app.cx().cache.report_badge()),
         false => ().into_any(),
     });
     let tabs = vec![
-        tab(Place::Chats, Icon::Chat, strings::CHATS, notifications::unread_badge),
+        tab(Place::Chats, Icon::Chat, strings::CHATS, App::unread_badge),
         tab(Place::People, Icon::People, strings::PEOPLE, |_| None),
         tab(Place::Rooms, Icon::Hash, strings::ROOMS, |_| None),
         admin,

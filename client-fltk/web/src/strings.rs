@@ -1,8 +1,8 @@
 //! Catalogue of the page's strings. No view contains text of its own.
 //!
-//! It includes [`client_core::old_app::strings`], which the desktop client shares.
+//! It includes [`client_core::app::strings`], which the desktop client shares.
 
-pub(crate) use client_core::old_app::strings::*;
+pub(crate) use client_core::app::strings::*;
 
 // Everywhere.
 pub(crate) const PRODUCT: &str = "Samira";
@@ -71,14 +71,15 @@ pub(crate) const NOTIFICATIONS_UNAVAILABLE: &str =
     "Not available here. They need HTTPS, and on an iPhone the home screen.";
 pub(crate) const MESSAGES: &str = "Messages";
 pub(crate) const VIEW_LIMIT: &str = "Unread messages at a time";
-pub(crate) const VIEW_LIMIT_ABOUT: &str = "After an absence, unread messages load in steps of this size as you scroll.";
+pub(crate) const VIEW_LIMIT_ABOUT: &str =
+    "After an absence, a direct conversation shows this many unread messages, and a button for more.";
 pub(crate) const CURRENT_PASSWORD: &str = "Current password";
 pub(crate) const REPEAT_PASSWORD: &str = "Confirm new password";
 pub(crate) const CHANGE_PASSWORD: &str = "Change password";
 pub(crate) const PASSWORD_ABOUT: &str =
     "Other devices have to log in again. If you have forgotten your password, ask an administrator for a reset link.";
 pub(crate) const DEVICES: &str = "Devices";
-pub(crate) const DEVICES_UNKNOWN: &str = "Not available offline.";
+pub(crate) const LOGGING_OUT: &str = "Logging out…";
 pub(crate) const LOG_OUT_ABOUT: &str = "Your messages stay on the servers.";
 pub(crate) const YOUR_PASSWORD: &str = "Your password";
 pub(crate) const DELETE_FOREVER: &str = "Delete forever";
@@ -104,4 +105,8 @@ pub(crate) fn expired_certificate(day: &str) -> String {
         "The certificate that this browser last saw expired on {day}. If you stay offline, ask whoever runs the chat to \
          renew it. Your unsent messages are kept."
     )
+}
+
+pub(crate) fn recording_kept(title: &str) -> String {
+    format!("Recording stopped. Open {title} again to send your voice message.")
 }

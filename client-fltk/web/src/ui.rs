@@ -2,15 +2,20 @@
 //!
 //! Inputs are queued and handled in a microtask, called a turn. After each turn every [`Ui::memo`] is recomputed, Leptos
 //! updates the DOM where a value has changed, and then the [`Ui::on_command`] listeners run.
+//!
+//! All of that happens in microtasks, so it is finished before the browser delivers the next key. Nothing that moves focus
+//! or fills a field may wait for a timer or an animation frame, or a fast typist would lose keys.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::rc::{Rc, Weak};
 
-use client_core::old_app::{App, Cmd, Msg, update};
+use client_core::app::chat::OpenChat;
+use client_core::app::{App, Cmd, Destination, Msg};
 use wasm_bindgen_futures::spawn_local;
 
 use crate::leptos::prelude::*;
+use crate::widgets;
 
 /// Carries out a command that needs no view, and returns any other.
 type Perform = Box<dyn Fn(Ui, Cmd) -> Option<Cmd>>;
@@ -47,7 +52,11 @@ impl Ui {
     }
 
     /// Queues an input for the next turn. It may be called from anywhere, even inside [`Ui::with`].
-    pub(crate) fn post(self, msg: Msg) {
+    pub(crate) fn post(self, msg: impl Into<Msg>) {
+        self.enqueue(msg.into());
+    }
+
+    fn enqueue(self, msg: Msg) {
         let state = self.state.get_value();
         state.posted.borrow_mut().push_back(msg);
         if !state.is_scheduled.replace(true) {
@@ -55,10 +64,26 @@ impl Ui {
         }
     }
 
-    /// Like [`Ui::post`], but ahead of all queued inputs.
-    pub(crate) fn post_first(self, msg: Msg) {
-        self.post(msg);
-        self.state.get_value().posted.borrow_mut().rotate_right(1);
+    /// Posts the input that `read` derives from the view model, if there is one.
+    pub(crate) fn post_from<M: Into<Msg>>(self, read: impl FnOnce(&App) -> Option<M>) {
+        if let Some(msg) = self.with(read) {
+            self.post(msg);
+        }
+    }
+
+    /// Goes to a destination in the sidebar. In a narrow window it first closes whatever covers that.
+    pub(crate) fn go_to_sidebar(self, destination: Destination) {
+        if widgets::is_wide() {
+            return self.post(destination);
+        }
+        self.post(Destination::List);
+        // This runs after the turn. Going on would dismiss a question about unsaved input that the turn has raised.
+        spawn_local(async move { self.post_from(|app| app.question().is_none().then_some(destination)) });
+    }
+
+    /// Reads the open conversation without subscribing to it; `None` if there is none.
+    pub(crate) fn with_chat<T>(self, read: impl FnOnce(OpenChat<'_>) -> Option<T>) -> Option<T> {
+        self.with(|app| read(app.chat()?))
     }
 
     /// Reads the view model without subscribing to it.
@@ -101,7 +126,7 @@ impl Ui {
         let mut for_views = Vec::new();
         let next = || state.posted.borrow_mut().pop_front();
         while let Some(msg) = next() {
-            let cmds = update(&mut state.app.borrow_mut(), msg, js_sys::Date::now() as u64);
+            let cmds = state.app.borrow_mut().update(msg, js_sys::Date::now() as u64);
             for_views.extend(cmds.into_iter().filter_map(|cmd| (state.perform)(self, cmd)));
         }
         state.is_scheduled.set(false);

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::time::Duration;
 
-use client_core::old_app::{Cmd, Msg, notifications};
+use client_core::app::{self, Cmd, Destination};
 use js_sys::{Array, Reflect};
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::{JsFuture, spawn_local};
@@ -125,10 +125,10 @@ impl Alerts {
     }
 
     /// Raises those of the alerts that no other tab has raised.
-    async fn raise(self, ui: Ui, connection: Connection, pending: HashMap<u64, notifications::Notification>) {
+    async fn raise(self, ui: Ui, connection: Connection, pending: HashMap<u64, app::Notification>) {
         // Another tab may have asked for it.
         self.permission.set(Permission::now());
-        let claim = |one: notifications::Notification| {
+        let claim = |one: app::Notification| {
             (connection.claim(key(one.conversation, one.number, one.is_edit.then_some(&*one.body))), one)
         };
         // All are claimed before any answer, so that one tab gets the whole burst.
@@ -156,7 +156,7 @@ fn key(conversation: u64, number: u64, edited: Option<&str>) -> u64 {
 /// Keeps other tabs from announcing what the user sees in this one. They learn that it is read only after a commit.
 fn claim_in_view(ui: Ui, connection: Connection) {
     let newest = ui.memo(|app| {
-        let id = app.chat.as_ref().map(|chat| chat.id).filter(|&id| notifications::is_in_view(app, id))?;
+        let id = app.conversation().filter(|&id| app.is_in_view(id))?;
         Some(key(id, app.model.conversations.get(&id)?.last_number, None))
     });
     widgets::effect(move || newest.get().into_iter().for_each(|key| drop(connection.claim(key))));
@@ -192,14 +192,14 @@ async fn withdraw(conversation: u64) -> Result<(), JsValue> {
 fn open(ui: Ui, conversation: u64) {
     // A notification may outlive its conversation, or the login.
     if ui.with(|app| app.model.conversations.contains_key(&conversation)) {
-        ui.post(Msg::Open(conversation));
+        ui.post(Destination::Conversation(conversation));
     }
 }
 
 /// Shows a notification, which replaces the last one of the same conversation.
-async fn notify(ui: Ui, one: &notifications::Notification) -> Result<(), JsValue> {
-    let (&notifications::Notification { conversation, number, ref title, ref body, .. }, options) =
-        (one, NotificationOptions::new());
+async fn notify(ui: Ui, one: &app::Notification) -> Result<(), JsValue> {
+    let &app::Notification { conversation, number, ref title, ref body, .. } = one;
+    let options = NotificationOptions::new();
     options.set_data(&(number as f64).into());
     options.set_body(body);
     options.set_tag(&conversation.to_string());

@@ -1,8 +1,9 @@
-//! Carries out the actions of [`client_core::old_app::files`] with `assets/files.js`. Ids and keys are exact as doubles.
+//! Carries out the [`Task`]s of the view model with `assets/files.js`. Ids and keys are exact as doubles.
 
+use client_core::app::files::Input;
+use client_core::app::{Ended, Job, Task, Use};
 use client_core::files::{Location, PICTURE_PIXELS_MAX, media_type, name_to_save};
-use client_core::old_app::files::{Action, Ended, Input, Job, Prepared, Use};
-use client_core::old_app::{Msg, panel};
+use client_core::model::Prepared;
 use client_core::picture;
 use js_sys::{Array, Error, Promise, Uint8Array};
 use sha2::Digest as _;
@@ -17,6 +18,8 @@ use crate::ui::Ui;
 extern "C" {
     fn start(offered: JsValue, progressed: JsValue);
     fn choose();
+    /// Reports these `File`s as added, at once.
+    pub(crate) fn offer(files: Array);
     fn prepare(source: f64, name: &str, port: Option<MessagePort>) -> Promise;
     fn release(key: f64, port: Option<MessagePort>);
     fn keep(source: f64, text: &str);
@@ -41,7 +44,7 @@ extern "C" {
     fn play(id: f64, is_video: bool, url: &str) -> Promise;
     /// Begins to record a voice message, or fails with a sentence for the user.
     pub(crate) fn record() -> Promise;
-    /// Ends the recording, and attaches it under `name` unless that is empty.
+    /// Ends the recording. The result is a `File` with this name and an extension.
     #[wasm_bindgen(js_name = endRecording)]
     pub(crate) fn end_recording(name: &str) -> Promise;
     /// Puts the picture in the viewer on the clipboard.
@@ -111,36 +114,35 @@ pub(crate) fn picture_url(id: u64) -> Option<String> {
 
 /// Reports dropped and pasted files and the progress of downloads, for the lifetime of the page.
 pub(crate) fn attach(ui: Ui) {
-    let offered = move |source: f64, name, size: f64| {
-        ui.post(Input::Add { source: source as u64, name, size: size as u64 }.into())
-    };
-    let progressed = move |serial: f64, bytes: f64| ui.post(Input::Progress(serial as u64, bytes as u64).into());
-    start_media(Closure::<dyn Fn(f64)>::new(move |id| ui.post(Input::NeedAvatar(id as u64).into())).into_js_value());
+    let offered =
+        move |source: f64, name, size: f64| ui.post(Input::Add { source: source as u64, name, size: size as u64 });
+    let progressed = move |serial: f64, bytes: f64| ui.post(Input::Progress(serial as u64, bytes as u64));
+    start_media(Closure::<dyn Fn(f64)>::new(move |id| ui.post(Input::NeedAvatar(id as u64))).into_js_value());
     start(
         Closure::<dyn Fn(f64, String, f64)>::new(offered).into_js_value(),
         Closure::<dyn Fn(f64, f64)>::new(progressed).into_js_value(),
     );
 }
 
-/// Carries out an action. `port` is [`web_worker::Connection::memory_port`].
-pub(crate) fn perform(ui: Ui, action: Action, port: Option<MessagePort>) {
-    match action {
-        Action::Choose => choose(),
-        Action::ChooseAvatar => spawn_local(async move {
+/// Carries out a task. `port` is [`web_worker::Connection::memory_port`].
+pub(crate) fn perform(ui: Ui, task: Task, port: Option<MessagePort>) {
+    match task {
+        Task::Choose => choose(),
+        Task::ChooseAvatar(owner) => spawn_local(async move {
             let jpeg = settled(choose_avatar()).await.ok().and_then(|bytes| bytes.dyn_into::<Uint8Array>().ok());
-            ui.post(Msg::Panel(panel::Input::Picture(jpeg.map(|bytes| bytes.to_vec()))));
+            ui.post(Input::AvatarChosen(owner, jpeg.map(|bytes| bytes.to_vec())));
         }),
-        Action::Keep(source, text) => keep(source as f64, &text),
-        Action::Prepare(source, name) => {
+        Task::Keep(source, text) => keep(source as f64, &text),
+        Task::Prepare(source, name) => {
             let forms = prepare(source as f64, &name, port);
-            spawn_local(async move { ui.post(prepared(source, settled(forms).await).into()) });
+            spawn_local(async move { ui.post(prepared(source, settled(forms).await)) });
         }
-        Action::Release(key) => release(key as f64, port),
-        Action::Download(job, from) => run(ui, job, from.map_or(Source::Local, Source::Node), port.is_none()),
-        Action::Decode(job, bytes) => run(ui, job, Source::Bytes(bytes), port.is_none()),
-        Action::Cancel(serial) => cancel(serial as f64),
+        Task::Release(key) => release(key as f64, port),
+        Task::Download(job, from) => run(ui, job, from.map_or(Source::Local, Source::Node), port.is_none()),
+        Task::Decode(job, bytes) => run(ui, job, Source::Bytes(bytes), port.is_none()),
+        Task::Cancel(serial) => cancel(serial as f64),
         // The browser does not tell where it has saved a file, so this is never offered.
-        Action::ShowFolder(_) => {}
+        Task::ShowFolder(_) => {}
     }
 }
 
@@ -153,12 +155,13 @@ enum Source {
 
 fn run(ui: Ui, job: Job, from: Source, may_cache: bool) {
     spawn_local(async move {
-        ui.post(Input::Ended(job.serial, attempt(job, from, may_cache).await.unwrap_or_else(Ended::Failed)).into());
+        ui.post(Input::Ended(job.serial, attempt(job, from, may_cache).await.unwrap_or_else(Ended::Failed)));
     });
 }
 
 async fn attempt(job: Job, from: Source, may_cache: bool) -> Result<Ended, String> {
-    let (id, mut cache_key) = (job.id as f64, job.cache_key.clone().filter(|_| may_cache));
+    let id = job.id as f64;
+    let mut cache_key = job.cache_key.clone().filter(|_| may_cache);
     let url = |from: &Location| format!("//{}{}", from.address, from.url);
     let bytes = match from {
         Source::Local if job.cache_key.is_some() && !may_cache => return Ok(Ended::NotCached),

@@ -4,13 +4,11 @@
 
 use std::collections::BTreeMap;
 
-use client_core::old_app::chat::{Place, Position};
-use client_core::old_app::panel::Screen;
-use client_core::old_app::route::Route;
-use client_core::old_app::{App, Msg, Page};
+use client_core::app::{App, Destination, Msg, Page, Route, Screen};
 
 use super::listen;
 use crate::leptos::prelude::*;
+use crate::question;
 use crate::ui::Ui;
 use crate::widgets::{self, menu};
 
@@ -24,6 +22,8 @@ const SEARCH: &str = "search";
 struct Entries {
     routes: BTreeMap<i32, Route>,
     current: i32,
+    /// Index of the entry from which the browser has last moved.
+    previous: i32,
     /// True from our own `go` until its `popstate`.
     is_going: bool,
     /// True until the view model has followed a move of the browser.
@@ -34,7 +34,25 @@ impl Entries {
     /// Input that shows the current entry.
     fn follow(&mut self) -> Msg {
         self.is_following = true;
-        Msg::Navigate(Box::new(self.routes.entry(self.current).or_insert_with(|| Route::parse(&query())).clone()))
+        let route = self.routes.entry(self.current).or_insert_with(|| Route::parse(&query()));
+        Destination::Route(Box::new(route.clone())).into()
+    }
+
+    /// Takes back the last move of the browser, because the view model has stayed where it was and asks a question.
+    /// Whatever the answer is, the entries then lead to it as if the user had pressed a button on the page.
+    fn undo_move(&mut self) {
+        self.is_following = false;
+        let delta = self.previous - self.current;
+        // A delta of 0 would reload the page.
+        self.is_going = delta != 0 && window().history().and_then(|history| history.go_with_delta(delta)).is_ok();
+    }
+
+    /// Gives provisional conversations in the other entries their real ids, so that closing something finds its way back.
+    fn renumber(&mut self, app: &App) {
+        let others = self.routes.iter_mut().filter(|(index, _)| **index != self.current);
+        for (conversation, _) in others.filter_map(|(_, route)| route.place.as_mut()) {
+            *conversation = app.current_id(*conversation);
+        }
     }
 
     /// Makes the current entry that of `route`.
@@ -49,7 +67,8 @@ impl Entries {
             return;
         }
         let is_same_place = route.place == before.place || route.place == before.place.map(|(id, _)| (id, None));
-        let has_moved = (!is_same_place || route.tab != before.tab) && route.overlays >= before.overlays;
+        let has_left_place = !is_same_place && !before.is_provisional();
+        let has_moved = (has_left_place || route.tab != before.tab) && route.overlays >= before.overlays;
         let is_deeper = route.depth() > before.depth();
         let is_new = if is_following { is_deeper && is_same_place } else { is_deeper || has_moved };
         if is_new {
@@ -66,6 +85,7 @@ impl Entries {
     fn read_index(&mut self) -> bool {
         let Ok(history) = window().history() else { return false };
         let index = history.state().ok().and_then(|state| state.as_f64());
+        self.previous = self.current;
         self.current = index.map_or(self.current + 1, |index| index as i32);
         if index.is_none() {
             _ = history.replace_state(&self.current.into(), "");
@@ -90,7 +110,8 @@ pub(crate) fn follow(ui: Ui, is_shared: RwSignal<bool>) {
     widgets::effect(move || {
         ui.track();
         let mut entries = entries.write_value();
-        match ui.with(|app| (app.page() == Page::Main).then(|| Route::of(app))) {
+        ui.with(|app| entries.renumber(app));
+        match ui.with(|app| (app.page() == Page::Main).then(|| app.route())) {
             // A link waits in the address until the login.
             None if entries.routes.is_empty() => {}
             None => {
@@ -99,6 +120,7 @@ pub(crate) fn follow(ui: Ui, is_shared: RwSignal<bool>) {
             }
             Some(_) if entries.is_going => {}
             Some(_) if entries.routes.is_empty() && !query().is_empty() => ui.post(entries.follow()),
+            Some(_) if entries.is_following && ui.with(|app| question::modal(app).is_some()) => entries.undo_move(),
             Some(route) => entries.record(route),
         }
     });
@@ -114,22 +136,17 @@ pub(crate) fn follow(ui: Ui, is_shared: RwSignal<bool>) {
     });
     listen(&window(), "pagehide", move |_| {
         let Ok(Some(storage)) = window().session_storage() else { return };
-        let searched =
-            ui.with(|app| matches!(app.panel.screen(), Some(Screen::Search(_))).then(|| app.panel.searched.clone()));
-        _ = storage.set_item(SEARCH, &searched.filter(|_| !is_shared.get_untracked()).unwrap_or_default());
-        let positions = ui.with(|app| {
-            let open = app.chat.as_ref().map(|chat| ((chat.id, chat.target), chat.position.get()));
-            Vec::from_iter(app.positions.clone().into_iter().chain(open))
-        });
+        let is_searching = ui.with(|app| matches!(app.panel().screen(), Some(Screen::Search(_))));
+        let is_kept = is_searching && !is_shared.get_untracked();
+        _ = ui.with(|app| storage.set_item(SEARCH, if is_kept { &app.cx().cache.searched } else { "" }));
+        let positions = ui.with(App::positions);
         _ = storage.set_item(POSITIONS, &serde_json::to_string(&positions).unwrap_or_default());
     });
 }
 
-/// Restores the scroll positions and the words of a search from before a reload.
-pub(crate) fn restore(app: &mut App) {
+/// The input that restores the scroll positions and the words of a search from before a reload.
+pub(crate) fn restored() -> Msg {
     let kept = |key| window().session_storage().ok()??.get_item(key).ok()?;
-    let positions: Option<Vec<(Place, Option<Position>)>> =
-        kept(POSITIONS).and_then(|json| serde_json::from_str(&json).ok());
-    app.positions.extend(positions.unwrap_or_default());
-    app.panel.searched = kept(SEARCH).unwrap_or_default();
+    let positions = kept(POSITIONS).and_then(|json| serde_json::from_str(&json).ok());
+    Msg::Restore { positions: positions.unwrap_or_default(), searched: kept(SEARCH).unwrap_or_default().into() }
 }

@@ -1,7 +1,6 @@
 //! Keeps the browser's push subscription and the badge of the app in step with the view model.
 
-use client_core::old_app::push::{Browser, Input};
-use client_core::old_app::{Msg, Page, notifications};
+use client_core::app::{Msg, Page, PushSubscription};
 use js_sys::Array;
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::spawn_local;
@@ -27,37 +26,41 @@ extern "C" {
 pub(crate) fn start(ui: Ui, alerts: Alerts, is_shared: RwSignal<bool>, certificate: RwSignal<Certificate>) {
     // Each new connection is a chance to repair the subscription.
     let state = ui.memo(|app| {
-        let key = app.push.cluster.as_ref().map(|cluster| cluster.vapid.clone()).filter(|key| !key.is_empty());
+        let key =
+            app.cx().cache.push.cluster.as_ref().map(|cluster| cluster.vapid.clone()).filter(|key| !key.is_empty());
         (
             app.page() == Page::Login && (app.model.account.is_none() || app.is_logged_out()),
             key.filter(|_| app.model.link.has_majority()),
         )
     });
     let notifies = Memo::new(move |_| alerts.notifies());
-    let (report, attempts) = (move |browser| ui.post(Msg::Push(Input::Browser(browser))), StoredValue::new(0_u32));
+    let report = move |subscription| ui.post(Msg::PushSubscription(subscription));
+    let attempts = StoredValue::new(0_u32);
     widgets::effect(move || {
-        let ((is_logged_out, key), attempt) = (state.get(), attempts.get_value() + 1);
+        let (is_logged_out, key) = state.get();
+        let attempt = attempts.get_value() + 1;
         attempts.set_value(attempt);
         if is_shared.get() {
             // A subscription here is that of another login.
-            report(Browser::Off(strings::PUSH_SHARED));
+            report(PushSubscription::Off(strings::PUSH_SHARED));
         } else if needs_installation() {
-            report(Browser::Off(strings::PUSH_INSTALL));
+            report(PushSubscription::Off(strings::PUSH_INSTALL));
         } else if !has(&window(), "PushManager") || certificate.get_untracked() == Certificate::Accepted {
-            report(Browser::Off(strings::PUSH_UNAVAILABLE));
+            report(PushSubscription::Off(strings::PUSH_UNAVAILABLE));
         } else if is_logged_out || !notifies.get() {
             unsubscribe();
-            report(Browser::Off(strings::PUSH_TURN_ON));
+            report(PushSubscription::Off(strings::PUSH_TURN_ON));
         } else {
-            report(Browser::Unknown(strings::PUSH_CHECKING));
+            report(PushSubscription::Unknown(strings::PUSH_CHECKING));
             let Some(key) = key else { return };
             spawn_local(async move {
-                let parts = |found: JsValue| {
-                    [0, 1, 2].map(|at| Array::from(&found).get(at).as_string().unwrap_or_default().into())
+                let subscription = |found: JsValue| {
+                    let part = |index| Array::from(&found).get(index).as_string().unwrap_or_default().into();
+                    PushSubscription::On { endpoint: part(0), p256dh: part(1), auth: part(2) }
                 };
-                let found = subscribe(&key).await.map(parts);
+                let found = subscribe(&key).await.map(subscription);
                 if attempts.get_value() == attempt {
-                    report(found.map_or(Browser::Unknown(strings::PUSH_FAILED), Browser::On));
+                    report(found.unwrap_or(PushSubscription::Unknown(strings::PUSH_FAILED)));
                 }
             });
         }
@@ -66,9 +69,7 @@ pub(crate) fn start(ui: Ui, alerts: Alerts, is_shared: RwSignal<bool>, certifica
     let unread = ui.memo(|app| {
         let ids = app.model.conversations.keys().filter(|&&id| app.model.unread(id) > 0);
         let is_known = app.page() == Page::Login || (app.model.synced && app.model.link.has_majority());
-        is_known.then(|| {
-            (notifications::unread_total(app), ids.map(|id| format!("{id} ")).collect::<String>(), app.has_focus)
-        })
+        is_known.then(|| (app.unread_total(), ids.map(|id| format!("{id} ")).collect::<String>(), app.device.has_focus))
     });
     widgets::effect(move || {
         if let Some((count, conversations, _)) = unread.get().filter(|_| !is_shared.get()) {

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use client_core::old_app::panel::{Input, Screen};
-use client_core::old_app::{App, Msg, Page, Theme, conversations};
+use client_core::app::{App, Destination, Msg, Page, Scope, Screen, Theme, composer};
 use js_sys::{Function, Reflect};
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::{JsFuture, spawn_local};
@@ -15,10 +14,10 @@ use crate::ui::Ui;
 use crate::widgets;
 
 /// Connects the window with the view model, for the lifetime of the page.
-pub(crate) fn attach(ui: Ui) {
+pub(crate) fn attach(ui: Ui, is_shared: RwSignal<bool>) {
     let title = ui.memo(App::window_title);
     widgets::effect(move || document().set_title(&title.read()));
-    let theme = ui.memo(|app| app.settings.shown_theme());
+    let theme = ui.memo(|app| app.device.shown_theme());
     widgets::effect(move || _ = apply_theme(theme.get()));
     report_focus(ui);
     // `style.css` shows the panel beside the conversation from the same width on.
@@ -34,6 +33,17 @@ pub(crate) fn attach(ui: Ui) {
         }
     });
     fit_visual_viewport();
+    // A shared computer stores nothing, so drafts and the outbox end with the tab.
+    ask_before_unload(move || ui.with(|app| app.would_lose_input() || (is_shared.get_untracked() && app.has_unsent())));
+}
+
+/// Has the browser ask before the page is closed or reloaded, whenever `would_lose_input` returns true.
+pub(crate) fn ask_before_unload(would_lose_input: impl Fn() -> bool + 'static) {
+    listen(&window(), "beforeunload", move |event| {
+        if would_lose_input() {
+            event.prevent_default();
+        }
+    });
 }
 
 fn root() -> Option<HtmlElement> {
@@ -65,7 +75,7 @@ fn report_focus(ui: Ui) {
         report();
         // A hidden page may be discarded without another event, so its drafts are saved now.
         if document().hidden() {
-            ui.post(Msg::Left);
+            ui.post(composer::Input::Left);
         }
     });
 }
@@ -85,28 +95,26 @@ fn key(ui: Ui, event: &KeyboardEvent) {
     if event.default_prevented() || event.is_composing() || ui.with(App::page) != Page::Main {
         return;
     }
-    let msgs = match event.key().as_str() {
-        "Escape" => vec![Msg::Escape],
-        "ArrowUp" if event.alt_key() => vec![Msg::Step(-1)],
-        "ArrowDown" if event.alt_key() => vec![Msg::Step(1)],
-        // The browser's own search would see only the few messages that are in the page.
-        "f" | "F" if event.ctrl_key() || event.meta_key() => {
-            let here = ui
-                .with(conversations::actions)
-                .into_iter()
-                .find(|action| action.shortcut == Some('f') && !event.shift_key());
-            vec![here.map_or(Msg::SearchMessages(None), |action| action.msg)]
-        }
-        "/" if event.ctrl_key() || event.meta_key() => vec![Msg::Panel(Input::Show(Screen::Help))],
-        "k" if event.ctrl_key() || event.meta_key() => {
-            (!widgets::is_wide()).then_some(Msg::Uncover).into_iter().chain([Msg::Find]).collect()
-        }
-        _ => return,
-    };
-    if !has_dialog() {
-        event.prevent_default();
-        msgs.into_iter().for_each(|msg| ui.post(msg));
+    if has_dialog() {
+        return;
     }
+    let is_command = event.ctrl_key() || event.meta_key();
+    match event.key().as_str() {
+        "Escape" => ui.post(Msg::Escape),
+        "ArrowUp" if event.alt_key() => ui.post(Msg::Step(-1)),
+        "ArrowDown" if event.alt_key() => ui.post(Msg::Step(1)),
+        // The browser's own search would see only the few messages that are in the page.
+        "f" | "F" if is_command => {
+            match ui.with_chat(|chat| chat.shortcuts().into_iter().find(|item| item.shortcut == Some('f'))) {
+                Some(search_here) if !event.shift_key() => ui.post(search_here.input),
+                Some(_) | None => ui.post(Screen::Search(Scope::Everywhere)),
+            }
+        }
+        "/" if is_command => ui.post(Screen::Help),
+        "k" if is_command => ui.go_to_sidebar(Destination::Search),
+        _ => return,
+    }
+    event.prevent_default();
 }
 
 /// Keeps the page above the on-screen keyboard in Safari, which ignores `interactive-widget=resizes-content`.

@@ -1,12 +1,11 @@
 //! The field for writing messages, and its button.
 
-use client_core::old_app::panel::{Input, Screen};
-use client_core::old_app::sending::{self, FIELD_BYTES_MAX};
-use client_core::old_app::{Cmd, Msg, Tab, completion, composer, files, rooms};
+use client_core::app::composer::{FIELD_BYTES_MAX, Input, fits_one_message, trimmed};
+use client_core::app::{Cmd, FileAction, Screen, panel};
 use wasm_bindgen::JsCast;
-use web_sys::KeyboardEvent;
-use wire::limits::MESSAGE_TEXT_BYTES_MAX;
+use web_sys::{HtmlElement, KeyboardEvent};
 
+use super::list::focus_in_place;
 use super::log::Log;
 use crate::browser::listen;
 use crate::leptos::prelude::*;
@@ -21,13 +20,16 @@ const KEY_CODE_IME: u32 = 229;
 /// Bytes of the text that decide the height of the field. They fill more lines than it ever shows.
 const MIRRORED_BYTES_MAX: usize = 4096;
 
+/// CSS selector of the field.
+const FIELD: &str = ".composer textarea";
+
 /// Handle to the field.
 #[derive(Clone, Copy)]
 pub(super) struct Composer {
     ui: Ui,
     log: Log,
     field: NodeRef<html::Textarea>,
-    /// Conversation that the text in the field is for.
+    /// Conversation that the text in the field is for. The view model translates the id if that was provisional.
     recipient: StoredValue<u64>,
     /// Beginning of the text. An invisible copy of it stretches the field, because only recent browsers have
     /// `field-sizing`.
@@ -45,11 +47,6 @@ impl Composer {
             Cmd::Write { conversation, text } => {
                 self.recipient.set_value(*conversation);
                 self.set_text(text);
-                // A reply or an edit is a wish to type, also on a phone.
-                if ui.with(|app| composer::context(app).is_some()) {
-                    self.field.get_untracked().inspect(|field| _ = field.focus());
-                }
-                self.focus();
             }
             Cmd::Insert(text) => {
                 let Some(field) = self.field.get_untracked() else { return };
@@ -57,26 +54,24 @@ impl Composer {
                     [field.selection_start(), field.selection_end()].map(|at| at.ok().flatten().unwrap_or(0));
                 _ = field.set_range_text_with_start_and_end_and_mode(text, start, end, "end");
                 self.handle_input();
-                self.focus();
+                focus(self.ui);
             }
             &Cmd::Caret(at) => {
                 let at = self.text().get(..at).map_or(0, |before| before.encode_utf16().count()) as u32;
                 self.field.get_untracked().inspect(|field| _ = field.set_selection_range(at, at));
             }
-            Cmd::FocusFirst if ui.with(|app| app.panel.screen().is_none() && app.tab != Tab::Settings) => self.focus(),
             _ => {}
         });
         listen(&window(), "keydown", move |event| _ = event.dyn_ref().map(|event| self.take_stray_key(event)));
         // A draft must not stay in the page after a logout.
-        let is_closed = ui.memo(|app| app.chat.is_none());
+        let is_closed = ui.memo(|app| app.chat().is_none());
         widgets::effect(move || {
             if is_closed.get() {
                 self.set_text("");
             }
         });
-        let placeholder = ui.memo(|app| app.chat.as_ref().map(|chat| composer::placeholder(app, chat.id)));
-        let is_disabled =
-            ui.memo(|app| app.chat.as_ref().is_some_and(|chat| rooms::why_disabled(app, chat.id).is_some()));
+        let placeholder = ui.memo(|app| app.chat().map(|chat| chat.composer.placeholder(&app.model)));
+        let is_disabled = ui.memo(|app| app.chat().is_some_and(|chat| chat.why_disabled().is_some()));
         let field = html::textarea()
             .node_ref(self.field)
             .attr("rows", "1")
@@ -86,7 +81,7 @@ impl Composer {
             .attr("disabled", move || is_disabled.get())
             .on(ev::input, move |_| self.handle_input())
             .on(ev::keydown, move |event| self.handle_key(&event))
-            .on(ev::blur, move |_| ui.post(Msg::Left));
+            .on(ev::blur, move |_| ui.post(Input::Left));
         let send = html::button()
             .attr("type", "button")
             .class("send")
@@ -97,11 +92,11 @@ impl Composer {
             .on(ev::click, move |_| self.send())
             .child(icon(Icon::Send));
         let show = move |screen: Screen| {
-            ui.post(Msg::Panel(if ui.with(|app| app.panel.screen() == Some(&screen)) {
-                Input::Close
+            if ui.with(|app| app.panel().screen() == Some(&screen)) {
+                ui.post(panel::Input::Close)
             } else {
-                Input::Show(screen)
-            }))
+                ui.post(screen)
+            }
         };
         let emoji = widgets::icon_button(Icon::Smile, strings::EMOJI, move |_| show(Screen::Emoji(None, None)));
         let hint = html::button()
@@ -115,7 +110,8 @@ impl Composer {
             .attr("data-placeholder", move || placeholder.get())
             .child(field)
             .child(emoji);
-        let attach = move |_| ui.with(files::attach).into_iter().for_each(|msg| ui.post(msg));
+        let attach =
+            move |_| ui.post_from(|app| app.chat()?.composer.may_attach(&app.model).then_some(FileAction::Choose));
         let parts = vec![
             widgets::icon_button(Icon::Paperclip, strings::ATTACH, attach),
             field.into_any(),
@@ -128,7 +124,7 @@ impl Composer {
 
     /// Takes focus for text that is typed or pasted elsewhere in the conversation. The browser then inserts it here.
     fn take_stray_key(self, event: &KeyboardEvent) {
-        let is_on = |selector| document().active_element().is_some_and(|it| it.matches(selector).unwrap_or(false));
+        let is_on = widgets::is_focus_on;
         // Windows reports AltGr as Ctrl and Alt.
         let is_command = event.meta_key() || (event.ctrl_key() && !event.alt_key());
         let is_text = match event.key().as_str() {
@@ -137,7 +133,7 @@ impl Composer {
             "Dead" | "Process" | "Backspace" => true,
             key => key.chars().count() == 1,
         };
-        let is_stray = is_on(".conversation *") || (is_on("body") && self.ui.with(|app| app.panel.screen().is_none()));
+        let is_stray = is_on(".conversation *") || (is_on("body") && self.ui.with(|app| !app.panel().is_open()));
         if is_text && is_stray && !event.default_prevented() {
             self.field.get_untracked().inspect(|field| _ = field.focus());
         }
@@ -147,18 +143,7 @@ impl Composer {
     pub(super) fn recover_focus(self) {
         let focused = document().active_element();
         if focused.is_none_or(|focused| focused.tag_name() == "BODY" || focused.client_height() == 0) {
-            self.focus();
-        }
-    }
-
-    /// Focuses the field, or the messages if the user cannot write. A phone's keyboard is not opened unasked.
-    fn focus(self) {
-        let Some(field) = self.field.try_get_untracked().flatten() else { return };
-        if !is_touch() {
-            _ = field.focus();
-        }
-        if !field.is_same_node(document().active_element().as_deref()) {
-            self.log.focus();
+            focus(self.ui);
         }
     }
 
@@ -178,15 +163,16 @@ impl Composer {
     }
 
     fn handle_input(self) {
-        let (conversation, text) = (self.recipient.get_value(), self.text());
+        let conversation = self.recipient.get_value();
+        let text = self.text();
         if text.len() > FIELD_BYTES_MAX {
-            self.ui.with(|app| self.set_text(composer::text(app)));
-            return self.ui.post(Msg::TooLong);
+            self.ui.with(|app| self.set_text(app.chat().map_or("", |chat| chat.composer.text())));
+            return self.ui.post(Input::TooLong);
         }
         self.resize_for(&text);
         let units = self.field.get_untracked().and_then(|field| field.selection_end().ok()?).unwrap_or(u32::MAX);
         let caret = char::decode_utf16(text.encode_utf16().take(units as usize)).flatten().map(char::len_utf8).sum();
-        self.ui.post(Msg::Typed { conversation, text, caret });
+        self.ui.post(Input::Typed { conversation, text, caret });
     }
 
     fn handle_key(self, event: &KeyboardEvent) {
@@ -197,14 +183,16 @@ impl Composer {
         if event.is_composing() || event.key_code() == KEY_CODE_IME || event.alt_key() || event.shift_key() {
             return;
         }
-        let is_completing = self.ui.with(|app| completion::shown(app).is_some());
+        let is_completing = self.ui.with_chat(|chat| chat.composer.completion().map(drop)).is_some();
+        let has_selection = self.ui.with_chat(|chat| chat.composer.completion()?.selected).is_some();
         match event.key().as_str() {
-            "Enter" | "Tab" if is_completing => self.ui.post(Msg::Complete(None)),
-            "ArrowUp" if is_completing => self.ui.post(Msg::StepCompletion(-1)),
-            "ArrowDown" if is_completing => self.ui.post(Msg::StepCompletion(1)),
+            "Tab" if is_completing => self.ui.post(Input::Complete(None)),
+            "Enter" if has_selection => self.ui.post(Input::Complete(None)),
+            "ArrowUp" if is_completing => self.ui.post(Input::StepCompletion(-1)),
+            "ArrowDown" if is_completing => self.ui.post(Input::StepCompletion(1)),
             // A phone's keyboard has no other way to begin a line.
             "Enter" if !is_touch() || event.ctrl_key() || event.meta_key() => self.send(),
-            "ArrowUp" if self.text().is_empty() => match self.ui.with(composer::edit_last) {
+            "ArrowUp" if self.text().is_empty() => match self.ui.with_chat(|chat| chat.edit_last()) {
                 Some(edit) => self.ui.post(edit),
                 None => _ = self.log.focus_visible_message(),
             },
@@ -216,14 +204,27 @@ impl Composer {
     }
 
     fn send(self) {
-        let (conversation, text) = (self.recipient.get_value(), self.text());
-        match sending::trimmed(&text).len() {
-            0 if !self.ui.with(sending::may_be_empty) => {}
-            0..=MESSAGE_TEXT_BYTES_MAX => {
-                self.set_text("");
-                self.ui.post(Msg::Send { conversation, text });
-            }
-            _ => self.ui.post(Msg::SendLong(conversation)),
+        let conversation = self.recipient.get_value();
+        let text = self.text();
+        let may_be_empty = self.ui.with(|app| app.chat().is_some_and(|chat| chat.composer.may_be_empty(&app.model)));
+        if !fits_one_message(&text) {
+            self.ui.post(Input::SendLong(conversation));
+        } else if may_be_empty || !trimmed(&text).is_empty() {
+            self.set_text("");
+            self.ui.post(Input::Send { conversation, text });
         }
+    }
+}
+
+/// Focuses the field, or the messages if the user cannot write. A phone's keyboard is not opened unasked.
+pub(crate) fn focus(ui: Ui) {
+    // A reply or an edit is a wish to type, also on a phone.
+    if !is_touch() || ui.with_chat(|chat| chat.composer_context()).is_some() {
+        widgets::focus(FIELD);
+    }
+    if !widgets::is_focus_on(FIELD)
+        && let Ok(Some(log)) = document().query_selector(".conversation .log")
+    {
+        focus_in_place(log.unchecked_ref::<HtmlElement>());
     }
 }

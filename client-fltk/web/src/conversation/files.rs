@@ -1,7 +1,7 @@
 //! Attachments: in a message, above the composer, and in the viewer.
 
-use client_core::old_app::Msg;
-use client_core::old_app::files::{self, Card, Input};
+use client_core::app::files::{self, Card, StagedFile};
+use client_core::app::{App, FileAction, Msg};
 use wasm_bindgen_futures::spawn_local;
 
 use crate::browser::files::{copy_picture, picture_url, settled};
@@ -67,21 +67,22 @@ fn label(name: &str, detail: &str) -> AnyView {
 
 /// The files that wait above the composer.
 pub(super) fn staged(ui: Ui) -> AnyView {
-    let shown = ui.memo(|app| (files::staged(app), files::picture_choice(app).is_some()));
+    let picture_choice = |app: &App| app.chat()?.composer.picture_choice(&app.model);
+    let shown = ui.memo(move |app| {
+        let staged = app.chat().map(|chat| chat.composer.staged(&app.model));
+        (staged.unwrap_or_default(), picture_choice(app).is_some())
+    });
     widgets::show(move || {
         let (staged, has_picture) = shown.get();
-        let chip = |(source, name, detail): (u64, String, String)| {
-            let remove = icon_button(Icon::Close, strings::REMOVE, move |_| ui.post(Input::Remove(source).into()));
-            let thumbnail =
-                widgets::show_some(ui.memo(move |app| picture_url(files::staged_preview(app, source)?)), |url| {
-                    picture(&url, "")
-                });
+        let chip = |StagedFile { source, name, detail, preview }| {
+            let remove = icon_button(Icon::Close, strings::REMOVE, move |_| ui.post(FileAction::Remove(source)));
+            let thumbnail = widgets::show_some(ui.memo(move |_| picture_url(preview?)), |url| picture(&url, ""));
             block("staged-file", vec![thumbnail, label(&name, &detail), remove])
         };
         let mut parts: Vec<_> = staged.into_iter().map(chip).collect();
-        if let Some((is_on, _)) = ui.with(files::picture_choice).filter(|_| has_picture) {
+        if let Some((is_on, _)) = ui.with(picture_choice).filter(|_| has_picture) {
             let check = html::input().attr("type", "checkbox").attr("checked", is_on);
-            let check = check.on(ev::change, move |_| ui.post(Input::ToggleAsFiles.into())).into_any();
+            let check = check.on(ev::change, move |_| ui.post(FileAction::ToggleAsFiles)).into_any();
             let about = [text("if-off", strings::AS_PICTURES_ABOUT), text("if-on", strings::AS_FILES_ABOUT)];
             parts.push(
                 html::label()
@@ -96,9 +97,9 @@ pub(super) fn staged(ui: Ui) -> AnyView {
 /// The viewer. It is a modal `dialog`, so the browser keeps focus inside and returns it afterwards.
 pub(crate) fn viewer(ui: Ui) -> AnyView {
     let viewed =
-        ui.memo(|app| files::viewed(app).map(|card| (card.name, card.detail, card.button.unwrap_or_default())));
+        ui.memo(|app| app.gallery().viewed().map(|card| (card.name, card.detail, card.button.unwrap_or_default())));
     let url = ui.memo(|app| {
-        let picture = files::viewed(app)?.picture?;
+        let picture = app.gallery().viewed()?.picture?;
         picture_url(picture.content).or_else(|| picture_url(picture.preview))
     });
     let dialog = NodeRef::<html::Dialog>::new();
@@ -107,8 +108,8 @@ pub(crate) fn viewer(ui: Ui) -> AnyView {
         (false, Some(dialog)) => dialog.close(),
         _ => {}
     });
-    let close = move || ui.with(files::viewed).into_iter().for_each(|_| ui.post(Msg::Back));
-    let press = move || ui.with(files::viewed).into_iter().for_each(|card| ui.post(card.press()));
+    let close = move || ui.post_from(|app| app.gallery().viewed().map(|_| Msg::Back));
+    let press = move || ui.post_from(|app| app.gallery().viewed().map(Card::press));
     let about = widgets::show(move || {
         let Some((name, detail, verb)) = viewed.get() else { return Vec::new() };
         Vec::from_iter(
@@ -136,8 +137,8 @@ pub(crate) fn viewer(ui: Ui) -> AnyView {
         ],
     );
     let step = |class, label, is_next| {
-        let go = move |_| ui.with(|app| files::neighbour(app, is_next)).into_iter().for_each(|msg| ui.post(msg));
-        widgets::show_some(ui.memo(move |app| files::neighbour(app, is_next).map(|_| label)), move |label| {
+        let go = move |_| ui.post_from(|app| app.gallery().neighbour(is_next));
+        widgets::show_some(ui.memo(move |app| app.gallery().neighbour(is_next).map(|_| label)), move |label| {
             block(class, vec![icon_button(Icon::Forward, label, go)])
         })
     };

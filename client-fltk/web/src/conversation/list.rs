@@ -4,8 +4,8 @@ use std::collections::HashMap;
 use std::mem;
 use std::ops::Range;
 
-use client_core::old_app::App;
-use client_core::old_app::chat::RowId;
+use client_core::app::App;
+use client_core::app::chat::RowId;
 use wasm_bindgen::JsCast;
 use web_sys::{DomRect, Element, FocusOptions, HtmlElement, Node};
 

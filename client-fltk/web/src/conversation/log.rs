@@ -3,15 +3,17 @@
 use std::mem;
 use std::time::Duration;
 
-use client_core::old_app::chat::RowId;
-use client_core::old_app::panel::{Input, Screen};
-use client_core::old_app::{App, Cmd, Msg, blocks, files, messages, route, timeline};
+use client_core::app::chat::{Input, OpenChat, RowId};
+use client_core::app::describe::people;
+use client_core::app::files::Card;
+use client_core::app::{Action, App, Cmd, Msg, Screen};
 use wasm_bindgen::JsCast;
 use wasm_bindgen::closure::Closure;
 use web_sys::{Element, Event, HtmlElement, KeyboardEvent, MouseEvent, ResizeObserver};
 use web_sys::{ScrollIntoViewOptions, ScrollLogicalPosition};
 
 use super::files::{PRESS_FILE, VIEW_PICTURE};
+use super::is_selecting;
 use super::list::{Entry, focus_in_place};
 use super::row::{COPY_CODE, OPEN_MENU, PICK_EMOJI, REACT, REPLY, SHOW_MORE, SHOW_QUOTED, SHOW_REPLIES, SHOW_SENDER};
 use super::scroller::{Anchor, Scroller};
@@ -66,16 +68,23 @@ impl Drop for SizeWatch {
 
 impl Log {
     pub(super) fn new(ui: Ui) -> Self {
-        let (scroller, is_sync_requested) = (StoredValue::new_local(None), StoredValue::new(false));
-        Self { ui, scroller, is_sync_requested, is_clicked: StoredValue::new(false), offers: RwSignal::default() }
+        Self {
+            ui,
+            scroller: StoredValue::new_local(None),
+            is_sync_requested: StoredValue::new(false),
+            is_clicked: StoredValue::new(false),
+            offers: RwSignal::default(),
+        }
     }
 
     pub(super) fn view(self) -> AnyView {
         let ui = self.ui;
-        let (viewport, content) = (NodeRef::<html::Div>::new(), NodeRef::<html::Div>::new());
+        let viewport = NodeRef::<html::Div>::new();
+        let content = NodeRef::<html::Div>::new();
         // The effect's value keeps the observer for as long as the view lives.
         Effect::new(move |_| {
-            let (viewport, content): (HtmlElement, HtmlElement) = (viewport.get()?.into(), content.get()?.into());
+            let viewport: HtmlElement = viewport.get()?.into();
+            let content: HtmlElement = content.get()?.into();
             self.scroller.set_value(Some(Scroller::new(viewport.clone(), content)));
             SizeWatch::new(&viewport, move || self.sync(true))
         });
@@ -85,13 +94,13 @@ impl Log {
         });
         ui.on_command(move |cmd| match cmd {
             Cmd::ShowNewest => self.jump(Anchor::Newest),
-            Cmd::ShowChat | Cmd::ShowNew => self.jump(ui.with(Anchor::first_new)),
+            Cmd::ShowNew => self.jump(ui.with(Anchor::first_new)),
             &Cmd::Reveal(number) if self.is_visible(number) => {}
             &Cmd::ShowMessage(number) | &Cmd::Reveal(number) => self.jump(Anchor::at(number)),
             &Cmd::ShowAt(position) => self.jump(Anchor::Number(position)),
             _ => {}
         });
-        let is_selecting = ui.memo(App::is_selecting);
+        let is_selecting = ui.memo(is_selecting);
         let log = html::div()
             .node_ref(viewport)
             .class(move || if is_selecting.get() { "log selecting" } else { "log" })
@@ -112,27 +121,27 @@ impl Log {
     fn overlays(self) -> AnyView {
         let ui = self.ui;
         let why_empty = ui.memo(|app| {
-            let chat = app.chat.as_ref().filter(|chat| chat.last(&app.model).is_none())?;
-            Some(timeline::why_empty(app, chat.id))
+            let open = app.chat()?;
+            open.chat.last(&app.model).is_none().then(|| open.why_empty())
         });
-        let typing = ui.memo(|app| app.typing(app.chat.as_ref()?.id));
+        let typing = ui.memo(|app| app.chat()?.typing());
         let unread = ui.memo(|app| {
-            let id = app.chat.as_ref()?.id;
+            let id = app.conversation()?;
             (app.model.unread(id) > 0).then(|| app.model.unread_label(id))
         });
         let offers = Memo::new(move |_| self.offers.get());
-        let jump = move |class: &'static str, label, msg: fn() -> Msg| {
-            html::div().class(class).child(icon_button(Icon::Down, label, move |_| ui.post(msg())))
+        let jump = move |class: &'static str, label, input: Input| {
+            html::div().class(class).child(icon_button(Icon::Down, label, move |_| ui.post(input.clone())))
         };
         let newest = move || {
             let badge = move || unread.get().map(|count| widgets::text("badge", count));
-            offers.get().newest.then(|| jump("jump", strings::JUMP_TO_NEWEST, || Msg::Newest).child(show(badge)))
+            offers.get().newest.then(|| jump("jump", strings::JUMP_TO_NEWEST, Input::Newest).child(show(badge)))
         };
         let first_new =
-            move || offers.get().first_new.then(|| jump("jump up", strings::JUMP_TO_FIRST_NEW, || Msg::FirstNew));
-        let badge = ui.memo(|app| messages::first_mention(app).map(|(badge, _)| badge));
+            move || offers.get().first_new.then(|| jump("jump up", strings::JUMP_TO_FIRST_NEW, Input::FirstNew));
+        let badge = ui.memo(|app| app.chat()?.first_mention().map(|(badge, _)| badge));
         let mention = move || {
-            let jump = move |_| ui.with(messages::first_mention).into_iter().for_each(|(_, msg)| ui.post(msg));
+            let jump = move |_| ui.post_from(|app| app.chat()?.first_mention().map(|(_, action)| action));
             let button = html::button()
                 .class("jump to-mention")
                 .attr("aria-label", strings::JUMP_TO_MENTION)
@@ -186,10 +195,6 @@ impl Log {
         self.with(has).unwrap_or(false)
     }
 
-    pub(super) fn focus(self) {
-        self.with(|scroller, _| focus_in_place(&scroller.viewport));
-    }
-
     /// Focuses the last message in view, and returns whether there is one.
     pub(super) fn focus_visible_message(self) -> bool {
         self.is_clicked.set_value(false);
@@ -210,8 +215,8 @@ impl Log {
     }
 
     /// Posts the input for an action on a row, if it is possible.
-    fn post_for(self, id: RowId, action: fn(&App, RowId) -> Option<Msg>) {
-        self.ui.with(|app| action(app, id)).into_iter().for_each(|msg| self.ui.post(msg));
+    fn post_for(self, input: impl FnOnce(OpenChat<'_>) -> Option<Input>) {
+        self.ui.post_from(|app| input(app.chat()?));
     }
 
     fn open_menu(self, id: RowId, at: (f64, f64)) {
@@ -220,8 +225,11 @@ impl Log {
                 _ = entry.element.toggle_attribute_with_force("data-has-menu", entry.id() == id);
             }
         });
-        let (emoji, items) = self.ui.with(|app| (messages::quick_reactions(app, id), timeline::actions(app, id)));
-        menu::open_groups(self.ui, at, Some(emoji), vec![items]);
+        let items =
+            |inputs: Vec<(String, Input)>| inputs.into_iter().map(|(label, input)| (label, input.into())).collect();
+        if let Some((emoji, actions)) = self.ui.with_chat(|chat| Some((chat.quick_reactions(id), chat.row_menu(id)))) {
+            menu::open_groups(self.ui, at, Some(items(emoji)), vec![items(actions)]);
+        }
     }
 
     fn handle_click(self, event: &MouseEvent) {
@@ -229,53 +237,52 @@ impl Log {
         let ui = self.ui;
         let button = closest(&target, "[data-action]");
         let is_on_bubble = closest(&target, ".bubble").is_some() && closest(&target, "a, samira-player").is_none();
-        let is_refused = ui.with(|app| app.shown(id).is_some_and(|content| content.is_refused()));
+        let is_refused = ui.with_chat(|chat| Some(chat.shown(id)?.is_refused())).unwrap_or(false);
+        let card = |chat: OpenChat<'_>| chat.cards(id).into_iter().nth(attachment_at(&target));
         match (button.as_ref().and_then(|button| button.get_attribute("data-action")).as_deref(), id) {
             (Some(OPEN_MENU), _) => self.open_menu(id, bottom_left(&button.unwrap_or(target))),
-            (_, RowId::Message(number)) if ui.with(App::is_selecting) => {
+            (_, RowId::Message(number)) if ui.with(is_selecting) => {
                 event.prevent_default();
-                ui.post(Msg::Toggle(number));
+                ui.post(Input::Toggle(number));
             }
-            (Some(PICK_EMOJI), _) => self.post_for(id, messages::react),
-            (Some(REPLY), _) => self.post_for(id, messages::reply),
-            (Some(SHOW_MORE), _) => self.post_for(id, messages::show_more),
-            (Some(SHOW_SENDER), _) => self.post_for(id, messages::show_sender),
-            (Some(SHOW_REPLIES), _) => self.post_for(id, |app, id| messages::replies(app, id).map(|(_, msg)| msg)),
+            (Some(PICK_EMOJI), _) => self.post_for(|chat| chat.react(id)),
+            (Some(REPLY), _) => self.post_for(|chat| chat.reply(id)),
+            (Some(SHOW_MORE), _) => self.post_for(|chat| chat.show_more(id)),
+            (Some(SHOW_SENDER), _) => self.post_for(|chat| chat.show_sender(id)),
+            (Some(SHOW_REPLIES), _) => self.post_for(|chat| chat.replies(id).map(|(_, input)| input)),
             _ if let Some(card) =
-                target.get_attribute("data-user").and_then(|user| messages::show_person(user.parse().ok()?)) =>
+                target.get_attribute("data-user").and_then(|user| people::show_card(user.parse().ok()?)) =>
             {
                 ui.post(card)
             }
             _ if let Some(url) = target.get_attribute("href")
                 && !event.ctrl_key()
                 && !event.meta_key()
-                && ui.with(|app| route::linked(app, &url).is_some()) =>
+                && ui.with(|app| app.linked_place(&url).is_some()) =>
             {
                 event.prevent_default();
-                ui.post(Msg::OpenUrl(url));
+                ui.post(Action::OpenUrl(url));
             }
-            (Some(SHOW_QUOTED), _) => self.post_for(id, jump_to_quoted),
-            (Some(VIEW_PICTURE), _) => ui
-                .with(|app| files::cards(app, id).get(attachment_at(&target))?.view())
-                .into_iter()
-                .for_each(|view| ui.post(view)),
-            (Some(PRESS_FILE), _) => {
-                ui.with(|app| files::cards(app, id))
-                    .into_iter()
-                    .nth(attachment_at(&target))
-                    .into_iter()
-                    .for_each(|card| ui.post(card.press()));
-            }
+            (Some(SHOW_QUOTED), _) => self.post_for(|chat| chat.show_quoted(id)),
+            (Some(VIEW_PICTURE), _) => ui.post_from(|app| card(app.chat()?)?.view()),
+            (Some(PRESS_FILE), _) => ui.post_from(|app| card(app.chat()?).map(Card::press)),
             (Some(COPY_CODE), _) => {
                 button.iter().for_each(|button| button.set_text_content(Some(strings::CODE_COPIED)));
                 let code = button.and_then(|button| button.previous_element_sibling()?.text_content());
-                ui.post(Msg::Copy(code.unwrap_or_default()));
+                ui.post(Action::Copy(code.unwrap_or_default().into()));
             }
             (Some(REACT), RowId::Message(number)) if let Some(emoji) = emoji_at(&target) => {
-                let may_react = ui.with(|app| messages::react(app, id).is_some());
-                ui.post(if may_react { Msg::React { number, emoji } } else { reactors(number, emoji) });
+                let toggle = ui.with_chat(|chat| chat.toggle_reaction(id, &emoji));
+                ui.post(toggle.unwrap_or_else(|| Screen::Reactors(number, emoji).into()));
             }
-            _ if let Some(expand) = ui.with(|app| blocks::expand(app, id)) => ui.post(expand),
+            (_, RowId::Backlog) if closest(&target, "button").is_none() => {}
+            _ if let Some(expand) = ui.with_chat(|chat| chat.expand(id)) => {
+                // Enter on the button of the backlog is a click too, and the next Enter must reach the row that replaces it.
+                if event.detail() == 0 {
+                    self.is_clicked.set_value(false);
+                }
+                ui.post(expand);
+            }
             // A tap is the one gesture that all phones report: iOS has no event for a long press.
             _ if is_on_bubble && (is_touch() || is_refused) => self.open_menu(id, pointer(event)),
             _ => {}
@@ -286,7 +293,7 @@ impl Log {
         let Some((target, id)) = self.target(event) else { return };
         if let Some((number, emoji)) = id.number().zip(emoji_at(&target)) {
             event.prevent_default();
-            return self.ui.post(reactors(number, emoji));
+            return self.ui.post(Screen::Reactors(number, emoji));
         }
         let has_selected_text = window().get_selection().ok().flatten().is_some_and(|text| !text.is_collapsed());
         // The browser's own menu is better for links and for parts of a text.
@@ -301,7 +308,8 @@ impl Log {
         {
             return;
         }
-        let (ui, target) = (self.ui, self.target(event));
+        let ui = self.ui;
+        let target = self.target(event);
         let id = target.as_ref().map(|&(_, id)| id);
         // Links and buttons handle Enter and Space themselves.
         let row = target.filter(|(target, _)| closest(target, "a, button").is_none() && !self.is_clicked.get_value());
@@ -313,16 +321,17 @@ impl Log {
             ("ArrowUp", _) => self.step(id, -1),
             ("ArrowDown", _) => self.step(id, 1),
             ("Home", _) => self.jump(Anchor::at(1)),
-            ("End", _) => ui.post(Msg::Newest),
-            ("Delete" | "Backspace", _) if ui.with(App::is_selecting) => ui.post(Msg::DeleteSelected),
-            ("Delete" | "Backspace", Some((_, RowId::Message(number)))) => ui.post(Msg::DeleteOne(number)),
-            (" ", Some((_, RowId::Message(number)))) => ui.post(Msg::Toggle(number)),
+            ("End", _) => ui.post(Input::Newest),
+            ("Delete" | "Backspace", _) if ui.with(is_selecting) => ui.post(Input::DeleteSelected),
+            ("Delete" | "Backspace", Some((_, RowId::Message(number)))) => ui.post(Input::DeleteOne(number)),
+            (" ", Some((_, RowId::Message(number)))) => ui.post(Input::Toggle(number)),
+            ("Enter" | " ", Some((_, RowId::Backlog))) => ui.post(Input::ShowBacklog),
             ("Enter" | "ContextMenu", Some((row, id))) => {
                 self.open_menu(id, bottom_left(&row.query_selector(".bubble").ok().flatten().unwrap_or(row)));
             }
-            ("r", Some((_, id))) if !is_command => self.post_for(id, messages::reply),
-            ("e", Some((_, id))) if !is_command => self.post_for(id, messages::edit),
-            ("a", Some((_, id))) if !is_command => self.post_for(id, messages::react),
+            ("r", Some((_, id))) if !is_command => self.post_for(|chat| chat.reply(id)),
+            ("e", Some((_, id))) if !is_command => self.post_for(|chat| chat.edit(id)),
+            ("a", Some((_, id))) if !is_command => self.post_for(|chat| chat.react(id)),
             ("c", _) if is_command && let Some(copy) = self.copy(id) => ui.post(copy),
             _ => return,
         }
@@ -332,9 +341,9 @@ impl Log {
     /// Input that copies the selected messages or the focused one; `None` if the browser has selected text to copy.
     fn copy(self, focused: Option<RowId>) -> Option<Msg> {
         self.ui.with(|app| match window().get_selection().ok().flatten() {
-            _ if app.is_selecting() => Some(Msg::CopySelected),
+            _ if is_selecting(app) => Some(Input::CopySelected.into()),
             Some(text) if !text.is_collapsed() => None,
-            _ => app.shown(focused?)?.text().map(Msg::Copy),
+            _ => app.chat()?.shown(focused?)?.text().map(|text| Action::Copy(text.into()).into()),
         })
     }
 
@@ -358,14 +367,6 @@ fn reveal(entry: &Entry) {
     let options = ScrollIntoViewOptions::new();
     options.set_block(ScrollLogicalPosition::Nearest);
     entry.element.scroll_into_view_with_scroll_into_view_options(&options);
-}
-
-fn jump_to_quoted(app: &App, id: RowId) -> Option<Msg> {
-    Some(Msg::Jump { conversation: app.chat.as_ref()?.id, number: messages::quote(app, id)?.number })
-}
-
-fn reactors(number: u64, emoji: String) -> Msg {
-    Msg::Panel(Input::Show(Screen::Reactors(number, emoji)))
 }
 
 /// Emoji of the reaction that contains an element.

@@ -14,12 +14,15 @@ mod row;
 mod scroller;
 mod voice;
 
+use client_core::app::App;
+
 use crate::leptos::html;
 use crate::leptos::prelude::*;
 use crate::strings;
 use crate::ui::Ui;
 use crate::widgets;
 use composer::Composer;
+pub(crate) use composer::focus;
 use log::Log;
 
 /// View of whichever conversation is open. It stays mounted, and may be hidden with `display: none`.
@@ -29,17 +32,27 @@ pub(crate) fn view(ui: Ui) -> AnyView {
     html::section().class("conversation").attr("aria-label", strings::OPEN_CONVERSATION).child(parts).into_any()
 }
 
+/// Whether a notice is shown above the composer, which nothing may cover then.
+pub(crate) fn shows_notice(app: &App) -> bool {
+    app.chat().is_some() && !app.panel().is_open() && app.settings().is_none()
+}
+
+/// Whether the messages are in selection mode.
+fn is_selecting(app: &App) -> bool {
+    app.chat().is_some_and(|open| open.chat.selecting)
+}
+
 /// Live region that reads out each message that arrives. The log itself is silent, or it would read out history too.
 fn announcer(ui: Ui) -> AnyView {
     let newest = ui.memo(|app| {
-        let id = app.chat.as_ref()?.id;
+        let id = app.conversation()?;
         Some((id, app.model.conversations.get(&id)?.newest().map_or(0, |message| message.number)))
     });
     let (announcement, announce) = signal(None);
     Effect::new(move |before: Option<Option<(u64, u64)>>| {
         let now = newest.get();
         let has_arrived = before.flatten().zip(now).is_some_and(|(before, now)| before.0 == now.0 && before.1 < now.1);
-        announce.set(ui.with(|app| app.newest_message().filter(|_| has_arrived)));
+        announce.set(ui.with(|app| app.chat()?.newest_message().filter(|_| has_arrived)));
         now
     });
     html::div().class("sr-only").attr("aria-live", "polite").child(widgets::show(move || announcement.get())).into_any()

@@ -4,11 +4,11 @@
 
 use std::ops::Range;
 
+use client_core::app::chat::{RowContent, RowId};
+use client_core::app::describe::{Avatar, messages};
+use client_core::app::{App, files};
 use client_core::format::{Block, BlockKind, Formatted, SpanKind, Style, link_target};
 use client_core::model::{Delivery, Reaction};
-use client_core::old_app::chat::{RowContent, RowId};
-use client_core::old_app::timeline::{self, Heading};
-use client_core::old_app::{App, Avatar, blocks, files, messages};
 use client_core::sanitize;
 use client_core::{emoji, mentions};
 use wire::v2::item::is_mentioned;
@@ -47,7 +47,7 @@ pub(super) struct Row {
     pub(super) is_continued: bool,
     /// `None` outside selection mode, and for a row that cannot be selected.
     is_selected: Option<bool>,
-    /// See [`messages::is_marked`].
+    /// See [`App::is_marked`].
     is_marked: bool,
     content: Content,
 }
@@ -59,6 +59,8 @@ enum Content {
     /// Message of a blocked person, which a click expands.
     Collapsed(String),
     Gap(&'static str),
+    /// Label of the button for the messages that the view limit holds back.
+    Backlog(String),
 }
 
 #[derive(PartialEq)]
@@ -98,19 +100,22 @@ impl Sender {
         if let Avatar::Person { is_online, .. } = &mut avatar {
             *is_online = false;
         }
-        Self { name: messages::sender_name(app, conversation, user), avatar }
+        Self { name: messages::sender_name(&app.model, conversation, user), avatar }
     }
 }
 
 /// Describes a row of the open conversation; `None` if it does not exist.
 pub(super) fn describe(app: &App, id: RowId) -> Option<Row> {
-    let (chat, shown) = (app.chat.as_ref()?, app.shown(id)?);
+    let open = app.chat()?;
+    let chat = open.chat;
+    let shown = open.shown(id)?;
     let is_in_room = app.model.room(chat.id).is_some();
-    let above = chat.above(&app.model, id).and_then(|above| app.shown(above));
-    let heading = Heading::of(app, id, &shown, above.as_ref());
+    let above = chat.above(&app.model, id).and_then(|above| open.shown(above));
+    let heading = open.heading(id, &shown, above.as_ref());
     let content = match &shown {
-        RowContent::Gap => Content::Gap(timeline::gap_text(app, chat)),
-        RowContent::Notice(_, text) if blocks::expand(app, id).is_some() => Content::Collapsed(text.clone()),
+        RowContent::Gap => Content::Gap(open.gap_text()),
+        RowContent::Backlog => Content::Backlog(open.backlog_label()),
+        RowContent::Notice(_, text) if open.expand(id).is_some() => Content::Collapsed(text.clone()),
         RowContent::Notice(_, text) => Content::Notice(text.clone()),
         RowContent::Message(..) | RowContent::Outgoing(..) => {
             let body = shown.body()?;
@@ -120,11 +125,11 @@ pub(super) fn describe(app: &App, id: RowId) -> Option<Row> {
                 }
                 None => Author::Own {
                     delivery: body.delivery?,
-                    label: timeline::delivery_label(&shown, is_in_room),
+                    label: open.delivery_label(&shown),
                     is_refused: shown.is_refused(),
                 },
             };
-            let mentions = messages::mentions(app, id);
+            let mentions = open.mentions(id);
             let named = mentions::named(&app.model, &mentions);
             let with_preview = |card: files::Card| {
                 let url = card.picture.and_then(|picture| picture_url(picture.preview));
@@ -133,15 +138,15 @@ pub(super) fn describe(app: &App, id: RowId) -> Option<Row> {
             Content::Bubble(Box::new(Bubble {
                 text: body.text.to_owned(),
                 mentions: (mentions, named),
-                label: messages::label(app, id),
-                replies: messages::replies(app, id).map(|(label, _)| label),
-                is_shortened: messages::show_more(app, id).is_some(),
-                may_react: messages::react(app, id).is_some(),
-                may_reply: messages::reply(app, id).is_some(),
-                quote: messages::quote(app, id),
-                cards: files::cards(app, id).into_iter().map(with_preview).collect(),
-                reactions: messages::reactions(app, id),
-                edit_label: messages::edit_label(app, id),
+                label: open.label(id),
+                replies: open.replies(id).map(|(label, _)| label),
+                is_shortened: open.show_more(id).is_some(),
+                may_react: open.react(id).is_some(),
+                may_reply: open.reply(id).is_some(),
+                quote: open.quote(id),
+                cards: open.cards(id).into_iter().map(with_preview).collect(),
+                reactions: open.reactions(id),
+                edit_label: open.edit_label(id),
                 time_ms: body.time_ms,
                 author,
             }))
@@ -150,10 +155,10 @@ pub(super) fn describe(app: &App, id: RowId) -> Option<Row> {
     Some(Row {
         id,
         day: shown.time_ms().filter(|_| heading.has_day).map(|time_ms| strings::day(time_ms, app.now_ms)),
-        unread_line: heading.has_unread_line.then(|| timeline::unread_line(app, chat)),
+        unread_line: heading.has_unread_line.then(|| open.unread_line()),
         is_continued: heading.is_continued,
         is_selected: id.number().filter(|_| chat.selecting).map(|number| chat.selected.contains(&number)),
-        is_marked: messages::is_marked(app, id),
+        is_marked: app.is_marked(id),
         content,
     })
 }
@@ -170,7 +175,8 @@ impl Row {
             {
                 _ = bar.set_attribute("value", &percent.to_string());
                 detail.set_text_content(Some(&new.detail));
-                (old.percent, old.detail) = (new.percent, new.detail.clone());
+                old.percent = new.percent;
+                old.detail.clone_from(&new.detail);
             }
         }
     }
@@ -183,6 +189,10 @@ impl Row {
             Content::Notice(notice) => ("event", vec![text("caption", sanitize::plain(notice))]),
             Content::Collapsed(notice) => ("event collapsed", vec![text("caption", notice)]),
             Content::Gap(why) => ("gap", vec![text("caption", *why)]),
+            // Unlike the buttons of a message, Tab reaches it.
+            Content::Backlog(label) => {
+                ("backlog", vec![html::button().class("button").attr("type", "button").child(label.clone()).into_any()])
+            }
         };
         let is_bubble = matches!(self.content, Content::Bubble(_));
         match self.is_selected {
@@ -267,13 +277,13 @@ impl Bubble {
         parts.push(html::div().class("bubble").attr("dir", "auto").child(content).into_any());
         if !self.reactions.is_empty() || self.replies.is_some() {
             let chip = |Reaction { emoji, count, own }: &Reaction| {
-                let (pressed, content) = (widgets::aria(*own), vec![text("", emoji), text("count", count.to_string())]);
+                let content = vec![text("", emoji), text("count", count.to_string())];
                 let chip = html::button()
                     .class("chip")
                     .attr("type", "button")
                     .attr("tabindex", "-1")
                     .attr("data-action", REACT);
-                chip.attr("aria-pressed", pressed).child(content).into_any()
+                chip.attr("aria-pressed", widgets::aria(*own)).child(content).into_any()
             };
             let replies = self.replies.as_ref().map(|count| action(SHOW_REPLIES, "replies", vec![text("", count)]));
             parts.push(widgets::block("reactions", self.reactions.iter().map(chip).chain(replies).collect()));

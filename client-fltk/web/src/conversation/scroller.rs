@@ -9,12 +9,13 @@
 
 use std::ops::Range;
 
+use client_core::app::chat::{Chat, Input, RowId};
+use client_core::app::{App, Msg, Position};
 use client_core::model::LinkState;
-use client_core::old_app::chat::{Position, RowId};
-use client_core::old_app::{App, Chat, Msg};
 use web_sys::HtmlElement;
 
 use super::list::{Entry, List};
+use crate::browser::files::picture_url;
 
 /// Rows beyond each edge of the viewport whose previews are loaded.
 const PREVIEW_MARGIN: usize = 3;
@@ -60,7 +61,7 @@ impl Anchor {
         let is_online = app.model.link.state == LinkState::Online;
         let reachable =
             |chat: &Chat| chat.new_from.filter(|&new| is_online || chat.needed_for(&app.model, new).is_none());
-        app.chat.as_ref().and_then(reachable).map_or(Self::Newest, Self::at)
+        open_chat(app).and_then(reachable).map_or(Self::Newest, Self::at)
     }
 }
 
@@ -77,7 +78,7 @@ pub(super) struct Scroller {
     applied_at: Option<(i32, i32)>,
     /// True if the last row in the DOM is the conversation's last, and no placeholder for more messages.
     has_end: bool,
-    /// Number in the last [`Msg::Seen`].
+    /// Number in the last [`Input::Seen`].
     seen: u64,
     /// Messages in memory at the last [`Msg::Viewing`]. It only evicts messages, so scrolling alone does not repeat it.
     held: usize,
@@ -100,23 +101,22 @@ impl Scroller {
 
     /// Sets the position for the next [`Scroller::sync`].
     pub(super) fn jump(&mut self, anchor: Anchor) {
-        (self.anchor, self.applied_at) = (anchor, None);
+        self.anchor = anchor;
+        self.applied_at = None;
     }
 
     /// Updates the rows and keeps the position. `has_changed`: the view model may have changed since the last call.
     /// Returns whether rows were added or removed, after which more may be due.
     pub(super) fn sync(&mut self, app: &App, has_changed: bool) -> bool {
-        let conversation = app.chat.as_ref().map(|chat| chat.id);
+        let conversation = app.conversation();
         if self.conversation != conversation {
             self.list.update(app, &self.content, &[], false, &self.viewport);
             *self = Self { conversation, ..Self::new(self.viewport.clone(), self.content.clone()) };
-            let kept = app
-                .chat
-                .as_ref()
-                .and_then(|chat| chat.target.map(Anchor::at).or(chat.position.get().map(Anchor::Number)));
+            let kept =
+                open_chat(app).and_then(|chat| chat.target.map(Anchor::at).or(chat.position.get().map(Anchor::Number)));
             self.jump(kept.unwrap_or_else(|| Anchor::first_new(app)));
         }
-        let Some(chat) = &app.chat else { return false };
+        let Some(chat) = open_chat(app) else { return false };
         let size = (self.viewport.client_width(), self.viewport.client_height());
         if size.1 == 0 {
             // A hidden element cannot be measured, and may lose its scroll offset.
@@ -156,7 +156,7 @@ impl Scroller {
     /// Whether the first new message is above everything visible.
     pub(super) fn is_new_above(&self, app: &App) -> bool {
         let first = self.list.entries[self.visible()].iter().find_map(|entry| entry.id().number());
-        app.chat.as_ref().and_then(|chat| chat.new_from).zip(first).is_some_and(|(new, first)| new < first)
+        open_chat(app).and_then(|chat| chat.new_from).zip(first).is_some_and(|(new, first)| new < first)
     }
 
     fn position(&self) -> Option<Position> {
@@ -174,7 +174,7 @@ impl Scroller {
     /// Anchors the first visible row that still exists, or else the nearest one.
     fn visible_anchor(&self, app: &App) -> Anchor {
         let (above, rest) = self.list.entries.split_at(self.visible().start);
-        let stays = |entry: &&Entry| !is_placeholder(entry.id()) && app.shown(entry.id()).is_some();
+        let stays = |entry: &&Entry| is_fixed(entry.id()) && exists(app, entry.id());
         match rest.iter().chain(above.iter().rev()).find(stays) {
             Some(entry) => {
                 Anchor::Row(entry.id(), self.viewport.get_bounding_client_rect().bottom() - entry.rect().bottom())
@@ -182,7 +182,7 @@ impl Scroller {
             None => match rest.first().map(Entry::id) {
                 Some(RowId::Message(number)) => Anchor::at(number),
                 Some(RowId::Gap { after, .. }) => Anchor::at(after + 1),
-                Some(RowId::Outgoing(_)) | None => Anchor::Newest,
+                Some(RowId::Backlog | RowId::Outgoing(_)) | None => Anchor::Newest,
             },
         }
     }
@@ -199,7 +199,7 @@ impl Scroller {
     fn anchor_row(&self, app: &App, chat: &Chat) -> Option<RowId> {
         let row = match self.anchor {
             Anchor::Newest => None,
-            Anchor::Row(id, _) if app.shown(id).is_some() => Some(id),
+            Anchor::Row(id, _) if exists(app, id) => Some(id),
             // It was deleted or stored while the conversation was hidden.
             Anchor::Row(id, _) => id.number().and_then(|number| chat.at(&app.model, number)),
             Anchor::Number((number, _)) => chat.at(&app.model, number),
@@ -211,14 +211,15 @@ impl Scroller {
     /// and fewer if they have become too many.
     fn wanted_rows(&self, app: &App, chat: &Chat, margin: usize) -> Vec<RowId> {
         let Some(middle) = self.anchor_row(app, chat) else { return Vec::new() };
-        let (visible, count) = (self.visible(), self.list.entries.len());
+        let visible = self.visible();
+        let count = self.list.entries.len();
         let step_if_near = |distance: usize| if distance < margin { STEP_ROWS } else { 0 };
         let (above, below) = match (self.anchor, self.list.ids().position(|id| id == middle)) {
             _ if self.missing_target(app, chat).is_some() => (0, 0),
             (Anchor::Newest, _) => (visible.len() + MARGIN_ROWS, 0),
             (Anchor::Row(..), Some(at)) => {
-                let (above, below) =
-                    (at + step_if_near(visible.start), count - 1 - at + step_if_near(count - visible.end));
+                let above = at + step_if_near(visible.start);
+                let below = count - 1 - at + step_if_near(count - visible.end);
                 let kept = MARGIN_ROWS + STEP_ROWS;
                 if above + below < ROWS_MAX {
                     (above, below)
@@ -242,7 +243,8 @@ impl Scroller {
         let drift = match (self.anchor, rect) {
             (Anchor::Row(_, height), Some(rect)) => rect.bottom() + height - viewport.bottom(),
             (Anchor::Number((_, top)), Some(rect)) => {
-                let (to_row, to_end) = (rect.top() - viewport.top(), self.distance_to_end());
+                let to_row = rect.top() - viewport.top();
+                let to_end = self.distance_to_end();
                 // Reaching the end matters more than the space above the row.
                 if self.has_end && to_end <= to_row { to_end } else { to_row - f64::from(top) }
             }
@@ -263,34 +265,34 @@ impl Scroller {
     /// Returns reports of what is in view, and a request for missing messages near it. None is repeated, because each
     /// leads to another turn.
     pub(super) fn poll_inputs(&mut self, app: &App) -> Vec<Msg> {
-        let Some(chat) = app.chat.as_ref().filter(|_| self.viewport.client_height() > 0) else { return Vec::new() };
+        let Some(chat) = open_chat(app).filter(|_| self.viewport.client_height() > 0) else { return Vec::new() };
         let Some(found) = app.model.conversations.get(&chat.id) else { return Vec::new() };
         let mut inputs = Vec::new();
         let numbers = || self.list.ids().filter_map(RowId::number);
         // A page that is evicted between its messages and its answer would count as loaded.
-        if let (Some(first), Some(last), None) = (numbers().next(), numbers().next_back(), chat.fetching_before)
+        if let (Some(first), Some(last), None) = (numbers().next(), numbers().next_back(), chat.fetching_before())
             && self.held != found.messages.len()
         {
             self.held = found.messages.len();
             inputs.push(Msg::Viewing { first, last });
         }
         let seen = self.newest_seen().unwrap_or(0).min(chat.readable(found));
-        if app.has_focus && seen > self.seen.max(found.read(app.model.me())) {
+        if app.device.has_focus && seen > self.seen.max(found.read(app.model.me())) {
             self.seen = seen;
-            inputs.push(Msg::Seen(seen));
+            inputs.push(Input::Seen(seen).into());
         }
         if chat.can_fetch() {
             inputs.extend(
-                self.missing_target(app, chat).or_else(|| self.gap_bound(app, chat)).map(|before| Msg::Need { before }),
+                self.missing_target(app, chat)
+                    .or_else(|| self.gap_bound(app, chat))
+                    .map(|before| Input::Need { before }.into()),
             );
         }
         let Range { start, end } = self.visible();
         let near =
             &self.list.entries[start.saturating_sub(PREVIEW_MARGIN)..self.list.entries.len().min(end + PREVIEW_MARGIN)];
-        let mut near = near.iter().rev().map(|entry| entry.id());
-        inputs.extend(client_core::old_app::files::missing_previews(app, &mut near, &|id| {
-            crate::browser::files::picture_url(id).is_some()
-        }));
+        let near = near.iter().rev().map(Entry::id);
+        inputs.extend(app.gallery().missing_previews(near, |id| picture_url(id).is_some()).into_iter().map(Msg::from));
         inputs
     }
 
@@ -314,6 +316,19 @@ impl Scroller {
     }
 }
 
+fn open_chat(app: &App) -> Option<&Chat> {
+    app.chat().map(|open| open.chat)
+}
+
+fn exists(app: &App, id: RowId) -> bool {
+    app.chat().is_some_and(|chat| chat.shown(id).is_some())
+}
+
+/// Whether a row keeps its place among the messages, so that it can be the anchor.
+fn is_fixed(id: RowId) -> bool {
+    matches!(id, RowId::Message(_) | RowId::Outgoing(_))
+}
+
 /// Whether a row stands for messages that are missing.
 fn is_placeholder(id: RowId) -> bool {
     matches!(id, RowId::Gap { .. })
@@ -321,6 +336,7 @@ fn is_placeholder(id: RowId) -> bool {
 
 /// How many of the rows from the viewport `outwards` begin within [`MARGIN_BYTES`].
 fn margin_rows<'r>(app: &App, outwards: impl Iterator<Item = &'r RowId>) -> usize {
-    let lengths = outwards.map(|&id| app.shown(id).and_then(|row| row.body()).map_or(0, |body| body.text.len()));
+    let lengths =
+        outwards.map(|&id| app.chat().and_then(|chat| chat.shown(id)?.body()).map_or(0, |body| body.text.len()));
     lengths.scan(0, |sum, length| (std::mem::replace(sum, *sum + length) < MARGIN_BYTES).then_some(())).count()
 }

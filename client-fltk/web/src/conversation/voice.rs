@@ -1,77 +1,151 @@
 //! The microphone button, and the bar that covers the composer while it records.
+//!
+//! The microphone must not stay on out of sight, so leaving the conversation ends the recording. It is not dropped, but
+//! waits here until the user returns, and is then attached to the draft.
 
 use std::time::Duration;
 
-use client_core::old_app::{App, Msg, Page, composer, conversations, files};
+use client_core::app::composer::Input;
+use client_core::app::{Action, App, Page};
+use client_core::model::is_provisional;
+use client_core::sanitize::isolated;
+use js_sys::Array;
+use wasm_bindgen::JsValue;
 use wasm_bindgen_futures::spawn_local;
 
-use crate::browser::files::{end_recording, record, settled};
+use crate::browser::files::{end_recording, offer, record, settled};
+use crate::browser::window::ask_before_unload;
 use crate::leptos::prelude::*;
 use crate::strings;
 use crate::ui::Ui;
 use crate::widgets::{self, Icon, Style, block, button, icon_button, text};
 
-/// The conversation to which a recording can be sent now.
-fn destination(app: &App) -> Option<u64> {
-    files::attach(app)
-        .and(app.chat.as_ref())
-        .filter(|_| {
-            app.page() == Page::Main
-                && !conversations::menu(app).is_empty()
-                && (app.is_wide || app.panel.screen().is_none())
-        })
-        .filter(|_| composer::text(app).is_empty())
-        .map(|chat| chat.id)
+/// A finished recording that is not attached yet.
+struct Recorded {
+    conversation: u64,
+    file: JsValue,
+}
+
+#[derive(Clone, Copy)]
+struct Recorder {
+    ui: Ui,
+    /// Id of the conversation for which the microphone is on.
+    recording_for: RwSignal<Option<u64>>,
+    seconds: RwSignal<u32>,
+    waiting: StoredValue<Vec<Recorded>, LocalStorage>,
+}
+
+/// Whether the composer of a conversation is in sight, and a file that is added now goes into it.
+fn takes_files(app: &App, conversation: u64) -> bool {
+    let Some(chat) = app.chat().filter(|chat| chat.id() == app.current_id(conversation)) else { return false };
+    let is_covered = app.is_chat_covered() || (app.panel().is_open() && !app.device.is_wide);
+    app.page() == Page::Main && !is_covered && chat.composer.may_attach(&app.model)
+}
+
+/// Whether a recording can be made for a conversation, and sent as a message of its own.
+fn may_record(app: &App, conversation: u64) -> bool {
+    let is_empty = app.chat().is_some_and(|chat| chat.composer.text().is_empty());
+    takes_files(app, conversation) && is_empty && app.question().is_none()
+}
+
+/// Whether the user can still return to a conversation. That ends with a logout.
+fn may_return(app: &App, conversation: u64) -> bool {
+    let id = app.current_id(conversation);
+    app.model.account.is_some() && (is_provisional(id) || app.model.conversations.contains_key(&id))
 }
 
 pub(super) fn view(ui: Ui) -> AnyView {
-    let (recording_for, seconds, open) = (RwSignal::new(None), RwSignal::new(0), ui.memo(destination));
-    let begin = move |_| {
-        spawn_local(async move {
-            let Some(conversation) = open.get_untracked() else { return };
-            match settled(record()).await {
-                Ok(_) => {
-                    seconds.set(0);
-                    recording_for.set(Some(conversation));
-                }
-                Err(why) => ui.post(Msg::Notice(strings::sentence(&why))),
-            }
-        })
+    let recorder = Recorder {
+        ui,
+        recording_for: RwSignal::new(None),
+        seconds: RwSignal::new(0),
+        waiting: StoredValue::new_local(Vec::new()),
     };
-    let end = move |name: &str| {
-        recording_for.set(None);
-        end_recording(name)
-    };
-    // The microphone must not stay on out of sight.
     widgets::effect(move || {
-        if recording_for.get().is_some_and(|id| open.get() != Some(id)) {
-            _ = end("");
-        }
+        ui.track();
+        recorder.stop_if_out_of_sight();
+        recorder.attach_waiting();
     });
-    widgets::show(move || {
-        let Some(conversation) = recording_for.get() else {
-            return block("microphone", vec![icon_button(Icon::Microphone, strings::RECORD, begin)]);
+    ask_before_unload(move || {
+        recorder.recording_for.get_untracked().is_some() || !recorder.waiting.read_value().is_empty()
+    });
+    widgets::show(move || match recorder.recording_for.get() {
+        Some(_) => recorder.bar(),
+        None => block("microphone", vec![icon_button(Icon::Microphone, strings::RECORD, move |_| recorder.start())]),
+    })
+}
+
+impl Recorder {
+    fn start(self) {
+        let Some(conversation) = self.ui.with(|app| app.conversation().filter(|&id| may_record(app, id))) else {
+            return;
         };
+        spawn_local(async move {
+            match settled(record()).await {
+                Ok(_) if self.ui.with(|app| may_record(app, conversation)) => {
+                    self.seconds.set(0);
+                    self.recording_for.set(Some(conversation));
+                }
+                // The user has moved on while the browser asked for the microphone.
+                Ok(_) => self.cancel(),
+                Err(why) => self.ui.post(Action::Notice(strings::sentence(&why))),
+            }
+        });
+    }
+
+    fn cancel(self) {
+        self.recording_for.set(None);
+        _ = end_recording("");
+    }
+
+    /// Ends the recording, and attaches it as soon as its conversation is in sight.
+    fn finish(self, wants_to_send: bool) {
+        let Some(conversation) = self.recording_for.get_untracked() else { return };
+        self.recording_for.set(None);
+        let ended = end_recording(&format!("{} ({} s)", strings::VOICE_MESSAGE, self.seconds.get_untracked().max(1)));
+        spawn_local(async move {
+            let Ok(file) = settled(ended).await else { return };
+            self.waiting.write_value().push(Recorded { conversation, file });
+            self.attach_waiting();
+            // The browser needs a moment for the file, in which the user may have left or begun to type.
+            if wants_to_send && self.ui.with(|app| may_record(app, conversation)) {
+                self.ui.post(Input::Send { conversation, text: String::new() });
+            } else {
+                self.ui.post_from(|app| {
+                    let is_waiting = may_return(app, conversation) && !takes_files(app, conversation);
+                    let title = isolated(&app.model.title(app.current_id(conversation)));
+                    is_waiting.then(|| Action::Notice(strings::recording_kept(&title)))
+                });
+            }
+        });
+    }
+
+    fn stop_if_out_of_sight(self) {
+        if self.recording_for.get_untracked().is_some_and(|id| !self.ui.with(|app| may_record(app, id))) {
+            self.finish(false);
+        }
+    }
+
+    fn attach_waiting(self) {
+        self.waiting.write_value().retain(|Recorded { conversation, file }| {
+            if self.ui.with(|app| takes_files(app, *conversation)) {
+                offer(Array::of1(file));
+                return false;
+            }
+            self.ui.with(|app| may_return(app, *conversation))
+        });
+    }
+
+    fn bar(self) -> AnyView {
+        let seconds = self.seconds;
         let timer = set_interval_with_handle(move || seconds.update(|count| *count += 1), Duration::from_secs(1)).ok();
         on_cleanup(move || timer.into_iter().for_each(|timer| timer.clear()));
-        let send = move || {
-            let ended = end(&format!("{} ({} s)", strings::VOICE_MESSAGE, seconds.get_untracked().max(1)));
-            spawn_local(async move {
-                _ = settled(ended).await;
-                ui.post(Msg::Send { conversation, text: String::new() });
-            });
-        };
-        request_animation_frame(|| _ = widgets::focus(".recording .primary"));
+        spawn_local(async { _ = widgets::focus(".recording .primary") });
         let time = widgets::show(move || {
             text("time", format!("{} {}:{:02}", strings::RECORDING, seconds.get() / 60, seconds.get() % 60))
         });
-        block(
-            "recording",
-            vec![
-                time,
-                button(Style::Plain, strings::CANCEL, move || _ = end("")),
-                button(Style::Primary, strings::SEND_MESSAGE, send),
-            ],
-        )
-    })
+        let cancel = button(Style::Plain, strings::CANCEL, move || self.cancel());
+        let send = button(Style::Primary, strings::SEND_MESSAGE, move || self.finish(true));
+        block("recording", vec![time, cancel, send])
+    }
 }

@@ -67,11 +67,17 @@ impl Field {
         typed: impl Fn(String) + 'static,
     ) -> AnyView {
         super::effect(move || self.set(&value.read()));
-        html::div().on(ev::input, move |_| typed(self.value())).child(self.view(feedback)).into_any()
+        // The effect runs only after the commands of this turn, which may focus the field and select its text.
+        let field = self.view_with_text(value.get_untracked(), feedback);
+        html::div().on(ev::input, move |_| typed(self.value())).child(field).into_any()
     }
 
     /// Field that is read with [`Field::value`] when its form is submitted.
     pub(crate) fn view(self, feedback: Memo<Feedback>) -> AnyView {
+        self.view_with_text(String::new(), feedback)
+    }
+
+    fn view_with_text(self, text: String, feedback: Memo<Feedback>) -> AnyView {
         let (kind, autocomplete) = match self.kind {
             Kind::Text | Kind::Number => ("text", "off"),
             Kind::Code => ("text", "one-time-code"),
@@ -81,13 +87,15 @@ impl Field {
             Kind::Password => ("password", "current-password"),
             Kind::NewPassword => ("password", "new-password"),
         };
-        let (is_search, is_prose) = (self.kind == Kind::Search, self.kind == Kind::Text);
+        let is_search = self.kind == Kind::Search;
+        let is_prose = self.kind == Kind::Text;
         let is_revealed = RwSignal::new(false);
         let feedback_id = format!("{}-feedback", self.id);
         let input = html::input()
             .attr("id", self.id)
             .attr("type", move || if is_revealed.get() { "text" } else { kind })
             .attr("placeholder", self.hint)
+            .prop("value", text)
             .attr("dir", "auto")
             .attr("autocomplete", autocomplete)
             .attr("autocapitalize", if is_prose { "sentences" } else { "none" })

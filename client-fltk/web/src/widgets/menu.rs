@@ -4,7 +4,7 @@
 use std::any::Any;
 use std::cell::{Cell, RefCell};
 
-use client_core::old_app::Msg;
+use client_core::app::{Action, Msg};
 use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlDialogElement, HtmlElement, KeyboardEvent, MouseEvent};
 
@@ -28,9 +28,14 @@ pub(crate) fn below(event: &MouseEvent) -> (f64, f64) {
     rect.map_or((0.0, 0.0), |rect| (rect.left(), rect.bottom()))
 }
 
-/// Opens a menu of labels and inputs at a point of the viewport, or as near to it as fits.
-pub(crate) fn open(ui: Ui, at: (f64, f64), items: Vec<(&str, Msg)>) {
-    open_groups(ui, at, None, vec![items.into_iter().map(|(label, msg)| (label.to_owned(), msg)).collect()]);
+/// Opens a menu of labels and actions at a point of the viewport, or as near to it as fits.
+pub(crate) fn open(ui: Ui, at: (f64, f64), items: Vec<(&str, Action)>) {
+    open_groups(
+        ui,
+        at,
+        None,
+        vec![items.into_iter().map(|(label, action)| (label.to_owned(), action.into())).collect()],
+    );
 }
 
 /// Like [`open`], for groups of items, and with the row of `emoji` that the menu of a message has, even if it is empty.

@@ -5,10 +5,12 @@ mod icon;
 pub(crate) mod menu;
 
 use std::fmt::Write;
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 
-use client_core::old_app::panel::admin::QrCode;
-use client_core::old_app::{Avatar, strings as shared};
+use client_core::app::describe::Avatar;
+use client_core::app::strings as shared;
+use client_core::qr::QrCode;
 use tachys::reactive_graph::OwnedView;
 use wasm_bindgen::JsCast;
 use web_sys::{HtmlElement, MouseEvent};
@@ -142,6 +144,11 @@ pub(crate) fn keyed(keys: Memo<Vec<u64>>, view: impl Fn(u64) -> AnyView + Send +
     erased(keys, Arc::new(view))
 }
 
+/// A key for [`keyed`] in a list whose rows are of several kinds, with numbers that may collide.
+pub(crate) fn key_of(kind: &str, number: u64) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::new().hash_one((kind, number))
+}
+
 /// Value of an ARIA attribute that is true or false.
 pub(crate) fn aria(is_true: bool) -> &'static str {
     if is_true { "true" } else { "false" }
@@ -151,6 +158,11 @@ pub(crate) fn aria(is_true: bool) -> &'static str {
 pub(crate) fn focus(selector: &str) -> bool {
     let found = document().query_selector(selector).ok().flatten();
     found.is_some_and(|found| found.unchecked_into::<HtmlElement>().focus().is_ok())
+}
+
+/// Whether the element that has focus matches a CSS selector.
+pub(crate) fn is_focus_on(selector: &str) -> bool {
+    document().active_element().is_some_and(|focused| focused.matches(selector).unwrap_or(false))
 }
 
 /// Whether a CSS media query matches now.
