@@ -1,6 +1,6 @@
 //! Desktop client for a Samira cluster.
 //!
-//! [`client_core::old_app`] has the state and its logic, `look` the colours, shapes and text layout, and `view` the
+//! [`client_core::app`] has the state and its logic, `look` the colours, shapes and text layout, and `view` the
 //! widgets. This file parses the command line and runs the event loop: driver events and user actions become messages,
 //! messages update the state and return commands, and then the views are synced. `frames` measures how
 //! long that takes. `transfers` does the slow work for attachments.
@@ -32,11 +32,13 @@ use std::thread;
 use std::time::Duration;
 
 use clap::Parser;
-use client_core::command::{Event, Failure, Ticket};
+use client_core::app::{
+    Action, App, AvatarOwner, Cmd, Destination, Msg, Page, Question, RequestId, Route, Task, Theme, composer, files,
+    strings,
+};
+use client_core::command::{Command, Event, Failure, Ticket};
 use client_core::link::Link;
 use client_core::model::LinkState;
-use client_core::old_app::route::Route;
-use client_core::old_app::{App, Cmd, Msg, Page, Purpose, Theme, files, notifications, strings, update};
 use client_native::env::Clock;
 use client_native::net::driver::{Driver, SendError, Settings, StartError};
 use client_native::options::Options;
@@ -136,9 +138,14 @@ const SAVE_DELAY_S: f64 = 0.5;
 /// A file dialog that is open.
 struct Choice {
     dialog: FileDialog,
-    is_avatar: bool,
-    /// Where the user has asked for it.
-    route: Route,
+    purpose: Purpose,
+}
+
+/// What the user chooses files for.
+enum Purpose {
+    /// To attach them at this place, where the user has asked for the dialog.
+    Attachments(Route),
+    Avatar(AvatarOwner),
 }
 
 /// Window, state and driver, with the loop that connects them.
@@ -151,7 +158,8 @@ struct Program {
     driver: Option<Driver>,
     /// Link with which the driver has started, without its code.
     last_link: Option<Link>,
-    purposes: HashMap<Ticket, Purpose>,
+    /// The requests that the driver has not answered yet.
+    requests: HashMap<Ticket, RequestId>,
     /// Commands for the views, which run at the end of this turn.
     for_views: Vec<Cmd>,
     clock: Clock,
@@ -172,25 +180,30 @@ impl Program {
     fn new(settings: Settings, profile: PathBuf, preferences: Preferences, frames: Frames) -> Self {
         fltk::app::App::default();
         platform::init_desktop();
-        let app = Rc::new(RefCell::new(App::default()));
+        let mut app = App::new(|| client_native::env::secret().map_err(|error| error.to_string()));
+        let saved = |name| std::fs::read_to_string(profile.join(name)).unwrap_or_default();
+        app.device.notifications = client_core::app::Preferences::from_words(&saved(NOTIFICATIONS));
+        app.device.theme = Theme::named(&saved(THEME));
+        if let Some(address) = settings.link.as_ref().and_then(|link| link.addresses.first()) {
+            app.server = address.to_string();
+        }
+        let app = Rc::new(RefCell::new(app));
         let posted = Rc::new(RefCell::new(VecDeque::new()));
         let transfers = Transfers::new(&profile, fltk::app::awake);
         let ui = Ui::new(Rc::clone(&app), Rc::clone(&posted), transfers.reporter.clone(), preferences.clone());
         let shell = Shell::new(&ui, "Samira", frames.clone());
-        let (driver, purposes, clock) = (None, HashMap::new(), Clock::start());
-        let (for_views, tick_at) = (Vec::new(), Rc::default());
-        let program = Self {
+        Self {
             profile,
             app,
             posted,
             shell,
             settings,
-            driver,
+            driver: None,
             last_link: None,
-            purposes,
-            for_views,
-            clock,
-            tick_at,
+            requests: HashMap::new(),
+            for_views: Vec::new(),
+            clock: Clock::start(),
+            tick_at: Rc::default(),
             frames,
             notifier: notify::Notifier::default(),
             transfers,
@@ -199,25 +212,14 @@ impl Program {
             saved: Rc::new(Some(preferences).into()),
             is_browsing: false,
             has_quit: false,
-        };
-        let saved = |name| std::fs::read_to_string(program.profile.join(name)).ok();
-        program.app.borrow_mut().settings.notifications =
-            notifications::Preferences::from_words(&saved(NOTIFICATIONS).unwrap_or_default());
-        if let Some(kept) = saved(THEME) {
-            program.app.borrow_mut().settings.theme = Theme::named(&kept);
         }
-        let named = program.settings.link.as_ref().and_then(|link| link.addresses.first());
-        if let Some(address) = named {
-            program.app.borrow_mut().wanted = address.to_string();
-        }
-        program
     }
 
     /// Starts the driver with the present settings.
     fn connect(&mut self) {
         // Only one driver can use the profile, so the old one ends first.
         let had_driver = self.driver.take().is_some();
-        self.purposes.clear();
+        self.fail_requests();
         let started = Driver::start(self.settings.clone(), fltk::app::awake);
         let was_typed = std::mem::replace(&mut self.settings.may_replace_pin, true);
         let why = match started {
@@ -250,15 +252,29 @@ impl Program {
         self.posted.borrow_mut().push_back(Msg::NotStarted(why));
     }
 
+    /// Answers the requests of a driver that has ended. It may have carried them out.
+    fn fail_requests(&mut self) {
+        let mut requests = Vec::from_iter(std::mem::take(&mut self.requests).into_values());
+        requests.sort_unstable();
+        for request in requests {
+            self.handle(Msg::Answered(request, Err(Failure::Unknown)));
+        }
+    }
+
     /// Opens the conversation that was open last, and keeps a notice about a link.
     fn reopen(&mut self) {
-        let (open, app) = (self.shell.ui.preferences.borrow().open, self.app.borrow());
-        let open = open.filter(|(user, id)| {
+        let app = self.app.borrow();
+        let open = self.shell.ui.preferences.borrow().open.filter(|(user, id)| {
             app.page() == Page::Main && *user == app.model.me() && app.model.conversations.contains_key(id)
         });
-        let notice = app.notice.clone();
+        let notice = app.notice().map(str::to_owned);
         drop(app);
-        open.map(|(_, id)| Msg::Open(id)).into_iter().chain(notice.map(Msg::Notice)).for_each(|msg| self.handle(msg));
+        if let Some((_, id)) = open {
+            self.handle(Destination::Conversation(id));
+        }
+        if let Some(notice) = notice {
+            self.handle(Action::Notice(notice));
+        }
     }
 
     fn run(mut self, is_hidden: bool) {
@@ -275,19 +291,23 @@ impl Program {
         let program = Rc::new(RefCell::new(self));
         let weak = Rc::downgrade(&program);
         // FLTK may handle events during a turn, which is then not begun again.
-        ui.on_flush(move || _ = weak.upgrade().map(|program| program.try_borrow_mut().map(|mut it| it.turn())));
+        ui.on_flush(move || _ = weak.upgrade().map(|program| program.try_borrow_mut().map(|mut it| it.flush())));
         // FLTK handles events and drawing itself. Only the turn that follows is measured here.
         while !program.borrow().has_quit {
             _ = fltk::app::wait_for(1e20);
             let mut program = program.borrow_mut();
-            std::iter::from_fn(signal::poll).for_each(|signal| program.handle_signal(signal));
+            while let Some(signal) = signal::poll() {
+                // What the user has typed comes first, or closing the window would overlook it.
+                program.flush();
+                program.handle_signal(signal);
+            }
             program.poll_choice();
             frames.measure(frames::TURN, || program.turn());
             program.shell.update_accessibility();
         }
         // Takes actions from the moment before the window was closed.
         program.borrow_mut().take_posted();
-        program.borrow_mut().handle(Msg::Left);
+        program.borrow_mut().handle(composer::Input::Left);
         _ = ui.preferences.borrow().save();
         program.borrow_mut().shell.close();
     }
@@ -301,13 +321,20 @@ impl Program {
             Signal::Open(id) => {
                 // A notification may outlive its conversation.
                 if self.app.borrow().model.conversations.contains_key(&id) {
-                    self.handle(Msg::Open(id));
+                    self.handle(Destination::Conversation(id));
                 }
                 self.shell.raise();
             }
             Signal::OpenFile(path) => open_url(path.as_os_str()),
             Signal::Close if self.shell.ui.preferences.borrow().keeps_running => self.shell.close(),
-            Signal::Close | Signal::Quit => self.has_quit = true,
+            Signal::Close | Signal::Quit => {
+                self.handle(Msg::Quit);
+                // The tray can ask for this while the window is closed.
+                if matches!(self.app.borrow().question(), Some(Question::Quit(_))) {
+                    self.shell.raise();
+                }
+            }
+            Signal::SystemTheme(theme) => self.handle(Msg::SystemTheme(theme)),
             Signal::Found(clusters) => {
                 self.shell.ui.clusters.replace(clusters);
                 self.is_browsing = false;
@@ -333,42 +360,54 @@ impl Program {
     }
 
     /// Opens the file dialog, unless it is open.
-    fn choose(&mut self, title: &'static str, is_avatar: bool) {
-        let (route, parent) = (Route::of(&self.app.borrow()), self.shell.window().os_id());
-        self.choice.get_or_insert_with(|| Choice {
-            dialog: FileDialog::open(title, !is_avatar, parent),
-            is_avatar,
-            route,
-        });
+    fn choose(&mut self, purpose: Purpose) {
+        if self.choice.is_some() {
+            return;
+        }
+        let parent = self.shell.window().os_id();
+        let dialog = match purpose {
+            Purpose::Attachments(_) => FileDialog::open(strings::ATTACH, true, parent),
+            Purpose::Avatar(_) => FileDialog::open(strings::CHOOSE_PICTURE_ITEM, false, parent),
+        };
+        self.choice = Some(Choice { dialog, purpose });
     }
 
-    /// Uses the chosen files where they were asked for, although the user may have moved on.
-    fn poll_choice(&mut self) -> Option<()> {
-        let mut paths = self.choice.as_mut()?.dialog.poll()?;
-        let Choice { is_avatar, route, .. } = self.choice.take().filter(|_| !paths.is_empty())?;
-        self.handle(Msg::Navigate(Box::new(route.clone())));
-        let now = Route::of(&self.app.borrow());
-        ((now.place, now.screens) == (route.place, route.screens)).then(|| match is_avatar {
-            true => self.transfers.prepare_avatar(paths.remove(0)),
-            false => paths.into_iter().for_each(|path| self.transfers.reporter.offer(path)),
-        })
+    /// Uses the files that the user has chosen, once the dialog has ended.
+    fn poll_choice(&mut self) {
+        let Some(mut paths) = self.choice.as_mut().and_then(|choice| choice.dialog.poll()) else { return };
+        let Some(choice) = self.choice.take().filter(|_| !paths.is_empty()) else { return };
+        match choice.purpose {
+            Purpose::Attachments(route) => self.attach(paths, route),
+            Purpose::Avatar(owner) => self.transfers.prepare_avatar(owner, paths.remove(0)),
+        }
+    }
+
+    /// Attaches files where they were asked for, although the user may have moved on.
+    fn attach(&mut self, paths: Vec<PathBuf>, mut route: Route) {
+        self.flush();
+        route.place = route.place.map(|(id, number)| (self.app.borrow().current_id(id), number));
+        self.handle(Destination::Route(Box::new(route.clone())));
+        let reached = self.app.borrow().route();
+        if reached.place == route.place && reached.screens == route.screens {
+            paths.into_iter().for_each(|path| self.transfers.reporter.offer(path));
+        }
+        self.shell.ui.post(Msg::Tick);
     }
 
     /// Updates what is outside the window from the state.
     fn sync_desktop(&mut self) {
         let app = self.app.borrow();
-        self.tray.iter_mut().for_each(|tray| tray.set_unread(notifications::unread_total(&app)));
-        if app.settings.theme == Theme::System {
+        self.tray.iter_mut().for_each(|tray| tray.set_unread(app.unread_total()));
+        if app.device.theme == Theme::System {
             static WATCH: Once = Once::new();
-            let reporter = self.transfers.reporter.clone();
             WATCH.call_once(|| {
-                _ = thread::spawn(move || platform::watch_theme(|theme| reporter.post(Msg::SystemTheme(theme))))
+                _ = thread::spawn(|| platform::watch_theme(|theme| signal::send(Signal::SystemTheme(theme))))
             });
         }
         // A profile with an account must not be led to another pin.
         if app.page() != Page::Server
             || app.model.account.is_some()
-            || app.server.as_ref().is_some_and(|error| !error.is_empty())
+            || app.server_error().is_some_and(|error| !error.is_empty())
         {
             self.shell.ui.clusters.take();
         } else if !std::mem::replace(&mut self.is_browsing, true) {
@@ -381,8 +420,9 @@ impl Program {
     }
 
     fn save_preferences(&self) {
-        let (app, preferences) = (self.app.borrow(), Rc::clone(&self.shell.ui.preferences));
-        preferences.borrow_mut().open = app.chat.as_ref().map(|chat| (app.model.me(), chat.id));
+        let app = self.app.borrow();
+        let preferences = Rc::clone(&self.shell.ui.preferences);
+        preferences.borrow_mut().open = app.conversation().map(|id| (app.model.me(), id));
         if self.saved.borrow_mut().take_if(|saved| *saved != *preferences.borrow()).is_some() {
             let saved = Rc::clone(&self.saved);
             fltk::app::add_timeout3(SAVE_DELAY_S, move |_| {
@@ -393,24 +433,43 @@ impl Program {
 
     /// Handles everything that has happened, and updates the window once.
     fn turn(&mut self) {
-        let mut changed = false;
+        // The user has aimed these inputs at what is on the screen, which the driver's events may change.
+        let has_inputs = self.take_posted();
+        let has_events = self.take_events();
+        self.finish_turn(has_inputs || has_events);
+    }
+
+    /// Applies the user's inputs between two keys or clicks. The driver's events wait for the next turn.
+    fn flush(&mut self) {
+        self.finish_turn(false);
+    }
+
+    /// Handles the events of the driver. Returns whether there were any.
+    fn take_events(&mut self) -> bool {
+        let mut any = false;
         for _ in 0..EVENTS_PER_TURN {
             let Some(event) = self.driver.as_ref().and_then(Driver::try_event) else { break };
-            changed = true;
+            any = true;
             self.event(event);
         }
-        if changed {
+        if any {
             // There may be more events than one turn takes.
             fltk::app::awake();
         }
+        any
+    }
+
+    /// Handles what was posted, and updates the window if the state has changed.
+    fn finish_turn(&mut self, mut changed: bool) {
         if self.app.borrow().page() != Page::Main {
             self.transfers.forget();
         }
-        self.posted
-            .borrow_mut()
-            .extend(look::avatars::take_missing().into_iter().map(|id| files::Input::NeedAvatar(id).into()));
+        for id in look::avatars::take_missing() {
+            self.shell.ui.post(files::Input::NeedAvatar(id));
+        }
         changed |= self.take_posted();
-        let (had_focus, window) = (self.app.borrow().has_focus, self.shell.window());
+        let had_focus = self.app.borrow().device.has_focus;
+        let window = self.shell.window();
         let has_focus = window.shown()
             && fltk::app::focus().is_some_and(|it| it.inside(window))
             && (had_focus || platform::is_active(window));
@@ -435,16 +494,16 @@ impl Program {
         if !for_views.is_empty() {
             // The views for these commands must exist first.
             self.shell.sync();
-            for_views.iter().for_each(|cmd| self.shell.run(cmd));
+            self.shell.run_all(&for_views);
         }
         for _ in 0..ROUNDS_MAX {
             let wants = self.shell.sync();
             if wants.is_empty() {
                 break;
             }
-            let before = self.purposes.len();
+            let before = self.requests.len();
             wants.into_iter().for_each(|msg| self.handle(msg));
-            if self.purposes.len() == before {
+            if self.requests.len() == before {
                 break;
             }
         }
@@ -459,7 +518,9 @@ impl Program {
         let mut any = false;
         loop {
             let msg = self.posted.borrow_mut().pop_front();
-            let Some(msg) = msg.or_else(|| self.transfers.poll(&mut self.shell.ui.images())) else { return any };
+            let Some(msg) = msg.or_else(|| self.transfers.poll(&mut self.shell.ui.images()).map(Msg::Files)) else {
+                return any;
+            };
             any = true;
             self.handle(msg);
         }
@@ -470,29 +531,37 @@ impl Program {
             Event::Model(model) => self.handle(Msg::Started(model)),
             Event::Changed(deltas) => self.handle(Msg::Changed(deltas)),
             Event::Answer { ticket, outcome } => {
-                if let Some(purpose) = self.purposes.remove(&ticket) {
-                    self.handle(Msg::Answered(purpose, outcome));
+                if let Some(request) = self.requests.remove(&ticket) {
+                    self.handle(Msg::Answered(request, outcome));
                 }
             }
             Event::Queued { .. } => {}
-            Event::Broken(why) => self.handle(Msg::Broken(why)),
+            Event::Broken(why) => {
+                self.handle(Msg::Broken(why));
+                self.fail_requests();
+            }
         }
     }
 
-    fn handle(&mut self, msg: Msg) {
+    /// Sends a command to the driver. One that the driver does not take is answered with a failure.
+    fn ask(&mut self, command: Command, request: RequestId) {
+        let failure = match self.driver.as_ref().map_or(Err(SendError::Ended), |driver| driver.send(command)) {
+            Ok(ticket) => {
+                self.requests.insert(ticket, request);
+                return;
+            }
+            Err(error @ SendError::Busy) => Failure::Busy(error.to_string()),
+            Err(error @ SendError::Ended) => Failure::NotNow(error.to_string()),
+        };
+        self.shell.ui.post(Msg::Answered(request, Err(failure)));
+    }
+
+    fn handle(&mut self, msg: impl Into<Msg>) {
         let now_ms = self.clock.unix_ms();
-        let cmds = update(&mut self.app.borrow_mut(), msg, now_ms);
+        let cmds = self.app.borrow_mut().update(msg, now_ms);
         for cmd in cmds {
             match cmd {
-                Cmd::Ask(command, purpose) => match self.driver.as_ref().map(|driver| driver.send(command)) {
-                    Some(Ok(ticket)) => _ = self.purposes.insert(ticket, purpose),
-                    Some(Err(error @ SendError::Busy)) => {
-                        let failure = Failure::Busy(error.to_string());
-                        self.posted.borrow_mut().push_back(Msg::Answered(purpose, Err(failure)));
-                    }
-                    // The driver has reported why it ended, or there never was one.
-                    Some(Err(SendError::Ended)) | None => {}
-                },
+                Cmd::Ask(command, request) => self.ask(command, request),
                 Cmd::Connect(text) => match text.parse::<Link>() {
                     Ok(link) => {
                         self.settings.link = Some(link);
@@ -500,17 +569,15 @@ impl Program {
                     }
                     Err(error) => self.posted.borrow_mut().push_back(Msg::LinkRefused(error.to_string())),
                 },
-                Cmd::NewSecret(action) => {
-                    self.handle(Msg::Generated(
-                        action,
-                        client_native::env::secret().map_err(|error| error.to_string()),
-                    ));
-                }
+                Cmd::Quit => self.has_quit = true,
                 Cmd::Copy(text) => look::toolkit::copy(&text),
                 Cmd::OpenUrl(address) => open_url(address.as_ref()),
-                Cmd::Files(files::Action::Choose) => self.choose(strings::ATTACH, false),
-                Cmd::Files(files::Action::ChooseAvatar) => self.choose(strings::CHOOSE_PICTURE_ITEM, true),
-                Cmd::Files(action) => self.transfers.perform(action, platform::scale()),
+                Cmd::Files(Task::Choose) => {
+                    let route = self.app.borrow().route();
+                    self.choose(Purpose::Attachments(route));
+                }
+                Cmd::Files(Task::ChooseAvatar(owner)) => self.choose(Purpose::Avatar(owner)),
+                Cmd::Files(task) => self.transfers.perform(task, platform::scale()),
                 // Losing the choice of colours is no reason for an error. The next start is dark then.
                 Cmd::SaveTheme(theme) => _ = std::fs::write(self.profile.join(THEME), theme.name()),
                 Cmd::SaveNotifications(chosen) => {

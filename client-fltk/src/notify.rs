@@ -7,7 +7,7 @@ use std::sync::mpsc::{self, Receiver, Sender};
 use std::thread;
 use std::time::Duration;
 
-use client_core::old_app::notifications::Notification;
+use client_core::app::Notification;
 use client_core::sanitize;
 
 use crate::platform;

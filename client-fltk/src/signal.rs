@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
+use client_core::app::Theme;
 use client_core::link::Link;
 
 use crate::discovery::Cluster;
@@ -17,6 +18,8 @@ pub(crate) enum Signal {
     OpenFile(PathBuf),
     Close,
     Quit,
+    /// The system has changed to this theme.
+    SystemTheme(Theme),
     /// A search of the local network has ended.
     Found(Vec<Cluster>),
 }

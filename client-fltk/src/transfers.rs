@@ -1,4 +1,4 @@
-//! Carries out the actions of [`client_core::old_app::files`] on threads of their own.
+//! Carries out the [`Task`]s of the view model on threads of their own.
 //!
 //! FLTK's own decoders are written in C, and never see a file.
 
@@ -13,10 +13,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::Duration;
 
+use client_core::app::files::Input;
+use client_core::app::{AvatarOwner, Ended, Job, Task, Use, strings};
 use client_core::files::{Location, PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX};
-use client_core::model::Attachment;
-use client_core::old_app::files::{Action, Ended, Input, Job, Prepared, Use};
-use client_core::old_app::{Msg, panel, strings};
+use client_core::model::{Attachment, Prepared};
 use client_core::picture::Picture;
 use client_native::env::{Clock, random};
 use client_native::net::files::{self, Download, DownloadError, Outbox};
@@ -67,7 +67,7 @@ enum Source {
 }
 
 enum Report {
-    Msg(Box<Msg>),
+    Input(Input),
     Offered(String, Source),
     /// With the bytes, if they are to be cached.
     Decoded(Job, RgbImage, Option<Vec<u8>>),
@@ -83,8 +83,8 @@ impl Reporter {
         self.1();
     }
 
-    pub(crate) fn post(&self, msg: impl Into<Msg>) {
-        self.send(Report::Msg(Box::new(msg.into())));
+    fn post(&self, input: Input) {
+        self.send(Report::Input(input));
     }
 
     pub(crate) fn offer(&self, path: PathBuf) {
@@ -201,9 +201,9 @@ impl Transfers {
     }
 
     /// The next input for the view model. A decoded picture goes into `images` first.
-    pub(crate) fn poll(&mut self, images: &mut Images) -> Option<Msg> {
+    pub(crate) fn poll(&mut self, images: &mut Images) -> Option<Input> {
         let input = match self.reports.try_recv().ok()? {
-            Report::Msg(msg) => return Some(*msg),
+            Report::Input(input) => input,
             Report::Offered(name, content) => {
                 let size = match &content {
                     Source::Path(path) => fs::metadata(path).map_or(0, |metadata| metadata.len()),
@@ -223,7 +223,7 @@ impl Transfers {
                 Input::Ended(job.serial, Ended::Done(None))
             }
         };
-        Some(input.into())
+        Some(input)
     }
 
     /// Drops what belongs to a login.
@@ -243,21 +243,21 @@ impl Transfers {
     }
 
     /// Crops a file for the picture of a person or a room.
-    pub(crate) fn prepare_avatar(&self, path: PathBuf) {
+    pub(crate) fn prepare_avatar(&self, owner: AvatarOwner, path: PathBuf) {
         let reporter = self.reporter.clone();
         let crop = move || {
             fs::metadata(&path).ok().filter(|it| it.is_file() && it.len() <= PICTURE_BYTES_MAX)?;
             Picture::parse(&fs::read(path).ok()?, PICTURE_PIXELS_MAX)?.avatar()
         };
-        _ = self.preparations.send(Box::new(move || reporter.post(Msg::Panel(panel::Input::Picture(crop())))));
+        _ = self.preparations.send(Box::new(move || reporter.post(Input::AvatarChosen(owner, crop()))));
     }
 
-    /// Carries out an action. `scale` is that of the screen.
-    pub(crate) fn perform(&mut self, action: Action, scale: f32) {
+    /// Carries out a task. `scale` is that of the screen.
+    pub(crate) fn perform(&mut self, task: Task, scale: f32) {
         let (reporter, outbox) = (self.reporter.clone(), self.outbox.clone());
-        match action {
-            Action::Choose | Action::ChooseAvatar => unreachable!("the event loop shows the dialog"),
-            Action::Prepare(id, name) => {
+        match task {
+            Task::Choose | Task::ChooseAvatar(_) => unreachable!("the event loop shows the dialog"),
+            Task::Prepare(id, name) => {
                 let source = self.sources.remove(&id);
                 let _ = self.preparations.send(Box::new(move || {
                     let prepared =
@@ -265,13 +265,13 @@ impl Transfers {
                     reporter.post(Input::Prepared(id, prepared.map_err(|error| error.to_string())));
                 }));
             }
-            Action::Release(key) => {
+            Task::Release(key) => {
                 self.sources.remove(&key);
                 outbox.remove(key);
             }
-            Action::Keep(source, text) => _ = self.sources.insert(source, Source::Bytes(text.0.into_bytes())),
-            Action::Decode(job, bytes) => self.run(job, move |job, _| finish(job, Destination::Memory(bytes), scale)),
-            Action::Download(job, None) => {
+            Task::Keep(source, text) => _ = self.sources.insert(source, Source::Bytes(text.0.into_bytes())),
+            Task::Decode(job, bytes) => self.run(job, move |job, _| finish(job, Destination::Memory(bytes), scale)),
+            Task::Download(job, None) => {
                 let cache = self.previews.clone();
                 self.run(job, move |job, _| {
                     let pixels = match &job.cache_key {
@@ -283,7 +283,7 @@ impl Transfers {
                     Ok(Report::Decoded(job, pixels, None))
                 });
             }
-            Action::Download(job, Some(from)) => {
+            Task::Download(job, Some(from)) => {
                 if job.purpose == Use::Open && !self.running.contains_key(&job.serial) {
                     self.opened.truncate(OPENED_MAX - 1);
                     match tempfile::tempdir()
@@ -303,11 +303,11 @@ impl Transfers {
                     finish(job, received, scale)
                 });
             }
-            Action::Cancel(serial) => {
+            Task::Cancel(serial) => {
                 drop(self.running.remove(&serial).inspect(|it| it.is_cancelled.store(true, Relaxed)))
             }
             // Never the file itself, which is untrusted.
-            Action::ShowFolder(path) => {
+            Task::ShowFolder(path) => {
                 Path::new(&path).parent().into_iter().for_each(|it| crate::open_url(it.as_os_str()))
             }
         }
@@ -409,7 +409,7 @@ fn finish(job: Job, received: Destination, scale: f32) -> Result<Report, Ended> 
         signal::send(Signal::OpenFile(path.clone()));
     }
     let saved = (job.purpose == Use::Save).then(|| path.to_string_lossy().into_owned());
-    Ok(Report::Msg(Box::new(Input::Ended(job.serial, Ended::Done(saved)).into())))
+    Ok(Report::Input(Input::Ended(job.serial, Ended::Done(saved))))
 }
 
 /// Whether a file begins like audio, video or a PDF. The desktop may choose a program by the content, and not by the name.

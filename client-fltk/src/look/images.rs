@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use client_core::old_app::files::Use;
+use client_core::app::Use;
 use fltk::draw;
 use fltk::enums::ColorDepth;
 use fltk::image::RgbImage;

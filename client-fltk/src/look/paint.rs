@@ -3,12 +3,12 @@
 use std::cell::RefCell;
 use std::collections::HashMap;
 
+use client_core::app::describe::Avatar;
+use client_core::app::strings::{initial, name_and_tag};
 use client_core::format::{SpanKind, Style};
 use client_core::icon::Icon;
 use client_core::layout::{fitted, fitted_name, lay_out};
 use client_core::model::Delivery;
-use client_core::old_app::Avatar;
-use client_core::old_app::strings::{initial, name_and_tag};
 use client_core::sanitize::{is_rtl, with_ltr_username};
 use fltk::draw;
 use fltk::enums::{Color, Font};

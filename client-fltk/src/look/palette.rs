@@ -1,6 +1,6 @@
 //! Colours by role, in a dark, a light and a high-contrast set. No other module names a colour.
 
-use client_core::old_app::Avatar;
+use client_core::app::describe::Avatar;
 
 /// Colour as red, green and blue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]

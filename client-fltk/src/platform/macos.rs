@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use accesskit::TreeUpdate;
-use client_core::old_app::Theme;
+use client_core::app::Theme;
 pub(crate) use fltk::app::event_text as typed_text;
 pub(crate) use fltk::draw::{draw_text_n as draw_text, width as text_width};
 use fltk::enums::Shortcut;

@@ -1,7 +1,10 @@
 //! The strip above the composer: the list of people to mention, the message that is answered or edited, and the files to send.
 
 use accesskit::Role;
-use client_core::old_app::{App, Msg, completion, composer, files, strings};
+use client_core::app::chat::OpenChat;
+use client_core::app::composer::Input;
+use client_core::app::files::StagedFile;
+use client_core::app::{FileAction, Msg, strings};
 use fltk::app;
 use fltk::enums::Event;
 use fltk::prelude::*;
@@ -29,63 +32,70 @@ const CLOSE: i32 = 56;
 
 pub(super) fn new(ui: &Ui) -> Widget {
     let mut widget = canvas(ui, draw);
-    AccessibleText::add(ui, &widget, Role::Status, true, |app| match completion::shown(app) {
-        Some(list) => list.candidates.get(list.selected).map(|one| format!("{} {}", one.mention, one.detail)),
-        None => {
-            let context = composer::context(app).map(|(title, text)| format!("{title}: {text}"));
-            let files = files::staged(app).into_iter().map(|(_, name, detail)| format!("Attached: {name}, {detail}"));
-            context.into_iter().chain(files).reduce(|all, next| format!("{all}. {next}"))
-        }
-    });
+    AccessibleText::add(ui, &widget, Role::Status, true, |app| describe(app.chat()?));
     let ui = ui.clone();
     widget.handle(move |widget, event| {
-        if event == Event::Push {
-            click(&ui.app(), Rect::of(widget), app::event_x(), app::event_y()).into_iter().for_each(|msg| ui.post(msg));
+        if event == Event::Push
+            && let Some(msg) =
+                ui.app().chat().and_then(|chat| click(chat, Rect::of(widget), app::event_x(), app::event_y()))
+        {
+            ui.post(msg);
         }
-        event == Event::Push
+        ui.flush_after(event, event == Event::Push)
     });
     widget
 }
 
-fn click(app: &App, rect: Rect, x: i32, y: i32) -> Option<Msg> {
+/// The strip as screen readers say it.
+fn describe(chat: OpenChat<'_>) -> Option<String> {
+    if let Some(list) = chat.composer.completion() {
+        return list.candidates.get(list.selected.unwrap_or(0)).map(|one| format!("{} {}", one.mention, one.detail));
+    }
+    let context = chat.composer_context().map(|(title, text)| format!("{title}: {text}"));
+    let files =
+        chat.composer.staged(chat.cx.model).into_iter().map(|file| format!("Attached: {}, {}", file.name, file.detail));
+    context.into_iter().chain(files).reduce(|all, next| format!("{all}. {next}"))
+}
+
+fn click(chat: OpenChat<'_>, rect: Rect, x: i32, y: i32) -> Option<Msg> {
     let is_removed = |(_, place): &(_, Rect)| place.contains(x, y) && x >= place.x + place.w - REMOVE;
     match y - rect.y {
-        below if below < list_height(app) => Some(Msg::Complete(usize::try_from((below - EDGE) / ROW).ok())),
-        below if below < files_top(app) => (x >= rect.x + rect.w - CLOSE).then_some(Msg::CancelComposing),
-        below if below >= rect.h - ROW && files::picture_choice(app).is_some() => {
-            Some(files::Input::ToggleAsFiles.into())
+        below if below < list_height(chat) => Some(Input::Complete(usize::try_from((below - EDGE) / ROW).ok()).into()),
+        below if below < files_top(chat) => (x >= rect.x + rect.w - CLOSE).then(|| Input::Cancel.into()),
+        below if below >= rect.h - ROW && chat.composer.picture_choice(chat.cx.model).is_some() => {
+            Some(FileAction::ToggleAsFiles.into())
         }
-        _ => placed_files(app, rect)
+        _ => placed_files(chat, rect)
             .into_iter()
             .find(is_removed)
-            .map(|((source, ..), _)| files::Input::Remove(source).into()),
+            .map(|(file, _)| FileAction::Remove(file.source).into()),
     }
 }
 
 /// Height that the strip needs at this width; 0 if it has nothing to show.
-pub(super) fn height(app: &App, width: i32) -> i32 {
-    let last = placed_files(app, Rect::new(0, 0, width, 0)).pop().map(|(_, place)| place.y + place.h + 2 * EDGE);
-    last.unwrap_or_else(|| files_top(app)) + files::picture_choice(app).map_or(0, |_| ROW - EDGE)
+pub(super) fn height(chat: OpenChat<'_>, width: i32) -> i32 {
+    let last = placed_files(chat, Rect::new(0, 0, width, 0)).pop().map(|(_, place)| place.y + place.h + 2 * EDGE);
+    last.unwrap_or_else(|| files_top(chat)) + chat.composer.picture_choice(chat.cx.model).map_or(0, |_| ROW - EDGE)
 }
 
-fn files_top(app: &App) -> i32 {
-    list_height(app) + composer::context(app).map_or(0, |_| BAR)
+fn files_top(chat: OpenChat<'_>) -> i32 {
+    list_height(chat) + chat.composer_context().map_or(0, |_| BAR)
 }
 
 /// The files to send, in lines.
-fn placed_files(app: &App, rect: Rect) -> Vec<((u64, String, String), Rect)> {
-    let (columns, top) = (((rect.w - 24) / FILE.0).max(1), rect.y + files_top(app) + 2 * EDGE);
+fn placed_files(chat: OpenChat<'_>, rect: Rect) -> Vec<(StagedFile, Rect)> {
+    let (columns, top) = (((rect.w - 24) / FILE.0).max(1), rect.y + files_top(chat) + 2 * EDGE);
     let place =
         |at: i32| Rect::new(rect.x + 16 + at % columns * FILE.0, top + at / columns * FILE.1, FILE.0 - 8, FILE.1 - 6);
-    files::staged(app).into_iter().zip((0..).map(place)).collect()
+    chat.composer.staged(chat.cx.model).into_iter().zip((0..).map(place)).collect()
 }
 
-fn draw_files(app: &App, rect: Rect, palette: &Palette, all: &mut Images) {
-    for ((source, name, detail), place) in placed_files(app, rect) {
+fn draw_files(chat: OpenChat<'_>, rect: Rect, palette: &Palette, all: &mut Images) {
+    for (StagedFile { name, detail, preview, .. }, place) in placed_files(chat, rect) {
         paint::rounded(place, sizes::FIELD_RADIUS, palette.raised);
         paint::rounded_line(place, sizes::FIELD_RADIUS, 1, palette.line);
         let mut left = 10;
-        if let Some(mut image) = files::staged_preview(app, source).and_then(|id| all.preview(id)) {
+        if let Some(mut image) = preview.and_then(|id| all.preview(id)) {
             images::cover(&mut image, Rect { w: place.h, ..place }.inset(4));
             left = place.h + 2;
         }
@@ -99,7 +109,7 @@ fn draw_files(app: &App, rect: Rect, palette: &Palette, all: &mut Images) {
             palette.text_dim,
         );
     }
-    let Some((is_on, about)) = files::picture_choice(app) else { return };
+    let Some((is_on, about)) = chat.composer.picture_choice(chat.cx.model) else { return };
     let line = Rect::new(rect.x + 40, rect.y + rect.h - ROW - 2, rect.w - 56, ROW);
     let check = Rect::new(rect.x + 18, line.y + (ROW - 14) / 2, 14, 14);
     paint::rounded_line(check, 3, 1, if is_on { palette.accent } else { palette.text_dim });
@@ -111,19 +121,22 @@ fn draw_files(app: &App, rect: Rect, palette: &Palette, all: &mut Images) {
     paint::line(about, Rect { x: line.x + used, w: line.w - used, ..line }, SMALL, rgb);
 }
 
-fn list_height(app: &App) -> i32 {
-    completion::shown(app).map_or(0, |list| list.candidates.len() as i32 * ROW + 2 * EDGE)
+fn list_height(chat: OpenChat<'_>) -> i32 {
+    chat.composer.completion().map_or(0, |list| list.candidates.len() as i32 * ROW + 2 * EDGE)
 }
 
 fn draw(widget: &Widget, ui: &Ui) {
-    let (app, palette, rect) = (ui.app(), ui.palette(), Rect::of(widget));
+    let app = ui.app();
+    let Some(chat) = app.chat() else { return };
+    let palette = ui.palette();
+    let rect = Rect::of(widget);
     paint::fill(rect, palette.panel);
     paint::horizontal(rect.x, rect.y, rect.w, palette.line);
-    draw_files(&app, rect, palette, &mut ui.images());
-    if let Some(list) = completion::shown(&app) {
+    draw_files(chat, rect, palette, &mut ui.images());
+    if let Some(list) = chat.composer.completion() {
         for (at, candidate) in list.candidates.iter().enumerate() {
             let row = Rect::new(rect.x + 12, rect.y + EDGE + at as i32 * ROW, rect.w - 24, ROW);
-            if at == list.selected {
+            if Some(at) == list.selected {
                 paint::rounded(row, sizes::FIELD_RADIUS, palette.selected);
                 paint::rounded_line(row, sizes::FIELD_RADIUS, 1, palette.accent);
             }
@@ -140,8 +153,8 @@ fn draw(widget: &Widget, ui: &Ui) {
             }
         }
     }
-    if let Some((title, text)) = composer::context(&app) {
-        let rect = Rect { y: rect.y + list_height(&app), ..rect };
+    if let Some((title, text)) = chat.composer_context() {
+        let rect = Rect { y: rect.y + list_height(chat), ..rect };
         paint::fill(Rect::new(rect.x + 20, rect.y + 8, 3, BAR - 16), palette.accent);
         let line = Rect::new(rect.x + 32, rect.y + 6, rect.w - 32 - CLOSE, 18);
         paint::line(&title, line, SMALL_BOLD, palette.accent);

@@ -16,8 +16,9 @@ use accesskit::{
     ActionData, ActionHandler, ActionRequest, ActivationHandler, DeactivationHandler, Live, Node, NodeId, Rect, Role,
     TreeId, TreeInfo, TreeUpdate,
 };
-use client_core::old_app::App;
+use client_core::app::App;
 use fltk::app;
+use fltk::group::Group;
 use fltk::prelude::*;
 use fltk::widget::Widget;
 use fltk::window::Window;
@@ -96,17 +97,17 @@ impl Accessibility {
     }
 
     /// Carries out what screen readers have requested. If there are any, the present state of the window is described
-    /// to them.
-    pub(super) fn turn(&mut self, ui: &Ui, window: &Window) {
+    /// to them. While there is a `modal` widget, they get only what is inside it.
+    pub(super) fn turn(&mut self, ui: &Ui, window: &Window, modal: Option<&Group>) {
         while let Ok(request) = self.requests.try_recv() {
             act(ui, &request);
             // What the action has posted is handled in the next turn, which nothing else may cause.
             app::awake();
         }
         let (is_wanted, mut is_described) = (self.is_wanted.load(Relaxed), false);
-        self.adapter.update(ui.app().has_focus, || {
+        self.adapter.update(ui.app().device.has_focus, || {
             is_described = true;
-            describe(ui, window)
+            describe(ui, window, modal)
         });
         if is_described {
             self.is_wanted.store(false, Relaxed);
@@ -117,11 +118,12 @@ impl Accessibility {
 }
 
 /// Builds the accessibility tree of the window.
-fn describe(ui: &Ui, window: &Window) -> TreeUpdate {
+fn describe(ui: &Ui, window: &Window, modal: Option<&Group>) -> TreeUpdate {
     let (app, parts) = (ui.app(), ui.parts());
     let mut root = node_at(Role::Window, &window.label(), (0, 0, window.w(), window.h()));
     let (mut nodes, mut children, mut focus) = (Vec::new(), Vec::new(), WINDOW);
-    for (at, (widget, part)) in parts.iter().enumerate().filter(|(_, (widget, _))| widget.visible_r()) {
+    let is_reachable = |widget: &Widget| widget.visible_r() && modal.is_none_or(|modal| widget.inside(modal));
+    for (at, (widget, part)) in parts.iter().enumerate().filter(|(_, (widget, _))| is_reachable(widget)) {
         let (ids, before) = (NodeIds::nth(at), nodes.len());
         part.nodes(&app, ids, &mut nodes);
         if nodes.len() == before {

@@ -1,7 +1,7 @@
 //! The banner at the top of the window, which says what is wrong with the connection or the servers.
 
 use accesskit::Role;
-use client_core::old_app::{App, Msg};
+use client_core::app::App;
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
@@ -19,22 +19,21 @@ pub(super) struct Banner {
 impl Banner {
     pub(super) fn new(ui: &Ui) -> Self {
         let text = canvas(ui, draw);
-        AccessibleText::add(ui, &text, Role::Status, true, App::banner);
-        let button =
-            Button::with_state(ui, Style::Link, "", |app| app.banner_action().map_or(Msg::Tick, |(_, msg)| msg));
+        AccessibleText::add(ui, &text, Role::Status, true, |app| Some(app.banner()?.text));
+        let button = Button::with_state(ui, Style::Link, "", |app| app.banner()?.button.map(|(_, msg)| msg));
         Self { text, button }
     }
 
     /// Places the banner in a window that is `w` wide. Returns its height, which is 0 if it is hidden.
     pub(super) fn sync(&mut self, app: &App, w: i32, is_allowed: bool) -> i32 {
-        let words = app.banner().filter(|_| is_allowed);
-        let action = app.banner_action().filter(|_| words.is_some());
-        show(&mut self.text, words.is_some());
-        show(&mut *self.button, action.is_some());
-        let Some(words) = words else { return 0 };
-        let height = paint::height_of_lines(&words, text_width(w), SMALL) + 2 * sizes::BANNER_EDGE;
+        let banner = app.banner().filter(|_| is_allowed);
+        let label = banner.as_ref().and_then(|banner| banner.button.as_ref()).map(|&(label, _)| label);
+        show(&mut self.text, banner.is_some());
+        show(&mut *self.button, label.is_some());
+        let Some(banner) = banner else { return 0 };
+        let height = paint::height_of_lines(&banner.text, text_width(w), SMALL) + 2 * sizes::BANNER_EDGE;
         self.text.resize(0, 0, w, height);
-        action.iter().for_each(|(label, _)| self.button.set_text(label));
+        self.button.set_text(label.unwrap_or_default());
         self.button.resize(w - 96, 0, 80, height);
         height
     }
@@ -49,8 +48,8 @@ fn draw(banner: &Widget, ui: &Ui) {
     let (app, palette) = (ui.app(), ui.palette());
     let rect = Rect::of(banner);
     paint::fill(rect, palette.warning);
-    if let Some(words) = app.banner() {
+    if let Some(banner) = app.banner() {
         let at = (rect.x + 20, rect.y + sizes::BANNER_EDGE);
-        paint::lines(&words, at, text_width(rect.w), SMALL, palette.warning_text);
+        paint::lines(&banner.text, at, text_width(rect.w), SMALL, palette.warning_text);
     }
 }

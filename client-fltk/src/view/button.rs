@@ -5,8 +5,8 @@ use std::ops::{Deref, DerefMut};
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
+use client_core::app::{App, Msg};
 use client_core::icon::Icon;
-use client_core::old_app::{App, Msg};
 use fltk::app;
 use fltk::button;
 use fltk::draw;
@@ -55,13 +55,22 @@ pub(super) struct Button {
 
 impl Button {
     /// Creates a button. `pressed` returns the message to post.
-    pub(super) fn new(ui: &Ui, style: Style, label: &str, pressed: impl Fn() -> Msg + 'static) -> Self {
+    pub(super) fn new<M: Into<Msg>>(ui: &Ui, style: Style, label: &str, pressed: impl Fn() -> M + 'static) -> Self {
         Self::with_action(ui, style, label, move |_, ui| ui.post(pressed()))
     }
 
-    /// Creates a button whose message depends on the state at the time it is pressed.
-    pub(super) fn with_state(ui: &Ui, style: Style, label: &str, pressed: impl Fn(&App) -> Msg + 'static) -> Self {
-        Self::with_action(ui, style, label, move |_, ui| ui.post(pressed(&ui.app())))
+    /// Creates a button whose message, if there is one, depends on the state at the time it is pressed.
+    pub(super) fn with_state<M: Into<Msg>>(
+        ui: &Ui,
+        style: Style,
+        label: &str,
+        pressed: impl Fn(&App) -> Option<M> + 'static,
+    ) -> Self {
+        Self::with_action(ui, style, label, move |_, ui| {
+            if let Some(msg) = pressed(&ui.app()) {
+                ui.post(msg);
+            }
+        })
     }
 
     /// Creates a button that opens a menu below itself.
@@ -269,7 +278,7 @@ fn draw(Button { widget: button, style, badge }: &Button, ui: &Ui) {
         );
     }
     if button.has_focus() {
-        let rgb = if style == Style::Primary { palette.on_fill } else { palette.accent };
+        let rgb = if matches!(style, Style::Primary | Style::Danger) { palette.on_fill } else { palette.accent };
         paint::rounded_line(rect.inset(2), sizes::FIELD_RADIUS, 1, rgb);
     }
 }

@@ -3,11 +3,10 @@
 use std::cell::Cell;
 use std::ops::{Deref, DerefMut};
 
-use client_core::old_app::sending::trimmed;
+use client_core::app::composer::fits_one_message;
 use fltk::app;
 use fltk::enums::Event;
 use fltk::prelude::*;
-use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 
 use super::Ui;
 use super::field::{Field, FieldKind};
@@ -47,7 +46,7 @@ impl Composer {
         if text.trim().is_empty() {
             return Some(String::new());
         }
-        if trimmed(&text).len() > MESSAGE_TEXT_BYTES_MAX {
+        if !fits_one_message(&text) {
             return None;
         }
         self.set_value("");
@@ -60,14 +59,6 @@ impl Composer {
             && self.widget.visible_r()
             && self.widget.clone().take_focus().is_ok()
             && self.widget.clone().handle_event(Event::KeyDown)
-    }
-
-    /// Takes focus back from a confirmation prompt.
-    ///
-    /// This has to happen at the event itself, because whatever is typed next belongs into this field.
-    pub(super) fn refocus(&self) {
-        self.shown(true);
-        self.focus();
     }
 }
 

@@ -11,9 +11,9 @@ use std::cell::{OnceCell, RefCell};
 use std::rc::Rc;
 
 use accesskit::{Action, Invalid, Node, NodeId, Role};
+use client_core::app::composer::{self, FIELD_BYTES_MAX};
+use client_core::app::{App, Msg};
 use client_core::icon::Icon;
-use client_core::old_app::sending::FIELD_BYTES_MAX;
-use client_core::old_app::{App, Msg};
 use client_core::sanitize;
 use fltk::draw;
 use fltk::enums::Event;
@@ -111,13 +111,21 @@ impl Field {
     }
 
     /// Calls `handle` with each event, before the field itself. If it returns true, nothing else is done.
+    ///
+    /// A key takes effect before the next one is delivered, because it may empty, remove or leave the field.
     pub(super) fn on_event(&mut self, handle: impl Fn(&Field, Event) -> bool + 'static) {
         let field = self.clone();
-        self.widget.handle(move |_, event| handle(&field, event) || field.handle(event));
+        self.widget.handle(move |_, event| {
+            let is_handled = handle(&field, event) || field.handle(event);
+            if is_handled && event == Event::KeyDown {
+                field.ui.flush();
+            }
+            is_handled
+        });
     }
 
     /// Posts the message that `pressed` returns when Enter is pressed.
-    pub(super) fn on_enter(&mut self, ui: &Ui, pressed: impl Fn() -> Msg + 'static) {
+    pub(super) fn on_enter<M: Into<Msg>>(&mut self, ui: &Ui, pressed: impl Fn() -> M + 'static) {
         let ui = ui.clone();
         self.on_event(move |_, event| {
             let is_enter = event == Event::KeyDown && keys::is_enter();
@@ -129,7 +137,13 @@ impl Field {
     }
 
     /// Creates a button that posts the message about the field's text. Enter in the field does the same.
-    pub(super) fn with_button(&mut self, ui: &Ui, style: Style, label: &str, msg: fn(String) -> Msg) -> Button {
+    pub(super) fn with_button<M: Into<Msg> + 'static>(
+        &mut self,
+        ui: &Ui,
+        style: Style,
+        label: &str,
+        msg: fn(String) -> M,
+    ) -> Button {
         let field = self.clone();
         let pressed = move || msg(field.value());
         self.on_enter(ui, pressed.clone());
@@ -190,7 +204,7 @@ impl Field {
             let line = text.trim_end_matches('\n').replace('\n', " ");
             self.edit(|buffer| buffer.insert(&line[..line.floor_char_boundary(LINE_BYTES_MAX.saturating_sub(kept))]));
         } else if kept + text.len() > FIELD_BYTES_MAX && !text.is_empty() {
-            self.ui.post(Msg::TooLong);
+            self.ui.post(composer::Input::TooLong);
         } else {
             self.edit(|buffer| buffer.insert(&text));
         }

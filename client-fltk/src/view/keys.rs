@@ -1,8 +1,9 @@
 //! Key bindings. [`in_window`] has the global ones; the others depend on which widget has focus. Keys that are not
 //! listed here are left to FLTK.
 
-use client_core::old_app::panel::{AdminScreen, Scope, Screen};
-use client_core::old_app::{App, Msg, Tab, conversations};
+use client_core::app::chat::{self, OpenChat};
+use client_core::app::composer::Completion;
+use client_core::app::{Scope, Screen, Tab};
 use fltk::app;
 use fltk::enums::Key;
 
@@ -31,7 +32,7 @@ const FOUR: Key = Key::from_char('4');
 /// Action of a key in the whole window.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum InWindow {
-    /// Cancel a prompt, selection or search, and return to the composer.
+    /// Cancel a question, selection or search, and return to the composer.
     Leave,
     Quit,
     /// Close the window.
@@ -76,7 +77,7 @@ pub(super) enum InComposer {
     Up,
     /// Go to the lowest message in view.
     Leave,
-    /// Insert the selected person from the list for `@`.
+    /// Insert the selected or first row of the list of people or emoji.
     Complete,
     /// Move the selection in that list by so many rows.
     Select(i32),
@@ -97,7 +98,7 @@ pub(super) enum InMessages {
     Page(i32),
     First,
     Newest,
-    /// Show a collapsed message, or who has read a message.
+    /// Show a collapsed message or the backlog, or who has read a message.
     Open,
     Select,
     Copy,
@@ -202,16 +203,15 @@ pub(super) fn in_window() -> Option<InWindow> {
         ONE if ctrl => InWindow::Open(Tab::Chats),
         TWO if ctrl => InWindow::Open(Tab::People),
         THREE if ctrl => InWindow::Open(Tab::Settings),
-        FOUR if ctrl => InWindow::Show(AdminScreen::Home.into()),
+        FOUR if ctrl => InWindow::Show(Screen::Admin),
         _ => return None,
     })
 }
 
-/// Message of the action on the open conversation whose shortcut was pressed.
-pub(super) fn in_conversation(state: &App) -> Option<Msg> {
+/// Input of the action on the open conversation whose shortcut was pressed.
+pub(super) fn in_conversation(chat: OpenChat<'_>) -> Option<chat::Input> {
     let is_pressed = |letter| is_command() && !app::is_event_shift() && key() == Key::from_char(letter);
-    let mut actions = conversations::actions(state).into_iter();
-    actions.find(|action| action.shortcut.is_some_and(is_pressed)).map(|action| action.msg)
+    chat.shortcuts().into_iter().find(|item| item.shortcut.is_some_and(is_pressed)).map(|item| item.input)
 }
 
 pub(super) fn in_search() -> Option<InSearch> {
@@ -246,11 +246,12 @@ pub(super) fn in_form() -> Option<InList> {
 }
 
 /// `is_empty` tells whether the field has no text, in which the arrow could move.
-pub(super) fn in_composer(is_empty: bool, is_completing: bool) -> Option<InComposer> {
+pub(super) fn in_composer(is_empty: bool, completion: Option<&Completion>) -> Option<InComposer> {
+    let is_completing = completion.is_some();
+    let has_selection = completion.is_some_and(|list| list.selected.is_some());
     match key() {
-        pressed if is_completing && (is_enter() || pressed == Key::Tab) && !app::is_event_shift() => {
-            Some(InComposer::Complete)
-        }
+        Key::Tab if is_completing && !app::is_event_shift() => Some(InComposer::Complete),
+        _ if has_selection && is_enter() && !app::is_event_shift() => Some(InComposer::Complete),
         Key::Up if is_completing => Some(InComposer::Select(-1)),
         Key::Down if is_completing => Some(InComposer::Select(1)),
         _ if is_enter() && !app::is_event_shift() => Some(InComposer::Send),

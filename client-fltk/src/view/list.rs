@@ -4,8 +4,10 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
+use client_core::app::describe::{Avatar, conversations};
+use client_core::app::sidebar::{Input, Listed};
+use client_core::app::{App, Tab, strings};
 use client_core::icon::Icon;
-use client_core::old_app::{App, Avatar, ListEntry, Listed, Msg, Tab, conversations, strings};
 use fltk::app;
 use fltk::draw;
 use fltk::enums::{Cursor, Event};
@@ -38,7 +40,7 @@ struct ListState {
     /// Line that has focus.
     cursor: Option<usize>,
     hover: Option<usize>,
-    pressed: Option<Msg>,
+    pressed: Option<Input>,
     open: u64,
 }
 
@@ -79,14 +81,14 @@ impl List {
 
     pub(super) fn sync(&mut self, ui: &Ui) {
         let app = ui.app();
-        let listed = app.listed();
+        let listed = app.sidebar().listed();
         let mut state = self.state.borrow_mut();
         let total: i32 = listed.iter().copied().map(height).sum();
         state.offset = state.offset.clamp(0, (total - self.widget.h()).max(0));
         if state.cursor.is_some_and(|cursor| cursor >= listed.len()) {
             state.cursor = None;
         }
-        let open = app.chat.as_ref().map_or(0, |chat| chat.id);
+        let open = app.conversation().unwrap_or(0);
         if state.open != open {
             state.open = open;
             let at = listed.iter().position(|line| *line == Listed::Conversation(open));
@@ -110,8 +112,8 @@ impl List {
 
 impl ListState {
     /// The menu of the line at a height.
-    fn actions(&self, app: &App, y: i32) -> Vec<(&'static str, Msg)> {
-        let listed = app.listed();
+    fn actions(&self, app: &App, y: i32) -> Vec<(&'static str, client_core::app::Action)> {
+        let listed = app.sidebar().listed();
         if let Some(Listed::Conversation(id)) = self.at(&listed, y).map(|at| listed[at]) {
             conversations::list_actions(&app.model, id)
         } else {
@@ -159,8 +161,10 @@ fn number(listed: Listed<'_>) -> Option<u64> {
 
 impl Accessible for AccessibleList {
     fn nodes(&self, app: &App, ids: NodeIds, nodes: &mut Vec<(NodeId, Node)>) {
-        let (listed, state, window) = (app.listed(), self.state.borrow(), Rect::of(&self.widget));
-        let name = if app.tab == Tab::People { "People" } else { "Conversations" };
+        let listed = app.sidebar().listed();
+        let state = self.state.borrow();
+        let window = Rect::of(&self.widget);
+        let name = if app.tab() == Tab::People { "People" } else { "Conversations" };
         let own = nodes.len();
         nodes.push((ids.whole(), node_of(&self.widget, Role::ListBox, name)));
         let (mut y, mut children) = (window.y - state.offset, Vec::new());
@@ -168,7 +172,8 @@ impl Accessible for AccessibleList {
             let h = height(line);
             let in_sight = y + h > window.y && y < window.y + window.h;
             if let Some(number) = number(line).filter(|_| in_sight || state.cursor == Some(at)) {
-                let mut node = node_at(Role::ListBoxOption, &line.accessible_label(app), (window.x, y, window.w, h));
+                let mut node =
+                    node_at(Role::ListBoxOption, &app.sidebar().accessible_label(line), (window.x, y, window.w, h));
                 node.set_selected(matches!(line, Listed::Conversation(id) if id == state.open));
                 node.set_position_in_set(at);
                 node.set_size_of_set(listed.len());
@@ -184,14 +189,14 @@ impl Accessible for AccessibleList {
     }
 
     fn cursor(&self, app: &App) -> Option<u64> {
-        self.state.borrow().cursor.and_then(|at| number(*app.listed().get(at)?))
+        self.state.borrow().cursor.and_then(|at| number(*app.sidebar().listed().get(at)?))
     }
 
     fn act(&self, ui: &Ui, line: Option<u64>, action: Action, _: Option<&str>) {
         let app = ui.app();
-        let at = app.listed().iter().position(|&listed| line.is_some() && number(listed) == line);
+        let at = app.sidebar().listed().iter().position(|&listed| line.is_some() && number(listed) == line);
         match (action, at) {
-            (Action::Click, Some(at)) => app.listed()[at].chosen().into_iter().for_each(|msg| ui.post(msg)),
+            (Action::Click, Some(at)) => app.sidebar().listed()[at].chosen().into_iter().for_each(|msg| ui.post(msg)),
             (Action::Focus, at) => {
                 self.state.borrow_mut().cursor = at;
                 drop(app);
@@ -205,7 +210,7 @@ impl Accessible for AccessibleList {
 fn handle(state: &Rc<RefCell<ListState>>, widget: &mut Widget, event: Event, ui: &Ui) -> bool {
     let y = app::event_y() - widget.y();
     let app = ui.app();
-    let listed = app.listed();
+    let listed = app.sidebar().listed();
     let mut state = state.borrow_mut();
     match event {
         Event::MouseWheel => {
@@ -275,10 +280,9 @@ fn draw(widget: &Widget, ui: &Ui, state: &ListState) {
     let window = Rect::of(widget);
     draw::push_clip(window.x, window.y, window.w, window.h);
     paint::fill(window, palette.panel);
-    let listed = app.listed();
-    if listed.is_empty()
-        && let Some(why) = app.why_empty()
-    {
+    let listed = app.sidebar().listed();
+    if listed.is_empty() {
+        let why = app.sidebar().why_empty();
         paint::paragraph(&why, Rect::new(window.x + 24, window.y + 24, window.w - 48, 80), PLAIN, palette.text_dim);
     }
     let mut y = window.y - state.offset;
@@ -291,8 +295,8 @@ fn draw(widget: &Widget, ui: &Ui, state: &ListState) {
         if rect.y >= window.y + window.h {
             break;
         }
-        let is_open = app.tab == Tab::Chats
-            && !app.panel.is_administration()
+        let is_open = app.tab() == Tab::Chats
+            && !app.panel().is_administration()
             && matches!(line, Listed::Conversation(id) if id == state.open);
         if is_open || state.hover == Some(at) {
             paint::rounded(
@@ -341,7 +345,7 @@ fn found(avatar: &Avatar, name: &str, detail: &str, rect: Rect, palette: &Palett
 }
 
 fn conversation(app: &App, id: u64, rect: Rect, palette: &Palette) {
-    let Some(entry) = ListEntry::of(app, id) else { return };
+    let Some(entry) = app.sidebar().entry(id) else { return };
     paint::picture(&entry.avatar, (rect.x + sizes::PAD, rect.y + 11), Some(palette.panel), palette);
     let (mut left, mut right) = (rect.x + 64, rect.x + rect.w - sizes::PAD);
     let mut name_right = right;

@@ -1,8 +1,8 @@
 //! Page for logging in and signing up.
 
 use accesskit::Role;
-use client_core::old_app::login::steps::Input;
-use client_core::old_app::{App, LoginField, Msg, strings};
+use client_core::app::login::{Input, LoginField};
+use client_core::app::{App, Msg, strings};
 use fltk::enums::FrameType;
 use fltk::group::Group;
 use fltk::prelude::*;
@@ -53,6 +53,8 @@ pub(super) struct LoginPage {
     methods: [Button; 2],
     /// What the last field was for at the last sync.
     mode: (bool, &'static str, Method),
+    /// True if the form got focus before the server had said which form it is.
+    is_focused_early: bool,
 }
 
 /// Positions of the form's parts, which depend on how many lines an error takes.
@@ -73,8 +75,8 @@ impl Form {
     fn of(app: &App, page: Rect) -> Self {
         let (view, w) = (app.login_view(), sizes::FORM.min(page.w - 2 * sizes::PAD));
         let error = |at: LoginField| {
-            let error = app.login.error.as_ref().filter(|(field, _)| under(*field) == at);
-            error.map_or(0, |(_, error)| paint::height_of_lines(error, w, SMALL) + 10)
+            let error = app.login().error.as_ref().filter(|error| under(error.field) == at);
+            error.map_or(0, |error| paint::height_of_lines(&error.text, w, SMALL) + 10)
         };
         let (wrong_name, wrong_password) = (error(LoginField::Username), error(LoginField::Password));
         let username = HEAD + paint::height_of_lines(&view.head, w, PLAIN);
@@ -118,17 +120,21 @@ impl LoginPage {
         let group = super::begin_group(FrameType::NoBox);
         let page = canvas(ui, draw);
         AccessibleText::add(ui, &page, Role::Heading, false, |app| {
-            Some(format!("{}. {}", app.organisation(), app.login_view().head))
+            Some(format!("{}. {}", app.cx().organisation(), app.login_view().head))
         });
         AccessibleText::add(ui, &page, Role::Status, true, |app| {
-            app.login.error.as_ref().map(|(_, error)| error.clone())
+            app.login().error.as_ref().map(|error| error.text.clone())
         });
         let mut username = Field::new(ui, FieldKind::Line, "").named("Username");
         let mut nickname = Field::new(ui, FieldKind::Line, "Optional").named("Display name");
         let mut password = Field::new(ui, FieldKind::Secret, "").named("Password");
         let form = {
             let (username, nickname, password) = (username.clone(), nickname.clone(), password.clone());
-            move || Msg::Enter { username: username.value(), nickname: nickname.value(), password: password.value() }
+            move || Input::Submit {
+                username: username.value(),
+                nickname: nickname.value(),
+                password: password.value().into(),
+            }
         };
         for field in [&mut username, &mut nickname, &mut password] {
             field.on_enter(ui, form.clone());
@@ -136,16 +142,15 @@ impl LoginPage {
         let send = Button::new(ui, Style::Primary, "Log in", form);
         let methods = [0, 1].map(|at| {
             Button::with_state(ui, Style::Plain, "", move |app: &App| {
-                app.login_view().methods.get(at).map_or(Msg::Tick, |it| Msg::SignIn(Input::Choose(it.0)))
+                app.login_view().methods.get(at).map(|&(method, _)| Input::Choose(method))
             })
         });
-        let switch = Button::new(ui, Style::Link, "Sign up", || Msg::SwitchLoginForm);
-        let read = Button::new(ui, Style::Link, "Read offline", || Msg::ReadOffline);
-        let forget = |app: &App| if app.prompt.is_some() { Msg::Confirm } else { Msg::LogOut };
-        let forget = Button::with_state(ui, Style::Link, "Delete data…", forget);
+        let switch = Button::new(ui, Style::Link, "Sign up", || Input::SwitchForm);
+        let read = Button::new(ui, Style::Link, "Read offline", || Input::Close);
+        let forget = Button::new(ui, Style::Link, "Delete data…", || Msg::LogOut);
         let server = Button::new(ui, Style::Link, "Open a link…", || Msg::ChangeServer);
-        let reveal = Button::new(ui, Style::Link, "Show password", || Msg::TogglePassword);
-        let forgot = Button::new(ui, Style::Link, strings::FORGOT_PASSWORD, || Msg::ForgotPassword);
+        let reveal = Button::new(ui, Style::Link, "Show password", || Input::TogglePassword);
+        let forgot = Button::new(ui, Style::Link, strings::FORGOT_PASSWORD, || Input::ForgotPassword);
         super::end_group(&group);
         Self {
             group,
@@ -162,6 +167,7 @@ impl LoginPage {
             forgot,
             methods,
             mode: Default::default(),
+            is_focused_early: false,
         }
     }
 
@@ -191,14 +197,14 @@ impl LoginPage {
 
     pub(super) fn sync(&mut self, ui: &Ui) {
         let app = ui.app();
-        let login = &app.login;
-        let wrong = |field| login.error.as_ref().is_some_and(|(at, _)| *at == field);
+        let login = app.login();
+        let wrong = |field| login.error.as_ref().is_some_and(|error| error.field == field);
         self.username.set_wrong(wrong(LoginField::Username));
         self.nickname.set_wrong(false);
         self.password.set_wrong(wrong(LoginField::Password));
         let view = app.login_view();
         // What was typed for another purpose would become the unseen beginning of a new password.
-        let mode = (view.is_new_password, view.password, app.login_method());
+        let mode = (view.is_new_password, view.password, view.method);
         if std::mem::replace(&mut self.mode, mode) != mode {
             self.forget();
         }
@@ -222,12 +228,17 @@ impl LoginPage {
         show(&mut *self.forgot, view.forgot.is_some());
         show(&mut *self.read, is_held && view.leave.is_some());
         show(&mut *self.forget, is_held && view.may_delete());
-        self.forget.set_text(if app.prompt.is_some() { "Delete now" } else { "Delete data…" });
+
         self.page.redraw();
     }
 
     /// Focuses the first empty field.
     pub(super) fn focus(&mut self, ui: &Ui) {
+        // The user may be in the middle of a name when the server answers.
+        let was_focused_early = std::mem::replace(&mut self.is_focused_early, ui.app().is_login_loading());
+        if was_focused_early && [&self.username, &self.nickname, &self.password].into_iter().any(Field::has_focus) {
+            return;
+        }
         let known = ui.app().model.account.as_ref().map(|account| account.username.clone());
         if self.username.value().is_empty()
             && let Some(known) = known
@@ -251,10 +262,10 @@ fn draw(page: &Widget, ui: &Ui) {
     let (app, palette) = (ui.app(), ui.palette());
     let rect = Rect::of(page);
     paint::fill(rect, palette.surface);
-    let login = &app.login;
+    let login = app.login();
     let Form { x, w, title, username, nickname, password, last, .. } = Form::of(&app, rect);
     let bold = Face { bold: true, size: sizes::TITLE };
-    paint::line(app.organisation(), Rect::new(x, title, w, 32), bold, palette.text);
+    paint::line(app.cx().organisation(), Rect::new(x, title, w, 32), bold, palette.text);
     let view = app.login_view();
     paint::lines(
         &view.head,
@@ -279,10 +290,10 @@ fn draw(page: &Widget, ui: &Ui) {
         let side = code.0.len() as i32 * QR_SCALE;
         paint::qr_code(&code.0, (x + (w - side) / 2, username - side - UNDER_HEAD_MIN), QR_SCALE);
     }
-    if let Some((field, error)) = &login.error {
-        let top = if under(*field) == LoginField::Username { username } else { password };
-        let colour = if login.is_advice() { palette.text } else { palette.danger_text };
-        paint::lines(error, (x, top + if view.has_password { LABEL + FIELD + 2 } else { 0 }), w, SMALL, colour);
+    if let Some(error) = &login.error {
+        let top = if under(error.field) == LoginField::Username { username } else { password };
+        let colour = if error.is_advice { palette.text } else { palette.danger_text };
+        paint::lines(&error.text, (x, top + if view.has_password { LABEL + FIELD + 2 } else { 0 }), w, SMALL, colour);
     }
     if !is_held(&app) {
         let prompt = view.switch.0;
@@ -296,5 +307,5 @@ fn draw(page: &Widget, ui: &Ui) {
     }
     paint::horizontal(x, last + 104, w, palette.line);
     let server = Rect::new(x, last + 116, w - 120, 28);
-    paint::line(&strings::server(&app.model.link, &app.wanted), server, SMALL, palette.text_dim);
+    paint::line(&strings::server(&app.model.link, &app.server), server, SMALL, palette.text_dim);
 }

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
-use client_core::old_app::{App, Msg, Page};
+use client_core::app::{App, Msg, Page};
 use fltk::enums::{Cursor, Event, Key};
 use fltk::prelude::*;
 use fltk::widget::Widget;
@@ -96,7 +96,7 @@ impl Menu {
 
     /// Shows the menu of [`Ui::pop_up`], or closes it when it is out of date.
     pub(super) fn sync(&mut self, window: Rect) {
-        let context = Some((self.ui.app().page(), self.ui.app().chat.as_ref().map(|chat| chat.id), window));
+        let context = Some((self.ui.app().page(), self.ui.app().conversation(), window));
         if self.widget.visible() {
             if !self.widget.has_focus() || self.state.borrow().context != context {
                 self.close(None);

@@ -2,8 +2,8 @@
 //! themselves, but report what the user has done ([`Ui::post`]).
 //!
 //! [`shell`] has the [`window`], and chooses the page in it. [`server`], [`login`], [`sidebar`], [`chat`], [`viewer`], [`panel`] and
-//! [`settings`] are its parts, made of [`button`], [`field`] and [`menu`]. [`timeline`] and [`list`] draw their own rows. [`keys`]
-//! says what each key does, and [`accessibility`] describes everything to screen readers.
+//! [`settings`] are its parts, made of [`button`], [`field`] and [`menu`]. [`notice`] and [`dialog`] lie above them. [`timeline`]
+//! and [`list`] draw their own rows. [`keys`] says what each key does, and [`accessibility`] describes everything to screen readers.
 
 mod above_composer;
 mod accessibility;
@@ -11,12 +11,15 @@ mod banner;
 mod button;
 mod chat;
 mod composer;
+mod dialog;
 mod field;
 pub(crate) mod file_dialog;
 mod keys;
 mod list;
 mod login;
 mod menu;
+mod notice;
+mod offer;
 mod panel;
 mod server;
 mod settings;

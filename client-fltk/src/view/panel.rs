@@ -1,4 +1,4 @@
-//! The panel for rooms and administration. It draws whatever [`form()`] describes: a header, a few fields, a status, and [`rows`].
+//! The panel for rooms and administration. It draws whatever a [`Form`] describes: a header, a few fields, a status, and [`rows`].
 
 mod paint;
 mod rows;
@@ -7,12 +7,9 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use accesskit::Role;
+use client_core::app::Screen;
+use client_core::app::panel::{self, FIELDS_MAX, Form, Input, Status};
 use client_core::icon::Icon;
-use client_core::old_app::Msg;
-use client_core::old_app::files::missing_previews;
-use client_core::old_app::panel::form::FIELDS_MAX;
-use client_core::old_app::panel::state::Status;
-use client_core::old_app::panel::{self, Form, Input, form};
 use fltk::enums::{Event, FrameType};
 use fltk::group::Group;
 use fltk::prelude::*;
@@ -41,11 +38,15 @@ pub(super) struct Panel {
     back: Button,
     close: Button,
     layout: Rc<RefCell<Layout>>,
+    /// Id of the page that [`Panel::focus`] was last called for.
+    focused_page: Option<u64>,
 }
 
 /// What is shown above the rows, as of the last sync.
 #[derive(Default)]
 struct Layout {
+    /// Id of the page, at which the inputs of its fields are aimed.
+    page: u64,
     title: String,
     title_rect: Rect,
     /// Name of the room, shown below the title while the panel covers that room.
@@ -62,44 +63,50 @@ impl Panel {
         let layout = Rc::new(RefCell::new(Layout::default()));
         let drawn = Rc::clone(&layout);
         let top = canvas(ui, move |top, ui| draw(top, &drawn.borrow(), ui));
-        AccessibleText::add(ui, &top, Role::Heading, false, panel::form::title);
+        AccessibleText::add(ui, &top, Role::Heading, false, |app| app.panel().title(app.cx()));
         let read = Rc::clone(&layout);
         AccessibleText::add(ui, &top, Role::Status, true, move |_| Some(read.borrow().status.as_ref()?.0.text.clone()));
         let mut fields: [Field; FIELDS_MAX] = std::array::from_fn(|_| Field::new(ui, FieldKind::Line, ""));
         let rows = Rows::new(ui);
         for at in 0..FIELDS_MAX {
-            let (posted, shown) = (ui.clone(), Rc::clone(&layout));
+            let posted = ui.clone();
+            let shown = Rc::clone(&layout);
             fields[at].on_change(move |text, _| {
-                if let Some(&(field, ..)) = shown.borrow().fields.get(at) {
-                    posted.post(Msg::Panel(Input::Type(field, text)));
+                let shown = shown.borrow();
+                if let Some(&(field, ..)) = shown.fields.get(at) {
+                    posted.post(Input::Type { page: shown.page, field, text: text.into() });
                 }
             });
-            let (ui, layout, rows, next) = (ui.clone(), Rc::clone(&layout), rows.clone(), fields.get(at + 1).cloned());
+            let ui = ui.clone();
+            let layout = Rc::clone(&layout);
+            let rows = rows.clone();
+            let next = fields.get(at + 1).cloned();
             fields[at].on_event(move |_, event| {
                 let Some(key) = keys::in_search().filter(|_| event == Event::KeyDown) else { return false };
-                let (submits, is_last) = (layout.borrow().submits, at + 1 >= layout.borrow().fields.len());
-                match (key, next.clone()) {
-                    (InSearch::First, _) if submits => ui.post(Msg::Panel(Input::Submit)),
-                    (InSearch::List, Some(next)) if !is_last => next.focus(),
+                let layout = layout.borrow();
+                let Some(&(field, ..)) = layout.fields.get(at) else { return false };
+                match (key, &next) {
+                    (InSearch::First, _) if layout.submits => ui.post(Input::Submit { page: layout.page, field }),
+                    (InSearch::List, Some(next)) if at + 1 < layout.fields.len() => next.focus(),
                     _ => rows.clone().focus(),
                 }
                 true
             });
         }
-        let back = Button::new(ui, Style::Icon(Icon::Back), "Back", || Msg::Panel(Input::Back));
-        let close = Button::new(ui, Style::Icon(Icon::Close), "Close", || Msg::Panel(Input::Close));
+        let back = Button::new(ui, Style::Icon(Icon::Back), "Back", || Input::Back);
+        let close = Button::new(ui, Style::Icon(Icon::Close), "Close", || Input::Close);
         super::end_group(&group);
-        Self { group, top, fields, rows, back, close, layout }
+        Self { group, top, fields, rows, back, close, layout, focused_page: None }
     }
 
     pub(super) fn sync(&mut self, ui: &Ui) {
-        let Some(Form { id, title, room, is_nested, fields, submits, status, rows }) = form(&ui.app()) else { return };
-        let missing = missing_previews(&ui.app(), &mut std::iter::empty(), &|id| ui.images().preview(id).is_some());
+        let Some(Form { id, title, room, is_nested, fields, submits, status, rows }) = ui.app().form() else { return };
+        let missing = ui.app().gallery().missing_previews(std::iter::empty(), |id| ui.images().preview(id).is_some());
         missing.into_iter().for_each(|msg| ui.post(msg));
         self.group.set_color(ui.palette().surface.into());
         let Rect { x, y, w, h } = Rect::of(&self.group);
         let is_narrow = self.group.window().is_some_and(|window| is_narrow(window.w()));
-        let is_popover = matches!(ui.app().panel.screen(), Some(panel::Screen::Emoji(..)));
+        let is_popover = matches!(ui.app().panel().screen(), Some(Screen::Emoji(..)));
         let header = if is_popover && !is_nested { 0 } else { sizes::HEADER };
         let (has_back, has_close) = (header > 0 && (is_nested || is_narrow), header > 0 && !is_narrow);
         self.back.place_in_header(x + 10, y);
@@ -109,7 +116,8 @@ impl Panel {
         let (from, to) = (x + if has_back { 54 } else { MARGIN }, x + w - if has_close { 54 } else { MARGIN });
         let title_rect = Rect::new(from, y, to - from, header);
         let room = room.filter(|_| self.group.window().is_some_and(|window| window.w() < sizes::WIDE_WITH_PANEL));
-        let mut layout = Layout { title, title_rect, room, submits, ..Layout::default() };
+        let typed_in = self.focused_field().filter(|_| self.layout.borrow().page == id);
+        let mut layout = Layout { page: id, title, title_rect, room, submits, ..Layout::default() };
 
         let width = rows::column_width(&rows, w) - 2 * MARGIN;
         let left = x + (w - width) / 2;
@@ -129,7 +137,7 @@ impl Panel {
             widget.place(left, top + label.h, width, sizes::FIELD);
             widget.set_name(field.label);
             widget.hint(field.hint);
-            widget.conceal(field.field == client_core::old_app::panel::Field::Password);
+            widget.conceal(field.field == panel::Field::Password);
             widget.set_value(&field.value);
             widget.set_wrong(wrong == Some(field.field));
             layout.fields.push((field.field, field.label, label));
@@ -145,17 +153,41 @@ impl Panel {
         self.top.resize(x, y, w, top - y);
         self.rows.sync(id, rows, Rect::new(x, top, w, (y + h - top).max(0)));
         *self.layout.borrow_mut() = layout;
+        // A page may add or remove fields while the user types, so that another widget shows the same field.
+        if let Some(typed_in) = typed_in.filter(|&field| self.focused_field() != Some(field)) {
+            match fields.iter().position(|field| field.field == typed_in) {
+                Some(at) => self.fields[at].focus(),
+                None => self.focus_first(),
+            }
+        }
+    }
+
+    /// Gives the page focus. A user who is typing in it stays in that field.
+    pub(super) fn focus(&mut self, ui: &Ui) {
+        let page = self.layout.borrow().page;
+        let is_new_page = self.focused_page.replace(page) != Some(page);
+        if is_new_page || self.focused_field().is_none() {
+            self.focus_first();
+        }
+        // A search opens with the previous text. On any other page, the text is what the user has just typed ahead.
+        if matches!(ui.app().panel().screen(), Some(Screen::Search(_))) {
+            self.fields[0].select_all();
+        }
+    }
+
+    /// Whether the page that is shown was given focus before.
+    pub(super) fn has_had_focus(&self) -> bool {
+        self.group.visible() && self.focused_page == Some(self.layout.borrow().page)
     }
 
     /// Focuses the first field, or else the rows.
-    pub(super) fn focus(&mut self) {
-        let Some(first) = self.layout.borrow().fields.first().map(|&(field, ..)| field) else {
-            return self.rows.focus();
-        };
-        self.fields[0].focus();
-        if first == client_core::old_app::panel::Field::Filter {
-            self.fields[0].select_all();
-        }
+    fn focus_first(&mut self) {
+        if self.layout.borrow().fields.is_empty() { self.rows.focus() } else { self.fields[0].focus() }
+    }
+
+    fn focused_field(&self) -> Option<panel::Field> {
+        let at = self.fields.iter().position(Field::has_focus)?;
+        self.layout.borrow().fields.get(at).map(|&(field, ..)| field)
     }
 }
 

@@ -4,8 +4,8 @@ use std::cell::Cell;
 use std::rc::Rc;
 
 use accesskit::Role;
+use client_core::app::{App, Msg, Page};
 use client_core::link::{Link, Pin};
-use client_core::old_app::{App, Msg, Page};
 use fltk::enums::FrameType;
 use fltk::group::Group;
 use fltk::prelude::*;
@@ -51,9 +51,9 @@ impl Server {
         let (drawn, spoken, typed) = (chosen.clone(), chosen.clone(), chosen.clone());
         let page = canvas(ui, move |page, ui| draw(page, ui, drawn.get()));
         AccessibleText::add(ui, &page, Role::Heading, false, |app| {
-            Some(if app.broken.is_some() { BROKEN } else { ASK }.to_owned())
+            Some(if app.why_broken().is_some() { BROKEN } else { ASK }.to_owned())
         });
-        let wrong = move |app: &App| app.broken.clone().or_else(|| Some(under(app, spoken.get())));
+        let wrong = move |app: &App| app.why_broken().map(str::to_owned).or_else(|| Some(under(app, spoken.get())));
         AccessibleText::add(ui, &page, Role::Status, true, wrong);
         let mut link = Field::new(ui, FieldKind::Line, "samira://HOST:PORT#PIN").named("Link");
         let send = link.with_button(ui, Style::Primary, "Connect", Msg::Connect);
@@ -100,9 +100,9 @@ impl Server {
     pub(super) fn sync(&mut self, ui: &Ui) {
         let app = ui.app();
         let is_broken = app.page() == Page::Broken;
-        self.link.set_wrong(app.server.as_ref().is_some_and(|error| !error.is_empty()));
+        self.link.set_wrong(app.server_error().is_some_and(|error| !error.is_empty()));
         self.link.shown(!is_broken);
-        for (button, shown) in [(&mut self.send, !is_broken), (&mut self.back, !is_broken && app.is_started)] {
+        for (button, shown) in [(&mut self.send, !is_broken), (&mut self.back, !is_broken && app.is_started())] {
             show(&mut **button, shown);
         }
     }
@@ -120,7 +120,7 @@ impl Server {
 
 /// Text below the field: the pin to compare for a cluster that was `chosen` from the list, or else an error.
 fn under(app: &App, chosen: Option<Pin>) -> String {
-    let error = app.server.clone().unwrap_or_default();
+    let error = app.server_error().unwrap_or_default().to_owned();
     chosen.filter(|_| error.is_empty()).map_or(error, |pin| format!("{COMPARE}\n{pin}"))
 }
 
@@ -135,7 +135,7 @@ fn draw(page: &Widget, ui: &Ui, chosen: Option<Pin>) {
     let form = Server::form(rect.x, rect.y, rect.w, rect.h);
     let title = Face { bold: true, size: sizes::TITLE };
     paint::line("Samira", Rect::new(form.x, form.y, form.w, 32), title, palette.text);
-    if let Some(why) = &app.broken {
+    if let Some(why) = app.why_broken() {
         paint::lines(BROKEN, (form.x, form.y + 48), form.w, PLAIN, palette.text);
         paint::lines(why, (form.x, form.y + 130), form.w, SMALL, palette.danger_text);
         return;

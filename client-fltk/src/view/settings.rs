@@ -6,12 +6,10 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use accesskit::Role;
+use client_core::app::settings::{self, Input, Setting};
+use client_core::app::{Action, App, Msg, Screen, Theme, strings};
 use client_core::icon::Icon;
 use client_core::layout::fitted;
-use client_core::old_app::login::steps;
-use client_core::old_app::panel::SecurityScreen;
-use client_core::old_app::panel::{AdminScreen, Input, Screen};
-use client_core::old_app::{App, Confirmation, Msg, Setting, Theme, strings};
 use fltk::enums::{Event, FrameType};
 use fltk::group::{Group, Scroll, ScrollType};
 use fltk::prelude::*;
@@ -21,7 +19,7 @@ use self::column::Column;
 use super::accessibility::AccessibleText;
 use super::button::{Button, Style};
 use super::field::{Field, FieldKind};
-use super::{Ui, canvas, head_left, show};
+use super::{Ui, canvas, head_left, keys, show};
 use crate::look::paint::{self, Face, PLAIN, Rect, SMALL};
 use crate::look::{Palette, sizes};
 
@@ -63,7 +61,7 @@ pub(super) struct Settings {
     keep_running: Button,
     start_at_login: Button,
     log_out: Button,
-    stay: Button,
+
     delete_password: Field,
     delete: Button,
 }
@@ -84,13 +82,12 @@ impl Settings {
         AccessibleText::add(ui, &page, Role::Heading, false, |app| {
             Some(format!("Settings. {}", strings::known_as(&app.model)))
         });
-        AccessibleText::add(ui, &page, Role::Status, true, |app| {
-            app.settings.result.as_ref().map(|(.., result)| result.clone())
-        });
-        let profile =
-            Button::new(ui, Style::Row, strings::PICTURE_AND_STATUS, || Msg::Panel(Input::Show(Screen::Profile)));
+        AccessibleText::add(ui, &page, Role::Status, true, |app| Some(app.settings()?.feedback()?.text.clone()));
+        let profile = Button::new(ui, Style::Row, strings::PICTURE_AND_STATUS, || Screen::Profile);
         let mut nickname = Field::new(ui, FieldKind::Line, "").named("Display name");
-        let save_nickname = nickname.with_button(ui, Style::Plain, "Save", Msg::Nickname);
+        let save_nickname = nickname.with_button(ui, Style::Plain, "Save", |_| Input::SaveNickname);
+        let posted = ui.clone();
+        nickname.on_change(move |text, _| posted.post(Input::TypeNickname(text)));
         let theme = |theme, label| (theme, Button::new(ui, Style::Choice, label, move || Msg::Theme(theme)));
         let themes = [
             theme(Theme::System, "System"),
@@ -101,49 +98,46 @@ impl Settings {
         let zoom = [("Smaller", -1), ("Larger", 1)].map(|(label, by)| {
             Button::with_action(ui, Style::Plain, label, move |_, ui| ui.preferences.borrow_mut().step_zoom(by))
         });
-        let notifications = || Msg::Panel(Input::Show(Screen::NotificationSettings));
-        let notifications = Button::new(ui, Style::Row, strings::NOTIFICATIONS, notifications);
+        let notifications = Button::new(ui, Style::Row, strings::NOTIFICATIONS, || Screen::NotificationSettings);
         let keep_running = Button::with_action(ui, Style::Switch, "Keep running when closed", |_, ui| {
             ui.preferences.borrow_mut().keeps_running ^= true
         });
         let start_at_login = Button::with_action(ui, Style::Switch, "Start at login", |_, ui| {
             if let Err(error) = ui.preferences.borrow_mut().toggle_start_at_login() {
-                ui.post(Msg::Notice(format!("This could not be changed: {error}")));
+                ui.post(Action::Notice(format!("This could not be changed: {error}")));
             }
         });
         let mut limit = Field::new(ui, FieldKind::Line, strings::NO_VIEW_LIMIT).named("Unread messages at a time");
-        let save_limit = limit.with_button(ui, Style::Plain, "Save", Msg::ViewLimit);
+        let save_limit = limit.with_button(ui, Style::Plain, "Save", |_| Input::SaveViewLimit);
+        let posted = ui.clone();
+        limit.on_change(move |text, _| posted.post(Input::TypeViewLimit(text)));
         let mut old = Field::new(ui, FieldKind::Secret, "Current password");
         let mut new = Field::new(ui, FieldKind::Secret, "New password");
         let mut again = Field::new(ui, FieldKind::Secret, "Confirm new password");
         let saved = {
             let (old, new, again) = (old.clone(), new.clone(), again.clone());
-            move || Msg::Password { old: old.value(), new: new.value(), again: again.value() }
+            move || Input::ChangePassword {
+                old: old.value().into(),
+                new: new.value().into(),
+                again: again.value().into(),
+            }
         };
         for field in [&mut old, &mut new, &mut again] {
             field.on_enter(ui, saved.clone());
         }
         let save_password = Button::new(ui, Style::Plain, "Change password", saved);
         let open_link = Button::new(ui, Style::Row, "Open a link…", || Msg::ChangeServer);
-        let two_factor = Button::new(ui, Style::Row, strings::TWO_FACTOR, || {
-            Msg::Panel(Input::Show(Screen::Security(SecurityScreen::TwoFactor)))
-        });
-        let link_device = Button::new(ui, Style::Row, strings::LINK_A_DEVICE, || Msg::SignIn(steps::Input::LinkDevice));
+        let two_factor = Button::new(ui, Style::Row, strings::TWO_FACTOR, || Screen::TwoFactor);
+        let link_device = Button::new(ui, Style::Row, strings::LINK_A_DEVICE, || Screen::LinkDevice);
         let revoke = |at: usize| {
-            let pressed =
-                move |app: &App| app.settings.devices.get(at).map_or(Msg::Tick, |one| Msg::Revoke(one.device));
+            let pressed = move |app: &App| Some(Input::Revoke(app.settings()?.devices().ok()?.get(at)?.device));
             Button::with_state(ui, Style::Link, "Log out", pressed)
         };
         let revoke = (0..DEVICES_MAX).map(revoke).collect();
-        let blocked = || Msg::Panel(Input::Show(AdminScreen::Blocked.into()));
-        let blocked = Button::new(ui, Style::Row, "Blocked people", blocked);
-        let log_out = Button::with_state(ui, Style::Plain, "Log out", |app| match app.prompt {
-            Some(Confirmation::LogOut { .. }) => Msg::Confirm,
-            _ => Msg::LogOut,
-        });
-        let stay = Button::new(ui, Style::Link, "Cancel", || Msg::Back);
+        let blocked = Button::new(ui, Style::Row, "Blocked people", || Screen::Blocked);
+        let log_out = Button::new(ui, Style::Plain, "Log out", || Msg::LogOut);
         let mut delete_password = Field::new(ui, FieldKind::Secret, "Your password");
-        let deleted = |password| Msg::DeleteAccount { password };
+        let deleted = |password: String| Input::DeleteAccount(password.into());
         let delete = delete_password.with_button(ui, Style::Danger, "Delete account…", deleted);
         scroll.end();
         let state = ui.clone();
@@ -183,7 +177,6 @@ impl Settings {
             keep_running,
             start_at_login,
             log_out,
-            stay,
             delete_password,
             delete,
         }
@@ -197,7 +190,12 @@ impl Settings {
     }
 
     pub(super) fn sync(&mut self, ui: &Ui) {
-        let (app, palette, Rect { x, y, w, h }) = (ui.app(), ui.palette(), Rect::of(&self.group));
+        let app = ui.app();
+        let Some(settings) = app.settings() else { return };
+        let palette = ui.palette();
+        let Rect { x, y, w, h } = Rect::of(&self.group);
+        self.nickname.set_value(&settings.nickname(&app.model));
+        self.limit.set_value(&settings.view_limit(&app.model));
         self.scroll.set_color(palette.surface.into());
         let mut bar = self.scroll.scrollbar();
         bar.set_frame(FrameType::FlatBox);
@@ -211,11 +209,11 @@ impl Settings {
         column.card("Profile", |card| {
             card.row(&mut self.profile);
             card.text("Display name", PLAIN, palette.text);
-            card.field(&mut self.nickname, &mut [&mut self.save_nickname], app.settings.under(Setting::Nickname));
+            card.field(&mut self.nickname, &mut [&mut self.save_nickname], settings.under(Setting::Nickname));
             card.note(&strings::known_as(&app.model));
         });
         self.add_device(&mut column, ui);
-        self.add_account(&mut column, &app, palette);
+        self.add_account(&mut column, &app, settings, palette);
         self.page.resize(x, top, w - 12, column.rest.y - top + 24);
         self.column.replace(column);
         for (button, setting) in [
@@ -224,13 +222,22 @@ impl Settings {
             (&mut self.save_limit, Setting::ViewLimit),
             (&mut self.save_password, Setting::Password),
         ] {
-            button.enable(app.settings.waiting != Some(setting));
+            button.enable(!settings.is_saving(setting));
         }
         self.reveal_focus();
     }
 
+    /// Moves focus into the page, unless it is there.
     pub(super) fn focus(&mut self) {
-        _ = self.profile.take_focus();
+        if fltk::app::focus().is_some_and(|focused| focused.inside(&self.group)) {
+            return;
+        }
+        if keys::was_used_last() {
+            _ = self.profile.take_focus();
+        } else {
+            // Focus on the first row would scroll the page away from where the user has clicked.
+            fltk::app::set_focus(&self.head);
+        }
     }
 
     /// Scrolls to the widget that has just got focus.
@@ -251,7 +258,7 @@ impl Settings {
             let line = card.take(sizes::FIELD);
             for ((theme, button), at) in self.themes.iter_mut().zip(0..) {
                 button.resize(line.x + at * (line.w + 4) / 4, line.y, (line.w + 4) / 4 - 4, line.h);
-                button.set_chosen(ui.app().settings.theme == *theme);
+                button.set_chosen(ui.app().device.theme == *theme);
             }
             let rest = card.buttons(&mut self.zoom.each_mut());
             card.put(
@@ -267,18 +274,16 @@ impl Settings {
             [&mut self.notifications, &mut self.keep_running, &mut self.start_at_login]
                 .into_iter()
                 .for_each(|button| card.row(button));
-            card.result(ui.app().notice.as_deref().map(|error| (false, error)));
         });
     }
 
-    fn add_account(&mut self, column: &mut Column, app: &App, palette: &Palette) {
-        let settings = &app.settings;
+    fn add_account(&mut self, column: &mut Column, app: &App, settings: &settings::Settings, palette: &Palette) {
         column.card("Messages", |card| {
             card.text("Unread messages at a time", PLAIN, palette.text);
             card.field(&mut self.limit, &mut [&mut self.save_limit], settings.under(Setting::ViewLimit));
-            card.note("How many to load at once when you return.");
+            card.note("How many missed messages of a direct conversation to show at once.");
         });
-        let is_local = app.has_local_account();
+        let is_local = app.cx().has_local_account();
         for field in [&mut self.old, &mut self.new, &mut self.again, &mut self.delete_password] {
             field.shown(is_local);
         }
@@ -303,15 +308,15 @@ impl Settings {
         });
         column.card("Devices", |card| {
             card.row(&mut self.link_device);
-            if settings.devices.is_empty() {
-                card.note("Not available offline.");
-            }
+            let devices = settings.devices().unwrap_or_else(|placeholder| {
+                card.note(placeholder);
+                &[]
+            });
             for (at, button) in self.revoke.iter_mut().enumerate() {
-                show(&mut **button, settings.devices.get(at).is_some_and(|device| !device.own));
-                let Some((name, seen)) = settings.devices.get(at).map(|device| strings::device(device, app.now_ms))
-                else {
-                    continue;
-                };
+                show(&mut **button, devices.get(at).is_some_and(|device| !device.own));
+                let Some(device) = devices.get(at) else { continue };
+                button.set_text(if settings.is_revoking(device.device) { "Logging out…" } else { "Log out" });
+                let (name, seen) = strings::device(device, app.now_ms);
                 let rest = card.buttons(&mut [button]);
                 for (text, y, face, rgb) in
                     [(name, rest.y, PLAIN, palette.text), (seen, rest.y + sizes::LINE, SMALL, palette.text_dim)]
@@ -320,34 +325,27 @@ impl Settings {
                 }
             }
         });
-        let is_leaving = matches!(app.prompt, Some(Confirmation::LogOut { .. }));
-        self.log_out.set_text(if is_leaving { "Yes, log out" } else { "Log out" });
-        show(&mut *self.stay, is_leaving);
+
         column.card("Privacy", |card| {
             card.row(&mut self.blocked);
             card.note(&strings::blocked(&app.model));
         });
         column.card("Log out", |card| {
-            card.note(&leaving(app));
-            card.buttons(&mut [&mut self.stay, &mut self.log_out]);
+            card.note("Your messages stay on the servers.");
+            card.buttons(&mut [&mut self.log_out]);
         });
         if !is_local {
             return;
         }
-        self.delete.set_text(if settings.loss.is_some() { "Delete forever" } else { "Delete account…" });
+        self.delete.set_text(if settings.loss().is_some() { "Delete forever" } else { "Delete account…" });
         column.card("Delete account", |card| {
-            let rgb = if settings.loss.is_some() { palette.danger_text } else { palette.text_dim };
-            card.text(&strings::account_loss(&app.model, settings.loss.as_ref()), SMALL, rgb);
+            let rgb = if settings.loss().is_some() { palette.danger_text } else { palette.text_dim };
+            card.text(&strings::account_loss(&app.model, settings.loss()), SMALL, rgb);
             card.field(&mut self.delete_password, &mut [&mut self.delete], settings.under(Setting::Account));
         });
     }
 
-    /// Fills the fields with the present settings, and empties those for passwords.
-    pub(super) fn clear(&mut self, ui: &Ui) {
-        let app = ui.app();
-        let Some(account) = &app.model.account else { return };
-        self.nickname.set_value(&account.nickname);
-        self.limit.set_value(&strings::view_limit(account.view_limit));
+    pub(super) fn clear_passwords(&mut self) {
         for field in [&mut self.old, &mut self.new, &mut self.again, &mut self.delete_password] {
             field.set_value("");
         }
@@ -362,12 +360,4 @@ fn draw_head(head: &Widget, ui: &Ui) {
     let left = head_left(head);
     let title = Face { bold: true, size: 16 };
     paint::line("Settings", Rect::new(left, rect.y, rect.x + rect.w - left, rect.h), title, palette.text);
-}
-
-/// Explanation of a logout, or the prompt that confirms it.
-fn leaving(app: &App) -> String {
-    match &app.prompt {
-        Some(prompt @ Confirmation::LogOut { .. }) => prompt.texts().0,
-        _ => "Your messages stay on the servers.".to_owned(),
-    }
 }

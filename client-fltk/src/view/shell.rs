@@ -1,8 +1,8 @@
 //! The top-level window, which switches between the pages.
 
 use accesskit::Role;
-use client_core::old_app::panel::{Input, Screen};
-use client_core::old_app::{Cmd, Confirmation, Msg, Page, Tab, Theme, Top, files};
+use client_core::app::describe::notifications;
+use client_core::app::{App, Cmd, Destination, Msg, Page, Screen, Tab, Theme, Top, composer, panel, strings};
 use fltk::app;
 use fltk::enums::{Event, FrameType};
 use fltk::prelude::*;
@@ -12,10 +12,12 @@ use fltk::window::Window;
 use super::accessibility::{Accessibility, AccessibleText};
 use super::banner::Banner;
 use super::chat::Chat;
-use super::composer::Composer;
+
+use super::dialog::Dialog;
 use super::keys::{self, InWindow};
 use super::login::LoginPage;
 use super::menu::Menu;
+use super::notice::Notice;
 use super::panel::Panel;
 use super::server::Server;
 use super::settings::Settings;
@@ -55,6 +57,8 @@ pub(crate) struct Shell {
     /// Covers the window while the panel is a popover, and the lower right corner of that.
     backdrop: Widget,
     popover_at: Option<(i32, i32)>,
+    notice: Notice,
+    dialog: Dialog,
     menu: Menu,
     placement: Placement,
     page: Option<Page>,
@@ -82,18 +86,19 @@ impl Shell {
         let blank = canvas(ui, |blank, ui| {
             let (rect, palette) = (Rect::of(blank), ui.palette());
             paint::fill(rect, palette.surface);
-            let app = ui.app();
-            let problem = app.notice.clone().or_else(|| app.why_login());
+            let problem = problem(&ui.app());
             let words = problem.as_deref().unwrap_or("Select a conversation, or find somebody under People.");
             paint::paragraph(words, rect.inset(BLANK_MARGIN), paint::PLAIN, palette.text_dim);
         });
-        AccessibleText::add(ui, &blank, Role::Status, true, |app| app.notice.clone().or_else(|| app.why_login()));
+        AccessibleText::add(ui, &blank, Role::Status, true, problem);
         let banner = Banner::new(ui);
         let viewer = Viewer::new(ui);
         let panel = Panel::new(ui);
         let backdrop = backdrop(ui, &panel);
         let below_panel = window.find(&panel.group);
         window.insert(&backdrop, below_panel);
+        let notice = Notice::new(ui);
+        let dialog = Dialog::new(ui);
         let menu = Menu::new(ui);
         window.end();
         window.make_resizable(true);
@@ -116,7 +121,11 @@ impl Shell {
         });
         {
             let ui = ui.clone();
-            let (composer, conversation, list) = (chat.composer.clone(), chat.group.clone(), sidebar.list.clone());
+            let composer = chat.composer.clone();
+            let conversation = chat.group.clone();
+            let timeline = chat.timeline.clone();
+            let list = sidebar.list.clone();
+            let modal = dialog.group.clone();
             window.super_handle_first(false);
             window.handle(move |window, event| match event {
                 // Focus may also move between two widgets. So the next turn checks whether the window still has it.
@@ -129,13 +138,23 @@ impl Shell {
                     app::compose_reset();
                     false
                 }
+                Event::KeyDown | Event::Shortcut if modal.visible() => key_on_any_page(&ui),
                 // No widget wants this text. In the list or the panel it is more likely a name than a message.
                 Event::KeyDown if keys::is_text() => {
                     let is_inside = app::focus().is_some_and(|focused| focused.inside(&conversation));
-                    let is_message = is_inside || (!list.has_focus() && ui.app().panel.screen().is_none());
+                    let is_message = is_inside || (!list.has_focus() && !ui.app().panel().is_open());
                     is_message && composer.take_key()
                 }
-                Event::KeyDown | Event::Shortcut => key(&ui, is_narrow(window.w()), &composer),
+                Event::KeyDown | Event::Shortcut => {
+                    // With nothing else to leave, Escape returns from the list or the messages to the composer.
+                    if keys::in_window() == Some(InWindow::Leave) && ui.app().on_top() == Some(Top::Chat) {
+                        composer.focus();
+                        if !composer.has_focus() {
+                            timeline.clone().focus();
+                        }
+                    }
+                    key_on_main_page(&ui, is_narrow(window.w())) || key_on_any_page(&ui)
+                }
                 _ => false,
             });
         }
@@ -155,6 +174,8 @@ impl Shell {
             panel_edge,
             backdrop,
             popover_at: None,
+            notice,
+            dialog,
             menu,
             placement,
             page: None,
@@ -191,14 +212,17 @@ impl Shell {
         // The room was deleted, or the user may no longer write there. FLTK has passed the focus on, and in the search
         // field the rest of the message would open another conversation and be sent there.
         if was_typing && !self.chat.composer.has_focus() {
-            if self.blank.visible() && self.ui.app().notice.is_some() {
+            if self.blank.visible() && self.ui.app().notice().is_some() {
                 app::set_focus(&self.blank);
             } else if self.chat.group.visible() && app::focus().is_some_and(|it| it.inside(&self.sidebar.group)) {
                 self.chat.timeline.focus();
             }
         }
+        self.sync_dialog();
         let is_wide = self.window.w() >= sizes::WIDE_WITH_PANEL;
-        msgs.extend((self.ui.app().is_wide != is_wide).then_some(Msg::Wide(is_wide)));
+        if self.ui.app().device.is_wide != is_wide {
+            msgs.push(Msg::Wide(is_wide));
+        }
         let title = self.ui.app().window_title();
         if self.window.label() != title {
             toolkit::label(&mut self.window, &title);
@@ -213,6 +237,13 @@ impl Shell {
         self.menu.sync(Rect::of(&self.window));
         self.window.redraw();
         msgs
+    }
+
+    /// Shows the open question as a dialog, unless the conversation shows it.
+    fn sync_dialog(&mut self) {
+        let app = self.ui.app();
+        let question = app.question().filter(|question| !(question.is_of_chat() && self.chat.group.visible()));
+        self.dialog.sync(question, Rect::of(&self.window));
     }
 
     /// Shows the window, or brings it to the front.
@@ -237,22 +268,45 @@ impl Shell {
     pub(crate) fn close(&mut self) {
         self.accessibility = None;
         self.window.hide();
-        self.ui.post(Msg::Left);
+        self.ui.post(composer::Input::Left);
     }
 
     pub(crate) fn is_open(&self) -> bool {
         self.window.shown()
     }
 
-    /// Carries out an action that needs the widgets.
-    pub(crate) fn run(&mut self, cmd: &Cmd) {
+    /// Carries out the commands that need the widgets.
+    pub(crate) fn run_all(&mut self, cmds: &[Cmd]) {
+        let mut follows_write = false;
+        for cmd in cmds {
+            match cmd {
+                // A reply or an edit has begun, and a panel that was open beside it must not get its text.
+                Cmd::FocusTop if follows_write && self.is_beside_earlier_panel() => self.chat.focus(),
+                _ => self.run(cmd),
+            }
+            follows_write = matches!(cmd, Cmd::Write { .. });
+        }
+    }
+
+    fn is_beside_earlier_panel(&self) -> bool {
+        self.chat.group.visible() && self.panel.has_had_focus() && !self.dialog.group.visible()
+    }
+
+    fn run(&mut self, cmd: &Cmd) {
         match cmd {
             Cmd::Write { conversation, text } => self.chat.write(*conversation, text),
-            Cmd::FocusFirst => self.focus(),
-            Cmd::FocusSearch | Cmd::OfferSearch => self.sidebar.search.focus(),
-            Cmd::ClearSettings => self.settings.clear(&self.ui),
+            Cmd::FocusTop => self.focus(),
+            Cmd::FocusSearch | Cmd::OfferSearch if self.sidebar.group.visible() && !self.dialog.group.visible() => {
+                self.sidebar.search.focus()
+            }
+            Cmd::FocusSearch | Cmd::OfferSearch => self.focus(),
+            Cmd::ClearPasswords => self.settings.clear_passwords(),
             Cmd::Attention(wanted) => platform::request_attention(&self.window, *wanted),
-            Cmd::ShowChat | Cmd::ShowNew => self.chat.timeline.show_first_new(&self.ui.app()),
+            Cmd::ShowNew => {
+                if let Some(chat) = self.ui.app().chat() {
+                    self.chat.timeline.show_first_new(chat);
+                }
+            }
             Cmd::ShowNewest => self.chat.timeline.show_newest(),
             Cmd::ShowMessage(number) => self.chat.timeline.show_message(*number),
             Cmd::Reveal(number) => self.chat.timeline.reveal(*number),
@@ -265,7 +319,7 @@ impl Shell {
             Cmd::Ask(..)
             | Cmd::Files(_)
             | Cmd::Connect(_)
-            | Cmd::NewSecret(_)
+            | Cmd::Quit
             | Cmd::Copy(_)
             | Cmd::Redirect(..)
             | Cmd::OpenUrl(_)
@@ -278,7 +332,8 @@ impl Shell {
 
     /// Carries out the requests of screen readers, and describes the window to them.
     pub(crate) fn update_accessibility(&mut self) {
-        self.accessibility.iter_mut().for_each(|it| it.turn(&self.ui, &self.window));
+        let modal = Some(&self.dialog.group).filter(|dialog| dialog.visible());
+        self.accessibility.iter_mut().for_each(|it| it.turn(&self.ui, &self.window, modal));
     }
 
     /// Returns the window itself.
@@ -286,21 +341,25 @@ impl Shell {
         &mut self.window
     }
 
+    /// Gives focus to what is on top.
     fn focus(&mut self) {
         let page = self.ui.app().page();
-        let is_open = self.ui.app().chat.is_some();
+        let has_question = self.ui.app().question().is_some();
         match page {
+            _ if self.dialog.group.visible() => self.dialog.focus(),
             Page::Server | Page::Broken => self.server.focus(),
             Page::Login => self.login.focus(&self.ui),
-            Page::Main if self.panel.group.visible() => self.panel.focus(),
-            Page::Main if is_open => self.chat.focus(),
+            Page::Main if has_question => self.chat.focus(),
+            Page::Main if self.panel.group.visible() => self.panel.focus(&self.ui),
+            Page::Main if self.settings.group.visible() => self.settings.focus(),
+            Page::Main if self.chat.group.visible() => self.chat.focus(),
             Page::Main => self.sidebar.search.focus(),
         }
     }
 
     /// Sets the colours of everything that FLTK draws itself, such as tooltips and its file dialog.
     fn paint(&mut self) {
-        let theme = self.ui.app().settings.shown_theme();
+        let theme = self.ui.app().device.shown_theme();
         if self.theme.replace(theme) == Some(theme) {
             return;
         }
@@ -326,16 +385,17 @@ impl Shell {
 
     fn arrange(&mut self, page: Page) {
         let (w, h) = (self.window.w(), self.window.h());
-        let (is_open, tab) = (self.ui.app().chat.is_some(), self.ui.app().tab);
+        let is_open = self.ui.app().conversation().is_some();
+        let tab = self.ui.app().tab();
         let is_narrow = is_narrow(w);
-        let viewed = files::viewed(&self.ui.app()).filter(|_| page == Page::Main);
+        let viewed = self.ui.app().gallery().viewed().filter(|_| page == Page::Main);
         let has_closed = viewed.is_none() && self.viewer.group.visible();
         self.viewer.sync(&self.ui.app(), viewed.as_ref(), (w, h));
         let is_main = page == Page::Main && viewed.is_none();
-        let is_of_chat = self.ui.app().panel.screen().map(Screen::is_of_chat);
-        let has_panel = is_main && is_of_chat.is_some();
+        let is_of_chat = self.ui.app().panel().is_of_chat();
+        let has_panel = is_main && self.ui.app().panel().is_open();
         let settings = is_main && tab == Tab::Settings && !has_panel;
-        self.popover_at = match self.ui.app().panel.screen() {
+        self.popover_at = match self.ui.app().panel().screen() {
             Some(Screen::Emoji(Some(_), _)) if !keys::was_used_last() => {
                 self.popover_at.or(Some((app::event_x() + POPOVER.0 / 2, app::event_y() - 16)))
             }
@@ -343,12 +403,12 @@ impl Shell {
             _ => None,
         };
         let is_popover = has_panel && self.popover_at.is_some();
-        let is_beside = !is_popover && is_of_chat == Some(true) && w >= sizes::WIDE_WITH_PANEL;
+        let is_beside = !is_popover && is_of_chat && w >= sizes::WIDE_WITH_PANEL;
         let is_covered = settings || (has_panel && !is_beside && !is_popover);
         let sidebar = is_main && (!is_narrow || !(is_open || is_covered));
         let chat = is_main && is_open && !is_covered;
         // A narrow window has no blank area, so a notice appears above the sidebar.
-        let notice_height = match &self.ui.app().notice {
+        let notice_height = match self.ui.app().notice() {
             Some(notice) if is_narrow => {
                 paint::height_of_lines(notice, w - 2 * BLANK_MARGIN, paint::PLAIN) + 2 * BLANK_MARGIN
             }
@@ -364,11 +424,7 @@ impl Shell {
         show(&mut self.sidebar.group, sidebar);
         show(&mut self.divider, sidebar && !is_narrow);
         show(&mut self.chat.group, chat);
-        let opens_settings = settings && !self.settings.group.visible();
         show(&mut self.settings.group, settings);
-        if opens_settings && keys::was_used_last() {
-            self.settings.focus();
-        }
         show(&mut self.blank, blank);
         let y = self.banner.sync(&self.ui.app(), w, is_main);
         match page {
@@ -393,6 +449,10 @@ impl Shell {
                 self.blank.resize(x, y, w - x, if is_narrow { notice_height } else { h });
             }
         }
+        // The conversation and the blank area have their own place for a notice.
+        let has_notice = page == Page::Main && !chat && !blank;
+        let left = if sidebar && !is_narrow { sizes::SIDEBAR } else { 0 };
+        self.notice.sync(&self.ui.app(), has_notice, Rect::new(left, 0, w - left, h));
         if has_closed {
             self.ui.images().viewed = None;
             self.focus();
@@ -414,55 +474,68 @@ fn backdrop(ui: &Ui, panel: &Panel) -> Widget {
     let ui = ui.clone();
     backdrop.handle(move |_, event| {
         if event == Event::Push && !app::event_inside_widget(&popover) {
-            ui.post(Msg::Panel(Input::Close));
+            ui.post(panel::Input::Close);
+            ui.flush();
         }
         matches!(event, Event::Push | Event::Enter | Event::Move | Event::MouseWheel)
     });
     backdrop
 }
 
-/// Handles a key that works in the whole window. Returns whether there was one.
-fn key(ui: &Ui, is_narrow: bool, composer: &Composer) -> bool {
-    let is_main = ui.app().page() == Page::Main && ui.app().on_top() != Some(Top::Viewer);
-    let action = keys::in_conversation(&ui.app());
-    if let Some(msg) = action.filter(|_| is_main) {
-        ui.post(msg);
-        ui.flush();
-        return true;
-    }
-    let Some(key) = keys::in_window() else { return false };
-    match key {
-        InWindow::Leave => {
-            let is_chat = match ui.app().on_top() {
-                // Focus moves from the list or the messages to the composer.
-                Some(Top::Chat) => is_main,
-                Some(Top::Confirmation) => ui.app().prompt.as_ref().is_some_and(Confirmation::is_of_chat),
-                _ => false,
-            };
-            if is_chat {
-                composer.refocus();
-            }
-            // The state decides what to leave, because the screen may not show it yet.
-            ui.post(Msg::Escape);
-        }
-        InWindow::Quit => signal::send(Signal::Quit),
-        InWindow::Close => signal::send(Signal::Close),
-        InWindow::Zoom(by) => {
+/// The notice, or else why the user was logged out.
+fn problem(app: &App) -> Option<String> {
+    app.notice().map(str::to_owned).or_else(|| strings::why_logged_out(&app.model))
+}
+
+/// Handles a key that works on every page and in a dialog. Returns whether there was one.
+fn key_on_any_page(ui: &Ui) -> bool {
+    match keys::in_window() {
+        Some(InWindow::Leave) => ui.post(Msg::Escape),
+        Some(InWindow::Quit) => ui.post(Msg::Quit),
+        Some(InWindow::Close) => signal::send(Signal::Close),
+        Some(InWindow::Zoom(by)) => {
             ui.preferences.borrow_mut().step_zoom(by);
             ui.post(Msg::Tick);
         }
-        _ if !is_main => return false,
-        InWindow::Step(by) => ui.post(Msg::Step(by)),
-        InWindow::DoNotDisturb => ui.post(ui.app().settings.notifications.toggle_do_not_disturb()),
-        InWindow::Show(screen) => ui.post(Msg::Panel(Input::Show(screen))),
-        InWindow::Open(Tab::Settings) => ui.post(Msg::Tab(Tab::Settings)),
-        InWindow::Find | InWindow::Open(_) => {
-            if is_narrow {
-                ui.post(Msg::Uncover);
-            }
-            ui.post(if let InWindow::Open(tab) = key { Msg::Tab(tab) } else { Msg::Find });
-        }
+        _ => return false,
     }
     ui.flush();
     true
+}
+
+/// Handles a shortcut of the main page. Returns whether there was one.
+fn key_on_main_page(ui: &Ui, is_narrow: bool) -> bool {
+    let app = ui.app();
+    if app.page() != Page::Main || app.on_top() == Some(Top::Viewer) {
+        return false;
+    }
+    let is_chat_in_use = !app.is_chat_covered() && app.question().is_none();
+    let input = app.chat().filter(|_| is_chat_in_use).and_then(keys::in_conversation);
+    let preferences = app.device.notifications;
+    drop(app);
+    match keys::in_window() {
+        _ if let Some(input) = input => ui.post(input),
+        Some(InWindow::Step(by)) => ui.post(Msg::Step(by)),
+        Some(InWindow::DoNotDisturb) => ui.post(notifications::toggle_do_not_disturb(preferences)),
+        Some(InWindow::Show(screen)) => ui.post(screen),
+        Some(InWindow::Open(Tab::Settings)) => ui.post(Destination::Tab(Tab::Settings)),
+        Some(InWindow::Open(tab)) => go_to_sidebar(ui, Destination::Tab(tab), is_narrow),
+        Some(InWindow::Find) => go_to_sidebar(ui, Destination::Search, is_narrow),
+        Some(InWindow::Leave | InWindow::Quit | InWindow::Close | InWindow::Zoom(_)) | None => return false,
+    }
+    ui.flush();
+    true
+}
+
+/// Goes to a place in the sidebar, which a narrow window has to uncover first.
+fn go_to_sidebar(ui: &Ui, destination: Destination, is_narrow: bool) {
+    if is_narrow {
+        ui.post(Destination::List);
+        ui.flush();
+        // Going on would dismiss the question about unsaved input.
+        if ui.app().question().is_some() {
+            return;
+        }
+    }
+    ui.post(destination);
 }

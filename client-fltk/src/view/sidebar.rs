@@ -1,10 +1,11 @@
 //! Sidebar with the user's name, the search field, the list, and the tabs.
 
 use accesskit::Role;
+use client_core::app::describe::{Avatar, notifications};
+use client_core::app::sidebar::{self, Input};
+use client_core::app::{App, Destination, Msg, Screen, Tab, login, strings};
 use client_core::icon::Icon;
 use client_core::model::LinkState;
-use client_core::old_app::panel::{self, AdminScreen, Input, Screen};
-use client_core::old_app::{App, Avatar, Msg, Tab, conversations, notifications, rooms, strings};
 use fltk::enums::{Event, FrameType};
 use fltk::group::Group;
 use fltk::prelude::*;
@@ -20,7 +21,6 @@ use super::{Ui, canvas, show};
 use crate::look::paint::{self, BOLD, Rect, SMALL};
 use crate::look::sizes;
 use crate::platform;
-use crate::signal::{self, Signal};
 
 const END_DO_NOT_DISTURB: &str = "Turn off do not disturb";
 
@@ -52,15 +52,20 @@ impl Sidebar {
             let nickname = &app.model.account.as_ref()?.nickname;
             Some(format!("{nickname}, {}", strings::status(&app.model)))
         });
-        let log_in = Button::new(ui, Style::Primary, "Log in", || Msg::LogIn);
-        let panel = |screen: Screen| move || Msg::Panel(Input::Show(screen.clone()));
+        let log_in = Button::new(ui, Style::Primary, "Log in", || login::Input::Open);
+        let panel = |screen: Screen| move || screen.clone();
         let actions = [
             Button::with_state(ui, Style::Icon(Icon::Muted), END_DO_NOT_DISTURB, |app| {
-                app.settings.notifications.toggle_do_not_disturb()
+                Some(notifications::toggle_do_not_disturb(app.device.notifications))
             }),
-            Button::new(ui, Style::Icon(Icon::At), strings::MENTIONS, panel(Screen::Messages(panel::List::Mentions))),
+            Button::new(
+                ui,
+                Style::Icon(Icon::At),
+                strings::MENTIONS,
+                panel(Screen::Messages(client_core::app::List::Mentions)),
+            ),
             Button::with_menu(ui, Icon::Plus, "New conversation", |app| {
-                vec![Item::all(conversations::start_actions(app))]
+                vec![Item::all(sidebar::start_actions(app.cx()))]
             }),
             Button::with_menu(ui, Icon::More, "Menu", main_menu),
         ];
@@ -68,22 +73,21 @@ impl Sidebar {
         let list = List::new(ui);
         {
             let ui = ui.clone();
-            search.on_change(move |text, _| ui.post(Msg::Search(text)));
+            search.on_change(move |text, _| ui.post(Input::Search(text)));
         }
         {
             let (ui, list) = (ui.clone(), list.clone());
             search.on_event(move |_, event| {
                 match keys::in_search().filter(|_| event == Event::KeyDown) {
-                    Some(InSearch::First) => ui.post(Msg::SubmitSearch),
+                    Some(InSearch::First) => ui.post(Input::Submit),
                     Some(InSearch::List) => list.clone().focus(),
                     None => return false,
                 }
-                ui.flush();
                 true
             });
         }
         let first_steps = [
-            Button::new(ui, Style::Primary, "Find people", || Msg::Tab(Tab::People)),
+            Button::new(ui, Style::Primary, "Find people", || Destination::Tab(Tab::People)),
             Button::new(ui, Style::Plain, "Browse rooms", panel(Screen::Directory)),
             Button::new(ui, Style::Plain, "Create a room", panel(Screen::Create)),
         ];
@@ -92,18 +96,18 @@ impl Sidebar {
             paint::horizontal(foot.x(), foot.y(), foot.w(), ui.palette().line);
         });
         let tabs = [
-            Button::new(ui, Style::Tab(Icon::Chat), "Chats", || Msg::Tab(Tab::Chats)),
-            Button::new(ui, Style::Tab(Icon::People), "People", || Msg::Tab(Tab::People)),
+            Button::new(ui, Style::Tab(Icon::Chat), "Chats", || Destination::Tab(Tab::Chats)),
+            Button::new(ui, Style::Tab(Icon::People), "People", || Destination::Tab(Tab::People)),
             Button::new(ui, Style::Tab(Icon::Hash), strings::ROOMS, panel(Screen::Directory)),
-            Button::new(ui, Style::Tab(Icon::Shield), strings::ADMIN, panel(AdminScreen::Home.into())),
-            Button::new(ui, Style::Tab(Icon::Settings), "Settings", || Msg::Tab(Tab::Settings)),
+            Button::new(ui, Style::Tab(Icon::Shield), strings::ADMIN, panel(Screen::Admin)),
+            Button::new(ui, Style::Tab(Icon::Settings), "Settings", || Destination::Tab(Tab::Settings)),
         ];
         super::end_group(&group);
         Self { group, head, log_in, actions, search, list, first_steps, foot, tabs }
     }
 
     pub(super) fn place(&mut self, x: i32, y: i32, w: i32, h: i32, app: &App) {
-        let is_new_user = app.is_new_user();
+        let is_new_user = app.sidebar().is_new_user();
         self.group.widget_resize(x, y, w, h);
         self.head.resize(x, y, w, 64);
         self.log_in.resize(x + w - sizes::PAD - LOG_IN, y + 14, LOG_IN, 36);
@@ -114,7 +118,7 @@ impl Sidebar {
         self.search.place(x + 12, y + 64, w - 24, 38);
         let list = y + 112;
         self.list.place(x, list, w, if is_new_user { EMPTY } else { h - 112 - sizes::TABS });
-        let offered = [true, true, rooms::may_create(app)];
+        let offered = [true, true, app.cx().may_create_rooms()];
         for ((at, button), is_offered) in (0..).zip(&mut self.first_steps).zip(offered) {
             button.resize(x + 60, list + EMPTY + at * 44, w - 120, 36);
             show(&mut **button, is_new_user && is_offered);
@@ -132,19 +136,19 @@ impl Sidebar {
     pub(super) fn sync(&mut self, ui: &Ui) {
         let app = ui.app();
         self.group.set_color(ui.palette().panel.into());
-        self.search.set_value(&app.search.text);
-        self.search.hint(&if app.tab == Tab::People {
+        self.search.set_value(app.sidebar().search_text());
+        self.search.hint(&if app.tab() == Tab::People {
             "Search people".to_owned()
         } else {
             format!("Search  ·  {}+K", platform::COMMAND_KEY)
         });
         self.tabs.iter_mut().for_each(|tab| tab.set_chosen(false));
         let [chats, people, rooms, admin, settings] = &mut self.tabs;
-        chats.set_badge(notifications::unread_badge(&app));
-        admin.set_badge(app.report_count.badge());
-        let active = match app.tab {
-            _ if app.panel.is_administration() => admin,
-            _ if app.panel.screen() == Some(&Screen::Directory) => rooms,
+        chats.set_badge(app.unread_badge());
+        admin.set_badge(app.cx().cache.report_badge());
+        let active = match app.tab() {
+            _ if app.panel().is_administration() => admin,
+            _ if app.panel().screen() == Some(&Screen::Directory) => rooms,
             Tab::Chats => chats,
             Tab::People => people,
             Tab::Settings => settings,
@@ -156,17 +160,17 @@ impl Sidebar {
 }
 
 fn action_count(app: &App) -> i32 {
-    if app.is_logged_out() { 0 } else { 3 + i32::from(app.settings.notifications.do_not_disturb) }
+    if app.is_logged_out() { 0 } else { 3 + i32::from(app.device.notifications.do_not_disturb) }
 }
 
 fn main_menu(app: &App) -> Vec<Vec<Item>> {
-    let chosen = &app.settings.notifications;
+    let chosen = app.device.notifications;
     let quiet = (
         if chosen.do_not_disturb { END_DO_NOT_DISTURB } else { strings::DO_NOT_DISTURB },
-        chosen.toggle_do_not_disturb(),
+        notifications::toggle_do_not_disturb(chosen),
     );
-    let quit = Item { shortcut: Some('q'), ..Item::new("Quit", |_| signal::send(Signal::Quit)) };
-    vec![Item::all(conversations::main_actions(app).into_iter().chain([quiet])), vec![quit]]
+    let quit = Item { shortcut: Some('q'), ..Item::new("Quit", |ui| ui.post(Msg::Quit)) };
+    vec![Item::all(sidebar::main_actions(app.cx()).into_iter().chain([quiet])), vec![quit]]
 }
 
 fn draw_head(head: &Widget, ui: &Ui) {

@@ -15,10 +15,10 @@ use std::cmp::Ordering;
 use std::ops::Range;
 use std::rc::Rc;
 
+use client_core::app::chat::{Input, OpenChat, RowContent, RowId};
+use client_core::app::{Msg, Position, strings};
 use client_core::mentions;
 use client_core::model::LinkState;
-use client_core::old_app::chat::{Position, RowContent, RowId};
-use client_core::old_app::{App, Msg, files, messages, strings};
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
@@ -111,15 +111,17 @@ impl TextSelection {
     }
 
     /// The selected text, as it is shown. Of several messages, each gets its sender and its time.
-    fn text(&self, app: &App) -> Option<String> {
-        let (chat, first, last) = (app.chat.as_ref()?, self.from.min(self.to).row_id, self.from.max(self.to).row_id);
-        let rows = std::iter::successors(Some(first), |&id| chat.below(&app.model, id).filter(|_| id != last));
+    fn text(&self, chat: OpenChat<'_>) -> Option<String> {
+        let first = self.from.min(self.to).row_id;
+        let last = self.from.max(self.to).row_id;
+        let rows = std::iter::successors(Some(first), |&id| chat.chat.below(chat.cx.model, id).filter(|_| id != last));
         let parts = Vec::from_iter(rows.filter_map(|id| {
-            let (found, range) = (app.shown(id)?, self.range(id));
+            let found = chat.shown(id)?;
+            let range = self.range(id);
             let body = found.body()?;
-            let text = mentions::formatted(&app.model, body.text, &messages::mentions(app, id)).text;
+            let text = mentions::formatted(chat.cx.model, body.text, &chat.mentions(id)).text;
             let part = &text[text.floor_char_boundary(range.start)..text.floor_char_boundary(range.end)];
-            let sender = app.model.name(body.by.unwrap_or(app.model.me()));
+            let sender = chat.cx.model.name(body.by.unwrap_or(chat.cx.model.me()));
             (!part.is_empty()).then(|| (format!("[{}] {sender}: ", strings::clock(body.time_ms)), part.to_owned()))
         }));
         match &parts[..] {
@@ -152,13 +154,13 @@ impl Timeline {
     }
 
     /// Shows the conversation from its first new message on, or from the newest.
-    pub(super) fn show_first_new(&mut self, app: &App) {
+    pub(super) fn show_first_new(&mut self, chat: OpenChat<'_>) {
         let mut state = self.state.borrow_mut();
         state.cursor = None;
-        let is_missing = |number| app.chat.as_ref().is_some_and(|chat| chat.needed_for(&app.model, number).is_some());
-        state.anchor = match app.chat.as_ref().and_then(|chat| chat.new_from) {
+        let is_missing = |number| chat.chat.needed_for(chat.cx.model, number).is_some();
+        state.anchor = match chat.chat.new_from {
             // There may be more unread messages than this device holds.
-            Some(number) if is_missing(number) && app.model.link.state == LinkState::Online => {
+            Some(number) if is_missing(number) && chat.cx.model.link.state == LinkState::Online => {
                 Anchor::Number(number, 0)
             }
             Some(number) if is_missing(number) => Anchor::Newest,
@@ -197,9 +199,9 @@ impl Timeline {
     }
 
     /// Moves the keyboard to the lowest message in view.
-    pub(super) fn focus_message(&mut self, app: &App) {
+    pub(super) fn focus_message(&mut self, chat: OpenChat<'_>) {
         self.focus();
-        self.state.borrow_mut().step(app, false, self.widget.h());
+        self.state.borrow_mut().step(chat, false, self.widget.h());
     }
 
     /// Scrolls by a number of windows.
@@ -210,10 +212,9 @@ impl Timeline {
     }
 
     /// Lays out the rows in view. Returns requests for what is missing, and a report of what was seen.
-    pub(super) fn sync(&mut self, ui: &Ui) -> Vec<Msg> {
-        let app = ui.app();
+    pub(super) fn sync(&mut self, ui: &Ui, chat: OpenChat<'_>) -> Vec<Msg> {
         let mut state = self.state.borrow_mut();
-        let id = app.chat.as_ref().map_or(0, |chat| chat.id);
+        let id = chat.id();
         if state.chat != id {
             state.chat = id;
             state.cursor = None;
@@ -224,19 +225,22 @@ impl Timeline {
         }
         state
             .text_selection
-            .take_if(|selection| [selection.from, selection.to].iter().any(|end| app.shown(end.row_id).is_none()));
+            .take_if(|selection| [selection.from, selection.to].iter().any(|end| chat.shown(end.row_id).is_none()));
+        // The backlog is gone once all of it is shown.
+        state.cursor.take_if(|row_id| *row_id == RowId::Backlog && chat.shown(*row_id).is_none());
         let frames = state.frames.clone();
-        frames.measure("layout", || state.lay_out(&app, self.widget.w(), self.widget.h()));
+        frames.measure("layout", || state.lay_out(chat, self.widget.w(), self.widget.h()));
         self.widget.redraw();
-        let mut wants = state.wants(&app, self.widget.h());
+        let mut wants = state.wants(chat, self.widget.h());
         // Those of the rows at the bottom come first, because the user starts there.
-        let mut near = state
+        let near = state
             .rows
             .iter()
             .rev()
             .filter(|row| row.top + row.h > -GAP && row.top < self.widget.h() + GAP)
             .map(|row| row.id);
-        wants.extend(files::missing_previews(&app, &mut near, &|id| ui.images().preview(id).is_some()));
+        let missing = ui.app().gallery().missing_previews(near, |id| ui.images().preview(id).is_some());
+        wants.extend(missing.into_iter().map(Msg::Files));
         wants
     }
 
@@ -246,51 +250,47 @@ impl Timeline {
     }
 
     /// Whether the first new message is above everything visible.
-    pub(super) fn new_is_above(&self, app: &App) -> bool {
+    pub(super) fn new_is_above(&self, chat: OpenChat<'_>) -> bool {
         let state = self.state.borrow();
-        let Some(new) = app.chat.as_ref().and_then(|chat| chat.new_from) else { return false };
+        let Some(new) = chat.chat.new_from else { return false };
         let first = state.rows.iter().find(|row| row.top >= 0).and_then(|row| row.number());
         first.is_some_and(|first| new < first)
     }
 }
 
 impl TimelineState {
-    fn lay_out(&mut self, app: &App, w: i32, h: i32) {
-        let Some(chat) = &app.chat else {
-            self.rows.clear();
-            return;
-        };
+    fn lay_out(&mut self, chat: OpenChat<'_>, w: i32, h: i32) {
         if w <= 0 || h <= 0 {
             return;
         }
         self.cache.for_width(w);
-        self.awaits_gaps = !chat.history_unavailable;
+        self.awaits_gaps = !chat.chat.history_unavailable;
         if let Anchor::Number(number, top) = self.anchor {
-            if chat.needed_for(&app.model, number).is_some()
-                && let Some(gap) = chat.at(&app.model, number)
+            if chat.chat.needed_for(chat.cx.model, number).is_some()
+                && let Some(gap) = chat.chat.at(chat.cx.model, number)
             {
                 // The message is far from everything in memory. A gap is shown until it has come.
-                self.rows = vec![self.cache.row(app, gap, None, h / 2 - GAP)];
+                self.rows = vec![self.cache.row(chat, gap, None, h / 2 - GAP)];
                 self.fits = false;
                 return;
             }
-            self.anchor = chat.at(&app.model, number).map_or(Anchor::Newest, |row_id| Anchor::At(row_id, top));
+            self.anchor = chat.chat.at(chat.cx.model, number).map_or(Anchor::Newest, |row_id| Anchor::At(row_id, top));
         }
         // The row may not exist any more, because a gap was filled, or a message was stored or deleted.
         if let Anchor::At(row_id, top) = self.anchor
-            && app.shown(row_id).is_none_or(|found| matches!(found, RowContent::Gap))
+            && chat.shown(row_id).is_none_or(|found| matches!(found, RowContent::Gap))
         {
             let near = match row_id {
-                RowId::Message(number) => chat.at(&app.model, number),
+                RowId::Message(number) => chat.chat.at(chat.cx.model, number),
                 // The view stays at the lower end of the gap.
-                RowId::Gap { before, after } => chat.at(&app.model, before.saturating_sub(1).max(after)),
-                RowId::Outgoing(_) => None,
+                RowId::Gap { before, after } => chat.chat.at(chat.cx.model, before.saturating_sub(1).max(after)),
+                RowId::Backlog | RowId::Outgoing(_) => None,
             };
             self.anchor = near.map_or(Anchor::Newest, |row_id| Anchor::At(row_id, top));
         }
         let (start, top) = match self.anchor {
             Anchor::At(row_id, top) => (Some(row_id), top),
-            _ => (chat.last(&app.model), 0),
+            _ => (chat.chat.last(chat.cx.model), 0),
         };
         let Some(start) = start else {
             self.rows.clear();
@@ -298,28 +298,29 @@ impl TimelineState {
             self.fits = true;
             return;
         };
-        let mut rows = self.spread(app, start, top, h);
+        let mut rows = self.spread(chat, start, top, h);
         let bottom = h - FOOT;
         let ends = |rows: &[Row]| (rows.first().map_or(0, |row| row.top), rows.last().map_or(0, |row| row.top + row.h));
         // A gap that is about to be filled is not the end. Otherwise reading up to it would skip to the newest message.
         let awaits_gaps = self.anchor != Anchor::Newest && self.awaits_gaps;
-        let is_end = |id| chat.below(&app.model, id).is_none() && !(awaits_gaps && matches!(id, RowId::Gap { .. }));
+        let is_end =
+            |id| chat.chat.below(chat.cx.model, id).is_none() && !(awaits_gaps && matches!(id, RowId::Gap { .. }));
         let is_last = |rows: &[Row]| rows.last().is_some_and(|row| is_end(row.id));
-        let is_first = |rows: &[Row]| rows.first().is_some_and(|row| chat.above(&app.model, row.id).is_none());
+        let is_first = |rows: &[Row]| rows.first().is_some_and(|row| chat.chat.above(chat.cx.model, row.id).is_none());
         // The newest message must not be above the bottom of the window.
         let (_, end) = ends(&rows);
         if matches!(self.anchor, Anchor::Newest) || (is_last(&rows) && end < bottom) {
             let shift = bottom - end;
             rows.iter_mut().for_each(|row| row.top += shift);
             let last = rows.last().map_or((start, top), |row| (row.id, row.top));
-            rows = self.spread(app, last.0, last.1, h);
+            rows = self.spread(chat, last.0, last.1, h);
         }
         // The first message must not be below the top of the window, unless all of them fit.
         let (begin, end) = ends(&rows);
         if is_first(&rows) && begin > 0 && end > bottom {
             let shift = begin.min(end - bottom);
             let first = rows.first().map_or((start, top), |row| (row.id, row.top - shift));
-            rows = self.spread(app, first.0, first.1, h);
+            rows = self.spread(chat, first.0, first.1, h);
         }
         let (begin, end) = ends(&rows);
         self.fits = is_first(&rows) && is_last(&rows) && end - begin <= bottom;
@@ -328,7 +329,7 @@ impl TimelineState {
             Some(row) => Anchor::At(row.id, row.top),
             None => Anchor::Newest,
         };
-        chat.position.set(if let Anchor::At(RowId::Message(number), top) = self.anchor {
+        chat.chat.position.set(if let Anchor::At(RowId::Message(number), top) = self.anchor {
             Some((number, top))
         } else {
             None
@@ -339,14 +340,13 @@ impl TimelineState {
 
     /// Lays out the rows around `start`, half a window farther than what is visible. So missing messages are fetched
     /// before they come into view, and a jump does not wait for many that nobody looks at.
-    fn spread(&mut self, app: &App, start: RowId, top: i32, h: i32) -> Vec<Row> {
-        let Some(chat) = &app.chat else { return Vec::new() };
+    fn spread(&mut self, chat: OpenChat<'_>, start: RowId, top: i32, h: i32) -> Vec<Row> {
         let mut above = Vec::new();
         let (mut row_id, mut y) = (start, top);
         while y > -h / 2
-            && let Some(next) = chat.above(&app.model, row_id)
+            && let Some(next) = chat.chat.above(chat.cx.model, row_id)
         {
-            let row = self.cache.row(app, next, chat.above(&app.model, next), 0);
+            let row = self.cache.row(chat, next, chat.chat.above(chat.cx.model, next), 0);
             y -= row.h;
             above.push(Row { top: y, ..row });
             row_id = next;
@@ -355,15 +355,15 @@ impl TimelineState {
             }
         }
         above.reverse();
-        let first = self.cache.row(app, start, chat.above(&app.model, start), top);
+        let first = self.cache.row(chat, start, chat.chat.above(chat.cx.model, start), top);
         let (mut row_id, mut y, mut gap) = (start, top + first.h, first.is_gap() && top > 0);
         let mut rows = above;
         rows.push(first);
         while y < h + h / 2
             && !gap
-            && let Some(next) = chat.below(&app.model, row_id)
+            && let Some(next) = chat.chat.below(chat.cx.model, row_id)
         {
-            let row = self.cache.row(app, next, Some(row_id), y);
+            let row = self.cache.row(chat, next, Some(row_id), y);
             y += row.h;
             gap = row.is_gap();
             rows.push(row);
@@ -373,24 +373,23 @@ impl TimelineState {
     }
 
     /// Returns requests for messages that are missing in or near the viewport, and a report of what was seen.
-    fn wants(&self, app: &App, h: i32) -> Vec<Msg> {
-        let Some(chat) = &app.chat else { return Vec::new() };
+    fn wants(&self, chat: OpenChat<'_>, h: i32) -> Vec<Msg> {
         let mut wants = Vec::new();
         if let Anchor::Number(number, _) = self.anchor {
-            let before = chat.needed_for(&app.model, number).filter(|_| chat.can_fetch());
-            return before.map(|before| Msg::Need { before }).into_iter().collect();
+            let before = chat.chat.needed_for(chat.cx.model, number).filter(|_| chat.chat.can_fetch());
+            return before.map(|before| Input::Need { before }.into()).into_iter().collect();
         }
         let gap = self.rows.iter().find_map(|row| match row.id {
             RowId::Gap { after, before } => Some((after, before)),
             _ => None,
         });
         if let Some((after, before)) = gap
-            && chat.can_fetch()
+            && chat.chat.can_fetch()
         {
             // The fetched messages are next to those that the user looks at.
             let is_below = matches!(self.anchor, Anchor::At(RowId::Message(number), _) if number <= after);
-            let before = if is_below { before.min(chat.page_end(&app.model, after + 1)) } else { before };
-            wants.push(Msg::Need { before });
+            let before = if is_below { before.min(chat.chat.page_end(chat.cx.model, after + 1)) } else { before };
+            wants.push(Input::Need { before }.into());
         }
         let numbers = || self.rows.iter().filter_map(Row::number);
         if let (Some(first), Some(last)) = (numbers().min(), numbers().max()) {
@@ -399,11 +398,11 @@ impl TimelineState {
         // A message is seen when its end is visible, or when it fills the window from the top on.
         let seen = self.rows.iter().filter(|row| row.top + row.h <= h || row.top <= 0 && row.top + row.h > 0);
         if let Some(upto) = seen.filter_map(Row::number).max()
-            && app.has_focus
-            && let Some(found) = app.model.conversations.get(&chat.id)
-            && chat.readable(found).min(upto) > found.read(app.model.me())
+            && chat.cx.device.has_focus
+            && let Some(found) = chat.cx.model.conversations.get(&chat.id())
+            && chat.chat.readable(found).min(upto) > found.read(chat.cx.model.me())
         {
-            wants.push(Msg::Seen(upto));
+            wants.push(Input::Seen(upto).into());
         }
         wants
     }
@@ -420,9 +419,8 @@ impl TimelineState {
     }
 
     /// Top and height of the scroll bar's thumb; `None` if everything is visible.
-    fn thumb(&self, app: &App, h: i32) -> Option<(i32, i32)> {
-        let chat = app.chat.as_ref()?;
-        let found = app.model.conversations.get(&chat.id)?;
+    fn thumb(&self, chat: OpenChat<'_>, h: i32) -> Option<(i32, i32)> {
+        let found = chat.cx.model.conversations.get(&chat.id())?;
         if self.fits {
             return None;
         }
@@ -447,9 +445,9 @@ impl TimelineState {
     }
 
     /// Scrolls after the top of the scroll bar's thumb was dragged to `y`.
-    fn drag_to(&mut self, app: &App, y: i32, h: i32) {
-        let (Some((_, thumb)), Some(chat)) = (self.thumb(app, h), &app.chat) else { return };
-        let Some(found) = app.model.conversations.get(&chat.id) else { return };
+    fn drag_to(&mut self, chat: OpenChat<'_>, y: i32, h: i32) {
+        let Some((_, thumb)) = self.thumb(chat, h) else { return };
+        let Some(found) = chat.cx.model.conversations.get(&chat.id()) else { return };
         let share = f64::from(y.clamp(0, h - thumb)) / f64::from((h - thumb).max(1));
         if share >= 1.0 {
             self.anchor = Anchor::Newest;
@@ -472,12 +470,11 @@ impl TimelineState {
     }
 
     /// Moves focus to the row above or below, and scrolls it into view.
-    fn step(&mut self, app: &App, down: bool, h: i32) {
-        let Some(chat) = &app.chat else { return };
+    fn step(&mut self, chat: OpenChat<'_>, down: bool, h: i32) {
         let in_sight = |row: &&Row| row.top + row.h > 0 && row.top < h && !row.is_gap();
         let next = match self.cursor {
-            Some(row_id) if down => chat.below(&app.model, row_id),
-            Some(row_id) => chat.above(&app.model, row_id),
+            Some(row_id) if down => chat.chat.below(chat.cx.model, row_id),
+            Some(row_id) => chat.chat.above(chat.cx.model, row_id),
             None => self.rows.iter().rev().find(in_sight).map(|row| row.id),
         };
         let Some(next) = next.filter(|next| !(self.awaits_gaps && matches!(next, RowId::Gap { .. }))) else { return };

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId};
-use client_core::old_app::{App, Msg, Theme};
+use client_core::app::{App, Msg, Theme};
 use fltk::enums::Event;
 use fltk::prelude::*;
 use fltk::widget::Widget;
@@ -65,7 +65,7 @@ impl Item {
     }
 
     /// Items that post a message each.
-    pub(super) fn all(items: impl IntoIterator<Item = (impl Into<String>, Msg)>) -> Vec<Self> {
+    pub(super) fn all(items: impl IntoIterator<Item = (impl Into<String>, impl Into<Msg> + 'static)>) -> Vec<Self> {
         items.into_iter().map(|(label, msg)| Self::new(label, |ui| ui.post(msg))).collect()
     }
 }
@@ -122,8 +122,8 @@ impl Ui {
     }
 
     /// Reports what the user has done.
-    pub(super) fn post(&self, msg: Msg) {
-        self.posted.borrow_mut().push_back(msg);
+    pub(crate) fn post(&self, msg: impl Into<Msg>) {
+        self.posted.borrow_mut().push_back(msg.into());
     }
 
     /// Handles what was posted, and updates the window. Nothing may be borrowed.
@@ -148,7 +148,7 @@ impl Ui {
     }
 
     pub(super) fn palette(&self) -> &'static Palette {
-        match self.app().settings.shown_theme() {
+        match self.app().device.shown_theme() {
             Theme::Dark | Theme::System => &DARK,
             Theme::Light => &LIGHT,
             Theme::Contrast => &CONTRAST,

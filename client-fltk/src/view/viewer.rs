@@ -4,9 +4,9 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use accesskit::Role;
+use client_core::app::files::Card;
+use client_core::app::{App, Msg, strings};
 use client_core::icon::Icon;
-use client_core::old_app::files::{self, Card};
-use client_core::old_app::{App, Msg, strings};
 use fltk::app;
 use fltk::enums::{Event, FrameType, Key};
 use fltk::group::Group;
@@ -76,12 +76,10 @@ impl Viewer {
             posted.post(Msg::Tick);
             true
         });
-        let describe = |app: &App| files::viewed(app).map(|card| format!("{}, {}", card.name, card.detail));
+        let describe = |app: &App| app.gallery().viewed().map(|card| format!("{}, {}", card.name, card.detail));
         AccessibleText::add(ui, &picture, Role::Image, false, describe);
         let steps = [("Previous", Icon::Back, false), ("Next", Icon::Forward, true)].map(|(label, icon, is_next)| {
-            Button::with_state(ui, Style::Round(icon), label, move |app| {
-                files::neighbour(app, is_next).unwrap_or(Msg::Tick)
-            })
+            Button::with_state(ui, Style::Round(icon), label, move |app| app.gallery().neighbour(is_next))
         });
         let clipboard = RefCell::new(None);
         let mut copy = Button::with_action(ui, Style::Plain, strings::COPY_TEXT, move |button, ui| {
@@ -91,7 +89,7 @@ impl Viewer {
                 button.set_text(strings::CODE_COPIED);
             }
         });
-        let save = Button::with_state(ui, Style::Plain, "", |app| files::viewed(app).map_or(Msg::Tick, Card::press));
+        let save = Button::with_state(ui, Style::Plain, "", |app| app.gallery().viewed().map(Card::press));
         let buttons = [Button::new(ui, Style::Plain, strings::CLOSE_PICTURE, || Msg::Back), save, copy.clone()];
         super::end_group(&group);
         let (ui, zoomed) = (ui.clone(), Rc::clone(&zoom));
@@ -102,7 +100,7 @@ impl Viewer {
             }
             match (app::event_key(), &*app::event_text()) {
                 (key @ (Key::Left | Key::Right), _) => {
-                    files::neighbour(&ui.app(), key == Key::Right).into_iter().for_each(|msg| ui.post(msg))
+                    ui.app().gallery().neighbour(key == Key::Right).into_iter().for_each(|msg| ui.post(msg))
                 }
                 (_, sign @ ("+" | "-")) => zoomed.set(zoomed.get().by(if sign == "+" { 1 } else { -1 }, (0, 0))),
                 _ if keys::in_field() == Some(InField::Copy) => copy.do_callback(),
@@ -127,7 +125,7 @@ impl Viewer {
         }
         for (button, (x, is_next)) in self.steps.iter_mut().zip([(sizes::PAD, false), (w - sizes::PAD - 40, true)]) {
             button.resize(x, h / 2, 40, 40);
-            show(&mut **button, files::neighbour(app, is_next).is_some());
+            show(&mut **button, app.gallery().neighbour(is_next).is_some());
         }
         let [close, save, copy] = &mut self.buttons;
         save.set_text(card.button.unwrap_or_default());
@@ -143,7 +141,7 @@ impl Viewer {
 
 /// Puts the picture on the clipboard, once it has arrived.
 fn copy_picture(ui: &Ui) -> Option<arboard::Clipboard> {
-    let shown = files::viewed(&ui.app())?.picture?.content;
+    let shown = ui.app().gallery().viewed()?.picture?.content;
     let (_, image) = ui.images().viewed.clone().filter(|(id, _)| *id == shown)?;
     let bytes = image.to_rgb_data().chunks_exact(3).flat_map(|rgb| [rgb[0], rgb[1], rgb[2], u8::MAX]).collect();
     let mut clipboard = arboard::Clipboard::new().ok()?;
@@ -156,7 +154,9 @@ fn copy_picture(ui: &Ui) -> Option<arboard::Clipboard> {
 fn draw(widget: &Widget, ui: &Ui, zoom: &Cell<Zoom>) {
     let (rect, palette) = (Rect::of(widget), ui.palette());
     paint::fill(rect, palette.surface);
-    let Some((picture, card)) = files::viewed(&ui.app()).and_then(|card| Some((card.picture?, card))) else { return };
+    let Some((picture, card)) = ui.app().gallery().viewed().and_then(|card| Some((card.picture?, card))) else {
+        return;
+    };
     let line = Rect::new(20, 10, rect.w - 3 * BUTTON - 60, 20);
     paint::file_name(&card.name, line, BOLD, palette.text);
     paint::line(&card.detail, Rect { y: 30, ..line }, SMALL, palette.text_dim);

@@ -12,7 +12,7 @@ use std::{env, io, thread};
 
 use accesskit::{ActionHandler, ActivationHandler, TreeUpdate};
 use accesskit_windows::{HWND, SubclassingAdapter};
-use client_core::old_app::Theme;
+use client_core::app::Theme;
 use fltk::enums::Shortcut;
 use fltk::prelude::*;
 use fltk::window::Window;

@@ -1,8 +1,8 @@
 //! Height and look of each kind of row in the panel.
 
+use client_core::app::panel::{Row, RowKind};
 use client_core::icon::Icon;
 use client_core::layout::lay_out;
-use client_core::old_app::panel::{Row, RowKind};
 
 use crate::look::paint::{self, BOLD, Face, PLAIN, Rect, SMALL, SMALL_BOLD};
 use crate::look::{Palette, avatars, sizes};
@@ -31,7 +31,7 @@ fn qr_scale(modules: usize, width: i32) -> i32 {
 
 /// Widths of an item's texts and of its tag, in a row of this width.
 fn item_layout(row: &Row, tag: &str, width: i32) -> (i32, i32) {
-    let inner = width - 2 * MARGIN - if row.msg.is_some() { ARROW } else { 0 };
+    let inner = width - 2 * MARGIN - if row.press.is_some() { ARROW } else { 0 };
     let tag = if tag.is_empty() { 0 } else { (SMALL_BOLD.width(tag).ceil() as i32 + 2).min(inner / 3) };
     (inner - tag - 12, tag)
 }
@@ -147,7 +147,7 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
         }
         &RowKind::Button { is_danger } => {
             let fill = match () {
-                () if row.msg.is_none() => palette.avatar_gone,
+                () if row.press.is_none() => palette.avatar_gone,
                 () if is_danger => palette.danger_fill,
                 () if is_hovered => palette.accent_hover,
                 () => palette.accent_fill,
@@ -181,7 +181,7 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
             let right = inner.x + width + 12 + tag_width;
             let tag_width = tag_width.min(face.width(tag).ceil() as i32 + 1);
             paint::line(tag, Rect { x: right - tag_width, w: tag_width, ..place }, face, rgb);
-            if row.msg.is_some() {
+            if row.press.is_some() {
                 paint::icon(
                     Icon::Forward,
                     Rect { x: inner.x + inner.w - 14, w: ARROW, ..place },

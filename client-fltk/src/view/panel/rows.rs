@@ -4,8 +4,8 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use accesskit::{Action, Live, Node, NodeId, Role};
-use client_core::old_app::panel::{Row, RowKind};
-use client_core::old_app::{App, Msg};
+use client_core::app::panel::{Row, RowKind};
+use client_core::app::{App, Msg};
 use fltk::app;
 use fltk::draw;
 use fltk::enums::{Cursor, Event, Key};
@@ -65,7 +65,8 @@ impl Rows {
                 if event == Event::Push {
                     let _ = widget.take_focus();
                 }
-                state.borrow_mut().handle(widget, event, &ui)
+                let is_handled = state.borrow_mut().handle(widget, event, &ui);
+                ui.flush_after(event, is_handled)
             });
         }
         ui.add_accessible(&widget, rows.clone());
@@ -154,7 +155,7 @@ impl State {
 
     /// Whether a row takes the cursor.
     fn can_choose(&self, at: usize) -> bool {
-        self.rows.get(at).is_some_and(|row| row.msg.is_some() || matches!(row.kind, RowKind::Item { .. }))
+        self.rows.get(at).is_some_and(|row| row.press.is_some() || matches!(row.kind, RowKind::Item { .. }))
     }
 
     /// Next row that can be chosen, below or above `from`, or from the end for `None`.
@@ -177,10 +178,10 @@ impl State {
         self.offset = self.offset.min(top).max(self.places[at].y + self.places[at].h - h);
     }
 
-    /// Posts the message of a row. The next sync brings a new one.
+    /// Posts the input of a row as the user has seen it. The next sync brings a new one.
     fn choose(&mut self, at: usize, ui: &Ui) {
-        if let Some(msg) = self.rows.get_mut(at).and_then(|row| row.msg.take()) {
-            ui.post(msg);
+        if let Some(input) = self.rows.get_mut(at).and_then(|row| row.press.take()) {
+            ui.post(input);
         }
     }
 
@@ -223,7 +224,7 @@ impl State {
                 }
             }
             Event::Enter | Event::Move | Event::Leave => {
-                let hover = self.at(x, y).filter(|&at| event != Event::Leave && self.rows[at].msg.is_some());
+                let hover = self.at(x, y).filter(|&at| event != Event::Leave && self.rows[at].press.is_some());
                 draw::set_cursor(if hover.is_some() { Cursor::Hand } else { Cursor::Default });
                 if std::mem::replace(&mut self.hover, hover) == hover {
                     return true;
@@ -285,7 +286,7 @@ impl Accessible for Rows {
         let (state, own) = (self.state.borrow(), nodes.len());
         nodes.push((ids.whole(), node_of(&self.widget, Role::Group, "")));
         for (at, row, rect) in state.shown(Rect::of(&self.widget)) {
-            let item = if row.msg.is_some() { Role::Button } else { Role::ListItem };
+            let item = if row.press.is_some() { Role::Button } else { Role::ListItem };
             let (role, label) = match &row.kind {
                 RowKind::Heading => (Role::Heading, row.label.clone()),
                 RowKind::Text { .. } | RowKind::Warning => (Role::Paragraph, row.label.clone()),
@@ -315,7 +316,7 @@ impl Accessible for Rows {
             if matches!(row.kind, RowKind::Text { is_dim: false } | RowKind::Warning) {
                 node.set_live(Live::Polite);
             }
-            if row.msg.is_some() {
+            if row.press.is_some() {
                 node.add_action(Action::Click);
             }
             if state.can_choose(at) {

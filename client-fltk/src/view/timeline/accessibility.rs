@@ -4,8 +4,8 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
-use client_core::old_app::chat::{RowContent, RowId};
-use client_core::old_app::{App, Msg, blocks, files, messages, strings};
+use client_core::app::chat::{Input, OpenChat, RowContent, RowId};
+use client_core::app::{App, Msg, strings};
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
@@ -26,35 +26,38 @@ fn number(row_id: RowId) -> u64 {
         RowId::Message(number) => number << 2,
         RowId::Outgoing(key) => key << 2 | 1,
         RowId::Gap { after, .. } => after << 2 | 2,
+        RowId::Backlog => 3,
     }
 }
 
 /// Text of a row for screen readers.
-fn accessible_label(app: &App, row_id: RowId, shown: &str) -> Option<String> {
-    let found = app.shown(row_id)?;
+fn accessible_label(chat: OpenChat<'_>, row_id: RowId, shown: &str) -> Option<String> {
+    let found = chat.shown(row_id)?;
     let Some(body) = found.body() else {
         return Some(match found {
             RowContent::Notice(_, text) => return (!text.is_empty()).then_some(text),
+            RowContent::Backlog => chat.backlog_label(),
             _ => "Some messages are not loaded yet".to_owned(),
         });
     };
-    let open = app.chat.as_ref().map_or(0, |chat| chat.id);
-    let who = body.by.map_or_else(|| "You".to_owned(), |user| app.model.sender_name(open, user));
+
+    let who = body.by.map_or_else(|| "You".to_owned(), |user| chat.cx.model.sender_name(chat.id(), user));
     let how_far = match body.delivery {
         _ if found.is_refused() => ", not sent",
         Some(delivery) => &format!(", {}", strings::delivery(delivery)),
         None => "",
     };
-    let edited = messages::edit_label(app, row_id).map(|word| format!(", {word}")).unwrap_or_default();
+    let edited = chat.edit_label(row_id).map(|word| format!(", {word}")).unwrap_or_default();
     let mut label = format!("{who}, {}{how_far}{edited}: {shown}", strings::clock(body.time_ms));
-    label.extend(files::cards(app, row_id).iter().map(|card| format!(". File {}, {}", card.name, card.detail)));
-    label.extend(messages::quote(app, row_id).map(|quote| format!(". In reply to: {}", quote.text)));
-    label.extend(messages::reactions(app, row_id).iter().map(|one| format!(". {} {}", one.emoji, one.count)));
+    label.extend(chat.cards(row_id).iter().map(|card| format!(". File {}, {}", card.name, card.detail)));
+    label.extend(chat.quote(row_id).map(|quote| format!(". In reply to: {}", quote.text)));
+    label.extend(chat.reactions(row_id).iter().map(|one| format!(". {} {}", one.emoji, one.count)));
     Some(label)
 }
 
 impl Accessible for AccessibleTimeline {
     fn nodes(&self, app: &App, ids: NodeIds, nodes: &mut Vec<(NodeId, Node)>) {
+        let Some(chat) = app.chat() else { return };
         let (state, x, y) = (self.state.borrow(), self.widget.x(), self.widget.y());
         let own = nodes.len();
         nodes.push((ids.whole(), node_of(&self.widget, Role::List, "Messages")));
@@ -62,11 +65,11 @@ impl Accessible for AccessibleTimeline {
         let in_sight = |top: i32, h: i32| top + h > 0 && top < self.widget.h();
         for row in state.rows.iter().filter(|row| in_sight(row.top, row.h) || state.cursor == Some(row.id)) {
             let shown = state.cache.laid_out(row.id).map_or("", |(text, _)| text);
-            let Some(words) = accessible_label(app, row.id, shown) else { continue };
-            let mut node = node_at(Role::ListItem, &words, (x, y + row.top, row.w, row.h));
+            let Some(words) = accessible_label(chat, row.id, shown) else { continue };
+            let role = if row.id == RowId::Backlog { Role::Button } else { Role::ListItem };
+            let mut node = node_at(role, &words, (x, y + row.top, row.w, row.h));
             if let RowId::Message(number) = row.id {
-                let is_chosen = app.chat.as_ref().is_some_and(|chat| chat.selected.contains(&number));
-                node.set_selected(is_chosen);
+                node.set_selected(chat.chat.selected.contains(&number));
             }
             node.add_action(Action::Focus);
             node.add_action(Action::Click);
@@ -83,14 +86,16 @@ impl Accessible for AccessibleTimeline {
 
     fn act(&self, ui: &Ui, row_id: Option<u64>, action: Action, _: Option<&str>) {
         let found = self.state.borrow().rows.iter().map(|row| row.id).find(|&row| Some(number(row)) == row_id);
+        let app = ui.app();
+        let Some(chat) = app.chat() else { return };
         match (action, found) {
             (Action::Focus, found) => {
                 let _ = self.widget.clone().take_focus();
                 self.state.borrow_mut().cursor = found;
                 ui.post(Msg::Tick);
             }
-            (Action::Click, Some(RowId::Message(number))) if ui.app().is_selecting() => ui.post(Msg::Toggle(number)),
-            (Action::Click, Some(row_id)) if let Some(msg) = blocks::expand(&ui.app(), row_id) => ui.post(msg),
+            (Action::Click, Some(RowId::Message(number))) if chat.chat.selecting => ui.post(Input::Toggle(number)),
+            (Action::Click, Some(row_id)) if let Some(msg) = chat.expand(row_id) => ui.post(msg),
             _ => {}
         }
     }

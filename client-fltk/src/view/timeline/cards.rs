@@ -1,9 +1,9 @@
 //! Layout and drawing of the attachments in a bubble.
 
+use client_core::app::Action;
+use client_core::app::chat::{OpenChat, RowId};
+use client_core::app::files::Card;
 use client_core::icon::Icon;
-use client_core::old_app::chat::RowId;
-use client_core::old_app::files::{self, Card};
-use client_core::old_app::{App, Msg};
 
 use crate::look::images::{self, Images};
 use crate::look::paint::{self, BOLD, Rect, SMALL, SMALL_BOLD};
@@ -41,8 +41,9 @@ pub(in crate::view) fn size(cards: &[Card], width: i32) -> (i32, i32) {
 }
 
 /// The cards of a row, with their places directly above its `text`.
-fn placed(app: &App, row_id: RowId, text: Rect) -> Vec<(Card, Rect)> {
-    let (cards, width) = (files::cards(app, row_id), text.w);
+fn placed(chat: OpenChat<'_>, row_id: RowId, text: Rect) -> Vec<(Card, Rect)> {
+    let cards = chat.cards(row_id);
+    let width = text.w;
     let (x, y) = (text.x, text.y - size(&cards, width).1 + GAP / 2);
     let places: Vec<Rect> =
         places(&cards, width).map(|place| Rect { x: x + place.x, y: y + place.y, ..place }).collect();
@@ -57,17 +58,24 @@ fn bar(card: &Card, place: Rect) -> Option<Rect> {
     }
 }
 
-/// Input for a click on a picture or on the button of a card.
-pub(super) fn click(app: &App, row_id: RowId, text: Rect, x: i32, y: i32) -> Option<Msg> {
-    let (card, place) = placed(app, row_id, text).into_iter().find(|(_, place)| place.contains(x, y))?;
+/// Action for a click on a picture or on the button of a card.
+pub(super) fn click(chat: OpenChat<'_>, row_id: RowId, text: Rect, x: i32, y: i32) -> Option<Action> {
+    let (card, place) = placed(chat, row_id, text).into_iter().find(|(_, place)| place.contains(x, y))?;
     match bar(&card, place).filter(|bar| bar.contains(x, y) && x >= bar.x + bar.w - BUTTON) {
         Some(_) => card.button.map(|_| card.press()),
         None => card.view(),
     }
 }
 
-pub(super) fn draw(app: &App, row_id: RowId, text: Rect, window: Rect, palette: &Palette, images: &mut Images) {
-    for (card, place) in placed(app, row_id, text) {
+pub(super) fn draw(
+    chat: OpenChat<'_>,
+    row_id: RowId,
+    text: Rect,
+    window: Rect,
+    palette: &Palette,
+    images: &mut Images,
+) {
+    for (card, place) in placed(chat, row_id, text) {
         draw_card(&card, Rect { x: window.x + place.x, y: window.y + place.y, ..place }, palette, images);
     }
 }

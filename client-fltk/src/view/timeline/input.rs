@@ -3,10 +3,9 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
+use client_core::app::chat::{Input, OpenChat, RowId};
+use client_core::app::{Action, Msg, Screen, strings};
 use client_core::layout::word_at;
-use client_core::old_app::chat::{RowContent, RowId};
-use client_core::old_app::panel::{Input, Screen};
-use client_core::old_app::{App, Msg, blocks, files, messages, rooms, strings, timeline};
 use fltk::app;
 use fltk::draw;
 use fltk::enums::{Cursor, Event};
@@ -28,9 +27,11 @@ const DRAG: i32 = 20;
 pub(super) fn handle(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, event: Event, ui: &Ui) -> bool {
     let (x, y) = (app::event_x() - widget.x(), app::event_y() - widget.y());
     let h = widget.h();
+    let app = ui.app();
+    let Some(chat) = app.chat() else { return false };
     match event {
         // The drop then arrives as a paste.
-        Event::DndEnter | Event::DndDrag | Event::DndRelease => return files::attach(&ui.app()).is_some(),
+        Event::DndEnter | Event::DndDrag | Event::DndRelease => return chat.composer.may_attach(chat.cx.model),
         Event::Paste => return ui.files.offer_dropped(&app::event_text()),
         Event::MouseWheel if app::event_dx_value() != 0 => {
             let row_id = state.borrow().at(x, y).map(|(row, _)| row.id);
@@ -49,15 +50,15 @@ pub(super) fn handle(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, ev
         }
         Event::Push => {
             let _ = widget.take_focus();
-            let thumb = state.borrow().thumb(&ui.app(), h);
+            let thumb = state.borrow().thumb(chat, h);
             if let Some((top, height)) = thumb.filter(|_| x >= widget.w() - BAR_REACH) {
                 let grip = if (top..top + height).contains(&y) { y - top } else { height / 2 };
                 let mut state = state.borrow_mut();
                 state.dragged = Some(grip);
-                state.drag_to(&ui.app(), y - grip, h);
+                state.drag_to(chat, y - grip, h);
                 ui.post(Msg::Tick);
             } else {
-                pushed(state, ui, x, y);
+                pushed(state, ui, chat, x, y);
             }
             // Only the keyboard selects a row. Otherwise a letter that is typed after a click would be its shortcut.
             state.borrow_mut().cursor = None;
@@ -66,7 +67,7 @@ pub(super) fn handle(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, ev
         Event::Drag => {
             let (grip, pressed) = (state.borrow().dragged, state.borrow().pressed);
             if let Some(grip) = grip {
-                state.borrow_mut().drag_to(&ui.app(), y - grip, h);
+                state.borrow_mut().drag_to(chat, y - grip, h);
                 ui.post(Msg::Tick);
             } else if let Some(pressed) = pressed {
                 extend_selection(&mut state.borrow_mut(), pressed, (x, y), h);
@@ -76,20 +77,20 @@ pub(super) fn handle(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, ev
         Event::Released => {
             state.borrow_mut().dragged = None;
             state.borrow_mut().dragged_code = None;
-            released(state, ui, x, y);
+            released(state, ui, chat, x, y);
         }
         Event::Leave => {
             state.borrow_mut().hover = None;
             draw::set_cursor(Cursor::Default);
             repaint(widget);
         }
-        Event::Enter | Event::Move => hovered(state, widget, ui, x, y),
+        Event::Enter | Event::Move => hovered(state, widget, chat, x, y),
         Event::Focus => repaint(widget),
         Event::Unfocus if !ui.has_menu() => {
             state.borrow_mut().cursor = None;
             repaint(widget);
         }
-        Event::KeyDown => return key(state, ui, widget),
+        Event::KeyDown => return key(state, ui, chat, widget),
         _ => return false,
     }
     true
@@ -108,19 +109,19 @@ fn shift_code(state: &mut TimelineState, ui: &Ui, row_id: Option<RowId>, steps: 
     true
 }
 
-fn hovered(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, ui: &Ui, x: i32, y: i32) {
+fn hovered(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, chat: OpenChat<'_>, x: i32, y: i32) {
     let mut state = state.borrow_mut();
-    let app = ui.app();
+
     let over = state.at(x, y).filter(|(_, on)| *on).map(|(row, _)| row.id);
-    let is_collapsed = over.is_some_and(|row_id| blocks::expand(&app, row_id).is_some());
-    let is_link = state.at(x, y).is_some_and(|(row, _)| state.cache.click(&app, row, x, y).is_some());
+    let is_collapsed = over.is_some_and(|row_id| chat.expand(row_id).is_some());
+    let is_link = state.at(x, y).is_some_and(|(row, _)| state.cache.click(chat, row, x, y).is_some());
     draw::set_cursor(match over {
         _ if is_link || is_collapsed => Cursor::Hand,
-        Some(_) if !app.is_selecting() => Cursor::Insert,
+        Some(_) if !chat.chat.selecting => Cursor::Insert,
         _ => Cursor::Default,
     });
     let exact = over.and_then(|row_id| {
-        let body = app.shown(row_id)?.body()?;
+        let body = chat.shown(row_id)?.body()?;
         Some(match body.delivery {
             Some(delivery) => format!("{}, {}", strings::exact(body.time_ms), strings::delivery(delivery)),
             None => strings::exact(body.time_ms),
@@ -131,7 +132,7 @@ fn hovered(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, ui: &Ui, x: 
     let was_near_bar = state.hover.is_some_and(|(x, _)| x >= widget.w() - BAR_REACH);
     let button = |state: &TimelineState| {
         state.hover.and_then(|(x, y)| {
-            state.at(x, y).and_then(|(row, _)| row.buttons(&app).position(|(place, ..)| place.contains(x, y - row.top)))
+            state.at(x, y).and_then(|(row, _)| row.buttons(chat).position(|(place, ..)| place.contains(x, y - row.top)))
         })
     };
     let was_over = (state.hovered(), button(&state));
@@ -141,34 +142,34 @@ fn hovered(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, ui: &Ui, x: 
     }
 }
 
-fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, x: i32, y: i32) {
+fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, chat: OpenChat<'_>, x: i32, y: i32) {
     let (row_id, is_on_bubble, is_on_button, caret) = {
         let state = state.borrow();
-        let app = ui.app();
+
         let Some((row, on)) = state.at(x, y) else { return };
-        if let Some((reaction, number)) = row.reaction(&app, x, y).zip(row.number()).filter(|_| !app.is_selecting()) {
-            let who = || Msg::Panel(Input::Show(Screen::Reactors(number, reaction.emoji)));
+        if let Some((reaction, number)) = row.reaction(chat, x, y).zip(row.number()).filter(|_| !chat.chat.selecting) {
+            let who = || Screen::Reactors(number, reaction.emoji).into();
             let toggle =
-                state.cache.click(&app, row, x, y).filter(|_| app::event_mouse_button() != app::MouseButton::Right);
+                state.cache.click(chat, row, x, y).filter(|_| app::event_mouse_button() != app::MouseButton::Right);
             return ui.post(toggle.unwrap_or_else(who));
         }
-        if let Some(msg) = row.beside(&app, x, y).filter(|_| app::event_mouse_button() == app::MouseButton::Left) {
+        if let Some(msg) = row.beside(chat, x, y).filter(|_| app::event_mouse_button() == app::MouseButton::Left) {
             return ui.post(msg);
         }
-        (row.id, on, row.buttons(&app).any(|(place, ..)| place.contains(x, y - row.top)), state.cache.caret(row, x, y))
+        (row.id, on, row.buttons(chat).any(|(place, ..)| place.contains(x, y - row.top)), state.cache.caret(row, x, y))
     };
-    let is_selecting = ui.app().is_selecting();
+    let is_selecting = chat.chat.selecting;
     if app::event_mouse_button() == app::MouseButton::Right || (is_on_button && !is_selecting) {
-        return show_menu(state, ui, row_id, app::event_coords());
+        return show_menu(state, ui, chat, row_id, app::event_coords());
     }
     state.borrow_mut().text_selection = None;
     ui.post(Msg::Tick);
     match row_id {
-        RowId::Message(number) if is_selecting => ui.post(Msg::Toggle(number)),
+        RowId::Message(number) if is_selecting => ui.post(Input::Toggle(number)),
         _ if !is_on_bubble => state.borrow_mut().pressed = caret.map(|at| Point { row_id, at }),
-        _ if let Some(msg) = blocks::expand(&ui.app(), row_id) => ui.post(msg),
-        RowId::Outgoing(_) if ui.app().shown(row_id).is_some_and(|found| found.is_refused()) => {
-            show_menu(state, ui, row_id, app::event_coords())
+        _ if let Some(msg) = chat.expand(row_id) => ui.post(msg),
+        RowId::Outgoing(_) if chat.shown(row_id).is_some_and(|found| found.is_refused()) => {
+            show_menu(state, ui, chat, row_id, app::event_coords())
         }
         _ => {
             let mut state = state.borrow_mut();
@@ -178,7 +179,7 @@ fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, x: i32, y: i32) {
                 return;
             }
             state.text_selection = word(&state.cache, row_id, at);
-            if let Some(text) = state.text_selection.and_then(|selection| selection.text(&ui.app())) {
+            if let Some(text) = state.text_selection.and_then(|selection| selection.text(chat)) {
                 toolkit::select(&text);
             }
         }
@@ -208,44 +209,53 @@ fn extend_selection(state: &mut TimelineState, from: Point, (x, y): (i32, i32), 
 }
 
 /// Handles a mouse release. Selected text becomes the primary selection; without any, whatever is under the mouse is clicked.
-fn released(state: &Rc<RefCell<TimelineState>>, ui: &Ui, x: i32, y: i32) {
+fn released(state: &Rc<RefCell<TimelineState>>, ui: &Ui, chat: OpenChat<'_>, x: i32, y: i32) {
     let Some(pressed) = state.borrow_mut().pressed.take() else { return };
     let text_selection = state.borrow().text_selection;
-    if let Some(text) = text_selection.and_then(|selection| selection.text(&ui.app())) {
+    if let Some(text) = text_selection.and_then(|selection| selection.text(chat)) {
         return toolkit::select(&text);
     }
     let mut state = state.borrow_mut();
     let link = state.at(x, y).filter(|(row, on)| *on && row.id == pressed.row_id);
-    let msg = link.and_then(|(row, _)| state.cache.click(&ui.app(), row, x, y));
-    state.copied = if let Some(Msg::Copy(code)) = &msg { Some((pressed.row_id, code.clone())) } else { None };
-    ui.post(msg.unwrap_or(Msg::Tick));
+    let input = link.and_then(|(row, _)| state.cache.click(chat, row, x, y));
+    state.copied =
+        if let Some(Input::Act(Action::Copy(code))) = &input { Some((pressed.row_id, code.0.clone())) } else { None };
+    ui.post(input.map_or(Msg::Tick, Msg::Chat));
 }
 
 /// Shows the menu of a message at a point of the window.
-fn show_menu(state: &RefCell<TimelineState>, ui: &Ui, row_id: RowId, at: (i32, i32)) {
-    let (app, selection) =
-        (ui.app(), state.borrow().text_selection.filter(|selection| !selection.range(row_id).is_empty()));
-    let copy = selection.and_then(|selection| selection.text(&app)).map(|text| ("Copy selection", Msg::Copy(text)));
-    let mut actions = Item::all(timeline::actions(&app, row_id));
+fn show_menu(state: &RefCell<TimelineState>, ui: &Ui, chat: OpenChat<'_>, row_id: RowId, at: (i32, i32)) {
+    let selection = state.borrow().text_selection.filter(|selection| !selection.range(row_id).is_empty());
+    let copy =
+        selection.and_then(|selection| selection.text(chat)).map(|text| ("Copy selection", Action::Copy(text.into())));
+    let mut actions = Item::all(chat.row_menu(row_id));
     let rare = actions.split_off(actions.iter().position(|item| item.label == strings::SELECT_MESSAGE).unwrap_or(0));
     ui.pop_up(PopUp {
         at,
-        emoji: Item::all(messages::quick_reactions(&app, row_id)),
+        emoji: Item::all(chat.quick_reactions(row_id)),
         groups: vec![Item::all(copy), actions, rare],
     });
 }
 
-/// Input that views or saves the first attachment of a message. Its menu has the others.
-fn open_attachment(app: &App, row_id: RowId) -> Option<Msg> {
-    let card = files::cards(app, row_id).into_iter().next().filter(|_| row_id.number().is_some())?;
+/// The action that views or saves the first attachment of a message. Its menu has the others.
+fn open_attachment(chat: OpenChat<'_>, row_id: RowId) -> Option<Action> {
+    let card = chat.cards(row_id).into_iter().next().filter(|_| row_id.number().is_some())?;
     card.view().or_else(|| Some(card.press()))
 }
 
-fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, widget: &mut Widget) -> bool {
+/// The input for Enter on a row.
+fn open(chat: OpenChat<'_>, row_id: RowId) -> Option<Input> {
+    chat.expand(row_id)
+        .or_else(|| open_attachment(chat, row_id).map(Input::Act))
+        .or_else(|| chat.show_quoted(row_id))
+        .or_else(|| chat.show_readers(row_id))
+}
+
+fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, chat: OpenChat<'_>, widget: &mut Widget) -> bool {
     let h = widget.h();
     let cursor = state.borrow().cursor;
     let number = cursor.and_then(RowId::number);
-    let is_selecting = ui.app().is_selecting();
+    let is_selecting = chat.chat.selecting;
     let Some(key) = keys::in_messages() else { return false };
     if matches!(key, InMessages::Page(_) | InMessages::First | InMessages::Newest) {
         // The next key would otherwise act on a message that is out of sight.
@@ -255,20 +265,19 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, widget: &mut Widget) -> bool
         InMessages::Scroll(steps) => state.borrow_mut().scroll(steps * ARROW),
         InMessages::Page(pages) => state.borrow_mut().scroll(pages * (h - h / 8)),
         InMessages::Sideways(steps) => return shift_code(&mut state.borrow_mut(), ui, cursor, steps),
-        InMessages::Up => state.borrow_mut().step(&ui.app(), false, h),
+        InMessages::Up => state.borrow_mut().step(chat, false, h),
         InMessages::Down => {
-            let app = ui.app();
-            if cursor.zip(app.chat.as_ref()).is_some_and(|(row_id, chat)| chat.below(&app.model, row_id).is_none()) {
+            if cursor.is_some_and(|row_id| chat.chat.below(chat.cx.model, row_id).is_none()) {
                 // FLTK then moves focus to the composer.
                 return false;
             }
-            state.borrow_mut().step(&app, true, h);
+            state.borrow_mut().step(chat, true, h);
         }
         InMessages::First => state.borrow_mut().anchor = Anchor::Number(1, 0),
-        InMessages::Newest => ui.post(Msg::Newest),
+        InMessages::Newest => ui.post(Input::Newest),
         InMessages::Delete => match number {
-            Some(number) if !is_selecting => ui.post(Msg::DeleteOne(number)),
-            _ => ui.post(Msg::DeleteSelected),
+            Some(number) if !is_selecting => ui.post(Input::DeleteOne(number)),
+            _ => ui.post(Input::DeleteSelected),
         },
         InMessages::Menu => match cursor {
             Some(row_id) => {
@@ -278,46 +287,34 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, widget: &mut Widget) -> bool
                     .iter()
                     .find(|row| row.id == row_id)
                     .map_or((0, 0), |row| (row.bubble.x, row.top + row.h));
-                show_menu(state, ui, row_id, (widget.x() + x, widget.y() + y));
+                show_menu(state, ui, chat, row_id, (widget.x() + x, widget.y() + y));
             }
             None => return false,
         },
         InMessages::Open => {
-            let app = ui.app();
-            match cursor.and_then(|row_id| app.shown(row_id)) {
-                _ if let Some(msg) = cursor.and_then(|row_id| blocks::expand(&app, row_id)) => ui.post(msg),
-                _ if let Some(msg) = cursor.and_then(|row_id| open_attachment(&app, row_id)) => ui.post(msg),
-                _ if let Some((quote, chat)) =
-                    cursor.and_then(|row_id| messages::quote(&app, row_id)).zip(app.chat.as_ref()) =>
-                {
-                    ui.post(Msg::Jump { conversation: chat.id, number: quote.number });
-                }
-                Some(RowContent::Message(message, ..)) if let Some(msg) = rooms::show_readers(&app, message) => {
-                    ui.post(msg)
-                }
-                _ => return false,
-            }
+            let Some(input) = cursor.and_then(|row_id| open(chat, row_id)) else { return false };
+            ui.post(input);
         }
         InMessages::Reply | InMessages::Edit | InMessages::React => {
             let action = match key {
-                InMessages::Reply => messages::reply,
-                InMessages::Edit => messages::edit,
-                _ => messages::react,
+                InMessages::Reply => OpenChat::reply,
+                InMessages::Edit => OpenChat::edit,
+                _ => OpenChat::react,
             };
-            let Some(msg) = cursor.and_then(|row_id| action(&ui.app(), row_id)) else { return false };
-            ui.post(msg);
+            let Some(input) = cursor.and_then(|row_id| action(chat, row_id)) else { return false };
+            ui.post(input);
         }
+        InMessages::Select if cursor == Some(RowId::Backlog) => ui.post(Input::ShowBacklog),
         InMessages::Select => match number {
-            Some(number) => ui.post(Msg::Toggle(number)),
+            Some(number) => ui.post(Input::Toggle(number)),
             None => return false,
         },
         InMessages::Copy => {
-            let app = ui.app();
-            let text = cursor.and_then(|row_id| app.shown(row_id)?.text());
-            let text_selection = state.borrow().text_selection.and_then(|selection| selection.text(&ui.app()));
+            let text = cursor.and_then(|row_id| chat.shown(row_id)?.text());
+            let text_selection = state.borrow().text_selection.and_then(|selection| selection.text(chat));
             match text_selection.or(text) {
-                _ if is_selecting => ui.post(Msg::CopySelected),
-                Some(text) => ui.post(Msg::Copy(text)),
+                _ if is_selecting => ui.post(Input::CopySelected),
+                Some(text) => ui.post(Action::Copy(text.into())),
                 None => return false,
             }
         }

@@ -4,17 +4,17 @@ use std::collections::HashMap;
 use std::hash::BuildHasher as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use client_core::app::chat::{Input, MessageBody, OpenChat, RowContent, RowId, SHORTENED_LINES};
+use client_core::app::describe::people;
+use client_core::app::{Action, strings};
 use client_core::format::{BlockKind, Formatted, SpanKind, Style, link_target};
 use client_core::icon::Icon;
 use client_core::layout::{Layout, TextLine, lay_out_formatted};
 use client_core::model::Reaction;
-use client_core::old_app::chat::{MessageBody, RowContent, RowId};
-use client_core::old_app::timeline::{Heading, delivery_label};
-use client_core::old_app::{App, Msg, files, messages, strings};
 use client_core::{emoji, mentions};
 
 use super::cards;
-use crate::look::paint::{DELIVERY_WIDTH, Face, PLAIN, Rect, SMALL, SMALL_BOLD, height_of_lines, run_width};
+use crate::look::paint::{BOLD, DELIVERY_WIDTH, Face, PLAIN, Rect, SMALL, SMALL_BOLD, height_of_lines, run_width};
 use crate::look::sizes;
 
 /// Cached message layouts at which those that are not in use are dropped.
@@ -32,6 +32,9 @@ pub(super) const DAY: i32 = 36;
 pub(super) const NEW: i32 = 36;
 pub(super) const NAME: i32 = 20;
 pub(super) const GAP: i32 = 56;
+
+/// Height of the button for the messages that the view limit holds back.
+const BACKLOG: i32 = 34;
 
 /// Height of the quote at the top of a reply, and the width that it asks for at most.
 pub(super) const QUOTE: i32 = 40;
@@ -69,11 +72,11 @@ pub(super) struct Row {
     pub(super) new: bool,
     /// True if the sender's name is above the bubble, and in a room the avatar beside it.
     pub(super) name: bool,
-    /// Place of the bubble; empty for a gap.
+    /// Place of the bubble, or of the button of the backlog; empty for a gap.
     pub(super) bubble: Rect,
     /// Distance from the top of the bubble to its text, which is below the quote and the attachments.
     pub(super) text_top: i32,
-    /// The same for the quote, which is below [`messages::label`].
+    /// The same for the quote, which is below [`OpenChat::label`].
     pub(super) quote_top: i32,
     /// True if the bubble is on the right.
     pub(super) is_own: bool,
@@ -156,14 +159,11 @@ impl Row {
     }
 
     /// The buttons that appear under the mouse, with their inputs. The last has none, and opens the menu.
-    pub(super) fn buttons(&self, app: &App) -> impl Iterator<Item = (Rect, Icon, Option<Msg>)> + use<> {
-        let offered = [
-            (Icon::Smile, messages::react(app, self.id)),
-            (Icon::Reply, messages::reply(app, self.id)),
-            (Icon::More, None),
-        ];
+    pub(super) fn buttons(&self, chat: OpenChat<'_>) -> impl Iterator<Item = (Rect, Icon, Option<Input>)> + use<> {
+        let offered = [(Icon::Smile, chat.react(self.id)), (Icon::Reply, chat.reply(self.id)), (Icon::More, None)];
         let (Rect { x, y, w, .. }, is_own) = (self.bubble, self.is_own);
-        offered.into_iter().filter(|(icon, msg)| msg.is_some() || *icon == Icon::More).zip(0..).map(
+        let has_menu = self.id != RowId::Backlog;
+        offered.into_iter().filter(move |(icon, msg)| msg.is_some() || (*icon == Icon::More && has_menu)).zip(0..).map(
             move |((icon, msg), at)| {
                 (
                     Rect::new(
@@ -180,8 +180,8 @@ impl Row {
     }
 
     /// Input for a click on those buttons, on the link to the replies, or on the sender.
-    pub(super) fn beside(&self, app: &App, x: i32, y: i32) -> Option<Msg> {
-        let replies = messages::replies(app, self.id).map(|(label, msg)| (self.replies(&label), Some(msg)));
+    pub(super) fn beside(&self, chat: OpenChat<'_>, x: i32, y: i32) -> Option<Input> {
+        let replies = chat.replies(self.id).map(|(label, msg)| (self.replies(&label), Some(msg)));
         let sender = [
             Rect { y: self.bubble.y - NAME, h: NAME, w: self.bubble.w.min(140), ..self.bubble },
             Rect::new(MARGIN, self.bubble.y, sizes::AVATAR, sizes::AVATAR),
@@ -189,18 +189,18 @@ impl Row {
         let sender = sender
             .into_iter()
             .filter(|_| self.name && !self.bubble.contains(x, y - self.top))
-            .map(|place| (place, messages::show_sender(app, self.id)));
-        self.buttons(app)
+            .map(|place| (place, chat.show_sender(self.id)));
+        self.buttons(chat)
             .map(|(place, _, msg)| (place, msg))
             .chain(replies)
             .chain(sender)
-            .find(|(place, _)| place.contains(x, y - self.top) && !app.is_selecting())?
+            .find(|(place, _)| place.contains(x, y - self.top) && !chat.chat.selecting)?
             .1
     }
 
     /// The reaction at a position.
-    pub(super) fn reaction(&self, app: &App, x: i32, y: i32) -> Option<Reaction> {
-        let reactions = messages::reactions(app, self.id);
+    pub(super) fn reaction(&self, chat: OpenChat<'_>, x: i32, y: i32) -> Option<Reaction> {
+        let reactions = chat.reactions(self.id);
         let at = self.chips(&reactions).iter().position(|chip| chip.contains(x, y - self.top))?;
         reactions.into_iter().nth(at)
     }
@@ -246,8 +246,7 @@ impl Cache {
     }
 
     /// Lays out one row. `above` is the row before it.
-    pub(super) fn row(&mut self, app: &App, row_id: RowId, above: Option<RowId>, top: i32) -> Row {
-        let id = app.chat.as_ref().map_or(0, |chat| chat.id);
+    pub(super) fn row(&mut self, chat: OpenChat<'_>, row_id: RowId, above: Option<RowId>, top: i32) -> Row {
         let mut row = Row {
             id: row_id,
             top,
@@ -264,11 +263,15 @@ impl Cache {
             shift: 0,
             overflow: 0,
         };
-        let Some(found) = app.shown(row_id) else { return row };
+        let Some(found) = chat.shown(row_id) else { return row };
+        if row_id == RowId::Backlog {
+            let w = (BOLD.width(&chat.backlog_label()).ceil() as i32 + 2 * MARGIN).min(self.width - 2 * MARGIN);
+            row.bubble = Rect::new((self.width - w) / 2, row.h - BACKLOG - 6, w, BACKLOG);
+        }
         if found.time_ms().is_none() {
             return row;
         }
-        let heading = Heading::of(app, row_id, &found, above.and_then(|above| app.shown(above)).as_ref());
+        let heading = chat.heading(row_id, &found, above.and_then(|above| chat.shown(above)).as_ref());
         (row.day, row.new, row.name) = (heading.has_day, heading.has_unread_line, heading.has_name);
         let dividers = if row.day { DAY } else { 0 } + if row.new { NEW } else { 0 };
         if let RowContent::Notice(_, text) = &found {
@@ -279,27 +282,33 @@ impl Cache {
             return row;
         }
         let Some(body) = found.body() else { return row };
-        let (own, is_room) = (body.by.is_none(), app.model.room(id).is_some());
+        let own = body.by.is_none();
+        let is_room = chat.cx.model.room(chat.id()).is_some();
         // In a narrow window, long lines are worth more than a wide margin.
         let percent = if self.width < NARROW { 80 } else { 62 };
         let space = self.width - if is_room { AVATARS } else { 0 };
         let max = (space * percent / 100).min(sizes::BUBBLE).min(space - MARGIN - 3 * BUTTON - 4);
         let inner = max - 2 * BUBBLE_X;
-        let mentions = messages::mentions(app, row_id);
-        let (is_shortened, is_large) = (messages::show_more(app, row_id).is_some(), emoji::is_lone(body.text));
-        let source =
-            self.blocks.hasher().hash_one((is_shortened, body.text, &mentions, mentions::named(&app.model, &mentions)));
+        let mentions = chat.mentions(row_id);
+        let is_shortened = chat.show_more(row_id).is_some();
+        let is_large = emoji::is_lone(body.text);
+        let source = self.blocks.hasher().hash_one((
+            is_shortened,
+            body.text,
+            &mentions,
+            mentions::named(chat.cx.model, &mentions),
+        ));
         if self.blocks.get(&row_id).is_none_or(|(known, ..)| *known != source) {
-            let parse = || mentions::formatted(&app.model, body.text, &mentions);
+            let parse = || mentions::formatted(chat.cx.model, body.text, &mentions);
             let (formatted, mut block) = lay_out_or_replace(parse, f64::from(inner), run_width);
-            block.lines.truncate(if is_shortened { messages::SHORTENED_LINES } else { usize::MAX });
+            block.lines.truncate(if is_shortened { SHORTENED_LINES } else { usize::MAX });
             self.blocks.insert(row_id, (source, formatted, block));
         }
         let block = &self.blocks[&row_id].2;
         row.overflow = block.overflow.ceil() as i32;
         row.shift = self.shifted.filter(|&(id, _)| id == row_id).map_or(0, |(_, shift)| shift.clamp(0, row.overflow));
-        let meta = meta_width(&found, &time_label(app, row_id, body), body, is_room);
-        let quote = messages::quote(app, row_id);
+        let meta = meta_width(&time_label(chat, row_id, body), chat.delivery_label(&found), body);
+        let quote = chat.quote(row_id);
         let last = block
             .lines
             .last()
@@ -314,8 +323,8 @@ impl Cache {
             SMALL.width(&quote.text).max(SMALL_BOLD.width(quote.sender.as_deref().unwrap_or(""))) + 12.0
         });
         let widest = (block.width.ceil() as i32).max((quoted.ceil() as i32).min(QUOTE_WIDTH_MAX).min(inner));
-        let attached = cards::size(&files::cards(app, row_id), inner);
-        let label = messages::label(app, row_id);
+        let attached = cards::size(&chat.cards(row_id), inner);
+        let label = chat.label(row_id);
         let more = if is_shortened { SMALL_BOLD.width(strings::SHOW_MORE) as i32 + META_GAP + meta } else { 0 };
         let widest = widest.max(attached.0).max(more).max(SMALL.width(label.unwrap_or_default()).ceil() as i32);
         row.quote_top += label.map_or(0, |_| sizes::LINE);
@@ -332,35 +341,35 @@ impl Cache {
         let x = if own { self.width - MARGIN - w } else { MARGIN + if is_room { AVATARS } else { 0 } };
         row.bubble = Rect::new(x, y, w, h);
         row.meta = (w - BUBBLE_X - meta, row.text_top + (lines - 1) * sizes::LINE);
-        row.h = row.chips(&messages::reactions(app, row_id)).last().map_or(y + h, |last| last.y + last.h + CHIP_GAP);
-        row.h += messages::replies(app, row_id).map_or(0, |_| CHIP);
+        row.h = row.chips(&chat.reactions(row_id)).last().map_or(y + h, |last| last.y + last.h + CHIP_GAP);
+        row.h += chat.replies(row_id).map_or(0, |_| CHIP);
         row
     }
 
     /// Input for a click at a position that is on a reaction, a quote, an attachment, the button of a code block or a URL.
-    pub(super) fn click(&self, app: &App, row: &Row, x: i32, y: i32) -> Option<Msg> {
-        if let Some(Reaction { emoji, .. }) = row.reaction(app, x, y) {
-            return messages::react(app, row.id).and(row.number()).map(|number| Msg::React { number, emoji });
+    pub(super) fn click(&self, chat: OpenChat<'_>, row: &Row, x: i32, y: i32) -> Option<Input> {
+        if let Some(Reaction { emoji, .. }) = row.reaction(chat, x, y) {
+            return chat.toggle_reaction(row.id, &emoji);
         }
-        if let Some(msg) = row.beside(app, x, y) {
+        if let Some(msg) = row.beside(chat, x, y) {
             return Some(msg);
         }
         let (text, block) = self.laid_out(row.id).filter(|_| row.bubble.contains(x, y - row.top))?;
         let Ok(at) = usize::try_from(row.text_line(y)) else {
-            return match messages::quote(app, row.id).filter(|_| y - row.top - row.bubble.y < row.quote_top + QUOTE) {
-                Some(quote) => Some(Msg::Jump { conversation: app.chat.as_ref()?.id, number: quote.number }),
-                None => cards::click(app, row.id, row.text_area(), x, y),
+            return match chat.quote(row.id).filter(|_| y - row.top - row.bubble.y < row.quote_top + QUOTE) {
+                Some(_) => chat.show_quoted(row.id),
+                None => cards::click(chat, row.id, row.text_area(), x, y).map(Input::Act),
             };
         };
-        let Some(line) = block.lines.get(at) else { return messages::show_more(app, row.id) };
+        let Some(line) = block.lines.get(at) else { return chat.show_more(row.id) };
         if line.is_header {
-            return Some(Msg::Copy(text[line.block.range.clone()].to_owned()));
+            return Some(Action::Copy(text[line.block.range.clone()].into()).into());
         }
         let run = line.run_at(f64::from(x) - row.text_left(line))?;
         if let SpanKind::Mention(user) = run.style.kind {
-            return messages::show_person(user);
+            return people::show_card(user).map(Input::Act);
         }
-        run.link.clone().map(|link| Msg::OpenUrl(link_target(&text[link])))
+        run.link.clone().map(|link| Action::OpenUrl(link_target(&text[link])).into())
     }
 
     /// Position in the text that is nearest to the mouse.
@@ -388,16 +397,16 @@ fn lay_out_or_replace(parse: impl Fn() -> Formatted, max: f64, measure: fn(Style
 }
 
 /// Time of a message, after the word for an edit.
-pub(super) fn time_label(app: &App, row_id: RowId, body: MessageBody<'_>) -> String {
-    strings::dotted([messages::edit_label(app, row_id).unwrap_or(""), &strings::clock(body.time_ms)])
+pub(super) fn time_label(chat: OpenChat<'_>, row_id: RowId, body: MessageBody<'_>) -> String {
+    strings::dotted([chat.edit_label(row_id).unwrap_or(""), &strings::clock(body.time_ms)])
 }
 
 /// Width of a message's time, delivery icon and label.
-fn meta_width(found: &RowContent<'_>, time: &str, body: MessageBody<'_>, is_room: bool) -> i32 {
+fn meta_width(time: &str, word: &str, body: MessageBody<'_>) -> i32 {
     let mut width = SMALL.width(time).ceil() as i32;
     if body.delivery.is_some() {
         width += 4 + DELIVERY_WIDTH;
-        let word = delivery_label(found, is_room);
+
         if !word.is_empty() {
             width += 2 + SMALL.width(word).ceil() as i32;
         }

@@ -1,9 +1,10 @@
 //! Drawing of the rows in view.
 
+use client_core::app::chat::{OpenChat, RowContent, RowId};
+use client_core::app::describe::{Avatar, messages};
+use client_core::app::{App, strings};
 use client_core::format::{BlockKind, SpanKind};
 use client_core::layout::TextLine;
-use client_core::old_app::chat::{RowContent, RowId};
-use client_core::old_app::{App, Avatar, messages, strings, timeline};
 use fltk::draw;
 use fltk::prelude::*;
 use fltk::widget::Widget;
@@ -11,24 +12,27 @@ use wire::v2::item::is_mentioned;
 
 use super::layout::{BUBBLE_X, BUBBLE_Y, DAY, LARGE, MARGIN, NAME, QUOTE, Row, time_label};
 use super::{BAR, BAR_REACH, TimelineState, Ui, cards};
-use crate::look::paint::{self, PLAIN, Rect, SMALL, SMALL_BOLD};
+use crate::look::paint::{self, BOLD, PLAIN, Rect, SMALL, SMALL_BOLD};
 use crate::look::{Palette, Rgb, sizes};
 
 impl TimelineState {
     pub(super) fn draw(&mut self, widget: &Widget, ui: &Ui) {
-        let (frames, app, palette) = (self.frames.clone(), ui.app(), ui.palette());
+        let frames = self.frames.clone();
+        let app = ui.app();
+        let Some(chat) = app.chat() else { return };
+        let palette = ui.palette();
         frames.measure(crate::frames::DRAW, || {
             let window = Rect::of(widget);
             draw::push_clip(window.x, window.y, window.w, window.h);
             paint::fill(window, palette.surface);
             if self.rows.is_empty() {
-                self.empty(&app, window, palette);
+                paint::paragraph(&chat.why_empty(), window.inset(40), PLAIN, palette.text_dim);
             }
             for row in self.rows.iter().filter(|row| row.top + row.h > 0 && row.top < window.h) {
                 self.row(row, &app, window, palette, widget.has_focus() || ui.has_menu());
-                cards::draw(&app, row.id, row.text_area(), window, palette, &mut ui.images());
+                cards::draw(chat, row.id, row.text_area(), window, palette, &mut ui.images());
             }
-            if let Some((top, height)) = self.thumb(&app, window.h) {
+            if let Some((top, height)) = self.thumb(chat, window.h) {
                 let wide = self.dragged.is_some() || self.hover.is_some_and(|(x, _)| x >= window.w - BAR_REACH);
                 let width = if wide { BAR + 3 } else { BAR };
                 let thumb = Rect::new(window.x + window.w - width - 3, window.y + top + 2, width, height - 4);
@@ -38,35 +42,46 @@ impl TimelineState {
         });
     }
 
-    fn empty(&self, app: &App, window: Rect, palette: &Palette) {
-        let Some(chat) = &app.chat else { return };
-        paint::paragraph(&timeline::why_empty(app, chat.id), window.inset(40), PLAIN, palette.text_dim);
+    /// Draws the button for the messages that the view limit holds back.
+    fn backlog(&self, row: &Row, label: &str, window: Rect, palette: &Palette, has_cursor: bool) {
+        let button = Rect { x: window.x + row.bubble.x, y: window.y + row.top + row.bubble.y, ..row.bubble };
+        let is_hovered = self.hover.is_some_and(|(x, y)| row.bubble.contains(x, y - row.top));
+        let ground = if is_hovered { palette.selected } else { palette.raised };
+        paint::boxed(button, button.h / 2, ground, palette.line);
+        if has_cursor {
+            paint::rounded_line(button, button.h / 2, 2, palette.accent);
+        }
+        paint::centered(label, button, BOLD, palette.accent);
     }
 
     fn row(&self, row: &Row, app: &App, window: Rect, palette: &Palette, has_focus: bool) {
-        let Some(chat) = &app.chat else { return };
-        let Some(found) = app.shown(row.id) else { return };
+        let Some(chat) = app.chat() else { return };
+        let Some(found) = chat.shown(row.id) else { return };
         let mut y = window.y + row.top;
-        let is_room = app.model.room(chat.id).is_some();
+        let is_room = chat.cx.model.room(chat.id()).is_some();
         match &found {
             RowContent::Gap => {
                 let rect = Rect::new(window.x + 20, y, window.w - 40, row.h);
-                return paint::paragraph(timeline::gap_text(app, chat), rect, SMALL, palette.text_dim);
+                return paint::paragraph(chat.gap_text(), rect, SMALL, palette.text_dim);
+            }
+            RowContent::Backlog => {
+                let has_cursor = has_focus && self.cursor == Some(row.id);
+                return self.backlog(row, &chat.backlog_label(), window, palette, has_cursor);
             }
             RowContent::Message(..) | RowContent::Notice(..) | RowContent::Outgoing(..) => {}
         }
         let Some(time_ms) = found.time_ms() else { return };
         if row.day {
             let day = Rect::new(window.x, y + 6, window.w, DAY - 12);
-            paint::centered(&strings::day(time_ms, app.now_ms), day, SMALL_BOLD, palette.text_dim);
+            paint::centered(&strings::day(time_ms, chat.cx.now_ms), day, SMALL_BOLD, palette.text_dim);
             y += DAY;
         }
         if row.new {
-            divider(&timeline::unread_line(app, chat), window, y + 10, palette);
+            divider(&chat.unread_line(), window, y + 10, palette);
         }
         let bubble = Rect::new(window.x + row.bubble.x, window.y + row.top + row.bubble.y, row.bubble.w, row.bubble.h);
-        let is_chosen = matches!(row.id, RowId::Message(number) if chat.selected.contains(&number));
-        let is_outlined = is_chosen || messages::is_marked(app, row.id) || (has_focus && self.cursor == Some(row.id));
+        let is_chosen = matches!(row.id, RowId::Message(number) if chat.chat.selected.contains(&number));
+        let is_outlined = is_chosen || app.is_marked(row.id) || (has_focus && self.cursor == Some(row.id));
         if let RowContent::Notice(_, text) = &found {
             paint::paragraph(text, bubble, SMALL, palette.text_dim);
             if is_outlined {
@@ -78,15 +93,15 @@ impl TimelineState {
             true => (palette.bubble_out, palette.text_dim_out, palette.link_out),
             false => (palette.bubble_in, palette.text_dim, palette.accent),
         };
-        if chat.selecting && is_chosen {
+        if chat.chat.selecting && is_chosen {
             paint::fill(Rect::new(window.x, bubble.y - 2, window.w, bubble.h + 4), palette.selected);
         }
         if let Some(sender) = body.by.filter(|_| row.name) {
             let left = bubble.x + BUBBLE_X;
             let name = Rect::new(left, bubble.y - NAME, window.x + window.w - MARGIN - left, NAME - 2);
-            let avatar = Avatar::of_user(&app.model, sender);
+            let avatar = Avatar::of_user(chat.cx.model, sender);
             paint::name(
-                &messages::sender_name(app, chat.id, sender),
+                &messages::sender_name(chat.cx.model, chat.id(), sender),
                 avatar.is_bot(),
                 name,
                 SMALL_BOLD,
@@ -102,18 +117,23 @@ impl TimelineState {
         }
         let inner = Rect::new(bubble.x + BUBBLE_X, bubble.y + row.quote_top, bubble.w - 2 * BUBBLE_X, QUOTE - 6);
         let line_at = |y| Rect { y: bubble.y + y, h: sizes::LINE, ..inner };
-        messages::label(app, row.id).inspect(|label| _ = paint::line(label, line_at(BUBBLE_Y), SMALL, dim));
-        messages::show_more(app, row.id)
-            .inspect(|_| _ = paint::line(strings::SHOW_MORE, line_at(row.meta.1), SMALL_BOLD, link));
-        beside(row, app, window, palette, self.hover.filter(|_| self.hovered() == Some(row.id) && !chat.selecting));
-        if let Some(messages::Quote { sender, text, .. }) = messages::quote(app, row.id) {
+        chat.label(row.id).inspect(|label| _ = paint::line(label, line_at(BUBBLE_Y), SMALL, dim));
+        chat.show_more(row.id).inspect(|_| _ = paint::line(strings::SHOW_MORE, line_at(row.meta.1), SMALL_BOLD, link));
+        beside(
+            row,
+            chat,
+            window,
+            palette,
+            self.hover.filter(|_| self.hovered() == Some(row.id) && !chat.chat.selecting),
+        );
+        if let Some(messages::Quote { sender, text, .. }) = chat.quote(row.id) {
             paint::fill(Rect { w: 3, ..inner }, link);
             let line = Rect { x: inner.x + 10, w: inner.w - 10, ..inner };
             let half = Rect { h: inner.h / 2, ..line };
             sender.iter().for_each(|sender| _ = paint::line(sender, half, SMALL_BOLD, link));
             paint::line(&text, if sender.is_some() { Rect { y: half.y + half.h, ..half } } else { line }, SMALL, dim);
         }
-        reactions(row, app, window, palette);
+        reactions(row, chat, window, palette);
         if client_core::emoji::is_lone(body.text) {
             paint::text(
                 body.text,
@@ -126,7 +146,7 @@ impl TimelineState {
             let baseline = PLAIN.baseline(sizes::LINE);
             let selected = self.text_selection.map_or(0..0, |selection| selection.range(row.id));
             let lines = block.lines.iter().zip((0..).map(|at| bubble.y + row.text_top + at * sizes::LINE));
-            let is_for_me = |user| body.by.is_some() && is_mentioned(&[user], app.model.me());
+            let is_for_me = |user| body.by.is_some() && is_mentioned(&[user], chat.cx.model.me());
             let colour = |kind| match kind {
                 SpanKind::Mention(user) if is_for_me(user) => palette.warning_text,
                 SpanKind::Mention(_) | SpanKind::Link => link,
@@ -197,14 +217,7 @@ impl TimelineState {
                 paint::rounded(Rect { x: window.x + thumb.x, y: window.y + thumb.y, ..thumb }, 2, dim);
             }
         }
-        meta(
-            row,
-            &found,
-            (&time_label(app, row.id, body), timeline::delivery_label(&found, is_room)),
-            bubble,
-            dim,
-            palette,
-        );
+        meta(row, &found, (&time_label(chat, row.id, body), chat.delivery_label(&found)), bubble, dim, palette);
     }
 }
 
@@ -223,13 +236,13 @@ fn text_line(text: &str, line: &TextLine, (left, baseline): (f64, i32), colour: 
 }
 
 /// Draws the link to the replies, and the buttons of the row under the mouse.
-fn beside(row: &Row, app: &App, window: Rect, palette: &Palette, mouse: Option<(i32, i32)>) {
+fn beside(row: &Row, chat: OpenChat<'_>, window: Rect, palette: &Palette, mouse: Option<(i32, i32)>) {
     let placed = |place: Rect| Rect { x: window.x + place.x, y: window.y + row.top + place.y, ..place };
-    if let Some((label, _)) = messages::replies(app, row.id) {
+    if let Some((label, _)) = chat.replies(row.id) {
         paint::line(&label, placed(row.replies(&label)), SMALL_BOLD, palette.accent);
     }
     let Some((x, y)) = mouse else { return };
-    for (place, icon, _) in row.buttons(app) {
+    for (place, icon, _) in row.buttons(chat) {
         let is_hovered = place.contains(x, y - row.top);
         if is_hovered {
             paint::rounded(placed(place), place.h, palette.selected);
@@ -238,8 +251,8 @@ fn beside(row: &Row, app: &App, window: Rect, palette: &Palette, mouse: Option<(
     }
 }
 
-fn reactions(row: &Row, app: &App, window: Rect, palette: &Palette) {
-    let reactions = messages::reactions(app, row.id);
+fn reactions(row: &Row, chat: OpenChat<'_>, window: Rect, palette: &Palette) {
+    let reactions = chat.reactions(row.id);
     for (reaction, chip) in reactions.iter().zip(row.chips(&reactions)) {
         let chip = Rect { x: window.x + chip.x, y: window.y + row.top + chip.y, ..chip };
         paint::rounded(chip, chip.h / 2, if reaction.own { palette.selected } else { palette.raised });

@@ -3,9 +3,9 @@
 
 use std::path::Path;
 
+use client_core::app::describe::conversations::is_pinned;
 use client_core::command::Command;
 use client_core::model::{Model, Target, WriteState};
-use client_core::old_app::conversations::is_pinned;
 use desktop::long_conversation;
 use desktop::screen::{Screen, Window, draft, held};
 use harness::cluster::Cluster;
