@@ -182,10 +182,7 @@ impl Composers {
                 out.act(Action::Identify(self.shown()?.conversation, person.clone()));
                 out.act(Destination::Contact(Contact::Person(*person)));
             }
-            Compose::CheckName(name) => {
-                let composer = self.edit_shown(cx.now_ms)?;
-                composer.recipient.get_or_insert_with(|| RecipientCheck::start(Check::NoBetterMatch, &name, out));
-            }
+            Compose::CheckName(name) => self.edit_shown(cx.now_ms)?.check_name(&name, model, out),
             Compose::TypedAhead(TypeAhead { entered, rest }) => {
                 let composer = self.edit_shown(cx.now_ms)?;
                 for text in entered {

@@ -63,6 +63,16 @@ impl RecipientCheck {
         }
         // The exact name need not be on the first page of those that contain it.
         requests.add(Command::find_people(&format!("{name}*"), 0, FOUND_MAX), (), out);
+        Self::new(kind, name, requests)
+    }
+
+    /// A check that asks no server, and leaves the decision to the user.
+    pub(super) fn in_doubt(name: &str) -> Self {
+        let doubt = Some(Doubt { suggestion: None, is_seen: false });
+        Self { doubt, ..Self::new(Check::NoBetterMatch, name, Requests::default()) }
+    }
+
+    fn new(kind: Check, name: &str, requests: Requests<()>) -> Self {
         let name = name.to_owned();
         Self { kind, name, requests, people: Vec::new(), rooms: Vec::new(), has_failed: false, doubt: None }
     }

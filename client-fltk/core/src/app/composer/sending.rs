@@ -5,7 +5,7 @@
 
 use std::mem::take;
 
-use super::recipient::{Check, Finding};
+use super::recipient::{Check, Finding, RecipientCheck};
 use super::state::{Composer, Pending, Submitted};
 use super::text::{split_into_messages, trimmed};
 use crate::admin::Setting;
@@ -75,6 +75,17 @@ impl Composer {
         for message in Vec::from_iter(self.waiting.drain(..ready)) {
             self.queue(message, model, out);
         }
+    }
+
+    /// Begins to check the name with which the user has found this conversation, in place of any earlier check.
+    pub(super) fn check_name(&mut self, name: &str, model: &Model, out: &mut Output) {
+        if self.waiting.is_empty() || !self.is_checking_recipient(model) {
+            self.recipient = Some(RecipientCheck::start(Check::NoBetterMatch, name, out));
+            return;
+        }
+        // The result for this name must not release the messages that wait for the check of another.
+        self.take_back_waiting(out);
+        self.recipient = Some(RecipientCheck::in_doubt(name));
     }
 
     /// Whether a server has yet to say whom the messages are for. Those to a mere name need not wait for one that cannot be
