@@ -26,8 +26,10 @@ pub(in crate::app::panel) enum Pick {
     Named(Person),
     /// The name is a part of this person's alone, as the list showed when the user pressed Enter.
     OnlyMatch(Person),
-    /// Nobody can be chosen. The name is back in the field, unless the user is typing the next.
+    /// Nobody can be chosen, and the name is still in the field.
     Unclear(Status),
+    /// The lookup of an earlier name has chosen nobody, and a notice says so.
+    Failed,
 }
 
 impl Picker {
@@ -96,21 +98,20 @@ impl Picker {
         out: &mut Output,
     ) -> Option<Pick> {
         let (name, outcome) = self.lookups.claim(reply)?;
-        let status = match outcome {
+        let why = match outcome {
             Ok(Answer::People { mut people, .. }) => {
                 people.retain(|person| person.user != model.me() && !person.is_webhook());
                 match people::named(&people, &name) {
                     Some(person) => return Some(Pick::Named(person.clone())),
-                    None => unclear(&name, !people.is_empty()),
+                    None => strings::nobody_has_username(&name),
                 }
             }
-            Ok(_) => unclear(&name, false),
-            Err(failure) => Status::error(strings::name_not_checked(&name, &strings::failure(&failure))),
+            Ok(_) => strings::nobody_has_username(&name),
+            Err(failure) => strings::name_not_checked(&name, &strings::failure(&failure)),
         };
-        if self.people.filter().is_empty() {
-            self.people.set_filter(name, out);
-        }
-        Some(Pick::Unclear(status))
+        // The user may be typing on. The next key would add to a name that came back into the field, and clear a status.
+        out.notice(why);
+        Some(Pick::Failed)
     }
 }
 

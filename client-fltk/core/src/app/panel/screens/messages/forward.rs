@@ -182,6 +182,7 @@ impl Forward {
                 self.sends_when_found = false;
                 return Some(status.into());
             }
+            Pick::Failed => self.sends_when_found = false,
         }
         if self.sends_when_found { self.send(cx, out) } else { None }
     }

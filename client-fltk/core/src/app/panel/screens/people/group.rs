@@ -41,6 +41,7 @@ impl NewGroup {
             Pick::Named(person) | Pick::OnlyMatch(person) if self.has(&person) => {}
             Pick::Named(person) | Pick::OnlyMatch(person) => self.chosen.push(person),
             Pick::Unclear(status) => return Some(status.into()),
+            Pick::Failed => {}
         }
         None
     }

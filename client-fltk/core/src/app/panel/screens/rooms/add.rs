@@ -35,6 +35,7 @@ impl AddPeople {
         Some(match pick? {
             Pick::Named(person) | Pick::OnlyMatch(person) => self.add(&person),
             Pick::Unclear(status) => status.into(),
+            Pick::Failed => return None,
         })
     }
 
