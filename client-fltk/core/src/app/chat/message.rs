@@ -40,7 +40,14 @@ impl<'a> OpenChat<'a> {
     /// Heading of a row with this `content`. `above` is the content of the row before it.
     pub fn heading(self, row_id: RowId, content: &RowContent<'_>, above: Option<&RowContent<'_>>) -> Heading {
         let Some(time_ms) = content.time_ms() else { return Heading::default() };
-        let has_day = above.and_then(RowContent::time_ms).is_none_or(|before| strings::is_other_day(before, time_ms));
+        let above_ms = match above {
+            // The backlog has no time, and the day that is named above it goes on below it.
+            Some(RowContent::Backlog) => {
+                self.chat.above(self.cx.model, RowId::Backlog).and_then(|row_id| self.shown(row_id)?.time_ms())
+            }
+            _ => above.and_then(RowContent::time_ms),
+        };
+        let has_day = above_ms.is_none_or(|above_ms| strings::is_other_day(above_ms, time_ms));
         let has_unread_line = self.chat.new_from.map(RowId::Message) == Some(row_id);
         let is_grouped = match (content.body(), above.and_then(RowContent::body)) {
             (Some(body), Some(before)) => body.by == before.by && time_ms.saturating_sub(before.time_ms) < GROUP_MS,
