@@ -28,6 +28,8 @@ mod root;
 pub mod settings;
 pub mod sidebar;
 pub mod strings;
+#[cfg(test)]
+mod tests;
 
 pub use base::{
     Action, AvatarOwner, CacheUpdate, Cmd, Compose, Destination, Device, Ended, FileAction, Intent, Job, List,

@@ -1,0 +1,353 @@
+//! Administration, webhooks, blocks and reports.
+
+use wire::v2::{Code, Request, request};
+
+use super::chat::block_bo;
+use super::window::{START_MS, Window, lab, offline, page, refused, secret};
+use crate::admin::{AccountInfo, AdminAct, AuditEntry, Health, Invitation, Policy, Report, Setting, SignupMode};
+use crate::app::cache::ask_policy;
+use crate::app::panel::{Field, Input};
+use crate::app::{Cmd, Destination, Screen, Tab};
+use crate::command::{Answer, Command, ListedRoom};
+use crate::limits::DAY_MS;
+use crate::model::tests::{BO, CHAT, ME, person};
+use crate::model::{Account, Delta, Link, LinkState, Person, Role, RoomSettings};
+
+fn set_admin(window: &mut Window, admin: bool) -> &mut Window {
+    let account = Account { admin, ..window.app.model.account.clone().unwrap() };
+    window.receive([Delta::Account(account)])
+}
+
+/// An administrator who has chosen a row of the first page.
+fn at(label: &str) -> Window {
+    let mut window = Window::in_room(Role::Owner);
+    window.app.model.link.address = "school:5555".into();
+    set_admin(&mut window, true).input(Screen::Admin).choose(label);
+    window
+}
+
+/// An administrator who has opened a list, and chosen a row of it.
+fn at_item(label: &str, list: Answer, row: &str) -> Window {
+    let mut window = at(label);
+    window.answer_last(Ok(list)).choose(row);
+    window
+}
+
+fn at_account(account: AccountInfo) -> Window {
+    let name = account.person.shown();
+    at_item("People", Answer::Accounts(page(vec![account], false)), &name)
+}
+
+fn at_report() -> Window {
+    let report =
+        Report { id: 4, conversation: CHAT, number: 1, person: person(BO), text: "rude".into(), ..Report::default() };
+    at_item("Reports", Answer::Reports(page(vec![report], false)), "@u2")
+}
+
+fn bo() -> AccountInfo {
+    AccountInfo { person: person(BO), ..AccountInfo::default() }
+}
+
+fn bot() -> AccountInfo {
+    AccountInfo { person: Person { bot: true, ..person(BO) }, ..bo() }
+}
+
+fn me() -> AccountInfo {
+    AccountInfo { admin: true, person: person(ME), ..bo() }
+}
+
+fn policy(signup: SignupMode) -> Policy {
+    Policy { signup: signup.number(), days: 30, file_mb: 1024, quota_mb: 4096, ..Policy::default() }
+}
+
+/// An administrator who has typed a period into its form, while messages are kept for 30 days.
+fn with_period(row: &str, days: &str) -> Window {
+    let current = Ok(Answer::Policy(policy(SignupMode::Open)));
+    let mut window = at("Policy");
+    window.answer_all(|command| *command == ask_policy(), &current).choose(row);
+    window.answer_all(|command| *command == ask_policy(), &current).fill(Field::Days, days);
+    window
+}
+
+/// Chooses the last of these rows after the others, checks the write, and returns the text that reports its success.
+#[track_caller]
+fn result_of(mut window: Window, rows: &[&str], write: &Command) -> String {
+    for row in rows {
+        window.read_question().choose(row);
+    }
+    assert_eq!(window.asked(), [write]);
+    window.answer_write(Ok(Answer::Done));
+    window.quote().unwrap_or_else(|| window.status())
+}
+
+#[test]
+fn administration_is_open_only_while_the_user_is_an_administrator() {
+    assert!(!Window::logged_in().input(Screen::Admin).app.panel().is_open());
+    let mut window = at("Audit log");
+    assert_eq!(window.app.window_title(), "Audit log – Samira");
+    assert!(!set_admin(&mut window, false).app.panel().is_open());
+}
+
+#[test]
+fn invitation_is_validated_sent_once_and_shown_again_from_the_list() {
+    let mut window = at("Invite people");
+    assert!(window.fill(Field::Days, "91").choose("Create link").asked().is_empty());
+    assert_eq!(window.status(), "Enter a number from 1 to 90.");
+    window.fill(Field::Days, "90").choose("Lab").submit(Field::Days);
+    assert_eq!(window.asked(), [&Command::invite(&secret(), 40, 90 * DAY_MS, vec![CHAT], "")]);
+    assert!(window.submit(Field::Days).asked().is_empty(), "a double click");
+    assert_eq!(window.quote(), None, "the link does not work yet");
+    let link = window.app.model.share_link(&secret()).to_string();
+    assert_eq!(window.answer_write(Ok(Answer::Done)).choose("Copy link").cmds, [Cmd::Copy(link.as_str().into())]);
+    assert!(window.has("Copied") && window.has("QR code of the link"));
+    assert!(!format!("{:?} {:?}", window.app, window.form()).contains(secret().as_str()));
+
+    let invitation =
+        |digest, uses| Invitation { digest, uses, label: format!("Class of {uses}"), ..Invitation::default() };
+    let listed = vec![invitation(secret().digest(), 40), invitation("other".into(), 1)];
+    window.choose("Done").choose("Invitations").answer_last(Ok(Answer::Invitations(page(listed, false))));
+    assert_eq!(window.choose("Class of 40").choose("Show link and QR code").quote(), Some(link));
+    assert!(!window.input(Input::Back).input(Input::Back).choose("Class of 1").has("Show link and QR code"));
+    window.choose("Revoke link…").read_question().choose("Revoke link");
+    assert_eq!(window.asked(), [&Command::revoke_invitation("other")]);
+}
+
+#[test]
+fn open_or_closed_signup_is_switched_to_invitations_without_leaving_the_form() {
+    let mut window = at("Invite people");
+    assert!(window.set_policy(policy(SignupMode::Closed)).has("Allow sign-up by invitation"));
+    window.set_policy(policy(SignupMode::Open)).choose("Require an invitation");
+    assert_eq!(window.asked(), [&Command::set_policy(Setting::Signup, SignupMode::Invitation.number())]);
+    window.answer_write(Ok(Answer::Done));
+    window.answer(|command| *command == ask_policy(), Ok(Answer::Policy(policy(SignupMode::Invitation))));
+    assert!(window.has("Create link") && !window.has("Require an invitation"));
+}
+
+#[test]
+fn suspension_needs_a_confirmation_and_returns_to_a_fresh_list() {
+    let mut window = at_account(bo());
+    assert!(window.choose("Suspend…").choose("Suspend").asked().is_empty(), "the second click of a double click");
+    assert_eq!(window.read_question().choose("Suspend").asked(), [&Command::administer(AdminAct::Suspend, BO)]);
+    window.answer_write(refused(Code::NotAllowed, "only an operator can do that"));
+    assert_eq!(window.status(), "Only an operator can do that.");
+    assert!(matches!(window.choose("Suspend").answer_write(Ok(Answer::Done)).reads()[..], [Request::Accounts(_)]));
+    assert_eq!(window.status(), "U2 is suspended.");
+}
+
+#[test]
+fn administration_is_refused_without_a_majority_and_offers_no_cancel_once_sent() {
+    let mut window = at_account(bo());
+    window.choose("Delete account…").read_question();
+    for (state, stale) in [(LinkState::Offline { retry_ms: 0 }, false), (LinkState::Online, true)] {
+        window.receive([Delta::Link(Link { state, stale, ..Link::default() })]).choose("Delete account");
+        assert!(
+            window.asked().is_empty() && window.status().starts_with("Nothing was changed") && window.has("Cancel")
+        );
+    }
+    window.app.model.link.stale = false;
+    assert_eq!(window.choose("Delete account").asked(), [&Command::administer(AdminAct::DeleteAccount, BO)]);
+    assert!(!window.has("Cancel"));
+    assert!(window.answer_write(refused(Code::NotAllowed, "no")).has("Cancel"));
+}
+
+#[test]
+fn each_action_on_an_account_sends_its_write_and_reports_the_result() {
+    let suspended = AccountInfo { suspended: true, ..bo() };
+    let token = secret();
+    for (account, rows, write, result) in [
+        (
+            bo(),
+            ["Make administrator…", "Make administrator"],
+            Command::administer(AdminAct::Promote, BO),
+            "is an admin",
+        ),
+        (me(), ["Step down as administrator…", "Step down"], Command::administer(AdminAct::Demote, ME), "is no longer"),
+        (suspended, ["End suspension…", "End suspension"], Command::administer(AdminAct::Unsuspend, BO), "can log in"),
+        (bot(), ["Replace token…", "Replace token"], Command::set_bot_token(BO, Some(&token)), token.as_str()),
+        (bot(), ["Revoke token…", "Revoke token"], Command::set_bot_token(BO, None), "has no token"),
+    ] {
+        assert!(result_of(at_account(account), &rows, &write).contains(result), "{rows:?}");
+    }
+}
+
+#[test]
+fn any_room_is_archived_and_unarchived() {
+    let settings = |archived| RoomSettings { archived, ..lab() };
+    for (is_archived, rows, result) in
+        [(false, &["Archive room…", "Archive room"][..], "was archived"), (true, &["Unarchive room"], "was unarchived")]
+    {
+        let rooms = vec![ListedRoom { conversation: CHAT, settings: settings(is_archived), role: Role::Out }];
+        let window = at_item("Rooms", Answer::Rooms(page(rooms, false)), "Lab");
+        assert!(result_of(window, rows, &Command::configure_room(CHAT, &settings(!is_archived))).contains(result));
+    }
+}
+
+#[test]
+fn period_is_saved_at_once_unless_it_deletes_messages_sooner() {
+    for (row, typed, write) in [
+        ("Message retention", "31", Command::set_policy(Setting::MessageDays, 31)),
+        ("Message retention", "", Command::set_policy(Setting::MessageDays, 0)),
+        ("Device expiry", "7", Command::set_policy(Setting::DeviceDays, 7)),
+    ] {
+        assert_eq!(result_of(with_period(row, typed), &["Save"], &write), "Saved.");
+    }
+    let mut shortened = with_period("Message retention", "29");
+    shortened.choose("Save").answer_last(Ok(Answer::Policy(Policy::default())));
+    assert_eq!(result_of(shortened, &["Set to 29 days"], &Command::set_policy(Setting::MessageDays, 29)), "Saved.");
+}
+
+#[test]
+fn account_offers_only_the_actions_that_apply() {
+    let first_actions = |account| {
+        let rows = at_account(account).form().rows.into_iter();
+        Vec::from_iter(rows.filter(|row| row.press.is_some()).map(|row| row.label).take(2))
+    };
+    assert_eq!(first_actions(bo()), ["Reset password…", "Make administrator…"]);
+    assert_eq!(first_actions(AccountInfo { suspended: true, ..bo() }), ["End suspension…", "Rename…"]);
+    assert_eq!(first_actions(bot()), ["Replace token…", "Revoke token…"]);
+    assert_eq!(first_actions(AccountInfo { admin: true, ..bo() }), ["Remove as administrator…", "Suspend…"]);
+    assert_eq!(first_actions(me()), ["Step down as administrator…", "Rename…"]);
+}
+
+#[test]
+fn bot_token_is_shown_once_and_not_remembered() {
+    let mut window = at("People");
+    window.choose("Add a bot").fill(Field::Name, " backup ").submit(Field::Name);
+    assert_eq!(window.asked(), [&Command::add_bot("backup", "", &secret())]);
+    assert_eq!(window.answer_write(Ok(Answer::Done)).quote().unwrap(), secret().as_str());
+    assert!(
+        window.app.cx().cache.code_of(&Invitation { digest: secret().digest(), ..Invitation::default() }).is_none()
+    );
+}
+
+#[test]
+fn owner_adds_a_webhook_and_is_told_if_its_url_cannot_be_shown() {
+    let adding = || {
+        let mut window = Window::in_room(Role::Owner);
+        window.input(Screen::RoomSettings).choose("Add a webhook").fill(Field::Name, " Alerts ").submit(Field::Name);
+        window
+    };
+    assert_eq!(adding().asked(), [&Command::add_webhook(CHAT, "Alerts", &secret())]);
+    let url = adding().answer_write(Ok(Answer::Done)).quote().unwrap();
+    assert!(url.ends_with(&format!("/hooks/{}", secret().as_str())));
+    assert!(adding().input(Input::Close).app.notice().is_some());
+}
+
+#[test]
+fn retention_cannot_be_confirmed_without_a_current_count() {
+    let counted = |stale| Ok(Answer::Policy(Policy { count: 12, stale, ..Policy::default() }));
+    let mut window = Window::in_room(Role::Owner);
+    window.input(Screen::RoomSettings).choose("Message retention").fill(Field::Days, "30").submit(Field::Days);
+    assert!(matches!(window.reads()[..], [Request::Policy(request::Policy { days: 30, conversation: CHAT })]));
+    assert!(!window.has("Delete old messages"));
+    assert!(!window.answer_last(counted(true)).has("Delete old messages"));
+    assert!(window.choose("Try again").answer_last(counted(false)).has("This deletes 12 messages now."));
+    assert_eq!(window.read_question().choose("Delete old messages").asked(), [&Command::set_room_days(CHAT, 30)]);
+    assert_eq!(window.answer_write(Ok(Answer::Done)).app.panel().screen(), Some(&Screen::RoomSettings));
+}
+
+#[test]
+fn audit_log_has_loading_offline_and_further_pages() {
+    let entry = |id| AuditEntry { id, time_ms: START_MS, act: 90 + id, ..AuditEntry::default() };
+    let mut window = at("Audit log");
+    assert_eq!(window.labels(), ["Loading…"]);
+    assert_eq!(window.answer_last(offline()).labels(), ["This list loads when the connection is back.", "Try again"]);
+    window.choose("Try again").answer_last(Ok(Answer::Audit(page(vec![entry(9), entry(8)], true))));
+    assert!(matches!(window.choose("Show more").reads()[..], [Request::Audit(request::Before { before: 8, .. })]));
+    let labels = window.answer_last(Ok(Answer::Audit(page(vec![entry(7)], false)))).labels();
+    assert_eq!(
+        labels,
+        ["Today", "An operator did action 99", "An operator did action 98", "An operator did action 97"]
+    );
+}
+
+#[test]
+fn report_stays_open_when_its_sender_is_suspended() {
+    let mut window = at_report();
+    let [Cmd::Copy(record)] = &window.choose("Copy report").cmds[..] else { panic!("nothing was copied") };
+    assert!(record.starts_with("Sent in a direct conversation") && record.ends_with("@u2:\nrude"));
+    window.choose("Suspend sender…").read_question().choose("Suspend").answer_write(Ok(Answer::Done));
+    assert_eq!(window.quote().unwrap(), "rude");
+}
+
+#[test]
+fn report_is_dismissed_or_resolved_by_deleting_its_message() {
+    for (rows, deletes, result) in [
+        (["Dismiss report…", "Dismiss report"], false, "was dismissed"),
+        (["Delete message…", "Delete message"], true, "was deleted"),
+    ] {
+        assert!(result_of(at_report(), &rows, &Command::resolve_report(4, deletes)).contains(result));
+    }
+}
+
+#[test]
+fn room_creation_follows_the_policy() {
+    let mut window = Window::logged_in();
+    window.set_policy(Policy { room_creation: 1, ..policy(SignupMode::Open) });
+    assert!(!window.input(Screen::Directory).has("Create a room"));
+    assert!(!window.input(Screen::Create).has("Create room"));
+    assert!(set_admin(&mut window, true).has("Create room"));
+}
+
+#[test]
+fn direct_conversation_is_reported_blocked_and_unblocked() {
+    let mut window = Window::opened(2);
+    window.choose_in_menu("Report last message…").fill(Field::Reason, " spam ").choose("Send report");
+    assert_eq!(window.asked(), [&Command::report(CHAT, 2, "spam")]);
+    assert!(window.answer_write(Ok(Answer::Done)).choose("Also block U2").asked().is_empty());
+    assert_eq!(window.read_question().choose("Block").asked(), [&Command::block(BO, true)]);
+    let chat = window.answer_write(Ok(Answer::Done)).receive([block_bo(true)]).chat();
+    assert!(chat.why_read_only().unwrap().starts_with("You have blocked"));
+    assert_eq!(chat.read_only_action().unwrap().0, "Unblock");
+
+    window.input(Destination::Tab(Tab::Settings)).input(Screen::Blocked).choose("u2");
+    assert_eq!(window.read_question().choose("Unblock").asked(), [&Command::block(BO, false)]);
+    window.answer_write(Ok(Answer::Done)).input(Input::Back);
+    assert!(!window.app.panel().is_open() && window.app.tab() == Tab::Settings);
+}
+
+#[test]
+fn administrator_sees_server_problems_until_they_have_read_them() {
+    let banner_for = |window: &mut Window, problems: &[&str]| {
+        let problems = problems.iter().map(|&problem| problem.into()).collect();
+        let health = Ok(Answer::Health(Health { problems, nodes: Vec::new(), stale: false }));
+        window.answer_all(|command| *command == Command::health(), &health).app.banner()
+    };
+    let down = "Server n2 is down. Start it again";
+    let mut window = Window::logged_in();
+    let banner = banner_for(set_admin(&mut window, true), &[down]).unwrap();
+    assert_eq!(banner.text, "Server n2 is down.");
+    assert!(banner_for(window.input(banner.button.unwrap().1), &[down]).is_none());
+    let banner = banner_for(window.wait(60_000), &[down, "A disk is full"]).unwrap();
+    assert_eq!(banner.text, "Server n2 is down. And 1 other problem.");
+    assert_eq!(banner_for(window.wait(60_000), &["Server n3 is down"]).unwrap().text, "Server n3 is down.");
+}
+
+#[test]
+fn open_reports_are_polled_only_for_administrators() {
+    let lists_reports = |command: &Command| matches!(command.as_read(), Some(Request::Reports(_)));
+    let polls = |window: &mut Window| window.all_asked().any(lists_reports);
+    let mut window = Window::logged_in();
+    assert!(!polls(window.wait(1)));
+    assert!(polls(set_admin(&mut window, true)));
+    assert!(!polls(window.wait(1_000)));
+    for (count, badge) in [(2, Some("2")), (10, Some("9+")), (0, None)] {
+        window.wait(3 * 60_000).answer(lists_reports, Ok(Answer::Reports(page(vec![Report::default(); count], false))));
+        assert_eq!(window.app.cx().cache.report_badge().as_deref(), badge);
+    }
+}
+
+#[test]
+fn action_is_repeated_after_the_password_was_entered() {
+    let mut window = at_account(bo());
+    window.choose("Make administrator…").read_question().choose("Make administrator");
+    window.answer_write(refused(Code::PasswordNeeded, ""));
+    window.fill(Field::Password, "wrong").submit(Field::Password).answer_last(refused(Code::WrongPassword, ""));
+    let form = window.form();
+    assert!(form.fields[0].value.is_empty() && form.status.unwrap().field == Some(Field::Password));
+    assert!(matches!(
+        window.fill(Field::Password, "right").submit(Field::Password).asked()[..],
+        [Command::Reauthenticate(_)]
+    ));
+    assert_eq!(window.answer_last(Ok(Answer::Done)).asked(), [&Command::administer(AdminAct::Promote, BO)]);
+}

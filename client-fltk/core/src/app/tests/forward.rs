@@ -1,0 +1,73 @@
+//! Forwarding a message.
+
+use wire::v2::Code;
+
+use super::window::{Window, account, finds_people, people, refused};
+use crate::app::panel::{Field, RowKind};
+use crate::app::{Msg, Screen};
+use crate::command::Command;
+use crate::model::Write;
+use crate::model::tests::{BO, CHAT};
+
+fn forwarding() -> Window {
+    let mut window = Window::opened(1);
+    window.input(Screen::Forward(1)).find_people(&[BO, 7, 9, 90]);
+    window
+}
+
+fn forward_to(user: u64) -> Command {
+    Command::forward((CHAT, 1), 0, user)
+}
+
+fn listed(window: &Window) -> Vec<String> {
+    window
+        .form()
+        .rows
+        .into_iter()
+        .filter(|row| matches!(row.kind, RowKind::Entry { .. }))
+        .map(|row| row.label)
+        .collect()
+}
+
+#[test]
+fn name_and_two_enters_reach_only_that_person_however_late_the_reply_is() {
+    let mut window = Window::opened(1);
+    let unfiltered = window.input(Screen::Forward(1)).hold(finds_people);
+    window.fill(Field::Filter, "u9").input(Msg::Answered(unfiltered, people(&[7, 8], 2)));
+    assert!(window.submit(Field::Filter).submit(Field::Filter).writes().is_empty());
+    assert_eq!(window.find_people(&[90, 9]).writes(), [&forward_to(9)]);
+    assert_eq!(listed(&window), ["U9"], "the panel shows who has got it");
+}
+
+#[test]
+fn part_of_a_name_is_never_sent_to_unseen() {
+    let mut window = Window::opened(1);
+    window.input(Screen::Forward(1)).fill(Field::Filter, "u9").submit(Field::Filter).submit(Field::Filter);
+    assert!(window.find_people(&[90]).writes().is_empty());
+    assert_eq!(window.app.notice(), Some("Nobody has the username “u9”."));
+}
+
+#[test]
+fn list_never_offers_somebody_who_does_not_match() {
+    let mut window = forwarding();
+    assert_eq!(listed(window.fill(Field::Filter, "u9")), ["U9", "U90"]);
+    assert!(listed(window.fill(Field::Filter, "zoe")).is_empty());
+}
+
+#[test]
+fn comment_follows_the_message_to_each_recipient() {
+    let mut window = forwarding();
+    window.choose("U2").fill(Field::Filter, "u9").choose("U90").fill(Field::Message, " see this ");
+    assert!(window.writes().is_empty() && window.labels().iter().any(|label| label.starts_with("To: ")));
+    let comment_to = |user| Command::Write(Write::send(account(user), "see this".into()));
+    assert_eq!(window.choose("Send").writes(), [&forward_to(BO), &comment_to(BO), &forward_to(90), &comment_to(90)]);
+}
+
+#[test]
+fn refusal_is_shown_on_the_page_or_as_a_notice_once_that_is_closed() {
+    let refusal = || refused(Code::NotAllowed, "you are blocked");
+    assert!(forwarding().choose("U2").choose("Send").answer_write(refusal()).has("You are blocked."));
+    let mut window = forwarding();
+    window.choose("U2").choose("Send").choose("Done").answer_write(refusal());
+    assert_eq!(window.app.notice(), Some("You are blocked."));
+}

@@ -1,0 +1,15 @@
+//! Tests of the view model. They use it as a view does, through a [`window::Window`].
+
+mod administration;
+mod chat;
+mod composer;
+mod files;
+mod forward;
+mod login;
+mod navigation;
+mod notifications;
+mod recipients;
+mod rooms;
+mod search;
+mod settings;
+mod window;

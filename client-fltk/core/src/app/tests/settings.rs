@@ -1,0 +1,97 @@
+//! The settings page.
+
+use wire::v2::Code;
+
+use super::window::{Window, offline, refused};
+use crate::app::settings::{Input, Setting, Settings};
+use crate::app::{Destination, Msg, Page, Question, Tab, strings};
+use crate::command::{Answer, Command, ListedDevice, Lost};
+use crate::model::Delta;
+
+fn in_settings() -> Window {
+    let mut window = Window::logged_in();
+    window.input(Destination::Tab(Tab::Settings));
+    window
+}
+
+fn settings(window: &Window) -> &Settings {
+    window.app.settings().unwrap()
+}
+
+fn lists_devices(command: &Command) -> bool {
+    *command == Command::devices()
+}
+
+fn devices(ids: &[u64]) -> Answer {
+    Answer::Devices(ids.iter().map(|&device| ListedDevice { device, ..ListedDevice::default() }).collect())
+}
+
+#[test]
+fn view_limit_is_checked_and_its_result_is_shown() {
+    let mut window = in_settings();
+    for wrong in ["0", "x", "100001"] {
+        assert!(window.input(Input::TypeViewLimit(wrong.into())).input(Input::SaveViewLimit).asked().is_empty());
+        assert!(settings(&window).under(Setting::ViewLimit).is_some_and(|(is_success, _)| !is_success), "{wrong}");
+    }
+    window.input(Input::TypeViewLimit(" 12 ".into())).input(Input::SaveViewLimit);
+    assert_eq!(window.asked(), [&Command::view_limit(12)]);
+    window.answer_write(Ok(Answer::Done));
+    assert_eq!(settings(&window).under(Setting::ViewLimit), Some((true, "Saved.")));
+}
+
+#[test]
+fn password_is_checked_and_a_refusal_is_shown() {
+    let change =
+        |[old, new, again]: [&str; 3]| Input::ChangePassword { old: old.into(), new: new.into(), again: again.into() };
+    let mut window = in_settings();
+    for wrong in [["", "long enough", "long enough"], ["a", "", ""], ["a", "long enough", "different"]] {
+        assert!(window.input(change(wrong)).asked().is_empty());
+    }
+    window.input(change(["a", "long enough", "long enough"])).answer_last(refused(Code::WrongPassword, "no"));
+    assert_eq!(settings(&window).under(Setting::Password), Some((false, "Incorrect password.")));
+}
+
+#[test]
+fn account_deletion_shows_the_loss_before_confirming() {
+    let delete = || Input::DeleteAccount("secret".into());
+    let mut window = in_settings();
+    assert!(matches!(window.input(delete()).asked()[..], [Command::DeleteAccount { confirm: false, .. }]));
+    window.answer_last(Ok(Answer::Lost(Lost { count: 4, ..Lost::default() })));
+    assert_eq!(settings(&window).loss().unwrap().count, 4);
+    assert!(window.input(delete()).asked().is_empty(), "nobody can have read it");
+    assert!(matches!(
+        window.read_question().input(delete()).asked()[..],
+        [Command::DeleteAccount { confirm: true, .. }]
+    ));
+    window.receive([Delta::Wipe]);
+    assert!(window.app.page() == Page::Login && window.app.settings().is_none());
+}
+
+#[test]
+fn device_list_says_that_it_is_loading_and_only_then_that_it_has_failed() {
+    let mut window = in_settings();
+    assert_eq!(settings(&window).devices(), Err(strings::LOADING));
+    window.answer(lists_devices, offline());
+    assert_eq!(settings(&window).devices(), Err(strings::LIST_OFFLINE));
+}
+
+#[test]
+fn revoked_device_does_not_come_back_with_an_older_list() {
+    let mut window = in_settings();
+    window.answer(lists_devices, Ok(devices(&[1, 2, 3])));
+    window.input(Input::Revoke(2)).answer_last(Ok(Answer::Done));
+    let older = window.hold(lists_devices);
+    window.input(Input::Revoke(3)).answer_last(Ok(Answer::Done)).answer(lists_devices, Ok(devices(&[1])));
+    window.input(Msg::Answered(older, Ok(devices(&[1, 3]))));
+    assert_eq!(settings(&window).devices().unwrap().len(), 1);
+}
+
+#[test]
+fn leaving_a_changed_name_asks_and_can_save_it() {
+    let mut window = in_settings();
+    window.input(Input::TypeNickname("Alice".into())).input(Msg::Back);
+    assert!(matches!(window.app.question(), Some(Question::DiscardInput { may_save: true, .. })));
+    assert_eq!(window.input(Msg::Save).asked(), [&Command::nickname("Alice")]);
+    assert_eq!(window.app.tab(), Tab::Chats);
+    assert_eq!(window.answer_write(refused(Code::NameRefused, "not this name")).app.notice(), Some("Not this name."));
+}
