@@ -12,6 +12,7 @@ use crate::app::describe::conversations::is_on_cluster;
 use crate::app::describe::rooms;
 use crate::app::files::Staging;
 use crate::app::strings;
+use crate::command::Command;
 use crate::model::{Attachment, Delta, Model, Text};
 
 /// The pages from the bottom up. There are none while the panel is closed.
@@ -383,6 +384,21 @@ impl Panel {
     pub(in crate::app) fn save_top(&mut self, cx: Context<'_>, out: &mut Output) {
         if let Some(entry) = self.entries.last() {
             self.update(Input::Choose(Chosen { page: entry.id, press: Press::Submit }), cx, out);
+        }
+    }
+
+    /// Sends the write for a picture that the user has chosen. A page that shows the picture also shows the progress.
+    pub(in crate::app) fn set_picture(&mut self, command: Command, cx: Context<'_>, out: &mut Output) {
+        let is_idle = self.entries.last().is_some_and(|entry| !entry.is_writing());
+        if is_idle && matches!(self.screen(), Some(Screen::Profile | Screen::RoomSettings)) {
+            self.handle_event(
+                self.depth() - 1,
+                Write::new(command).reporting(strings::PICTURE_CHANGED).into(),
+                cx,
+                out,
+            );
+        } else {
+            out.send(command);
         }
     }
 

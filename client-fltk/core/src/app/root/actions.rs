@@ -122,7 +122,9 @@ impl App {
             files::Input::Prepared(source, outcome) => workspace.handle_prepared(source, outcome, cx, out),
             // Another user may have logged in while the picture was being read.
             files::Input::AvatarChosen(AvatarOwner::User(user), _) if user != cx.model.me() => {}
-            files::Input::AvatarChosen(owner, Some(jpeg)) => _ = out.send(Command::set_picture(owner.room(), &jpeg)),
+            files::Input::AvatarChosen(owner, Some(jpeg)) => {
+                workspace.panel.set_picture(Command::set_picture(owner.room(), &jpeg), cx, out);
+            }
             files::Input::AvatarChosen(_, None) => out.notice(strings::CHOOSE_A_PICTURE),
             files::Input::NeedPreview(blob, key) => {
                 self.session.downloads.start(Use::Preview, &blob, "", key, &mut self.out)
