@@ -4,9 +4,9 @@ use std::io::{self, IsTerminal as _};
 
 use admin_cli::Cluster as _;
 use client_core::admin::SOLE_ADMIN_WARNING;
+use client_core::app::strings;
 use client_core::command::Command;
 use client_core::model::{Attachment, Person};
-use client_core::old_app::strings;
 use client_core::sanitize::for_line;
 use wire::limits::PEOPLE_PER_REPLY_MAX;
 use wire::v2::{Request, request};

@@ -3,6 +3,7 @@
 use std::io::{self, IsTerminal, Write as _};
 use std::time::Duration;
 
+use client_core::app::describe::conversations::{in_order, is_begun, is_pinned, pin};
 use client_core::command::Credentials;
 use client_core::command::{Answer, Command, ListedDevice, Lost};
 use client_core::format::mention_starts;
@@ -11,7 +12,6 @@ use client_core::model::{
     Attachment, BLOCKED_MESSAGE, LinkState, Model, References, Role, Target, Write, WriteState, is_orphaned,
     reset_warning,
 };
-use client_core::old_app::conversations::{in_order, is_begun, is_pinned, pin};
 use client_core::sanitize::{for_line, for_terminal};
 use client_native::net::driver::Settings;
 use client_native::net::files::Outbox;

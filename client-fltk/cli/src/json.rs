@@ -1,11 +1,11 @@
 //! `--json` output, one object per line. Existing keys are stable, and new ones may be added.
 
+use client_core::app::describe::conversations::is_pinned;
 use client_core::command::{ListedDevice, ListedMember};
 use client_core::model::{
     Act, Attachment, Conversation, Delivery, Details, LinkState, Message, Model, Notice, Person, Reaction, Revision,
     Role, RoomSettings,
 };
-use client_core::old_app::conversations::is_pinned;
 use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
 use wire::v2::Code;

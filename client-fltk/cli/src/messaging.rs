@@ -3,9 +3,10 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
+use client_core::app::describe::notifications;
+use client_core::app::{quiet_hours, strings};
 use client_core::command::{Answer, Command, MessageSearch};
 use client_core::model::{LinkState, Message};
-use client_core::old_app::{notifications, quiet_hours, strings};
 use client_core::{emoji, mentions};
 use serde_json::json;
 use wire::v2::Request;
@@ -180,12 +181,12 @@ pub(crate) fn run(mut client: Client, command: MessagingCommand, out: &mut Outpu
             Some([start, end]) if start == end && !off => {
                 return Err(CliError::Usage("give two different times, or --off".to_owned()));
             }
-            Some(times) => {
-                client.write(quiet_hours::set(times, client_native::env::Clock::start().unix_ms()))?;
+            Some([start, end]) => {
+                client.write(quiet_hours::set(start, end, client_native::env::Clock::start().unix_ms()))?;
                 out.done(&if off {
                     "off".to_owned()
                 } else {
-                    format!("quiet from {}", times.map(quiet_hours::clock).join(" to "))
+                    format!("quiet from {}", [start, end].map(quiet_hours::clock).join(" to "))
                 });
             }
             None => {

@@ -2,8 +2,8 @@
 
 use std::io::{self, IsTerminal as _};
 
+use client_core::app::login::authenticator_uri;
 use client_core::command::{Answer, Command, Credentials};
-use client_core::old_app::login::steps::authenticator_uri;
 use client_core::sanitize::for_line;
 use serde_json::json;
 use wire::v2::Code;

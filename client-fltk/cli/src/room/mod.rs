@@ -5,10 +5,10 @@ mod lookup;
 
 use admin_cli::Cluster;
 use admin_cli::policy::set_retention;
+use client_core::app::describe::conversations::in_order;
 use client_core::command::{Answer, Command};
 use client_core::link::Link;
 use client_core::model::{Person, Role, Room, RoomSettings};
-use client_core::old_app::conversations::in_order;
 use client_core::sanitize::for_line;
 use wire::v2::Code;
 use wire::v2::{Request, request};

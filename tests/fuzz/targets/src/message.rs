@@ -2,9 +2,9 @@
 
 use std::cell::Cell;
 
+use client_core::app::describe::messages::excerpt;
 use client_core::format::{BlockKind, Formatted, SpanKind, Style, link_target};
 use client_core::layout::{LINE_BYTES_MAX, lay_out_formatted, word_at};
-use client_core::old_app::messages::excerpt;
 use client_core::sanitize::legible;
 use wire::search::{Query, fold, tokens};
 

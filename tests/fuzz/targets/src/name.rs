@@ -2,9 +2,9 @@
 
 use std::path::{Component, Path};
 
+use client_core::app::strings::{initial, one_line};
 use client_core::files::{name_to_save, name_to_send};
 use client_core::layout::{fitted, fitted_name, lay_out};
-use client_core::old_app::strings::{initial, one_line};
 use client_core::sanitize::{for_line, is_direction, is_rtl, isolated};
 use wire::names::{Pattern, collide};
 use wire::v2::file::is_valid_name;

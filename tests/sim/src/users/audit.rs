@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
 use anyhow::{Context, Result, bail, ensure};
+use client_core::app::describe::conversations::is_pinned;
 use client_core::model::{Message, Model, Summary, is_orphaned};
-use client_core::old_app::conversations::is_pinned;
 use contract::client::Client;
 use wire::v2::item::is_mentioned;
 use wire::v2::request::{History, Login, Page, Pin, Search, Sync};

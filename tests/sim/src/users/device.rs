@@ -6,10 +6,10 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
+use client_core::app::describe::conversations::pin;
 use client_core::command::{Answer, Command, Event, Failure, Ticket};
 use client_core::link::Link;
 use client_core::model::{Delta, LinkState, MessageSource, Model, Target, Write, WriteState, is_orphaned};
-use client_core::old_app::conversations::pin;
 use client_native::net::driver::{Driver, Settings};
 use fastrand::Rng;
 use sim_os::{Machine, Process};

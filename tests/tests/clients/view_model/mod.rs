@@ -2,7 +2,7 @@
 //!
 //! The test remembers what a user would, and checks that:
 //!
-//! 1. what the others receive is what stood in that conversation's composer at Enter;
+//! 1. what the others receive is what stood in that conversation's composer at Enter, in the order of Enter;
 //! 2. no draft is lost;
 //! 3. a message that arrives in the open conversation is shown;
 //! 4. the others see exactly those messages pinned that the user has pinned.
@@ -14,13 +14,11 @@ mod window;
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
 
+use client_core::app::chat::RowId;
+use client_core::app::files::Input;
+use client_core::app::{Action, Compose, Destination, Msg, Route, Screen, Tab, composer, login, settings};
 use client_core::command::{Answer, Command};
-use client_core::model::{Attachment, LinkState, Message, Target};
-use client_core::old_app::chat::RowId;
-use client_core::old_app::files::{self, Input, Prepared};
-use client_core::old_app::panel::{self, Change, Screen};
-use client_core::old_app::route::Route;
-use client_core::old_app::{ListEntry, Msg, completion, composer};
+use client_core::model::{Attachment, LinkState, Message, Prepared, Target};
 use fastrand::Rng;
 use harness::cluster::Cluster;
 use harness::device::{Device, link};
@@ -81,13 +79,15 @@ impl Run {
         let (cluster, mut rng) = (Cluster::start(1), Rng::with_seed(seed));
         let node = &cluster.nodes[0];
         let mut window = Window::open(&cluster.profile("zoe"), Some(link(node)));
-        window.post(Msg::Enter {
+        window.post(login::Input::Submit {
             username: "zoe".into(),
             nickname: String::new(),
             password: "the password of zoe".into(),
         });
         window.wait("the sign-up", |window| window.app.model.synced);
-        window.post(Msg::ViewLimit(rng.u8(1..7).to_string()));
+        window.post(Destination::Tab(Tab::Settings));
+        window.post(settings::Input::TypeViewLimit(rng.u8(1..7).to_string()));
+        window.post(settings::Input::SaveViewLimit);
         let mut peers = PEERS.map(|name| Device::new_user(node, name));
         let mut owner = Client::logged_in(node.address(), Codec::Samira2, "joanna").unwrap();
         let room = rooms::create(&mut owner, "lab").unwrap();
@@ -100,7 +100,7 @@ impl Run {
             expected.insert(id, Expected { peer, ..Expected::default() });
         }
         window.wait("the conversations", |it| expected.keys().all(|id| it.app.model.conversations.contains_key(id)));
-        window.post(Msg::Open(room));
+        window.post(Destination::Conversation(room));
         Self { rng, window, peers, expected, open: room, step: 0, cluster }
     }
 
@@ -149,8 +149,8 @@ impl Run {
         let name = PEERS[self.here().peer];
         let mut typed = format!(" @{}", &name[..self.rng.usize(2..=name.len())]);
         self.window.write(&typed);
-        if completion::shown(&self.window.app).is_some() {
-            self.window.post(Msg::Complete(None));
+        if self.window.app.chat().unwrap().composer.completion().is_some() {
+            self.window.post(composer::Input::Complete(None));
             typed = format!(" @{name}");
         } else {
             self.window.write(" ");
@@ -164,10 +164,10 @@ impl Run {
             0 => self.window.write(":tada: "),
             1 => {
                 self.window.write(":tad");
-                self.window.post(Msg::Complete(None));
+                self.window.post(composer::Input::Complete(None));
             }
             _ => {
-                self.window.post(Msg::Insert("🎉".into()));
+                self.window.post(Compose::Insert("🎉".into()));
                 self.window.write(" ");
             }
         }
@@ -183,37 +183,39 @@ impl Run {
     fn pin(&mut self) {
         let Some(Message { number, .. }) = self.newest_received() else { return };
         let pinned = self.here().pinned.insert(number) || !self.here().pinned.remove(&number);
-        self.window.post(Msg::Command(Command::pin_message(self.open, number, pinned)));
+        self.window.post(Action::Send(Command::pin_message(self.open, number, pinned)));
     }
 
     fn forward(&mut self) {
         let Some(message) = self.newest_received() else { return };
+        // A forward does not pass through a composer, so it does not wait for the files that one is reading.
+        self.finish_all_reading();
         let (&to, Expected { sent, .. }) = self.rng.choice(&mut self.expected).unwrap();
         sent.push(Content::of(&message));
-        for input in [
-            panel::Input::Show(Screen::Forward(message.number)),
-            panel::Input::Apply(Change::Forward(message.number, (to, 0))),
-            panel::Input::Close,
-        ] {
-            self.window.post(Msg::Panel(input));
+        self.window.post(Screen::Forward(message.number));
+        for label in [&self.window.app.model.title(to), "Send", "Done"] {
+            let rows = self.window.app.form().unwrap().rows;
+            self.window.post(rows.into_iter().find(|row| row.label == label).unwrap().press.unwrap());
         }
     }
 
     fn tidy_list(&mut self) {
         let id = *self.rng.choice(self.expected.keys()).unwrap();
-        self.window.post(self.rng.choice([Msg::Hide(id), Msg::MarkUnread(id), Msg::MarkRead(vec![id])]).unwrap());
+        self.window
+            .post(self.rng.choice([Action::Hide(id), Action::MarkUnread(id), Action::MarkRead(vec![id])]).unwrap());
         self.switch();
     }
 
     /// Opens a link to a message, which may not exist, and perhaps presses Back.
     fn follow_link(&mut self) {
-        let (before, id) = (Route::of(&self.window.app), *self.rng.choice(self.expected.keys()).unwrap());
+        let before = self.window.app.route();
+        let id = *self.rng.choice(self.expected.keys()).unwrap();
         let model = &self.window.app.model;
         // A link beyond the end waits for the sync.
         let number = self.rng.u64(..=model.conversations[&id].last_number + u64::from(model.synced));
-        self.window.post(Msg::Navigate(Box::new(Route::parse(&model.url(id, Some(number))))));
+        self.window.post(Destination::Route(Box::new(Route::parse(&model.url(id, Some(number))))));
         if self.rng.bool() {
-            self.window.post(Msg::Navigate(Box::new(before)));
+            self.window.post(Destination::Route(Box::new(before)));
         } else {
             self.open = id;
         }
@@ -221,7 +223,7 @@ impl Run {
 
     fn press_enter(&mut self) {
         let text = take(&mut self.window.text);
-        self.window.post(Msg::Send { conversation: self.window.recipient, text });
+        self.window.post(composer::Input::Send { conversation: self.window.recipient, text });
     }
 
     fn enter(&mut self) {
@@ -235,14 +237,14 @@ impl Run {
     fn switch(&mut self) {
         self.open = *self.rng.choice(self.expected.keys()).unwrap();
         self.window.post(Msg::Focus(self.rng.bool()));
-        self.window.post(Msg::Open(self.open));
+        self.window.post(Destination::Conversation(self.open));
     }
 
     fn attach(&mut self) {
         for source in (2 * self.step..).take(self.rng.usize(1..=2)) {
             if self.here().composer.files.len() < wire::limits::ATTACHMENTS_MAX {
                 self.here().composer.files.push(format!("f{source}"));
-                self.window.post(Input::Add { source, name: format!("f{source}"), size: 1 }.into());
+                self.window.post(Input::Add { source, name: format!("f{source}"), size: 1 });
             }
         }
     }
@@ -252,7 +254,7 @@ impl Run {
         for (source, name) in self.window.reading.split_off(self.window.reading.len() / 3) {
             let content = self.window.blobs.add(name.as_bytes(), drop).unwrap();
             let file = Attachment { name, content, ..Attachment::default() };
-            self.window.post(Input::Prepared(source, Ok(Box::new(Prepared { file, picture: None }))).into());
+            self.window.post(Input::Prepared(source, Ok(Box::new(Prepared { file, picture: None }))));
         }
     }
 
@@ -266,7 +268,8 @@ impl Run {
         self.finish_all_reading();
         let (name, open) = (self.here().sent.last_mut().unwrap().files.remove(0), self.open);
         let card = |Window { app, .. }: &Window| {
-            let mut cards = app.model.outgoing(open).flat_map(|one| files::cards(app, RowId::Outgoing(one.key)));
+            let mut cards =
+                app.model.outgoing(open).flat_map(|one| app.chat().unwrap().cards(RowId::Outgoing(one.key)));
             cards.find(|card| card.name == name)
         };
         self.window.wait("the file to be queued", |window| card(window).is_some());
@@ -282,7 +285,7 @@ impl Run {
 
     fn reply(&mut self) {
         if let Some(number) = self.window.app.model.conversations[&self.open].newest().map(|newest| newest.number) {
-            self.window.post(Msg::Reply(number));
+            self.window.post(Compose::Reply(number));
             self.here().composer.reply_to = number;
         }
     }
@@ -290,9 +293,10 @@ impl Run {
     /// Edits the last message, or gives that up. A file may become ready meanwhile.
     fn edit(&mut self) {
         let is_saved = self.rng.bool();
-        let Some(Msg::Edit(number)) = composer::edit_last(&self.window.app) else { return self.finish_reading() };
+        let last = self.window.app.chat().unwrap().composer.last_editable(&self.window.app.model);
+        let Some(number) = last else { return self.finish_reading() };
         let old = Content::of(&self.window.app.model.conversations[&self.open].messages[&number]);
-        self.window.post(Msg::Edit(number));
+        self.window.post(Compose::Edit(number));
         self.window.write("!");
         self.finish_reading();
         // It is not found while an earlier edit is under way.
@@ -301,7 +305,13 @@ impl Run {
                 sent.text.push('!');
                 self.press_enter();
             }
-            None => self.window.post(Msg::CancelComposing),
+            None => {
+                self.window.post(composer::Input::Cancel);
+                self.window.wait("the question to be confirmed", |window| {
+                    window.post(Msg::Confirm);
+                    window.app.question().is_none()
+                });
+            }
         }
     }
 
@@ -324,7 +334,7 @@ impl Run {
         if !self.is_online() {
             self.window.wait("the outage", |window| window.app.model.link.state != LinkState::Online);
             self.cluster.nodes[0].start(None);
-            self.window.post(Msg::Reconnect);
+            self.window.post(Action::Send(Command::ConnectNow));
             self.peers.iter_mut().for_each(|peer| _ = peer.send(Command::ConnectNow));
         }
     }
@@ -352,7 +362,7 @@ impl Run {
         self.window = Window::open(&self.cluster.profile("zoe"), None);
         for (id, text) in newest {
             self.window.wait("the newest message in the list", |window| {
-                let entry = ListEntry::of(&window.app, id).unwrap();
+                let entry = window.app.sidebar().entry(id).unwrap();
                 entry.preview.ends_with(&text) || entry.is_highlighted || entry.delivery.is_some()
             });
         }
@@ -370,7 +380,8 @@ impl Run {
         self.finish_all_reading();
         self.wait_sent();
         for (&conversation, Expected { peer, composer, sent, pinned }) in &mut self.expected {
-            assert_eq!(self.window.app.drafts.of(conversation), composer.text, "invariant 2: no draft is lost");
+            self.window.post(Destination::Conversation(conversation));
+            assert_eq!(self.window.text, composer.text, "invariant 2: no draft is lost");
             let mut reader =
                 Device::start(&self.cluster.profile(&conversation.to_string()), link(&self.cluster.nodes[0]));
             reader.log_in(PEERS[*peer]);
@@ -381,11 +392,7 @@ impl Run {
                 "invariant 4"
             );
             let own = all.into_iter().filter(|it| it.sender == self.window.app.model.me());
-            let mut received: Vec<_> = own.map(|message| Content::of(&message)).collect();
-            // Texts keep their order, and overtake files that are still on their way.
-            for contents in [&mut received, &mut *sent] {
-                contents.sort_by(|one, other| one.files.cmp(&other.files));
-            }
+            let received: Vec<_> = own.map(|message| Content::of(&message)).collect();
             assert_eq!(received, *sent, "invariant 1: what is sent is what stood in the composer of {conversation}");
         }
         self.cluster.stop();

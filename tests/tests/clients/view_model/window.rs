@@ -1,13 +1,12 @@
 //! A graphical client without pixels: the real view model on the real driver and store.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::path::Path;
 
-use client_core::command::{Event, Ticket};
+use client_core::app::chat::{self, RowId};
+use client_core::app::{App, Cmd, Msg, RequestId, Task, composer};
+use client_core::command::{Command, Event, Ticket};
 use client_core::link::Link;
-use client_core::old_app::chat::RowId;
-use client_core::old_app::files::Action;
-use client_core::old_app::{App, Cmd, Msg, Purpose, update};
 use client_native::env::Clock;
 use client_native::net::driver::{Driver, Settings};
 use client_native::net::files::Outbox;
@@ -26,7 +25,9 @@ pub(super) struct Window {
     pub(super) reading: Vec<(u64, String)>,
     pub(super) blobs: Outbox,
     driver: Driver,
-    purposes: HashMap<Ticket, Purpose>,
+    requests: HashMap<Ticket, RequestId>,
+    /// The tickets of the writes that are not answered yet.
+    writes: HashSet<Ticket>,
     clock: Clock,
 }
 
@@ -34,36 +35,51 @@ impl Window {
     pub(super) fn open(profile: &Path, link: Option<Link>) -> Self {
         let settings = Settings { directory: Some(profile.to_owned()), link, ..Settings::default() };
         let mut window = Self {
-            app: App::default(),
+            app: App::new(|| Err("this test creates no links".to_owned())),
             text: String::new(),
             recipient: 0,
             reading: Vec::new(),
             blobs: Outbox::of_profile(profile),
             driver: Driver::start(settings, || ()).unwrap(),
-            purposes: HashMap::new(),
+            requests: HashMap::new(),
+            writes: HashSet::new(),
             clock: Clock::start(),
         };
-        window.wait("the model", |window| window.app.is_started);
+        window.wait("the model", |window| window.app.is_started());
         window
     }
 
-    pub(super) fn post(&mut self, msg: Msg) {
-        for cmd in update(&mut self.app, msg, self.clock.unix_ms()) {
+    pub(super) fn post(&mut self, msg: impl Into<Msg>) {
+        for cmd in self.app.update(msg, self.clock.unix_ms()) {
             match cmd {
-                Cmd::Ask(command, purpose) => _ = self.purposes.insert(self.driver.send(command).unwrap(), purpose),
-                Cmd::Write { conversation, text } => (self.recipient, self.text) = (conversation, text),
+                Cmd::Ask(command, id) => self.ask(command, id),
+                Cmd::Write { conversation, text } => {
+                    self.recipient = conversation;
+                    self.text = text;
+                }
                 Cmd::Insert(text) => self.write(&text),
-                Cmd::Files(Action::Prepare(source, name)) => self.reading.push((source, name)),
-                Cmd::Files(Action::Release(key)) => self.blobs.remove(key),
+                Cmd::Files(Task::Prepare(source, name)) => self.reading.push((source, name)),
+                Cmd::Files(Task::Release(key)) => self.blobs.remove(key),
                 _ => {}
             }
         }
     }
 
+    fn ask(&mut self, command: Command, id: RequestId) {
+        let is_write = matches!(command, Command::Write(_));
+        let ticket = self.driver.send(command).unwrap();
+        self.requests.insert(ticket, id);
+        self.writes.extend(is_write.then_some(ticket));
+    }
+
     pub(super) fn write(&mut self, text: &str) {
         for key in text.chars() {
             self.text.push(key);
-            self.post(Msg::Typed { conversation: self.recipient, text: self.text.clone(), caret: self.text.len() });
+            self.post(composer::Input::Typed {
+                conversation: self.recipient,
+                text: self.text.clone(),
+                caret: self.text.len(),
+            });
         }
     }
 
@@ -75,7 +91,8 @@ impl Window {
                 Some(Event::Model(model)) => Msg::Started(model),
                 Some(Event::Changed(deltas)) => Msg::Changed(deltas),
                 Some(Event::Answer { ticket, outcome }) => {
-                    Msg::Answered(self.purposes.remove(&ticket).unwrap(), outcome)
+                    self.writes.remove(&ticket);
+                    Msg::Answered(self.requests.remove(&ticket).unwrap(), outcome)
                 }
                 Some(Event::Queued { .. }) => continue,
                 Some(Event::Broken(why)) => panic!("{why}"),
@@ -93,30 +110,25 @@ impl Window {
 
     /// Texts at the end of the open conversation. Like both views, it asks for a gap there and reports what was seen.
     pub(super) fn look(&mut self) -> Vec<String> {
-        let (model, chat) = (&self.app.model, self.app.chat.as_ref().unwrap());
+        let model = &self.app.model;
+        let chat = self.app.chat().unwrap().chat;
         let pending = model.outgoing(chat.id).count();
         let rows = chat.last(model).map_or_else(Vec::new, |last| chat.around(model, last, ROWS + pending, 0));
         for &row in &rows {
             if let RowId::Gap { before, .. } = row {
-                self.post(Msg::Need { before });
+                self.post(chat::Input::Need { before });
             }
         }
-        self.post(Msg::Seen(rows.iter().rev().find_map(|row| row.number()).unwrap_or(0)));
-        rows.into_iter().filter_map(|row| self.app.shown(row)?.text()).collect()
+        self.post(chat::Input::Seen(rows.iter().rev().find_map(|row| row.number()).unwrap_or(0)));
+        rows.into_iter().filter_map(|row| self.app.chat()?.shown(row)?.text()).collect()
     }
 
     /// Whether a write is on its way.
     pub(super) fn is_sending(&self) -> bool {
-        let is_write = |purpose: &Purpose| {
-            matches!(
-                purpose,
-                Purpose::Sending { .. } | Purpose::Editing { .. } | Purpose::Room { .. } | Purpose::ReportFailure
-            )
-        };
-        self.purposes.values().any(is_write) || !self.app.model.outbox.is_empty()
+        !self.writes.is_empty() || !self.app.model.outbox.is_empty()
     }
 
     pub(super) fn quit(mut self) {
-        self.post(Msg::Left);
+        self.post(composer::Input::Left);
     }
 }
