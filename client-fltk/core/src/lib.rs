@@ -33,7 +33,6 @@ pub mod limits;
 pub mod link;
 pub mod mentions;
 pub mod model;
-pub mod old_app;
 #[cfg(feature = "pictures")]
 pub mod picture;
 pub mod qr;
