@@ -241,14 +241,11 @@ pub const BLOCKING_ABOUT: &str = "\
 pub const NOBODY_BLOCKED: &str =
     "You have not blocked anybody. To do so, open the menu of a conversation or a message.";
 pub const NO_MAJORITY: &str = "Nothing was changed. Try again when the connection is back.";
-pub const NO_CODE_GENERATED: &str = "No code was generated. This is a bug; please report it.";
 pub const TOKEN_NOT_SHOWN: &str = "The bot's token was not shown. Replace it to get one.";
 pub const DONE_PROMOTED: &str = "is an administrator now";
 pub const DONE_STEPPED_DOWN: &str = "is no longer an administrator";
 pub const DONE_SUSPENDED: &str = "is suspended";
 pub const DONE_UNSUSPENDED: &str = "can log in again";
-pub const DONE_RESET_LINK: &str = "has a reset link";
-pub const DONE_NEW_TOKEN: &str = "has a new token";
 pub const DONE_NO_TOKEN: &str = "has no token now";
 pub const DONE_DELETED: &str = "was deleted";
 pub const DONE_ERASED: &str = "was deleted. The messages are being deleted";

@@ -31,7 +31,6 @@ pub const PROVIDER_REFUSED: &str = "The login was cancelled or refused. Try agai
 pub const PROVIDER_STATE_WRONG: &str = "This login was not started in this tab. Try again.";
 pub const MANAGED_ACCOUNT: &str = "Your organisation manages your account and its password.";
 pub const LOGIN_EXPIRES: &str = "Your login expires soon. Log in again to renew it; your messages stay.";
-pub const LOGIN_EXPIRES_ABOUT: &str = "Your organisation asks for a new login from time to time. Your messages stay.";
 pub const NEW_USERNAME: &str = "Username for this chat";
 
 pub fn two_factor_is_on(count: &dyn Display) -> String {
