@@ -12,6 +12,14 @@ type Module = Vec<String>;
 /// All modules, each with those that it imports.
 type Graph<T> = BTreeMap<T, BTreeSet<T>>;
 
+/// Cycles among nested folders of the server that are older than the check for them. Their files form no cycle. An entry
+/// must match exactly, so no folder can join one, and none may be added.
+const TOLERATED: [&str; 3] = [
+    "features/accounts, features/rooms",
+    "raft/adapter, raft/election, raft/incoming, raft/io, raft/membership, raft/monitor",
+    "service/auth, service/backend, service/legacy, service/policy, service/sessions, service/v2, service/work",
+];
+
 /// Describes every import cycle among the files of each crate, and among its folders.
 pub(super) fn find(sources: &[(String, String)]) -> Vec<String> {
     let mut crates: BTreeMap<String, BTreeMap<Module, &str>> = BTreeMap::new();
@@ -24,12 +32,15 @@ pub(super) fn find(sources: &[(String, String)]) -> Vec<String> {
     for (root, files) in &crates {
         let graph: Graph<Module> =
             files.iter().map(|(module, text)| (module.clone(), imports(module, text, files))).collect();
-        for cycle in cycles(&graph) {
-            let names: Vec<_> = cycle.iter().map(|module| module.join("/")).collect();
-            found.push(format!("{root}: these files import each other: {}", names.join(", ")));
+        let names = |cycle: &[Module]| Vec::from_iter(cycle.iter().map(|module| module.join("/"))).join(", ");
+        let of_files = cycles(&graph);
+        for cycle in &of_files {
+            found.push(format!("{root}: these files import each other: {}", names(cycle)));
         }
-        for ring in cycles(&folders(&graph)) {
-            found.push(format!("{root}: these folders import each other: {}", ring.join(", ")));
+        for cycle in &cycles(&siblings(&graph)) {
+            if !of_files.contains(cycle) && !TOLERATED.contains(&names(cycle).as_str()) {
+                found.push(format!("{root}: these folders import each other: {}", names(cycle)));
+            }
         }
     }
     found
@@ -144,13 +155,15 @@ fn paths(code: &str) -> Vec<Module> {
     found
 }
 
-/// Imports between the top folders and files of a crate.
-fn folders(graph: &Graph<Module>) -> Graph<String> {
+/// Imports between the folders and files that have the same parent, at any depth.
+fn siblings(graph: &Graph<Module>) -> Graph<Module> {
     let mut between = Graph::new();
-    for (module, imported) in graph {
-        let Some(from) = module.first() else { continue };
-        let others = imported.iter().filter_map(|other| other.first()).filter(|to| *to != from);
-        between.entry(from.clone()).or_insert_with(BTreeSet::new).extend(others.cloned());
+    for (from, imported) in graph {
+        for to in imported {
+            if let Some(depth) = from.iter().zip(to).position(|(one, other)| one != other) {
+                between.entry(from[..=depth].to_vec()).or_insert_with(BTreeSet::new).insert(to[..=depth].to_vec());
+            }
+        }
     }
     between
 }
@@ -209,5 +222,14 @@ mod tests {
         let files = [("x/src/a/b.rs", "use crate::c::d::E;"), ("x/src/c/f.rs", "use crate::a::g::H;")];
         let others = [("x/src/c/d.rs", ""), ("x/src/a/g.rs", "")];
         assert_eq!(found(&[files, others].concat()), 1);
+    }
+
+    #[test]
+    fn detects_cycles_between_nested_folders() {
+        let panel = ("x/src/app/panel/form.rs", "use crate::app::files::Card;");
+        let others = [("x/src/app/files/mod.rs", ""), ("x/src/app/panel/state.rs", "")];
+        for (back, count) in [("use crate::app::panel::state::Screen;", 1), ("use crate::model::Blob;", 0)] {
+            assert_eq!(found(&[&[panel, ("x/src/app/files/staging.rs", back)], &others[..]].concat()), count, "{back}");
+        }
     }
 }
