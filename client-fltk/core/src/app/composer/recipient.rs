@@ -114,8 +114,8 @@ impl RecipientCheck {
         let finding = match (self.kind, exact) {
             (Check::Exists, Some(person)) => return Finding::Person(person),
             (Check::NoBetterMatch, Some(person)) => {
-                self.doubt = Some(Doubt { suggestion: Some(person), is_seen: false });
-                return Finding::Doubt { instead: None };
+                self.doubt = Some(Doubt { suggestion: Some(person.clone()), is_seen: false });
+                return Finding::Doubt { instead: Some(Destination::Contact(Contact::Person(person))) };
             }
             (Check::NoBetterMatch, None) if self.has_failed && !self.is_spelled_out_in(title) => {
                 self.doubt = Some(Doubt { suggestion: None, is_seen: false });
