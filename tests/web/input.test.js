@@ -7,6 +7,7 @@ import {
   composer,
   conversations,
   logIn,
+  look,
   message,
   messages,
   openConversation,
@@ -22,9 +23,15 @@ import { button, openTab, panel } from "./support/tour.js";
 /** Number of the role on the wire. */
 const OWNER = 5;
 
-test("a backlog above the view limit", async (t) => {
+/** The highest view limit, which stands for none. */
+const NO_VIEW_LIMIT = 100_000;
+
+test("a backlog without a view limit", async (t) => {
   const cluster = await startCluster(t);
-  const [, bob, cyd] = [await cluster.user("ann"), await cluster.user("bob"), await cluster.user("cyd")];
+  const ann = await cluster.user("ann");
+  const bob = await cluster.user("bob");
+  const cyd = await cluster.user("cyd");
+  await ann.write("view_limit", { view_limit: NO_VIEW_LIMIT });
   await bob.sendAll("ann", numbered("b", 15));
   await cyd.sendAll("ann", numbered("c", 200));
   const page = await (await startBrowser(t)).open(cluster.url);
@@ -41,7 +48,7 @@ test("a backlog above the view limit", async (t) => {
     await waitFor("all before it", async () => (await messages(page).locator(".text").count()) === 16);
   });
 
-  await t.test("scrolling loads the next steps, and the jump to the newest clears the badge", async () => {
+  await t.test("scrolling shows later messages, and the jump to the newest clears the badge", async () => {
     await openConversation(page, "cyd");
     await message(page, "c1").waitFor();
     await waitFor("later messages", async () => {
@@ -57,6 +64,31 @@ test("a backlog above the view limit", async (t) => {
   });
 });
 
+test("a view limit shows missed messages step by step", async (t) => {
+  const cluster = await startCluster(t);
+  const ann = await cluster.user("ann");
+  const bob = await cluster.user("bob");
+  await ann.write("view_limit", { view_limit: 3 });
+  await bob.sendAll("ann", numbered("b", 10));
+  const page = await (await startBrowser(t)).open(cluster.url);
+  await logIn(page, "ann");
+  await openConversation(page, "bob");
+  const shown = () => messages(page).locator(".text").allTextContents();
+
+  await button(page, "Show 3 more (7 waiting)").waitFor();
+  await bob.send("ann", "live");
+  await message(page, "live").waitFor();
+  assert.deepEqual(await shown(), [...numbered("b", 3), "live"]);
+  await look(page, "backlog");
+
+  await button(page, "Show 3 more (7 waiting)").press("Enter");
+  await button(page, "Show 3 more (4 waiting)").waitFor();
+  await page.keyboard.press("Enter");
+  await button(page, "Show 1 more (1 waiting)").click();
+  await message(page, "b10").waitFor();
+  assert.deepEqual(await shown(), [...numbered("b", 10), "live"]);
+});
+
 test("nothing is sent or dropped against the user's intent", async (t) => {
   const cluster = await startCluster(t);
   const [matt, joanna, ann] = [await cluster.user("matt"), await cluster.user("joanna"), await cluster.user("ann")];
@@ -70,6 +102,18 @@ test("nothing is sent or dropped against the user's intent", async (t) => {
     const [chooser] = await Promise.all([page.waitForEvent("filechooser"), button(page, "Attach files").click()]);
     await chooser.setFiles(names.map((name) => ({ name, mimeType: "text/plain", buffer: Buffer.from(name) })));
   };
+  /** Reading a file ends with a write to IndexedDB, which waits for this transaction. */
+  const holdReading = () =>
+    page.evaluate(async () => {
+      globalThis.isReleased = false;
+      const request = indexedDB.open("samira-files");
+      request.onupgradeneeded = () => request.result.createObjectStore("files");
+      await new Promise((opened) => (request.onsuccess = opened));
+      const store = request.result.transaction("files", "readwrite").objectStore("files");
+      const hold = () => globalThis.isReleased || (store.count().onsuccess = hold);
+      hold();
+    });
+  const releaseReading = () => page.evaluate(() => (globalThis.isReleased = true));
 
   await t.test("a new account has no view limit", async () => {
     await waitFor("the setting", async () => {
@@ -127,24 +171,31 @@ test("nothing is sent or dropped against the user's intent", async (t) => {
   await t.test("Enter while a file is read sends what stood in the composer", async () => {
     await openConversation(page, "matt");
     await composer(page).fill("the caption");
-    // Reading ends with a write to IndexedDB, which waits for this transaction.
-    await page.evaluate(async () => {
-      const request = indexedDB.open("samira-files");
-      request.onupgradeneeded = () => request.result.createObjectStore("files");
-      await new Promise((opened) => (request.onsuccess = opened));
-      const store = request.result.transaction("files", "readwrite").objectStore("files");
-      const hold = () => globalThis.isReleased || (store.count().onsuccess = hold);
-      hold();
-    });
+    await holdReading();
     await attach("slow.txt");
     await page.getByText("Reading…").waitFor();
     await composer(page).press("Enter");
     await page.keyboard.type("private");
     await openConversation(page, "lab");
-    await page.evaluate(() => (globalThis.isReleased = true));
+    await releaseReading();
     await matt.waitForText("zoe", "[file: slow.txt, 8 B]\nthe caption");
     await openConversation(page, "matt");
     assert.equal(await composer(page).inputValue(), "private");
+  });
+
+  await t.test("a text that waits behind a file can be sent first", async () => {
+    await composer(page).fill("");
+    await holdReading();
+    await attach("late.txt");
+    await composer(page).press("Enter");
+    await page.keyboard.type("urgent\n");
+    await button(page, "Send text first").waitFor();
+    await look(page, "offer");
+    assert.ok(!(await matt.texts("zoe")).includes("urgent"));
+    await button(page, "Send text first").click();
+    await matt.waitForText("zoe", "urgent");
+    await releaseReading();
+    assert.equal((await matt.waitForText("zoe", "[file: late.txt, 8 B]")).at(-2), "urgent");
   });
 
   await t.test("Cancel drops one file, and the caption of the last returns to the composer", async (t) => {
@@ -160,7 +211,8 @@ test("nothing is sent or dropped against the user's intent", async (t) => {
     }
     cluster.nodes[0].thaw();
     assert.equal((await ann.waitForText("zoe", "[file: b.txt, 5 B]\ntwo")).length, 2);
-    assert.equal(await composer(page).inputValue(), "one");
+    // The next key begins a line of its own.
+    assert.equal(await composer(page).inputValue(), "one\n");
   });
 
   await t.test("leaving changed room settings asks whether to save them", async () => {
@@ -172,7 +224,7 @@ test("nothing is sent or dropped against the user's intent", async (t) => {
     await page.getByRole("menuitem", { name: "Room settings" }).click();
     await (await panel(page, "Room settings")).getByText("Announcements only").click();
     await page.keyboard.press("Escape");
-    await button(await panel(page, "Save changes?"), "Save").click();
+    await button(page.getByRole("alertdialog", { name: "Save your changes?" }), "Save").click();
     await waitFor("the setting", async () => {
       return (await matt.ask("conversations", { conversation: room })).conversations[0].room.announce;
     });

@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { composer, logIn, message, messages, openConversation, startBrowser, startCluster } from "./harness.js";
+import { button, chooseInMenu } from "./support/tour.js";
 
 const ROUND_TRIP_MS = 1000;
 
@@ -72,4 +73,36 @@ test("messages arrive once and in order over a slow link that is cut", async (t)
   assert.deepEqual(await bob.texts("ann"), expected);
   const shown = await messages(page).allTextContents();
   assert.deepEqual(shown.map((row) => expected.find((text) => row.includes(text))), expected);
+});
+
+test("every key of a fast typist goes where it was aimed", async (t) => {
+  const { cluster, bob, page } = await startScene(t);
+
+  for (const [name, width] of [["cyd", 1280], ["dan", 390]]) {
+    await t.test(`a first message is complete, in a window of ${width} px`, async () => {
+      const other = await cluster.user(name);
+      await page.setViewportSize({ width, height: 800 });
+      await page.keyboard.press("Control+k");
+      await say(page, name);
+      await say(page, "do not open the valve");
+      await page.keyboard.type("until noon");
+      await page.keyboard.press("Home");
+      // The conversation has its real id by then, and the field must have kept its text, its caret and focus.
+      await confirmed(page, "do not open the valve").waitFor();
+      await say(page, "not ");
+      assert.deepEqual(await other.waitForText("ann", "not until noon"), ["do not open the valve", "not until noon"]);
+    });
+  }
+
+  await t.test("a forward reaches only the person who was named", async () => {
+    const zoe = await cluster.user("zoe");
+    await page.setViewportSize({ width: 1280, height: 800 });
+    await openConversation(page, "bob");
+    await chooseInMenu(page, message(page, "hello"), "Forward…");
+    await say(page, "zoe");
+    await page.keyboard.press("Enter");
+    await button(page, "Done").click();
+    assert.deepEqual(await zoe.waitForText("ann", "hello"), ["hello"]);
+    assert.deepEqual(await bob.texts("ann"), ["hello"]);
+  });
 });

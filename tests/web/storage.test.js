@@ -49,7 +49,7 @@ test("storage", async (t) => {
     assert.equal(await page.locator("article", { hasText: "too much" }).count(), 0);
 
     await page.getByRole("button", { name: "Try again" }).click();
-    assert.equal(await composer(page).inputValue(), "too much");
+    assert.equal(await composer(page).inputValue(), "too much\n");
     await send(page, "less");
     assert.deepEqual(await bob.waitForText("ann", "less"), ["hello", "less"]);
   });

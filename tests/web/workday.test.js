@@ -25,6 +25,8 @@ test("a working day", async (t) => {
   const browser = await startBrowser(t, { permissions, args: ["--use-fake-device-for-media-stream"] });
   const page = await browser.open(cluster.url);
   await logIn(page, "ann");
+  // The node closes a connection after an idle minute.
+  t.beforeEach(() => Promise.all([ann, bob, cyd].map((client) => client.ask("ping"))));
   const newest = async (conversation) => (await ann.ask("history", { conversation })).messages[0];
   const listed = (name) => conversations(page).getByRole("button").filter({ has: page.getByText(name, { exact: true }) });
   const inView = (text) =>
@@ -64,10 +66,11 @@ test("a working day", async (t) => {
     await page.goBack();
     await chooseInMenu(page, message(page, "five"), "Forward…");
     await choose(page, "Cyd Eze");
+    await button(await panel(page, "Forward to"), "Send").click();
     await listed("Cyd Eze").getByText(/5 photos/).waitFor();
     const ids = async (conversation) => (await newest(conversation)).files.map(({ content }) => content.file);
     assert.deepEqual(await ids((await ann.ask("open", { username: "cyd" })).conversation), await ids(lab));
-    await page.goBack();
+    await button(page, "Done").click();
   });
 
   await t.test("a pin goes with its message", async () => {
@@ -113,6 +116,16 @@ test("a working day", async (t) => {
     const voice = messages(page).filter({ hasText: "Voice message" });
     await button(voice, "Play").click();
     await waitFor("its end", () => voice.locator("audio").evaluate(({ ended }) => ended));
+  });
+
+  await t.test("a recording waits for its conversation when the user leaves", async () => {
+    await button(page, "Record a voice message").click();
+    await page.getByText(/Recording 0:0[1-9]/).waitFor();
+    await openConversation(page, "lab");
+    await page.getByText("Recording stopped").waitFor();
+    assert.equal(await page.locator(".staged-file").count(), 0);
+    await openConversation(page, "Bob Diaz");
+    await button(page.locator(".staged-file").filter({ hasText: "Voice message" }), "Remove").click();
   });
 
   await t.test("an overlong text is sent as a file", async () => {
