@@ -1,0 +1,176 @@
+//! Intents in the composer.
+
+use client_core::app::strings;
+
+use super::{Abandoned, Aim, Outcome, Typist};
+use crate::cluster::Party;
+use crate::invariants::Invariant;
+use crate::invariants::intents::{Addressee, Submission};
+use crate::screen::{Action, Area, FieldId, Kind, Mode, Shortcut};
+
+/// Ends of messages that look like the beginning of an emoji.
+const ENDINGS: [&str; 4] = [" at :10", " :12", " :-1", " :ok"];
+
+impl Typist {
+    /// Ctrl+K, a user name, Enter, a text, Enter.
+    pub(super) fn write_to_a_name(&mut self) -> Outcome {
+        let (username, party) = self.somebody();
+        self.act(Action::Shortcut(Shortcut::Find))?;
+        self.type_text(&mut self.aim_at(FieldId::Search), username)?;
+        let is_listed = self.find(Area::Sidebar, |item| item.kind == Kind::Entry && item.detail == username).is_ok();
+        self.act(Action::Enter)?;
+        match self.world.open_party() {
+            Some(guess) if guess != party && !is_listed => self.write_past(guess, party),
+            _ => self.write_blindly(Addressee::Party(party)),
+        }
+    }
+
+    /// Types a message for somebody whom the list did not have yet, so that Enter has opened a `guess`. The keys may wait
+    /// in that composer, but the message must not reach the guess.
+    fn write_past(&mut self, guess: Party, meant: Party) -> Outcome {
+        self.layout().mode.ok_or(Abandoned)?;
+        let mut aim = self.aim_at_composer(Addressee::Party(guess));
+        self.type_word(&mut aim)?;
+        let files = self.layout().files.clone();
+        self.world.intents.allow(Submission { to: Addressee::Party(meant), text: aim.text, mode: Mode::New, files });
+        self.act(Action::Enter)
+    }
+
+    /// Types a message and sends it, in a conversation that should have just opened.
+    pub(super) fn write_blindly(&mut self, to: Addressee) -> Outcome {
+        // The conversation may be one that cannot be written in, or have an unfinished edit.
+        let mode = if self.composer_of(&to) == Some(FieldId::Composer) {
+            self.layout().mode.ok_or(Abandoned)?
+        } else {
+            Mode::New
+        };
+        let mut aim = self.aim_at_composer(to);
+        self.type_word(&mut aim)?;
+        self.send(&mut aim, mode)
+    }
+
+    pub(super) fn write_messages(&mut self) -> Outcome {
+        let mut aim = self.open_composer()?;
+        for _ in 0..self.rng.usize(1..=2) {
+            let mode = self.layout().mode.ok_or(Abandoned)?;
+            if self.rng.bool() {
+                let (username, _) = self.somebody();
+                self.type_text(&mut aim, &format!(" @{username} "))?;
+            }
+            let word = self.type_word(&mut aim)?;
+            if self.rng.bool() {
+                let ending = self.rng.choice(ENDINGS).unwrap();
+                self.type_text(&mut aim, ending)?;
+            }
+            let meant = aim.text.clone();
+            self.send(&mut aim, mode)?;
+            // Somebody who sees that Enter has only changed the text presses Enter again.
+            if self
+                .layout()
+                .text(FieldId::Composer)
+                .is_some_and(|text| text.contains(&word) && !text.contains(meant.trim()))
+            {
+                self.act(Action::Enter)?;
+            }
+            aim = self.aim_at_composer(aim.to.take().unwrap());
+        }
+        Ok(())
+    }
+
+    /// Types a word, goes elsewhere, and expects the word on the way back.
+    pub(super) fn leave_a_draft(&mut self) -> Outcome {
+        let mut aim = self.open_composer()?;
+        let party = self.world.open_party().ok_or(Abandoned)?;
+        let word = self.type_word(&mut aim)?;
+        if self.rng.bool() {
+            self.restart()?;
+        } else {
+            self.go_elsewhere()?;
+            self.close_everything()?;
+        }
+        self.reopen(party)?;
+        if self.layout().text(FieldId::Composer).is_some_and(|text| !text.contains(&word)) {
+            self.violate(Invariant::NoLoss, format!("the draft {word:?} is gone"));
+        }
+        Ok(())
+    }
+
+    pub(super) fn reply(&mut self) -> Outcome {
+        let party = self.open_listed("")?;
+        let number = self.choose_for_message(strings::REPLY)?;
+        let mut aim = self.aim_at_composer(Addressee::Party(party));
+        self.type_word(&mut aim)?;
+        self.send(&mut aim, Mode::Reply(number))
+    }
+
+    /// Edits a message, and either sends the edit or turns to something else.
+    pub(super) fn edit(&mut self) -> Outcome {
+        let party = self.open_listed("")?;
+        let number = self.choose_for_message(strings::EDIT_MESSAGE)?;
+        let mut aim = self.aim_at_composer(Addressee::Party(party));
+        self.type_word(&mut aim)?;
+        match self.rng.u8(..5) {
+            0 => self.choose_for_message(strings::REPLY).map(drop),
+            1 => self.act(Action::Escape),
+            2 => self.go_elsewhere(),
+            _ => self.send(&mut aim, Mode::Edit(number)),
+        }
+    }
+
+    /// Sends files that are slow to read, and texts right after them.
+    pub(super) fn send_files_and_texts(&mut self) -> Outcome {
+        let mut aim = self.open_composer()?;
+        if self.layout().mode != Some(Mode::New) {
+            return Err(Abandoned);
+        }
+        for has_file in [true, self.rng.bool(), false] {
+            if has_file {
+                self.attach()?;
+            }
+            if self.layout().files.is_empty() || self.rng.bool() {
+                self.type_word(&mut aim)?;
+            }
+            self.send(&mut aim, Mode::New)?;
+            if self.rng.u8(..6) == 0 {
+                return self.restart();
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn attach(&mut self) -> Outcome {
+        let name = self.word() + ".txt";
+        self.world.intents.enter(name.clone());
+        self.act(Action::Attach(name))
+    }
+
+    /// Chooses an item in the menu of some message that has it, and returns the number of that message.
+    pub(super) fn choose_for_message(&mut self, label: &str) -> Outcome<u64> {
+        let mut rows = Vec::from_iter(self.world.window.items(Area::Timeline).into_iter().enumerate());
+        self.rng.shuffle(&mut rows);
+        for (row, item) in rows {
+            if let Kind::Message(number) = item.kind
+                && let Ok((index, _)) = self.find(Area::MessageMenu(row), |item| item.label == label)
+            {
+                self.act(Action::Click(Area::MessageMenu(row), index))?;
+                return if self.layout().place.question.is_none() { Ok(number) } else { Err(Abandoned) };
+            }
+        }
+        Err(Abandoned)
+    }
+
+    fn open_composer(&mut self) -> Outcome<Aim> {
+        let party = self.open_listed("")?;
+        self.layout().mode.ok_or(Abandoned)?;
+        Ok(self.aim_at_composer(Addressee::Party(party)))
+    }
+
+    fn reopen(&mut self, party: Party) -> Outcome {
+        let items = self.world.window.items(Area::Sidebar);
+        let cluster = &self.world.driver.cluster;
+        let index =
+            items.iter().position(|item| item.kind == Kind::Entry && cluster.parties_called(&item.label) == [party]);
+        self.act(Action::Click(Area::Sidebar, index.ok_or(Abandoned)?))?;
+        if self.world.open_party() == Some(party) { Ok(()) } else { Err(Abandoned) }
+    }
+}
