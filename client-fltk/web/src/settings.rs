@@ -2,7 +2,7 @@
 
 use client_core::app::describe::{Avatar, notifications};
 use client_core::app::settings::{Input, Setting, Settings};
-use client_core::app::{Action, App, Cmd, Intent, Msg, Screen, Theme, quiet_hours};
+use client_core::app::{App, Cmd, Msg, Screen, Theme, quiet_hours};
 use client_core::model::Model;
 
 use crate::browser::alerts::{Alerts, Permission};
@@ -56,12 +56,7 @@ pub(crate) fn view(ui: Ui, alerts: Alerts) -> AnyView {
             strings::DEVICES,
             vec![
                 devices(ui),
-                block(
-                    "row",
-                    vec![button(Style::Plain, strings::LINK_A_DEVICE, move || {
-                        ui.post(Action::Reauthenticate(Intent::Link))
-                    })],
-                ),
+                block("row", vec![button(Style::Plain, strings::LINK_A_DEVICE, move || ui.post(Screen::LinkDevice))]),
             ],
         ),
         section(strings::LOG_OUT, vec![log_out(ui)]),

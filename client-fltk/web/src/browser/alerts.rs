@@ -225,8 +225,9 @@ async fn notify(ui: Ui, one: &app::Notification) -> Result<(), JsValue> {
 fn chime() -> Result<(), JsValue> {
     let audio = AudioContext::new()?;
     for (hertz, delay_s) in [(659.3, 0.0), (987.8, 0.09)] {
-        let (tone, volume, start_s) =
-            (audio.create_oscillator()?, audio.create_gain()?, audio.current_time() + delay_s);
+        let tone = audio.create_oscillator()?;
+        let volume = audio.create_gain()?;
+        let start_s = audio.current_time() + delay_s;
         tone.frequency().set_value(hertz);
         volume.gain().set_value_at_time(0.12, start_s)?.exponential_ramp_to_value_at_time(0.001, start_s + 0.3)?;
         tone.connect_with_audio_node(&volume)?.connect_with_audio_node(&audio.destination())?;

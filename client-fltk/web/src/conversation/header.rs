@@ -1,7 +1,7 @@
 //! The bar above the messages: the conversation's name and menu, or the actions on the selected messages.
 
 use client_core::app::chat::{Input, MenuItem};
-use client_core::app::describe::Avatar;
+use client_core::app::describe::{Avatar, conversations};
 use client_core::app::{App, Destination, List, Msg, Screen, panel};
 
 use crate::leptos::prelude::*;
@@ -49,7 +49,10 @@ fn normal(ui: Ui) -> AnyView {
         ui.post(peer.map_or(Screen::Members, Screen::Person));
     };
     let identity = html::div().class("identity").on(ev::click, about).child(widgets::show(identity)).into_any();
-    let pinned = icon_button(Icon::Pin, strings::PINNED_MESSAGES, move |_| ui.post(Screen::Messages(List::Pinned)));
+    let has_pins = ui.memo(|app| app.conversation().is_some_and(conversations::is_on_cluster));
+    let show_pinned = move |_| ui.post(Screen::Messages(List::Pinned));
+    let pinned =
+        widgets::show(move || has_pins.get().then(|| icon_button(Icon::Pin, strings::PINNED_MESSAGES, show_pinned)));
     vec![back, unread, identity, widgets::block("wide-only", vec![pinned]), widgets::show(members), more].into_any()
 }
 

@@ -40,13 +40,15 @@ impl Entry {
 #[derive(Default)]
 pub(super) struct List {
     pub(super) entries: Vec<Entry>,
+    /// The row that had focus when it left the DOM. That of the backlog does so while the next messages are fetched.
+    lost_focus: Option<RowId>,
 }
 
 impl List {
     /// Makes the rows with these `ids` the children of `parent`. `has_changed`: those that it has may be outdated.
     ///
     /// Unchanged rows keep their elements, and with them any selected text. Focus moves to the new element of a changed
-    /// row, or to `fallback` if the row is gone.
+    /// row, or to `fallback` until the row is back.
     pub(super) fn update(
         &mut self,
         app: &App,
@@ -57,6 +59,7 @@ impl List {
     ) {
         let focused = document().active_element();
         let focused_row = focused.as_ref().and_then(|focused| self.containing(focused)).map(Entry::id);
+        let awaited_row = self.lost_focus.take().filter(|_| fallback.is_same_node(focused.as_deref()));
         let mut old: HashMap<_, _> = mem::take(&mut self.entries).into_iter().map(|one| (one.id(), one)).collect();
         for &id in ids.iter().rev() {
             let row = if has_changed || !old.contains_key(&id) { describe(app, id) } else { None };
@@ -81,8 +84,9 @@ impl List {
         }
         self.entries.reverse();
         old.values().for_each(|entry| entry.element.remove());
-        if let Some(id) = focused_row.filter(|id| old.contains_key(id)) {
+        if let Some(id) = focused_row.filter(|id| old.contains_key(id)).or(awaited_row) {
             focus_in_place(self.find(id).map_or(fallback, |entry| &entry.element));
+            self.lost_focus = self.find(id).is_none().then_some(id);
         }
     }
 

@@ -365,7 +365,8 @@ fn formatted(message: &Formatted, me: u64) -> Vec<AnyView> {
 /// Divides a range into pieces of at most [`CHUNK_BYTES_MAX`], after a line or else after a word if it can.
 fn chunks(text: &str, mut range: Range<usize>) -> impl Iterator<Item = Range<usize>> {
     std::iter::from_fn(move || {
-        let (start, rest) = (range.start, &text[range.clone()]);
+        let start = range.start;
+        let rest = &text[range.clone()];
         let most = &rest[..rest.floor_char_boundary(CHUNK_BYTES_MAX)];
         let last = most.rfind('\n').or_else(|| most.rfind(' ')).filter(|_| most.len() < rest.len());
         range.start += last.map_or(most.len(), |last| last + 1);
