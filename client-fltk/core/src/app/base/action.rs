@@ -9,13 +9,18 @@ use crate::command::Command;
 use crate::model::{Attachment, Person, Text};
 use crate::secret::Secret;
 
-/// A wish that goes beyond one part. The root carries it out, or passes it to the part that can.
+/// Something that one part cannot do by itself. The root carries it out, or passes it to the part that can.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Action {
     /// Goes somewhere else, after a question if that would drop unsaved input.
     Go(Destination),
-    /// Goes to a destination in place of the conversation with this id, unless the user has left or covered that.
-    Redirect(u64, Destination),
+    /// Goes somewhere in place of a conversation, unless the user has left or covered that.
+    Replace {
+        /// Id of the conversation.
+        conversation: u64,
+        /// Where to go.
+        destination: Destination,
+    },
     /// Reports that what the user has entered in the conversation with this id is meant for this person.
     Identify(u64, Box<Person>),
     /// Asks the user before something is done.
@@ -104,8 +109,6 @@ pub enum Compose {
     SendTextsFirst,
     /// Moves what is in the composer to the conversation with this person, and opens that.
     WriteTo(Box<Person>),
-    /// Makes sure that nobody else has this name, with which the user has found the open conversation.
-    CheckName(String),
     /// Takes over what the user has typed before the conversation could be opened.
     TypedAhead(TypeAhead),
 }

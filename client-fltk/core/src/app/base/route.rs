@@ -20,6 +20,13 @@ pub enum Destination {
     Conversation(u64),
     /// The direct conversation with somebody, which need not exist yet.
     Contact(Contact),
+    /// A conversation or contact that has matched a typed name, although somebody else may have exactly that name.
+    Guess {
+        /// The best match so far.
+        best: Box<Self>,
+        /// The name, which is checked before anything is sent.
+        name: String,
+    },
     /// A message. A search that has found it stays open if there is space.
     Message {
         /// Id of the conversation.

@@ -79,15 +79,21 @@ impl Composers {
     }
 
     /// Returns a composer in order to change it, and schedules the save of its draft.
-    fn edit(&mut self, conversation: u64, now_ms: u64) -> &mut Composer {
+    fn for_change(&mut self, conversation: u64, now_ms: u64) -> &mut Composer {
         self.save_at_ms.get_or_insert(now_ms + SAVE_AFTER_MS);
         let conversation = self.current_id(conversation);
         self.by_conversation.entry(conversation).or_insert_with(|| Composer::new(conversation))
     }
 
-    fn edit_shown(&mut self, now_ms: u64) -> Option<&mut Composer> {
+    fn shown_for_change(&mut self, now_ms: u64) -> Option<&mut Composer> {
         let conversation = self.shown()?.conversation;
-        Some(self.edit(conversation, now_ms))
+        Some(self.for_change(conversation, now_ms))
+    }
+
+    fn with_shown(&mut self, now_ms: u64, change: impl FnOnce(&mut Composer)) {
+        if let Some(shown) = self.shown_for_change(now_ms) {
+            change(shown);
+        }
     }
 
     /// Shows the composer of a conversation, in place of any other.
@@ -115,83 +121,93 @@ impl Composers {
         self.save(model, out);
     }
 
-    pub(in crate::app) fn update(&mut self, input: Input, cx: Context<'_>, out: &mut Output) -> Option<()> {
+    pub(in crate::app) fn update(&mut self, input: Input, cx: Context<'_>, out: &mut Output) {
         match input {
+            // The field was still bound to a conversation of a login that has ended.
+            Input::Typed { conversation, .. } | Input::Send { conversation, .. }
+                if !self.exists(conversation, cx.model) => {}
             Input::Typed { conversation, text, caret } => {
-                self.edit(conversation, cx.now_ms).handle_typed(&text, caret, cx, out);
+                self.for_change(conversation, cx.now_ms).handle_typed(&text, caret, cx, out);
             }
             Input::Send { conversation, text } => self.send(conversation, &text, cx, out),
             Input::SendLong(conversation) => {
-                self.get(self.current_id(conversation))
-                    .filter(|composer| composer.is_shown)?
-                    .ask_about_long_text(cx, out);
+                if let Some(composer) = self.shown().filter(|shown| shown.conversation == self.current_id(conversation))
+                {
+                    composer.ask_about_long_text(cx, out);
+                }
             }
             Input::TooLong => out.notice(strings::PASTE_TOO_LONG),
             Input::Left => {
                 self.by_conversation.values_mut().for_each(|composer| composer.has_focus = false);
                 self.save(cx.model, out);
             }
-            Input::Cancel => self.edit_shown(cx.now_ms)?.request_mode(Composing::New, cx.model, out),
-            Input::StepCompletion(rows) => self.edit_shown(cx.now_ms)?.completer.step(rows),
-            Input::Complete(index) => self.edit_shown(cx.now_ms)?.complete(index, out),
+            Input::Cancel => self.with_shown(cx.now_ms, |shown| shown.request_mode(Composing::New, cx.model, out)),
+            Input::StepCompletion(rows) => self.with_shown(cx.now_ms, |shown| shown.completer.step(rows)),
+            Input::Complete(index) => self.with_shown(cx.now_ms, |shown| shown.complete(index, out)),
         }
-        Some(())
+    }
+
+    fn exists(&self, conversation: u64, model: &Model) -> bool {
+        let id = self.current_id(conversation);
+        self.by_conversation.contains_key(&id) || model.conversations.contains_key(&id)
     }
 
     fn send(&mut self, conversation: u64, text: &str, cx: Context<'_>, out: &mut Output) {
-        let composer = self.edit(conversation, cx.now_ms);
+        let composer = self.for_change(conversation, cx.now_ms);
         if !composer.is_shown {
             // The user has just left the conversation, and may have meant the next. The text stays where it was typed.
             return composer.set_text(text);
         }
         composer.send(text, cx, out);
-        if composer.text.is_empty() {
-            composer.recipient.take_if(|check| check.kind == Check::NoBetterMatch && check.doubt.is_some());
-        }
         // The draft is deleted after the message was queued. So the text may be on disk twice, but is never missing.
         self.save(cx.model, out);
     }
 
     /// Returns a text to the field out of which the view has taken it.
     pub(in crate::app) fn put_back(&mut self, conversation: u64, text: &str, now_ms: u64, out: &mut Output) {
-        let composer = self.edit(conversation, now_ms);
+        let composer = self.for_change(conversation, now_ms);
         composer.set_text(text);
         composer.show_text(out);
     }
 
     /// Handles a change that comes from a menu or from the panel.
-    pub(in crate::app) fn compose(&mut self, change: Compose, cx: Context<'_>, out: &mut Output) -> Option<()> {
+    pub(in crate::app) fn compose(&mut self, change: Compose, cx: Context<'_>, out: &mut Output) {
         let model = cx.model;
+        let Some(composer) = self.shown_for_change(cx.now_ms) else { return };
         match change {
-            Compose::Reply(number) => self.edit_shown(cx.now_ms)?.request_mode(Composing::Reply(number), model, out),
-            Compose::Edit(number) => self.edit_shown(cx.now_ms)?.begin_edit(number, model, out),
+            Compose::Reply(number) => composer.request_mode(Composing::Reply(number), model, out),
+            Compose::Edit(number) => composer.begin_edit(number, model, out),
             Compose::Insert(text) => out.push(Cmd::Insert(text)),
             Compose::Rewrite(key) => {
-                if self.edit_shown(cx.now_ms)?.rewrite(key, model, out) {
+                if composer.rewrite(key, model, out) {
                     self.save(model, out);
                     out.send(Command::Discard { key });
                 }
             }
             Compose::Resend(key) => {
-                self.edit_shown(cx.now_ms)?.resend(model.outbox.get(&key)?, model, out);
-                out.push(Cmd::ShowNewest);
+                if let Some(outgoing) = model.outbox.get(&key) {
+                    composer.resend(outgoing, model, out);
+                    out.push(Cmd::ShowNewest);
+                }
             }
-            Compose::Detach { key, content } => self.edit_shown(cx.now_ms)?.detach(key, content, model, out),
-            Compose::SendTextsFirst => self.edit_shown(cx.now_ms)?.send_texts_first(model, out),
+            Compose::Detach { key, content } => composer.detach(key, content, model, out),
+            Compose::SendTextsFirst => composer.send_texts_first(model, out),
             Compose::WriteTo(person) => {
-                out.act(Action::Identify(self.shown()?.conversation, person.clone()));
+                out.act(Action::Identify(composer.conversation, person.clone()));
                 out.act(Destination::Contact(Contact::Person(*person)));
             }
-            Compose::CheckName(name) => self.edit_shown(cx.now_ms)?.check_name(&name, model, out),
             Compose::TypedAhead(TypeAhead { entered, rest }) => {
-                let composer = self.edit_shown(cx.now_ms)?;
                 for text in entered {
                     composer.send_typed_ahead(&text, model, out);
                 }
                 composer.append_text(&rest, out);
             }
         }
-        Some(())
+    }
+
+    /// Makes sure that nobody else has the name with which the user has found the open conversation.
+    pub(in crate::app) fn check_name(&mut self, name: &str, cx: Context<'_>, out: &mut Output) {
+        self.with_shown(cx.now_ms, |shown| shown.check_name(name, cx.model, out));
     }
 
     /// Closes the completion list.
@@ -201,24 +217,24 @@ impl Composers {
 
     /// Drops the edit in the open composer, after the user has confirmed that.
     pub(in crate::app) fn discard_edit(&mut self, mode: Composing, cx: Context<'_>, out: &mut Output) {
-        if let Some(composer) = self.edit_shown(cx.now_ms) {
-            composer.set_mode(mode, cx.model, out);
-        }
+        self.with_shown(cx.now_ms, |shown| shown.set_mode(mode, cx.model, out));
     }
 
-    /// Sends the long text in the open composer, after the user has confirmed that.
-    pub(in crate::app) fn send_long_text(&mut self, as_file: bool, cx: Context<'_>, out: &mut Output) {
-        match self.edit_shown(cx.now_ms) {
-            Some(composer) if as_file => composer.send_as_file(cx, out),
-            Some(composer) => composer.send_in_parts(cx, out),
-            None => {}
-        }
+    /// Sends the long text in the open composer in several messages, after the user has confirmed that.
+    pub(in crate::app) fn send_in_parts(&mut self, cx: Context<'_>, out: &mut Output) {
+        self.with_shown(cx.now_ms, |shown| shown.send_in_parts(cx, out));
+        self.save(cx.model, out);
+    }
+
+    /// Like [`Composers::send_in_parts`], as a file.
+    pub(in crate::app) fn send_as_file(&mut self, cx: Context<'_>, out: &mut Output) {
+        self.with_shown(cx.now_ms, |shown| shown.send_as_file(cx, out));
         self.save(cx.model, out);
     }
 
     /// The files of the new message in the open composer; `None` if none can be attached.
     pub(in crate::app) fn staging(&mut self, cx: Context<'_>) -> Option<&mut Staging> {
-        let composer = self.edit_shown(cx.now_ms).filter(|composer| composer.may_attach(cx.model))?;
+        let composer = self.shown_for_change(cx.now_ms).filter(|composer| composer.may_attach(cx.model))?;
         Some(&mut composer.files)
     }
 
@@ -252,12 +268,12 @@ impl Composers {
         cx: Context<'_>,
         out: &mut Output,
     ) {
-        self.edit(conversation, cx.now_ms).handle_prepared(source, outcome, cx.model, out);
+        self.for_change(conversation, cx.now_ms).handle_prepared(source, outcome, cx.model, out);
         self.save(cx.model, out);
     }
 
     pub(in crate::app) fn remove_file(&mut self, conversation: u64, source: u64, cx: Context<'_>, out: &mut Output) {
-        self.edit(conversation, cx.now_ms).remove_file(source, cx.model, out);
+        self.for_change(conversation, cx.now_ms).remove_file(source, cx.model, out);
         self.save(cx.model, out);
     }
 
@@ -284,7 +300,7 @@ impl Composers {
             if let Delta::WriteState { key, state: WriteState::Refused(refusal), .. } = delta
                 && let Some(Request::Edit(edit)) = cx.model.outbox.get(key).and_then(|it| it.write.request(0))
             {
-                self.edit(edit.conversation, cx.now_ms).take_back_edit(edit.text, &refusal.text, out);
+                self.for_change(edit.conversation, cx.now_ms).take_back_edit(edit.text, &refusal.text, out);
             }
         }
     }
@@ -306,9 +322,8 @@ impl Composers {
 
     /// Repeats the checks that no server has answered.
     pub(in crate::app) fn handle_connected(&mut self, out: &mut Output) {
-        let checks = self.by_conversation.values_mut().filter_map(|composer| composer.recipient.as_mut());
-        for check in checks.filter(|check| check.has_failed()) {
-            *check = RecipientCheck::start(check.kind, &check.name, out);
+        for check in self.by_conversation.values_mut().filter_map(|composer| composer.recipient.as_mut()) {
+            check.handle_connected(out);
         }
     }
 
@@ -334,7 +349,7 @@ impl Composers {
         if moved.stored != Some(Draft::default()) {
             out.send_quietly(Command::Draft { conversation: from, draft: Draft::default() });
         }
-        let composer = self.edit(to, cx.now_ms);
+        let composer = self.for_change(to, cx.now_ms);
         // The field keeps its text, caret and undo history, unless there is an earlier draft to add.
         let was_shown = moved.is_shown;
         let shown_text = moved.text().to_owned();
@@ -360,7 +375,7 @@ impl Composers {
     pub(in crate::app) fn move_content(&mut self, from: u64, to: u64, cx: Context<'_>, out: &mut Output) {
         let Some(mut source) = self.by_conversation.remove(&from) else { return };
         source.recipient = None;
-        self.edit(to, cx.now_ms).absorb(&mut source, out);
+        self.for_change(to, cx.now_ms).absorb(&mut source, out);
         source.show_text(out);
         self.by_conversation.insert(from, source);
     }
@@ -402,7 +417,7 @@ impl Composers {
                 composer.save.ask(Command::Draft { conversation, draft }, out);
             }
         }
-        self.by_conversation.retain(|_, composer| !composer.is_unused() || composer.recipient.is_some());
+        self.by_conversation.retain(|_, composer| !composer.is_unused());
     }
 
     /// Checks the mentions in the field, and saves the drafts if they have waited long enough.

@@ -30,7 +30,7 @@ impl Composer {
     fn offer_about_recipient(&self, model: &Model) -> Option<Offer> {
         let check = self.recipient.as_ref()?;
         let name = isolated(&check.name);
-        let Some(doubt) = &check.doubt else {
+        let Some(doubt) = check.doubt() else {
             let held = self.waiting.last().filter(|_| self.is_checking_recipient(model))?;
             return Some(Offer {
                 text: strings::checking_recipient(&name, &isolated(&excerpt(&held.text))),

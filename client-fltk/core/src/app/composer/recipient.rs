@@ -5,11 +5,11 @@
 
 use wire::names::found_by;
 
-use crate::app::base::{Destination, Output, Reply, Requests, Screen};
+use crate::app::base::{CONFIRM_DELAY_MS, Destination, Outcome, Output, Reply, Requests, Screen};
 use crate::app::describe::people;
 use crate::app::strings;
 use crate::command::{Answer, Command, ListedRoom};
-use crate::model::{Contact, Model, Person};
+use crate::model::{Contact, Model, Person, Text};
 
 /// Matches that are asked for.
 const FOUND_MAX: u64 = 50;
@@ -19,7 +19,7 @@ const FOUND_MAX: u64 = 50;
 pub(super) enum Check {
     /// The conversation is provisional, and somebody has to have its name.
     Exists,
-    /// The name has matched a part of this conversation's title, and must not be the whole user name of somebody else.
+    /// The name has matched this conversation's title, and must not be the whole name of somebody else.
     NoBetterMatch,
 }
 
@@ -27,20 +27,33 @@ pub(super) enum Check {
 pub(super) struct RecipientCheck {
     pub(super) kind: Check,
     pub(super) name: String,
+    state: State,
+}
+
+#[derive(Debug)]
+enum State {
+    Asking(Lookup),
+    /// Nothing speaks against sending.
+    Passed,
+    /// The user may mean somebody else.
+    Doubtful(Doubt),
+}
+
+/// The requests of a check, and what they have found so far.
+#[derive(Debug, Default)]
+struct Lookup {
     requests: Requests<()>,
     people: Vec<Person>,
     rooms: Vec<ListedRoom>,
     has_failed: bool,
-    /// Set once the check has shown that the user may mean somebody else.
-    pub(super) doubt: Option<Doubt>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Doubt {
-    /// Whom the user most likely means.
+    /// Whom the user most likely means; `None` if nobody was found, or no server has answered.
     pub(super) suggestion: Option<Person>,
-    /// True once Enter was stopped, so that the user has looked at the suggestion.
-    is_seen: bool,
+    /// The text for which Enter was last stopped, and when that was, in Unix milliseconds.
+    stopped: Option<(Text, u64)>,
 }
 
 /// The result of a check.
@@ -49,97 +62,143 @@ pub(super) enum Finding {
     Person(Person),
     /// Nothing speaks against sending to whom the title names.
     NoDoubt,
-    /// The user may mean somebody else. If nothing was typed yet, `instead` is where Enter would have led.
-    Doubt { instead: Option<Destination> },
+    /// The user may mean somebody else.
+    Doubt {
+        suggestion: Option<Person>,
+        /// Where Enter would have led if the search had been answered in time.
+        instead: Option<Destination>,
+    },
+}
+
+/// What becomes of a press of Enter.
+#[derive(PartialEq, Eq)]
+pub(super) enum Verdict {
+    Send,
+    KeepInField,
 }
 
 impl RecipientCheck {
     pub(super) fn start(kind: Check, name: &str, out: &mut Output) -> Self {
         let pattern = strings::pattern(name);
-        let mut requests = Requests::default();
-        requests.add(Command::find_people(&pattern, 0, FOUND_MAX), (), out);
+        let mut lookup = Lookup::default();
+        lookup.requests.add(Command::find_people(&pattern, 0, FOUND_MAX), (), out);
         if kind == Check::Exists {
-            requests.add(Command::find_public_rooms(&pattern, 0, FOUND_MAX), (), out);
+            lookup.requests.add(Command::find_public_rooms(&pattern, 0, FOUND_MAX), (), out);
         }
         // The exact name need not be on the first page of those that contain it.
-        requests.add(Command::find_people(&format!("{name}*"), 0, FOUND_MAX), (), out);
-        Self::new(kind, name, requests)
+        lookup.requests.add(Command::find_people(&format!("{name}*"), 0, FOUND_MAX), (), out);
+        Self { kind, name: name.to_owned(), state: State::Asking(lookup) }
     }
 
     /// A check that asks no server, and leaves the decision to the user.
     pub(super) fn in_doubt(name: &str) -> Self {
-        let doubt = Some(Doubt { suggestion: None, is_seen: false });
-        Self { doubt, ..Self::new(Check::NoBetterMatch, name, Requests::default()) }
-    }
-
-    fn new(kind: Check, name: &str, requests: Requests<()>) -> Self {
-        let name = name.to_owned();
-        Self { kind, name, requests, people: Vec::new(), rooms: Vec::new(), has_failed: false, doubt: None }
+        Self { kind: Check::NoBetterMatch, name: name.to_owned(), state: State::Doubtful(Doubt::default()) }
     }
 
     pub(super) fn is_asking(&self) -> bool {
-        self.requests.is_waiting()
+        matches!(self.state, State::Asking(_))
     }
 
-    /// Whether the check has to be made again, because no server has answered it.
-    pub(super) fn has_failed(&self) -> bool {
-        self.has_failed
+    pub(super) fn doubt(&self) -> Option<&Doubt> {
+        if let State::Doubtful(doubt) = &self.state { Some(doubt) } else { None }
     }
 
-    /// Whether a press of Enter must not send. That holds for good if nobody has the name, and otherwise once.
-    pub(super) fn stops_enter(&mut self) -> bool {
-        let Some(doubt) = &mut self.doubt else { return false };
-        let was_seen = std::mem::replace(&mut doubt.is_seen, true);
-        self.kind == Check::Exists || !was_seen
+    /// Makes the check again if no server has answered it.
+    pub(super) fn handle_connected(&mut self, out: &mut Output) {
+        let is_unanswered = match (self.kind, &self.state) {
+            (Check::Exists, State::Passed) => true,
+            (Check::NoBetterMatch, State::Doubtful(doubt)) => doubt.suggestion.is_none(),
+            _ => false,
+        };
+        if is_unanswered {
+            *self = Self::start(self.kind, &self.name, out);
+        }
+    }
+
+    /// Decides on a press of Enter with this text in the field. Nothing is sent to a name that nobody has. Any other doubt
+    /// is overruled by a second Enter on the same text, after a pause in which the user can have read the warning.
+    pub(super) fn handle_enter(&mut self, text: &str, now_ms: u64) -> Verdict {
+        let State::Doubtful(doubt) = &mut self.state else { return Verdict::Send };
+        let previous = doubt.stopped.replace((text.into(), now_ms));
+        let is_repeated =
+            previous.is_some_and(|(same, then_ms)| *same == *text && now_ms >= then_ms + CONFIRM_DELAY_MS);
+        if self.kind == Check::Exists || !is_repeated {
+            return Verdict::KeepInField;
+        }
+        self.state = State::Passed;
+        Verdict::Send
     }
 
     /// Takes a reply. Returns the result if it was the last one.
     pub(super) fn handle_reply(&mut self, reply: &mut Reply, conversation: u64, model: &Model) -> Option<Finding> {
-        match self.requests.claim(reply)?.1 {
-            Ok(Answer::People { people, .. }) => {
-                for person in people {
-                    if person.user != model.me() && !self.people.iter().any(|known| known.user == person.user) {
-                        self.people.push(person);
-                    }
-                }
+        let State::Asking(lookup) = &mut self.state else { return None };
+        let ((), outcome) = lookup.requests.claim(reply)?;
+        lookup.add(outcome, model.me());
+        if lookup.requests.is_waiting() {
+            return None;
+        }
+        let finding = match self.kind {
+            Check::Exists => lookup.find_owner(&self.name),
+            Check::NoBetterMatch => lookup.find_better_match(&self.name, conversation, model),
+        };
+        self.state = match &finding {
+            Finding::Person(_) | Finding::NoDoubt => State::Passed,
+            Finding::Doubt { suggestion, .. } => {
+                State::Doubtful(Doubt { suggestion: suggestion.clone(), stopped: None })
+            }
+        };
+        Some(finding)
+    }
+}
+
+impl Lookup {
+    fn add(&mut self, outcome: Outcome, me: u64) {
+        match outcome {
+            Ok(Answer::People { mut people, .. }) => {
+                people.retain(|new| new.user != me && self.people.iter().all(|known| known.user != new.user));
+                self.people.append(&mut people);
             }
             Ok(Answer::Rooms(rooms)) => self.rooms = rooms.items,
             Ok(_) | Err(_) => self.has_failed = true,
         }
-        (!self.is_asking()).then(|| self.conclude(&model.title(conversation)))
     }
 
-    fn conclude(&mut self, title: &str) -> Finding {
-        let exact = people::with_username(&self.people, &self.name).cloned();
-        let finding = match (self.kind, exact) {
-            (Check::Exists, Some(person)) => return Finding::Person(person),
-            (Check::NoBetterMatch, Some(person)) => {
-                self.doubt = Some(Doubt { suggestion: Some(person.clone()), is_seen: false });
-                return Finding::Doubt { instead: Some(Destination::Contact(Contact::Person(person))) };
+    /// Concludes [`Check::Exists`]. If a request has failed, the servers decide when they get the message.
+    fn find_owner(&self, name: &str) -> Finding {
+        let owner =
+            if self.has_failed { people::with_username(&self.people, name) } else { people::named(&self.people, name) };
+        match owner {
+            Some(person) => Finding::Person(person.clone()),
+            None if self.has_failed => Finding::NoDoubt,
+            None => {
+                Finding::Doubt { suggestion: self.people.first().cloned(), instead: self.obvious_destination(name) }
             }
-            (Check::NoBetterMatch, None) if self.has_failed && !self.is_spelled_out_in(title) => {
-                self.doubt = Some(Doubt { suggestion: None, is_seen: false });
-                return Finding::Doubt { instead: None };
-            }
-            (Check::NoBetterMatch, None) => return Finding::NoDoubt,
-            (Check::Exists, None) if self.has_failed => return Finding::NoDoubt,
-            (Check::Exists, None) => match people::named(&self.people, &self.name) {
-                Some(person) => return Finding::Person(person.clone()),
-                None => Finding::Doubt { instead: self.obvious_destination() },
-            },
-        };
-        self.doubt = Some(Doubt { suggestion: self.people.first().cloned(), is_seen: false });
-        finding
+        }
     }
 
-    /// Whether a title has the name as whole words, as `Ann Lee` has `ann` and `Joanna` has not.
-    fn is_spelled_out_in(&self, title: &str) -> bool {
-        format!(" {} ", found_by(title)).contains(&format!(" {} ", found_by(&self.name)))
+    /// Concludes [`Check::NoBetterMatch`] for the conversation that the name has opened.
+    fn find_better_match(&self, name: &str, conversation: u64, model: &Model) -> Finding {
+        let title = found_by(&model.title(conversation));
+        let key = found_by(name);
+        // The title `Ann Lee` spells out the name `ann`, and `Joanna` does not.
+        let is_spelled_out = format!(" {title} ").contains(&format!(" {key} "));
+        let named =
+            if is_spelled_out { people::with_username(&self.people, name) } else { people::named(&self.people, name) };
+        match named {
+            Some(person) if model.peer(conversation).is_some_and(|peer| peer.user == person.user) => Finding::NoDoubt,
+            Some(person) => {
+                // If a room has exactly that name too, only the user can tell which is meant.
+                let instead = (title != key).then(|| Destination::Contact(Contact::Person(person.clone())));
+                Finding::Doubt { suggestion: Some(person.clone()), instead }
+            }
+            None if self.has_failed && !is_spelled_out => Finding::Doubt { suggestion: None, instead: None },
+            None => Finding::NoDoubt,
+        }
     }
 
     /// What the user means by a name that nobody has, if there is only one reading.
-    fn obvious_destination(&self) -> Option<Destination> {
-        let key = found_by(&self.name);
+    fn obvious_destination(&self, name: &str) -> Option<Destination> {
+        let key = found_by(name);
         let begins_with_key = |name: &str| found_by(name).split(' ').any(|word| word.starts_with(&key));
         let exact_room = self.rooms.iter().find(|room| found_by(&room.settings.name) == key);
         match (exact_room, self.people.as_slice(), self.rooms.first()) {
@@ -147,7 +206,7 @@ impl RecipientCheck {
             (None, [person], _) if begins_with_key(&person.username) || begins_with_key(&person.nickname) => {
                 Some(Destination::Contact(Contact::Person(person.clone())))
             }
-            (None, [], None) => Some(Destination::SearchMessages(self.name.as_str().into())),
+            (None, [], None) => Some(Destination::SearchMessages(name.into())),
             (None, [_, ..], _) => None,
         }
     }

@@ -5,8 +5,8 @@
 
 use std::mem::take;
 
-use super::recipient::{Check, Finding, RecipientCheck};
-use super::state::{Composer, Pending, Submitted};
+use super::recipient::{Check, Finding, RecipientCheck, Verdict};
+use super::state::{Body, Composer, Pending, Submitted};
 use super::text::{split_into_messages, trimmed};
 use crate::admin::Setting;
 use crate::app::base::{Action, Cmd, Outcome, Output, Question, Reply, Task};
@@ -17,6 +17,7 @@ use crate::app::strings;
 use crate::command::{Answer, Command, Failure};
 use crate::mentions;
 use crate::model::{Composing, Model, Outgoing, Prepared, References, Write};
+use crate::sanitize::isolated;
 
 /// Bytes of a caption. The rest of a message is enough for the lines that stand for its attachments.
 const CAPTION_BYTES_MAX: usize = 60 << 10;
@@ -31,7 +32,7 @@ impl Composer {
         self.completer.close();
         // An edit cannot wait for the check as a message does, so it stays in the field.
         let is_too_soon = self.is_editing() && self.is_checking_recipient(cx.model);
-        if is_too_soon || self.recipient.as_mut().is_some_and(|check| check.stops_enter()) {
+        if is_too_soon || self.check_enter(wanted, cx.now_ms) == Verdict::KeepInField {
             self.set_text(text);
             return self.show_text(out);
         }
@@ -39,7 +40,11 @@ impl Composer {
             return self.send_edit(number, wanted, cx.model, out);
         }
         self.set_text(wanted);
-        self.submit(false, cx, out);
+        self.submit(Body::Text, cx, out);
+    }
+
+    fn check_enter(&mut self, text: &str, now_ms: u64) -> Verdict {
+        self.recipient.as_mut().map_or(Verdict::Send, |check| check.handle_enter(text, now_ms))
     }
 
     fn send_edit(&mut self, number: u64, caption: &str, model: &Model, out: &mut Output) {
@@ -51,11 +56,11 @@ impl Composer {
     }
 
     /// Moves the new message behind those that wait.
-    fn submit(&mut self, is_text_in_file: bool, cx: Context<'_>, out: &mut Output) {
+    fn submit(&mut self, body: Body, cx: Context<'_>, out: &mut Output) {
         let reply_to = if let Composing::Reply(number) = take(&mut self.mode) { Some(number) } else { None };
         self.waiting.push(Submitted {
             text: take(&mut self.text),
-            is_text_in_file,
+            body,
             reply_to,
             chosen: take(&mut self.chosen),
             files: take(&mut self.files),
@@ -79,13 +84,13 @@ impl Composer {
 
     /// Begins to check the name with which the user has found this conversation, in place of any earlier check.
     pub(super) fn check_name(&mut self, name: &str, model: &Model, out: &mut Output) {
-        if self.waiting.is_empty() || !self.is_checking_recipient(model) {
+        if self.is_checking_recipient(model) && !self.waiting.is_empty() {
+            // The result for this name must not release the messages that wait for the check of another.
+            self.take_back_waiting(out);
+            self.recipient = Some(RecipientCheck::in_doubt(name));
+        } else {
             self.recipient = Some(RecipientCheck::start(Check::NoBetterMatch, name, out));
-            return;
         }
-        // The result for this name must not release the messages that wait for the check of another.
-        self.take_back_waiting(out);
-        self.recipient = Some(RecipientCheck::in_doubt(name));
     }
 
     /// Whether a server has yet to say whom the messages are for. Those to a mere name need not wait for one that cannot be
@@ -97,7 +102,7 @@ impl Composer {
 
     fn queue(&mut self, mut message: Submitted, model: &Model, out: &mut Output) {
         let mut files = message.files.take(out);
-        let mut parts = if message.is_text_in_file { Vec::new() } else { split_into_messages(&message.text) };
+        let mut parts = if message.body == Body::File { Vec::new() } else { split_into_messages(&message.text) };
         if !files.is_empty() && parts.first().is_none_or(|first| first.len() > CAPTION_BYTES_MAX) {
             parts.insert(0, "");
         }
@@ -154,13 +159,13 @@ impl Composer {
 
     /// Sends the long text that is still in the field, as a file.
     pub(super) fn send_as_file(&mut self, cx: Context<'_>, out: &mut Output) {
-        if self.recipient.as_mut().is_some_and(|check| check.stops_enter()) {
+        if self.check_enter(&self.text.clone(), cx.now_ms) == Verdict::KeepInField {
             return;
         }
         let source = out.new_id();
         out.push(Cmd::Files(Task::Keep(source, self.text.clone())));
         if self.files.add(source, strings::TEXT_FILE_NAME, self.text.len() as u64, cx.policy(), out) {
-            self.submit(true, cx, out);
+            self.submit(Body::File, cx, out);
             self.show_text(out);
         }
     }
@@ -204,7 +209,7 @@ impl Composer {
         };
         let message = &mut self.waiting[index];
         message.files.remove(source, out);
-        if message.files.is_empty() || message.is_text_in_file {
+        if message.files.is_empty() || message.body == Body::File {
             let message = self.waiting.remove(index);
             self.take_back(message, out);
         }
@@ -266,14 +271,14 @@ impl Composer {
     fn handle_finding(&mut self, finding: Finding, model: &Model, out: &mut Output) {
         match finding {
             Finding::Person(person) => out.act(Action::Identify(self.conversation, Box::new(person))),
-            Finding::NoDoubt => {
-                self.recipient.take_if(|check| check.kind == Check::NoBetterMatch);
-                self.flush(model, out);
-            }
-            Finding::Doubt { instead } => {
+            Finding::NoDoubt => self.flush(model, out),
+            Finding::Doubt { instead, .. } => {
                 let is_untouched = self.has_focus && !self.has_content();
                 if let Some(destination) = instead.filter(|_| is_untouched) {
-                    out.act(Action::Redirect(self.conversation, destination));
+                    out.act(Action::Replace { conversation: self.conversation, destination });
+                }
+                if !self.is_shown && !self.waiting.is_empty() {
+                    out.notice(strings::kept_as_draft(&isolated(&model.title(self.conversation))));
                 }
                 self.take_back_waiting(out);
             }

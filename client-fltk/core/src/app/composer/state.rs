@@ -46,11 +46,19 @@ pub struct Composer {
 #[derive(Debug, Default)]
 pub(super) struct Submitted {
     pub(super) text: Text,
-    /// True if `text` is not sent, because one of the files holds it.
-    pub(super) is_text_in_file: bool,
+    pub(super) body: Body,
     pub(super) reply_to: Option<u64>,
     pub(super) chosen: Vec<u64>,
     pub(super) files: Staging,
+}
+
+/// How the text of a message is sent.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Body {
+    #[default]
+    Text,
+    /// One of the message's files holds it.
+    File,
 }
 
 /// A command in flight, with what has to return to the field if it fails.
@@ -183,7 +191,9 @@ impl Composer {
 
     /// Whether nothing would be lost by dropping the composer.
     pub(super) fn is_unused(&self) -> bool {
-        let is_waiting = self.writes.is_waiting() || self.save.is_waiting();
+        let is_waiting = self.writes.is_waiting()
+            || self.save.is_waiting()
+            || self.recipient.as_ref().is_some_and(RecipientCheck::is_asking);
         !self.is_shown && !is_waiting && !self.has_content() && self.stored == Some(Draft::default())
     }
 }

@@ -19,9 +19,9 @@ use crate::model::{Attachment, Delta, Model, Text};
 #[derive(Default)]
 pub struct Panel {
     entries: Vec<Entry>,
-    /// True while the user attends to something else: a question, the search field or the composer. No page may take focus
-    /// or lead anywhere then, just as if it was covered.
-    is_left: bool,
+    /// True while a question, the search field or the composer has focus. No page may take focus or navigate then, just as
+    /// if it was covered.
+    is_blurred: bool,
 }
 
 /// A page, with what the stack keeps for every one.
@@ -36,8 +36,8 @@ struct Entry {
     status: Option<Status>,
     /// True from submitting the form until that fails or the user changes it. Its input then counts as saved.
     is_submitted: bool,
-    /// True if it has wanted to lead elsewhere while the user was away. It is loaded again when the user returns.
-    is_held_back: bool,
+    /// True if one of its navigation events was dropped while it had no focus. It is loaded again when it gets focus.
+    needs_reload: bool,
 }
 
 /// What the user does with the panel. Each input names the page that it was aimed at, which is [`Form::id`].
@@ -86,6 +86,20 @@ impl fmt::Debug for Panel {
 }
 
 impl Entry {
+    fn new(screen: Option<Screen>, conversation: Option<u64>, page: Box<dyn Page>, out: &mut Output) -> Self {
+        let writer = Writer::default();
+        Self {
+            id: out.new_id(),
+            screen,
+            conversation,
+            page,
+            writer,
+            status: None,
+            is_submitted: false,
+            needs_reload: false,
+        }
+    }
+
     fn unsaved(&self, cx: Context<'_>) -> Option<Unsaved> {
         self.page.unsaved(cx).filter(|_| !self.is_submitted)
     }
@@ -117,6 +131,13 @@ impl Entry {
     fn submit(&mut self, field: Option<Field>, cx: Context<'_>, out: &mut Output) -> Option<Event> {
         if self.writer.password_field().is_some() {
             self.writer.submit_password(cx, out);
+            return None;
+        }
+        if self.is_submitted && self.writer.is_busy() {
+            return None;
+        }
+        if self.writer.is_closing() {
+            self.status = Some(Status::info(strings::STILL_SAVING));
             return None;
         }
         self.status = None;
@@ -327,19 +348,8 @@ impl Panel {
         cx: Context<'_>,
         out: &mut Output,
     ) {
-        let id = out.new_id();
-        let writer = Writer::default();
-        self.entries.push(Entry {
-            id,
-            screen,
-            conversation,
-            page,
-            writer,
-            status: None,
-            is_submitted: false,
-            is_held_back: false,
-        });
-        self.is_left = false;
+        self.entries.push(Entry::new(screen, conversation, page, out));
+        self.is_blurred = false;
         self.show_top(cx, out);
     }
 
@@ -355,22 +365,22 @@ impl Panel {
         }
     }
 
-    /// Notes that the user has turned to something outside the panel.
-    pub(in crate::app) fn leave(&mut self) {
-        self.is_left = true;
+    /// Notes that something outside the panel has got focus.
+    pub(in crate::app) fn handle_blur(&mut self) {
+        self.is_blurred = true;
     }
 
-    /// Notes that the user is back, and lets the page on top lead where it has wanted to.
-    pub(in crate::app) fn resume(&mut self, cx: Context<'_>, out: &mut Output) {
-        self.is_left = false;
-        if self.entries.last_mut().is_some_and(|top| std::mem::take(&mut top.is_held_back)) {
+    /// Notes that the panel has focus again, so that the page on top can repeat an event that was dropped.
+    pub(in crate::app) fn handle_focus(&mut self, cx: Context<'_>, out: &mut Output) {
+        self.is_blurred = false;
+        if self.entries.last_mut().is_some_and(|top| std::mem::take(&mut top.needs_reload)) {
             self.reload_top(cx, out);
         }
     }
 
-    /// Whether the user is at the page with this index.
-    fn is_attended(&self, index: usize) -> bool {
-        index + 1 == self.depth() && !self.is_left
+    /// Whether the page with this index has focus.
+    fn has_focus(&self, index: usize) -> bool {
+        index + 1 == self.depth() && !self.is_blurred
     }
 
     /// Drops all but the lowest `kept` pages, without a question.
@@ -422,32 +432,32 @@ impl Panel {
     }
 
     pub(in crate::app) fn update(&mut self, input: Input, cx: Context<'_>, out: &mut Output) {
-        self.is_left = false;
+        self.is_blurred = false;
         let is_closing = matches!(input, Input::Back | Input::Close);
         self.handle_input(input, cx, out);
         if !is_closing {
-            self.resume(cx, out);
+            self.handle_focus(cx, out);
         }
     }
 
-    fn handle_input(&mut self, input: Input, cx: Context<'_>, out: &mut Output) -> Option<()> {
-        let top = self.depth().checked_sub(1)?;
+    fn handle_input(&mut self, input: Input, cx: Context<'_>, out: &mut Output) {
+        let Some(top) = self.depth().checked_sub(1) else { return };
         let entry = &mut self.entries[top];
         let event = match input {
-            Input::Close => return Some(out.act(Destination::Panel(0))),
-            Input::Back => return Some(out.act(Destination::Panel(top))),
+            Input::Close => return out.act(Destination::Panel(0)),
+            Input::Back => return out.act(Destination::Panel(top)),
             // The input was aimed at a page that is no longer on top.
             Input::Type { page, .. } | Input::Submit { page, .. } | Input::Choose(Chosen { page, .. })
                 if page != entry.id =>
             {
-                return None;
+                None
             }
             Input::Type { field, text, .. } => entry.type_text(field, text.0, cx, out),
             Input::Submit { field, .. } => entry.submit(Some(field), cx, out),
             Input::Choose(Chosen { press, .. }) => match press {
                 Press::Submit => entry.submit(None, cx, out),
-                Press::Back => return Some(out.act(Destination::Panel(top))),
-                Press::Act(action) => return Some(out.act(action)),
+                Press::Back => return out.act(Destination::Panel(top)),
+                Press::Act(action) => return out.act(action),
                 Press::Event(event) => Some(event),
                 Press::Own(deliver) => {
                     entry.status = None;
@@ -456,20 +466,22 @@ impl Panel {
                 }
             },
         };
-        self.handle_event(top, event?, cx, out);
-        Some(())
+        if let Some(event) = event {
+            self.handle_event(top, event, cx, out);
+        }
     }
 
     pub(in crate::app) fn handle_reply(&mut self, reply: &mut Reply, cx: Context<'_>, out: &mut Output) {
         for index in (0..self.depth()).rev() {
-            let is_attended = self.is_attended(index);
+            let has_focus = self.has_focus(index);
             let Some(entry) = self.entries.get_mut(index) else { continue };
-            match entry.writer.handle_reply(reply, is_attended, cx, out) {
+            match entry.writer.handle_reply(reply, has_focus, cx, out) {
                 Some(Written::Succeeded(write)) => return self.handle_success(index, write, cx, out),
-                Some(Written::Stopped(status)) => {
-                    entry.is_submitted &= status.is_none();
-                    return self.report(index, status, out);
+                Some(Written::Failed(status)) => {
+                    entry.is_submitted = false;
+                    return self.report(index, Some(status), out);
                 }
+                Some(Written::Continues) => return self.report(index, None, out),
                 None => {}
             }
             if let Some(list) = entry.page.list() {
@@ -490,7 +502,9 @@ impl Panel {
         out: &mut Output,
     ) {
         let mut screens = self.entries.iter().filter_map(|entry| entry.screen.as_ref());
-        if !screens.all(|screen| Self::is_possible(screen, conversation, cx.model)) {
+        let are_possible = screens.all(|screen| Self::is_possible(screen, conversation, cx.model));
+        // A form with input stays, so that its text can still be copied. The cluster refuses what is no longer allowed.
+        if !are_possible && self.unsaved_above(0, cx).is_none() {
             self.truncate(0, out);
             return out.push(Cmd::FocusTop);
         }
@@ -513,7 +527,7 @@ impl Panel {
 
     fn handle_event(&mut self, index: usize, event: Event, cx: Context<'_>, out: &mut Output) {
         let is_on_top = index + 1 == self.depth();
-        let is_attended = self.is_attended(index);
+        let has_focus = self.has_focus(index);
         let entry = &mut self.entries[index];
         let conversation = entry.conversation;
         match event {
@@ -527,12 +541,12 @@ impl Panel {
                 entry.id = out.new_id();
                 entry.is_submitted = false;
                 self.report(index, status, out);
-                if is_attended {
+                if has_focus {
                     out.push(Cmd::FocusTop);
                 }
                 self.handle_event(index, Event::Reload, cx, out);
             }
-            _ if !is_on_top => {}
+            Event::Reload | Event::LoadMore if !is_on_top => {}
             Event::Reload => {
                 if let Some(event) = entry.load(cx, out) {
                     self.handle_event(index, event, cx, out);
@@ -543,7 +557,13 @@ impl Panel {
                     list.load_more(out);
                 }
             }
-            _ if !is_attended => entry.is_held_back = true,
+            Event::Finish(status) if !has_focus => {
+                entry.needs_reload = true;
+                if let Some(error) = status.filter(|status| status.is_error) {
+                    out.notice(error.text);
+                }
+            }
+            Event::Open(_) | Event::Push(_) | Event::Leave(_) if !has_focus => entry.needs_reload = true,
             Event::Open(screen) => self.open(screen, conversation, cx, out),
             Event::Push(page) => self.push(None, conversation, page, cx, out),
             Event::Finish(status) => self.finish(index, status, cx, out),
@@ -567,28 +587,37 @@ impl Panel {
     }
 
     fn handle_success(&mut self, index: usize, write: Write, cx: Context<'_>, out: &mut Output) {
-        let is_attended = self.is_attended(index);
-        let entry = &mut self.entries[index];
+        // A user who has gone on typing, or has turned to something else, is not taken away from that.
+        let has_later_input = self.entries[index].unsaved(cx).is_some();
+        let closes = if self.has_focus(index) && !has_later_input { write.closes } else { 0 };
+        let kept = (index + 1).saturating_sub(closes);
         let status = write.success.map(Status::info);
-        // The user has gone on typing, or has turned to something else, and is not taken away from that.
-        let stays = !is_attended || entry.unsaved(cx).is_some();
-        let conversation = entry.conversation;
         match write.next {
-            Some(next) if !is_attended => self.handle_event(index, Event::Replace(next, None), cx, out),
-            Some(next) if stays || write.closes == 0 => self.push(None, conversation, next, cx, out),
-            Some(next) => {
-                let lowest = (index + 1).saturating_sub(write.closes);
-                self.truncate(lowest + 1, out);
-                self.handle_event(lowest, Event::Replace(next, None), cx, out);
+            Some(next) if closes > 0 => {
+                self.truncate(kept + 1, out);
+                self.handle_event(kept, Event::Replace(next, None), cx, out);
             }
-            None if stays || write.closes == 0 => {
-                entry.status = status;
-                self.handle_event(index, Event::Reload, cx, out);
-            }
-            None => {
-                self.finish((index + 1).saturating_sub(write.closes), status, cx, out);
+            Some(next) if has_later_input || write.closes == 0 => self.insert_above(index, next, cx, out),
+            Some(next) => self.handle_event(index, Event::Replace(next, None), cx, out),
+            None if closes > 0 => {
+                self.finish(kept, status, cx, out);
                 write.then.into_iter().for_each(|destination| out.act(destination));
             }
+            None => {
+                let is_overtaken = has_later_input && write.closes > 0;
+                self.entries[index].status =
+                    if is_overtaken { Some(Status::info(strings::SAVED_IN_PART)) } else { status };
+                self.handle_event(index, Event::Reload, cx, out);
+            }
+        }
+    }
+
+    /// Puts the result of a write above the page that has sent it, whether or not that is on top.
+    fn insert_above(&mut self, index: usize, page: Box<dyn Page>, cx: Context<'_>, out: &mut Output) {
+        let entry = Entry::new(None, self.entries[index].conversation, page, out);
+        self.entries.insert(index + 1, entry);
+        if self.has_focus(index + 1) {
+            self.show_top(cx, out);
         }
     }
 }

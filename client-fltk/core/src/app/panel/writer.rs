@@ -27,13 +27,20 @@ struct PasswordChallenge {
 /// What a reply means for the page.
 pub(super) enum Written {
     Succeeded(Write),
-    /// The write has not been applied, or not yet.
-    Stopped(Option<Status>),
+    /// It was not applied, or not without a password.
+    Failed(Status),
+    /// The password was right, and the write is sent again.
+    Continues,
 }
 
 impl Writer {
     pub(super) fn is_busy(&self) -> bool {
         self.writes.is_waiting() || self.challenge.as_ref().is_some_and(|challenge| challenge.request.is_waiting())
+    }
+
+    /// Whether a write is in flight whose success closes the page.
+    pub(super) fn is_closing(&self) -> bool {
+        self.writes.purposes().any(|sent| sent.closes > 0)
     }
 
     /// The field for the user's password, while that is needed.
@@ -49,9 +56,12 @@ impl Writer {
 
     /// Sends a write. The error says why that is not possible now.
     pub(super) fn start(&mut self, write: Write, cx: Context<'_>, out: &mut Output) -> Result<(), Status> {
-        // A double click creates one room, and a form that is about to close sends nothing else.
-        if self.writes.purposes().any(|sent| sent.closes > 0 || sent.command == write.command) {
+        // This is the second half of a double click.
+        if self.writes.purposes().last().is_some_and(|sent| sent.command == write.command) {
             return Ok(());
+        }
+        if self.is_closing() {
+            return Err(Status::info(strings::STILL_SAVING));
         }
         if write.needs_majority && !cx.model.link.has_majority() {
             return Err(Status::error(strings::NO_MAJORITY));
@@ -75,7 +85,7 @@ impl Writer {
         challenge.request.ask(Command::Reauthenticate(password.wire().into()), out);
     }
 
-    /// Claims a reply. Only the page on top `may_interrupt` the user for a password.
+    /// Claims a reply. `may_interrupt` is true if the page has focus, and so may ask for a password.
     pub(super) fn handle_reply(
         &mut self,
         reply: &mut Reply,
@@ -85,38 +95,34 @@ impl Writer {
     ) -> Option<Written> {
         if let Some(outcome) = self.challenge.as_mut().and_then(|challenge| challenge.request.claim(reply)) {
             if let Err(failure) = outcome {
-                return Some(Written::Stopped(Some(Status::error_in(
-                    Field::Password,
-                    strings::password_failure(&failure),
-                ))));
+                return Some(Written::Failed(Status::error_in(Field::Password, strings::password_failure(&failure))));
             }
             let write = self.challenge.take()?.write;
-            return Some(Written::Stopped(self.start(write, cx, out).err()));
+            return Some(self.start(write, cx, out).map_or_else(Written::Failed, |()| Written::Continues));
         }
         let (write, outcome) = self.writes.claim(reply)?;
-        let status = match outcome {
+        Some(match outcome {
             Ok(_) => {
                 if write.needs_majority {
                     out.act(Action::Cache(CacheUpdate::Refresh));
                 }
-                return Some(Written::Succeeded(write));
+                Written::Succeeded(write)
             }
             Err(Failure::Refused(refusal)) if refusal.code == Code::PasswordNeeded && may_interrupt => {
                 self.ask_for_password(write, cx, out)
             }
-            Err(failure) => Some(failure_status(&failure, write.if_failed)),
-        };
-        Some(Written::Stopped(status))
+            Err(failure) => Written::Failed(failure_status(&failure, write.if_failed)),
+        })
     }
 
-    fn ask_for_password(&mut self, write: Write, cx: Context<'_>, out: &mut Output) -> Option<Status> {
+    fn ask_for_password(&mut self, write: Write, cx: Context<'_>, out: &mut Output) -> Written {
         if cx.method() == Method::Provider {
             out.act(Action::Reauthenticate(Intent::Confirm));
-            return None;
+            return Written::Failed(Status::info(strings::REPEAT_AFTER_LOGIN));
         }
         self.challenge = Some(PasswordChallenge { write, typed: Text::default(), request: Request::default() });
         out.push(Cmd::FocusTop);
-        Some(Status::info(strings::PASSWORD_NEEDED))
+        Written::Failed(Status::info(strings::PASSWORD_NEEDED))
     }
 
     /// Tells the user of results that will not be shown, because the page is closed before they have come.

@@ -14,7 +14,7 @@ impl App {
         let Parts { cx, login, workspace, out, .. } = self.parts();
         match action {
             Action::Go(destination) => self.go(destination),
-            Action::Redirect(conversation, destination) => {
+            Action::Replace { conversation, destination } => {
                 if workspace.is_on_top(conversation) {
                     self.go(Destination::List);
                     self.go(destination);
@@ -122,6 +122,7 @@ impl App {
             files::Input::Prepared(source, outcome) => workspace.handle_prepared(source, outcome, cx, out),
             // Another user may have logged in while the picture was being read.
             files::Input::AvatarChosen(AvatarOwner::User(user), _) if user != cx.model.me() => {}
+            files::Input::AvatarChosen(AvatarOwner::Room(room), _) if cx.model.room(room).is_none() => {}
             files::Input::AvatarChosen(owner, Some(jpeg)) => {
                 workspace.panel.set_picture(Command::set_picture(owner.room(), &jpeg), cx, out);
             }

@@ -185,16 +185,20 @@ impl App {
 
     /// The button for [`strings::banner`].
     fn remedy(&self) -> Option<(&'static str, Msg)> {
-        match () {
-            () if self.is_logged_out() => Some((strings::LOG_IN, login::Input::Open.into())),
-            () if self.model.link.outage.is_some() => Some((strings::RETRY, Action::Send(Command::ConnectNow).into())),
-            () if strings::connection_warning(&self.model.link, self.now_ms).is_some() => None,
-            () if self.model.failed_logins > 0 => Some((strings::DISMISS, Msg::FailedLoginsSeen)),
-            () => {
-                let conversation = self.model.unconfirmed_conversations().next()?;
-                Some((strings::REVIEW_UNSENT, Destination::Conversation(conversation).into()))
-            }
+        if self.is_logged_out() {
+            return Some((strings::LOG_IN, login::Input::Open.into()));
         }
+        if self.model.link.outage.is_some() {
+            return Some((strings::RETRY, Action::Send(Command::ConnectNow).into()));
+        }
+        if strings::connection_warning(&self.model.link, self.now_ms).is_some() {
+            return None;
+        }
+        if self.model.failed_logins > 0 {
+            return Some((strings::DISMISS, Msg::FailedLoginsSeen));
+        }
+        let conversation = self.model.unconfirmed_conversations().next()?;
+        Some((strings::REVIEW_UNSENT, Destination::Conversation(conversation).into()))
     }
 
     /// Number of unread messages that may notify, for the title of the window and the icon of the app.

@@ -93,6 +93,7 @@ impl Workspace {
             }
             Destination::Conversation(_)
             | Destination::Contact(_)
+            | Destination::Guess { .. }
             | Destination::Message { .. }
             | Destination::Link(_)
             | Destination::SearchMessages(_) => Kept::NOTHING,
@@ -138,9 +139,9 @@ impl Workspace {
         }
         let focus = self.arrive(destination, cx, out);
         if focus == Cmd::FocusTop {
-            self.panel.resume(cx, out);
+            self.panel.handle_focus(cx, out);
         } else {
-            self.panel.leave();
+            self.panel.handle_blur();
         }
         out.push(focus);
     }
@@ -149,8 +150,14 @@ impl Workspace {
     fn arrive(&mut self, destination: Destination, cx: Context<'_>, out: &mut Output) -> Cmd {
         match destination {
             Destination::Conversation(id) => self.open_conversation(id, cx, out),
-            // The root has turned it into a conversation.
-            Destination::Contact(_) | Destination::Panel(_) => {}
+            // `App::go` has replaced every contact with its conversation.
+            Destination::Contact(_) => {}
+            Destination::Guess { best, name } => {
+                self.arrive(*best, cx, out);
+                self.composers.check_name(&name, cx, out);
+            }
+            // The pages above those that are kept are closed already.
+            Destination::Panel(_) => {}
             Destination::Message { conversation, number } => {
                 self.panel.move_search_beside();
                 self.open_message(conversation, number, cx, out);
@@ -275,7 +282,7 @@ impl Workspace {
             Some(Top::Question) => {
                 self.question = None;
                 out.push(Cmd::FocusTop);
-                self.panel.resume(cx, out);
+                self.panel.handle_focus(cx, out);
             }
             Some(Top::Viewer) => self.viewed = None,
             Some(Top::Notice) => self.notice = None,
@@ -283,11 +290,11 @@ impl Workspace {
             Some(Top::Completion) => self.composers.close_completion(),
             Some(Top::Search) => {
                 self.sidebar.end_search(cx.model, out);
-                self.panel.resume(cx, out);
+                self.panel.handle_focus(cx, out);
             }
             Some(Top::Panel) => self.go(Destination::Panel(self.panel.depth() - 1), cx, out),
             Some(Top::Settings) => self.go(Destination::Tab(Tab::Chats), cx, out),
-            Some(Top::Composing) => _ = self.composers.update(composer::Input::Cancel, cx, out),
+            Some(Top::Composing) => self.composers.update(composer::Input::Cancel, cx, out),
             Some(Top::Chat) => self.close_chat(cx, out),
             Some(Top::Server) | None => {}
         }

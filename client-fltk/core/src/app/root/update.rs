@@ -147,15 +147,13 @@ impl App {
     /// Lets the parts catch up with the time, and with what is on the screen now. None of this may ask the root for more.
     fn poll(&mut self) {
         let is_main = self.page() == Page::Main;
-        let has_reset = is_main && !self.login.is_waiting() && self.model.reset_ms != 0;
-        let reset_ms = has_reset.then(|| std::mem::take(&mut self.model.reset_ms));
+        if is_main && !self.login.is_waiting() {
+            self.warn_of_password_reset();
+        }
         self.model.trim(self.session.workspace.conversation());
         self.session.cache.poll(&self.model, &self.device, self.now_ms, &mut self.out);
 
         let Parts { cx, workspace, notifier, subscriptions, out, .. } = self.parts();
-        if let Some(time_ms) = reset_ms {
-            workspace.panel.open(Screen::PasswordReset(time_ms), workspace.conversation(), cx, out);
-        }
         workspace.poll(cx, out);
         notifier.poll(workspace.conversation_in_view(cx), cx, out);
         if is_main {
@@ -165,13 +163,29 @@ impl App {
         self.session.downloads.cancel(|job| job.purpose == Use::View && viewed != Some(job.id), &mut self.out);
     }
 
-    /// Goes somewhere, after giving a contact the conversation that it stands for.
+    /// Shows the warning, once, if the login has reported that the password was reset.
+    fn warn_of_password_reset(&mut self) {
+        let time_ms = std::mem::take(&mut self.model.reset_ms);
+        let Parts { cx, workspace, out, .. } = self.parts();
+        if time_ms != 0 {
+            workspace.panel.open(Screen::PasswordReset(time_ms), workspace.conversation(), cx, out);
+        }
+    }
+
     pub(super) fn go(&mut self, destination: Destination) {
-        let destination = match destination {
-            Destination::Contact(contact) => Destination::Conversation(self.model.begin_direct(&contact)),
-            other => other,
-        };
+        let destination = self.resolve_contact(destination);
         let Parts { cx, workspace, out, .. } = self.parts();
         workspace.go(destination, cx, out);
+    }
+
+    /// Replaces a contact with its conversation, which is added to the model if there is none.
+    fn resolve_contact(&mut self, destination: Destination) -> Destination {
+        match destination {
+            Destination::Contact(contact) => Destination::Conversation(self.model.begin_direct(&contact)),
+            Destination::Guess { best, name } => {
+                Destination::Guess { best: Box::new(self.resolve_contact(*best)), name }
+            }
+            other => other,
+        }
     }
 }

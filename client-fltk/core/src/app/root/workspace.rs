@@ -134,12 +134,12 @@ impl Workspace {
     }
 
     pub(super) fn update_sidebar(&mut self, input: sidebar::Input, cx: Context<'_>, out: &mut Output) {
-        if matches!(input, sidebar::Input::Search(_)) {
-            self.panel.leave();
+        match input {
+            sidebar::Input::Submit if self.question.is_some() => return,
+            sidebar::Input::Search(_) => self.panel.handle_blur(),
+            _ => {}
         }
-        if input != sidebar::Input::Submit || self.question.is_none() {
-            self.sidebar.update(input, &self.composers, cx, out);
-        }
+        self.sidebar.update(input, &self.composers, cx, out);
     }
 
     pub(super) fn update_chat(&mut self, input: chat::Input, cx: Context<'_>, out: &mut Output) {
@@ -157,7 +157,7 @@ impl Workspace {
             }
             input => {
                 if matches!(input, composer::Input::Typed { .. }) {
-                    self.panel.leave();
+                    self.panel.handle_blur();
                 }
                 self.composers.update(input, cx, out);
             }
@@ -171,18 +171,16 @@ impl Workspace {
     }
 
     pub(super) fn update_panel(&mut self, input: panel::Input, cx: Context<'_>, out: &mut Output) {
-        if !matches!(input, panel::Input::Submit { .. }) || self.question.is_none() {
-            self.panel.update(input, cx, out);
+        match input {
+            panel::Input::Submit { .. } if self.question.is_some() => {}
+            input => self.panel.update(input, cx, out),
         }
     }
 
     pub(super) fn compose(&mut self, change: Compose, cx: Context<'_>, out: &mut Output) {
-        match change {
-            // The conversation that the name has led to is not open, because a question has come first.
-            Compose::CheckName(_) if self.question.is_some() => return,
-            // The list of replies would cover the composer.
-            Compose::Reply(_) if !cx.device.is_wide => out.act(Destination::Panel(0)),
-            _ => {}
+        // The list of replies would cover the composer.
+        if matches!(change, Compose::Reply(_)) && !cx.device.is_wide {
+            out.act(Destination::Panel(0));
         }
         self.composers.compose(change, cx, out);
     }
@@ -204,15 +202,15 @@ impl Workspace {
 
     pub(super) fn ask(&mut self, question: Question, now_ms: u64, out: &mut Output) {
         self.question = Some(Asked { question, asked_ms: now_ms });
-        self.panel.leave();
+        self.panel.handle_blur();
         out.push(Cmd::FocusTop);
     }
 
     /// Does what the open question has asked about.
     pub(super) fn confirm(&mut self, cx: Context<'_>, out: &mut Output) {
-        let is_read =
+        let may_confirm =
             |asked: &mut Asked| !asked.question.is_destructive() || cx.now_ms >= asked.asked_ms + CONFIRM_DELAY_MS;
-        let Some(Asked { question, .. }) = self.question.take_if(is_read) else { return };
+        let Some(Asked { question, .. }) = self.question.take_if(may_confirm) else { return };
         out.push(Cmd::FocusTop);
         match (question, &mut self.chat) {
             (Question::Delete(numbers), Some(chat)) => {
@@ -222,8 +220,8 @@ impl Workspace {
             (Question::Clear(upto), Some(chat)) => _ = out.send(Command::clear(chat.id, upto)),
             (Question::RemoveRoom { .. }, Some(chat)) => _ = out.send(Command::RemoveRoom { conversation: chat.id }),
             (Question::Delete(_) | Question::Clear(_) | Question::RemoveRoom { .. }, None) => {}
-            (Question::SendInParts(_), _) => self.composers.send_long_text(false, cx, out),
-            (Question::SendAsFile, _) => self.composers.send_long_text(true, cx, out),
+            (Question::SendInParts(_), _) => self.composers.send_in_parts(cx, out),
+            (Question::SendAsFile, _) => self.composers.send_as_file(cx, out),
             (Question::DiscardEdit(mode), _) => self.composers.discard_edit(mode, cx, out),
             (Question::DiscardInput { destination, .. }, _) => self.go_without_asking(destination, cx, out),
             (Question::LogOut { .. }, _) => _ = out.send(Command::LogOut),
@@ -255,8 +253,12 @@ impl Workspace {
 
     /// Attaches a file to the form on top, or else to the message in the composer.
     pub(super) fn add_file(&mut self, source: u64, name: &str, size: u64, cx: Context<'_>, out: &mut Output) {
-        match self.panel.staging().or_else(|| self.composers.staging(cx)) {
-            Some(files) => _ = files.add(source, name, size, cx.policy(), out),
+        let is_chat_covered = self.is_chat_covered();
+        match self.panel.staging().or_else(|| self.composers.staging(cx).filter(|_| !is_chat_covered)) {
+            Some(files) => {
+                files.add(source, name, size, cx.policy(), out);
+                out.push(Cmd::FocusTop);
+            }
             None => {
                 out.push(Cmd::Files(Task::Release(source)));
                 out.notice(strings::cannot_attach(&name, &strings::NO_COMPOSER_LOWER));

@@ -5,7 +5,7 @@
 use wire::limits::NAME_CHARS_MAX;
 use wire::names::found_by;
 
-use crate::app::base::{Action, Compose, Destination, Output, Reply, Request, Screen};
+use crate::app::base::{Destination, Output, Reply, Request, Screen};
 use crate::app::composer::Composers;
 use crate::app::context::Context;
 use crate::app::describe::{conversations, people};
@@ -76,7 +76,7 @@ pub enum Listed<'a> {
     Messages(&'a str),
 }
 
-impl Listed<'_> {
+impl<'a> Listed<'a> {
     /// The input when the row is chosen; `None` for a heading.
     pub fn chosen(self) -> Option<Input> {
         Some(match self {
@@ -89,18 +89,26 @@ impl Listed<'_> {
         })
     }
 
+    /// The user name of the row's person; `None` for a room and any other row.
+    fn username<'m>(self, model: &'m Model) -> Option<&'m str>
+    where
+        'a: 'm,
+    {
+        match self {
+            Self::Conversation(id) => model.peer(id).map(|person| &*person.username),
+            Self::Person(person) => Some(&person.username),
+            Self::Room(_) | Self::Heading(_) | Self::More(_) | Self::Messages(_) => None,
+        }
+    }
+
     /// Whether this is the row of the person or room with exactly the name that has this search key.
     fn is_named(self, key: &str, model: &Model) -> bool {
-        let name = match self {
-            Self::Conversation(id) => match model.peer(id) {
-                Some(person) => person.username.clone(),
-                None => model.title(id),
-            },
-            Self::Person(person) => person.username.clone(),
-            Self::Room(room) => room.settings.name.clone(),
-            Self::Heading(_) | Self::More(_) | Self::Messages(_) => return false,
-        };
-        found_by(&name) == key
+        match (self.username(model), self) {
+            (Some(username), _) => found_by(username) == key,
+            (None, Self::Conversation(id)) => found_by(&model.title(id)) == key,
+            (None, Self::Room(room)) => found_by(&room.settings.name) == key,
+            (None, _) => false,
+        }
     }
 }
 
@@ -271,7 +279,7 @@ impl<'a> SidebarView<'a> {
         matching.extend(put_away);
         matching.retain(|&id| model.fits(id, &pattern));
         // A person comes before the groups that are named after them.
-        matching.sort_by_key(|&id| model.title(id).contains(", "));
+        matching.sort_by_key(|&id| model.room(id).is_some() && model.title(id).contains(", "));
         matching
     }
 
@@ -294,25 +302,31 @@ impl<'a> SidebarView<'a> {
     /// Opens what Enter stands for: the row with exactly the typed name, or else the first. If the servers have yet to say
     /// who has that name, the conversation opens all the same, and its composer checks the name before it sends.
     fn submit(self, out: &mut Output) {
+        let model = self.cx.model;
         let search = &self.sidebar.search;
         let name = people::typed_name(&search.text);
         let key = found_by(name);
         let listed = self.listed();
-        let exact = listed.iter().find(|row| !key.is_empty() && row.is_named(&key, self.cx.model));
-        let first = exact.into_iter().chain(&listed).find_map(|row| match row.chosen()? {
+        let exact = Vec::from_iter(listed.iter().copied().filter(|row| !key.is_empty() && row.is_named(&key, model)));
+        let first = exact.iter().chain(&listed).find_map(|row| match row.chosen()? {
             Input::Go(destination) => Some(destination),
             _ => None,
         });
-        let is_answered = search.total.is_some() && !search.rooms_request.is_waiting();
-        let is_certain = exact.is_some() || is_answered;
-        let may_be_a_name = (1..=NAME_CHARS_MAX).contains(&name.chars().count());
+        let has_all_people = search.total.is_some_and(|total| total <= search.found.len() as u64);
+        let is_complete = has_all_people && !search.rooms_request.is_waiting();
+        // A user name is unique, but anybody can give a room the name of a person.
+        let is_certain = match exact[..] {
+            [] => is_complete,
+            [only] => is_complete || only.username(model).is_some(),
+            _ => false,
+        };
+        let needs_check = !is_certain && (1..=NAME_CHARS_MAX).contains(&name.chars().count());
         match first {
-            Some(destination) if is_certain || !may_be_a_name => out.act(destination),
-            Some(destination) => {
-                out.act(destination);
-                out.act(Action::Compose(Compose::CheckName(name.to_owned())));
+            Some(best @ (Destination::Conversation(_) | Destination::Contact(_))) if needs_check => {
+                out.act(Destination::Guess { best: Box::new(best), name: name.to_owned() });
             }
-            None if may_be_a_name && !is_answered => out.act(Destination::Contact(Contact::Name(name.to_owned()))),
+            Some(destination) => out.act(destination),
+            None if needs_check => out.act(Destination::Contact(Contact::Name(name.to_owned()))),
             None => {}
         }
     }

@@ -70,3 +70,7 @@ pub fn write_to(shown: &dyn Display, username: &dyn Display) -> String {
 pub fn name_not_checked(name: &dyn Display, why: &dyn Display) -> String {
     format!("“{name}” could not be looked up. {why}")
 }
+
+pub fn kept_as_draft(title: &dyn Display) -> String {
+    format!("Your message to {title} was not sent, because you may mean somebody else. It is a draft there.")
+}

@@ -82,7 +82,7 @@ fn nothing_of_one_login_is_left_for_the_next() {
     window.type_text("secret draft").input(Destination::SearchMessages("secret words".into()));
     window.input(Destination::Tab(Tab::People)).search("secret name");
     let late_draft = Delta::Draft { conversation: CHAT + 1, draft: "secret of another tab".into() };
-    window.receive([late_draft, Delta::Wipe]);
+    window.receive([late_draft, Delta::Wipe]).type_text("secret draft, one key later");
     window.receive([Delta::Account(model().account.unwrap()), empty(CHAT), empty(CHAT + 1)]);
     window.answer_all(|_| true, &people(&[9], 1));
 

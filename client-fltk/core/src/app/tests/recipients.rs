@@ -3,12 +3,15 @@
 use wire::limits::ITEMS_PER_REQUEST_MAX;
 use wire::v2::{Request, request};
 
-use super::window::{Window, account, chess, disconnected, empty, finds_people, finds_rooms, link, offline, people};
+use super::window::{
+    Window, account, chess, disconnected, empty, finds_people, finds_rooms, lab, link, offline, people, room,
+};
+use crate::app::panel::Field;
 use crate::app::sidebar::{Input, Listed};
 use crate::app::{Destination, Msg, Screen, Tab};
 use crate::command::{Answer, Command, Failure};
 use crate::model::tests::{BO, CHAT, ME, person, streamed, summary};
-use crate::model::{Contact, Delta, LinkState, Person, Summary, Target};
+use crate::model::{Contact, Delta, LinkState, Person, Role, RoomSettings, Summary, Target};
 
 const VALVE: &str = "do not open the valve";
 
@@ -196,4 +199,52 @@ fn member_of_many_conversations_counts_once_towards_the_watch_limit() {
     let mut window = Window::logged_in();
     window.receive((0..200).map(group).map(Delta::Conversation).chain([empty(CHAT)]));
     assert!(window.all_asked().any(|it| matches!(it, Command::Watch(users) if users.len() == ITEMS_PER_REQUEST_MAX)));
+}
+
+/// A window in which `u9` has opened the conversation with `u9x`, before the servers have found `u9`.
+fn guessing() -> Window {
+    let mut window = Window::opened(1);
+    window.receive([Delta::Person(Person { username: "u9x".into(), ..person(BO) })]).search("u9").input(Input::Submit);
+    window
+}
+
+#[test]
+fn doubt_is_overruled_only_by_a_second_enter_after_a_pause() {
+    let mut window = guessing();
+    window.send("a").find_people(&[9]);
+    for text in ["", "a\nb", "a\nb", "a\nbc"] {
+        assert!(window.wait(100).send(text).sent().is_empty(), "{text}");
+    }
+    assert!(window.read_question().send("a\nbcd").sent().is_empty(), "the user is still typing");
+    assert_eq!(window.read_question().send("a\nbcd").sent_texts(), ["a\nbcd"]);
+    assert_eq!(window.send("next").sent_texts(), ["next"]);
+}
+
+#[test]
+fn doubt_about_a_conversation_that_was_left_is_reported() {
+    let mut window = guessing();
+    window.send(VALVE).input(Destination::List).find_people(&[9]);
+    assert!(window.app.notice().unwrap().contains("was not sent"));
+}
+
+#[test]
+fn guess_is_checked_after_a_question_too() {
+    let mut window = Window::opened(1);
+    window.receive([Delta::Person(Person { username: "u9x".into(), ..person(BO) })]);
+    window.input(Screen::Create).fill(Field::Name, "half").search("u9").input(Input::Submit);
+    assert!(window.read_question().input(Msg::Confirm).send(VALVE).sent().is_empty());
+    assert!(window.find_people(&[9]).sent().is_empty());
+}
+
+#[test]
+fn room_with_the_name_of_a_person_does_not_get_their_messages() {
+    for is_answered_first in [false, true] {
+        let mut window = Window::logged_in();
+        window.receive([room(Role::Member, RoomSettings { name: "u9".into(), ..lab() })]).search("u9");
+        if is_answered_first {
+            window.find_people(&[9]).find_rooms(&[]);
+        }
+        assert!(window.input(Input::Submit).send(VALVE).sent().is_empty());
+        assert!(window.find_people(&[9]).sent().is_empty());
+    }
 }

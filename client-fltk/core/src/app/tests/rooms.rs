@@ -3,7 +3,7 @@
 use wire::v2::{Code, Request, request};
 
 use super::chat::notice;
-use super::window::{Window, disconnected, finds_rooms, lab, link, offline, page, refused, room, room_summary};
+use super::window::{Window, chess, disconnected, finds_rooms, lab, link, offline, page, refused, room, room_summary};
 use crate::app::chat::RowId;
 use crate::app::panel::Field;
 use crate::app::{Action, Msg, Outcome, Question, Screen};
@@ -233,4 +233,33 @@ fn nickname_in_a_room_comes_with_the_user_name() {
     assert_eq!(window.app.model.sender_name(CHAT, BO), "U2");
     window.receive([Delta::Person(Person { nickname: "Mrs Miller".into(), ..person(BO) })]);
     assert_eq!([CHAT, 0].map(|id| window.app.model.sender_name(id, BO)), ["Mrs Miller (@u2)", "Mrs Miller"]);
+}
+
+#[test]
+fn correction_during_a_save_is_neither_lost_nor_reported_as_saved() {
+    let mut window = Window::in_room(Role::Owner);
+    window.input(Screen::RoomSettings).fill(Field::Topic, "A").submit(Field::Topic);
+    window.fill(Field::Topic, "B").submit(Field::Topic).answer_write(Ok(Answer::Done));
+    assert!(window.form().fields[1].value == "B" && window.status() != "Saved.");
+    assert_eq!(window.submit(Field::Topic).writes().len(), 1);
+}
+
+#[test]
+fn form_with_input_stays_when_the_user_is_removed() {
+    let mut window = Window::in_room(Role::Member);
+    list_members(window.input(Screen::Members), &[(BO, Role::Owner)]).choose("U2").choose("Report person…");
+    window.fill(Field::Reason, "threats").receive([room(Role::Out, lab())]);
+    assert_eq!(window.form().fields[0].value, "threats");
+}
+
+#[test]
+fn failed_join_is_reported_while_the_user_is_elsewhere() {
+    let mut window = Window::logged_in();
+    window
+        .input(Screen::preview(&chess()))
+        .choose("Join")
+        .search("a")
+        .answer_write(refused(Code::NotAllowed, "banned"));
+    assert_eq!(window.app.notice(), Some("Banned."));
+    assert!(window.input(Msg::Escape).input(Msg::Escape).has("Join"));
 }

@@ -9,7 +9,7 @@ use crate::app::base::{Action, Compose, Destination, Output, Reply, Request, Scr
 use crate::app::context::Context;
 use crate::app::describe::rooms;
 use crate::app::panel::form::{Field, FormField, Status};
-use crate::app::panel::page::{Content, Event, Page, Row, Unsaved};
+use crate::app::panel::page::{Content, Event, Page, Row, Unsaved, Update};
 use crate::app::panel::writer::failure_status;
 use crate::app::strings;
 use crate::command::{Answer, Command};
@@ -65,14 +65,31 @@ impl Opening {
         Event::Leave(actions)
     }
 
-    fn fail(&mut self, status: Status) -> Event {
-        if !self.typed.is_empty() {
-            return status.into();
-        }
+    fn has_failed(&self) -> bool {
+        self.command.is_none() && !self.request.is_waiting() && self.room.is_none()
+    }
+
+    /// Returns to the form, or else to the page below.
+    fn go_back(&mut self, status: Option<Status>) -> Event {
         match self.form.take() {
-            Some(form) => Event::Replace(form, Some(status)),
-            None => Event::Finish(Some(status)),
+            Some(form) => Event::Replace(form, status),
+            None => Event::Finish(status),
         }
+    }
+
+    /// Reports a failure. The page stays if it has text that would be lost.
+    fn fail(&mut self, status: Status) -> Event {
+        if self.typed.is_empty() { self.go_back(Some(status)) } else { status.into() }
+    }
+}
+
+pub(in crate::app::panel) struct GoBack;
+
+impl Update for Opening {
+    type Input = GoBack;
+
+    fn update(&mut self, GoBack: GoBack, _: Context<'_>, _: &mut Output) -> Option<Event> {
+        Some(self.go_back(None))
     }
 }
 
@@ -86,12 +103,17 @@ impl Page for Opening {
             Arrival::EmptyRoom => FormField::search(strings::ADD_PEOPLE_HINT, &self.typed.rest),
             Arrival::Group | Arrival::Joined(_) => FormField::new(Field::Message, strings::MESSAGE, &*self.typed.rest),
         };
-        Content::form(vec![field], self.typed.entered.iter().map(|text| Row::quote(text, "")).collect())
+        let mut rows = Vec::from_iter(self.typed.entered.iter().map(|text| Row::quote(text, "")));
+        rows.extend(self.has_failed().then(|| Row::link(strings::DISCARD_AND_GO_BACK, Self::press(GoBack))));
+        Content::form(vec![field], rows)
     }
 
     fn load(&mut self, _: Context<'_>, out: &mut Output) -> Option<Event> {
         if let Some(command) = self.command.take() {
             self.request.ask(command, out);
+        }
+        if self.has_failed() && self.typed.is_empty() {
+            return Some(self.go_back(None));
         }
         Some(self.enter(self.room?))
     }

@@ -63,7 +63,7 @@ pub(in crate::app::panel) struct SecretPage {
     is_copied: bool,
 }
 
-pub(in crate::app::panel) struct Copy;
+pub(in crate::app::panel) struct CopySecret;
 
 impl SecretPage {
     pub(in crate::app::panel) fn new(grant: Grant, secret: &Secret, model: &Model) -> Self {
@@ -114,7 +114,7 @@ impl Page for SecretPage {
         let mut rows = vec![
             Row::statement(self.about()),
             Row::quote(&self.text, name),
-            Row::button(if self.is_copied { strings::COPIED } else { copy }, Self::press(Copy)),
+            Row::button(if self.is_copied { strings::COPIED } else { copy }, Self::press(CopySecret)),
         ];
         rows.extend(self.warning.map(Row::warning));
         if matches!(self.grant, Grant::Invitation { .. }) && cx.policy().and_then(invitation_warning).is_some() {
@@ -127,9 +127,9 @@ impl Page for SecretPage {
 }
 
 impl Update for SecretPage {
-    type Input = Copy;
+    type Input = CopySecret;
 
-    fn update(&mut self, Copy: Copy, _: Context<'_>, out: &mut Output) -> Option<Event> {
+    fn update(&mut self, CopySecret: CopySecret, _: Context<'_>, out: &mut Output) -> Option<Event> {
         self.is_copied = true;
         out.push(Cmd::Copy(self.text.clone()));
         None

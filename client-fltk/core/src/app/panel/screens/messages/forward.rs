@@ -23,7 +23,7 @@ pub(in crate::app::panel) struct Forward {
     comment: String,
     /// True if the user has pressed Send while a name was still being looked up.
     sends_when_found: bool,
-    /// When a recipient was last chosen by a part of their name, in Unix milliseconds.
+    /// When a recipient was last chosen by a name that could mean somebody else, in Unix milliseconds.
     guessed_ms: Option<u64>,
 }
 
@@ -158,6 +158,11 @@ impl Forward {
         };
         let named = Vec::from_iter(candidates.iter().filter(is_named));
         let recipient = match named[..] {
+            [room @ Recipient::Room(_)] if !self.picker.people.is_current() => {
+                // Anybody can give a room the name of a person who has yet to be listed.
+                self.guessed_ms = Some(cx.now_ms);
+                room.clone()
+            }
             [named] => named.clone(),
             [] if !self.picker.people.is_current() => {
                 let pick = self.picker.submit(cx.model, out)?;
