@@ -466,8 +466,11 @@ impl Model {
             let sent = |outgoing: &Outgoing| match &outgoing.write {
                 _ if outgoing.seq != message.seq => false,
                 Write::Send { to: Target::Conversation(id), .. } if *id != conversation => false,
+                // The first message may come before the summary that replaces a provisional conversation.
                 Write::Send { to: Target::Account { user, .. }, .. }
-                    if self.conversation_with(*user).is_some_and(|theirs| theirs.id != conversation) =>
+                    if self
+                        .conversation_with(*user)
+                        .is_some_and(|theirs| theirs.id != conversation && !is_provisional(theirs.id)) =>
                 {
                     false
                 }

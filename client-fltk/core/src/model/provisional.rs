@@ -183,7 +183,7 @@ impl Model {
 mod tests {
     use super::*;
     use crate::model::tests::{BO, CHAT, ME, model, person, summary};
-    use crate::model::{Delta, Draft, DraftState, Outgoing};
+    use crate::model::{Delta, Draft, DraftState, Message, MessageSource, Outgoing};
 
     fn queued(key: u64, to: Target) -> Delta {
         let write = Write::send(to, "hello".into());
@@ -206,6 +206,18 @@ mod tests {
         assert_eq!(model.settle_provisional(), [Renumbered { from: by_person, to: CHAT }]);
         assert_eq!(Vec::from_iter(model.conversations.keys()), [&CHAT]);
         assert_eq!(model.outgoing(CHAT).count(), 1);
+    }
+
+    #[test]
+    fn first_message_leaves_the_outbox_if_it_comes_before_its_conversation() {
+        let mut model = model();
+        let provisional = model.begin_direct(&Contact::Person(person(BO)));
+        model.apply(&queued(1, model.target(provisional)));
+        model.apply(&Delta::WriteState { key: 1, seq: 7, state: WriteState::Stored { conversation: CHAT, number: 1 } });
+
+        let message = Message { number: 1, sender: ME, seq: 7, text: "hello".into(), ..Message::default() };
+        model.apply(&Delta::Message { conversation: CHAT, message, source: MessageSource::Stream });
+        assert!(model.outbox.is_empty());
     }
 
     #[test]
