@@ -164,8 +164,9 @@ impl<'a> OpenChat<'a> {
 
     /// A warning about the text in the composer, or else why the last message was refused.
     pub fn warning(self) -> Option<String> {
-        // A refused message may stay for days, and must not hide who is typing.
-        self.composer.warning(self.cx.model).or_else(|| self.refusal().filter(|_| self.typing().is_none()))
+        // A refused message may stay for days, and must not hide who is typing. An offer may give the same reason.
+        let is_quiet = || self.typing().is_none() && self.composer.offer(self.cx).is_none();
+        self.composer.warning(self.cx.model).or_else(|| self.refusal().filter(|_| is_quiet()))
     }
 
     /// Why the last message that the user wrote here was refused.
