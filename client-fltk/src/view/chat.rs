@@ -265,7 +265,8 @@ impl Chat {
         };
         bar(&mut self.more, !is_selecting);
         bar(&mut self.members, !is_selecting && chat.room().is_some());
-        [&mut self.pinned, &mut self.search].into_iter().for_each(|button| bar(button, !is_selecting));
+        let is_on_cluster = conversations::is_on_cluster(chat.id());
+        [&mut self.pinned, &mut self.search].into_iter().for_each(|button| bar(button, !is_selecting && is_on_cluster));
         [&mut self.cancel_selection, &mut self.delete, &mut self.copy]
             .into_iter()
             .for_each(|button| bar(button, is_selecting));

@@ -69,7 +69,12 @@ impl Dialog {
         let wording = question.wording();
         self.cancel.set_text(wording.cancel);
         self.confirm.set_text(wording.confirm);
-        self.confirm.set_style(if question.is_destructive() { Style::Danger } else { Style::Primary });
+        self.confirm.set_style(match wording.save {
+            // Only one button is filled, and that is Save if it is offered.
+            Some(_) => Style::Plain,
+            None if question.is_destructive() => Style::Danger,
+            None => Style::Primary,
+        });
         self.save.set_text(wording.save.unwrap_or_default());
         show(&mut *self.save, wording.save.is_some());
         self.group.widget_resize(0, 0, window.w, window.h);

@@ -297,7 +297,9 @@ impl Shell {
             Cmd::Write { conversation, text } => self.chat.write(*conversation, text),
             Cmd::FocusTop => self.focus(),
             Cmd::FocusSearch | Cmd::OfferSearch if self.sidebar.group.visible() && !self.dialog.group.visible() => {
-                self.sidebar.search.focus()
+                self.sidebar.search.focus();
+                // What is typed next replaces an earlier search.
+                self.sidebar.search.select_all();
             }
             Cmd::FocusSearch | Cmd::OfferSearch => self.focus(),
             Cmd::ClearPasswords => self.settings.clear_passwords(),

@@ -169,7 +169,8 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
             let tag_width = face.width(tag).ceil() as i32 + 2;
             paint::line(tag, Rect { x: inner.x + inner.w - tag_width, w: tag_width, ..inner }, face, rgb);
             let beside = sizes::AVATAR + 12;
-            let text = Rect::new(inner.x + beside, rect.y + 6, inner.w - beside - tag_width - 8, sizes::LINE);
+            let top = rect.y + if row.detail.is_empty() { (rect.h - sizes::LINE) / 2 } else { 6 };
+            let text = Rect::new(inner.x + beside, top, inner.w - beside - tag_width - 8, sizes::LINE);
             paint::name(&row.label, avatar.is_bot(), text, BOLD, palette.text);
             paint::line(&row.detail, Rect { y: text.y + sizes::LINE, ..text }, SMALL, palette.text_dim);
         }
