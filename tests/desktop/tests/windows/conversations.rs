@@ -66,11 +66,8 @@ fn find(window: &Window<'_>, name: &str, title: &str) {
     window.press("ctrl+2");
     window.press("ctrl+k");
     window.write(name);
-    wait_until("somebody to be found", || {
-        // This key opens the first person in the list. It does nothing while the list is empty.
-        window.press("Return");
-        window.title() == title
-    });
+    window.press("Return");
+    window.wait_title(title);
 }
 
 /// Types a message into the open conversation and sends it.
@@ -383,6 +380,8 @@ fn shortcut_pins_and_unpins_on_all_devices() {
     let window = open_login_page(screen, &cluster.profile("window"), &cluster);
     log_in(&window, "ann");
     find(&window, "bob", "bob – Samira");
+    // Only a conversation that the cluster knows can be pinned.
+    wait_until("the conversation", || held(window.profile()).direct("bob").is_some());
     for pinned in [true, false] {
         window.press("ctrl+p");
         other.wait("the pin to change", |model| model.conversations.keys().any(|&id| is_pinned(model, id) == pinned));

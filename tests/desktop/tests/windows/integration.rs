@@ -18,7 +18,7 @@ use crate::conversations::{say, sign_up};
 use crate::rooms::screenshot;
 use crate::window::{ONE, Two};
 
-fn open_with<'s>(reader: &Reader, screen: &'s Screen, profile: &Path) -> Window<'s> {
+pub(crate) fn open_with<'s>(reader: &Reader, screen: &'s Screen, profile: &Path) -> Window<'s> {
     let window =
         Starting::new(screen, profile, command(screen, profile, &[]).env("DBUS_SESSION_BUS_ADDRESS", &reader.address))
             .window();
@@ -27,7 +27,7 @@ fn open_with<'s>(reader: &Reader, screen: &'s Screen, profile: &Path) -> Window<
 }
 
 /// Waits for an element whose name has this part, and returns the name.
-fn hear(reader: &Reader, part: &str) -> String {
+pub(crate) fn hear(reader: &Reader, part: &str) -> String {
     wait_for(part, || reader.elements().into_iter().map(|one| one.name).find(|name| name.contains(part)))
 }
 

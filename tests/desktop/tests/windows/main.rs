@@ -7,6 +7,7 @@ mod admin;
 mod conversations;
 mod integration;
 mod messaging;
+mod questions;
 mod rooms;
 mod slow_link;
 mod window;

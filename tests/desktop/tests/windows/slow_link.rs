@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use client_core::model::WriteState;
+use client_core::model::{Model, WriteState};
 use desktop::screen::{Screen, Window, held};
 use harness::cluster::Cluster;
 use harness::device::Device;
@@ -14,7 +14,7 @@ use wire::v2::Request;
 use wire::v2::request::History;
 
 use crate::conversations::{log_in, open_login_page, say};
-use crate::rooms::{texts, wait_shown};
+use crate::rooms::{screenshot, texts, wait_shown};
 
 const ROUND_TRIP: Duration = Duration::from_secs(1);
 
@@ -104,5 +104,39 @@ fn messages_arrive_once_and_in_order_over_a_slow_link_that_is_cut() {
     let expected = ["hello", "one", "two", "three", "before the cut", "during the cut", "after the cut"];
     assert_eq!(scene.bobs_texts(), expected);
     assert_eq!(texts(&scene.ann), expected);
+    scene.stop();
+}
+
+#[test]
+fn fast_typist_writes_to_a_new_contact_and_forwards_to_the_right_person() {
+    let screen = Screen::start((1280, 800));
+    let scene = Scene::start(&screen);
+    let node = &scene.cluster.nodes[0];
+    let mut cyd = Device::signed_up(&scene.cluster.profile("cyd"), node, "cyd");
+    let mut zoe = Device::signed_up(&scene.cluster.profile("zoe"), node, "zoe");
+    let received = |model: &Model| {
+        let messages = model.conversations.values().flat_map(|conversation| conversation.messages.values());
+        Vec::from_iter(messages.map(|message| message.text.0.clone()))
+    };
+
+    // Forward is the third item below the emoji in the menu of Bob's message.
+    for key in ["shift+Tab", "Menu", "Down", "Down", "Down", "Down", "Return"] {
+        scene.ann.press(key);
+    }
+    scene.ann.write_lines(&["zoe", "\tfrom Bob", ""]);
+    zoe.wait("the message and the comment", |model| received(model) == ["hello", "from Bob"]);
+    screenshot(&scene.ann, "forwarded");
+    // Done has focus.
+    scene.ann.press("Return");
+    wait_shown(&scene.ann, "bob");
+
+    scene.ann.press("ctrl+k");
+    scene.ann.write_lines(&["cyd", "do not open the valve", "it is ho"]);
+    cyd.wait("the first message", |model| !received(model).is_empty());
+    // The conversation has got its id meanwhile.
+    say(&scene.ann, "t");
+    cyd.wait("the second message", |model| received(model).len() == 2);
+    assert_eq!(received(&cyd.model), ["do not open the valve", "it is hot"]);
+    drop((cyd, zoe));
     scene.stop();
 }

@@ -5,12 +5,14 @@ use std::path::PathBuf;
 use client_core::command::Command;
 use client_core::model::{Delta, Message, MessageSource, Target};
 use client_native::store::Store;
+use desktop::accessibility::Reader;
 use desktop::screen::{Screen, Window, draft, held};
 use harness::cluster::Cluster;
 use harness::device::{Device, link};
 use harness::wait_until;
 
 use crate::conversations::say;
+use crate::integration::{hear, open_with};
 use crate::rooms::screenshot;
 
 /// Screen size that fits one window.
@@ -53,6 +55,13 @@ impl Two {
         window.press("alt+Down");
         wait_until("the conversation", || window.title().ends_with("bob – Samira"));
         window
+    }
+
+    /// Sets how many of her missed messages Ann sees at a time.
+    fn set_view_limit(&self, limit: u64) {
+        let mut ann = Device::start(&self.profile, link(&self.cluster.nodes[0]));
+        ann.ask_retrying(&Command::view_limit(limit));
+        ann.wait("the limit", |model| model.account.as_ref().is_some_and(|account| account.view_limit == limit));
     }
 
     /// Waits until Bob has the message with this number, and returns its text.
@@ -229,6 +238,8 @@ fn keys_after_a_shortcut_go_where_it_leads() {
     say(&window, "matt");
     window.thaw();
     window.wait_title("matt – Samira");
+    // A mention is completed only once the server has said who has that name.
+    wait_until("the conversation", || held(&two.profile).direct("matt").is_some());
     window.freeze();
     window.write("@matt");
     window.press("Tab");
@@ -245,7 +256,10 @@ fn keys_after_a_shortcut_go_where_it_leads() {
 fn backlog_loads_while_scrolling_and_stays_live() {
     let screen = &Screen::start(ONE);
     let mut two = Two::with(&["hello"]);
-    let (id, profile) = (two.conversation, two.profile.clone());
+    // The highest limit stands for none.
+    two.set_view_limit(wire::limits::VIEW_LIMIT_MAX.into());
+    let id = two.conversation;
+    let profile = two.profile.clone();
     let send =
         |two: &mut Two, text: String| two.bob.ask(Command::Send { to: Target::Conversation(id), text: text.into() });
     (2..=150).for_each(|number| _ = send(&mut two, format!("message {number}")).unwrap());
@@ -265,6 +279,29 @@ fn backlog_loads_while_scrolling_and_stays_live() {
     window.wait_title("bob – Samira");
     send(&mut two, "live".into()).unwrap();
     wait_until("the live message to be seen", || found().read_here == 151);
+}
+
+#[test]
+fn view_limit_shows_missed_messages_in_steps() {
+    let reader = Reader::start();
+    let screen = Screen::start(ONE);
+    let two = Two::with(&["1", "2", "3", "4", "5", "6", "7", "8", "9", "10"]);
+    two.set_view_limit(3);
+    let window = open_with(&reader, &screen, &two.profile);
+    window.press("alt+Down");
+    hear(&reader, "Show 3 more (7 waiting)");
+    window.wait_title("(7) bob – Samira");
+    screenshot(&window, "view-limit");
+    window.press("shift+Tab");
+    window.press("Return");
+    hear(&reader, "Show 3 more (4 waiting)");
+    window.wait_title("(4) bob – Samira");
+    // The button is in the middle of the lowest row.
+    window.click(700, only_message(&window).1);
+    window.wait_title("(1) bob – Samira");
+    wait_until("the button", || reader.press("Show 1 more (1 waiting)"));
+    window.wait_title("bob – Samira");
+    window.quit();
 }
 
 #[test]
