@@ -122,7 +122,7 @@ test("engines that die or meet", async (t) => {
 
     await older.getByRole("button", { name: "Use here" }).click();
     await message(older, "new4").waitFor();
-    assert.equal(await composer(older).inputValue(), "too late");
+    assert.equal(await composer(older).inputValue(), "too late\n");
     // This one only sends, and stores nothing.
     await newer.getByRole("button", { name: "Use here" }).waitFor();
   });
