@@ -134,6 +134,8 @@ impl Typist {
             if self.rng.u8(..6) == 0 {
                 return self.restart();
             }
+            // Enter leaves the text in the field while its recipient is in doubt.
+            aim = self.aim_at_composer(aim.to.take().unwrap());
         }
         Ok(())
     }

@@ -110,6 +110,9 @@ impl Typist {
             let ending = self.rng.choice(["", "", " @an", " @z"]).unwrap();
             return self.type_text(&mut aim, ending);
         }
+        if self.layout().is_stand_in && field.content == Content::Message {
+            aim.to = Some(Addressee::AwaitedRoom);
+        }
         if self.rng.u8(..4) == 0 {
             return self.type_word(&mut aim).map(drop);
         }
