@@ -165,13 +165,12 @@ impl Lookup {
 
     /// Concludes [`Check::Exists`]. If a request has failed, the servers decide when they get the message.
     fn find_owner(&self, name: &str) -> Finding {
-        let owner =
-            if self.has_failed { people::with_username(&self.people, name) } else { people::named(&self.people, name) };
-        match owner {
+        match people::with_username(&self.people, name) {
             Some(person) => Finding::Person(person.clone()),
             None if self.has_failed => Finding::NoDoubt,
             None => {
-                Finding::Doubt { suggestion: self.people.first().cloned(), instead: self.obvious_destination(name) }
+                let closest = people::with_display_name(&self.people, name).or(self.people.first());
+                Finding::Doubt { suggestion: closest.cloned(), instead: self.obvious_destination(name) }
             }
         }
     }
@@ -182,15 +181,18 @@ impl Lookup {
         let key = found_by(name);
         // The title `Ann Lee` spells out the name `ann`, and `Joanna` does not.
         let is_spelled_out = format!(" {title} ").contains(&format!(" {key} "));
-        let named =
-            if is_spelled_out { people::with_username(&self.people, name) } else { people::named(&self.people, name) };
-        match named {
-            Some(person) if model.peer(conversation).is_some_and(|peer| peer.user == person.user) => Finding::NoDoubt,
-            Some(person) => {
+        let peer = model.peer(conversation).map(|peer| peer.user);
+        let everybody = || self.people.iter().chain(people::known(model));
+        let others = everybody().filter(|person| Some(person.user) != peer);
+        let namesake = people::with_display_name(others, name).filter(|_| peer.is_none() || !is_spelled_out);
+        match people::with_username(everybody(), name) {
+            Some(owner) if Some(owner.user) == peer => Finding::NoDoubt,
+            Some(owner) => {
                 // If a room has exactly that name too, only the user can tell which is meant.
-                let instead = (title != key).then(|| Destination::Contact(Contact::Person(person.clone())));
-                Finding::Doubt { suggestion: Some(person.clone()), instead }
+                let instead = (title != key).then(|| Destination::Contact(Contact::Person(owner.clone())));
+                Finding::Doubt { suggestion: Some(owner.clone()), instead }
             }
+            None if namesake.is_some() => Finding::Doubt { suggestion: namesake.cloned(), instead: None },
             None if self.has_failed && !is_spelled_out => Finding::Doubt { suggestion: None, instead: None },
             None => Finding::NoDoubt,
         }
@@ -199,7 +201,7 @@ impl Lookup {
     /// What the user means by a name that nobody has, if there is only one reading.
     fn obvious_destination(&self, name: &str) -> Option<Destination> {
         let key = found_by(name);
-        let begins_with_key = |name: &str| found_by(name).split(' ').any(|word| word.starts_with(&key));
+        let begins_with_key = |name: &str| format!(" {}", found_by(name)).contains(&format!(" {key}"));
         let exact_room = self.rooms.iter().find(|room| found_by(&room.settings.name) == key);
         match (exact_room, self.people.as_slice(), self.rooms.first()) {
             (Some(room), ..) | (None, [], Some(room)) => Some(Destination::Screen(Screen::preview(room))),

@@ -8,7 +8,7 @@ use super::conversations::is_on_cluster;
 use crate::app::base::{Action, Reportable, Screen};
 use crate::app::strings;
 use crate::command::Command;
-use crate::model::{Message, Model, Person, is_orphaned, only};
+use crate::model::{Message, Model, Person, is_orphaned};
 
 /// A name as it was typed into a search field, without the spaces around it and a leading `@`.
 pub fn typed_name(typed: &str) -> &str {
@@ -31,11 +31,10 @@ pub fn with_username<'p>(people: impl IntoIterator<Item = &'p Person>, typed: &s
     people.into_iter().find(|person| found_by(&person.username) == key)
 }
 
-/// The person whom the user has named beyond doubt, given all that a search for that name has `found`. That is the one
-/// with this user name, or else the only one with this display name.
-pub fn named<'p>(found: &'p [Person], typed: &str) -> Option<&'p Person> {
+/// Somebody whose display name was typed. Anybody can take any display name, so this is never more than a suggestion.
+pub fn with_display_name<'p>(people: impl IntoIterator<Item = &'p Person>, typed: &str) -> Option<&'p Person> {
     let key = found_by(typed_name(typed));
-    with_username(found, typed).or_else(|| only(found.iter().filter(|person| found_by(&person.nickname) == key)))
+    people.into_iter().find(|person| found_by(&person.nickname) == key)
 }
 
 /// The people whom this device knows and who can be written to, without the user.

@@ -89,22 +89,19 @@ impl<'a> Listed<'a> {
         })
     }
 
-    /// The user name of the row's person; `None` for a room and any other row.
-    fn username<'m>(self, model: &'m Model) -> Option<&'m str>
-    where
-        'a: 'm,
-    {
+    /// The row's person; `None` for a room and any other row.
+    fn person(self, model: &'a Model) -> Option<&'a Person> {
         match self {
-            Self::Conversation(id) => model.peer(id).map(|person| &*person.username),
-            Self::Person(person) => Some(&person.username),
+            Self::Conversation(id) => model.peer(id),
+            Self::Person(person) => Some(person),
             Self::Room(_) | Self::Heading(_) | Self::More(_) | Self::Messages(_) => None,
         }
     }
 
     /// Whether this is the row of the person or room with exactly the name that has this search key.
-    fn is_named(self, key: &str, model: &Model) -> bool {
-        match (self.username(model), self) {
-            (Some(username), _) => found_by(username) == key,
+    fn is_named(self, key: &str, model: &'a Model) -> bool {
+        match (self.person(model), self) {
+            (Some(person), _) => found_by(&person.username) == key,
             (None, Self::Conversation(id)) => found_by(&model.title(id)) == key,
             (None, Self::Room(room)) => found_by(&room.settings.name) == key,
             (None, _) => false,
@@ -314,10 +311,12 @@ impl<'a> SidebarView<'a> {
         });
         let has_all_people = search.total.is_some_and(|total| total <= search.found.len() as u64);
         let is_complete = has_all_people && !search.rooms_request.is_waiting();
+        let has_namesake = people::with_display_name(listed.iter().filter_map(|row| row.person(model)), name).is_some();
         // A user name is unique, but anybody can give a room the name of a person.
         let is_certain = match exact[..] {
             [] => is_complete,
-            [only] => is_complete || only.username(model).is_some(),
+            [only] if only.person(model).is_some() => true,
+            [_] => is_complete && !has_namesake,
             _ => false,
         };
         let needs_check = !is_certain && (1..=NAME_CHARS_MAX).contains(&name.chars().count());

@@ -55,7 +55,7 @@ pub fn nobody_has_username(name: &dyn Display) -> String {
 }
 
 pub fn somebody_else_is_called(name: &dyn Display, title: &dyn Display) -> String {
-    format!("This conversation is with {title}, but somebody else has the username “{name}”.")
+    format!("This conversation is with {title}, but somebody else is called “{name}”.")
 }
 
 /// Above a composer that was opened by a part of its title, if no server could say who has that name.

@@ -248,3 +248,39 @@ fn room_with_the_name_of_a_person_does_not_get_their_messages() {
         assert!(window.find_people(&[9]).sent().is_empty());
     }
 }
+
+fn mallory_as(nickname: &str) -> Person {
+    Person { nickname: nickname.into(), ..person(66) }
+}
+
+#[test]
+fn display_name_is_only_a_suggestion() {
+    let found = Ok(Answer::People { people: vec![mallory_as("Ann")], total: 1, stale: false });
+    let mut window = enter_name("ann");
+    assert!(window.send(VALVE).find_rooms(&[]).answer_all(finds_people, &found).sent().is_empty());
+
+    for screen in [Screen::Add, Screen::Forward(1)] {
+        let mut window = Window::in_room(Role::Owner);
+        window
+            .receive([streamed(1, BO)])
+            .input(screen)
+            .fill(Field::Filter, "ann")
+            .submit(Field::Filter)
+            .submit(Field::Filter);
+        assert!(window.answer_all(finds_people, &found).writes().is_empty());
+    }
+}
+
+#[test]
+fn room_with_the_display_name_of_a_person_does_not_get_their_messages() {
+    let mut window = Window::logged_in();
+    let ann = Delta::Person(Person { nickname: "Ann Lee".into(), ..person(9) });
+    window
+        .receive(created_with(9))
+        .receive([ann, room(Role::Member, RoomSettings { name: "Ann Lee".into(), ..lab() })]);
+    window.search("Ann Lee").find_people(&[]).find_rooms(&[]).input(Input::Submit);
+    assert!(window.send(VALVE).sent().is_empty() && window.find_people(&[]).sent().is_empty());
+
+    window.receive([streamed(1, BO)]).input(Screen::Forward(1)).fill(Field::Filter, "Ann Lee").find_people(&[]);
+    assert!(window.submit(Field::Filter).read_question().submit(Field::Filter).writes().is_empty());
+}

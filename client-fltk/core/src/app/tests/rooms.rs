@@ -263,3 +263,15 @@ fn failed_join_is_reported_while_the_user_is_elsewhere() {
     assert_eq!(window.app.notice(), Some("Banned."));
     assert!(window.input(Msg::Escape).input(Msg::Escape).has("Join"));
 }
+
+#[test]
+fn text_for_a_room_that_is_deleted_before_it_opens_goes_nowhere_else() {
+    let id = chess().conversation;
+    let joined = Summary { conversation: id, ..room_summary(Role::Member, chess().settings) };
+    let mut window = Window::opened(1);
+    window.input(Screen::preview(&chess())).choose("Join").fill(Field::Message, "hello").submit(Field::Message);
+    window.search("a").receive([Delta::Conversation(joined)]).answer_write(Ok(Answer::Done));
+    window.receive([Delta::Conversation(Summary { conversation: id, gone: true, ..room_summary(Role::Out, lab()) })]);
+    assert!(window.input(Msg::Escape).sent().is_empty());
+    assert_eq!(window.quote().unwrap(), "hello");
+}

@@ -108,7 +108,9 @@ impl Page for Opening {
         Content::form(vec![field], rows)
     }
 
-    fn load(&mut self, _: Context<'_>, out: &mut Output) -> Option<Event> {
+    fn load(&mut self, cx: Context<'_>, out: &mut Output) -> Option<Event> {
+        // What was typed must not go to another conversation, if the room has been deleted since it arrived.
+        self.room.take_if(|room| !cx.model.conversations.contains_key(room));
         if let Some(command) = self.command.take() {
             self.request.ask(command, out);
         }

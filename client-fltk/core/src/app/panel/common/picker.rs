@@ -22,7 +22,7 @@ pub(in crate::app::panel) struct Picker {
 
 /// What a name has turned out to mean.
 pub(in crate::app::panel) enum Pick {
-    /// This person has exactly that name.
+    /// This person has exactly that user name.
     Named(Person),
     /// The name is a part of this person's alone, as the list showed when the user pressed Enter.
     OnlyMatch(Person),
@@ -90,7 +90,7 @@ impl Picker {
         pick
     }
 
-    /// Claims the reply to a lookup. The user has not seen its result, so only an exact name counts.
+    /// Claims the reply to a lookup. The user has not seen its result, so only an exact user name counts.
     pub(in crate::app::panel) fn handle_reply(
         &mut self,
         reply: &mut Reply,
@@ -101,7 +101,7 @@ impl Picker {
         let why = match outcome {
             Ok(Answer::People { mut people, .. }) => {
                 people.retain(|person| person.user != model.me() && !person.is_webhook());
-                match people::named(&people, &name) {
+                match people::with_username(&people, &name) {
                     Some(person) => return Some(Pick::Named(person.clone())),
                     None => strings::nobody_has_username(&name),
                 }

@@ -23,7 +23,7 @@ pub(in crate::app::panel) struct Forward {
     comment: String,
     /// True if the user has pressed Send while a name was still being looked up.
     sends_when_found: bool,
-    /// When a recipient was last chosen by a name that could mean somebody else, in Unix milliseconds.
+    /// When a recipient was last chosen by a part of their name, in Unix milliseconds.
     guessed_ms: Option<u64>,
 }
 
@@ -53,7 +53,7 @@ impl Recipient {
     fn name(&self, model: &Model) -> String {
         match self {
             Self::Notes => strings::NOTES_TO_SELF.to_owned(),
-            Self::Room(room) => model.title(*room),
+            Self::Room(room) => format!("#{}", isolated(&model.title(*room))),
             Self::Person(person) if person.nickname == person.username => person.shown(),
             Self::Person(person) => format!("{} (@{})", isolated(&person.shown()), person.username),
         }
@@ -154,14 +154,16 @@ impl Forward {
         let candidates = self.candidates(cx.model);
         let is_named = |candidate: &&Recipient| match candidate {
             Recipient::Person(person) => found_by(&person.username) == key,
-            Recipient::Notes | Recipient::Room(_) => found_by(&candidate.name(cx.model)) == key,
+            Recipient::Room(room) => found_by(&cx.model.title(*room)) == key,
+            Recipient::Notes => found_by(strings::NOTES_TO_SELF) == key,
         };
         let named = Vec::from_iter(candidates.iter().filter(is_named));
+        let listed_people = self.picker.listed(cx.model).chain(people::known(cx.model));
+        let has_namesake = people::with_display_name(listed_people, self.picker.people.filter()).is_some();
         let recipient = match named[..] {
-            [room @ Recipient::Room(_)] if !self.picker.people.is_current() => {
-                // Anybody can give a room the name of a person who has yet to be listed.
-                self.guessed_ms = Some(cx.now_ms);
-                room.clone()
+            // Anybody can give a room the name of a person, who may have yet to be listed.
+            [Recipient::Room(_)] if has_namesake || !self.picker.people.is_current() => {
+                return Some(Status::info(strings::CHOOSE_FROM_LIST).into());
             }
             [named] => named.clone(),
             [] if !self.picker.people.is_current() => {
