@@ -494,7 +494,9 @@ impl Program {
         if !for_views.is_empty() {
             // The views for these commands must exist first.
             self.shell.sync();
-            self.shell.run_all(&for_views);
+            for cmd in &for_views {
+                self.shell.run(cmd);
+            }
         }
         for _ in 0..ROUNDS_MAX {
             let wants = self.shell.sync();

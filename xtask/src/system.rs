@@ -61,6 +61,7 @@ pub(crate) const SCREEN: Needs = Needs {
     parts: &[
         (Probe::Program("Xvfb"), "xvfb"),
         (Probe::Program("xdotool"), "xdotool"),
+        (Probe::Program("python3"), "python3"),
         (Probe::Program("setxkbmap"), "x11-xkb-utils"),
         (Probe::Program("fc-list"), "fontconfig"),
         (Probe::Letter("645"), "fonts-dejavu-core"),

@@ -175,11 +175,6 @@ impl Panel {
         }
     }
 
-    /// Whether the page that is shown was given focus before.
-    pub(super) fn has_had_focus(&self) -> bool {
-        self.group.visible() && self.focused_page == Some(self.layout.borrow().page)
-    }
-
     /// Focuses the first field, or else the rows.
     fn focus_first(&mut self) {
         if self.layout.borrow().fields.is_empty() { self.rows.focus() } else { self.fields[0].focus() }

@@ -275,27 +275,12 @@ impl Shell {
         self.window.shown()
     }
 
-    /// Carries out the commands that need the widgets.
-    pub(crate) fn run_all(&mut self, cmds: &[Cmd]) {
-        let mut follows_write = false;
-        for cmd in cmds {
-            match cmd {
-                // A reply or an edit has begun, and a panel that was open beside it must not get its text.
-                Cmd::FocusTop if follows_write && self.is_beside_earlier_panel() => self.chat.focus(),
-                _ => self.run(cmd),
-            }
-            follows_write = matches!(cmd, Cmd::Write { .. });
-        }
-    }
-
-    fn is_beside_earlier_panel(&self) -> bool {
-        self.chat.group.visible() && self.panel.has_had_focus() && !self.dialog.group.visible()
-    }
-
-    fn run(&mut self, cmd: &Cmd) {
+    /// Carries out a command that needs the widgets.
+    pub(crate) fn run(&mut self, cmd: &Cmd) {
         match cmd {
             Cmd::Write { conversation, text } => self.chat.write(*conversation, text),
-            Cmd::FocusTop => self.focus(),
+            Cmd::FocusComposer if self.chat.group.visible() && !self.dialog.group.visible() => self.chat.focus(),
+            Cmd::FocusTop | Cmd::FocusComposer => self.focus(),
             Cmd::FocusSearch | Cmd::OfferSearch if self.sidebar.group.visible() && !self.dialog.group.visible() => {
                 self.sidebar.search.focus();
                 // What is typed next replaces an earlier search.

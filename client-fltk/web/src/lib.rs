@@ -18,6 +18,7 @@ mod conversation;
 mod focus;
 mod leptos;
 mod login;
+mod media;
 mod panel;
 mod question;
 mod session;

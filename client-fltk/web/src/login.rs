@@ -3,6 +3,7 @@
 use client_core::app::Msg;
 use client_core::app::login::{Input, LoginField};
 
+use crate::media::is_touch;
 use crate::browser::{asset_url, preferences};
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
@@ -163,7 +164,7 @@ pub(crate) fn focus(ui: Ui) {
         USERNAME.set(&known);
     }
     // On a phone the keyboard would cover the text that says what the link is for.
-    if !widgets::is_touch() {
+    if !is_touch() {
         let needs_name = USERNAME.value().is_empty() && ui.with(|app| app.login_view().has_username);
         if needs_name { USERNAME.focus() } else { PASSWORD.focus() }
     }

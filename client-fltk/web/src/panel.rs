@@ -6,6 +6,7 @@ use client_core::app::panel::{self, FormField, Input, RowKind, Status};
 use client_core::app::{App, Screen};
 use wasm_bindgen::JsCast;
 
+use crate::media::is_touch;
 use crate::browser::files::picture_url;
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
@@ -78,7 +79,7 @@ pub(crate) fn view(ui: Ui) -> AnyView {
 pub(crate) fn focus(ui: Ui) {
     let is_search = ui.with(|app| matches!(app.panel().screen(), Some(Screen::Search(_))));
     // On a phone the keyboard would cover the rows, but a search begins with typing.
-    let wants_rows = widgets::is_touch() && !is_search && !widgets::is_focus_on(".panel input");
+    let wants_rows = is_touch() && !is_search && !widgets::is_focus_on(".panel input");
     if wants_rows || !widgets::focus(".panel input, .panel .rows button") {
         widgets::focus(".panel h2");
     }

@@ -132,6 +132,7 @@ impl Session {
             Cmd::Connect(_) | Cmd::Attention(_) | Cmd::Quit => {}
             Cmd::Write { .. }
             | Cmd::FocusTop
+            | Cmd::FocusComposer
             | Cmd::FocusSearch
             | Cmd::OfferSearch
             | Cmd::ClearPasswords

@@ -6,6 +6,7 @@ use client_core::app::sidebar::{Input, ListEntry, Listed, main_actions, start_ac
 use client_core::app::{Action, App, Context, Destination, List, Screen, Tab};
 use client_core::model::{Delivery, LinkState};
 
+use crate::media::is_wide;
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
 use crate::strings;
@@ -253,7 +254,7 @@ impl Place {
 
     fn open(self, ui: Ui) {
         // A narrow window shows the tabs above the settings too, and a conversation may be open below those.
-        if !widgets::is_wide() && ui.with(|app| app.chat().is_some() && !app.panel().is_open()) {
+        if !is_wide() && ui.with(|app| app.chat().is_some() && !app.panel().is_open()) {
             ui.post(Destination::List);
         }
         match self {

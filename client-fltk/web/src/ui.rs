@@ -15,7 +15,7 @@ use client_core::app::{App, Cmd, Destination, Msg};
 use wasm_bindgen_futures::spawn_local;
 
 use crate::leptos::prelude::*;
-use crate::widgets;
+use crate::media::is_wide;
 
 /// Carries out a command that needs no view, and returns any other.
 type Perform = Box<dyn Fn(Ui, Cmd) -> Option<Cmd>>;
@@ -73,7 +73,7 @@ impl Ui {
 
     /// Goes to a destination in the sidebar. In a narrow window it first closes whatever covers that.
     pub(crate) fn go_to_sidebar(self, destination: Destination) {
-        if widgets::is_wide() {
+        if is_wide() {
             return self.post(destination);
         }
         self.post(Destination::List);

@@ -195,7 +195,10 @@ impl Window {
                 self.set_composer(self.composer.clone() + &text);
                 self.report_composer();
             }
-            Cmd::FocusTop => self.focus_top(),
+            Cmd::FocusComposer if self.app.question().is_none() && self.layout.field(FieldId::Composer).is_some() => {
+                self.focus_field(FieldId::Composer);
+            }
+            Cmd::FocusTop | Cmd::FocusComposer => self.focus_top(),
             Cmd::FocusSearch | Cmd::OfferSearch => self.focus_field(FieldId::Search),
             // The rest is about scrolling, the caret, downloads and the system.
             _ => {}

@@ -7,12 +7,13 @@ use web_sys::{HtmlElement, KeyboardEvent};
 
 use super::list::focus_in_place;
 use super::log::Log;
+use crate::media::is_touch;
 use crate::browser::listen;
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
 use crate::strings;
 use crate::ui::Ui;
-use crate::widgets::{self, Icon, icon, is_touch};
+use crate::widgets::{self, Icon, icon};
 
 /// `keyCode` of a key that an input method has consumed.
 const KEY_CODE_IME: u32 = 229;

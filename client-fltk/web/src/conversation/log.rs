@@ -17,11 +17,12 @@ use super::is_selecting;
 use super::list::{Entry, focus_in_place};
 use super::row::{COPY_CODE, OPEN_MENU, PICK_EMOJI, REACT, REPLY, SHOW_MORE, SHOW_QUOTED, SHOW_REPLIES, SHOW_SENDER};
 use super::scroller::{Anchor, Scroller};
+use crate::media::is_touch;
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
 use crate::strings;
 use crate::ui::Ui;
-use crate::widgets::{self, Icon, icon_button, is_touch, menu, show};
+use crate::widgets::{self, Icon, icon_button, menu, show};
 
 /// Share of the viewport that Page Up and Page Down scroll.
 const PAGE_SHARE: f64 = 0.875;

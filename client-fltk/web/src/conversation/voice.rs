@@ -22,6 +22,8 @@ use crate::widgets::{self, Icon, Style, block, button, icon_button, text};
 
 /// A finished recording that is not attached yet.
 struct Recorded {
+    /// Id of the user who has spoken. The next one to log in must not get the recording.
+    user: u64,
     conversation: u64,
     file: JsValue,
 }
@@ -102,10 +104,11 @@ impl Recorder {
     fn finish(self, wants_to_send: bool) {
         let Some(conversation) = self.recording_for.get_untracked() else { return };
         self.recording_for.set(None);
+        let user = self.ui.with(|app| app.model.me());
         let ended = end_recording(&format!("{} ({} s)", strings::VOICE_MESSAGE, self.seconds.get_untracked().max(1)));
         spawn_local(async move {
             let Ok(file) = settled(ended).await else { return };
-            self.waiting.write_value().push(Recorded { conversation, file });
+            self.waiting.write_value().push(Recorded { user, conversation, file });
             self.attach_waiting();
             // The browser needs a moment for the file, in which the user may have left or begun to type.
             if wants_to_send && self.ui.with(|app| may_record(app, conversation)) {
@@ -127,7 +130,10 @@ impl Recorder {
     }
 
     fn attach_waiting(self) {
-        self.waiting.write_value().retain(|Recorded { conversation, file }| {
+        self.waiting.write_value().retain(|Recorded { user, conversation, file }| {
+            if self.ui.with(|app| app.model.me() != *user || app.model.is_revoked()) {
+                return false;
+            }
             if self.ui.with(|app| takes_files(app, *conversation)) {
                 offer(Array::of1(file));
                 return false;

@@ -165,21 +165,6 @@ pub(crate) fn is_focus_on(selector: &str) -> bool {
     document().active_element().is_some_and(|focused| focused.matches(selector).unwrap_or(false))
 }
 
-/// Whether a CSS media query matches now.
-pub(crate) fn matches_media(query: &str) -> bool {
-    window().match_media(query).ok().flatten().is_some_and(|list| list.matches())
-}
-
-/// Whether the main input is a finger, so that focusing a field would open a keyboard over the page.
-pub(crate) fn is_touch() -> bool {
-    matches_media("(pointer: coarse)")
-}
-
-/// Whether the list and the conversation are side by side. `style.css` has the same width.
-pub(crate) fn is_wide() -> bool {
-    matches_media("(min-width: 720px)")
-}
-
 /// Draws a QR code as one path, with a unit square for each dark module.
 pub(crate) fn qr_code(QrCode(rows): &QrCode, label: String) -> AnyView {
     let mut path = String::new();

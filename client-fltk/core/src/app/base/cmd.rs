@@ -40,6 +40,8 @@ pub enum Cmd {
 
     /// Gives focus to whatever is on top: the question, the panel, the settings, the composer or else the search field.
     FocusTop,
+    /// Focuses the composer, also if the panel is open beside it. If it is not in sight, this is [`Cmd::FocusTop`].
+    FocusComposer,
     /// Focuses the search field.
     FocusSearch,
     /// Like [`Cmd::FocusSearch`], unless that would open an on-screen keyboard.

@@ -81,7 +81,8 @@ impl<'a> OpenChat<'a> {
         let model = self.cx.model;
         let Some(found) = self.conversation() else { return strings::LOADING.to_owned() };
         if let Some(name) = model.unconfirmed_name(self.id()) {
-            return strings::first_message_to(&name);
+            let is_in_doubt = self.composer.offer(self.cx).is_some();
+            return if is_in_doubt { strings::NO_MESSAGES_YET.to_owned() } else { strings::first_message_to(&name) };
         }
         match model.peer(self.id()) {
             _ if found.room.is_some() => strings::NO_MESSAGES_YET.to_owned(),

@@ -193,6 +193,7 @@ impl Composers {
             Compose::Detach { key, content } => composer.detach(key, content, model, out),
             Compose::SendTextsFirst => composer.send_texts_first(model, out),
             Compose::WriteTo(person) => {
+                composer.take_back_refused_texts(model, out);
                 out.act(Action::Identify(composer.conversation, person.clone()));
                 out.act(Destination::Contact(Contact::Person(*person)));
             }

@@ -150,7 +150,9 @@ impl Composer {
     /// Changes what the composer is used for. It asks first if that would drop the changes to a message.
     pub(super) fn request_mode(&mut self, mode: Composing, model: &Model, out: &mut Output) {
         match (&self.mode, &mode) {
-            (Composing::Edit(current, _), Composing::Edit(wanted, _)) if current == wanted => out.push(Cmd::FocusTop),
+            (Composing::Edit(current, _), Composing::Edit(wanted, _)) if current == wanted => {
+                out.push(Cmd::FocusComposer)
+            }
             (Composing::Edit(number, edited), _) if self.editable_text(*number, model).as_ref() != Some(edited) => {
                 out.act(Action::Ask(Question::DiscardEdit(mode)));
             }
@@ -162,7 +164,7 @@ impl Composer {
     pub(super) fn set_mode(&mut self, mode: Composing, model: &Model, out: &mut Output) {
         self.mode = mode;
         self.show_text(out);
-        out.push(Cmd::FocusTop);
+        out.push(Cmd::FocusComposer);
         let Composing::Edit(number, _) = self.mode else { return };
         out.push(Cmd::Reveal(number));
         let pending = model.pending_edit(self.conversation, number).map(|(_, mentions)| mentions);

@@ -16,7 +16,7 @@ use crate::app::files::Staging;
 use crate::app::strings;
 use crate::command::{Answer, Command, Failure};
 use crate::mentions;
-use crate::model::{Composing, Model, Outgoing, Prepared, References, Write};
+use crate::model::{Composing, Model, Outgoing, Prepared, References, Target, Write, WriteState};
 use crate::sanitize::isolated;
 
 /// Bytes of a caption. The rest of a message is enough for the lines that stand for its attachments.
@@ -135,6 +135,19 @@ impl Composer {
     pub(super) fn take_back_waiting(&mut self, out: &mut Output) {
         for message in take(&mut self.waiting) {
             self.take_back(message, out);
+        }
+    }
+
+    /// Moves the texts that were sent to a name without a connection, and refused later, from the outbox into the field.
+    pub(super) fn take_back_refused_texts(&mut self, model: &Model, out: &mut Output) {
+        for outgoing in model.outgoing(self.conversation) {
+            if let Write::Send { to: Target::Username(_), text, references } = &outgoing.write
+                && matches!(outgoing.state, WriteState::Refused(_))
+                && references.files.is_empty()
+            {
+                self.take_back_text(text, out);
+                out.send(Command::Discard { key: outgoing.key });
+            }
         }
     }
 
@@ -297,6 +310,8 @@ impl Composer {
                 self.take_back(message, out);
                 out.notice(strings::sentence(&why));
             }
+            // The bar above the field says that nobody has the name.
+            (_, Err(Failure::Refused(_))) if self.is_shown && model.unconfirmed_name(self.conversation).is_some() => {}
             // The room shows the reason for as long as the refused message is there.
             (_, Err(Failure::Refused(_))) if model.room(self.conversation).is_some() => {}
             (_, Err(failure)) => out.notice(strings::notice(&failure)),

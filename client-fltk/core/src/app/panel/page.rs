@@ -148,7 +148,7 @@ pub(super) enum Event {
     /// Shows a result below the fields.
     Status(Status),
     /// Sends a write.
-    Write(Write),
+    Write(Box<Write>),
     /// Fetches the page's content again.
     Reload,
     /// Fetches the next page of its list.
@@ -187,7 +187,7 @@ impl From<Status> for Event {
 
 impl From<Write> for Event {
     fn from(write: Write) -> Self {
-        Self::Write(write)
+        Self::Write(Box::new(write))
     }
 }
 
@@ -270,7 +270,7 @@ impl From<Event> for Press {
 
 impl From<Write> for Press {
     fn from(write: Write) -> Self {
-        Self::Event(Event::Write(write))
+        Self::Event(write.into())
     }
 }
 

@@ -143,7 +143,7 @@ impl Entry {
         self.status = None;
         match self.page.submit(field, cx, out)? {
             Event::Write(write) if field != Some(Field::Filter) => {
-                self.status = self.writer.start(write, cx, out).err();
+                self.status = self.writer.start(*write, cx, out).err();
                 self.is_submitted = self.status.is_none();
                 None
             }
@@ -476,7 +476,7 @@ impl Panel {
             let has_focus = self.has_focus(index);
             let Some(entry) = self.entries.get_mut(index) else { continue };
             match entry.writer.handle_reply(reply, has_focus, cx, out) {
-                Some(Written::Succeeded(write)) => return self.handle_success(index, write, cx, out),
+                Some(Written::Succeeded(write)) => return self.handle_success(index, *write, cx, out),
                 Some(Written::Failed(status)) => {
                     entry.is_submitted = false;
                     return self.report(index, Some(status), out);
@@ -533,7 +533,7 @@ impl Panel {
         match event {
             Event::Status(status) => self.report(index, Some(status), out),
             Event::Write(write) => {
-                let refusal = entry.writer.start(write, cx, out).err();
+                let refusal = entry.writer.start(*write, cx, out).err();
                 self.report(index, refusal, out);
             }
             Event::Replace(page, status) => {

@@ -26,7 +26,7 @@ struct PasswordChallenge {
 
 /// What a reply means for the page.
 pub(super) enum Written {
-    Succeeded(Write),
+    Succeeded(Box<Write>),
     /// It was not applied, or not without a password.
     Failed(Status),
     /// The password was right, and the write is sent again.
@@ -106,7 +106,7 @@ impl Writer {
                 if write.needs_majority {
                     out.act(Action::Cache(CacheUpdate::Refresh));
                 }
-                Written::Succeeded(write)
+                Written::Succeeded(Box::new(write))
             }
             Err(Failure::Refused(refusal)) if refusal.code == Code::PasswordNeeded && may_interrupt => {
                 self.ask_for_password(write, cx, out)

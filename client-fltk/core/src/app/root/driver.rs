@@ -6,7 +6,7 @@ use crate::app::base::{Cmd, Outcome, Reply, RequestId};
 use crate::app::login::Login;
 use crate::app::strings;
 use crate::command::{Command, Failure};
-use crate::model::{Delta, LinkState, Model};
+use crate::model::{Delta, LinkState, Model, Text};
 
 /// Time after a connection ends or begins in which nobody is assumed to be offline. Nodes wait as long (ADR 14).
 ///
@@ -27,6 +27,11 @@ impl App {
             self.end_session();
         } else {
             self.model.inherit_provisional(previous);
+        }
+        if self.model.account.is_none() || self.model.is_revoked() {
+            // A browser has restored these from before the reload, and the login has ended since.
+            self.session.cache.searched = Text::default();
+            self.session.workspace.positions.clear();
         }
         self.driver = DriverState::Running;
         self.server_page = None;

@@ -293,7 +293,10 @@ impl Workspace {
                 self.panel.handle_focus(cx, out);
             }
             Some(Top::Panel) => self.go(Destination::Panel(self.panel.depth() - 1), cx, out),
-            Some(Top::Settings) => self.go(Destination::Tab(Tab::Chats), cx, out),
+            Some(Top::Settings) => {
+                let below = self.conversation().map_or(Destination::Tab(Tab::Chats), Destination::Conversation);
+                self.go(below, cx, out);
+            }
             Some(Top::Composing) => self.composers.update(composer::Input::Cancel, cx, out),
             Some(Top::Chat) => self.close_chat(cx, out),
             Some(Top::Server) | None => {}

@@ -254,15 +254,15 @@ impl Workspace {
     /// Attaches a file to the form on top, or else to the message in the composer.
     pub(super) fn add_file(&mut self, source: u64, name: &str, size: u64, cx: Context<'_>, out: &mut Output) {
         let is_chat_covered = self.is_chat_covered();
-        match self.panel.staging().or_else(|| self.composers.staging(cx).filter(|_| !is_chat_covered)) {
-            Some(files) => {
-                files.add(source, name, size, cx.policy(), out);
-                out.push(Cmd::FocusTop);
-            }
-            None => {
-                out.push(Cmd::Files(Task::Release(source)));
-                out.notice(strings::cannot_attach(&name, &strings::NO_COMPOSER_LOWER));
-            }
+        if let Some(files) = self.panel.staging() {
+            files.add(source, name, size, cx.policy(), out);
+            out.push(Cmd::FocusTop);
+        } else if let Some(files) = self.composers.staging(cx).filter(|_| !is_chat_covered) {
+            files.add(source, name, size, cx.policy(), out);
+            out.push(Cmd::FocusComposer);
+        } else {
+            out.push(Cmd::Files(Task::Release(source)));
+            out.notice(strings::cannot_attach(&name, &strings::NO_COMPOSER_LOWER));
         }
     }
 
