@@ -55,6 +55,8 @@ test("unsaved input", async (t) => {
     await page.evaluate(() => history.back());
     await dialog.waitFor();
     await look(page, "save-changes");
+    // A sentence that is typed ahead neither answers the question nor reaches the form.
+    await page.keyboard.type("my private note\n");
     await button(dialog, "Keep editing").click();
     await waitFor("the entry of the settings", async () => (await entry()) === before);
     assert.equal(await displayName.inputValue(), "Ann Berg");

@@ -50,7 +50,8 @@ impl Dialog {
             }
             matches!(event, Event::Push | Event::Enter | Event::Move | Event::MouseWheel)
         });
-        let card = canvas(ui, draw_card);
+        let mut card = canvas(ui, draw_card);
+        card.set_visible_focus();
         AccessibleText::add(ui, &card, Role::AlertDialog, true, |app| Some(app.question()?.wording().text));
         let cancel = Button::new(ui, Style::Plain, "", || Msg::Back);
         let confirm = Button::new(ui, Style::Danger, "", || Msg::Confirm);
@@ -58,7 +59,8 @@ impl Dialog {
         super::end_group(&group);
         let buttons = [cancel.clone(), confirm.clone(), save.clone()];
         group.super_handle_first(false);
-        group.handle(move |_, event| event == Event::KeyDown && move_focus(&buttons));
+        let text = card.clone();
+        group.handle(move |_, event| event == Event::KeyDown && (move_focus(&buttons) || absorb_typing(&text)));
         group.hide();
         Self { group, scrim, card, cancel, confirm, save, opener: None, question: None }
     }
@@ -144,10 +146,20 @@ fn move_focus(buttons: &[Button]) -> bool {
         _ => return false,
     };
     let shown = Vec::from_iter(buttons.iter().filter(|button| button.visible()));
-    let current = shown.iter().position(|button| button.has_focus()).unwrap_or(0);
     let step = if is_forward { 1 } else { shown.len() - 1 };
-    _ = shown[(current + step) % shown.len()].clone().take_focus();
+    let next = shown.iter().position(|button| button.has_focus()).map_or(0, |current| (current + step) % shown.len());
+    _ = shown[next].clone().take_focus();
     true
+}
+
+/// Takes focus from the buttons when the user types a character. They have not seen the question then, and the next space
+/// or Enter of their sentence must not answer it. Returns whether the key was part of such a sentence.
+fn absorb_typing(text: &Widget) -> bool {
+    let is_character = !app::is_event_ctrl() && app::event_text().chars().any(|typed| !typed.is_control());
+    if is_character {
+        app::set_focus(text);
+    }
+    is_character || matches!(app::event_key(), Key::Enter | Key::KPEnter)
 }
 
 /// Dims the window with an image, because FLTK has no translucent colours.

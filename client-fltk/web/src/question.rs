@@ -21,12 +21,15 @@ pub(crate) fn view(ui: Ui) -> AnyView {
         (false, Some(dialog)) => dialog.close(),
         _ => {}
     });
-    // The browser would report its own handling of Escape only in a later task, which may follow the next key.
-    let handle_key = move |event: KeyboardEvent| {
-        if event.key() == "Escape" {
+    let handle_key = move |event: KeyboardEvent| match event.key().as_str() {
+        // The browser would report its own handling of Escape only in a later task, which may follow the next key.
+        "Escape" => {
             event.prevent_default();
             ui.post(Msg::Back);
         }
+        // The user has not seen the question, and the next space or Enter of their sentence must not answer it.
+        key if key != " " && key.chars().count() == 1 => _ = widgets::focus(".prompt[open]"),
+        _ => {}
     };
     // The Back gesture of a phone closes the dialog without a key.
     let handle_close = move |_| {
@@ -37,6 +40,7 @@ pub(crate) fn view(ui: Ui) -> AnyView {
         .node_ref(dialog)
         .class("prompt")
         .attr("role", "alertdialog")
+        .attr("tabindex", "-1")
         .attr("aria-label", move || wording.get().map(|wording| wording.text))
         .on(ev::keydown, handle_key)
         .on(ev::close, handle_close)

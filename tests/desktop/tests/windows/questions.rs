@@ -81,6 +81,7 @@ fn changed_edit_and_changed_setting_are_not_dropped_without_a_question() {
     // Neither letters nor shortcuts reach the conversation behind the dialog.
     window.write("xyz");
     window.press("ctrl+f");
+    window.press("Tab");
     window.write_lines(&["", " ten", ""]);
     let conversation = two.conversation;
     two.bob.wait("the edit", |model| &*model.conversations[&conversation].messages[&2].text == "at nine or ten");
@@ -92,11 +93,14 @@ fn changed_edit_and_changed_setting_are_not_dropped_without_a_question() {
     window.press("Escape");
     hear(&reader, "Save your changes?");
     screenshot(&window, "save");
+    // A sentence that is typed ahead neither answers the question nor reaches the form.
+    window.write("my private note");
+    window.press("Return");
+    window.press("Tab");
+    wait_focus(&reader, "Keep editing");
     window.press("shift+Tab");
     wait_focus(&reader, "Save");
     window.press("Return");
-    // The settings return to the search field, and Escape leads on to the composer.
-    window.press("Escape");
     window.write("back again");
     wait_until("the name", || held(&two.profile).account.unwrap().nickname == "Annie");
     wait_until("the draft", || draft(&two.profile) == "back again");

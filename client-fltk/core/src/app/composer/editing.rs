@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::completion::Replacement;
-use super::state::Composer;
+use super::state::{Composer, Pending};
 use super::text::join_lines;
 use crate::app::base::{Action, Cmd, Output, Question};
 use crate::app::context::Context;
@@ -202,7 +202,9 @@ impl Composer {
     /// The number of the user's last message, which the Up arrow edits in an empty field; `None` if there is none.
     pub fn last_editable(&self, model: &Model) -> Option<u64> {
         // While a later message is pending, an older one is not what the user means.
-        let is_sending = !self.waiting.is_empty() || model.outgoing(self.conversation).next().is_some();
+        let is_with_driver = self.writes.purposes().any(|pending| matches!(pending, Pending::Message(_)));
+        let is_sending =
+            is_with_driver || !self.waiting.is_empty() || model.outgoing(self.conversation).next().is_some();
         if self.mode != Composing::New || is_sending {
             return None;
         }

@@ -33,7 +33,8 @@ impl Composer {
         // An edit cannot wait for the check as a message does, so it stays in the field.
         let is_too_soon = self.is_editing() && self.is_checking_recipient(cx.model);
         if is_too_soon || self.check_enter(wanted, cx.now_ms) == Verdict::KeepInField {
-            self.set_text(text);
+            // The next key begins another message.
+            self.set_text(&format!("{wanted}\n"));
             return self.show_text(out);
         }
         if let Composing::Edit(number, _) = self.mode {

@@ -31,14 +31,14 @@ pub fn is_on_cluster(conversation: u64) -> bool {
 /// Ids of all conversations in the order of the list. Pinned ones come before the others. In each group the one with
 /// the newest message is first, and those without a message are last. Notices count only in a room that has nothing
 /// else, so that a new room is easy to find. A room that the user was added to leads its group until somebody writes
-/// in it, because its summary does not say when that was.
+/// in it, because its summary does not say when that was. So does a conversation whose first message is not sent yet.
 pub fn in_order(model: &Model) -> Vec<u64> {
     let mut all: Vec<_> = model.conversations.values().collect();
     all.sort_by_cached_key(|found| {
         let newest = found.newest().or_else(|| found.messages.values().rfind(|message| message.notice.is_some()));
         Reverse((
             is_pinned(model, found.id),
-            model.just_added_by(found.id).is_some(),
+            model.just_added_by(found.id).is_some() || (newest.is_none() && model.outgoing(found.id).next().is_some()),
             newest.map_or(0, |message| message.id),
             found.id,
         ))

@@ -274,3 +274,10 @@ fn only_names_outside_code_and_links_are_mentions() {
         assert_eq!(mentions::find(&window.app.model, CHAT, text, chosen), expected, "{text}");
     }
 }
+
+#[test]
+fn up_arrow_does_not_edit_an_older_message_while_the_last_is_on_its_way() {
+    let mut window = Window::opened(0);
+    assert!(window.receive([streamed(1, ME)]).chat().edit_last().is_some());
+    assert!(window.send("second").chat().edit_last().is_none());
+}

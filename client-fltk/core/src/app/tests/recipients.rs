@@ -216,7 +216,8 @@ fn doubt_is_overruled_only_by_a_second_enter_after_a_pause() {
         assert!(window.wait(100).send(text).sent().is_empty(), "{text}");
     }
     assert!(window.read_question().send("a\nbcd").sent().is_empty(), "the user is still typing");
-    assert_eq!(window.read_question().send("a\nbcd").sent_texts(), ["a\nbcd"]);
+    assert_eq!(window.written(), Some("a\nbcd\n"), "the next message begins on a new line");
+    assert_eq!(window.read_question().send("a\nbcd\n").sent_texts(), ["a\nbcd"]);
     assert_eq!(window.send("next").sent_texts(), ["next"]);
 }
 

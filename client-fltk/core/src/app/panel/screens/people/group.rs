@@ -89,6 +89,10 @@ impl Page for NewGroup {
     }
 
     fn submit(&mut self, _: Option<Field>, cx: Context<'_>, out: &mut Output) -> Option<Event> {
+        if self.picker.people.filter().trim().is_empty() {
+            let is_ready = !self.picker.is_looking_up() && !self.chosen.is_empty();
+            return if is_ready { self.update(Input::Start, cx, out) } else { None };
+        }
         let pick = self.picker.submit(cx.model, out)?;
         self.handle_pick(pick)
     }
