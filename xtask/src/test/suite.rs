@@ -60,7 +60,7 @@ impl Suite {
             return Vec::new();
         }
         let seed = sim::fresh_seed().to_string();
-        vec![("PROPTEST_RNG_SEED", seed.clone()), ("SAMIRA_TEST_SEED", seed)]
+        vec![("PROPTEST_RNG_SEED", seed.clone()), ("SAMIRA_TEST_SEED", seed), ("SAMIRA_TEST_SEEDS", "1000".to_owned())]
     }
 
     /// Installs what the suite needs.

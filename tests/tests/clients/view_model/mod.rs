@@ -15,6 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
 
 use client_core::app::chat::RowId;
+use client_core::app::describe::conversations::is_begun;
 use client_core::app::files::Input;
 use client_core::app::{Action, Compose, Destination, Msg, Route, Screen, Tab, composer, login, settings};
 use client_core::command::{Answer, Command};
@@ -190,8 +191,9 @@ impl Run {
         let Some(message) = self.newest_received() else { return };
         // A forward does not pass through a composer, so it does not wait for the files that one is reading.
         self.finish_all_reading();
-        let (&to, Expected { sent, .. }) = self.rng.choice(&mut self.expected).unwrap();
-        sent.push(Content::of(&message));
+        let listed = Vec::from_iter(self.expected.keys().copied().filter(|&id| is_begun(&self.window.app.model, id)));
+        let to = self.rng.choice(listed).unwrap();
+        self.expected.get_mut(&to).unwrap().sent.push(Content::of(&message));
         self.window.post(Screen::Forward(message.number));
         for label in [&self.window.app.model.title(to), "Send", "Done"] {
             let rows = self.window.app.form().unwrap().rows;
