@@ -3,10 +3,10 @@
 use client_core::app::Msg;
 use client_core::app::login::{Input, LoginField};
 
-use crate::media::is_touch;
 use crate::browser::{asset_url, preferences};
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
+use crate::media::is_touch;
 use crate::session::Session;
 use crate::strings;
 use crate::ui::Ui;

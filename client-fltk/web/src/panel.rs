@@ -6,10 +6,10 @@ use client_core::app::panel::{self, FormField, Input, RowKind, Status};
 use client_core::app::{App, Screen};
 use wasm_bindgen::JsCast;
 
-use crate::media::is_touch;
 use crate::browser::files::picture_url;
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
+use crate::media::is_touch;
 use crate::strings;
 use crate::ui::Ui;
 use crate::widgets::field::{self, Field, Kind};

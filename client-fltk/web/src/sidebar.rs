@@ -6,9 +6,9 @@ use client_core::app::sidebar::{Input, ListEntry, Listed, main_actions, start_ac
 use client_core::app::{Action, App, Context, Destination, List, Screen, Tab};
 use client_core::model::{Delivery, LinkState};
 
-use crate::media::is_wide;
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
+use crate::media::is_wide;
 use crate::strings;
 use crate::ui::Ui;
 use crate::widgets::field::{self, Field, Kind};

@@ -7,10 +7,10 @@ use web_sys::{HtmlElement, KeyboardEvent};
 
 use super::list::focus_in_place;
 use super::log::Log;
-use crate::media::is_touch;
 use crate::browser::listen;
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
+use crate::media::is_touch;
 use crate::strings;
 use crate::ui::Ui;
 use crate::widgets::{self, Icon, icon};
