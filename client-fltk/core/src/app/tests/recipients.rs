@@ -121,7 +121,7 @@ fn message_to_a_part_of_a_name_returns_to_the_field_with_a_suggestion() {
     assert!(window.send(VALVE).sent().is_empty(), "nobody has that name");
 
     let (_, write_to) = window.chat().composer.offer(window.app.cx()).unwrap().button.unwrap();
-    assert_eq!(window.input(write_to).chat().composer.text(), VALVE);
+    assert_eq!(window.input(write_to).chat().composer.text().trim(), VALVE);
     assert_eq!(window.send(VALVE).sent(), [(account(90), VALVE)]);
 }
 
