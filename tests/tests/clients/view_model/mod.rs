@@ -353,11 +353,15 @@ impl Run {
         self.window.quit();
         let mut newest = Vec::new();
         for (&id, Expected { peer, composer, sent, .. }) in &mut self.expected {
-            // Files that were not read are lost. Of a message that waited for one, the caption returns to the draft.
-            composer.files.retain(|file| reading.iter().all(|(_, name)| name != file));
-            let unsent = sent.extract_if(.., |sent| reading.iter().any(|(_, name)| sent.files.contains(name)));
-            let texts = unsent.chain([composer.clone()]).map(|content| content.text).filter(|text| !text.is_empty());
-            composer.text = texts.collect::<Vec<_>>().join("\n");
+            // Files that were not read are lost. A message that waited for one returns to the draft, as do all after it.
+            let is_unread = |file: &String| reading.iter().any(|(_, name)| name == file);
+            let first_waiting = sent.iter().position(|sent| sent.files.iter().any(is_unread)).unwrap_or(sent.len());
+            let mut drafted = sent.split_off(first_waiting);
+            drafted.push(composer.clone());
+            let texts = drafted.iter().map(|content| &*content.text).filter(|text| !text.is_empty());
+            composer.text = Vec::from_iter(texts).join("\n");
+            composer.files =
+                drafted.into_iter().flat_map(|content| content.files).filter(|it| !is_unread(it)).collect();
             let count = if is_online { self.rng.usize(..16) } else { 0 };
             newest.extend(say(&mut self.peers[*peer], id, self.step, count).pop().map(|text| (id, text)));
         }
