@@ -302,7 +302,7 @@ impl Run {
         self.window.write("!");
         self.finish_reading();
         // It is not found while an earlier edit is under way.
-        match self.here().sent.iter_mut().find(|sent| is_saved && **sent == old) {
+        match self.here().sent.iter_mut().rfind(|sent| is_saved && **sent == old) {
             Some(sent) => {
                 sent.text.push('!');
                 self.press_enter();
@@ -319,6 +319,8 @@ impl Run {
 
     fn receive(&mut self) {
         if self.is_online() {
+            // What the first sync brings was missed, and the view limit may hold it back.
+            self.window.wait("the sync", |window| window.app.model.synced);
             self.wait_sent();
             let peer = self.here().peer;
             let texts = say(&mut self.peers[peer], self.open, self.step, self.rng.usize(1..4));

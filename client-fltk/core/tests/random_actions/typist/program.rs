@@ -74,6 +74,8 @@ impl Typist {
                 return;
             }
             self.world.pause();
+            // As in `quit`: a file may have been read during the pause, and so have released its messages.
+            self.world.deliver_events();
             if let Ok((index, _)) = self.find(Area::Question, |item| item.kind == Kind::Confirm) {
                 self.accept_loss();
                 self.world.perform(&Action::Click(Area::Question, index));
