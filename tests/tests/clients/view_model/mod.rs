@@ -17,7 +17,7 @@ use std::mem::take;
 use client_core::app::chat::RowId;
 use client_core::app::describe::conversations::is_begun;
 use client_core::app::files::Input;
-use client_core::app::{Action, Compose, Destination, Msg, Route, Screen, Tab, composer, login, settings};
+use client_core::app::{Action, Compose, Destination, FileAction, Msg, Route, Screen, Tab, composer, login, settings};
 use client_core::command::{Answer, Command};
 use client_core::model::{Attachment, LinkState, Message, Prepared, Target};
 use fastrand::Rng;
@@ -229,6 +229,12 @@ impl Run {
     }
 
     fn enter(&mut self) {
+        // Several messages that have returned to one draft may have more files than one message can.
+        while self.here().composer.files.len() > wire::limits::ATTACHMENTS_MAX {
+            self.here().composer.files.pop();
+            let staged = self.window.app.chat().unwrap().composer.staged(&self.window.app.model);
+            self.window.post(FileAction::Remove(staged.last().unwrap().source));
+        }
         self.press_enter();
         let Expected { composer, sent, .. } = self.here();
         if !composer.text.is_empty() || !composer.files.is_empty() {
