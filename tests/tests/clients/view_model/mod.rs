@@ -19,7 +19,7 @@ use client_core::app::describe::conversations::is_begun;
 use client_core::app::files::Input;
 use client_core::app::{Action, Compose, Destination, FileAction, Msg, Route, Screen, Tab, composer, login, settings};
 use client_core::command::{Answer, Command};
-use client_core::model::{Attachment, LinkState, Message, Prepared, Target};
+use client_core::model::{Attachment, Composing, LinkState, Message, Prepared, Target};
 use fastrand::Rng;
 use harness::cluster::Cluster;
 use harness::device::{Device, link};
@@ -215,7 +215,7 @@ impl Run {
         let model = &self.window.app.model;
         // A link beyond the end waits for the sync.
         let number = self.rng.u64(..=model.conversations[&id].last_number + u64::from(model.synced));
-        self.window.post(Destination::Route(Box::new(Route::parse(&model.url(id, Some(number))))));
+        self.window.post(Destination::Link(Route::parse(&model.url(id, Some(number))).place.unwrap()));
         if self.rng.bool() {
             self.window.post(Destination::Route(Box::new(before)));
         } else {
@@ -385,6 +385,9 @@ impl Run {
     }
 
     fn check_composer(&mut self) {
+        let mode = self.window.app.chat().unwrap().composer.mode().clone();
+        let reply_to = if let Composing::Reply(number) = mode { number } else { 0 };
+        assert_eq!(reply_to, self.here().composer.reply_to, "invariant 2: the composer keeps its reply");
         let shown = (self.window.recipient, self.window.text.clone());
         assert_eq!(shown, (self.open, self.here().composer.text.clone()), "invariant 2: the composer has the draft");
     }
