@@ -12,19 +12,19 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use node_base::fairness::fair_queue;
+use node_base::fairness::network::Network;
+use node_base::fairness::quota::QuotaCounts;
+use node_base::fairness::reservation::{Reservations, Reserved};
+use node_base::limits::{
+    ANSWERS_BYTES_MAX, ANSWERS_PER_CONNECTION_MAX, ANSWERS_WAITING_MAX, OUTBOX_PUSH_BYTES_MAX, PUSHED_BYTES_MAX,
+};
 use tokio::io::DuplexStream;
 use tokio::sync::{mpsc, oneshot};
 use wire::session::server::Identity;
 use wire::v2::Code;
 use wire::{DecodeError, codec::Codec};
 
-use crate::fairness::fair_queue;
-use crate::fairness::network::Network;
-use crate::fairness::quota::QuotaCounts;
-use crate::fairness::reservation::{Reservations, Reserved};
-use crate::limits::{
-    ANSWERS_BYTES_MAX, ANSWERS_PER_CONNECTION_MAX, ANSWERS_WAITING_MAX, OUTBOX_PUSH_BYTES_MAX, PUSHED_BYTES_MAX,
-};
 use crate::payload::CountedFrame;
 use crate::slot_pool::HeldSlots;
 
@@ -55,7 +55,7 @@ pub type AnswerMemory = Box<Reserved<Network, ConnKey>>;
 
 /// Creates the memory budget for read replies.
 pub fn answers() -> Answers {
-    Answers::new(crate::fairness::reservation::Bounds {
+    Answers::new(node_base::fairness::reservation::Bounds {
         bytes_max: ANSWERS_BYTES_MAX,
         queue: fair_queue::Bounds {
             waiting_max: ANSWERS_WAITING_MAX,
@@ -293,7 +293,7 @@ impl Outgoing {
         Self { logged_in: Some(logged_in), ..self }
     }
 
-    /// Makes the transport read nothing from the connection for [`REFUSED_BACKOFF`](crate::limits::REFUSED_BACKOFF) if
+    /// Makes the transport read nothing from the connection for [`REFUSED_BACKOFF`](node_base::limits::REFUSED_BACKOFF) if
     /// `too_often` is true. A program that repeats refused requests at once would otherwise keep the node busy.
     #[must_use]
     pub fn slowing(self, too_often: bool) -> Self {
@@ -304,7 +304,7 @@ impl Outgoing {
 /// Queue of replies and events to the poll thread. Clones share it.
 ///
 /// Replies need no bound here: each answers a frame, and the transport stops reading from a connection at
-/// [`crate::limits::PIPELINE_FRAMES_MAX`] unanswered frames.
+/// [`node_base::limits::PIPELINE_FRAMES_MAX`] unanswered frames.
 ///
 /// All pushes together may take [`PUSHED_BYTES_MAX`], in which a shared frame counts once. A connection whose push does
 /// not fit is closed, and its client requests the missed changes after reconnecting. Messages of

@@ -6,6 +6,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use node_base::limits::CALL_TIMEOUT;
+use node_consensus::cluster::ca_rotation::{active_pin, pin_of};
+use node_consensus::cluster::identity::DataDir;
+use node_consensus::raft::Consensus;
+use node_consensus::trust::ca::Ca;
+use node_consensus::trust::fingerprint::Pin;
+use node_storage::fault::FaultLatch;
+use node_storage::tables::roster::Roster;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -13,15 +21,6 @@ use wire::limits::CLUSTER_RECORD_BYTES_MAX;
 use wire::replication::command::{Command, Outcome};
 use wire::replication::{decode, encode};
 use zeroize::Zeroizing;
-
-use crate::cluster::ca_rotation::{active_pin, pin_of};
-use crate::cluster::identity::DataDir;
-use crate::limits::CALL_TIMEOUT;
-use crate::raft::Consensus;
-use crate::storage::fault::FaultLatch;
-use crate::storage::tables::roster::Roster;
-use crate::trust::ca::Ca;
-use crate::trust::fingerprint::Pin;
 
 /// Delay before a failed write is retried, and between checks whether the key of a cluster CA has arrived.
 pub const RETRY_INTERVAL: Duration = Duration::from_millis(500);
@@ -295,9 +294,10 @@ impl Records {
 mod tests {
     use std::collections::BTreeMap;
 
+    use node_consensus::trust::web_ca::{Constraints, WebCa};
+    use node_storage::old_backup;
+
     use super::*;
-    use crate::storage::old_backup;
-    use crate::trust::web_ca::{Constraints, WebCa};
 
     #[test]
     fn web_ca_of_a_pre_release_backup_becomes_a_record() {

@@ -3,28 +3,26 @@
 //! The server defines no protocol (that is [`wire`]), decides no elections (openraft does), and trusts no client's
 //! clock, name or count.
 //!
-//! Reading order:
+//! The modules of this crate, in reading order:
 //!
 //! * [`run`]: a node's lifecycle, from opening the data directory to graceful shutdown.
 //! * [`transport`], [`bridge`], [`service`]: a client's bytes become requests, requests become commands and queries.
-//! * [`fairness`], [`slot_pool`]: rate limits, fair queues, per-subnet quotas and the connection limit.
 //! * [`http`](mod@crate::http), [`grpc`], [`serial`]: the same path for browsers, gRPC clients and boards on serial links.
-//! * [`chat_state`], [`storage`], [`query_pool`]: the replicated state machine, its SQLite databases, and their readers.
-//! * [`raft`], [`quic`], [`cluster`]: consensus, peer links, and this server's identity.
-//! * [`bootstrap`], [`rejoin`]: creating or joining a cluster, and rejoining it after data loss.
-//! * [`files`]: replicated storage for the bytes of attachments.
+//! * [`bootstrap`]: creating or joining a cluster, and rejoining it after data loss.
 //! * [`backup`]: backups and disaster recovery.
 //! * [`import_export`]: export, and import from other systems.
-//! * [`trust`]: keys, certificates and pins, for peer links and for clients.
 //! * [`cluster_records`]: settings and encrypted keys that all nodes share.
 //! * [`web_identity`]: names and certificates for browsers.
-//! * [`outbound`], [`push`]: HTTP requests to other services; notifications for locked phones.
-//! * [`operator`], [`config`], [`telemetry`], [`histogram`]: admin commands, configuration, logs and metrics.
-//! * [`os::terminal`], [`os::signals`], [`os::systemd`], [`os::arguments`]: standard streams, signals, systemd and re-execution.
-//! * [`listen`], [`host`], [`origin`], [`causes`]: listening sockets, address validation, request origins, error
-//!   chains.
-//! * [`limits`], [`env`](mod@env), [`task`]: shared limits and timeouts; the clock and the random source; spawning.
-//! * [`tunables`], [`trace_hooks`]: tunables that tests shrink; trace hooks for the simulator.
+//! * [`push`]: notifications for locked phones.
+//! * [`operator`], [`config`]: admin commands, logs, metrics and configuration.
+//! * [`os`]: standard streams, signals, systemd and re-execution.
+//!
+//! The layers below it are crates of their own:
+//!
+//! * [`chat_state`]: the replicated state machine.
+//! * [`node_storage`]: the SQLite databases, and the threads that write and read them.
+//! * [`node_consensus`]: Raft, the links between nodes, keys and certificates, and the replication of attachments.
+//! * [`node_base`]: the clock and the random source, shared limits, rate limits and fair queues.
 //!
 //! Its threads, and the queues between them, are in docs/ARCHITECTURE.md.
 
@@ -58,7 +56,3 @@ pub mod telemetry;
 mod testing;
 pub mod transport;
 pub mod web_identity;
-
-pub use node_base::{causes, env, fairness, histogram, host, limits, task, trace_hooks, tunables};
-pub use node_consensus::{cluster, files, quic, raft, trust};
-pub use node_storage::{self as storage, query_pool};

@@ -5,10 +5,9 @@ use std::io;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 use std::os::fd::OwnedFd;
 
+use node_base::limits::ACCEPT_QUEUE;
 use rustix::io::Errno;
 use rustix::net::{AddressFamily, SocketType, listen, socket, sockopt};
-
-use crate::limits::ACCEPT_QUEUE;
 
 /// Attempts to find a port that is free for both TCP and UDP.
 const PORT_TRIES: u32 = 20;

@@ -17,22 +17,22 @@ use node::backup::archive::Options;
 use node::backup::input::Input;
 use node::backup::restore::CaChoice;
 use node::backup::{BackupError, Takeover, archive, recover, restore, schedule, sealed};
-use node::cluster::export::{export, identity};
 use node::config::args::{AdminCommand, CaCommand, Cli, FilesCommand, MembersCommand, RunArgs, RunningNode};
 use node::config::resolved::{Config, data_dir};
 use node::config::web_command::WebCommand;
-use node::env::Clock;
-use node::files::census::counted;
 use node::import_export::report::Imported;
 use node::operator::admin::{self, AskError, Barrier, Readiness, Request, Rotated, Status};
 use node::operator::manage::Manager;
 use node::operator::{commands, confirm, doctor, files, manual, push, remote, report, setup, web};
 use node::os::{arguments, service, terminal};
-use node::storage::files::Directory;
-use node::storage::query::StateReader;
-use node::{import_export, run, storage, telemetry};
+use node::{import_export, run, telemetry};
+use node_base::env::Clock;
 use node_base::program;
 use node_base::program::NODE;
+use node_consensus::cluster::export::{export, identity};
+use node_consensus::files::census::counted;
+use node_storage::files::Directory;
+use node_storage::query::StateReader;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use zeroize::Zeroizing;
@@ -117,7 +117,7 @@ fn act_as_service(args: &RunArgs) -> io::Result<()> {
 /// so that the old build can still make a backup.
 fn usable_data_dir(given: Option<PathBuf>) -> Result<PathBuf, Failure> {
     let directory = data_dir(given);
-    storage::refuse_pre_release(&directory.join("state.db")).map_err(Failure::usage)?;
+    node_storage::refuse_pre_release(&directory.join("state.db")).map_err(Failure::usage)?;
     Ok(directory)
 }
 
@@ -428,7 +428,7 @@ fn back_up(node: RunningNode, file: &Path, passphrase_file: Option<PathBuf>, opt
         terminal::print_error(text);
         return Ok(code);
     }
-    if storage::free_space::is_on_data_disk(file, &data) {
+    if node_storage::free_space::is_on_data_disk(file, &data) {
         terminal::complain(format_args!("warning: {}", schedule::ON_DATA_DISK));
     }
     print(&text).and(Ok(code))

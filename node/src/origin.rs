@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use crate::fairness::network::Network;
+use node_base::fairness::network::Network;
 
 /// Id of one client connection, or of one gRPC call, in this process. No id is used again while anything may still
 /// refer to it.

@@ -15,21 +15,21 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use futures_util::future::join_all;
+use node_base::env::Entropy;
+use node_base::limits::LOSSES_MAX;
+use node_base::task;
+use node_consensus::cluster::identity::{DataDir, Identity, IdentityError};
+use node_consensus::quic::join_client::{JoinError, ca_of_member};
+use node_consensus::trust::fingerprint::{Fingerprint, Pin};
+use node_consensus::trust::join_code::JoinCode;
+use node_storage::fault::Damage;
 use tokio::task::AbortHandle;
 use wire::replication::encode;
 use wire::replication::join::JoinRefusal;
 
 use crate::bootstrap::{BootstrapError, JoiningNode, Progress, join};
-use crate::cluster::identity::{DataDir, Identity, IdentityError};
 use crate::config::resolved::Config;
-use crate::env::Entropy;
-use crate::limits::LOSSES_MAX;
 use crate::listen::{self, Bound};
-use crate::quic::join_client::{JoinError, ca_of_member};
-use crate::storage::fault::Damage;
-use crate::task;
-use crate::trust::fingerprint::{Fingerprint, Pin};
-use crate::trust::join_code::JoinCode;
 
 /// Directory for the new identity, inside the data directory.
 const STAGED: &str = "new";
@@ -58,7 +58,7 @@ const IDENTITY_FILES: [&str; 17] = [
     "node.key",
     "offered-ca.key",
     "peers.json",
-    crate::cluster::addresses::REACHED,
+    node_consensus::cluster::addresses::REACHED,
     "received.",
     "search.db",
     "state.db",

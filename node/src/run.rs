@@ -10,7 +10,28 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use chat_state::state::Lookup as _;
+use node_base::causes::causes;
+use node_base::env::{Clock, Entropy};
+use node_base::limits::{
+    DRAIN_TIMEOUT, GOSSIP_BATCHES_MAX, GRPC_CALLS_MAX, GRPC_HANDED_OVER_MAX, HTTP_CONNECTIONS_MAX,
+    LEADER_TRANSFER_TIMEOUT,
+};
 use node_base::program::NODE;
+use node_base::{task, tunables};
+use node_consensus::cluster::identity::{ADMIN_SOCKET, DataDir, Identity, IdentityError};
+use node_consensus::cluster::passphrase;
+use node_consensus::raft::io::propose::ProposeError;
+use node_consensus::raft::monitor::forks::Fork;
+use node_consensus::raft::{self, Consensus, Failure};
+use node_consensus::trust::chains::{Chains, TlsError};
+use node_consensus::trust::setup;
+use node_storage::OpenFiles;
+use node_storage::fault::{Cause, DAMAGED, Fault, FaultLatch};
+use node_storage::machine::state::OpenError;
+use node_storage::query::StateReader;
+use node_storage::raft_log::log_store;
+use node_storage::search::start_indexer;
+use node_storage::tables::usage::Quota;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use wire::replication::command::Command;
@@ -20,17 +41,9 @@ use crate::backup::BackupError;
 use crate::backup::schedule::Schedule;
 use crate::bootstrap::{BootstrapError, Progress, RemovedError, bootstrap_or_join};
 use crate::bridge::{self, CallReplies};
-use crate::causes::causes;
-use crate::cluster::identity::{ADMIN_SOCKET, DataDir, Identity, IdentityError};
-use crate::cluster::passphrase;
 use crate::cluster_records::Records;
 use crate::config::listed::cluster_wide;
 use crate::config::resolved::Config;
-use crate::env::{Clock, Entropy};
-use crate::limits::{
-    DRAIN_TIMEOUT, GOSSIP_BATCHES_MAX, GRPC_CALLS_MAX, GRPC_HANDED_OVER_MAX, HTTP_CONNECTIONS_MAX,
-    LEADER_TRANSFER_TIMEOUT,
-};
 use crate::listen::{self, Bound, ListenError};
 use crate::operator::monitoring::Joining;
 use crate::operator::notice::{Notice, say};
@@ -39,20 +52,8 @@ use crate::operator::{admin, monitoring};
 use crate::os::signals::Signals;
 use crate::os::{arguments, systemd};
 use crate::outbound::Outbound;
-use crate::raft::io::propose::ProposeError;
-use crate::raft::monitor::forks::Fork;
-use crate::raft::{self, Consensus, Failure};
 use crate::rejoin::{self, rejoin};
-use crate::storage::OpenFiles;
-use crate::storage::fault::{Cause, DAMAGED, Fault, FaultLatch};
-use crate::storage::machine::state::OpenError;
-use crate::storage::query::StateReader;
-use crate::storage::raft_log::log_store;
-use crate::storage::search::start_indexer;
-use crate::storage::tables::usage::Quota;
-use crate::trust::chains::{Chains, TlsError};
-use crate::trust::setup;
-use crate::{grpc, http, push, serial, service, task, transport, tunables, web_identity};
+use crate::{grpc, http, push, serial, service, transport, web_identity};
 
 /// Interval between checks that the data directory is still in place.
 const DIRECTORY_CHECK_INTERVAL: Duration = Duration::from_secs(2);

@@ -4,9 +4,9 @@
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use node_base::fairness::connection_slots::{Bounds, ConnectionSlots, SlotId};
 use tokio::sync::Notify;
 
-use crate::fairness::connection_slots::{Bounds, ConnectionSlots, SlotId};
 use crate::origin::ConnId;
 
 /// Handle for closing the connection that holds a slot.

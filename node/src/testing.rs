@@ -1,7 +1,7 @@
 //! Fixtures for unit tests.
 
-use crate::cluster::identity::{DataDir, Identity, Names};
-use crate::env::Entropy;
+use node_base::env::Entropy;
+use node_consensus::cluster::identity::{DataDir, Identity, Names};
 
 pub(crate) fn names() -> Names<'static> {
     Names { node: "a", cluster: "lab", address: "h:1".into(), advertise: None }

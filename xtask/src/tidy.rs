@@ -81,7 +81,10 @@ const FORBIDDEN: &[Forbidden] = &[
         names: &["std::fs", "std::net", "std::thread", "Instant", "SystemTime", "HashMap", "HashSet"],
     },
     Forbidden { under: "node/consensus/src/trust", names: &["crate::quic", "crate::raft", "crate::cluster"] },
-    Forbidden { under: "node/src/transport", names: &["crate::raft", "chat_state", "crate::storage", "crate::quic"] },
+    Forbidden {
+        under: "node/src/transport",
+        names: &["node_consensus::raft", "node_consensus::quic", "chat_state", "node_storage"],
+    },
     Forbidden { under: "client-fltk", names: &["node"] },
     Forbidden {
         under: "client-fltk/core/src",
@@ -250,7 +253,7 @@ mod tests {
     #[test]
     fn lower_layers_cannot_import_higher_ones() {
         let check = |path, code, expected| assert_eq!(found(path, code).len(), expected, "{path}: {code}");
-        check("node/src/transport/x.rs", "use crate::raft::propose::Proposer;", 1);
+        check("node/src/transport/x.rs", "use node_consensus::raft::io::propose::Proposer;", 1);
         check("node/chat/src/apply.rs", "let now = Instant::now();", 1);
         check("node/chat/src/apply.rs", "use std::collections::BTreeMap;", 0);
         check("wire/src/x.rs", "use std::vec::Vec;", 1);

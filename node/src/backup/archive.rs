@@ -24,6 +24,19 @@ use std::os::unix::fs::{FileExt as _, OpenOptionsExt};
 use std::path::Path;
 
 use data_encoding::HEXLOWER;
+use node_base::causes::causes;
+use node_base::env::{Clock, Entropy, day};
+use node_base::host::valid_name;
+use node_consensus::cluster::ca_rotation::pin_of;
+use node_consensus::cluster::export::{self, Exported};
+use node_consensus::trust::ca::CaError;
+use node_consensus::trust::fingerprint::Pin;
+use node_storage::fault::{self, DAMAGED};
+use node_storage::files::{Directory, Writer};
+use node_storage::free_space::{self, DataDisk};
+use node_storage::inspect::{Inspector, MessageStamp};
+use node_storage::machine::state::{OpenError, StateFileError, write_snapshot_throttled};
+use node_storage::old_backup;
 use rcgen::{KeyPair, PublicKeyData};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -35,19 +48,6 @@ use super::encryption::Key;
 use super::files::{self, Contents, Transaction};
 use super::sealed::Sealed;
 use super::{BackupError, CHANGED, names};
-use crate::causes::causes;
-use crate::cluster::ca_rotation::pin_of;
-use crate::cluster::export::{self, Exported};
-use crate::env::{Clock, Entropy, day};
-use crate::host::valid_name;
-use crate::storage::fault::{self, DAMAGED};
-use crate::storage::files::{Directory, Writer};
-use crate::storage::free_space::{self, DataDisk};
-use crate::storage::inspect::{Inspector, MessageStamp};
-use crate::storage::machine::state::{OpenError, StateFileError, write_snapshot_throttled};
-use crate::storage::old_backup;
-use crate::trust::ca::CaError;
-use crate::trust::fingerprint::Pin;
 
 /// Last bytes of every backup, with its format version.
 const MAGIC: &[u8; 16] = b"SAMIRA BACKUP 2\n";
@@ -79,7 +79,7 @@ pub struct Manifest {
     /// Pins of earlier CAs, which old join codes carry.
     #[serde(default)]
     pub former_pins: Vec<String>,
-    /// [`Identity::superseded`](crate::cluster::identity::Identity::superseded) of the server that made the backup.
+    /// [`Identity::superseded`](node_consensus::cluster::identity::Identity::superseded) of the server that made the backup.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub superseded: BTreeSet<u64>,
     /// Index of the last entry in the state.
@@ -347,7 +347,7 @@ fn finish(part: &mut Temporary, manifest: &Manifest) -> io::Result<()> {
     part.file.write_all_at(&text, manifest.offset())?;
     part.file.sync_all()?;
     // The check should read the medium, and not the page cache.
-    crate::storage::uncache(&part.file);
+    node_storage::uncache(&part.file);
     verify(&part.path).map(drop).map_err(io::Error::other)
 }
 

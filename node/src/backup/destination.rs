@@ -7,11 +7,11 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
 
 use data_encoding::HEXLOWER;
+use node_base::env::Entropy;
+use node_storage::free_space::is_on_data_disk;
 use rustix::fs::OFlags;
 
 use super::BackupError;
-use crate::env::Entropy;
-use crate::storage::free_space::is_on_data_disk;
 
 /// File in the data directory that lists the mount points of the disks that have received backups, one on each line.
 const MOUNTS: &str = "backup-mounts";

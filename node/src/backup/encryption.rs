@@ -7,11 +7,11 @@ use std::io::{self, Read, Write as _};
 
 use aead_stream::{NewStream as _, StreamBE32, StreamPrimitive as _};
 use chacha20poly1305::XChaCha20Poly1305;
+use node_base::env::Entropy;
 use sha2::{Digest as _, Sha256};
 use zeroize::Zeroizing;
 
 use super::{CHANGED, sealed};
-use crate::env::Entropy;
 
 const CHUNK_BYTES: usize = 64 << 10;
 const TAG_BYTES: usize = 16;

@@ -11,16 +11,16 @@ use std::path::Path;
 
 use chat_state::file::File;
 use data_encoding::HEXLOWER;
+use node_consensus::cluster::export;
+use node_storage::files::{Directory, WriteError, Writer};
+use node_storage::free_space::DataDisk;
+use node_storage::inspect::Inspector;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use super::encryption::Key;
 use super::{BackupError, destination};
-use crate::cluster::export;
 use crate::os::progress::ProgressBar;
-use crate::storage::files::{Directory, WriteError, Writer};
-use crate::storage::free_space::DataDisk;
-use crate::storage::inspect::Inspector;
 
 /// What a backup holds of the files that its state lists.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]

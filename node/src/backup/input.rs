@@ -5,14 +5,14 @@ use std::io::{self, IsTerminal as _, Read, Write as _};
 use std::os::unix::fs::FileTypeExt as _;
 use std::path::{Path, PathBuf};
 
+use node_storage::files::Directory;
+use node_storage::free_space::DataDisk;
 use zeroize::Zeroizing;
 
 use super::archive::{self, Envelope, Manifest};
 use super::destination::{Temporary, remove_leftovers};
 use super::encryption::Key;
 use super::{BackupError, CHANGED};
-use crate::storage::files::Directory;
-use crate::storage::free_space::DataDisk;
 
 /// A backup to be read. One that is piped or encrypted is copied to a temporary file, because SQLite needs a plain one.
 pub struct Input {

@@ -17,15 +17,14 @@ use std::os::unix::fs::{MetadataExt, chown};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use node_base::causes::causes;
 use node_base::program::NODE;
+use node_consensus::cluster::identity::IdentityError;
+use node_consensus::trust::ca::CaError;
+use node_storage::free_space::NoSpace;
+use node_storage::machine::state;
+use node_storage::raft_log::log_store;
 use wire::replication::entry::{Member, Membership};
-
-use crate::causes::causes;
-use crate::cluster::identity::IdentityError;
-use crate::storage::free_space::NoSpace;
-use crate::storage::machine::state;
-use crate::storage::raft_log::log_store;
-use crate::trust::ca::CaError;
 
 pub mod archive;
 pub mod destination;

@@ -1,28 +1,27 @@
 //! Disaster recovery: turns one server into a single-node cluster after the permanent loss of a majority.
 //!
 //! The server keeps its id, and its CA if it has the key, so client links stay valid. It rejects the former members,
-//! and probes them for a fork; see [`crate::raft::monitor::forks`].
+//! and probes them for a fork; see [`node_consensus::raft::monitor::forks`].
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use data_encoding::HEXLOWER;
+use node_base::env::{Clock, Entropy};
+use node_base::tunables::APPLY_BYTES_MAX;
+use node_consensus::cluster::identity::{DataDir, Identity, IdentityError, Names};
+use node_consensus::trust::ca::Ca;
+use node_storage::fault::FaultLatch;
+use node_storage::machine::snapshot::finish_received;
+use node_storage::machine::state::StateDb;
+use node_storage::raft_log::entry::LogPayload;
+use node_storage::raft_log::log_store::{LogStore, Value};
 use serde::{Deserialize, Serialize};
 use wire::replication::decode;
 use wire::replication::entry::{LogId, Member, Membership};
 
 use super::takeover::{self, Successor};
 use super::{BackupError, Takeover, chown_to_directory_owner, files, names};
-use crate::cluster::identity::{DataDir, Identity, IdentityError, Names};
-use crate::env::{Clock, Entropy};
-use crate::storage;
-use crate::storage::fault::FaultLatch;
-use crate::storage::machine::snapshot::finish_received;
-use crate::storage::machine::state::StateDb;
-use crate::storage::raft_log::entry::LogPayload;
-use crate::storage::raft_log::log_store::{LogStore, Value};
-use crate::trust::ca::Ca;
-use crate::tunables::APPLY_BYTES_MAX;
 
 /// What a stopped server holds. The best one to recover has the highest term, and among those the highest index.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -85,14 +84,14 @@ impl Survivor {
         let data = DataDir::open(directory, Entropy::system())?;
         let identity = data.identity()?.ok_or_else(nobody)?;
         let (log_path, state_path) = (data.file("log.db"), data.file("state.db"));
-        let damaged = |error: storage::fault::Damage| BackupError::Log(error.into());
-        storage::check_files(&log_path, &state_path).map_err(damaged)?;
+        let damaged = |error: node_storage::fault::Damage| BackupError::Log(error.into());
+        node_storage::check_files(&log_path, &state_path).map_err(damaged)?;
         let log = LogStore::open_as(&log_path, FaultLatch::default(), trusted, Clock::system(), Entropy::system())?;
         let mut state = StateDb::open(&state_path)?;
         finish_received(&mut state, &state_path, &log)?;
         let purged = log.get(Value::Purged).map_err(BackupError::file(&log_path))?;
         let purged = purged.and_then(|bytes| decode::<LogId>(&bytes).ok()).map(|purged| purged.index);
-        storage::check_positions(&state_path, state.applied(), purged).map_err(damaged)?;
+        node_storage::check_positions(&state_path, state.applied(), purged).map_err(damaged)?;
         Ok(Survivor { data, identity, log, state })
     }
 
@@ -188,7 +187,7 @@ pub fn recover(
         if first.log_id.index != next {
             return Err(BackupError::file(data.file("log.db"))(log.entry_missing(next)));
         }
-        state.apply(entries.iter().map(storage::raft_log::entry::LogEntry::as_wire))?;
+        state.apply(entries.iter().map(node_storage::raft_log::entry::LogEntry::as_wire))?;
     }
     // A server that has never voted does not keep the key, and one that was removed has deleted it.
     let new = data.ca()?.is_none().then(|| Ca::generate(&identity.cluster_id)).transpose()?;

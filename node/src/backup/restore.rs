@@ -5,7 +5,18 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use data_encoding::HEXLOWER;
+use node_base::env::{Clock, Entropy};
+use node_base::host::{host_of, is_loopback};
 use node_base::program::NODE;
+use node_consensus::cluster::addresses::own_address;
+use node_consensus::cluster::identity::{DataDir, Identity, IdentityError, LOCK, Names};
+use node_consensus::trust::ca::Ca;
+use node_storage::fault::FaultLatch;
+use node_storage::files::{Directory, Writer};
+use node_storage::free_space::DataDisk;
+use node_storage::inspect::Inspector;
+use node_storage::machine::state::StateDb;
+use node_storage::raft_log::log_store::LogStore;
 use rcgen::KeyPair;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
@@ -17,19 +28,8 @@ use super::files::Contents;
 use super::input::Input;
 use super::takeover::{self, Successor};
 use super::{BackupError, Takeover, chown_to_directory_owner, files};
-use crate::cluster::addresses::own_address;
-use crate::cluster::identity::{DataDir, Identity, IdentityError, LOCK, Names};
 use crate::config::resolved::{PORT_DEFAULT, default_name};
-use crate::env::{Clock, Entropy};
-use crate::host::{host_of, is_loopback};
 use crate::os::service;
-use crate::storage::fault::FaultLatch;
-use crate::storage::files::{Directory, Writer};
-use crate::storage::free_space::DataDisk;
-use crate::storage::inspect::Inspector;
-use crate::storage::machine::state::StateDb;
-use crate::storage::raft_log::log_store::LogStore;
-use crate::trust::ca::Ca;
 
 /// Name of the state until the restore is confirmed. An operator who presses Ctrl-C at the prompt leaves it behind.
 const STAGED: &str = "restoring.db";

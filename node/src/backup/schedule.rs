@@ -11,18 +11,18 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use std::{fs, io, thread};
 
+use node_base::causes::causes;
+use node_base::env::{Clock, day, utc};
+use node_consensus::cluster::passphrase;
+use node_consensus::files::census::counted;
+use node_storage::free_space::{DataDisk, is_on_data_disk};
+use node_storage::lower_thread_priority;
 use serde::{Deserialize, Serialize};
 
 use super::archive::{self, Manifest, Options, Source};
 use super::destination::{self, Temporary};
 use super::{BackupError, sealed};
-use crate::causes::causes;
-use crate::cluster::passphrase;
 use crate::config::resolved::BackupPlan;
-use crate::env::{Clock, day, utc};
-use crate::files::census::counted;
-use crate::storage::free_space::{DataDisk, is_on_data_disk};
-use crate::storage::lower_thread_priority;
 
 /// Maximum delay before a failed backup is retried.
 const BACKUP_RETRY: Duration = Duration::from_secs(10 * 60);
@@ -329,11 +329,12 @@ fn stamp(ms: u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use node_consensus::trust::ca::Ca;
+    use node_storage::machine::state::StateDb;
+    use node_storage::testing::Machine;
+
     use super::*;
-    use crate::storage::machine::state::StateDb;
-    use crate::storage::testing::Machine;
     use crate::testing::{bootstrapped, names};
-    use crate::trust::ca::Ca;
 
     fn inner(directory: &Path) -> Inner {
         let plan = BackupPlan {

@@ -6,12 +6,12 @@ use std::path::Path;
 
 use argon2::{Algorithm, Argon2, Params, Version};
 use data_encoding::BASE64;
+use node_base::env::Entropy;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::BackupError;
-use crate::env::Entropy;
 
 /// Argon2id cost: KiB of memory, passes, lanes. A derivation may take a second. It is part of the format of
 /// encrypted backups.

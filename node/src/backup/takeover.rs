@@ -7,6 +7,12 @@
 
 use std::collections::BTreeSet;
 
+use node_base::env::{Clock, Entropy};
+use node_base::tunables::cluster_version;
+use node_consensus::cluster::identity::DataDir;
+use node_consensus::trust::fingerprint::Fingerprint;
+use node_storage::machine::state::StateDb;
+use node_storage::raft_log::log_store::{LogStore, Value};
 use rustls::pki_types::CertificateDer;
 use wire::replication::command::{Batch, CaStage, Command, Outcome, Run, Writer};
 use wire::replication::entry::{Entry, LogId, Member, Membership, Payload};
@@ -14,12 +20,6 @@ use wire::replication::rpc::Vote;
 use wire::replication::{decode, encode};
 
 use super::BackupError;
-use crate::cluster::identity::DataDir;
-use crate::env::{Clock, Entropy};
-use crate::storage::machine::state::StateDb;
-use crate::storage::raft_log::log_store::{LogStore, Value};
-use crate::trust::fingerprint::Fingerprint;
-use crate::tunables::cluster_version;
 
 /// The server that becomes the only member.
 pub(super) struct Successor<'a> {
@@ -30,7 +30,7 @@ pub(super) struct Successor<'a> {
 }
 
 /// Stores the addresses of the old cluster's members, which are probed for a fork from now on. Returns the ids of all but
-/// `successor`, for [`Identity::superseded`](crate::cluster::identity::Identity::superseded).
+/// `successor`, for [`Identity::superseded`](node_consensus::cluster::identity::Identity::superseded).
 ///
 /// # Errors
 /// [`BackupError`] if the file cannot be written.

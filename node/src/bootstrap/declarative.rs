@@ -8,17 +8,17 @@ use std::net::{SocketAddr, UdpSocket};
 use std::path::Path;
 
 use futures_util::future::join_all;
+use node_base::env::Entropy;
+use node_base::host::literal;
+use node_consensus::cluster::identity::{DataDir, Identity, IdentityError, Names};
+use node_consensus::quic::discovery;
+use node_consensus::quic::join_client::JoinError;
+use node_consensus::trust::ca;
+use node_consensus::trust::join_code::JoinCode;
 use wire::replication::join::{JoinRefusal, PeerState};
 
 use super::{BootstrapError, JOIN_RETRY_INTERVAL, JoiningNode, Progress, about, bootstrapped, explain, join};
-use crate::cluster::identity::{DataDir, Identity, IdentityError, Names};
 use crate::config::resolved::Config;
-use crate::env::Entropy;
-use crate::host::literal;
-use crate::quic::discovery;
-use crate::quic::join_client::JoinError;
-use crate::trust::ca;
-use crate::trust::join_code::JoinCode;
 
 /// The state of each listed peer, or the reason why it is unknown.
 type Poll<'a> = BTreeMap<&'a String, Result<PeerState, String>>;

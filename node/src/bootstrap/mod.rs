@@ -7,24 +7,24 @@ use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use node_base::env::Entropy;
+use node_base::limits::LOSSES_MAX;
 use node_base::program::NODE;
 use node_base::trace_hooks::{self, Step};
+use node_consensus::cluster::addresses::{address_now, interfaces, joiner_address, own_address};
+use node_consensus::cluster::identity::{DataDir, Identity, IdentityError, Names};
+use node_consensus::cluster::takes_place_of;
+use node_consensus::quic::join_client::{JoinError, ask_to_join};
+use node_consensus::quic::probe;
+use node_consensus::trust::WRONG_SERVER;
+use node_consensus::trust::fingerprint::{Fingerprint, Pin};
+use node_consensus::trust::join_code::JoinCode;
 use rustls::pki_types::CertificateDer;
 use wire::replication::entry::Member;
 use wire::replication::join::{JoinRefusal, JoinReply, JoinRequest, KnownPeers};
 
-use crate::cluster::addresses::{address_now, interfaces, joiner_address, own_address};
-use crate::cluster::identity::{DataDir, Identity, IdentityError, Names};
-use crate::cluster::takes_place_of;
 use crate::config::error::ConfigError;
 use crate::config::resolved::{CodeSource, Config};
-use crate::env::Entropy;
-use crate::limits::LOSSES_MAX;
-use crate::quic::join_client::{JoinError, ask_to_join};
-use crate::quic::probe;
-use crate::trust::WRONG_SERVER;
-use crate::trust::fingerprint::{Fingerprint, Pin};
-use crate::trust::join_code::JoinCode;
 
 /// Interval between rounds of join requests.
 const JOIN_RETRY_INTERVAL: Duration = Duration::from_secs(1);

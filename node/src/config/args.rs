@@ -10,6 +10,10 @@ use admin_cli::args::{AuditArgs, InviteCommand, PolicyCommand};
 use admin_cli::time::{self, Time};
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use ipnet::IpNet;
+use node_base::fairness::rate::Rate;
+use node_base::host::{dns_name, valid_name};
+use node_base::limits::JOIN_CODE_LIFETIME_MAX;
+use node_consensus::trust::join_code::JoinLink;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 use wire::v2::admin::SignupMode;
@@ -21,10 +25,6 @@ use super::serial::Serial;
 use super::sign_in_command::SignInCommand;
 use super::size::Size;
 use super::web_command::{WebCommand, email, https_url};
-use crate::fairness::rate::Rate;
-use crate::host::{dns_name, valid_name};
-use crate::limits::JOIN_CODE_LIFETIME_MAX;
-use crate::trust::join_code::JoinLink;
 
 /// Environment variable that chooses what is logged.
 pub const LOG_FILTER: &str = "SAMIRA_LOG_FILTER";

@@ -3,8 +3,8 @@
 use std::io;
 use std::path::PathBuf;
 
-use crate::trust::join_code::CodeError;
 use node_base::program::NODE;
+use node_consensus::trust::join_code::CodeError;
 use wire::v2::admin::Setting;
 
 /// Errors in the configuration.

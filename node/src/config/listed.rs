@@ -2,13 +2,13 @@
 
 use admin_cli::time::Time;
 use clap::{CommandFactory as _, ValueEnum};
+use node_base::fairness::rate::Rates;
 use serde::{Deserialize, Serialize};
 use wire::replication::rpc::NodeSettings;
 
 use super::args::{Cli, LOG_FILTER};
 use super::resolved::{BackupPlan, CodeSource, Config};
 use super::size::Size;
-use crate::fairness::rate::Rates;
 
 /// One setting with its value as text.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

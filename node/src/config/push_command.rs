@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use clap::{Subcommand, ValueEnum};
+use node_base::host::{dns_name, url_host};
 
 use super::web_command::email;
-use crate::host::{dns_name, url_host};
 
 /// Commands for push notifications.
 #[derive(Debug, Subcommand)]

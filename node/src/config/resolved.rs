@@ -8,7 +8,15 @@ use std::time::Duration;
 
 use admin_cli::time::Time;
 use clap::Parser as _;
+use node_base::causes::causes;
+use node_base::fairness::rate::{Rate, Rates};
+use node_base::host::{host_of, is_host_port, is_link_local, valid_name};
+use node_base::limits::MAX_CLIENTS_DEFAULT;
 use node_base::program;
+use node_base::tunables::test_switch;
+use node_consensus::cluster::identity::IDENTITY;
+use node_consensus::trust::cluster_secret;
+use node_consensus::trust::join_code::JoinCode;
 use sha2::{Digest as _, Sha256};
 use wire::v2::admin::Setting;
 
@@ -17,16 +25,8 @@ use super::error::ConfigError;
 use super::serial::Serial;
 use super::size::Size;
 use super::web::WebConfig;
-use crate::causes::causes;
-use crate::cluster::identity::IDENTITY;
-use crate::fairness::rate::{Rate, Rates};
-use crate::host::{host_of, is_host_port, is_link_local, valid_name};
-use crate::limits::MAX_CLIENTS_DEFAULT;
 use crate::os::service;
 use crate::outbound;
-use crate::trust::cluster_secret;
-use crate::trust::join_code::JoinCode;
-use crate::tunables::test_switch;
 
 /// Bytes that are read of a file with a join code or a token, which is one line.
 const SECRET_FILE_BYTES_MAX: u64 = 4096;
@@ -508,7 +508,9 @@ mod tests {
 
     #[test]
     fn join_code_needs_peers_and_a_single_source() {
-        let code = JoinCode::generate(crate::trust::fingerprint::Pin([1; 16]), crate::env::Entropy::system()).unwrap();
+        let code =
+            JoinCode::generate(node_consensus::trust::fingerprint::Pin([1; 16]), node_base::env::Entropy::system())
+                .unwrap();
         let args = || RunArgs { join_code: Some(code.to_string()), ..RunArgs::default() };
         let refused = |args| Config::resolve(args).unwrap_err();
         assert!(matches!(refused(args()), ConfigError::CodeWithoutPeers));

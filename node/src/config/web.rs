@@ -4,10 +4,10 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 
 use ipnet::IpNet;
+use node_base::host::{dns_name, url_host};
 
 use super::args::RunArgs;
 use super::error::ConfigError;
-use crate::host::{dns_name, url_host};
 
 /// Most values of `--web-name`, and of `--web-network`. They are in every TLS handshake with a browser.
 const CONSTRAINTS_MAX: usize = 16;

@@ -4,8 +4,7 @@ use std::path::PathBuf;
 
 use clap::Subcommand;
 use http::Uri;
-
-use crate::host::dns_name;
+use node_base::host::dns_name;
 
 /// Commands for the names and certificates under which browsers are served.
 #[derive(Debug, Subcommand)]

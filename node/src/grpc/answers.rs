@@ -10,6 +10,9 @@ use std::task::{Context, Poll, Waker};
 use std::time::Instant;
 
 use http_body::{Frame, SizeHint};
+use node_base::env::Clock;
+use node_base::limits::{GRPC_LIST_BYTES_MAX, GRPC_PIECE_BYTES, STALL_TIMEOUT, STALL_TIMEOUT_TIGHT};
+use node_base::task;
 use proto::legacy::chat_service_server::SERVICE_NAME as LEGACY_SERVICE;
 use proto::v2::chat_server::SERVICE_NAME as V2_SERVICE;
 use tonic::Status;
@@ -17,9 +20,6 @@ use tonic::body::Body;
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, REPLY_CONTENT_BYTES_MAX};
 
 use crate::bridge::AnswerMemory;
-use crate::env::Clock;
-use crate::limits::{GRPC_LIST_BYTES_MAX, GRPC_PIECE_BYTES, STALL_TIMEOUT, STALL_TIMEOUT_TIGHT};
-use crate::task;
 
 /// Returns the bytes to reserve for the answer to a call; `None` for small answers and streams.
 pub(super) fn bytes_of(path: &str) -> Option<usize> {

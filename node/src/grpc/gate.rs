@@ -9,6 +9,10 @@ use std::time::Duration;
 
 use http::{HeaderValue, Request, Response};
 use http_body::{Frame, SizeHint};
+use node_base::fairness::network::Network;
+use node_base::fairness::quota::{FairQuota, QuotaPermit};
+use node_base::fairness::reservation::{self, Busy};
+use node_base::limits::{GRPC_CALLS_MAX, GRPC_REQUEST_BYTES_MAX};
 use tokio::time::Sleep;
 use tonic::body::Body;
 use tonic::codegen::BoxFuture;
@@ -21,10 +25,6 @@ use super::long_events::LongEvents;
 use super::socket::Peer;
 use super::status::{CODE, code_of, refusal};
 use crate::bridge::{Answers, ConnKey, Origin};
-use crate::fairness::network::Network;
-use crate::fairness::quota::{FairQuota, QuotaPermit};
-use crate::fairness::reservation::{self, Busy};
-use crate::limits::{GRPC_CALLS_MAX, GRPC_REQUEST_BYTES_MAX};
 
 /// Timeout for receiving a request. The largest takes 50 s at 5 KB/s.
 const GRPC_REQUEST_TIMEOUT: Duration = Duration::from_secs(60);

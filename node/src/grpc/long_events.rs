@@ -9,15 +9,15 @@ use std::task::{Context, Poll, ready};
 
 use http::HeaderMap;
 use http_body::{Frame, SizeHint};
+use node_base::fairness::network::Network;
+use node_base::fairness::quota::QuotaPermit;
+use node_base::limits::GRPC_PIECE_BYTES;
 use tonic::Status;
 use tonic::body::Body;
 use wire::v2::Code;
 use wire::v2::reply::Error;
 
 use super::status::status;
-use crate::fairness::network::Network;
-use crate::fairness::quota::QuotaPermit;
-use crate::limits::GRPC_PIECE_BYTES;
 
 type Bytes = <Body as http_body::Body>::Data;
 
@@ -81,8 +81,9 @@ impl http_body::Body for LongEvents {
 mod tests {
     use std::task::Waker;
 
+    use node_base::fairness::quota::FairQuota;
+
     use super::*;
-    use crate::fairness::quota::FairQuota;
     use crate::origin::Origin;
 
     /// Body with one frame of this length.

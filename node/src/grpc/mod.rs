@@ -32,6 +32,10 @@ use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
+use node_base::env::Clock;
+use node_base::limits::{DRAIN_TIMEOUT, GRPC_HANDED_OVER_MAX, GRPC_REQUEST_BYTES_MAX};
+use node_base::task;
+use node_consensus::raft::election::leader::Leadership;
 use proto::legacy::chat_service_server::{ChatServiceServer, SERVICE_NAME as LEGACY_SERVICE};
 use proto::replication::replication_service_server::ReplicationServiceServer;
 use proto::v2::chat_server::{ChatServer, SERVICE_NAME as V2_SERVICE};
@@ -45,11 +49,7 @@ use self::gate::Gate;
 use self::v2::call::Calls;
 use crate::bridge::{Answers, HandedOver};
 use crate::config::args::LegacyGrpc;
-use crate::env::Clock;
-use crate::limits::{DRAIN_TIMEOUT, GRPC_HANDED_OVER_MAX, GRPC_REQUEST_BYTES_MAX};
-use crate::raft::election::leader::Leadership;
 use crate::service::{LegacyCalls, NodeNames, Verifier};
-use crate::task;
 
 pub use self::v2::call::CallPort;
 

@@ -10,6 +10,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use node_base::env::Clock;
+use node_base::limits::{GRPC_CONNECTIONS_MAX, HANDSHAKE_TIMEOUT, LOGIN_TIMEOUT, REFUSED_WAITING_MAX};
+use node_base::task;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
@@ -19,12 +22,9 @@ use wire::v2::Code;
 
 use super::answers::Flow;
 use crate::bridge::{ConnKey, HandedOver, Origin, Security};
-use crate::env::Clock;
-use crate::limits::{GRPC_CONNECTIONS_MAX, HANDSHAKE_TIMEOUT, LOGIN_TIMEOUT, REFUSED_WAITING_MAX};
 use crate::replayed::{Replayed, Stream};
 use crate::service::legacy::calls::Connection;
 use crate::slot_pool::HeldSlots;
-use crate::task;
 
 /// Time for a gRPC connection to make its first call, the beginning of HTTP/2 included. A client that needs a
 /// connection later opens another one.

@@ -84,7 +84,7 @@ fn last_first<'a>(headers: &'a HeaderMap, name: &'static str) -> impl Iterator<I
 
 /// The host that a request is addressed to, without its port.
 pub(super) fn host(headers: &HeaderMap) -> &str {
-    headers.get(http::header::HOST).and_then(|host| host.to_str().ok()).map_or("", crate::host::host_of)
+    headers.get(http::header::HOST).and_then(|host| host.to_str().ok()).map_or("", node_base::host::host_of)
 }
 
 /// Parses an IP address. Some proxies add the port.

@@ -18,19 +18,19 @@ use futures_util::{StreamExt as _, stream};
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use http_body_util::BodyExt as _;
+use node_base::env::Clock;
+use node_base::fairness::network::Network;
+use node_base::limits::STALL_TIMEOUT;
+use node_consensus::files::Files;
+use node_consensus::files::ticket::Grant;
+use node_consensus::raft::io::read::{Freshness, Reads};
+use node_storage::files::{CHUNK_BYTES, WriteError};
+use node_storage::query::{QueryError, StateReader};
+use node_storage::query_pool::Queries;
 use wire::v2::file::is_inline;
 
 use super::client::{Client, Rejection};
-use crate::env::Clock;
-use crate::fairness::network::Network;
-use crate::files::Files;
-use crate::files::ticket::Grant;
-use crate::limits::STALL_TIMEOUT;
-use crate::query_pool::Queries;
-use crate::raft::io::read::{Freshness, Reads};
 use crate::slot_pool::HeldSlots;
-use crate::storage::files::{CHUNK_BYTES, WriteError};
-use crate::storage::query::{QueryError, StateReader};
 
 /// Interval at which a running transfer is authorized again.
 const AUTHORIZATION_INTERVAL: Duration = Duration::from_secs(4);

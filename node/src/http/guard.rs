@@ -17,13 +17,13 @@ use http::uri::Authority;
 use http::{HeaderMap, HeaderValue, Request, StatusCode};
 use hyper::body::Incoming;
 use ipnet::IpNet;
+use node_base::host::is_loopback;
 use tokio::sync::watch;
 use tower::Service as _;
 
 use super::client::{Client, Connection, Rejection, host};
 use crate::bridge::Security;
 use crate::config::args::Plaintext;
-use crate::host::is_loopback;
 use crate::web_identity::Site;
 
 /// Builds the Content Security Policy, which protects the device token from injected scripts. `connect-src` names

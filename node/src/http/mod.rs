@@ -31,6 +31,14 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use ipnet::IpNet;
+use node_base::env::Clock;
+use node_base::limits::{HANDSHAKE_TIMEOUT, HANDSHAKES_PER_PASS, HTTP_CONNECTIONS_MAX, REFUSED_WAITING_MAX};
+use node_base::task;
+use node_consensus::files::Files;
+use node_consensus::raft::election::leader::Leadership;
+use node_consensus::raft::io::read::Reads;
+use node_consensus::trust::setup;
+use node_storage::query_pool::Queries;
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 use socket2::SockRef;
@@ -42,17 +50,9 @@ use self::client::Connection;
 use self::guard::Guard;
 use crate::bridge::{HandedOver, Replies, Security};
 use crate::config::args::Plaintext;
-use crate::env::Clock;
-use crate::files::Files;
-use crate::limits::{HANDSHAKE_TIMEOUT, HANDSHAKES_PER_PASS, HTTP_CONNECTIONS_MAX, REFUSED_WAITING_MAX};
-use crate::query_pool::Queries;
-use crate::raft::election::leader::Leadership;
-use crate::raft::io::read::Reads;
 use crate::replayed::{Replayed, Stream};
 use crate::service::NodeNames;
 use crate::service::webhooks::Webhooks;
-use crate::task;
-use crate::trust::setup;
 use crate::web_identity::Site;
 
 /// Bytes of a request line with its headers. A browser sends less than a kilobyte. More gets status 431.
@@ -166,7 +166,7 @@ struct Server {
 impl Server {
     /// Answers requests until the connection ends or becomes a WebSocket.
     ///
-    /// A client that stops reading is closed by the kernel, see [`crate::limits::CLIENT_DEAD_AFTER`].
+    /// A client that stops reading is closed by the kernel, see [`node_base::limits::CLIENT_DEAD_AFTER`].
     async fn serve_connection(&self, socket: Replayed, connection: &Connection) -> io::Result<()> {
         let stream: Box<dyn Stream> = if connection.secure == Security::Tls {
             let handshake = self.tls.accept_with(socket, |tls| tls.set_buffer_limit(Some(SEND_BYTES_MAX)));

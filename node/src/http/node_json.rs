@@ -6,14 +6,14 @@ use axum::routing::get;
 use axum::{Extension, Router};
 use http::HeaderMap;
 use http::header::{ACCESS_CONTROL_ALLOW_ORIGIN, CONTENT_TYPE, ORIGIN};
+use node_consensus::raft::election::leader::Leadership;
+use node_consensus::trust::web_ca::validity_ms;
 use serde_json::json;
 use tokio::sync::watch;
 
 use super::client::{Client, host};
 use crate::bridge::Security;
-use crate::raft::election::leader::Leadership;
 use crate::service::NodeNames;
-use crate::trust::web_ca::validity_ms;
 use crate::web_identity::Site;
 
 /// Serves `/node.json`, whose keys are listed in docs/wire.md.

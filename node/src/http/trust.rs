@@ -9,11 +9,11 @@ use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use axum::{Extension, Router};
+use node_consensus::trust::web_ca::sha256;
 use tokio::sync::watch;
 
 use super::client::{Client, host};
 use crate::bridge::Security;
-use crate::trust::web_ca::sha256;
 use crate::web_identity::Site;
 
 type Sites = watch::Receiver<Arc<Site>>;

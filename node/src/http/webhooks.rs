@@ -15,13 +15,13 @@ use chat_state::features::admin::invitations::code_digest;
 use http::StatusCode;
 use http::header::RETRY_AFTER;
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
+use node_base::limits::STALL_TIMEOUT;
 use sha2::{Digest as _, Sha256};
 use tokio::sync::Semaphore;
 use wire::v2::Code;
 use wire::v2::code::Remedy;
 
 use super::client::Client;
-use crate::limits::STALL_TIMEOUT;
 use crate::service::webhooks::{Rejection, Webhooks};
 use crate::slack::payload;
 

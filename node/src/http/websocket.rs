@@ -21,6 +21,8 @@ use http::StatusCode;
 use http::header::{SEC_WEBSOCKET_VERSION, UPGRADE};
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
+use node_base::limits::REFUSED_BACKOFF;
+use node_base::task;
 use tokio::io::{AsyncRead, AsyncWriteExt as _, DuplexStream, Join, ReadBuf, ReadHalf, WriteHalf};
 use tokio::sync::{oneshot, watch};
 use tokio_tungstenite::WebSocketStream;
@@ -33,9 +35,7 @@ use wire::limits::WEBSOCKET_MESSAGE_BYTES_MAX;
 
 use super::client::Client;
 use crate::bridge::{Replies, Tunnel};
-use crate::limits::REFUSED_BACKOFF;
 use crate::slot_pool::HeldSlots;
-use crate::task;
 
 /// Initial size of a WebSocket's read buffer, enough for most requests. The library's default is 128 KiB.
 const READ_BUFFER_BYTES: usize = 1 << 10;

@@ -6,10 +6,10 @@ use chat_state::admin::{ImportKey, ImportProgress};
 use chat_state::features::import::Item;
 use chat_state::room::RoomState;
 use chat_state::state::Lookup as _;
+use node_storage::query::{QueryError, StateReader};
 
 use super::dataset::{Conversation, Dataset};
 use super::report::{Counts, Imported};
-use crate::storage::query::{QueryError, StateReader};
 
 /// Id of the account that an import has created or reserved for the person `number`.
 pub(super) fn user_id(
@@ -119,6 +119,8 @@ mod tests {
     use chat_state::features::{Administer, Import};
     use chat_state::op::EncodedOp;
     use chat_state::resolve::Chat;
+    use node_storage::machine::state::StateDb;
+    use node_storage::testing::{Machine, as_operator, command, device_of, ops};
     use serde_json::{Value, json};
     use tempfile::TempDir;
     use wire::replication::op::Auth;
@@ -128,8 +130,6 @@ mod tests {
     use crate::import_export::plan::{DatasetKeys, Plan, assign_names};
     use crate::import_export::readers::slack;
     use crate::import_export::readers::workspace::Export;
-    use crate::storage::machine::state::StateDb;
-    use crate::storage::testing::{Machine, as_operator, command, device_of, ops};
 
     struct Site {
         /// The file that lists the channel.

@@ -10,6 +10,7 @@ use std::fmt::Display;
 use chat_state::features::import::incremental::Post;
 use chat_state::features::import::{Item, Member};
 use chat_state::message::Message;
+use node_storage::query::export::{PersonLine, RoomLine};
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, NAME_CHARS_MAX, ROOM_MEMBERS_MAX, ROOMS_PER_USER_MAX, TOPIC_BYTES_MAX};
 use wire::v2::admin::Setting;
 use wire::{names, text};
@@ -17,7 +18,6 @@ use zeroize::Zeroizing;
 
 use super::report::{Changes, Counts, Kept};
 use crate::slack::markup::replace_mentions;
-use crate::storage::query::export::{PersonLine, RoomLine};
 
 /// How far the clock that wrote a file may have been ahead. A later message would hold up retention until its time.
 const CLOCK_AHEAD_MS_MAX: u64 = 24 * 60 * 60 * 1000;

@@ -6,12 +6,12 @@ use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
 use data_encoding::HEXLOWER;
+use node_storage::files::Directory;
+use node_storage::free_space::{DataDisk, NoSpace};
+use node_storage::query::StateReader;
+use node_storage::query::export::{ExportError, Line, MessageLine};
 
 use super::report::Counts;
-use crate::storage::files::Directory;
-use crate::storage::free_space::{DataDisk, NoSpace};
-use crate::storage::query::StateReader;
-use crate::storage::query::export::{ExportError, Line, MessageLine};
 
 /// Bytes of an attached file that are copied at a time.
 const COPY_BYTES: usize = 1 << 20;

@@ -11,7 +11,10 @@ use chat_state::features::Import;
 use chat_state::features::admin::bots::TOKEN_PREFIX;
 use chat_state::state::Lookup as _;
 use data_encoding::BASE64;
+use node_base::env::{Clock, Entropy};
 use node_base::program::NODE;
+use node_consensus::files::census::counted;
+use node_storage::query::{QueryError, StateReader};
 use serde::de::DeserializeOwned;
 use wire::v2::admin::{Setting, SignupMode};
 
@@ -25,8 +28,6 @@ use super::readers::{mattermost, original, samira, slack};
 use super::report::{Imported, ResetLink};
 use crate::backup;
 use crate::config::import::{ImportArgs, ImportFormat};
-use crate::env::{Clock, Entropy};
-use crate::files::census::counted;
 use crate::operator::admin::{self, AskError, Barrier, Request};
 use crate::operator::confirm::{self, Declined};
 use crate::operator::files;
@@ -35,7 +36,6 @@ use crate::os::terminal;
 use crate::service::admin::import::BatchAnswer;
 use crate::service::admin::protocol::{Action, Secret};
 use crate::service::{hash_password, parse_hash};
-use crate::storage::query::{QueryError, StateReader};
 
 /// How long a request is retried. It covers a failover, and the restart of a server that a majority needs.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(60);

@@ -9,13 +9,13 @@ use chat_state::features::admin::bots::TOKEN_PREFIX;
 use chat_state::features::import::{ITEMS_MAX, Item};
 use chat_state::features::rooms::settings::Settings;
 use chat_state::state::{Lookup, NameKeys};
+use node_storage::query::{QueryError, StateReader};
 use postcard::ser_flavors::Size;
 use wire::limits::{NAME_CHARS_MAX, NAME_RESERVATION_MS, VIEW_LIMIT_DEFAULT};
 use wire::names::{Keys, found_by, search_key};
 
 use super::compare::user_id;
 use super::dataset::{Conversation, Dataset, printable};
-use crate::storage::query::{QueryError, StateReader};
 
 /// Encoded size at which a batch ends. With one more message it is still well below [`wire::limits::RUN_BYTES_MAX`].
 const BATCH_BYTES: usize = 192 << 10;
@@ -182,13 +182,13 @@ mod tests {
     use chat_state::features::Import;
     use chat_state::message::Message;
     use chat_state::op::EncodedOp;
+    use node_storage::machine::state::StateDb;
+    use node_storage::query::export::PersonLine;
+    use node_storage::testing::{Machine, START_MS, as_operator};
     use wire::limits::{MESSAGE_TEXT_BYTES_MAX, RUN_BYTES_MAX};
     use wire::replication::command::Outcome;
 
     use super::*;
-    use crate::storage::machine::state::StateDb;
-    use crate::storage::query::export::PersonLine;
-    use crate::storage::testing::{Machine, START_MS, as_operator};
 
     fn people(names: &[&str]) -> Dataset {
         let mut data = Dataset::new(START_MS);

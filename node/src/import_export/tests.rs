@@ -8,6 +8,11 @@ use chat_state::op::{EncodedOp, Prepare};
 use chat_state::resolve::Chat;
 use chat_state::state::Lookup as _;
 use data_encoding::HEXLOWER;
+use node_storage::machine::state::StateDb;
+use node_storage::query::StateReader;
+use node_storage::query::sync::{RoomSync, SyncFrom};
+use node_storage::query::timeline::{HistoryPage, Span};
+use node_storage::testing::{Machine, anonymous, as_operator, ops};
 use proptest::prelude::*;
 use wire::replication::command::{Command, Outcome};
 use wire::replication::entry::{Member, Membership, Payload};
@@ -21,11 +26,6 @@ use wire::v2::room::{Role, Room};
 
 use super::plan::{DatasetKeys, Plan};
 use super::{export, readers};
-use crate::storage::machine::state::StateDb;
-use crate::storage::query::StateReader;
-use crate::storage::query::sync::{RoomSync, SyncFrom};
-use crate::storage::query::timeline::{HistoryPage, Span};
-use crate::storage::testing::{Machine, anonymous, as_operator, ops};
 
 const NAMES: [&str; 4] = ["ann", "bob", "cat", "dan"];
 

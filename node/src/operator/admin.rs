@@ -16,7 +16,16 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use node_base::limits::{ADMIN_TIMEOUT, GONE_AFTER};
 use node_base::program::NODE;
+use node_base::task;
+use node_consensus::cluster::identity::{ADMIN_SOCKET, LOCK, remove_if_exists};
+use node_consensus::cluster::passphrase;
+use node_consensus::files::census::Census;
+use node_consensus::raft::election::leader::Quorum;
+use node_consensus::raft::monitor::clocks::is_skewed;
+use node_consensus::raft::monitor::forks::Fork;
+use node_storage::free_space::DataDisk;
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader as AsyncBufReader};
 use tokio::net::{UnixListener, UnixStream};
@@ -24,19 +33,10 @@ use tokio::sync::Semaphore;
 use wire::replication::entry::Member;
 
 use crate::backup::schedule::BackupStatus;
-use crate::cluster::identity::{ADMIN_SOCKET, LOCK, remove_if_exists};
-use crate::cluster::passphrase;
 use crate::config::listed::Setting;
-use crate::files::census::Census;
-use crate::limits::{ADMIN_TIMEOUT, GONE_AFTER};
-use crate::raft::election::leader::Quorum;
-use crate::raft::monitor::clocks::is_skewed;
-use crate::raft::monitor::forks::Fork;
 use crate::service::LoginFailureCounts;
 use crate::service::admin::import::BATCH_BYTES_MAX;
 use crate::service::admin::protocol::{Action, Secret};
-use crate::storage::free_space::DataDisk;
-use crate::task;
 
 /// Administrators served at once. Further ones wait.
 const ADMIN_CONNECTIONS_MAX: usize = 8;
@@ -63,7 +63,7 @@ pub enum Request {
     Readiness,
     /// A new join code. The answer is a [`NewCode`].
     JoinCode {
-        /// Seconds for which the code is valid, [`JOIN_CODE_LIFETIME`](crate::limits::JOIN_CODE_LIFETIME) if absent.
+        /// Seconds for which the code is valid, [`JOIN_CODE_LIFETIME`](node_base::limits::JOIN_CODE_LIFETIME) if absent.
         valid_s: Option<u64>,
     },
     /// Members of the cluster. The answer is [`Members`].

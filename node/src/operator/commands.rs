@@ -2,13 +2,14 @@
 
 use std::error::Error;
 
+use node_base::env::Entropy;
+use node_consensus::cluster::identity::{DataDir, IDENTITY};
+
 use super::report;
 use crate::backup::{chown_to_directory_owner, schedule};
 use crate::bootstrap::bootstrap;
-use crate::cluster::identity::{DataDir, IDENTITY};
 use crate::config::error::ConfigError;
 use crate::config::resolved::{CodeSource, Config};
-use crate::env::Entropy;
 use crate::os::service;
 
 /// Runs `node init`, and returns its output.

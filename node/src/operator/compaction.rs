@@ -7,8 +7,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use node_storage::free_space;
+
 use super::running::RunningNode;
-use crate::storage::free_space;
 
 /// Interval between checks whether this server should restart to compact its database.
 const COMPACTION_CHECK_INTERVAL: Duration = Duration::from_secs(5);

@@ -5,13 +5,13 @@ use std::thread;
 
 use admin_cli::terminal::read_answer;
 use node_base::program::NODE;
+use node_consensus::files::census::counted;
 use wire::replication::entry::Member;
 
 use super::admin::Status;
 use super::remote::{self, PublicStatus};
 use super::report::moment;
 use crate::backup::Takeover;
-use crate::files::census::counted;
 use crate::os::terminal;
 
 /// Consequences of `--trust-data`.

@@ -11,7 +11,12 @@ use std::thread;
 use std::time::Duration;
 
 use admin_cli::time::Time;
+use node_base::causes::causes;
+use node_base::env::{Clock, day};
+use node_base::limits::REMOTE_TIMEOUT;
 use node_base::program::NODE;
+use node_consensus::raft::monitor::write_check::WRITE_CHECK_TIMEOUT;
+use node_storage::free_space;
 use serde::{Deserialize, Serialize};
 use wire::replication::command::CLUSTER_VERSION;
 
@@ -21,13 +26,8 @@ use super::remote::{self, RemoteError};
 use super::web;
 use crate::backup::archive;
 use crate::backup::schedule::BackupStatus;
-use crate::causes::causes;
-use crate::env::{Clock, day};
-use crate::limits::REMOTE_TIMEOUT;
 use crate::push::PushStatus;
-use crate::raft::monitor::write_check::WRITE_CHECK_TIMEOUT;
 use crate::service::admin::protocol::{Action, SignIn, Steps};
-use crate::storage::free_space;
 use crate::web_identity::WebStatus;
 
 /// Number of fsyncs that `node doctor` times. Their median is not affected by a single slow one.

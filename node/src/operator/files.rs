@@ -6,13 +6,13 @@ use std::thread;
 use std::time::Duration;
 
 use node_base::program::NODE;
+use node_consensus::files::census::{Census, counted};
 use wire::v2::file::Size;
 
 use super::admin::{self, AskError, Request};
 use super::confirm;
 use crate::backup::BackupError;
 use crate::backup::files::{self, Checked, Contents};
-use crate::files::census::{Census, counted};
 use crate::os::progress::ProgressBar;
 use crate::os::terminal;
 

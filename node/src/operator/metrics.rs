@@ -3,6 +3,7 @@
 use std::fs;
 use std::sync::atomic::AtomicU64;
 
+use node_storage::free_space::Disk;
 use prometheus_client::encoding::text;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -12,7 +13,6 @@ use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::Registry;
 
 use super::admin::{MemberStatus, Status};
-use crate::storage::free_space::Disk;
 
 /// Measurements of a node that are not in its [`Status`].
 #[derive(Debug, Clone)]

@@ -19,12 +19,12 @@ use hyper::body::{Bytes, Incoming};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
+use node_base::task;
 use sha2::{Digest as _, Sha256};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
 
 use crate::config::resolved::Token;
-use crate::task;
 
 /// Connections for monitoring. A further one evicts the oldest of its address, so that a flood fails no probe.
 const MONITORING_CONNECTIONS_MAX: usize = 64;

@@ -3,6 +3,11 @@
 use std::io::{self, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
 
+use node_base::env::Clock;
+use node_base::host::{is_host_port, valid_name};
+use node_base::limits::REMOTE_TIMEOUT;
+use node_consensus::trust::chains::TlsError;
+use node_consensus::trust::unverified::UnverifiedTls;
 use serde::{Deserialize, Serialize};
 use wire::limits::PROTOCOL_VERSION;
 use wire::v2::Code;
@@ -10,12 +15,6 @@ use wire::v2::event::Bye;
 use wire::v2::item::Node;
 use wire::v2::reply::Welcome;
 use wire::v2::request::Hello;
-
-use crate::env::Clock;
-use crate::host::{is_host_port, valid_name};
-use crate::limits::REMOTE_TIMEOUT;
-use crate::trust::chains::TlsError;
-use crate::trust::unverified::UnverifiedTls;
 
 /// Bytes of a remote status reply. The list of servers takes some kilobytes.
 const REMOTE_BYTES_MAX: usize = 256 << 10;

@@ -5,8 +5,15 @@ use std::path::Path;
 use std::time::Duration;
 
 use admin_cli::time::Time;
+use node_base::causes::causes;
+use node_base::env::utc;
 use node_base::program;
 use node_base::program::NODE;
+use node_consensus::cluster::export::Exported;
+use node_consensus::files::census::{Census, counted};
+use node_consensus::raft::election::leader::TWO_VOTERS;
+use node_storage::fault;
+use node_storage::free_space::is_on_data_disk;
 use wire::v2::file::Size;
 
 use crate::backup::BackupError;
@@ -15,22 +22,15 @@ use crate::backup::files::Contents;
 use crate::backup::recover::{Recovered, RecoveryPlan};
 use crate::backup::restore::Restored;
 use crate::backup::schedule::{BackupStatus, CompletedBackup, ON_DATA_DISK};
-use crate::causes::causes;
-use crate::cluster::export::Exported;
 use crate::config::listed::{Setting, settings, unknown_variables};
 use crate::config::resolved::Config;
-use crate::env::utc;
-use crate::files::census::{Census, counted};
 use crate::operator::admin::{
     FormerMember, Logged, MemberRemoved, MemberStatus, Members, NewCode, QuorumStatus, Reloaded, Rotated, Status,
 };
 use crate::operator::banner::{no_administrator, shell_word};
 use crate::operator::remote::{PublicMember, PublicStatus};
 use crate::os::service;
-use crate::raft::election::leader::TWO_VOTERS;
 use crate::service::LoginFailureCounts;
-use crate::storage::fault;
-use crate::storage::free_space::is_on_data_disk;
 
 /// Text for a failed command or node: the error, its causes, and the remedy if a disk is the cause.
 pub fn failure(error: &(dyn std::error::Error + 'static)) -> String {

@@ -6,13 +6,13 @@ use std::thread;
 use std::time::Duration;
 
 use admin_cli::qr;
+use node_base::env::day;
 use node_base::program::NODE;
 
 use super::admin::{self, Request};
 use super::banner::trust_facts;
 use super::confirm::{self, Declined};
 use crate::config::web_command::{AcmeCommand, WebCommand};
-use crate::env::day;
 use crate::os::terminal;
 use crate::web_identity::{Certificate, Change, Changed, Source, WebStatus};
 

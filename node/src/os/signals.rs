@@ -11,10 +11,9 @@
 
 use std::io::{self, IsTerminal};
 
+use node_base::task;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
-
-use crate::task;
 
 /// Receiver of the signals that stop the server. Signals count from the moment it is created.
 #[derive(Debug)]

@@ -24,9 +24,10 @@ use self::request::{Content, Outcome, Requests};
 use self::sender::Cursor;
 pub use self::sender::{Counts, Parts};
 pub use self::settings::{Change, Ntfy, Settings, WebPush, origin_of};
+use node_storage::fault::FaultLatch;
+
 use crate::cluster_records::RETRY_INTERVAL;
 use crate::outbound::Outbound;
-use crate::storage::fault::FaultLatch;
 pub use request::keys;
 
 /// Test notifications that one node sends at once.

@@ -5,10 +5,9 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
+use node_base::tunables::tunables;
+use node_storage::query::push::Mention;
 use tokio::time::Instant;
-
-use crate::storage::query::push::Mention;
-use crate::tunables::tunables;
 
 /// Entries, which take about 30 MB. The last half is kept for direct messages and mentions.
 const ENTRIES_MAX: usize = 100_000;
@@ -239,9 +238,10 @@ impl Queue {
 
 #[cfg(test)]
 mod tests {
+    use node_base::env::Clock;
+
     use super::Priority::{LargeRoom, Personal, Room};
     use super::*;
-    use crate::env::Clock;
 
     /// A queue with its own time. Each user has one device and one conversation.
     struct Fixture(Queue, Instant);

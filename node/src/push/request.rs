@@ -8,6 +8,7 @@ use data_encoding::BASE64URL_NOPAD;
 use http::Request;
 use http::header::{AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE};
 use hyper::body::Bytes;
+use node_storage::query::push::Announcement;
 use ring::rand::SystemRandom;
 use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair};
 use serde_json::{Value, json};
@@ -17,7 +18,6 @@ use wire::v2::item::is_mentioned;
 use super::settings::Settings;
 use crate::cluster_records::Stored;
 use crate::outbound::{Outbound, retry_after};
-use crate::storage::query::push::Announcement;
 
 /// Bytes of the title, and of the text.
 const LINE_BYTES_MAX: usize = 256;

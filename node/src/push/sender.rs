@@ -15,6 +15,13 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt as _, StreamExt as _};
 use http::Request;
 use hyper::body::Bytes;
+use node_base::causes::causes;
+use node_base::env::Clock;
+use node_base::trace_hooks::{self, Step};
+use node_consensus::raft::Consensus;
+use node_storage::lower_thread_priority;
+use node_storage::query::push::{Activity, Subscriber};
+use node_storage::query::{QueryError, StateReader};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Notify, oneshot, watch};
 use tokio::time::{sleep, sleep_until};
@@ -24,15 +31,8 @@ use wire::v2::item::MENTION_ALL;
 
 use super::queue::{Entry, MENTIONS_MAX, Pending, Priority, Queue, seconds};
 use super::request::{self, Content, Outcome, Requests};
-use crate::causes::causes;
 use crate::cluster_records::{Record, RecordId, Records};
-use crate::env::Clock;
 use crate::outbound::{self, Outbound};
-use crate::raft::Consensus;
-use crate::storage::lower_thread_priority;
-use crate::storage::query::push::{Activity, Subscriber};
-use crate::storage::query::{QueryError, StateReader};
-use crate::trace_hooks::{self, Step};
 use crate::web_identity::Site;
 
 /// Seconds from a commit to its push, in which the message may be read on another device.

@@ -5,11 +5,11 @@ use std::fmt;
 use chat_state::push::{ENDPOINT_BYTES_MAX, Subscription};
 use data_encoding::BASE64URL_NOPAD;
 use http::Uri;
+use node_base::host::{dns_name, url_host};
+use node_consensus::trust::ca::new_key;
 use serde::{Deserialize, Serialize};
 
 use crate::cluster_records::{Record, RecordId, Records, Stored};
-use crate::host::{dns_name, url_host};
-use crate::trust::ca::new_key;
 
 /// Hosts of the browser vendors' push services. A leading dot stands for any subdomain.
 const VENDORS: [&str; 5] =

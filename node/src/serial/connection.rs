@@ -4,6 +4,9 @@ use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use node_base::env::{Clock, Entropy};
+use node_base::fairness::network::Network;
+use node_storage::query_pool::Queries;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use wire::codec::Codec;
@@ -12,9 +15,6 @@ use wire::limits::{IDLE_TIMEOUT_MS_MAX, PIPELINE_MAX, SERIAL_SEGMENT_BYTES_MAX};
 use wire::samira2::PREFACE;
 
 use crate::bridge::{CallReplies, ConnId, ConnKey, Event, InputBatch, Origin, Outgoing, OutgoingKind};
-use crate::env::{Clock, Entropy};
-use crate::fairness::network::Network;
-use crate::query_pool::Queries;
 
 /// Timeout from key authentication to login, so that the key of a device revoked meanwhile holds no connection slot.
 const SERIAL_LOGIN_TIMEOUT: Duration = Duration::from_secs(60);

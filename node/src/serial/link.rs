@@ -5,6 +5,8 @@ use std::convert::Infallible;
 use std::io;
 use std::time::Duration;
 
+use node_base::fairness::network::Network;
+use node_base::limits::SERIAL_CALL_INTERVAL;
 use sha2::{Digest, Sha256};
 use tokio::time::Instant;
 use wire::serial::{Call, LinkEvent, LinkKey, Listener, Packet};
@@ -12,8 +14,6 @@ use wire::time::Millis;
 
 use super::connection::{Connection, Parts};
 use super::port::Port;
-use crate::fairness::network::Network;
-use crate::limits::SERIAL_CALL_INTERVAL;
 use crate::slot_pool::HeldSlots;
 
 /// Timeout of a serial link over TCP that carries no connection. A device that is awake calls within 5 seconds.

@@ -21,11 +21,12 @@ use tokio::net::TcpListener;
 use tokio::sync::Notify;
 
 pub use self::connection::Parts;
+use node_base::fairness::connection_slots::Bounds;
+use node_base::task;
+
 use self::port::Port;
 use crate::config::serial::Serial;
-use crate::fairness::connection_slots::Bounds;
 use crate::slot_pool::{HeldSlots, Holder, SlotPool};
-use crate::task;
 
 /// Serial links over TCP. They use half of `FILES_RESERVED`. A new link evicts one that has shown no key.
 const SERIAL_LINKS_MAX: usize = 64;

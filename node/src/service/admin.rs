@@ -13,7 +13,11 @@ mod sources;
 
 use admin_cli::Rooms;
 use chat_state::op::{EncodedOp, Prepare};
+use node_base::fairness::rate::Rates;
 use node_base::program::NODE;
+use node_consensus::raft::io::propose::ProposeError;
+use node_consensus::raft::io::read::Freshness;
+use node_storage::query::{QueryError, StateReader};
 use serde::Serialize;
 use serde_json::Value;
 use wire::limits::INVITATIONS_MAX;
@@ -28,11 +32,7 @@ use super::auth::sources::FactorKey;
 use super::backend::{Backend, Cluster};
 use super::v2::render;
 use super::{LoginFailureCounts, RealCluster};
-use crate::fairness::rate::Rates;
-use crate::raft::io::propose::ProposeError;
-use crate::raft::io::read::Freshness;
 use crate::service::auth::codes::random_code;
-use crate::storage::query::{QueryError, StateReader};
 
 /// Rows of a list in one answer, which then stays far below the size limit of the admin socket.
 const PAGE_ROWS_MAX: usize = 1000;

@@ -9,6 +9,16 @@ use chat_state::op::{Cost, EncodedOp};
 use chat_state::push::Subscription;
 use chat_state::sign_in::external;
 use chat_state::state::Lookup;
+use node_base::env::{Clock, Entropy};
+use node_base::task;
+use node_consensus::files::replicate::Progress;
+use node_consensus::files::ticket::Grant;
+use node_consensus::raft::io::propose::{ProposeError, Ticket};
+use node_consensus::raft::io::read::Freshness;
+use node_storage::query::people::Person;
+use node_storage::query::{Account, QueryError, StateReader};
+use node_storage::query_pool::Queries;
+use node_storage::tables::usage::Quota;
 use tokio::sync::{oneshot, watch};
 use wire::limits::ROOM_MEMBERS_MAX;
 use wire::replication::command::{Command, Outcome, Reach, Writer};
@@ -23,27 +33,17 @@ use super::auth::passwords::{PasswordError, Passwords, is_weak};
 use super::auth::sources::Sources;
 use super::rate_limits::{Offenders, RateLimits};
 use crate::bridge::{Answers, Origin};
-use crate::env::{Clock, Entropy};
-use crate::files::replicate::Progress;
-use crate::files::ticket::Grant;
 use crate::push;
-use crate::query_pool::Queries;
-use crate::raft::io::propose::{ProposeError, Ticket};
-use crate::raft::io::read::Freshness;
-use crate::storage::query::people::Person;
-use crate::storage::query::{Account, QueryError, StateReader};
-use crate::storage::tables::usage::Quota;
-use crate::task;
 
 /// The cluster interface that the service uses. Tests replace consensus with a fake.
 pub(crate) trait Cluster: Clone + Send + Sync + 'static {
-    /// Queues one write, see [`crate::raft::io::propose::Proposer::submit`].
+    /// Queues one write, see [`node_consensus::raft::io::propose::Proposer::submit`].
     fn submit(&self, command: &Command<'_>, ticket: Ticket, linger: Duration) -> Result<(), ProposeError>;
 
-    /// Waits until reads see everything acknowledged before; see [`crate::raft::io::read::Reads::barrier`].
+    /// Waits until reads see everything acknowledged before; see [`node_consensus::raft::io::read::Reads::barrier`].
     fn barrier(&self) -> impl Future<Output = Freshness> + Send;
 
-    /// Whether the databases may grow; see [`crate::raft::monitor::disk_space`].
+    /// Whether the databases may grow; see [`node_consensus::raft::monitor::disk_space`].
     fn has_free_space(&self) -> bool;
 
     /// Whether this process made a write.
@@ -53,10 +53,10 @@ pub(crate) trait Cluster: Clone + Send + Sync + 'static {
     /// has a link to it.
     fn may_be_alive(&self, process: Writer) -> bool;
 
-    /// Cluster time in milliseconds since 1970; see [`crate::raft::monitor::clocks::Clocks::now_ms`].
+    /// Cluster time in milliseconds since 1970; see [`node_consensus::raft::monitor::clocks::Clocks::now_ms`].
     fn now_ms(&self) -> u64;
 
-    /// The time by which data expires; see [`crate::raft::monitor::clocks::Bounds`]. `None` without a majority.
+    /// The time by which data expires; see [`node_consensus::raft::monitor::clocks::Bounds`]. `None` without a majority.
     fn earliest_ms(&self) -> impl Future<Output = Option<u64>> + Send;
 
     /// Members of the cluster, as clients receive them.
@@ -74,10 +74,10 @@ pub(crate) trait Cluster: Clone + Send + Sync + 'static {
     /// Sends gossip to the other nodes. Delivery is best effort, and nothing is stored.
     fn send_gossip(&self, gossip: Vec<GossipEvent>);
 
-    /// See [`crate::files::Files::progress`].
+    /// See [`node_consensus::files::Files::progress`].
     fn file_progress(&self, file: File) -> impl Future<Output = Progress> + Send;
 
-    /// See [`crate::files::ticket::Tickets::url`].
+    /// See [`node_consensus::files::ticket::Tickets::url`].
     fn file_url(&self, grant: Grant) -> String;
 
     /// See [`push::Push::settings`].

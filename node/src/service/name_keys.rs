@@ -3,6 +3,8 @@
 use chat_state::features::signup::{Register, Signup};
 use chat_state::op::EncodedOp;
 use chat_state::state::Lookup;
+use node_consensus::raft::io::propose::ProposeError;
+use node_storage::query::{Account, QueryError};
 use wire::limits::NAME_RESERVATION_MS;
 use wire::names::Keys;
 use wire::replication::command::{Outcome, Refusal};
@@ -10,8 +12,6 @@ use wire::replication::op::Auth;
 
 use super::auth::login_throttle::AccountHash;
 use super::backend::{Backend, Cluster};
-use crate::raft::io::propose::ProposeError;
-use crate::storage::query::{Account, QueryError};
 
 impl<C: Cluster> Backend<C> {
     /// Finds the account whose password a login as `typed` is checked against. Beyond its rate limit a

@@ -2,13 +2,13 @@
 
 use chat_state::features::retention::expired_before_ms;
 use chat_state::state::Lookup;
+use node_consensus::raft::io::read::Freshness;
+use node_storage::query::{QueryError, StateReader};
 use wire::replication::command::AdminRefusal;
 use wire::v2::admin::{Setting, SignupMode};
 use wire::v2::{reply, request};
 
 use super::backend::{Backend, Cluster};
-use crate::raft::io::read::Freshness;
-use crate::storage::query::{QueryError, StateReader};
 
 /// The answer to the request `policy`, whose permission the caller has checked.
 pub(super) fn read(reader: &StateReader, request: &request::Policy, now_ms: u64) -> Result<reply::Policy, QueryError> {

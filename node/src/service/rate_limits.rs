@@ -7,15 +7,13 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use node_base::env::Clock;
+use node_base::fairness::expiring_map::ExpiringMap;
+use node_base::fairness::network::Network;
+use node_base::fairness::rate::{Rate, RateKind, RateLimited, Rates, TokenBuckets};
+use node_base::fairness::refusal_counts::{RefusalCounts, ReportTimer};
+use node_base::limits::RETRY_AT_RATE_MIN;
 use wire::replication::command::Reach;
-
-use crate::env::Clock;
-use crate::fairness::expiring_map::ExpiringMap;
-use crate::fairness::network::Network;
-use crate::fairness::rate::Rate;
-use crate::fairness::rate::{RateKind, RateLimited, Rates, TokenBuckets};
-use crate::fairness::refusal_counts::{RefusalCounts, ReportTimer};
-use crate::limits::RETRY_AT_RATE_MIN;
 
 /// Bytes of text that count as a further write. So 100 writes a second are at most 400 KiB.
 const TEXT_BYTES_PER_WRITE: usize = 4 << 10;
@@ -228,9 +226,10 @@ fn write_units(text_bytes: usize) -> u32 {
 
 #[cfg(test)]
 mod tests {
+    use node_base::fairness::rate::Rate;
+    use node_base::limits::REFUSALS_LOG_INTERVAL;
+
     use super::*;
-    use crate::fairness::rate::Rate;
-    use crate::limits::REFUSALS_LOG_INTERVAL;
 
     fn at(rates: Rates) -> RateLimits {
         RateLimits::new(rates, Clock::system())

@@ -6,6 +6,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::time::Instant;
 
+use node_base::env::Clock;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Deserializer};
 use wire::DecodeErrorKind;
@@ -15,7 +16,6 @@ use super::legacy::session::LegacySession;
 use super::v2::session::V2Session;
 use super::work::Client;
 use crate::bridge::ConnId;
-use crate::env::Clock;
 
 /// Session of one connection or gRPC call. Its state is boxed, because a hash table keeps up to half of its slots
 /// empty.

@@ -37,8 +37,9 @@ impl StallDetector {
 #[cfg(test)]
 mod tests {
 
+    use node_base::env::Clock;
+
     use super::*;
-    use crate::env::Clock;
 
     #[test]
     fn detects_a_stall_that_ended_after_a_given_time() {

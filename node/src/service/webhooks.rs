@@ -11,9 +11,9 @@ use wire::v2::Code;
 use super::RealCluster;
 use super::backend::{Backend, Cluster as _};
 pub(crate) use super::v2::rejection::Rejection;
-use crate::fairness::network::Network;
-use crate::raft::io::propose::ProposeError;
-use crate::raft::io::read::Freshness;
+use node_base::fairness::network::Network;
+use node_consensus::raft::io::propose::ProposeError;
+use node_consensus::raft::io::read::Freshness;
 
 /// Bytes of a body that cost one unit of the rate limit on requests.
 const BODY_BYTES_PER_REQUEST: usize = 4 << 10;

@@ -6,17 +6,17 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use node_base::fairness::fair_queue::{Bounds, FairQueue};
+use node_base::fairness::network::Network;
+use node_base::fairness::reservation::Busy;
+use node_base::limits::{ANSWERS_PER_CONNECTION_MAX, ANSWERS_WAITING_MAX};
+use node_consensus::raft::io::propose::{ProposeError, Ticket};
 use tokio::task::JoinSet;
 use wire::codec::Codec;
 use wire::replication::command::Command;
 
 use super::backend::{Backend, Cluster};
 use crate::bridge::{AnswerMemory, ConnId, ConnKey, Origin, Outgoing};
-use crate::fairness::fair_queue::{Bounds, FairQueue};
-use crate::fairness::network::Network;
-use crate::fairness::reservation::Busy;
-use crate::limits::{ANSWERS_PER_CONNECTION_MAX, ANSWERS_WAITING_MAX};
-use crate::raft::io::propose::{ProposeError, Ticket};
 
 /// Client of a session, as one connection or gRPC call.
 #[derive(Debug, Clone)]

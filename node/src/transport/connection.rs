@@ -17,6 +17,10 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use mio::event::Event as Readiness;
+use node_base::limits::{
+    BYE_TIMEOUT, FRAME_TIMEOUT, OUTBOX_EPHEMERAL_BYTES_MAX, OUTBOX_PUSH_BYTES_MAX, READ_BYTES_PER_PASS,
+    TLS_RECORD_BYTES_MAX,
+};
 use wire::codec::Codec;
 use wire::samira2::PREFACE;
 
@@ -31,10 +35,6 @@ use super::sniff::{Http, Layer, Sniffed, sniff};
 use super::socket::Socket;
 use super::tls::{Route, Tls, route};
 use crate::bridge::{AnswerMemory, ConnId, Event, HandedOver, InputBatch, Outgoing, OutgoingKind, Payload, Security};
-use crate::limits::{
-    BYE_TIMEOUT, FRAME_TIMEOUT, OUTBOX_EPHEMERAL_BYTES_MAX, OUTBOX_PUSH_BYTES_MAX, READ_BYTES_PER_PASS,
-    TLS_RECORD_BYTES_MAX,
-};
 use crate::slot_pool::HeldSlots;
 
 /// Time for which bytes of a client are discarded after the server has shut its side of the connection. Closing with

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
 use std::time::{Duration, Instant};
 
-use crate::fairness::network::Network;
-use crate::fairness::rate::{Rate, TokenBuckets};
+use node_base::fairness::network::Network;
+use node_base::fairness::rate::{Rate, TokenBuckets};
 
 /// TLS handshakes of one network. The burst covers a large site that fails over at once. The steady rate takes about a
 /// fifth of the poll thread. A lower one would make it easier for a flood to crowd out others at the same address.
@@ -78,8 +78,9 @@ impl HandshakeQueue {
 
 #[cfg(test)]
 mod tests {
+    use node_base::env::Clock;
+
     use super::*;
-    use crate::env::Clock;
 
     const SCHOOL: Network = Network::V4([192, 0, 2, 1]);
     const FLOOD: Network = Network::V4([192, 0, 2, 2]);

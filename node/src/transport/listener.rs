@@ -5,6 +5,12 @@ use std::net::{IpAddr, TcpListener};
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 
+use node_base::fairness::connection_slots::{Bounds, Full, SlotId};
+use node_base::fairness::network::Network;
+use node_base::limits::{
+    ACCEPT_QUEUE, CLIENT_KEEP_ALIVE, CLIENT_KEEP_ALIVE_INTERVAL, CLIENT_SEND_BUFFER_BYTES, GRPC_CONNECTIONS_MAX,
+    HTTP_CONNECTIONS_MAX, REFUSED_WAITING_MAX,
+};
 use rustix::io::Errno;
 use rustix::net::sockopt;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -15,12 +21,6 @@ use super::sniff::Http;
 use super::{Config, Members};
 use crate::bridge::{ConnId, Security};
 use crate::config::args::Plaintext;
-use crate::fairness::connection_slots::{Bounds, Full, SlotId};
-use crate::fairness::network::Network;
-use crate::limits::{
-    ACCEPT_QUEUE, CLIENT_KEEP_ALIVE, CLIENT_KEEP_ALIVE_INTERVAL, CLIENT_SEND_BUFFER_BYTES, GRPC_CONNECTIONS_MAX,
-    HTTP_CONNECTIONS_MAX, REFUSED_WAITING_MAX,
-};
 use crate::slot_pool::{HeldSlots, Holder, SlotPool};
 
 /// Maximum failure detector TCP connections from other nodes. A cluster has only a few nodes.
@@ -315,7 +315,7 @@ pub(super) fn set_options(listener: &TcpListener) -> io::Result<()> {
     sockopt::set_tcp_keepidle(listener, CLIENT_KEEP_ALIVE)?;
     sockopt::set_tcp_keepintvl(listener, CLIENT_KEEP_ALIVE_INTERVAL)?;
     #[cfg(target_os = "linux")]
-    sockopt::set_tcp_user_timeout(listener, crate::limits::CLIENT_DEAD_AFTER.as_millis() as u32)?;
+    sockopt::set_tcp_user_timeout(listener, node_base::limits::CLIENT_DEAD_AFTER.as_millis() as u32)?;
     Ok(())
 }
 

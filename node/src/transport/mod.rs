@@ -18,7 +18,7 @@
 //! Each pass of the loop sends its input to the service as one [`bridge::InputBatch`], and replies return through
 //! [`bridge::Replies`]. The transport knows frames, but never decodes the messages in them.
 //!
-//! Every bound is a named constant, in [`crate::limits`] or beside its only user.
+//! Every bound is a named constant, in [`node_base::limits`] or beside its only user.
 
 mod close_reason;
 mod connection;
@@ -35,22 +35,21 @@ mod table;
 mod tests;
 mod tls;
 
-use std::fmt;
-use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::sync::{Arc, OnceLock};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
+use std::{fmt, io};
 
+use node_base::env::Clock;
+use node_base::limits::{HANDSHAKE_TIMEOUT, MAX_CLIENTS_DEFAULT, STALL_TIMEOUT};
 use tokio::sync::{mpsc, watch};
 
 use self::sniff::Http;
 use crate::bridge::{self, Handover, Replies};
 use crate::config::args::Plaintext;
-use crate::env::Clock;
-use crate::limits::{HANDSHAKE_TIMEOUT, MAX_CLIENTS_DEFAULT, STALL_TIMEOUT};
 use crate::web_identity::Site;
 
 /// Settings of the transport.

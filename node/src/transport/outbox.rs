@@ -13,9 +13,10 @@ use std::io::{self, IoSlice, Write};
 use std::sync::Arc;
 use std::time::Instant;
 
+use node_base::limits::OUTBOX_BYTES_MAX;
+
 use super::close_reason::CloseReason;
 use crate::bridge::{AnswerMemory, Payload};
-use crate::limits::OUTBOX_BYTES_MAX;
 
 /// Frames joined into one write. Linux takes at most 1024 pieces, and more than a few hundred gain nothing.
 const WRITE_PIECES_MAX: usize = 256;
@@ -200,8 +201,9 @@ impl Outbox {
 
 #[cfg(test)]
 mod tests {
+    use node_base::env::Clock;
+
     use super::*;
-    use crate::env::Clock;
 
     fn now() -> Instant {
         Clock::system().monotonic()

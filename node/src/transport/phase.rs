@@ -21,6 +21,10 @@
 use std::borrow::Cow;
 use std::time::{Duration, Instant};
 
+use node_base::limits::{
+    FRAMES_PER_PASS, HANDSHAKE_TIMEOUT, LOGIN_TIMEOUT, OUTBOX_BACKPRESSURE_BYTES, PIPELINE_FRAMES_MAX,
+    PIPELINE_FRAMES_RESUME, REFUSED_BACKOFF, REFUSED_BACKOFF_MAX,
+};
 use wire::DecodeError;
 use wire::codec::Codec;
 use wire::frame::Splitter;
@@ -28,10 +32,6 @@ use wire::frame::Splitter;
 use super::close_reason::CloseReason;
 use super::sniff::Http;
 use crate::bridge::{ConnId, Event, InputBatch, Outgoing, Security};
-use crate::limits::{
-    FRAMES_PER_PASS, HANDSHAKE_TIMEOUT, LOGIN_TIMEOUT, OUTBOX_BACKPRESSURE_BYTES, PIPELINE_FRAMES_MAX,
-    PIPELINE_FRAMES_RESUME, REFUSED_BACKOFF, REFUSED_BACKOFF_MAX,
-};
 
 /// Phase of a connection, with its state.
 #[derive(Debug)]

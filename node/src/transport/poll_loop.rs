@@ -26,6 +26,12 @@ use std::time::{Duration, Instant};
 
 use mio::net::TcpListener;
 use mio::{Events, Interest, Poll, Token, Waker};
+use node_base::fairness::network::Network;
+use node_base::host::unmapped;
+use node_base::limits::{
+    BUFFERED_BYTES_MAX, BUFFERED_BYTES_RESUME, BUFFERED_BYTES_TIGHT, HANDSHAKES_PER_PASS, READ_BYTES_PER_PASS,
+    STALL_TIMEOUT_TIGHT, TLS_RECORD_BYTES_MAX, UNAUTHENTICATED_PER_PASS,
+};
 use tokio::sync::mpsc;
 
 use super::close_reason::CloseReason;
@@ -37,12 +43,6 @@ use super::socket::Socket;
 use super::table::Table;
 use super::{Config, PollShared, StartError};
 use crate::bridge::{ConnId, Event, InputBatch, Outgoing, Queue, Replies, Tunnel};
-use crate::fairness::network::Network;
-use crate::host::unmapped;
-use crate::limits::{
-    BUFFERED_BYTES_MAX, BUFFERED_BYTES_RESUME, BUFFERED_BYTES_TIGHT, HANDSHAKES_PER_PASS, READ_BYTES_PER_PASS,
-    STALL_TIMEOUT_TIGHT, TLS_RECORD_BYTES_MAX, UNAUTHENTICATED_PER_PASS,
-};
 
 /// Backoff before accepting again after the process or the system ran out of file descriptors or memory.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(500);

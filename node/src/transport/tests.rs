@@ -12,6 +12,12 @@ use std::sync::{Arc, LazyLock};
 use std::thread;
 use std::time::Instant;
 
+use node_base::limits::{
+    CLIENT_DEAD_AFTER, CLIENT_KEEP_ALIVE, CLIENT_KEEP_ALIVE_INTERVAL, CLIENT_SEND_BUFFER_BYTES, OUTBOX_BYTES_MAX,
+    REFUSED_WAITING_MAX,
+};
+use node_consensus::trust::chains::Chains;
+use node_consensus::trust::setup::client_server;
 use rustix::net::sockopt;
 use rustls::pki_types::CertificateDer;
 use wire::codec::Codec;
@@ -23,13 +29,7 @@ use super::poll_loop::PollLoop;
 use super::refusal::Refusal;
 use super::*;
 use crate::bridge::{ConnId, Event, InputBatch, Outgoing};
-use crate::limits::{
-    CLIENT_DEAD_AFTER, CLIENT_KEEP_ALIVE, CLIENT_KEEP_ALIVE_INTERVAL, CLIENT_SEND_BUFFER_BYTES, OUTBOX_BYTES_MAX,
-    REFUSED_WAITING_MAX,
-};
 use crate::testing::bootstrapped;
-use crate::trust::chains::Chains;
-use crate::trust::setup::client_server;
 
 /// Longest wait in these tests, far more than anything here takes. A test that reaches it has failed.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
@@ -271,7 +271,7 @@ fn accepts_the_largest_request_and_rejects_a_larger_one() {
 }
 
 /// Bytes above the bound, enough that the request does not end in the segment that crosses the bound.
-const READ_SLACK: usize = 2 * crate::limits::READ_BYTES_PER_PASS;
+const READ_SLACK: usize = 2 * node_base::limits::READ_BYTES_PER_PASS;
 
 #[test]
 fn unknown_protocol_is_closed_without_a_reply() {

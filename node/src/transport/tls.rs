@@ -12,6 +12,8 @@
 use std::fmt;
 use std::sync::Arc;
 
+use node_base::limits::TLS_RECORD_BYTES_MAX;
+use node_consensus::trust::setup::{ALPN_CLIENT, ALPN_GRPC, ALPN_WEB};
 use rustls::ServerConfig;
 use rustls::server::{Acceptor, ServerConnectionData, UnbufferedServerConnection};
 use rustls::unbuffered::{
@@ -20,8 +22,6 @@ use rustls::unbuffered::{
 use tokio::sync::watch;
 
 use super::sniff::Http;
-use crate::limits::TLS_RECORD_BYTES_MAX;
-use crate::trust::setup::{ALPN_CLIENT, ALPN_GRPC, ALPN_WEB};
 use crate::web_identity::Site;
 
 /// Bytes that a record adds to its content: header, content type and tag.

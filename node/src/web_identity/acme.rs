@@ -20,6 +20,10 @@ use instant_acme::{
     Account, AuthorizationStatus, BodyWrapper, BytesResponse, ChallengeStatus, ChallengeType, Error, HttpClient,
     Identifier, NewAccount, NewOrder, Order, OrderStatus,
 };
+use node_base::host::{dns_name, url_host};
+use node_base::tunables::test_switch;
+use node_consensus::trust::ca::new_key;
+use node_consensus::trust::web_ca::{covers, validity_ms};
 use rcgen::{CertificateParams, DistinguishedName, KeyPair};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
@@ -29,11 +33,7 @@ use wire::limits::CLUSTER_RECORD_BYTES_MAX;
 use super::record::{Acme, CertificateKeys, PublicCertificate};
 use super::view::{View, is_due};
 use crate::cluster_records::Records;
-use crate::host::{dns_name, url_host};
 use crate::outbound::{Outbound, printable, retry_after};
-use crate::trust::ca::new_key;
-use crate::trust::web_ca::{covers, validity_ms};
-use crate::tunables::test_switch;
 
 /// Backoff after the first attempt. Let's Encrypt allows five failed validations an hour.
 const BACKOFF_MS_MIN: u64 = 15 * 60 * 1000;

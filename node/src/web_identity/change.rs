@@ -3,14 +3,14 @@
 use std::fmt;
 use std::path::Path;
 
+use node_base::env::day;
 use node_base::program::NODE;
+use node_consensus::trust::web_ca::{covers, is_for_servers, validity_ms};
 use serde::{Deserialize, Serialize};
 
 use super::provided::{self, CertificateError};
 use super::record::{Acme, CertificateKeys, PublicCertificate};
 use super::view::View;
-use crate::env::day;
-use crate::trust::web_ca::{covers, is_for_servers, validity_ms};
 
 /// A change to the certificate. Without a `name`, the cluster keeps its shared name.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

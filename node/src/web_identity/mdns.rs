@@ -10,14 +10,13 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use lan_discovery::SERVICE;
+use node_base::env::Clock;
+use node_consensus::raft::election::leader::Leadership;
 use simple_dns::rdata::{NSEC, NsecTypeBitMap, RData, SRV, TXT};
 use simple_dns::{CLASS, Name, Packet, PacketFlag, QTYPE, Question, ResourceRecord, TYPE};
 use socket2::{Domain, Socket, Type};
 use tokio::net::UdpSocket;
 use tokio::time::sleep;
-
-use crate::env::Clock;
-use crate::raft::election::leader::Leadership;
 
 const PORT: u16 = 5353;
 const GROUP_V4: Ipv4Addr = Ipv4Addr::new(224, 0, 0, 251);

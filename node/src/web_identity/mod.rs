@@ -1,7 +1,7 @@
 //! Names and certificates for browsers (ADR 51, 65).
 //!
 //! A node presents its `--web-cert`, or else the cluster's public certificate if that has the name that a browser asks
-//! for, or else a leaf of the [web CA](crate::trust::web_ca). The last two are [cluster records](crate::cluster_records).
+//! for, or else a leaf of the [web CA](node_consensus::trust::web_ca). The last two are [cluster records](crate::cluster_records).
 //!
 //! * [`site`]: the result, which the HTTP server uses.
 //! * [`record`]: those records.
@@ -22,7 +22,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use node_base::env::{Clock, utc};
+use node_base::host::url_host;
+use node_base::limits::CALL_TIMEOUT;
 use node_base::program::NODE;
+use node_consensus::cluster::identity::Identity;
+use node_consensus::raft::Consensus;
+use node_consensus::trust::web_ca::{WebCa, covers, sha256, validity_ms};
+use node_storage::fault::FaultLatch;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -31,15 +38,8 @@ use self::acme::Attempt;
 use self::change::Plan;
 use self::record::{Acme, PublicCertificate};
 use self::view::View;
-use crate::cluster::identity::Identity;
 use crate::cluster_records::{RETRY_INTERVAL, Records};
-use crate::env::{Clock, utc};
-use crate::host::url_host;
-use crate::limits::CALL_TIMEOUT;
 use crate::outbound::Outbound;
-use crate::raft::Consensus;
-use crate::storage::fault::FaultLatch;
-use crate::trust::web_ca::{WebCa, covers, sha256, validity_ms};
 pub use change::{Certificate, Change};
 pub use provided::{CertificateError, Settings};
 pub use site::Site;

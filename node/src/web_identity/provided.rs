@@ -3,12 +3,12 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use node_consensus::trust::chains::provider;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::CertifiedKey;
 
 use crate::config::web::WebConfig;
-use crate::trust::chains::provider;
 
 /// A file of the operator's certificate cannot be used.
 #[derive(Debug, thiserror::Error)]

@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use node_consensus::trust::chains::provider;
+use node_consensus::trust::web_ca::{WebCa, WebKeys};
 use rustls::sign::CertifiedKey;
 use serde::{Deserialize, Serialize};
 
 use crate::cluster_records::{Record, RecordId};
-use crate::trust::chains::provider;
-use crate::trust::web_ca::{WebCa, WebKeys};
 
 impl Record for WebCa {
     const ID: RecordId = RecordId::WebCa;

@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::trust::web_ca::covers;
-
+use node_consensus::trust::web_ca::covers;
 use rustls::pki_types::CertificateDer;
 use rustls::sign::CertifiedKey;
 

@@ -5,7 +5,12 @@ use std::net::{IpAddr, SocketAddr};
 use std::ops::Range;
 use std::sync::Arc;
 
+use node_base::env::day;
+use node_base::host::{dns_name, host_of, is_host_port, is_loopback, literal, url_host};
 use node_base::program::NODE;
+use node_consensus::trust::ca::CaError;
+use node_consensus::trust::fingerprint::Pin;
+use node_consensus::trust::web_ca::{Constraints, WebCa, WebKeys, covers, validity_ms};
 use rustls::sign::CertifiedKey;
 use serde::{Deserialize, Serialize};
 
@@ -14,11 +19,6 @@ use super::record::{Acme, PublicCertificate, Urls};
 use super::site::Site;
 use crate::cluster_records::Stored;
 use crate::config::web::WebConfig;
-use crate::env::day;
-use crate::host::{dns_name, host_of, is_host_port, is_loopback, literal, url_host};
-use crate::trust::ca::CaError;
-use crate::trust::fingerprint::Pin;
-use crate::trust::web_ca::{Constraints, WebCa, WebKeys, covers, validity_ms};
 
 /// Whether less than a third of a certificate's lifetime is left, as Let's Encrypt recommends for a renewal.
 pub(super) fn is_due(valid: &Range<u64>, now_ms: u64) -> bool {
@@ -344,8 +344,9 @@ fn port_of(address: &str) -> u16 {
 #[cfg(test)]
 mod tests {
 
+    use node_base::env::WRITTEN_MS;
+
     use super::*;
-    use crate::env::WRITTEN_MS;
 
     const YEAR_MS: u64 = 365 * 24 * 60 * 60 * 1000;
 

@@ -6,7 +6,7 @@
 use std::fmt;
 
 use fastrand::Rng;
-use node::tunables::Tunables;
+use node_base::tunables::Tunables;
 use serde::{Deserialize, Serialize};
 use wire::replication::command::CLUSTER_VERSION;
 
@@ -14,7 +14,7 @@ use wire::replication::command::CLUSTER_VERSION;
 const FAULT_WINDOW_MS: u64 = 3000;
 
 /// Time after which a partitioned link has timed out.
-const PAST_LINK_TIMEOUT_MS: u64 = node::limits::LINK_IDLE_TIMEOUT.as_millis() as u64 + 500;
+const PAST_LINK_TIMEOUT_MS: u64 = node_base::limits::LINK_IDLE_TIMEOUT.as_millis() as u64 + 500;
 
 /// Number of consecutive seeds that share one cluster, because forming it takes two fifths of a run.
 pub(crate) const SEEDS_PER_CLUSTER: usize = 20;

@@ -20,10 +20,8 @@ use crate::servers::{self, Server};
 use crate::time::{STAGE_TIMEOUT, retry_until};
 use crate::users::audit::Auditor;
 use crate::users::device::Device;
-use crate::users::push;
-use crate::users::sign_in;
 use crate::users::workload::{self, PEOPLE};
-use crate::users::{admin, bot, files, legacy, lifecycle, rooms, test_client, webhooks};
+use crate::users::{admin, bot, files, legacy, lifecycle, push, rooms, sign_in, test_client, webhooks};
 use crate::watch::{self, messages};
 use crate::{declarative, faults, persistent, recovery, rollback};
 
@@ -39,8 +37,8 @@ static EXTRA_TIME: Mutex<Duration> = Mutex::new(Duration::ZERO);
 /// any plans whose fork produced none.
 pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> RunOutcome {
     cluster.scale.install();
-    node::trace_hooks::set_hook(watch::step);
-    node::storage::machine::change_hook::set_hook(watch::changed);
+    node_base::trace_hooks::set_hook(watch::step);
+    node_storage::machine::change_hook::set_hook(watch::changed);
     let lines = tracing_subscriber::fmt().with_max_level(LevelFilter::TRACE).without_time().with_ansi(false);
     lines.with_writer(std::io::stderr).finish().with(filter).init();
     std::panic::set_hook(Box::new(|panic| fail(format_args!("nothing panics: {panic}"))));

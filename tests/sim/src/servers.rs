@@ -15,12 +15,12 @@ use std::{fs, io};
 use anyhow::{Context, Result, ensure};
 use node::backup::recover::recover;
 use node::bootstrap::BootstrapError;
-use node::cluster::identity::IdentityError;
 use node::config::args::RunArgs;
 use node::config::resolved::Config;
 use node::operator::confirm;
 use node::os::signals::Signals;
 use node::run::{RunError, run_until};
+use node_consensus::cluster::identity::IdentityError;
 use rig::admin::{self, Status};
 use sim_os::{DiskHealth, DiskImage, Machine, Process};
 use wire::replication::command::CLUSTER_VERSION;
@@ -90,7 +90,7 @@ pub(crate) fn all() -> Vec<Arc<Server>> {
 /// Sets the supported cluster version for a process, because nodes keep it in a static variable that all of them share.
 pub(crate) fn switch_to(process: Process) {
     if let Some(&version) = lock(&VERSIONS).get(&process) {
-        node::tunables::set_cluster_version(version);
+        node_base::tunables::set_cluster_version(version);
     }
 }
 

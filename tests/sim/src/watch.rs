@@ -6,10 +6,9 @@ use std::sync::mpsc::{Sender, channel};
 use std::sync::{LazyLock, Mutex, MutexGuard};
 use std::time::Duration;
 
-use anyhow::Context as _;
-use anyhow::Result;
+use anyhow::{Context as _, Result};
 use chat_state::state::Change;
-use node::trace_hooks::Step;
+use node_base::trace_hooks::Step;
 use sim_os::Machine;
 use wire::replication::command::Command;
 use wire::replication::decode;

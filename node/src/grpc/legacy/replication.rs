@@ -4,10 +4,10 @@
 use std::collections::HashMap;
 
 use node_base::program::NODE;
+use node_consensus::raft::election::leader::Leadership;
 use proto::replication as pb;
 use tonic::{Request, Response, Status};
 
-use crate::raft::election::leader::Leadership;
 use crate::service::NodeNames;
 
 /// Roles in the requests of observers. A caller with another role wants to change the cluster, and is refused.

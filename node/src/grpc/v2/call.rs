@@ -5,6 +5,9 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use node_base::fairness::network::Network;
+use node_base::fairness::quota::{FairQuota, QuotaPermit};
+use node_base::limits::GRPC_WRITES_IN_FLIGHT_MAX;
 use serde::Serialize;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -18,11 +21,8 @@ use super::frames::{FromService, ToService};
 use crate::bridge::{
     AnswerMemory, CallFrames, CallOptions, CallReplies, ConnId, Event, InputBatch, Outgoing, OutgoingKind, Security,
 };
-use crate::fairness::network::Network;
-use crate::fairness::quota::{FairQuota, QuotaPermit};
 use crate::grpc::caller::Caller;
 use crate::grpc::status::{refusal, status};
-use crate::limits::GRPC_WRITES_IN_FLIGHT_MAX;
 use crate::service::Verifier;
 use crate::service::auth::bearer;
 

@@ -5,6 +5,9 @@ mod events;
 mod frames;
 mod writes;
 
+use node_base::fairness::network::Network;
+use node_base::fairness::quota::QuotaPermit;
+use node_base::task;
 use proto::v2 as pb;
 use serde::Serialize;
 use tokio::sync::mpsc;
@@ -14,11 +17,8 @@ use tonic::{Request, Response, Status, Streaming};
 use self::call::{Calls, gone};
 use self::frames::FromService;
 use crate::bridge::CallOptions;
-use crate::fairness::network::Network;
-use crate::fairness::quota::QuotaPermit;
 use crate::grpc::caller::Caller;
 use crate::service::auth::bearer::Bearer;
-use crate::task;
 
 /// Events that a stream sends before the caller has to take the first. Each may hold a long message.
 const EVENTS_AHEAD: usize = 1;

@@ -3,6 +3,7 @@
 
 use std::collections::HashMap;
 
+use node_base::limits::GRPC_WRITES_IN_FLIGHT_MAX;
 use proto::v2 as pb;
 use proto::v2::write_reply::Outcome;
 use proto::v2::write_request::Write;
@@ -14,7 +15,6 @@ use super::call::{Call, gone};
 use super::frames::FromService;
 use crate::bridge::InputBatch;
 use crate::grpc::status::{coded, refusal};
-use crate::limits::GRPC_WRITES_IN_FLIGHT_MAX;
 
 /// Maximum bytes in flight per write stream. Long messages wait at the client instead of filling the cluster's queues
 /// and being refused.

@@ -8,6 +8,7 @@ use std::fmt::Display;
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::Path;
 
+use node_storage::query::export::{PersonLine, RoomLine};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use wire::v2::admin::Setting;
@@ -21,7 +22,6 @@ use crate::import_export::attachments::Source;
 use crate::import_export::dataset::Malformed;
 use crate::slack::emoji::replace_names;
 use crate::slack::payload::{Message, items, text_of};
-use crate::storage::query::export::{PersonLine, RoomLine};
 
 /// Media types of the files that clients play or open. The export has none, and pictures are recognised by their bytes.
 const MEDIA_TYPES: [(&str, &str); 8] = [

@@ -5,6 +5,8 @@ use std::path::Path;
 
 use chat_state::features::import::Member;
 use chat_state::message::Message;
+use node_storage::original::{OriginalDb, OriginalError, User};
+use node_storage::query::export::PersonLine;
 use tz::{DateTime, TimeZone};
 use wire::limits::VIEW_LIMIT_MAX;
 use wire::v2::room::Role;
@@ -12,8 +14,6 @@ use zeroize::Zeroizing;
 
 use crate::import_export::dataset::{Conversation, Dataset, Malformed};
 use crate::service::is_digest;
-use crate::storage::original::{OriginalDb, OriginalError, User};
-use crate::storage::query::export::PersonLine;
 
 impl From<OriginalError> for Malformed {
     fn from(error: OriginalError) -> Malformed {
@@ -124,8 +124,9 @@ fn fraction_ms(digits: &str) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
+    use node_storage::testing::tamper;
+
     use super::*;
-    use crate::storage::testing::tamper;
 
     const NOW_MS: u64 = 1_800_000_000_000;
 

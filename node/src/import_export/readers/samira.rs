@@ -10,6 +10,9 @@ use chat_state::file::{Attachment, Blob};
 use chat_state::message::{Details, Message, References};
 use chat_state::room::{Notice, Webhook};
 use data_encoding::HEXLOWER;
+use node_storage::query::export::{
+    BlobLine, FORMAT_VERSION, FileLine, Line, MemberLine, MessageLine, PersonLine, ROLES,
+};
 use wire::limits::{BLOCKS_PER_USER_MAX, MENTIONS_MAX, MESSAGE_TEXT_BYTES_MAX, VIEW_LIMIT_MAX};
 use wire::v2::admin::Setting;
 use wire::v2::file::{is_valid_media_type, is_valid_name};
@@ -19,9 +22,6 @@ use wire::v2::request::Notify;
 use wire::v2::room::{Act, Role};
 
 use crate::import_export::dataset::{Conversation, Dataset, Malformed};
-use crate::storage::query::export::{
-    BlobLine, FORMAT_VERSION, FileLine, Line, MemberLine, MessageLine, PersonLine, ROLES,
-};
 
 /// Longest line in bytes. JSON takes up to six for one byte of text.
 const LINE_BYTES_MAX: u64 = 7 * MESSAGE_TEXT_BYTES_MAX as u64;

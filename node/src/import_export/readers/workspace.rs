@@ -8,6 +8,7 @@ use chat_state::features::import::incremental::{POST_REACTIONS_MAX, Post};
 use chat_state::features::import::{Item, Member};
 use chat_state::file::Attachment;
 use chat_state::message::Message;
+use node_storage::query::export::{PersonLine, RoomLine};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use wire::limits::{
@@ -22,7 +23,6 @@ use crate::import_export::dataset::{Conversation, Dataset, printable};
 use crate::slack::emoji;
 use crate::slack::markup::Directory;
 use crate::slack::payload::text_of;
-use crate::storage::query::export::{PersonLine, RoomLine};
 
 pub(super) const EVENTS_OMITTED: &str = "Joins and other events omitted";
 pub(super) const NOT_IN_ARCHIVE: &str = "Files kept only by name, because they are not in the export";

@@ -2,12 +2,13 @@
 
 use std::sync::PoisonError;
 
+use node_consensus::raft::monitor::alerts;
+use node_consensus::trust::cluster_secret;
+
 use super::RunningNode;
 use crate::config::args::Plaintext;
 use crate::config::resolved::Config;
 use crate::operator::admin::Examined;
-use crate::raft::monitor::alerts;
-use crate::trust::cluster_secret;
 
 /// Difference from the cluster time at which administrators are alerted. Clocks without NTP drift by seconds a day.
 const CLOCK_ALERT_MS: u64 = 10 * 60 * 1000;

@@ -3,11 +3,11 @@
 use chat_state::features::Import;
 use chat_state::op::EncodedOp;
 use data_encoding::BASE64;
+use node_consensus::raft::io::propose::ProposeError;
 use serde::{Deserialize, Serialize};
 use wire::replication::command::{Outcome, Refusal};
 use wire::replication::op::Auth;
 
-use crate::raft::io::propose::ProposeError;
 use crate::service::backend::{Backend, Cluster};
 
 /// Largest encoded batch in bytes.

@@ -9,6 +9,7 @@ use chat_state::features::rooms::settings::Settings;
 use chat_state::features::signup::{Register, Signup};
 use chat_state::op::{EncodedOp, Prepare as _};
 use node_base::program::NODE;
+use node_storage::query::admin::ListedInvitation;
 use wire::names::search_key;
 use wire::replication::op::Auth;
 use wire::v2::admin::OwnedInvitation;
@@ -20,7 +21,6 @@ use super::{Operator, PAGE_ROWS_MAX, WEEK_S};
 use crate::config::resolved::admin_password;
 use crate::service::backend::Cluster as _;
 use crate::service::v2::render;
-use crate::storage::query::admin::ListedInvitation;
 
 /// Name of the room that a new cluster has.
 const DEFAULT_ROOM: &str = "General";

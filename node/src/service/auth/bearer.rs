@@ -9,6 +9,10 @@ use std::str::FromStr;
 use chat_state::features::ResumeDevice;
 use chat_state::op::EncodedOp;
 use chat_state::state::TokenRole;
+use node_base::env::Entropy;
+use node_base::limits::AUTH_FAILURE_DELAY;
+use node_consensus::raft::io::read::Freshness;
+use node_storage::query::{QueryError, StateReader};
 use sha2::{Digest, Sha256};
 use wire::legacy::text;
 use wire::limits::TOKEN_BYTES;
@@ -17,12 +21,8 @@ use wire::session::server::Identity;
 use wire::v2::item::Token;
 
 use crate::bridge::Origin;
-use crate::env::Entropy;
-use crate::limits::AUTH_FAILURE_DELAY;
-use crate::raft::io::read::Freshness;
 use crate::service::backend::{Backend, Cluster, Read};
 use crate::service::legacy::answer::{Answer, ErrorText};
-use crate::storage::query::{QueryError, StateReader};
 
 /// Error text for a token that is not valid.
 pub(in crate::service) const UNKNOWN: &str = "this token is not valid any more: log in";

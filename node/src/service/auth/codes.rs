@@ -1,8 +1,7 @@
 //! Random codes for links, tokens and push topics.
 
 use data_encoding::BASE32_NOPAD;
-
-use crate::env::Entropy;
+use node_base::env::Entropy;
 
 /// Random bytes of a code or a token.
 const CODE_BYTES: usize = 16;

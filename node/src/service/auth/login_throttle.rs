@@ -17,6 +17,11 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use node_base::env::{Clock, Entropy};
+use node_base::fairness::expiring_map::ExpiringMap;
+use node_base::fairness::network::Network;
+use node_base::fairness::rate::{Rate, TokenBuckets};
+use node_base::fairness::refusal_counts::{RefusalCounts, ReportTimer};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use wire::limits::NAME_CHARS_MAX;
@@ -24,11 +29,6 @@ use wire::names::{found_by, plain_punctuation};
 use wire::replication::rpc::GossipEvent;
 
 use crate::bridge::{ConnKey, Origin};
-use crate::env::{Clock, Entropy};
-use crate::fairness::expiring_map::ExpiringMap;
-use crate::fairness::network::Network;
-use crate::fairness::rate::{Rate, TokenBuckets};
-use crate::fairness::refusal_counts::{RefusalCounts, ReportTimer};
 
 /// Maximum accounts, networks and pairs of them tracked for login throttling, at about 50 bytes each.
 const LOGIN_THROTTLE_ENTRIES_MAX: usize = 1 << 16;

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::fairness::expiring_map::ExpiringMap;
+use node_base::fairness::expiring_map::ExpiringMap;
 
 /// Logins to one account under look-alike spellings that a node checks before [`LOOK_ALIKE_WINDOW`] has to pass. That
 /// is enough for a user who mistypes the password, and keeps five nodes together below one attempt a second.

@@ -13,16 +13,20 @@
 //! ([`Passwords::while_connected`]), and a full queue drops them first.
 
 use std::collections::VecDeque;
-use std::fmt;
-use std::io;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, Weak};
-use std::thread;
 use std::time::Duration;
+use std::{fmt, io, thread};
 
 use argon2::password_hash::phc::{Output, ParamsString, PasswordHash, Salt};
 use argon2::{Algorithm, Argon2, Block, Params, Version};
 use chat_state::features::admin::bots::TOKEN_PREFIX;
 use data_encoding::HEXLOWER;
+use node_base::env::{Clock, Entropy};
+use node_base::fairness::fair_queue::{Bounds, FairQueue};
+use node_base::fairness::network::Network;
+use node_base::limits::{AUTH_FAILURE_DELAY, PASSWORD_WAIT_MAX};
+use node_base::tunables::tunables;
+use node_storage::lower_thread_priority;
 use sha2::{Digest, Sha256};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -30,13 +34,7 @@ use wire::limits::PASSWORD_DIGITS;
 use zeroize::Zeroizing;
 
 use crate::bridge::{ConnKey, Origin};
-use crate::env::{Clock, Entropy};
-use crate::fairness::fair_queue::{Bounds, FairQueue};
-use crate::fairness::network::Network;
-use crate::limits::{AUTH_FAILURE_DELAY, PASSWORD_WAIT_MAX};
 use crate::service::auth::login_throttle::LoginAttempt;
-use crate::storage::lower_thread_priority;
-use crate::tunables::tunables;
 
 /// Passwords that wait to be hashed, at a few KiB each. [`PASSWORD_WAIT_MAX`] is the usual limit: this one is far
 /// higher, so that a flood from one address cannot refuse others at that address a place in the queue.

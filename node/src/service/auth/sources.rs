@@ -5,6 +5,10 @@ use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use node_base::env::Clock;
+use node_base::fairness::expiring_map::ExpiringMap;
+use node_base::fairness::network::Network;
+use node_base::fairness::rate::{Rate, TokenBuckets};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use sign_in::Identity;
@@ -15,10 +19,6 @@ use wire::replication::rpc::GossipEvent;
 use zeroize::Zeroizing;
 
 use crate::cluster_records::{Record, RecordId, Records, Stored};
-use crate::env::Clock;
-use crate::fairness::expiring_map::ExpiringMap;
-use crate::fairness::network::Network;
-use crate::fairness::rate::{Rate, TokenBuckets};
 use crate::outbound::{Outbound, printable};
 use crate::web_identity::Site;
 

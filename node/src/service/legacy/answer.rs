@@ -1,14 +1,14 @@
 //! Answers to legacy requests, independent of their encoding. [`super::reply`] encodes them for sockets, and `grpc` for
 //! package `chat`.
 
+use node_consensus::raft::io::propose::ProposeError;
 use wire::legacy::text;
 use wire::replication::command::{AdminRefusal, Outcome, Refusal};
 
 use super::row::PageRow;
-use crate::raft::io::propose::ProposeError;
 use crate::service::auth::passwords::PasswordError;
 pub(crate) use crate::service::backend::Read;
-use crate::storage::query::{ChatSummary, QueryError};
+use node_storage::query::{ChatSummary, QueryError};
 
 /// Text that a user reads.
 pub(crate) type ErrorText = std::borrow::Cow<'static, str>;

@@ -1,11 +1,10 @@
 //! The byte budget of a legacy reply, which decides how many list items fit.
 
+use node_base::limits::GRPC_LIST_BYTES_MAX;
 use serde::Serialize;
 use wire::codec::Codec;
 use wire::legacy::reply::{Chat, ListedMessage, Placeholder};
 use wire::limits::LEGACY_REPLY_BYTES_MAX;
-
-use crate::limits::GRPC_LIST_BYTES_MAX;
 
 /// Most bytes of a protocol buffer around the texts of an item, for tags, lengths and numbers.
 const CALL_ITEM_BYTES: usize = 40;

@@ -21,6 +21,10 @@ use std::time::{Duration, Instant};
 use chat_state::features::BindAddress;
 use chat_state::op::EncodedOp;
 use chat_state::state::Lookup;
+use node_base::task;
+use node_consensus::raft::io::propose::ProposeError;
+use node_consensus::raft::io::read::Freshness;
+use node_storage::query::QueryError;
 use tokio::sync::{mpsc, watch};
 use wire::legacy::text;
 use wire::replication::command::{Outcome, Writer};
@@ -30,12 +34,8 @@ use super::answer::Answer;
 use super::job;
 use super::login::{Credential, LegacyLogin};
 use crate::bridge::Origin;
-use crate::raft::io::propose::ProposeError;
-use crate::raft::io::read::Freshness;
 use crate::service::auth::bearer::{self, AuthError, Bearer};
 use crate::service::backend::{Backend, Cluster};
-use crate::storage::query::QueryError;
-use crate::task;
 
 /// Time for which a login over the legacy package lets its address act for the account.
 const ADDRESS_BOUND_FOR: Duration = Duration::from_secs(24 * 60 * 60);

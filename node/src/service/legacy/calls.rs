@@ -20,13 +20,14 @@ use wire::legacy::{Request, text};
 use super::answer::Answer;
 use super::budget::Form;
 pub(crate) use super::callers::{CallOrigin, Connection};
+use node_consensus::raft::io::read::Freshness;
+
 use super::callers::{Callers, octets};
 use super::dispatch::{self, LegacyPlan};
 use super::job::{self, LegacyDone, LegacyJob, LegacyUpdate};
 use super::login::LegacyLogin;
 use super::pages::{Deletion, Pages};
 use crate::bridge::Origin;
-use crate::raft::io::read::Freshness;
 use crate::service::auth::bearer::{AuthError, Bearer};
 use crate::service::backend::{Backend, Cluster};
 

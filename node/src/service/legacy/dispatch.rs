@@ -31,6 +31,7 @@ use chat_state::features::messages::Recipient;
 use chat_state::features::{DeleteMessages, SendMessage, SetViewLimit};
 use chat_state::op::EncodedOp;
 use chat_state::resolve::Chat;
+use node_storage::query::people::Search;
 use wire::legacy::field::{Field, Scalar};
 use wire::legacy::{Request, text};
 use wire::limits::{NAME_CHARS_MAX, PASSWORD_BYTES_MAX, SEARCH_PATTERN_BYTES_MAX, VIEW_LIMIT_DEFAULT, VIEW_LIMIT_MAX};
@@ -43,7 +44,6 @@ use super::login::LegacyLogin;
 use super::pages::Pages;
 use super::positions::Ambiguous;
 use crate::service::auth::passwords::is_digest;
-use crate::storage::query::people::Search;
 
 /// Longest text id of a conversation in bytes: two names of four bytes a character, `_`, and a suffix of `~` and a
 /// number.

@@ -17,6 +17,7 @@ use std::collections::BTreeMap;
 
 use chat_state::resolve::{Chat, Resolved, resolve};
 use chat_state::state::Lookup;
+use node_storage::query::{self, Member, PageMessage, QueryError, StateReader};
 use wire::legacy::reply::{ListedMessage, Placeholder};
 
 use super::budget::{Form, ReplyBudget};
@@ -25,7 +26,6 @@ use super::positions::{Page, Slot};
 use super::reply::{self, small};
 use super::row::{CUT_BYTES_MIN, MessageRow, PageRow};
 use super::timestamp::Timestamp;
-use crate::storage::query::{self, Member, PageMessage, QueryError, StateReader};
 
 /// Query that only finds out whether a message exists, without its text.
 const EXISTS_QUERY: query::Page = query::Page { messages_max: 1, text_chars_max: 0, bytes_max: 0 };

@@ -7,6 +7,10 @@ use chat_state::features::{AdvanceReceipts, DeleteAccount, LoginLegacy, OpenConv
 use chat_state::op::EncodedOp;
 use chat_state::resolve::canonical_id;
 use chat_state::state::Lookup;
+use node_base::limits::STALE_AFTER;
+use node_consensus::raft::io::propose::ProposeError;
+use node_consensus::raft::io::read::Freshness;
+use node_storage::query::people::Search;
 use wire::legacy::text;
 use wire::limits::DEVICE_SEEN_MS;
 use wire::replication::command::{AdminRefusal, Outcome, Refusal};
@@ -19,12 +23,8 @@ use super::login::{Credential, LegacyLogin};
 use super::pages::Deletion;
 use super::positions::{Ambiguous, Page};
 use crate::bridge::Origin;
-use crate::limits::STALE_AFTER;
-use crate::raft::io::propose::ProposeError;
-use crate::raft::io::read::Freshness;
 use crate::service::auth::bearer::new_device_id;
 use crate::service::backend::{Backend, Cluster, Read, ReadError};
-use crate::storage::query::people::Search;
 
 /// Request that runs as a task.
 #[derive(Debug, Clone)]

@@ -34,7 +34,11 @@ pub(crate) mod row;
 pub(super) mod session;
 pub(crate) mod timestamp;
 
+use budget::Form;
 use chat_state::op::EncodedOp;
+use node_base::fairness::reservation::Busy;
+use node_base::limits::SERVICE_QUEUE_BYTES_MAX;
+use node_consensus::raft::io::propose::ProposeError;
 use wire::DecodeError;
 use wire::legacy::reply::{HelloReply, Shown, Status};
 use wire::legacy::{Request, text};
@@ -53,10 +57,6 @@ use super::backend::{Backend, Cluster};
 use super::sessions::Sessions;
 use super::work::{SessionTicket, Work};
 use crate::bridge::{AnswerMemory, ConnId, Outgoing};
-use crate::fairness::reservation::Busy;
-use crate::limits::SERVICE_QUEUE_BYTES_MAX;
-use crate::raft::io::propose::ProposeError;
-use budget::Form;
 
 /// Characters of a client's own name that the greeting repeats.
 const CLIENT_ID_CHARS_MAX: usize = 64;

@@ -138,8 +138,9 @@ impl KeptPage {
 #[cfg(test)]
 mod tests {
 
+    use node_base::env::Clock;
+
     use super::*;
-    use crate::env::Clock;
 
     fn page(conversation: u64) -> Page {
         Page::opened(conversation, vec![1, 2])

@@ -1,6 +1,7 @@
 //! Encoding of answers for legacy clients on sockets, which read a reply of at most
 //! [`LEGACY_REPLY_BYTES_MAX`](wire::limits::LEGACY_REPLY_BYTES_MAX) bytes.
 
+use node_storage::query::ChatSummary;
 use serde::Serialize;
 use wire::codec::Codec;
 use wire::legacy::reply::{
@@ -11,7 +12,6 @@ use wire::legacy::text;
 use super::answer::{Account, Answer, Read};
 use super::budget::{Form, ReplyBudget};
 use super::names::shown_name;
-use crate::storage::query::ChatSummary;
 
 /// Encodes an answer, with as many items of a list as fit.
 pub(super) fn encode(codec: Codec, answer: &Answer) -> Vec<u8> {

@@ -16,6 +16,7 @@
 
 use std::collections::VecDeque;
 
+use node_base::limits::SESSION_QUEUE_BYTES_MAX;
 use wire::DecodeError;
 use wire::session::server::Identity;
 
@@ -23,7 +24,6 @@ use super::job::LegacyJob;
 use super::login::LegacyLogin;
 use super::pages::Pages;
 use crate::bridge::AnswerMemory;
-use crate::limits::SESSION_QUEUE_BYTES_MAX;
 use crate::service::work::Client;
 
 /// Progress of the connection.
@@ -189,11 +189,11 @@ impl LegacySession {
 
 #[cfg(test)]
 mod tests {
+    use node_base::env::Clock;
     use wire::codec::Codec;
 
     use super::*;
     use crate::bridge::{ConnId, Origin};
-    use crate::env::Clock;
     use crate::service::legacy::login::Credential;
     use crate::service::legacy::positions::Page;
 

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::env::utc;
+use node_base::env::utc;
 
 /// Milliseconds since 1970, displayed as ISO 8601 in UTC, with microseconds and without a zone:
 /// `2026-11-22T12:07:55.726000`.

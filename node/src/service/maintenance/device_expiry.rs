@@ -9,14 +9,14 @@
 use std::time::Duration;
 
 use chat_state::state::Lookup;
+use node_base::limits::DEVICE_EXPIRY_INTERVAL;
+use node_base::task;
+use node_consensus::raft::io::read::Freshness;
 use wire::limits::{DEVICE_SEEN_MS, DEVICES_PER_COMMAND_MAX};
 use wire::replication::command::{Command, Outcome};
 use wire::v2::admin::Setting;
 
-use crate::limits::DEVICE_EXPIRY_INTERVAL;
-use crate::raft::io::read::Freshness;
 use crate::service::backend::{Backend, Cluster};
-use crate::task;
 
 /// Delay between batches of expired devices, so that other writes proceed.
 const DEVICE_EXPIRY_BATCH_INTERVAL: Duration = Duration::from_secs(1);

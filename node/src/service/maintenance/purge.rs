@@ -5,11 +5,11 @@
 
 use std::time::Duration;
 
+use node_base::tunables::tunables;
 use wire::limits::EXPIRED_MESSAGES_PER_COMMAND_MAX;
 use wire::replication::command::{Command, Outcome};
 
 use crate::service::backend::{Backend, Cluster};
-use crate::tunables::tunables;
 
 /// Delay between batches, so that other writes proceed.
 const BATCH_INTERVAL: Duration = Duration::from_millis(500);

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use chat_state::state::Lookup;
+use node_base::tunables::tunables;
 use wire::replication::command::{Command, Outcome};
 use wire::v2::admin::Setting;
 
 use crate::service::backend::{Backend, Cluster};
-use crate::tunables::tunables;
 
 /// Interval of the message retention job. The retention period is given in days.
 const RETENTION_INTERVAL: Duration = Duration::from_secs(60 * 60);

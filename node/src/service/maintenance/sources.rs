@@ -6,6 +6,8 @@ use chat_state::features::External;
 use chat_state::op::EncodedOp;
 use chat_state::sign_in::external;
 use node_base::program::NODE;
+use node_base::tunables::test_switch;
+use node_consensus::raft::election::leader::Leadership;
 use sign_in::ldap::{Directory, KEYS_MAX, Key};
 use sign_in::oidc::Provider;
 use tower::BoxError;
@@ -13,10 +15,8 @@ use wire::limits::DEVICES_PER_COMMAND_MAX;
 use wire::replication::op::Auth;
 use wire::v2::request::Method;
 
-use crate::raft::election::leader::Leadership;
 use crate::service::auth::sources::{Source, Sources};
 use crate::service::backend::{Backend, Cluster};
-use crate::tunables::test_switch;
 
 const INTERVAL: Duration = Duration::from_mins(15);
 

@@ -152,7 +152,7 @@ async fn invalid_token_writes_no_raft_entry() {
             102
         );
         assert_eq!(server.proposals(), before);
-        assert!(began.elapsed() >= crate::limits::AUTH_FAILURE_DELAY);
+        assert!(began.elapsed() >= node_base::limits::AUTH_FAILURE_DELAY);
     }
     // A lagging node may not have the token yet, so its refusal is temporary.
     server.set_freshness(Freshness::Stale);

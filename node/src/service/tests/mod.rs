@@ -24,6 +24,11 @@ use std::time::Duration;
 
 use chat_state::push::Subscription;
 use chat_state::resolve::Chat;
+use node_base::fairness::rate::Rates;
+use node_storage::fault::FaultLatch;
+use node_storage::machine::state::StateDb;
+use node_storage::query::{Page, StateReader};
+use node_storage::testing::{Machine, START_MS, as_device, command, ops};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::sync::{mpsc, oneshot};
@@ -33,12 +38,7 @@ use wire::replication::op::Auth;
 
 use super::*;
 use crate::bridge::{ConnId, ConnKey, Security};
-use crate::fairness::rate::Rates;
 use crate::push;
-use crate::storage::fault::FaultLatch;
-use crate::storage::machine::state::StateDb;
-use crate::storage::query::{Page, StateReader};
-use crate::storage::testing::{Machine, START_MS, as_device, command, ops};
 
 /// Digest that the tests send in place of a password.
 const PASSWORD: &str = "9028ea0d15decaa35b2da21c0290af3b1a5ba0a30a591906f89b5074e209ea72";
@@ -92,8 +92,8 @@ impl Inner {
 }
 
 impl Cluster for FakeCluster {
-    async fn file_progress(&self, _: chat_state::file::File) -> crate::files::replicate::Progress {
-        crate::files::replicate::Progress::Bytes(0)
+    async fn file_progress(&self, _: chat_state::file::File) -> node_consensus::files::replicate::Progress {
+        node_consensus::files::replicate::Progress::Bytes(0)
     }
 
     fn push_settings(&self) -> push::Settings {
@@ -104,7 +104,7 @@ impl Cluster for FakeCluster {
         unreachable!("push is off")
     }
 
-    fn file_url(&self, grant: crate::files::ticket::Grant) -> String {
+    fn file_url(&self, grant: node_consensus::files::ticket::Grant) -> String {
         format!("/f/{}", grant.file)
     }
 

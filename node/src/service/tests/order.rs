@@ -73,7 +73,7 @@ async fn queue_overflow_is_answered_as_busy_in_order() {
     let (mut server, alice, _) = Server::with_alice_and_bob().await;
     server.hold();
     let text = "x".repeat(60_000);
-    let fitting = crate::limits::SESSION_QUEUE_BYTES_MAX / 60_200;
+    let fitting = node_base::limits::SESSION_QUEUE_BYTES_MAX / 60_200;
     let mut requests = vec![say("alice", "alice_bob", "first"), messages("alice", "alice_bob")];
     requests.extend(std::iter::repeat_n(say("alice", "alice_bob", &text), fitting + 10));
     requests.push(chats("alice"));

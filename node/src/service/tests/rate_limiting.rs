@@ -11,7 +11,7 @@ use wire::v2::reply::{Error, Session};
 use super::v2::{CODECS, LoggedIn, code};
 use super::*;
 
-fn rate(text: &str) -> crate::fairness::rate::Rate {
+fn rate(text: &str) -> node_base::fairness::rate::Rate {
     text.parse().unwrap()
 }
 

@@ -3,15 +3,15 @@
 use chat_state::features::Administer;
 use chat_state::op::EncodedOp;
 use chat_state::resolve::Chat;
+use node_base::env::{Clock, Entropy};
+use node_storage::testing::as_operator;
 use wire::limits::EXPIRED_MESSAGES_PER_COMMAND_MAX;
 use wire::replication::command::Command;
 use wire::v2::admin::Setting;
 use wire::v2::room::Room;
 
 use super::{START_MS, Server, as_device, backend, ops};
-use crate::env::{Clock, Entropy};
 use crate::service::maintenance::{purge, retention};
-use crate::storage::testing::as_operator;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 

@@ -1,13 +1,12 @@
 //! Tests of legacy sessions: each belongs to a device and ends with it.
 
+use chat_state::features::accounts::password_digest;
 use chat_state::state::Lookup;
+use node_storage::testing::command;
 use wire::replication::command::Refusal;
 use wire::replication::op::Auth;
 
-use chat_state::features::accounts::password_digest;
-
 use super::*;
-use crate::storage::testing::command;
 
 const ENDED: &str = "You were logged out, from another device or by a new password. Please log in again.";
 

@@ -1,12 +1,12 @@
 //! Tests of the v2 dialect in both codecs: texts, names, and the end of connections.
 
+use node_base::fairness::network::Network;
+use node_base::limits::ANSWERS_PER_CONNECTION_MAX;
 use wire::frame;
 use wire::limits::{DEVICES_PER_USER_MAX, MESSAGE_TEXT_BYTES_MAX};
 use wire::v2::FromNode;
 
 use super::*;
-use crate::fairness::network::Network;
-use crate::limits::ANSWERS_PER_CONNECTION_MAX;
 
 pub(super) const CODECS: [Codec; 2] = [Codec::Json2, Codec::Samira2];
 

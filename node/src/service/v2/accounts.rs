@@ -7,6 +7,8 @@ use chat_state::features::{AddDevice, DeleteAccount, LoginDevice, Reauthenticate
 use chat_state::op::EncodedOp;
 use chat_state::sign_in::external;
 use chat_state::state::{Lookup, Person, Revocation};
+use node_base::env::Entropy;
+use node_consensus::raft::io::read::Freshness;
 use sha2::{Digest, Sha256};
 use sign_in::ldap::Key;
 use wire::replication::command::{AdminRefusal, Outcome, Refusal};
@@ -18,13 +20,10 @@ use wire::v2::request::Method;
 use wire::v2::{Code, Reply};
 
 use super::admin::{CodeDigest, find_code};
-use super::answer;
 use super::external::bind;
 use super::rejection::Rejection;
 use super::requester::{Done, Requester, Update};
-use super::{checks, render};
-use crate::env::Entropy;
-use crate::raft::io::read::Freshness;
+use super::{answer, checks, render};
 use crate::service::auth::bearer::{FAMILY_BYTES, TokenStatus, new_device_id, resume_op, token_hash};
 use crate::service::auth::blocklist;
 use crate::service::auth::login_throttle::AccountHash;

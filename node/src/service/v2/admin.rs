@@ -3,6 +3,10 @@
 
 use chat_state::features::admin::invitations::code_digest;
 use chat_state::state::Lookup as _;
+use node_base::limits::AUTH_FAILURE_DELAY;
+use node_consensus::raft::io::read::Freshness;
+use node_storage::query::admin::ListedInvitation;
+use node_storage::query::{QueryError, StateReader};
 use sign_in::ldap::Directory;
 use sign_in::oidc::Provider;
 use wire::limits::PEOPLE_PER_REPLY_MAX;
@@ -16,11 +20,7 @@ use super::queries::at_most;
 use super::rejection::Rejection;
 use super::render;
 use super::requester::{Done, Requester};
-use crate::limits::AUTH_FAILURE_DELAY;
-use crate::raft::io::read::Freshness;
 use crate::service::backend::{Backend, Cluster, Health, Read};
-use crate::storage::query::admin::ListedInvitation;
-use crate::storage::query::{QueryError, StateReader};
 
 /// Accounts, invitations or audit rows in one reply. Each is about as long as a person or two.
 const ROWS_PER_REPLY_MAX: usize = PEOPLE_PER_REPLY_MAX;

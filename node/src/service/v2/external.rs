@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use node_base::limits::AUTH_FAILURE_DELAY;
 use sign_in::Identity;
 use sign_in::ldap::Key;
 use sign_in::oidc::Redeemed;
 use wire::v2::Code;
 
 use super::rejection::Rejection;
-use crate::limits::AUTH_FAILURE_DELAY;
 use crate::service::auth::sources::{Bind, Source, Sources};
 use crate::service::backend::{Backend, Cluster};
 

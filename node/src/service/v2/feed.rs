@@ -34,10 +34,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chat_state::effect::{Effect, EffectKind, Scope};
 use chat_state::message::Message;
+use node_storage::query::conversations::Summary;
+use node_storage::query::sync::{SyncChunk, SyncFrom, client_cursor};
 use wire::v2::request;
-
-use crate::storage::query::conversations::Summary;
-use crate::storage::query::sync::{SyncChunk, SyncFrom, client_cursor};
 
 /// State of a session's feed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

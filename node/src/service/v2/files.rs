@@ -4,6 +4,8 @@ use chat_state::features::{BeginFile, DiscardFile};
 use chat_state::file::{File, Stage};
 use chat_state::op::EncodedOp;
 use data_encoding::HEXLOWER;
+use node_consensus::files::replicate::Progress;
+use node_consensus::files::ticket::Grant;
 use wire::replication::command::{Command, FileRefusal, Outcome, Refusal};
 use wire::v2::file::Blob;
 use wire::v2::reply::Transfer;
@@ -12,8 +14,6 @@ use wire::v2::{Code, Reply};
 use super::answer;
 use super::rejection::Rejection;
 use super::requester::{Done, Requester};
-use crate::files::replicate::Progress;
-use crate::files::ticket::Grant;
 use crate::service::backend::{Backend, Cluster, Read};
 
 /// A request about a file, with its arguments checked.

@@ -7,36 +7,34 @@ use chat_state::features::messages::Recipient;
 use chat_state::features::{OpenConversation, SendMessage};
 use chat_state::op::EncodedOp;
 use chat_state::state::Lookup;
+use node_consensus::raft::io::read::Freshness;
+use node_storage::query::people::Search;
+use node_storage::query::sync::{RoomSync, SyncFrom};
+use node_storage::query::timeline::{HistoryPage, Span};
+use node_storage::query::{QueryError, StateReader};
+use node_storage::query_pool::Queries;
 use wire::limits::{
     CONVERSATIONS_PER_REPLY_MAX, MESSAGE_TEXT_BYTES_MAX, MESSAGES_PER_REPLY_MAX, PEOPLE_COUNTED_MAX,
     PEOPLE_PER_REPLY_MAX, PREVIEW_BYTES_MAX, REPLY_CONTENT_BYTES_MAX, VIEW_LIMIT_DEFAULT,
 };
 use wire::names::Pattern;
+use wire::replication::command::{Outcome, Refusal};
 use wire::replication::rpc::GossipEvent;
 use wire::session::server::Identity;
 use wire::v2::item::Conversation;
-use wire::v2::{reply, request};
+use wire::v2::{Code, Event, Reply, reply, request};
 
 use super::accounts::{self, AccountJob, Authenticate};
 use super::admin::{self, AdminJob, CodeDigest};
-use super::answer;
 use super::feed::{Found, From};
 use super::files::{self, FileJob};
 use super::push_subscription::{self, PushJob};
 use super::queries::{self, QueryJob, at_most};
 use super::rejection::Rejection;
-use super::render;
 use super::requester::{ANONYMOUS, Done, Opening, Requester, Update, Watchable};
 use super::sign_in::{self, SignInJob};
-use crate::raft::io::read::Freshness;
+use super::{answer, render};
 use crate::service::backend::{Backend, Cluster, Read, ReadError};
-use crate::storage::query::people::Search;
-use crate::storage::query::sync::{RoomSync, SyncFrom};
-use crate::storage::query::timeline::{HistoryPage, Span};
-use crate::storage::query::{QueryError, StateReader};
-use crate::storage::query_pool::Queries;
-use wire::replication::command::{Outcome, Refusal};
-use wire::v2::{Code, Event, Reply};
 
 /// Timeout for checking whether a read-only session may write again.
 const RECHECK_TIMEOUT: Duration = Duration::from_secs(5);

@@ -49,13 +49,16 @@ use std::time::{Duration, Instant};
 
 use chat_state::effect::Audience;
 use chat_state::state::Revocation;
-use wire::DecodeError;
-use wire::frame;
+use node_consensus::raft::io::propose::ProposeError;
+use rejection::Rejection;
+use requester::{Done, Opening, Requester, Update};
+use retries::UsedNumbers;
 use wire::replication::command::{Outcome, Refusal};
 use wire::replication::rpc::GossipEvent;
 use wire::session::server::{Identity, Server, Step};
 use wire::v2::event::{self, Nodes};
 use wire::v2::{Code, Event, FromClient, Reply};
+use wire::{DecodeError, frame};
 
 use self::feed::{Next, PushAction};
 use self::presence::Presence;
@@ -67,10 +70,6 @@ use super::sessions::Sessions;
 use super::stall::StallDetector;
 use super::work::{Client, SessionTicket, Work};
 use crate::bridge::{AnswerMemory, CallOptions, Outgoing};
-use crate::raft::io::propose::ProposeError;
-use rejection::Rejection;
-use requester::{Done, Opening, Requester, Update};
-use retries::UsedNumbers;
 
 pub(super) use self::shared::V2;
 

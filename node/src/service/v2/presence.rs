@@ -194,8 +194,9 @@ impl Presence {
 
 #[cfg(test)]
 mod tests {
+    use node_base::env::Clock;
+
     use super::*;
-    use crate::env::Clock;
 
     fn changes(presence: &mut Presence) -> Vec<(u64, bool)> {
         presence.take_changes().into_iter().map(|change| (change.user, change.online)).collect()

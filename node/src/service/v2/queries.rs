@@ -1,5 +1,8 @@
 //! Read-only requests: the room directory, members, names of senders, revisions and message search.
 
+use node_storage::query::QueryError;
+use node_storage::query::rooms::{MemberFilter, NotListed};
+use node_storage::search::{DetailFilter, MessageSearch};
 use wire::limits::{
     CONVERSATIONS_PER_REPLY_MAX, MESSAGES_PER_REPLY_MAX, PEOPLE_PER_REPLY_MAX, SEARCH_HITS_MAX,
     SEARCH_PATTERN_BYTES_MAX,
@@ -15,9 +18,6 @@ use super::rejection::Rejection;
 use super::render;
 use super::requester::{Done, Requester};
 use crate::service::backend::{Backend, Cluster, Read};
-use crate::storage::query::QueryError;
-use crate::storage::query::rooms::{MemberFilter, NotListed};
-use crate::storage::search::{DetailFilter, MessageSearch};
 
 /// A query, with its arguments checked.
 #[derive(Debug)]

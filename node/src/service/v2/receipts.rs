@@ -101,8 +101,9 @@ impl ReceiptBatch {
 
 #[cfg(test)]
 mod tests {
+    use node_base::env::Clock;
+
     use super::*;
-    use crate::env::Clock;
 
     fn mark(conversation: u64, delivered: u64, read: u64) -> Mark {
         Mark { conversation, user: 0, delivered, read }

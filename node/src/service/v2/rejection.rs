@@ -5,6 +5,10 @@ use std::time::Duration;
 
 use chat_state::op::Invalid;
 use chat_state::state::Revocation;
+use node_base::fairness::rate::{RateKind, RateLimited};
+use node_base::fairness::reservation::Busy;
+use node_consensus::raft::io::propose::ProposeError;
+use node_storage::query::QueryError;
 use wire::limits::{
     BLOCKS_PER_USER_MAX, DEVICES_PER_USER_MAX, INVITATIONS_MAX, REACTIONS_MAX, REACTIONS_PER_USER_MAX, REPORTS_MAX,
     REPORTS_PER_USER_MAX, ROOM_MEMBERS_MAX, ROOMS_PER_USER_MAX, SMALL_ROOM_MEMBERS_MAX, WEBHOOKS_PER_USER_MAX,
@@ -13,12 +17,8 @@ use wire::replication::command::{AdminRefusal, FileRefusal, MessageRefusal, Refu
 use wire::v2::reply::Error;
 use wire::v2::{Code, Reply};
 
-use crate::fairness::rate::{RateKind, RateLimited};
-use crate::fairness::reservation::Busy;
-use crate::raft::io::propose::ProposeError;
 use crate::service::auth::passwords::PasswordError;
 use crate::service::backend::ReadError;
-use crate::storage::query::QueryError;
 
 /// Retry delay in milliseconds, where waiting is the only remedy. An election takes about as long.
 const RETRY_SOON_MS: u64 = 100;

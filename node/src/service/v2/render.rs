@@ -3,21 +3,20 @@
 use chat_state::file;
 use chat_state::message::{Details, Message, References};
 use chat_state::room::RoomState;
+use node_storage::query::admin::{ListedAccount, ListedAuditRow, ListedInvitation, ListedReport};
+use node_storage::query::conversations::Summary;
+use node_storage::query::devices::DeviceInfo;
+use node_storage::query::people::{self, Profile};
+use node_storage::query::revisions;
+use node_storage::query::rooms::{ListedRoom, MemberPage};
+use node_storage::query::sync::{ChangedReceipts, Deletion, SyncChunk, client_cursor};
+use node_storage::query::timeline::HistoryPage;
+use node_storage::search;
 use wire::v2::admin::{AccountInfo, AuditEntry, Invitation, Report};
 use wire::v2::file::{Attachment, Blob};
 use wire::v2::item::{self, Conversation, Deleted, Device, Mark, Member, Person, Reaction, Record, Revised};
 use wire::v2::reply::{Account, Changes, Conversations, Devices, Found, Members, Messages, Revisions, Users};
 use wire::v2::room::{Notice, Role, Room};
-
-use crate::storage::query::admin::{ListedAccount, ListedAuditRow, ListedInvitation, ListedReport};
-use crate::storage::query::conversations::Summary;
-use crate::storage::query::devices::DeviceInfo;
-use crate::storage::query::people::{self, Profile};
-use crate::storage::query::revisions;
-use crate::storage::query::rooms::{ListedRoom, MemberPage};
-use crate::storage::query::sync::{ChangedReceipts, Deletion, SyncChunk, client_cursor};
-use crate::storage::query::timeline::HistoryPage;
-use crate::storage::search;
 
 /// Converts a conversation. `has_backlog` is set if it has unread messages that were not sent yet.
 pub(super) fn summary(summary: &Summary, has_backlog: bool, device: u64) -> Conversation<'_> {

@@ -3,19 +3,18 @@
 use std::time::Duration;
 
 use chat_state::op::EncodedOp;
+use node_base::fairness::rate::RateLimited;
+use node_storage::query::timeline::HistoryPage;
 use wire::replication::rpc::GossipEvent;
 use wire::session::server::Identity;
 use wire::v2::reply::Messages;
 use wire::v2::{Code, Reply};
 
-use super::answer;
 use super::feed::{Found, ReadNumber};
 use super::form::Form;
 use super::rejection::Rejection;
-use super::render;
+use super::{answer, render};
 use crate::bridge::ConnId;
-use crate::fairness::rate::RateLimited;
-use crate::storage::query::timeline::HistoryPage;
 
 /// Identity of a session without a login.
 pub(super) const ANONYMOUS: Identity = Identity { user: 0, device: 0, read_only: true };

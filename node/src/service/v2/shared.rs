@@ -7,6 +7,11 @@ use std::time::{Duration, Instant};
 use chat_state::effect::Audience;
 use chat_state::features::AdvanceReceipts;
 use chat_state::op::{Cost, EncodedOp};
+use node_base::fairness::rate::RateLimited;
+use node_base::limits::RETRY_AT_RATE_MIN;
+use node_base::tunables::tunables;
+use node_consensus::raft::io::propose::ProposeError;
+use node_storage::query::sync::RoomSync;
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, PIPELINE_MAX, PROTOCOL_VERSION};
 use wire::replication::op::Auth;
 use wire::session::server::{Identity, Step};
@@ -28,14 +33,9 @@ use super::requester::{ANONYMOUS, Done, Opening, Watchable};
 use super::retries::UsedNumbers;
 use super::session::V2Session;
 use crate::bridge::{ConnId, Outgoing};
-use crate::fairness::rate::RateLimited;
-use crate::limits::RETRY_AT_RATE_MIN;
-use crate::raft::io::propose::ProposeError;
 use crate::service::backend::{Cluster, NodeAddress, NodeNames};
 use crate::service::stall::StallDetector;
 use crate::service::work::Work;
-use crate::storage::query::sync::RoomSync;
-use crate::tunables::tunables;
 
 /// Retry-after hint, in milliseconds, for a write on a read-only session.
 const RECHECK_HINT_MS: u64 = 1000;

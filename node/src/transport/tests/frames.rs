@@ -1,7 +1,8 @@
 //! Tests of incomplete, large and many requests.
 
+use node_base::limits::{FRAME_TIMEOUT, FRAMES_PER_PASS, PIPELINE_FRAMES_MAX};
+
 use super::*;
-use crate::limits::{FRAME_TIMEOUT, FRAMES_PER_PASS, PIPELINE_FRAMES_MAX};
 
 #[test]
 fn partial_frame_times_out() {
@@ -70,7 +71,7 @@ fn large_request_does_not_delay_a_small_one() {
     let mut rig = Rig::new();
     let (mut large, large_conn) = rig.connected();
     let (mut small, small_conn) = rig.connected();
-    let request = json_of(8 * crate::limits::READ_BYTES_PER_PASS);
+    let request = json_of(8 * node_base::limits::READ_BYTES_PER_PASS);
     let writer = thread::spawn(move || large.write_all(&request).map(|()| large));
     // More than one pass's bytes of the large request must be waiting before the small one arrives.
     rig.step_until("a part of the large request", |rig| rig.buffered_bytes() > 0);

@@ -1,9 +1,10 @@
 //! Tests of pushed events, idle and login timeouts, and close reasons.
 
-use super::*;
-use crate::limits::{
+use node_base::limits::{
     LOGIN_TIMEOUT, OUTBOX_EPHEMERAL_BYTES_MAX, OUTBOX_PUSH_BYTES_MAX, PIPELINE_FRAMES_MAX, PUSHED_BYTES_MAX,
 };
+
+use super::*;
 
 /// Connects a v2 client, which gets the reason in `codec` when its connection is closed.
 fn connected_v2(rig: &mut Rig, codec: Codec) -> (TcpStream, ConnId) {
@@ -290,7 +291,7 @@ fn slow_reader_gets_bye_after_its_queued_output() {
     let piece = vec![b'p'; OUTBOX_PUSH_BYTES_MAX / 4];
     let mut sent = 0;
     // The loop ends when a push does not fit. The connection then has the deadline for its last message.
-    while !rig.poll_loop.timeout().is_some_and(|left| left <= crate::limits::BYE_TIMEOUT && left > Duration::ZERO) {
+    while !rig.poll_loop.timeout().is_some_and(|left| left <= node_base::limits::BYE_TIMEOUT && left > Duration::ZERO) {
         rig.deliver(vec![Outgoing::push(conn, piece.clone())]);
         rig.settle();
         sent += piece.len();

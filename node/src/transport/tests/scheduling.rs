@@ -1,7 +1,8 @@
 //! Tests of fair scheduling among connections, and of throttling clients that retry refused requests.
 
+use node_base::limits::{FRAMES_PER_PASS, REFUSED_BACKOFF, REFUSED_BACKOFF_MAX, UNAUTHENTICATED_PER_PASS};
+
 use super::*;
-use crate::limits::{FRAMES_PER_PASS, REFUSED_BACKOFF, REFUSED_BACKOFF_MAX, UNAUTHENTICATED_PER_PASS};
 
 #[test]
 fn logged_in_connections_are_served_before_unauthenticated_ones() {

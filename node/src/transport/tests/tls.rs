@@ -1,14 +1,14 @@
 //! Tests with clients that use TLS.
 
+use node_base::limits::{FRAME_TIMEOUT, HANDSHAKES_PER_PASS, OUTBOX_PUSH_BYTES_MAX};
+use node_consensus::trust::certificate::cluster_name;
+use node_consensus::trust::chains::provider;
+use node_consensus::trust::setup::ALPN_CLIENT;
 use rustls::pki_types::ServerName;
 use rustls::{AlertDescription, ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 
 use super::*;
 use crate::bridge::Security;
-use crate::limits::{FRAME_TIMEOUT, HANDSHAKES_PER_PASS, OUTBOX_PUSH_BYTES_MAX};
-use crate::trust::certificate::cluster_name;
-use crate::trust::chains::provider;
-use crate::trust::setup::ALPN_CLIENT;
 
 type Stream = StreamOwned<ClientConnection, TcpStream>;
 

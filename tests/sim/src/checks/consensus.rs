@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, ensure};
-use node::trace_hooks::Step;
+use node_base::trace_hooks::Step;
 use wire::replication::decode;
 use wire::replication::entry::{Entry, LogId, Membership, Payload};
 use wire::replication::rpc::Vote;

@@ -268,7 +268,7 @@ impl Device {
             && let Some(outgoing) = person.shown.outbox.get(key)
             && let (Write::Send { text, .. }, WriteState::Sent) = (&outgoing.write, &outgoing.state)
             && has_counted("fault FullDisk")
-            && node::tunables::tunables().outcomes_kept < wire::limits::OUTCOMES_KEPT
+            && node_base::tunables::tunables().outcomes_kept < wire::limits::OUTCOMES_KEPT
         {
             messages().set_status(text, WriteStatus::Unknown)?;
         }

@@ -20,7 +20,7 @@ pub(crate) fn visit(address: SocketAddr, rng: &mut Rng) -> Result<()> {
     let (username, password, secret) =
         (&format!("temp{}", rng.u32(..)), &password("one factor"), Secret(std::array::from_fn(|_| rng.u8(..))));
     let (first, _) = enter(address, signup(username, password))?;
-    let now_s = node::env::Clock::system().unix_ms() / 1000;
+    let now_s = node_base::env::Clock::system().unix_ms() / 1000;
     let [code, next, recovery] = &[secret.code(now_s), secret.code(now_s + 30), secret.recovery_codes()[0].clone()];
     let with = |otp| SignIn { username, password, otp, ..SignIn::default() };
     let (mut owner, _) = enter(next_node(rng)?, Request::SignIn(SignIn { secret: &secret.to_base32(), ..with(code) }))?;

@@ -11,6 +11,7 @@ use std::fmt::{self, Display};
 use std::io::Read as _;
 use std::path::Path;
 
+use node_storage::query::export::{PersonLine, RoomLine};
 use serde::de::{self, Deserializer as _, SeqAccess, Visitor};
 use serde_json::Value;
 use sha2::Digest as _;
@@ -27,7 +28,6 @@ use crate::import_export::attachments::Source;
 use crate::import_export::dataset::Malformed;
 use crate::slack::markup::{Converter, link};
 use crate::slack::payload::{Message, items, text_of};
-use crate::storage::query::export::{PersonLine, RoomLine};
 
 const USERS: &str = "users.json";
 

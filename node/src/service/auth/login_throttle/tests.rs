@@ -1,5 +1,6 @@
+use node_base::limits::REFUSALS_LOG_INTERVAL;
+
 use super::*;
-use crate::limits::REFUSALS_LOG_INTERVAL;
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -137,7 +138,7 @@ fn attacks_on_other_nodes_do_not_starve_local_logins() {
     let mut attack = Attack::new(3, (0..3).map(|node| (node, at(1, 1))), false);
     (0..100).for_each(|_| attack.step());
     for node in 0..3 {
-        assert!(attack.wait_of(node, at(1, 999)) < crate::limits::PASSWORD_WAIT_MAX);
+        assert!(attack.wait_of(node, at(1, 999)) < node_base::limits::PASSWORD_WAIT_MAX);
     }
 }
 

@@ -3,10 +3,10 @@
 use chat_state::features::admin::invitations::code_digest;
 use chat_state::features::admin::{Invite, SetUp};
 use chat_state::features::rooms::settings::Settings;
+use node_base::limits::AUTH_FAILURE_DELAY;
 use wire::legacy::text;
 
 use super::*;
-use crate::limits::AUTH_FAILURE_DELAY;
 
 fn invited(name: &str, code: &str) -> Value {
     json!({"username": name, "password": PASSWORD, "invitation": code})

@@ -8,13 +8,13 @@ mod reads;
 use chat_state::features::admin::Administer;
 use chat_state::op::EncodedOp;
 use data_encoding::HEXLOWER;
+use node_storage::testing::as_operator;
 use sha2::{Digest, Sha256};
 use wire::v2::admin::{AdminAct, Setting, SignupMode};
 
 use super::rooms::{Node, User, int, kinds, list};
 use super::v2::code;
 use super::*;
-use crate::storage::testing::as_operator;
 
 const HOUR_MS: u64 = 60 * 60 * 1000;
 
