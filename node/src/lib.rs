@@ -6,7 +6,7 @@
 //! The modules of this crate, in reading order:
 //!
 //! * [`run`]: a node's lifecycle, from opening the data directory to graceful shutdown.
-//! * [`transport`], [`bridge`], [`service`]: a client's bytes become requests, requests become commands and queries.
+//! * [`transport`], [`connection`], [`service`]: a client's bytes become requests, requests become commands and queries.
 //! * [`http`](mod@crate::http), [`grpc`], [`serial`]: the same path for browsers, gRPC clients and boards on serial links.
 //! * [`bootstrap`]: creating or joining a cluster, and rejoining it after data loss.
 //! * [`backup`]: backups and disaster recovery.
@@ -15,6 +15,7 @@
 //! * [`web_identity`]: names and certificates for browsers.
 //! * [`push`]: notifications for locked phones.
 //! * [`operator`], [`config`]: admin commands, logs, metrics and configuration.
+//! * [`network`]: listening sockets, and HTTP requests to other services.
 //! * [`os`]: standard streams, signals, systemd and re-execution.
 //!
 //! The layers below it are crates of their own:
@@ -31,27 +32,20 @@
 
 pub mod backup;
 pub mod bootstrap;
-pub mod bridge;
 pub mod cluster_records;
 pub mod config;
+pub mod connection;
 pub mod grpc;
 pub mod http;
 pub mod import_export;
-pub mod listen;
+pub mod network;
 pub mod operator;
-pub mod origin;
 pub mod os;
-pub mod outbound;
-pub mod payload;
 pub mod push;
-pub mod rejoin;
-mod replayed;
 pub mod run;
 pub mod serial;
 pub mod service;
 mod slack;
-pub mod slot_pool;
-pub mod telemetry;
 #[cfg(test)]
 mod testing;
 pub mod transport;

@@ -23,9 +23,9 @@ use node::config::web_command::WebCommand;
 use node::import_export::report::Imported;
 use node::operator::admin::{self, AskError, Barrier, Readiness, Request, Rotated, Status};
 use node::operator::manage::Manager;
-use node::operator::{commands, confirm, doctor, files, manual, push, remote, report, setup, web};
+use node::operator::{commands, confirm, doctor, files, logging, manual, push, remote, report, setup, web};
 use node::os::{arguments, service, terminal};
-use node::{import_export, run, telemetry};
+use node::{import_export, run};
 use node_base::env::Clock;
 use node_base::program;
 use node_base::program::NODE;
@@ -464,7 +464,7 @@ fn serve(args: RunArgs) -> Outcome {
     if config.trust_data {
         confirm::ask(confirm::TRUST_DATA, yes)?;
     }
-    telemetry::start(config.log);
+    logging::start(config.log);
     install_panic_hook();
     let runtime = run::runtime()?;
     // `run` is a task, because waking the future that a runtime blocks on costs a system call each time.

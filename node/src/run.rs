@@ -39,20 +39,20 @@ use wire::replication::join::JoinRefusal;
 
 use crate::backup::BackupError;
 use crate::backup::schedule::Schedule;
+use crate::bootstrap::rejoin::{self, rejoin};
 use crate::bootstrap::{BootstrapError, Progress, RemovedError, bootstrap_or_join};
-use crate::bridge::{self, CallReplies};
 use crate::cluster_records::Records;
 use crate::config::listed::cluster_wide;
 use crate::config::resolved::Config;
-use crate::listen::{self, Bound, ListenError};
+use crate::connection::bridge::{self, CallReplies};
+use crate::network::listen::{self, Bound, ListenError};
+use crate::network::outbound::Outbound;
 use crate::operator::monitoring::Joining;
 use crate::operator::notice::{Notice, say};
 use crate::operator::running::RunningNode;
 use crate::operator::{admin, monitoring};
 use crate::os::signals::Signals;
 use crate::os::{arguments, systemd};
-use crate::outbound::Outbound;
-use crate::rejoin::{self, rejoin};
 use crate::{grpc, http, push, serial, service, transport, web_identity};
 
 /// Interval between checks that the data directory is still in place.

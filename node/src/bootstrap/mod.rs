@@ -1,6 +1,7 @@
-//! Startup as a member: bootstrap a new cluster, join an existing one, or restart.
+//! Startup as a member: bootstrap a new cluster, join an existing one, or restart. A node that has lost its data uses [`rejoin`].
 
 mod declarative;
+pub mod rejoin;
 
 use std::fmt::Display;
 use std::net::{IpAddr, SocketAddr, UdpSocket};

@@ -25,8 +25,8 @@ use super::error::ConfigError;
 use super::serial::Serial;
 use super::size::Size;
 use super::web::WebConfig;
+use crate::network::outbound;
 use crate::os::service;
-use crate::outbound;
 
 /// Bytes that are read of a file with a join code or a token, which is one line.
 const SECRET_FILE_BYTES_MAX: u64 = 4096;

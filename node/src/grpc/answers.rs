@@ -19,7 +19,7 @@ use tonic::Status;
 use tonic::body::Body;
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, REPLY_CONTENT_BYTES_MAX};
 
-use crate::bridge::AnswerMemory;
+use crate::connection::bridge::AnswerMemory;
 
 /// Returns the bytes to reserve for the answer to a call; `None` for small answers and streams.
 pub(super) fn bytes_of(path: &str) -> Option<usize> {

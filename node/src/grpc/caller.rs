@@ -8,8 +8,8 @@ use wire::v2::Code;
 
 use super::socket::Peer;
 use super::status::refusal;
-use crate::bridge::{Origin, Security};
 use crate::config::args::LegacyGrpc;
+use crate::connection::bridge::{Origin, Security};
 use crate::service::auth::bearer::{self, AuthError, Bearer};
 use crate::service::legacy::calls::CallOrigin;
 

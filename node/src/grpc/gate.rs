@@ -24,7 +24,7 @@ use super::answers::{self, Answer, Flow};
 use super::long_events::LongEvents;
 use super::socket::Peer;
 use super::status::{CODE, code_of, refusal};
-use crate::bridge::{Answers, ConnKey, Origin};
+use crate::connection::bridge::{Answers, ConnKey, Origin};
 
 /// Timeout for receiving a request. The largest takes 50 s at 5 KB/s.
 const GRPC_REQUEST_TIMEOUT: Duration = Duration::from_secs(60);

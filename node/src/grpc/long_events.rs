@@ -84,7 +84,7 @@ mod tests {
     use node_base::fairness::quota::FairQuota;
 
     use super::*;
-    use crate::origin::Origin;
+    use crate::connection::origin::Origin;
 
     /// Body with one frame of this length.
     struct One(Option<usize>);

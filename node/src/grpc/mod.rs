@@ -47,8 +47,8 @@ use tonic_health::server::HealthReporter;
 
 use self::gate::Gate;
 use self::v2::call::Calls;
-use crate::bridge::{Answers, HandedOver};
 use crate::config::args::LegacyGrpc;
+use crate::connection::bridge::{Answers, HandedOver};
 use crate::service::{LegacyCalls, NodeNames, Verifier};
 
 pub use self::v2::call::CallPort;

@@ -21,10 +21,10 @@ use tonic::transport::server::Connected;
 use wire::v2::Code;
 
 use super::answers::Flow;
-use crate::bridge::{ConnKey, HandedOver, Origin, Security};
-use crate::replayed::{Replayed, Stream};
+use crate::connection::bridge::{ConnKey, HandedOver, Origin, Security};
+use crate::connection::replayed::{Replayed, Stream};
+use crate::connection::slot_pool::HeldSlots;
 use crate::service::legacy::calls::Connection;
-use crate::slot_pool::HeldSlots;
 
 /// Time for a gRPC connection to make its first call, the beginning of HTTP/2 included. A client that needs a
 /// connection later opens another one.

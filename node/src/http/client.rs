@@ -6,8 +6,8 @@ use std::sync::Arc;
 use http::{HeaderMap, StatusCode};
 use ipnet::IpNet;
 
-use crate::bridge::Security;
-use crate::slot_pool::HeldSlots;
+use crate::connection::bridge::Security;
+use crate::connection::slot_pool::HeldSlots;
 
 /// Headers that show that a request has passed a proxy. Only the first two are interpreted.
 const PROXY_HEADERS: [&str; 5] = ["x-forwarded-for", "x-forwarded-proto", "x-forwarded-host", "x-real-ip", "forwarded"];

@@ -30,7 +30,7 @@ use node_storage::query_pool::Queries;
 use wire::v2::file::is_inline;
 
 use super::client::{Client, Rejection};
-use crate::slot_pool::HeldSlots;
+use crate::connection::slot_pool::HeldSlots;
 
 /// Interval at which a running transfer is authorized again.
 const AUTHORIZATION_INTERVAL: Duration = Duration::from_secs(4);

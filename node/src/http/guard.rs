@@ -22,8 +22,8 @@ use tokio::sync::watch;
 use tower::Service as _;
 
 use super::client::{Client, Connection, Rejection, host};
-use crate::bridge::Security;
 use crate::config::args::Plaintext;
+use crate::connection::bridge::Security;
 use crate::web_identity::Site;
 
 /// Builds the Content Security Policy, which protects the device token from injected scripts. `connect-src` names

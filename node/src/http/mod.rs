@@ -48,9 +48,9 @@ use tokio_rustls::TlsAcceptor;
 
 use self::client::Connection;
 use self::guard::Guard;
-use crate::bridge::{HandedOver, Replies, Security};
 use crate::config::args::Plaintext;
-use crate::replayed::{Replayed, Stream};
+use crate::connection::bridge::{HandedOver, Replies, Security};
+use crate::connection::replayed::{Replayed, Stream};
 use crate::service::NodeNames;
 use crate::service::webhooks::Webhooks;
 use crate::web_identity::Site;

@@ -12,7 +12,7 @@ use serde_json::json;
 use tokio::sync::watch;
 
 use super::client::{Client, host};
-use crate::bridge::Security;
+use crate::connection::bridge::Security;
 use crate::service::NodeNames;
 use crate::web_identity::Site;
 

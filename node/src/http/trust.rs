@@ -13,7 +13,7 @@ use node_consensus::trust::web_ca::sha256;
 use tokio::sync::watch;
 
 use super::client::{Client, host};
-use crate::bridge::Security;
+use crate::connection::bridge::Security;
 use crate::web_identity::Site;
 
 type Sites = watch::Receiver<Arc<Site>>;

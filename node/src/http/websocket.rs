@@ -34,8 +34,8 @@ use tokio_tungstenite::tungstenite::{Error, Message};
 use wire::limits::WEBSOCKET_MESSAGE_BYTES_MAX;
 
 use super::client::Client;
-use crate::bridge::{Replies, Tunnel};
-use crate::slot_pool::HeldSlots;
+use crate::connection::bridge::{Replies, Tunnel};
+use crate::connection::slot_pool::HeldSlots;
 
 /// Initial size of a WebSocket's read buffer, enough for most requests. The library's default is 128 KiB.
 const READ_BUFFER_BYTES: usize = 1 << 10;

@@ -11,6 +11,7 @@
 //! * [`confirm`]: checks, warnings and the prompt before a destructive command.
 //! * [`doctor`]: health checks with remedies.
 //! * [`monitoring`], [`metrics`]: HTTP liveness, readiness and Prometheus endpoints.
+//! * [`logging`]: the log on standard error, and its filter.
 //! * [`manual`]: man pages, completions and an example configuration.
 //! * [`notice`], [`banner`]: start-up notices and the banner.
 //! * [`compaction`]: scheduled restarts that compact the database.
@@ -23,6 +24,7 @@ mod compaction;
 pub mod confirm;
 pub mod doctor;
 pub mod files;
+pub mod logging;
 pub mod manage;
 pub mod manual;
 mod metrics;

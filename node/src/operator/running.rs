@@ -46,6 +46,8 @@ use crate::cluster_records::Records;
 use crate::config::args::LogFormat;
 use crate::config::listed::{self, changed};
 use crate::config::resolved::Config;
+use crate::network::listen;
+use crate::operator::logging;
 use crate::os::{systemd, terminal};
 use crate::push::Push;
 use crate::service::AdminHandle;
@@ -53,7 +55,6 @@ use crate::service::admin::Operator;
 use crate::service::admin::protocol::Action;
 use crate::transport::Stats;
 use crate::web_identity::Web;
-use crate::{listen, telemetry};
 
 /// Time after the start for links to all members, before a node prints how many servers the cluster can lose.
 const STARTUP_LINKS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -130,7 +131,7 @@ impl Administration for RunningNode {
 }
 
 fn set_log_filter(filter: String) -> Result<Logged, String> {
-    telemetry::choose(&filter)?;
+    logging::choose(&filter)?;
     tracing::warn!(filter, "log filter changed until the next restart");
     Ok(Logged { filter })
 }

@@ -37,7 +37,7 @@ use crate::config::args::{RunArgs, SetupArgs};
 use crate::config::push_command::contact;
 use crate::config::resolved::{CodeSource, Config};
 use crate::config::web_command::{AcmeCommand, WebCommand};
-use crate::listen::{self, Bound};
+use crate::network::listen::{self, Bound};
 use crate::os::service::{self, BACKUP_DIR, CONFIG, DATA_DIR};
 use crate::os::terminal;
 use crate::push::{Change, PushStatus, WebPush};

@@ -27,7 +27,7 @@ pub use self::settings::{Change, Ntfy, Settings, WebPush, origin_of};
 use node_storage::fault::FaultLatch;
 
 use crate::cluster_records::RETRY_INTERVAL;
-use crate::outbound::Outbound;
+use crate::network::outbound::Outbound;
 pub use request::keys;
 
 /// Test notifications that one node sends at once.

@@ -17,7 +17,7 @@ use wire::v2::item::is_mentioned;
 
 use super::settings::Settings;
 use crate::cluster_records::Stored;
-use crate::outbound::{Outbound, retry_after};
+use crate::network::outbound::{Outbound, retry_after};
 
 /// Bytes of the title, and of the text.
 const LINE_BYTES_MAX: usize = 256;

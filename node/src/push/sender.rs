@@ -32,7 +32,7 @@ use wire::v2::item::MENTION_ALL;
 use super::queue::{Entry, MENTIONS_MAX, Pending, Priority, Queue, seconds};
 use super::request::{self, Content, Outcome, Requests};
 use crate::cluster_records::{Record, RecordId, Records};
-use crate::outbound::{self, Outbound};
+use crate::network::outbound::{self, Outbound};
 use crate::web_identity::Site;
 
 /// Seconds from a commit to its push, in which the message may be read on another device.

@@ -14,7 +14,7 @@ use wire::frame::Splitter;
 use wire::limits::{IDLE_TIMEOUT_MS_MAX, PIPELINE_MAX, SERIAL_SEGMENT_BYTES_MAX};
 use wire::samira2::PREFACE;
 
-use crate::bridge::{CallReplies, ConnId, ConnKey, Event, InputBatch, Origin, Outgoing, OutgoingKind};
+use crate::connection::bridge::{CallReplies, ConnId, ConnKey, Event, InputBatch, Origin, Outgoing, OutgoingKind};
 
 /// Timeout from key authentication to login, so that the key of a device revoked meanwhile holds no connection slot.
 const SERIAL_LOGIN_TIMEOUT: Duration = Duration::from_secs(60);

@@ -14,7 +14,7 @@ use wire::time::Millis;
 
 use super::connection::{Connection, Parts};
 use super::port::Port;
-use crate::slot_pool::HeldSlots;
+use crate::connection::slot_pool::HeldSlots;
 
 /// Timeout of a serial link over TCP that carries no connection. A device that is awake calls within 5 seconds.
 const SERIAL_UNUSED_MAX: Duration = Duration::from_secs(15);

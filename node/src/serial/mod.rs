@@ -26,7 +26,7 @@ use node_base::task;
 
 use self::port::Port;
 use crate::config::serial::Serial;
-use crate::slot_pool::{HeldSlots, Holder, SlotPool};
+use crate::connection::slot_pool::{HeldSlots, Holder, SlotPool};
 
 /// Serial links over TCP. They use half of `FILES_RESERVED`. A new link evicts one that has shown no key.
 const SERIAL_LINKS_MAX: usize = 64;

@@ -32,7 +32,7 @@ use super::auth::look_alikes::LookAlikeLogins;
 use super::auth::passwords::{PasswordError, Passwords, is_weak};
 use super::auth::sources::Sources;
 use super::rate_limits::{Offenders, RateLimits};
-use crate::bridge::{Answers, Origin};
+use crate::connection::bridge::{Answers, Origin};
 use crate::push;
 
 /// The cluster interface that the service uses. Tests replace consensus with a fake.

@@ -15,7 +15,7 @@ use wire::codec::Codec;
 use super::legacy::session::LegacySession;
 use super::v2::session::V2Session;
 use super::work::Client;
-use crate::bridge::ConnId;
+use crate::connection::bridge::ConnId;
 
 /// Session of one connection or gRPC call. Its state is boxed, because a hash table keeps up to half of its slots
 /// empty.

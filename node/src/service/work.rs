@@ -16,7 +16,7 @@ use wire::codec::Codec;
 use wire::replication::command::Command;
 
 use super::backend::{Backend, Cluster};
-use crate::bridge::{AnswerMemory, ConnId, ConnKey, Origin, Outgoing};
+use crate::connection::bridge::{AnswerMemory, ConnId, ConnKey, Origin, Outgoing};
 
 /// Client of a session, as one connection or gRPC call.
 #[derive(Debug, Clone)]

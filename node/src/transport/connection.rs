@@ -34,8 +34,10 @@ use super::refusal::{Refusal, encode_close};
 use super::sniff::{Http, Layer, Sniffed, sniff};
 use super::socket::Socket;
 use super::tls::{Route, Tls, route};
-use crate::bridge::{AnswerMemory, ConnId, Event, HandedOver, InputBatch, Outgoing, OutgoingKind, Payload, Security};
-use crate::slot_pool::HeldSlots;
+use crate::connection::bridge::{
+    AnswerMemory, ConnId, Event, HandedOver, InputBatch, Outgoing, OutgoingKind, Payload, Security,
+};
+use crate::connection::slot_pool::HeldSlots;
 
 /// Time for which bytes of a client are discarded after the server has shut its side of the connection. Closing with
 /// unread bytes would reset the connection, and could destroy the last reply on its way.

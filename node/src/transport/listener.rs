@@ -19,9 +19,9 @@ use tokio::sync::Notify;
 use super::refusal::Refusal;
 use super::sniff::Http;
 use super::{Config, Members};
-use crate::bridge::{ConnId, Security};
 use crate::config::args::Plaintext;
-use crate::slot_pool::{HeldSlots, Holder, SlotPool};
+use crate::connection::bridge::{ConnId, Security};
+use crate::connection::slot_pool::{HeldSlots, Holder, SlotPool};
 
 /// Maximum failure detector TCP connections from other nodes. A cluster has only a few nodes.
 const WATCHERS_MAX: usize = 64;

@@ -48,8 +48,8 @@ use node_base::limits::{HANDSHAKE_TIMEOUT, MAX_CLIENTS_DEFAULT, STALL_TIMEOUT};
 use tokio::sync::{mpsc, watch};
 
 use self::sniff::Http;
-use crate::bridge::{self, Handover, Replies};
 use crate::config::args::Plaintext;
+use crate::connection::bridge::{self, Handover, Replies};
 use crate::web_identity::Site;
 
 /// Settings of the transport.

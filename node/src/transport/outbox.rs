@@ -16,7 +16,7 @@ use std::time::Instant;
 use node_base::limits::OUTBOX_BYTES_MAX;
 
 use super::close_reason::CloseReason;
-use crate::bridge::{AnswerMemory, Payload};
+use crate::connection::bridge::{AnswerMemory, Payload};
 
 /// Frames joined into one write. Linux takes at most 1024 pieces, and more than a few hundred gain nothing.
 const WRITE_PIECES_MAX: usize = 256;

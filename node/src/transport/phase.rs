@@ -31,7 +31,7 @@ use wire::frame::Splitter;
 
 use super::close_reason::CloseReason;
 use super::sniff::Http;
-use crate::bridge::{ConnId, Event, InputBatch, Outgoing, Security};
+use crate::connection::bridge::{ConnId, Event, InputBatch, Outgoing, Security};
 
 /// Phase of a connection, with its state.
 #[derive(Debug)]

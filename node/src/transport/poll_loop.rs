@@ -42,7 +42,7 @@ use super::sniff::Http;
 use super::socket::Socket;
 use super::table::Table;
 use super::{Config, PollShared, StartError};
-use crate::bridge::{ConnId, Event, InputBatch, Outgoing, Queue, Replies, Tunnel};
+use crate::connection::bridge::{ConnId, Event, InputBatch, Outgoing, Queue, Replies, Tunnel};
 
 /// Backoff before accepting again after the process or the system ran out of file descriptors or memory.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(500);

@@ -15,7 +15,7 @@ use mio::{Interest, Registry, Token};
 use tokio::io::{AsyncRead, AsyncWrite, DuplexStream, ReadBuf};
 use tokio::sync::oneshot;
 
-use crate::bridge::{ConnId, Replies, Security};
+use crate::connection::bridge::{ConnId, Replies, Security};
 
 #[derive(Debug)]
 pub(super) enum Socket {
@@ -23,7 +23,7 @@ pub(super) enum Socket {
     Tunnel(Box<Pipe>),
 }
 
-/// The poll thread's end of a [`Tunnel`](crate::bridge::Tunnel).
+/// The poll thread's end of a [`Tunnel`](crate::connection::bridge::Tunnel).
 #[derive(Debug)]
 pub(super) struct Pipe {
     stream: DuplexStream,

@@ -2,7 +2,7 @@
 //! reply never reaches the wrong client.
 
 use super::connection::Connection;
-use crate::bridge::ConnId;
+use crate::connection::bridge::ConnId;
 
 /// The connection is boxed, so that an empty slot costs only 16 bytes after a burst of clients.
 #[derive(Debug, Default)]

@@ -28,7 +28,7 @@ use super::connection::Connection;
 use super::poll_loop::PollLoop;
 use super::refusal::Refusal;
 use super::*;
-use crate::bridge::{ConnId, Event, InputBatch, Outgoing};
+use crate::connection::bridge::{ConnId, Event, InputBatch, Outgoing};
 use crate::testing::bootstrapped;
 
 /// Longest wait in these tests, far more than anything here takes. A test that reaches it has failed.

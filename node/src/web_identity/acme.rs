@@ -33,7 +33,7 @@ use wire::limits::CLUSTER_RECORD_BYTES_MAX;
 use super::record::{Acme, CertificateKeys, PublicCertificate};
 use super::view::{View, is_due};
 use crate::cluster_records::Records;
-use crate::outbound::{Outbound, printable, retry_after};
+use crate::network::outbound::{Outbound, printable, retry_after};
 
 /// Backoff after the first attempt. Let's Encrypt allows five failed validations an hour.
 const BACKOFF_MS_MIN: u64 = 15 * 60 * 1000;

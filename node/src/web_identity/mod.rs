@@ -39,7 +39,7 @@ use self::change::Plan;
 use self::record::{Acme, PublicCertificate};
 use self::view::View;
 use crate::cluster_records::{RETRY_INTERVAL, Records};
-use crate::outbound::Outbound;
+use crate::network::outbound::Outbound;
 pub use change::{Certificate, Change};
 pub use provided::{CertificateError, Settings};
 pub use site::Site;

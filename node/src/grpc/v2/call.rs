@@ -18,7 +18,7 @@ use wire::v2::Code;
 use wire::v2::reply::Error;
 
 use super::frames::{FromService, ToService};
-use crate::bridge::{
+use crate::connection::bridge::{
     AnswerMemory, CallFrames, CallOptions, CallReplies, ConnId, Event, InputBatch, Outgoing, OutgoingKind, Security,
 };
 use crate::grpc::caller::Caller;

@@ -16,7 +16,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use self::call::{Calls, gone};
 use self::frames::FromService;
-use crate::bridge::CallOptions;
+use crate::connection::bridge::CallOptions;
 use crate::grpc::caller::Caller;
 use crate::service::auth::bearer::Bearer;
 

@@ -13,7 +13,7 @@ use wire::v2::Code;
 
 use super::call::{Call, gone};
 use super::frames::FromService;
-use crate::bridge::InputBatch;
+use crate::connection::bridge::InputBatch;
 use crate::grpc::status::{coded, refusal};
 
 /// Maximum bytes in flight per write stream. Long messages wait at the client instead of filling the cluster's queues

@@ -20,7 +20,7 @@ use wire::replication::op::Auth;
 use wire::session::server::Identity;
 use wire::v2::item::Token;
 
-use crate::bridge::Origin;
+use crate::connection::bridge::Origin;
 use crate::service::backend::{Backend, Cluster, Read};
 use crate::service::legacy::answer::{Answer, ErrorText};
 

@@ -28,7 +28,7 @@ use wire::limits::NAME_CHARS_MAX;
 use wire::names::{found_by, plain_punctuation};
 use wire::replication::rpc::GossipEvent;
 
-use crate::bridge::{ConnKey, Origin};
+use crate::connection::bridge::{ConnKey, Origin};
 
 /// Maximum accounts, networks and pairs of them tracked for login throttling, at about 50 bytes each.
 const LOGIN_THROTTLE_ENTRIES_MAX: usize = 1 << 16;

@@ -33,7 +33,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use wire::limits::PASSWORD_DIGITS;
 use zeroize::Zeroizing;
 
-use crate::bridge::{ConnKey, Origin};
+use crate::connection::bridge::{ConnKey, Origin};
 use crate::service::auth::login_throttle::LoginAttempt;
 
 /// Passwords that wait to be hashed, at a few KiB each. [`PASSWORD_WAIT_MAX`] is the usual limit: this one is far

@@ -19,7 +19,7 @@ use wire::replication::rpc::GossipEvent;
 use zeroize::Zeroizing;
 
 use crate::cluster_records::{Record, RecordId, Records, Stored};
-use crate::outbound::{Outbound, printable};
+use crate::network::outbound::{Outbound, printable};
 use crate::web_identity::Site;
 
 /// Time after the last failed bind at which an entry's count restarts, as is usual in Active Directory.

@@ -33,7 +33,7 @@ use wire::session::server::Identity;
 use super::answer::Answer;
 use super::job;
 use super::login::{Credential, LegacyLogin};
-use crate::bridge::Origin;
+use crate::connection::bridge::Origin;
 use crate::service::auth::bearer::{self, AuthError, Bearer};
 use crate::service::backend::{Backend, Cluster};
 

@@ -27,7 +27,7 @@ use super::dispatch::{self, LegacyPlan};
 use super::job::{self, LegacyDone, LegacyJob, LegacyUpdate};
 use super::login::LegacyLogin;
 use super::pages::{Deletion, Pages};
-use crate::bridge::Origin;
+use crate::connection::bridge::Origin;
 use crate::service::auth::bearer::{AuthError, Bearer};
 use crate::service::backend::{Backend, Cluster};
 

@@ -22,7 +22,7 @@ use super::history::{View, history};
 use super::login::{Credential, LegacyLogin};
 use super::pages::Deletion;
 use super::positions::{Ambiguous, Page};
-use crate::bridge::Origin;
+use crate::connection::bridge::Origin;
 use crate::service::auth::bearer::new_device_id;
 use crate::service::backend::{Backend, Cluster, Read, ReadError};
 

@@ -56,7 +56,7 @@ use self::session::{LegacySession, Stage, Waiting};
 use super::backend::{Backend, Cluster};
 use super::sessions::Sessions;
 use super::work::{SessionTicket, Work};
-use crate::bridge::{AnswerMemory, ConnId, Outgoing};
+use crate::connection::bridge::{AnswerMemory, ConnId, Outgoing};
 
 /// Characters of a client's own name that the greeting repeats.
 const CLIENT_ID_CHARS_MAX: usize = 64;

@@ -23,7 +23,7 @@ use wire::session::server::Identity;
 use super::job::LegacyJob;
 use super::login::LegacyLogin;
 use super::pages::Pages;
-use crate::bridge::AnswerMemory;
+use crate::connection::bridge::AnswerMemory;
 use crate::service::work::Client;
 
 /// Progress of the connection.
@@ -193,7 +193,7 @@ mod tests {
     use wire::codec::Codec;
 
     use super::*;
-    use crate::bridge::{ConnId, Origin};
+    use crate::connection::bridge::{ConnId, Origin};
     use crate::service::legacy::login::Credential;
     use crate::service::legacy::positions::Page;
 

@@ -37,7 +37,7 @@ use wire::replication::command::{Outcome, Writer};
 use wire::replication::op::Auth;
 
 use super::*;
-use crate::bridge::{ConnId, ConnKey, Security};
+use crate::connection::bridge::{ConnId, ConnKey, Security};
 use crate::push;
 
 /// Digest that the tests send in place of a password.
@@ -401,7 +401,7 @@ fn backend(cluster: &FakeCluster, path: &Path, clock: Clock, entropy: Entropy) -
         queries: Queries::start(path, 2, FaultLatch::default()).unwrap(),
         passwords: Passwords::start(clock, entropy).unwrap(),
         login_throttle: LoginThrottle::new(clock, entropy),
-        answers: crate::bridge::answers(),
+        answers: crate::connection::bridge::answers(),
         origin: Origin::NODE,
         rate_limits: RateLimits::new(Rates::OFF, clock),
         quota: Quota::default(),

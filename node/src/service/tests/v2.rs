@@ -295,7 +295,7 @@ async fn plaintext_call_may_send_a_password_but_gets_no_token() {
     let mut server = Server::start().await;
     let client = Client { conn: ConnId::of_call(1), codec: Codec::Samira2 };
     let origin = Origin { network: Network::V4([127, 0, 0, 1]), connection: ConnKey::Channel(1) };
-    let options = crate::bridge::CallOptions::default();
+    let options = crate::connection::bridge::CallOptions::default();
     let called = Event::Called { conn: client.conn, origin, secure: Security::Plain, who: None, options };
     server.send_batch(vec![called], Vec::new()).await;
     let session = server.request(client, "signup", json!({"username": "alice", "password": PASSWORD})).await;

@@ -69,7 +69,7 @@ use super::backend::{Backend, Cluster, NodeNames};
 use super::sessions::Sessions;
 use super::stall::StallDetector;
 use super::work::{Client, SessionTicket, Work};
-use crate::bridge::{AnswerMemory, CallOptions, Outgoing};
+use crate::connection::bridge::{AnswerMemory, CallOptions, Outgoing};
 
 pub(super) use self::shared::V2;
 

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use wire::limits::GOSSIP_USERS_MAX;
 use wire::replication::rpc::GossipEvent;
 
-use crate::bridge::ConnId;
+use crate::connection::bridge::ConnId;
 
 /// A user who reconnects within this time is never shown as offline. Failover to another node takes a fraction of it.
 const ABSENCE_GRACE: Duration = Duration::from_secs(4);

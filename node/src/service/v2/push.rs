@@ -21,7 +21,7 @@ use super::rejection::Rejection;
 use super::session::V2Session;
 use super::shared::V2;
 use super::{answer, render};
-use crate::bridge::{ConnId, Outgoing};
+use crate::connection::bridge::{ConnId, Outgoing};
 use crate::service::backend::Cluster;
 use crate::service::sessions::Sessions;
 

@@ -14,7 +14,7 @@ use super::feed::{Found, ReadNumber};
 use super::form::Form;
 use super::rejection::Rejection;
 use super::{answer, render};
-use crate::bridge::ConnId;
+use crate::connection::bridge::ConnId;
 
 /// Identity of a session without a login.
 pub(super) const ANONYMOUS: Identity = Identity { user: 0, device: 0, read_only: true };

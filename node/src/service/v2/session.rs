@@ -11,7 +11,7 @@ use super::form::Form;
 use super::receipts::ReceiptBatch;
 use super::rejection::Rejection;
 use super::requester::{ANONYMOUS, Requester};
-use crate::bridge::Outgoing;
+use crate::connection::bridge::Outgoing;
 use crate::service::work::Client;
 
 /// State of one connection or gRPC call.

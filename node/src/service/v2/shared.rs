@@ -32,7 +32,7 @@ use super::rejection::Rejection;
 use super::requester::{ANONYMOUS, Done, Opening, Watchable};
 use super::retries::UsedNumbers;
 use super::session::V2Session;
-use crate::bridge::{ConnId, Outgoing};
+use crate::connection::bridge::{ConnId, Outgoing};
 use crate::service::backend::{Cluster, NodeAddress, NodeNames};
 use crate::service::stall::StallDetector;
 use crate::service::work::Work;

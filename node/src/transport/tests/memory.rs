@@ -8,7 +8,7 @@ use std::task::{Context, Poll, Waker};
 use node_base::limits::{BUFFERED_BYTES_MAX, BUFFERED_BYTES_TIGHT, STALL_TIMEOUT_TIGHT};
 
 use super::*;
-use crate::bridge::{Origin, answers};
+use crate::connection::bridge::{Origin, answers};
 
 /// Creates clients that read nothing, until together they hold `bytes` or one of them was closed.
 fn stalled_clients(rig: &mut Rig, bytes: usize) -> Vec<TcpStream> {

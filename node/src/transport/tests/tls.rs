@@ -8,7 +8,7 @@ use rustls::pki_types::ServerName;
 use rustls::{AlertDescription, ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 
 use super::*;
-use crate::bridge::Security;
+use crate::connection::bridge::Security;
 
 type Stream = StreamOwned<ClientConnection, TcpStream>;
 

@@ -12,8 +12,8 @@ use http::{StatusCode, Uri};
 use sha2::{Digest as _, Sha256};
 use tokio::runtime::{self, Runtime};
 
+use crate::network::outbound::{Outbound, Settings};
 use crate::os::terminal;
-use crate::outbound::{Outbound, Settings};
 
 /// Slack accepts files of up to 1 GB.
 const FILE_BYTES_MAX: usize = 1 << 30;

@@ -268,7 +268,8 @@ impl Node {
     /// Connects a user who has no session yet.
     pub(super) async fn come_online(&mut self, user: u64) {
         let who = wire::session::server::Identity { user, device: 1, read_only: false };
-        let (conn, options) = (ConnId::of_call(1), crate::bridge::CallOptions { listens: true, ..Default::default() });
+        let (conn, options) =
+            (ConnId::of_call(1), crate::connection::bridge::CallOptions { listens: true, ..Default::default() });
         let origin = Origin::of_socket(conn, Ipv4Addr::LOCALHOST.into());
         let called = Event::Called { conn, origin, secure: Security::Plain, who: Some(who), options };
         self.server.send_batch(vec![called], Vec::new()).await;

@@ -29,7 +29,7 @@ use wire::replication::join::JoinRefusal;
 
 use crate::bootstrap::{BootstrapError, JoiningNode, Progress, join};
 use crate::config::resolved::Config;
-use crate::listen::{self, Bound};
+use crate::network::listen::{self, Bound};
 
 /// Directory for the new identity, inside the data directory.
 const STAGED: &str = "new";

@@ -25,11 +25,11 @@ use wire::session::server::Identity;
 use wire::v2::Code;
 use wire::{DecodeError, codec::Codec};
 
-use crate::payload::CountedFrame;
-use crate::slot_pool::HeldSlots;
+use crate::connection::payload::CountedFrame;
+use crate::connection::slot_pool::HeldSlots;
 
-pub use crate::origin::{ConnId, ConnKey, Origin};
-pub use crate::payload::Payload;
+pub use crate::connection::origin::{ConnId, ConnKey, Origin};
+pub use crate::connection::payload::Payload;
 
 /// Bytes of events that wait for all streams together, shared by networks. A stream whose event does not fit ends, and
 /// its caller continues from the cursor.

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use node_base::fairness::connection_slots::{Bounds, ConnectionSlots, SlotId};
 use tokio::sync::Notify;
 
-use crate::origin::ConnId;
+use crate::connection::origin::ConnId;
 
 /// Handle for closing the connection that holds a slot.
 #[derive(Debug, Clone)]
