@@ -1,4 +1,4 @@
-//! The requests `push` and `set_push`. Events for connected clients are in [`super::push`].
+//! The requests `push` and `set_push`. Events for connected clients are in [`super::fan_out`].
 
 use chat_state::features::SetPush;
 use chat_state::op::EncodedOp;
