@@ -1,4 +1,4 @@
-//! `cargo xtask size`: flash, RAM and stack of the probes in tests/firmware, compared with the table in docs/embedded.md.
+//! `cargo xtask size`: flash, RAM and stack of the probes in wire/firmware, compared with the table in docs/embedded.md.
 
 use std::fmt::Write as _;
 use std::fs;

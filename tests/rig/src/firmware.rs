@@ -32,7 +32,7 @@ pub const SENSOR: &[&str] = &["--locked", "--bin", "sensor", "--features", "room
 /// Directory of the firmware sources.
 #[must_use]
 pub fn sources() -> PathBuf {
-    root().join("tests/firmware")
+    root().join("wire/firmware")
 }
 
 /// Output directory of firmware builds.
@@ -93,7 +93,7 @@ pub fn build_microbit() -> Result<()> {
 
 /// The micro:bit's program and settings in Intel HEX. `key` is the output of `chat devices add`.
 pub fn microbit_hex(key: &str, room: u64) -> Result<String> {
-    // Addresses of tests/firmware/microbit/src/flash.rs.
+    // Addresses of wire/firmware/microbit/src/flash.rs.
     const JOURNAL: usize = 0x3_7c00;
     const SETTINGS: u32 = 0x3_fc00;
     // Record types.
