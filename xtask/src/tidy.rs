@@ -5,6 +5,7 @@
 //! changes the lists here as well.
 
 mod cycles;
+mod packed_let;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -103,8 +104,8 @@ const MANIFESTS: [&str; 4] = [
 /// Folders with code that nobody here has written.
 const NOT_OURS: [&str; 3] = ["generated", "node_modules", "target"];
 
-/// Most lines that a source file may have.
-const FILE_LINES_MAX: usize = 800;
+/// Length from which a source file gets a warning. It is no error, so that nobody compresses a file to fit.
+const LONG_FILE_LINES: usize = 800;
 
 /// Checks every source file and every dependency.
 ///
@@ -118,11 +119,15 @@ pub(crate) fn run() -> Result<()> {
     // This file contains the names that it looks for.
     files.retain(|file| !file.to_string_lossy().contains("xtask/src/tidy"));
     files.sort();
-    let (mut findings, mut sources) = (Vec::new(), Vec::new());
+    let mut findings = Vec::new();
+    let mut sources = Vec::new();
     for file in &files {
         let text = fs::read_to_string(file).with_context(|| format!("cannot read {}", file.display()))?;
         let path = file.strip_prefix(root()).expect("found under the root").to_string_lossy().replace('\\', "/");
         check(&path, &text, &mut findings);
+        if let Some(warning) = length_warning(&path, &text) {
+            println!("   warning: {warning}");
+        }
         sources.push((path, text));
     }
     findings.extend(cycles::find(&sources));
@@ -172,13 +177,22 @@ fn check(path: &str, text: &str, findings: &mut Vec<String>) {
             report(line, "a timestamp, port or id can contain this number; search for the words around it too".into());
         }
     }
-    let lines = text.lines().count();
-    if lines > FILE_LINES_MAX {
-        report(
-            FILE_LINES_MAX,
-            format!("{lines} lines; more than {FILE_LINES_MAX} have more than one reason to change"),
-        );
+    if is_product(path) {
+        for line in packed_let::find(text) {
+            report(line, "give each of these values a `let` of its own".into());
+        }
     }
+}
+
+/// Whether a file holds Rust code that is no test.
+fn is_product(path: &str) -> bool {
+    let is_test = path.starts_with("tests/") || path.ends_with("/tests.rs") || path.contains("/tests/");
+    path.ends_with(".rs") && !is_test && !path.contains("/benches/")
+}
+
+fn length_warning(path: &str, text: &str) -> Option<String> {
+    let lines = text.lines().count();
+    (lines > LONG_FILE_LINES).then(|| format!("{path} has {lines} lines; consider splitting it by subject"))
 }
 
 /// Whether a line searches a text for digits alone, as in `log.contains("120")`.
@@ -285,8 +299,18 @@ mod tests {
     }
 
     #[test]
-    fn rejects_overlong_files() {
-        assert!(found("node/src/x.rs", &"\n".repeat(FILE_LINES_MAX)).is_empty());
-        assert_eq!(found("node/src/x.rs", &"\n".repeat(FILE_LINES_MAX + 1)).len(), 1);
+    fn long_file_is_a_warning_and_no_violation() {
+        let long = "\n".repeat(LONG_FILE_LINES + 1);
+        assert!(found("node/src/x.rs", &long).is_empty());
+        assert!(length_warning("node/src/x.rs", &long).is_some());
+        assert!(length_warning("node/src/x.rs", &long[1..]).is_none());
+    }
+
+    #[test]
+    fn rejects_packed_bindings_in_product_code_only() {
+        let code = "let (a, b) = (x, y);";
+        assert_eq!(found("node/src/x.rs", code).len(), 1);
+        assert!(found("node/src/service/tests/x.rs", code).is_empty());
+        assert!(found("tests/sim/src/x.rs", code).is_empty());
     }
 }
