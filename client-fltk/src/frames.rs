@@ -76,7 +76,9 @@ impl Frames {
                 measured.frames.iter().filter(|(what, _)| *what == kind).map(|(_, took)| took.as_micros()).collect();
             times.sort_unstable();
             let at = |percent: usize| times[(times.len() - 1) * percent / 100] as u64;
-            let (median, p99, longest) = (at(50), at(99), at(100));
+            let median = at(50);
+            let p99 = at(99);
+            let longest = at(100);
             serde_json::json!({ "frames": times.len(), "median_us": median, "p99_us": p99, "longest_us": longest })
         };
         let report: serde_json::Map<_, _> = kinds.into_iter().map(|kind| (kind.to_owned(), of(kind))).collect();

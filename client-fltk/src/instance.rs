@@ -25,10 +25,8 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 /// Returns a lock to hold while this process has the window, or `None` once another has been given the link.
 pub(crate) fn claim(profile: &Path, link: Option<&Link>) -> io::Result<Option<File>> {
     profile::create_directory(profile)?;
-    let (lock, socket) = (
-        File::options().create(true).truncate(false).write(true).open(profile.join("window.lock"))?,
-        profile.join("window.sock"),
-    );
+    let lock = File::options().create(true).truncate(false).write(true).open(profile.join("window.lock"))?;
+    let socket = profile.join("window.sock");
     for _ in 0..ATTEMPTS {
         match lock.try_lock() {
             Ok(()) => {
@@ -58,7 +56,8 @@ fn hand_over(socket: &Path, link: Option<&Link>) -> io::Result<()> {
 
 fn receive(stream: &LocalStream, key: &str) -> Option<Signal> {
     stream.set_read_timeout(Some(REQUEST_TIMEOUT)).ok()?;
-    let (begun, bytes) = (Clock::start(), BufReader::new(stream.take(REQUEST_BYTES_MAX)).bytes());
+    let begun = Clock::start();
+    let bytes = BufReader::new(stream.take(REQUEST_BYTES_MAX)).bytes();
     let request = String::from_utf8(
         bytes.map(|byte| byte.ok().filter(|_| begun.elapsed() < REQUEST_TIMEOUT)).collect::<Option<_>>()?,
     )

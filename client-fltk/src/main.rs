@@ -287,7 +287,8 @@ impl Program {
         self.turn();
         self.tray = Tray::new();
         fltk::app::awake();
-        let (ui, frames) = (self.shell.ui.clone(), self.frames.clone());
+        let ui = self.shell.ui.clone();
+        let frames = self.frames.clone();
         let program = Rc::new(RefCell::new(self));
         let weak = Rc::downgrade(&program);
         // FLTK may handle events during a turn, which is then not begun again.
@@ -594,7 +595,8 @@ impl Program {
 
     /// Sets a timer for the next change on the screen that happens by itself.
     fn set_tick(&mut self) {
-        let (now_ms, in_ms) = (self.clock.unix_ms(), self.app.borrow().changes_in_ms());
+        let now_ms = self.clock.unix_ms();
+        let in_ms = self.app.borrow().changes_in_ms();
         let at = now_ms + in_ms;
         if let Some((set, handle)) = self.tick_at.get() {
             // Waking up a little too early does no harm.
@@ -603,7 +605,8 @@ impl Program {
             }
             fltk::app::remove_timeout3(handle);
         }
-        let (posted, tick_at) = (Rc::clone(&self.posted), Rc::clone(&self.tick_at));
+        let posted = Rc::clone(&self.posted);
+        let tick_at = Rc::clone(&self.tick_at);
         let handle = fltk::app::add_timeout3(in_ms as f64 / 1000.0, move |_| {
             // By the clock this may be a little early. The next turn then sets the timer again.
             tick_at.set(None);

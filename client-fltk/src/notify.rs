@@ -52,7 +52,8 @@ fn serve(requests: &Receiver<Request>) {
                 shown.remove(at).1.close();
             }
             let Some(Notification { title, body, has_sound, .. }) = notification else { continue };
-            let (title, body) = (sanitize::for_line(&title), sanitize::for_line(&body));
+            let title = sanitize::for_line(&title);
+            let body = sanitize::for_line(&body);
             let new = platform::Notification::show(&title, &body, has_sound, move || {
                 signal::send(Signal::Open(conversation))
             });

@@ -63,7 +63,8 @@ impl Preferences {
             _ => ZOOMS.into_iter().rfind(|&zoom| zoom < self.zoom()),
         };
         if next.is_some() {
-            (self.zoom, self.zoom_flag) = (next, None);
+            self.zoom = next;
+            self.zoom_flag = None;
         }
     }
 

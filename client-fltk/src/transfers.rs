@@ -187,7 +187,8 @@ pub(crate) struct Transfers {
 impl Transfers {
     /// `wake` makes the main thread call [`Transfers::poll`].
     pub(crate) fn new(profile: &Path, wake: fn()) -> Self {
-        let ((sender, reports), outbox) = (channel(), Outbox::of_profile(profile));
+        let (sender, reports) = channel();
+        let outbox = Outbox::of_profile(profile);
         Self {
             outbox,
             previews: Previews::of_profile(profile),
@@ -234,8 +235,9 @@ impl Transfers {
 
     /// Makes an attempt at a download on a thread, and reports how it has ended.
     fn run(&mut self, job: Job, attempt: impl FnOnce(Job, &Running) -> Result<Report, Ended> + Send + 'static) {
-        let (serial, reporter, running) =
-            (job.serial, self.reporter.clone(), self.running.entry(job.serial).or_default().clone());
+        let serial = job.serial;
+        let reporter = self.reporter.clone();
+        let running = self.running.entry(job.serial).or_default().clone();
         thread::spawn(move || match attempt(job, &running) {
             Ok(report) => reporter.send(report),
             Err(ended) => reporter.post(Input::Ended(serial, ended)),
@@ -254,7 +256,8 @@ impl Transfers {
 
     /// Carries out a task. `scale` is that of the screen.
     pub(crate) fn perform(&mut self, task: Task, scale: f32) {
-        let (reporter, outbox) = (self.reporter.clone(), self.outbox.clone());
+        let reporter = self.reporter.clone();
+        let outbox = self.outbox.clone();
         match task {
             Task::Choose | Task::ChooseAvatar(_) => unreachable!("the event loop shows the dialog"),
             Task::Prepare(id, name) => {
@@ -372,7 +375,8 @@ fn receive(
         };
         Ok(Download::new(Sink { to, is_cancelled: running.is_cancelled.clone() }))
     };
-    let (mut download, mut reported) = (partial.take().map_or_else(begin, Ok)?, Clock::start());
+    let mut download = partial.take().map_or_else(begin, Ok)?;
+    let mut reported = Clock::start();
     let report = |bytes| reporter.post(Input::Progress(job.serial, bytes));
     let progress = |bytes| {
         if reported.elapsed() >= PROGRESS_INTERVAL {

@@ -248,7 +248,8 @@ impl Records {
 
     /// Takes the applied records, and the keys that have arrived. Returns whether a key is still missing.
     fn load(&self) -> bool {
-        let (roster, mut lacks_key) = (self.consensus.roster(), false);
+        let roster = self.consensus.roster();
+        let mut lacks_key = false;
         self.state.send_if_modified(|state| {
             let keys_before = state.cas.len();
             state.active = active_pin(&roster.known_cas).or(state.active).or_else(|| self.data.pin().ok());
@@ -276,7 +277,8 @@ impl Records {
     }
 
     async fn reseal(self: Arc<Self>) {
-        let (leadership, mut states) = (&self.consensus.leadership, self.state.subscribe());
+        let leadership = &self.consensus.leadership;
+        let mut states = self.state.subscribe();
         let resealed = |state: watch::Ref<'_, State>| {
             let (id, revision, envelope) = state.outdated().next()?;
             Some((id, revision, state.open(&envelope).and_then(|secret| state.seal(envelope.public, &secret))?))

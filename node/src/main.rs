@@ -243,7 +243,8 @@ fn administer(command: AdminCommand) -> Outcome {
 }
 
 fn remove_member(node: &RunningNode, member: String, (wait, now): (bool, bool), yes: bool) -> Outcome {
-    let (directory, status) = (data_dir(node.data_dir.clone()), ask::<Status>(node, &Request::Status)?);
+    let directory = data_dir(node.data_dir.clone());
+    let status = ask::<Status>(node, &Request::Status)?;
     let mut consequences = confirm::member_removal(&member, &terminal::sanitize_fields(&status));
     let at_risk = || files::at_risk(&directory, &member).unwrap_or_else(|error| Some(error.to_string()));
     if now && let Some(at_risk) = at_risk() {
@@ -318,7 +319,9 @@ fn rotate(node: &RunningNode, finish: bool, yes: bool) -> Outcome {
     }
     let same_server = report::same_server(node.data_dir.as_deref());
     let clock = Clock::system();
-    let (began, mut printed, mut replaces) = (clock.monotonic(), None, None);
+    let began = clock.monotonic();
+    let mut printed = None;
+    let mut replaces = None;
     loop {
         let answer: Rotated = ask(node, &Request::RotateCa { finish, replaces })?;
         if answer.waits_for.is_none() {
@@ -361,7 +364,8 @@ fn export_state(node: RunningNode, file: &Path) -> Outcome {
         return Err(Failure { reason: reason.into(), code: USAGE });
     }
     let data = usable_data_dir(node.data_dir)?;
-    let ((doubt, code), disk) = (staleness(&data), admin::data_disk(&data));
+    let (doubt, code) = staleness(&data);
+    let disk = admin::data_disk(&data);
     let state = StateReader::open(&data.join("state.db"))?;
     if let Some(doubt) = doubt {
         terminal::complain(format_args!("warning: the export may lack recent changes: {doubt}"));
@@ -385,10 +389,11 @@ fn export_state(node: RunningNode, file: &Path) -> Outcome {
         return Ok(code);
     }
     let (counts, attached) = import_export::export::write_file(&state, file, &disk)?;
-    let (mut text, mut missing) = (format!("Exported {counts} to {}.", file.display()), 0);
+    let mut text = format!("Exported {counts} to {}.", file.display());
+    let mut missing = 0;
     if !attached.is_empty() {
-        let (from, to) =
-            (Directory::of_node(&data, &identity(&data)?.cluster_id), import_export::export::files_beside(file));
+        let from = Directory::of_node(&data, &identity(&data)?.cluster_id);
+        let to = import_export::export::files_beside(file);
         missing = import_export::export::write_files(&attached, &from, &to)?;
         text.push_str(&format!(" The attached files are in {}.", to.display()));
     }
@@ -409,7 +414,8 @@ fn back_up(node: RunningNode, file: &Path, passphrase_file: Option<PathBuf>, opt
     }
     let data = usable_data_dir(node.data_dir)?;
     let passphrase = secret(passphrase_file.or_else(|| admin::passphrase_file(&data)))?;
-    let ((doubt, code), disk) = (staleness(&data), admin::data_disk(&data));
+    let (doubt, code) = staleness(&data);
+    let disk = admin::data_disk(&data);
     let options = Options { passphrase: passphrase.as_deref().map(String::as_str), stale: doubt.is_some(), ..options };
     let manifest = match is_dash(file) {
         true => archive::stream(&disk, io::stdout().as_fd().try_clone_to_owned()?.into(), options)?,

@@ -338,7 +338,8 @@ pub async fn run_until(config: Config, mut signals: Signals) -> Result<(), RunEr
 
 /// Runs a node once, on sockets that may be `bound` already: opens the data directory, bootstraps or joins, and serves.
 async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Result<Next, RunError> {
-    let (clock, entropy) = (Clock::system(), Entropy::system());
+    let clock = Clock::system();
+    let entropy = Entropy::system();
     if let Some(warning) = clock.warning() {
         tracing::warn!("{warning}");
     }
@@ -455,7 +456,8 @@ async fn serve(
     };
     let push = push::Push::start(parts, &fault_latch);
     let queries = consensus.queries.clone();
-    let (disk, removed_texts) = (consensus.space.disk().clone(), consensus.removed_texts.clone());
+    let disk = consensus.space.disk().clone();
+    let removed_texts = consensus.removed_texts.clone();
     let _indexer =
         start_indexer(&data.file("state.db"), clock, removed_texts, move |bytes| disk.check_temporary(bytes).is_ok())?;
 
@@ -536,7 +538,9 @@ async fn serve(
     };
     let grpc = grpc::start(parts, http).map_err(RunError::Thread)?;
 
-    let (stats, log, token) = (transport.stats(), config.log, config.admin_http_token.clone());
+    let stats = transport.stats();
+    let log = config.log;
+    let token = config.admin_http_token.clone();
     let schedule = config.backups.clone().map(|plan| {
         let name = format!("{}-{:016x}", identity.name, identity.node);
         Schedule::start(clock, plan, consensus.space.disk().clone(), &name, backup_barrier(&consensus))
@@ -711,7 +715,8 @@ async fn wait_for_end(
 
 /// The barrier of [`Schedule::start`], for a thread outside of the runtime.
 fn backup_barrier(consensus: &Arc<Consensus>) -> impl Fn(bool) -> Result<(), BackupError> + Send + use<> {
-    let (runtime, consensus) = (tokio::runtime::Handle::current(), Arc::downgrade(consensus));
+    let runtime = tokio::runtime::Handle::current();
+    let consensus = Arc::downgrade(consensus);
     move |needs_files| {
         let consensus = consensus.upgrade().ok_or(BackupError::Stale)?;
         let (done, answer) = tokio::sync::oneshot::channel();

@@ -61,7 +61,8 @@ fn plain(c: char) -> char {
 
 /// A folded text without the [`MARKS`] at the edges of its words. It has the same tokens.
 fn without_marks(folded: &str) -> String {
-    let (mut shown, mut rest) = (String::new(), folded);
+    let mut shown = String::new();
+    let mut rest = folded;
     while let Some((before, marked)) = rest.find(MARKS).map(|at| rest.split_at(at)) {
         rest = marked.trim_start_matches(MARKS);
         let is_in_word = before.ends_with(is_letter) && rest.starts_with(is_letter);
@@ -154,7 +155,8 @@ impl Query {
     #[must_use]
     pub fn hits(&self, text: &str) -> Vec<Range<usize>> {
         // Characters are folded one by one here, so that each folded byte has an origin.
-        let (mut folded, mut origins) = (String::new(), Vec::new());
+        let mut folded = String::new();
+        let mut origins = Vec::new();
         for (at, c) in text.char_indices() {
             folded += &fold(c.encode_utf8(&mut [0; 4]));
             origins.resize(folded.len(), at);

@@ -52,7 +52,8 @@ pub(crate) fn run_dist(args: &Args) -> Result<()> {
     let host = Processor::host()?;
     let processor = args.arch.unwrap_or(host);
     let out = args.out.clone().unwrap_or_else(|| root().join("target/dist").join(processor.name()));
-    let (out, stage) = (std::path::absolute(out)?, root().join("target/dist/stage"));
+    let out = std::path::absolute(out)?;
+    let stage = root().join("target/dist/stage");
     let has_windows = processor == Processor::X86_64 && args.programs.is_none() && !args.no_windows;
     // The builds are long, so report missing tools first.
     PACKAGING.require()?;

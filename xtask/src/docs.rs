@@ -158,7 +158,8 @@ fn build(pages: &Pages) -> Result<()> {
         let mut copy = text.clone();
         for (at, target) in markdown::links(text).into_iter().rev() {
             let path = resolve(page, target).expect("the links are checked");
-            let (file, end) = (root().join(&path), at + target.len());
+            let file = root().join(&path);
+            let end = at + target.len();
             if pages.contains_key(&path.join(README)) {
                 copy.insert_str(end, &format!("/{README}"));
             } else if file.is_dir() {

@@ -63,7 +63,8 @@ fn microbit(key_file: &Path, room: u64) -> Result<()> {
     add_target(MICROBIT)?;
     FLASH_IMAGE.require()?;
     firmware::build_microbit()?;
-    let (hex, path) = (firmware::microbit_hex(&key, room)?, key_file.with_extension("hex"));
+    let hex = firmware::microbit_hex(&key, room)?;
+    let path = key_file.with_extension("hex");
     let file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&path);
     let written = file.and_then(|mut file| file.write_all(hex.as_bytes()));
     written.with_context(|| format!("cannot write {}", path.display()))?;
@@ -73,7 +74,8 @@ fn microbit(key_file: &Path, room: u64) -> Result<()> {
 
 /// Checks the code that the workspace's own checks do not see.
 pub(crate) fn lint() -> Result<()> {
-    let (there, strict) = (|| firmware::cargo(&firmware::sources()), ["--locked", "--", "--deny", "warnings"]);
+    let there = || firmware::cargo(&firmware::sources());
+    let strict = ["--locked", "--", "--deny", "warnings"];
     step("format of the firmware", there().args(["fmt", "--all", "--check"]))?;
     step(
         "clippy on the firmware",

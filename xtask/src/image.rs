@@ -29,8 +29,10 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     if args.test {
         PODMAN.require().and_then(|()| BROWSERS.require()).and_then(|()| web::install_packages())?;
     }
-    let (processor, dist) = (Processor::host()?, root().join("target/dist"));
-    let (programs, out) = (processor.build_server()?, args.out.clone().unwrap_or_else(|| dist.join("image")));
+    let processor = Processor::host()?;
+    let dist = root().join("target/dist");
+    let programs = processor.build_server()?;
+    let out = args.out.clone().unwrap_or_else(|| dist.join("image"));
     for directory in ["root/usr/bin", "root/etc/ssl/certs", "state/samira"] {
         fs::create_dir_all(out.join(directory))?;
     }

@@ -31,7 +31,8 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     let mut chosen = patches()?;
     chosen.retain(|patch| sim::title(patch).contains(&args.only.replace('_', " ")));
     ensure!(!chosen.is_empty(), "no name in tests/mutants has {:?} in it", args.only);
-    let (program, mut survivors) = (build()?, Vec::new());
+    let program = build()?;
+    let mut survivors = Vec::new();
     println!("| planted bug | seeds | violated invariant |\n|---|---|---|");
     for patch in &chosen {
         let found = find_failure(&program, patch, args.seeds)?;
@@ -54,7 +55,8 @@ fn apply(patch: &Path) -> Command {
 
 /// Builds the simulator with all patches, and returns its path.
 fn build() -> Result<PathBuf> {
-    let (patched, copy) = (target_dir().join("mutants-patched"), target_dir().join("mutants"));
+    let patched = target_dir().join("mutants-patched");
+    let copy = target_dir().join("mutants");
     copy_sources(root(), &patched)?;
     for patch in patches()? {
         // Inside a repository, git would take the paths of a patch from its root.

@@ -83,7 +83,8 @@ impl Processor {
         command.env("SAMIRA_WEB_FILES", web::files());
         command.args(["build", "--release", "--locked", "--package", "node", "--package", "chat"]);
 
-        let (tools, name) = (format!("{}-linux", self.name()), target.replace('-', "_"));
+        let tools = format!("{}-linux", self.name());
+        let name = target.replace('-', "_");
         command.env(format!("CC_{name}"), format!("{tools}-musl-gcc"));
         command.env(format!("AR_{name}"), format!("{tools}-gnu-ar"));
         command.env(format!("CARGO_TARGET_{}_LINKER", name.to_uppercase()), format!("{tools}-gnu-gcc"));

@@ -80,11 +80,12 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     let page = fs::read_to_string(&path).context("cannot read docs/embedded.md")?;
     let (before, rest) = page.split_once(HEAD).context("docs/embedded.md has no table of sizes")?;
     let (old, after) = rest.split_once("\n\n").context("the table of sizes has no end")?;
-    let (mut table, mut faults) = (String::new(), Vec::new());
+    let mut table = String::new();
+    let mut faults = Vec::new();
     for (target, machine) in TARGETS {
         for ((part, budget), figures) in PARTS.into_iter().zip(measure(target, machine, &mut faults)?) {
-            let (name, cells) =
-                (format!("| {target} | {part} |"), figures.map(|one| one.map_or("-".into(), |n| n.to_string())));
+            let name = format!("| {target} | {part} |");
+            let cells = figures.map(|one| one.map_or("-".into(), |n| n.to_string()));
             writeln!(table, "{name} {} |", cells.join(" | "))?;
             if target == BARE_METAL && figures.iter().zip(budget).any(|(figure, max)| max.is_some() && *figure > max) {
                 faults.push(format!("{part} is above its budget of {budget:?}"));
@@ -135,7 +136,8 @@ fn measure(target: &str, machine: Option<&str>, faults: &mut Vec<String>) -> Res
                 println!("  {}", symbol.split_once(' ').map_or(symbol, |(_, rest)| rest.trim_start_matches('0')));
             }
         }
-        let (memory, stack) = (Memory::of(&program)?, stack(machine.filter(|_| part != "serial"), &program)?);
+        let memory = Memory::of(&program)?;
+        let stack = stack(machine.filter(|_| part != "serial"), &program)?;
         Ok([Some(memory.flash - base.flash), Some(memory.ram - base.ram), stack])
     };
     PARTS.iter().map(|(part, _)| measure(*part)).collect()

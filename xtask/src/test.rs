@@ -67,7 +67,8 @@ pub(crate) fn run(args: &Args, env: Env<'_>) -> Result<()> {
     ensure!(cfg!(target_os = "linux"), "the tests need Linux");
     let stopwatch = Stopwatch::start();
     let chosen = if args.all { Suite::value_variants() } else { &args.suite };
-    let (mut ready, mut tallies) = (Vec::new(), BTreeMap::<Suite, Tally>::new());
+    let mut ready = Vec::new();
+    let mut tallies = BTreeMap::<Suite, Tally>::new();
     for &suite in chosen.iter().filter(|suite| !args.skip.contains(suite)) {
         match suite.prepare() {
             Ok(()) => ready.push(suite),

@@ -37,7 +37,8 @@ pub(crate) fn build_for_wine() -> Result<()> {
 
 /// Makes the portable archive in the directory `out`.
 pub(crate) fn package(stage: &Path, out: &Path) -> Result<()> {
-    let (programs, name) = (build(true)?, format!("samira-{}-windows-x86_64", env!("CARGO_PKG_VERSION")));
+    let programs = build(true)?;
+    let name = format!("samira-{}-windows-x86_64", env!("CARGO_PKG_VERSION"));
     let folder = stage.join(&name);
     fs::create_dir(&folder)?;
     for program in ["client-fltk.exe", "chat.exe"] {

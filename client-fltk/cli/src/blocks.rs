@@ -71,7 +71,8 @@ pub(crate) fn report(
         Some(report.user)
     } else {
         let found = client.conversation(who)?;
-        (report.conversation, report.number) = (found.id, number.unwrap_or(0));
+        report.conversation = found.id;
+        report.number = number.unwrap_or(0);
         found.messages.get(&report.number).map(|message| message.sender)
     };
     let sole_admin = Remote::new(&mut client).policy(0, 0)?.sole_admin;

@@ -70,7 +70,8 @@ pub(crate) fn run(
                 invited::check_invitation(&mut exclusive()?, code)?;
             }
             let password = secrets.new_one("SAMIRA_PASSWORD", invited::password_length(&mut exclusive()?)?)?;
-            let (nickname, invitation) = (nickname.unwrap_or_default(), code.cloned());
+            let nickname = nickname.unwrap_or_default();
+            let invitation = code.cloned();
             enter(exclusive()?, Command::SignUp { username: name, nickname, password, invitation }, out)?;
         }
         ChatCommand::Reset => {
@@ -479,7 +480,9 @@ fn print_history(
     out: &mut Output,
 ) -> Result<bool, CliError> {
     client.settle(&[conversation])?;
-    let (mut found, mut next, mut is_confirmed) = (Vec::new(), before, true);
+    let mut found = Vec::new();
+    let mut next = before;
+    let mut is_confirmed = true;
     while (found.len() as u64) < number {
         let limit = (number - found.len() as u64).min(MESSAGES_PER_REPLY_MAX as u64);
         let Answer::Messages { messages, more, stale, .. } =
@@ -654,7 +657,8 @@ fn status(mut client: Client, out: &mut Output) -> Result<(), CliError> {
     outcome?;
     let lock = if model.link.encrypted { "encrypted" } else { "not encrypted" };
     let stale = if model.link.stale { ", no majority answers: reading only" } else { "" };
-    let (node, address) = (for_line(&model.link.node), for_line(&model.link.address));
+    let node = for_line(&model.link.node);
+    let address = for_line(&model.link.address);
     out.line(&format!("connected      to {node} at {address} ({lock}{stale})"));
     Ok(())
 }

@@ -76,7 +76,9 @@ pub(crate) fn attach(outbox: &Outbox, sources: Vec<(PathBuf, File)>) -> Result<V
         if let Some(picture) = bytes.and_then(|bytes| Picture::parse(&bytes, PICTURE_PIXELS_MAX))
             && let Some((preview, (width, height))) = picture.preview()
         {
-            (file.width, file.height, file.media_type) = (width.into(), height.into(), picture.media_type().to_owned());
+            file.width = width.into();
+            file.height = height.into();
+            file.media_type = picture.media_type().to_owned();
             file.preview = Some(outbox.add(&preview[..], drop)?);
         }
         io::Result::Ok(file)
@@ -160,7 +162,8 @@ pub(crate) fn save(
     for attachment in attachments {
         let file = download(client, attachment, files::temporary_in(directory).map_err(failed)?)?;
         let path = directory.join(files::save(file, &attachment.name).map_err(failed)?.file_name().unwrap_or_default());
-        let (path, size) = (path.to_string_lossy(), attachment.content.size);
+        let path = path.to_string_lossy();
+        let size = attachment.content.size;
         let value = json!({"type": "file", "name": &*attachment.name, "path": path, "size": size});
         out.either(&value, &format!("saved {} ({})", for_line(&path), Size(size)));
     }
@@ -169,7 +172,9 @@ pub(crate) fn save(
 
 /// Downloads and verifies one file. It gives up once nothing has arrived for the client's timeout.
 fn download<W: Write>(client: &mut Client, attachment: &Attachment, to: W) -> Result<W, CliError> {
-    let (mut download, mut bar, mut moved) = (Download::new(to), ProgressBar::new(), Clock::start());
+    let mut download = Download::new(to);
+    let mut bar = ProgressBar::new();
+    let mut moved = Clock::start();
     loop {
         let Answer::Location(from) = client.ask(Command::Fetch { file: attachment.content.file })? else {
             return Err(unexpected_answer());
@@ -215,7 +220,8 @@ impl ProgressBar {
         let filled = (done.saturating_mul(BAR_CHARS) / total.max(1)).min(BAR_CHARS) as usize;
         let bar = "█".repeat(filled) + &"░".repeat(BAR_CHARS as usize - filled);
         let _ = write!(io::stderr(), "\r{label} {bar} {} of {}\x1b[K", Size(done), Size(total));
-        (self.drawn, self.is_shown) = (Clock::start(), true);
+        self.drawn = Clock::start();
+        self.is_shown = true;
     }
 }
 

@@ -140,7 +140,8 @@ fn day(text: &str, later_days: u64) -> Result<u64, &'static str> {
 pub(crate) fn run(mut client: Client, command: MessagingCommand, out: &mut Output) -> Result<(), CliError> {
     match command {
         MessagingCommand::Edit { who, number, text } => {
-            let (id, text) = (client.conversation(&who)?.id, input::message(&text, false)?);
+            let id = client.conversation(&who)?.id;
+            let text = input::message(&text, false)?;
             let mentions = mentioned(&mut client, id, &text);
             let text = client.message(id, number)?.map_or_else(|| text.clone(), |message| message.with_caption(&text));
             client.write(Command::edit(id, number, &text, mentions))?;
@@ -241,7 +242,9 @@ fn search(mut client: Client, wanted: &Search, out: &mut Output) -> Result<(), C
         reply_to: wanted.reply_to.unwrap_or(0),
         ..MessageSearch::default()
     };
-    let (mut screen, mut left, mut has_warned) = (Screen::new(), wanted.number, false);
+    let mut screen = Screen::new();
+    let mut left = wanted.number;
+    let mut has_warned = false;
     while left > 0 {
         let Answer::Found { mut hits, before, indexing, is_local, .. } =
             client.ask(Command::read(Request::Search(search.wire())))?
@@ -254,7 +257,8 @@ fn search(mut client: Client, wanted: &Search, out: &mut Output) -> Result<(), C
         hits.truncate(left);
         client.fetch_names(&hits.iter().map(|(_, hit)| hit.clone()).collect::<Vec<Message>>());
         hits.iter().for_each(|(conversation, hit)| screen.print(out, &client.model, *conversation, hit, true));
-        (search.before, left) = (before, left - hits.len());
+        search.before = before;
+        left -= hits.len();
         if before == 0 {
             break;
         }

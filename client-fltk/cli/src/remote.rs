@@ -80,7 +80,8 @@ impl<'c> Remote<'c> {
 
     /// Sends the write that `command` makes for a new secret.
     fn write_secret(&mut self, command: impl FnOnce(&Secret) -> Command) -> Result<Secret, CliError> {
-        let (secret, mut is_needed) = (new_secret()?, false);
+        let secret = new_secret()?;
+        let mut is_needed = false;
         match write_and_print(self.client, command(&secret), |_| is_needed = true) {
             outcome if is_needed => self.outcome = outcome,
             failed => failed?,

@@ -156,7 +156,8 @@ pub(crate) fn room_state(settings: &RoomSettings) -> String {
 /// A person as lists show them: the user name, and the nickname in brackets if it differs. A user name with a bracket is
 /// quoted, or it could look like that of somebody else.
 pub(crate) fn listed(person: &Person) -> String {
-    let (username, nickname) = (for_line(&person.username), for_line(&person.nickname));
+    let username = for_line(&person.username);
+    let nickname = for_line(&person.nickname);
     let username = if username.contains('(') { format!("{username:?}") } else { username };
     let name = if person.nickname == person.username { username } else { format!("{username} ({nickname})") };
     // In square brackets, because round ones hold the nickname.
@@ -199,7 +200,8 @@ pub(crate) fn wrap(head: &str, text: &str, width: Option<usize>) -> String {
     let head_width = display_width(head);
     // A longer indent would leave no space for the text.
     let indent = head_width.min(width.unwrap_or(WIDTH_DEFAULT) / 2);
-    let (mut lines, mut is_fenced) = (Vec::new(), false);
+    let mut lines = Vec::new();
+    let mut is_fenced = false;
     for line in text.split('\n') {
         let is_fence = line.trim_start().starts_with("```");
         let is_code = is_fenced || is_fence || line.starts_with("    ");
@@ -230,8 +232,12 @@ fn pieces(paragraph: &str) -> Vec<&str> {
     /// First letter of the scripts without spaces. Those before it use spaces.
     const WITHOUT_SPACES: char = '\u{e00}';
     // Links, and text between backquotes, are not broken.
-    let (mut is_link, mut is_code, last_backquote) = (false, false, paragraph.rfind('`').unwrap_or(0));
-    let (mut pieces, mut start, mut at) = (Vec::new(), 0, 0);
+    let mut is_link = false;
+    let mut is_code = false;
+    let last_backquote = paragraph.rfind('`').unwrap_or(0);
+    let mut pieces = Vec::new();
+    let mut start = 0;
+    let mut at = 0;
     for word in WordSeparator::UnicodeBreakProperties.find_words(paragraph) {
         let before = at + word.word.len();
         at = before + word.whitespace.len();

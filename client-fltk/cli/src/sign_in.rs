@@ -77,7 +77,8 @@ pub(crate) fn link(mut client: Client, out: &mut Output) -> Result<(), CliError>
 fn enrol(client: &mut Client, mut credentials: Box<Credentials>, out: &mut Output) -> Result<(), CliError> {
     let OwnedChallenge { secret, recovery_codes, .. } =
         challenge(client.ask(Command::Challenge { url: String::new(), reauthenticate: false })?)?;
-    (credentials.secret, credentials.remove) = (for_line(&secret).to_string(), false);
+    credentials.secret = for_line(&secret).to_string();
+    credentials.remove = false;
     let uri = authenticator_uri("Samira", &credentials);
     warn("add this to an authenticator app, and enter its code");
     out.either(

@@ -90,7 +90,10 @@ pub(crate) fn run(
     loop {
         match tail.follow(&mut client) {
             // The profile is free now, or has another owner.
-            Err(CliError::Detached) => (client, tail.next) = (open()?, None),
+            Err(CliError::Detached) => {
+                client = open()?;
+                tail.next = None;
+            }
             outcome => return outcome,
         }
     }
@@ -149,7 +152,8 @@ impl Tail<'_> {
     fn flush(&mut self, client: &mut Client, read: &[(u64, u64)]) -> Result<bool, CliError> {
         let has_output = self.out.pending_bytes() > 0;
         if has_output {
-            let (mut output, (done, written)) = (self.out.take(), sync_channel(1));
+            let mut output = self.out.take();
+            let (done, written) = sync_channel(1);
             thread::scope(|scope| {
                 let writer = scope.spawn(move || done.send(output.flush()));
                 if let Ok(outcome) = written.recv_timeout(BLOCKED_CHECK_INTERVAL) {
@@ -288,7 +292,8 @@ impl Tail<'_> {
             self.was_empty = !matches!(answer, Some(Ok(Answer::Messages { messages, .. })) if !messages.is_empty());
             self.next = None;
         }
-        let (mut read, mut with_backlog) = (Vec::new(), None);
+        let mut read = Vec::new();
+        let mut with_backlog = None;
         for found in client.model.conversations.values() {
             if self.is_paged(found) || is_orphaned(found.id) || !self.is_followed(found.id) {
                 continue;
@@ -330,12 +335,14 @@ impl Tail<'_> {
                 if is_room && !(is_new && is_shown) {
                     return Ok(());
                 }
-                let (place, title) = (if is_room { "in" } else { "with" }, title(&client.model, *conversation));
+                let place = if is_room { "in" } else { "with" };
+                let title = title(&client.model, *conversation);
                 let text = format!("      #{number} {place} {title} was deleted");
                 self.out.either(&json::deleted(*conversation, *number), &text);
             }
             Delta::Revised { conversation, revision } if self.is_followed(*conversation) => {
-                let (model, title) = (&client.model, title(&client.model, *conversation));
+                let model = &client.model;
+                let title = title(&client.model, *conversation);
                 match (revision, json::revision(model, *conversation, revision)) {
                     (_, Some(value)) if self.out.json => self.out.object(&value),
                     (Revision::Edited(OwnedEdited { number, sender, text, length, .. }), _)

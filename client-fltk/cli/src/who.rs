@@ -81,13 +81,15 @@ pub(crate) fn only_room<'a>(
     name: &str,
     rooms: impl Iterator<Item = (u64, &'a RoomSettings)>,
 ) -> Result<Option<u64>, CliError> {
-    let (key, number) = (found_by(name), id(name));
+    let key = found_by(name);
+    let number = id(name);
     let found: Vec<_> = rooms.filter(|(id, room)| Some(*id) == number || found_by(&room.name) == key).collect();
     if found.len() < 2 {
         return Ok(found.first().map(|(id, _)| *id));
     }
     let lines = found.iter().map(|(id, room)| {
-        let (access, topic) = (if room.public { "public" } else { "private" }, for_line(&room.topic));
+        let access = if room.public { "public" } else { "private" };
+        let topic = for_line(&room.topic);
         format!("\n  '#{id}'  {} ({access}, size {})  {topic}", for_line(&room.name), room.size).trim_end().to_owned()
     });
     let lines: String = lines.collect();

@@ -35,7 +35,8 @@ pub fn replace_short_names(line: &str) -> String {
 pub fn by_short_name(typed: &str) -> Vec<(&'static str, &'static str)> {
     let rank = |emoji: &str, name: &str| (name != typed, !COMMON.contains(emoji), !name.starts_with(typed), name.len());
     let best = |line: &'static str| {
-        let (emoji, names) = (line.split_once(' ')?.0, line.split_once('\t')?.1.split(' '));
+        let emoji = line.split_once(' ')?.0;
+        let names = line.split_once('\t')?.1.split(' ');
         Some((
             emoji,
             names
@@ -70,7 +71,8 @@ pub fn name(emoji: &str) -> &str {
 /// which is the way to a skin tone.
 #[must_use]
 pub fn search(typed: &str) -> Vec<&str> {
-    let (typed, wanted) = (typed.trim(), typed.to_lowercase().replace([':', '_'], " "));
+    let wanted = typed.to_lowercase().replace([':', '_'], " ");
+    let typed = typed.trim();
     if typed.contains(|c: char| !c.is_ascii() && !c.is_alphabetic()) && typed.len() <= EMOJI_BYTES_MAX {
         return vec![typed];
     }

@@ -90,12 +90,13 @@ impl TextLine {
         let Some(run) = self.runs.iter().find(|run| x < run.left + run.width).or(self.runs.last()) else {
             return self.bytes.start;
         };
-        let (piece, along) =
-            (&text[run.bytes.clone()], if run.is_rtl { run.left + run.width - x } else { x - run.left });
+        let piece = &text[run.bytes.clone()];
+        let along = if run.is_rtl { run.left + run.width - x } else { x - run.left };
         let ends: Vec<_> = piece.grapheme_indices(true).map(|(at, _)| at).chain([piece.len()]).collect();
         let upto = |end| measure(run.style, &prefix(piece, end));
         let before = ends.partition_point(|&end| upto(end) <= along);
-        let (before, after) = (ends[before.saturating_sub(1)], ends[before.min(ends.len() - 1)]);
+        let after = ends[before.min(ends.len() - 1)];
+        let before = ends[before.saturating_sub(1)];
         let is_after = along - upto(before) > upto(after) - along;
         run.bytes.start + if is_after { after } else { before }
     }
@@ -103,7 +104,8 @@ impl TextLine {
     /// Left edges and widths of a part of the text on this line. Any range is valid, since a selection outlives an edit.
     pub fn stripes(&self, text: &str, part: &Range<usize>, measure: impl Fn(Style, &str) -> f64) -> Vec<(f64, f64)> {
         let stripe = |run: &Run| {
-            let (start, end) = (part.start.max(run.bytes.start), part.end.min(run.bytes.end));
+            let start = part.start.max(run.bytes.start);
+            let end = part.end.min(run.bytes.end);
             let upto = |end: usize| measure(run.style, &prefix(&text[run.bytes.clone()], end - run.bytes.start));
             let (from, to) = (start < end).then(|| (upto(start), upto(end)))?;
             Some((run.left + if run.is_rtl { run.width - to } else { from }, to - from))
@@ -191,7 +193,8 @@ impl Typesetter<'_> {
         }
         let mut lines: Vec<TextLine> = Vec::new();
         for row in self.message.lines(self.block) {
-            let (top, mut left) = (lines.len(), 0.0);
+            let top = lines.len();
+            let mut left = 0.0;
             for (cell, &width) in self.message.cells(row.clone()).zip(&widths) {
                 for (line, at) in self.paragraph(cell, width, [0.0; 2]).into_iter().zip(top..) {
                     lines.resize(lines.len().max(at + 1), TextLine::empty(row.clone(), self.block));
@@ -206,7 +209,8 @@ impl Typesetter<'_> {
 
     /// Lays out a paragraph as one line or more. `insets` are those of the first line and of the others.
     fn paragraph(&self, range: Range<usize>, max: f64, insets: [f64; 2]) -> Vec<TextLine> {
-        let (text, start) = (&self.message.text, range.start);
+        let text = &self.message.text;
+        let start = range.start;
         let range = start..start + text[range].trim_end().len();
         let (is_rtl, levels) = self.levels(range.clone());
         let line = |(index, bytes): (usize, Range<usize>)| TextLine {
@@ -231,13 +235,17 @@ impl Typesetter<'_> {
         if self.width(paragraph.clone()) <= first {
             return vec![paragraph];
         }
-        let (text, mut at) = (&self.message.text, paragraph.start);
-        let (mut lines, mut line, mut space) = (Vec::new(), at..at, first);
+        let text = &self.message.text;
+        let mut at = paragraph.start;
+        let mut lines = Vec::new();
+        let mut line = at..at;
+        let mut space = first;
         let mut place = |piece: Range<usize>, width: f64| {
             space -= self.width(line.end..piece.start) + width;
             if space < 0.0 || piece.end - line.start > LINE_BYTES_MAX {
                 lines.extend((!line.is_empty()).then(|| line.clone()));
-                (line.start, space) = (piece.start, later - width);
+                line.start = piece.start;
+                space = later - width;
             }
             line.end = piece.end;
         };
@@ -261,7 +269,8 @@ impl Typesetter<'_> {
         if !has_rtl(&self.message.text[paragraph.clone()]) {
             return (false, vec![Level::ltr(); paragraph.len()]);
         }
-        let (mut marked, mut parts) = (String::new(), Vec::new());
+        let mut marked = String::new();
+        let mut parts = Vec::new();
         for (part, style, _) in self.message.parts(paragraph) {
             let (before, after): (&[char], _) = match style.kind {
                 SpanKind::Text => (&[], None),
@@ -283,7 +292,9 @@ impl Typesetter<'_> {
 
     /// The runs, from left to right, of the line that begins at `start` and whose bytes have these `levels`.
     fn runs(&self, start: usize, levels: &[Level]) -> Vec<Run> {
-        let (text, mut logical, mut from) = (&self.message.text, Vec::new(), start);
+        let text = &self.message.text;
+        let mut logical = Vec::new();
+        let mut from = start;
         while let Some(&level) = levels.get(from - start) {
             let mut chars = text[from..start + levels.len()].char_indices().map(|(at, _)| from + at);
             let to = chars.find(|at| levels[at - start] != level).unwrap_or(start + levels.len());
@@ -293,7 +304,8 @@ impl Typesetter<'_> {
         let order = BidiInfo::reorder_visual(&Vec::from_iter(logical.iter().map(|&(_, level)| level)));
         let place = |right: &mut f64, index: usize| {
             let ((bytes, style, whole), level) = logical[index].clone();
-            let (left, width) = (*right, self.width(bytes.clone()));
+            let left = *right;
+            let width = self.width(bytes.clone());
             *right += width;
             Some(Run {
                 bytes,
@@ -311,7 +323,8 @@ impl Typesetter<'_> {
 /// The graphemes of a word. One with more combining marks than a line holds is divided.
 fn letters(text: &str, mut word: Range<usize>) -> impl Iterator<Item = Range<usize>> {
     std::iter::from_fn(move || {
-        let (start, end) = (word.start, text.floor_char_boundary(word.start + LINE_BYTES_MAX).min(word.end));
+        let start = word.start;
+        let end = text.floor_char_boundary(word.start + LINE_BYTES_MAX).min(word.end);
         word.start += text[start..end].graphemes(true).next()?.len();
         Some(start..word.start)
     })

@@ -224,7 +224,8 @@ impl Origin {
 
 impl fmt::Display for Origin {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let ((scheme, port), address) = (Self::scheme_and_port(self.is_https), self.address.to_string());
+        let (scheme, port) = Self::scheme_and_port(self.is_https);
+        let address = self.address.to_string();
         write!(f, "{scheme}://{}", address.strip_suffix(&format!(":{port}")).unwrap_or(&address))
     }
 }

@@ -136,7 +136,8 @@ impl Command {
     /// Creates a password reset link that is valid for [`RESET_VALID_MS_MAX`], in place of the user's earlier one.
     #[must_use]
     pub fn reset_link(code: &Secret, user: u64) -> Self {
-        let (digest, valid_ms) = (&code.digest(), RESET_VALID_MS_MAX);
+        let digest = &code.digest();
+        let valid_ms = RESET_VALID_MS_MAX;
         Self::write(Request::Invite(request::Invite { digest, uses: 1, valid_ms, user, ..Default::default() }), None)
     }
 
@@ -228,7 +229,8 @@ impl Command {
     /// Sets the picture of a room, or else the user's own. An empty one removes it.
     #[must_use]
     pub fn set_picture(room: Option<u64>, jpeg: &[u8]) -> Self {
-        let (conversation, jpeg) = (room.unwrap_or(0), &data_encoding::BASE64.encode(jpeg));
+        let conversation = room.unwrap_or(0);
+        let jpeg = &data_encoding::BASE64.encode(jpeg);
         Self::write(Request::SetPicture(request::SetPicture { conversation, user: 0, jpeg, seq: 0 }), None)
     }
 

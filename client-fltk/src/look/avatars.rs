@@ -30,7 +30,8 @@ thread_local! {
 pub(crate) fn insert(id: u64, pixels: &image::RgbImage) {
     let side = pixels.width().min(pixels.height());
     let round = image::RgbaImage::from_fn(side, side, |x, y| {
-        let ([red, green, blue], radius) = (pixels[(x, y)].0, side as f32 / 2.0);
+        let [red, green, blue] = pixels[(x, y)].0;
+        let radius = side as f32 / 2.0;
         let inside = radius - (x as f32 + 0.5 - radius).hypot(y as f32 + 0.5 - radius);
         [red, green, blue, (255.0 * inside) as u8].into()
     });

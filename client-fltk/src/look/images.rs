@@ -27,7 +27,8 @@ impl Images {
         if purpose == Use::Avatar {
             return super::avatars::insert(id, pixels);
         }
-        let (width, height) = (pixels.width() as i32, pixels.height() as i32);
+        let width = pixels.width() as i32;
+        let height = pixels.height() as i32;
         let image = RgbImage::new(pixels, width, height, ColorDepth::Rgb8).ok().map(|image| (id, image));
         if purpose == Use::Preview {
             self.previews.truncate(PREVIEWS_MAX.max(self.in_view.len()));
@@ -56,7 +57,8 @@ pub(crate) fn cover(image: &mut RgbImage, rect: Rect) {
 /// Draws an image `offset` pixels from the middle of `rect`, at `scale` times its pixels, and cuts off what does not fit.
 pub(crate) fn draw(image: &mut RgbImage, rect: Rect, scale: f64, offset: (i32, i32)) {
     let scaled = |pixels: i32| (f64::from(pixels) * scale).ceil().max(1.0) as i32;
-    let (w, h) = (scaled(image.data_w()), scaled(image.data_h()));
+    let w = scaled(image.data_w());
+    let h = scaled(image.data_h());
     image.scale(w, h, false, true);
     draw::push_clip(rect.x, rect.y, rect.w, rect.h);
     image.draw(rect.x + (rect.w - w) / 2 + offset.0, rect.y + (rect.h - h) / 2 + offset.1, w, h);

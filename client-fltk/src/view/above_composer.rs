@@ -84,7 +84,8 @@ fn files_top(chat: OpenChat<'_>) -> i32 {
 
 /// The files to send, in lines.
 fn placed_files(chat: OpenChat<'_>, rect: Rect) -> Vec<(StagedFile, Rect)> {
-    let (columns, top) = (((rect.w - 24) / FILE.0).max(1), rect.y + files_top(chat) + 2 * EDGE);
+    let columns = ((rect.w - 24) / FILE.0).max(1);
+    let top = rect.y + files_top(chat) + 2 * EDGE;
     let place =
         |at: i32| Rect::new(rect.x + 16 + at % columns * FILE.0, top + at / columns * FILE.1, FILE.0 - 8, FILE.1 - 6);
     chat.composer.staged(chat.cx.model).into_iter().zip((0..).map(place)).collect()

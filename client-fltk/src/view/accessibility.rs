@@ -45,7 +45,10 @@ pub(super) fn node_of<W: WidgetExt>(widget: &W, role: Role, label: &str) -> Node
 pub(super) fn node_at(role: Role, label: &str, (x, y, w, h): (i32, i32, i32, i32)) -> Node {
     let mut node = Node::new(role);
     node.set_label(client_core::sanitize::plain(label).as_ref());
-    let (x, y, w, h) = (f64::from(x), f64::from(y), f64::from(w), f64::from(h));
+    let x = f64::from(x);
+    let y = f64::from(y);
+    let w = f64::from(w);
+    let h = f64::from(h);
     node.set_bounds(Rect { x0: x, y0: y, x1: x + w, y1: y + h });
     node
 }
@@ -104,7 +107,8 @@ impl Accessibility {
             // What the action has posted is handled in the next turn, which nothing else may cause.
             app::awake();
         }
-        let (is_wanted, mut is_described) = (self.is_wanted.load(Relaxed), false);
+        let is_wanted = self.is_wanted.load(Relaxed);
+        let mut is_described = false;
         self.adapter.update(ui.app().device.has_focus, || {
             is_described = true;
             describe(ui, window, modal)
@@ -119,12 +123,16 @@ impl Accessibility {
 
 /// Builds the accessibility tree of the window.
 fn describe(ui: &Ui, window: &Window, modal: Option<&Group>) -> TreeUpdate {
-    let (app, parts) = (ui.app(), ui.parts());
+    let app = ui.app();
+    let parts = ui.parts();
     let mut root = node_at(Role::Window, &window.label(), (0, 0, window.w(), window.h()));
-    let (mut nodes, mut children, mut focus) = (Vec::new(), Vec::new(), WINDOW);
+    let mut nodes = Vec::new();
+    let mut children = Vec::new();
+    let mut focus = WINDOW;
     let is_reachable = |widget: &Widget| widget.visible_r() && modal.is_none_or(|modal| widget.inside(modal));
     for (at, (widget, part)) in parts.iter().enumerate().filter(|(_, (widget, _))| is_reachable(widget)) {
-        let (ids, before) = (NodeIds::nth(at), nodes.len());
+        let ids = NodeIds::nth(at);
+        let before = nodes.len();
         part.nodes(&app, ids, &mut nodes);
         if nodes.len() == before {
             continue;

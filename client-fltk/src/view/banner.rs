@@ -45,7 +45,8 @@ fn text_width(w: i32) -> i32 {
 }
 
 fn draw(banner: &Widget, ui: &Ui) {
-    let (app, palette) = (ui.app(), ui.palette());
+    let app = ui.app();
+    let palette = ui.palette();
     let rect = Rect::of(banner);
     paint::fill(rect, palette.warning);
     if let Some(banner) = app.banner() {

@@ -92,9 +92,11 @@ impl Button {
         button.set_text(label);
         button.set_frame(FrameType::NoBox);
         button.super_draw(false);
-        let (drawn, state) = (button.clone(), ui.clone());
+        let drawn = button.clone();
+        let state = ui.clone();
         button.draw(move |_| draw(&drawn, &state));
-        let (mut own, state) = (button.clone(), ui.clone());
+        let mut own = button.clone();
+        let state = ui.clone();
         button.set_callback(move |_| {
             pressed(&mut own, &state);
             state.post(Msg::Tick);
@@ -210,11 +212,13 @@ impl Accessible for Button {
 }
 
 fn draw(Button { widget: button, style, badge }: &Button, ui: &Ui) {
-    let (palette, style) = (ui.palette(), style.get());
+    let palette = ui.palette();
+    let style = style.get();
     let rect = Rect::of(button);
     let hover = app::belowmouse::<button::Button>().is_some_and(|below| below.is_same(button)) && button.active();
     let label = button.label();
-    let (active, chosen) = (button.active_r(), button.value());
+    let active = button.active_r();
+    let chosen = button.value();
     let tint = match () {
         () if chosen => palette.accent,
         () if hover => palette.text,

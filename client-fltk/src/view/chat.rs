@@ -83,7 +83,8 @@ impl Chat {
         let group = super::begin_group(FrameType::NoBox);
         let head_right = Rc::new(Cell::new(0));
         let right = Rc::clone(&head_right);
-        let (mut head, state) = (canvas(ui, move |head, ui| draw_head(head, right.get(), ui)), ui.clone());
+        let mut head = canvas(ui, move |head, ui| draw_head(head, right.get(), ui));
+        let state = ui.clone();
         head.handle(move |_, event| {
             if event == Event::Push
                 && let app = state.app()
@@ -128,20 +129,24 @@ impl Chat {
         let mut composer = Composer::new(ui);
         let recipient = Rc::new(Cell::new(0));
         {
-            let (ui, recipient) = (ui.clone(), Rc::clone(&recipient));
+            let ui = ui.clone();
+            let recipient = Rc::clone(&recipient);
             composer.on_change(move |text, caret| {
                 ui.post(composer::Input::Typed { conversation: recipient.get(), text, caret })
             });
         }
         let sent = {
-            let (composer, recipient) = (composer.clone(), Rc::clone(&recipient));
+            let composer = composer.clone();
+            let recipient = Rc::clone(&recipient);
             move || match composer.take() {
                 Some(text) => composer::Input::Send { conversation: recipient.get(), text },
                 None => composer::Input::SendLong(recipient.get()),
             }
         };
         {
-            let (posted, sent, timeline) = (ui.clone(), sent.clone(), timeline.clone());
+            let posted = ui.clone();
+            let sent = sent.clone();
+            let timeline = timeline.clone();
             composer.on_event(ui, move |field, event| {
                 let ui = &posted;
                 if event == Event::Unfocus {
@@ -280,8 +285,10 @@ impl Chat {
         }
         // Each button has the width it needs, but at most half of the window.
         let half = (w - 50) / 2;
-        let (confirm, cancel) = (self.confirm.text_width().max(90).min(half), 90.min(half));
-        let (field, height) = (w - 120, self.composer.widget.h());
+        let confirm = self.confirm.text_width().max(90).min(half);
+        let cancel = 90.min(half);
+        let field = w - 120;
+        let height = self.composer.widget.h();
         // Its height follows from its width.
         self.composer.place(x, y, field, height);
         let is_read_only = chat.why_read_only().is_some();
@@ -397,7 +404,8 @@ fn toggle(app: &App, screen: Screen) -> Destination {
 }
 
 fn draw_head(head: &Widget, right: i32, ui: &Ui) {
-    let (app, palette) = (ui.app(), ui.palette());
+    let app = ui.app();
+    let palette = ui.palette();
     let rect = Rect::of(head);
     paint::fill(rect, palette.surface);
     paint::horizontal(rect.x, rect.y + rect.h - 1, rect.w, palette.line);
@@ -423,7 +431,8 @@ fn draw_head(head: &Widget, right: i32, ui: &Ui) {
 }
 
 fn draw_typing(line: &Widget, ui: &Ui) {
-    let (app, palette) = (ui.app(), ui.palette());
+    let app = ui.app();
+    let palette = ui.palette();
     let rect = Rect::of(line);
     paint::fill(rect, palette.surface);
     let Some(chat) = app.chat() else { return };
@@ -440,7 +449,8 @@ fn draw_typing(line: &Widget, ui: &Ui) {
 }
 
 fn draw_foot(foot: &Widget, ui: &Ui) {
-    let (app, palette) = (ui.app(), ui.palette());
+    let app = ui.app();
+    let palette = ui.palette();
     let rect = Rect::of(foot);
     paint::fill(rect, palette.surface);
     let Some(chat) = app.chat() else { return };

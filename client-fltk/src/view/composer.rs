@@ -21,7 +21,8 @@ impl Composer {
 
     /// Like [`Field::on_event`], for the events that bring no files.
     pub(super) fn on_event(&mut self, ui: &Ui, handle: impl Fn(&Field, Event) -> bool + 'static) {
-        let (ui, is_dropping) = (ui.clone(), Cell::new(false));
+        let ui = ui.clone();
+        let is_dropping = Cell::new(false);
         self.0.on_event(move |field, event| match event {
             Event::DndRelease => {
                 is_dropping.set(true);

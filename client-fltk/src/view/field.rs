@@ -197,7 +197,8 @@ impl Field {
     /// Replaces the selection, as if the user had typed a text.
     pub(super) fn insert(&self, text: &str) {
         let text = text.replace("\r\n", "\n");
-        let (text, state) = (sanitize::plain(&text), self.state.borrow());
+        let text = sanitize::plain(&text);
+        let state = self.state.borrow();
         let kept = state.buffer.text.len() - state.buffer.selection().len();
         drop(state);
         if self.kind != FieldKind::Message {
@@ -239,7 +240,9 @@ impl Field {
 
     /// Where the text is.
     fn area(&self) -> Rect {
-        let (rect, (left, right), h) = (Rect::of(&self.widget), self.kind.padding(), self.rows() as i32 * sizes::LINE);
+        let rect = Rect::of(&self.widget);
+        let (left, right) = self.kind.padding();
+        let h = self.rows() as i32 * sizes::LINE;
         Rect::new(rect.x + left, rect.y + (rect.h - h) / 2, (rect.w - left - right).max(1), h)
     }
 
@@ -251,8 +254,8 @@ impl Field {
 
     /// Changes the buffer, lays it out again, and scrolls the caret into view.
     fn update(&self, change: impl FnOnce(&mut Buffer)) {
-        let (State { buffer, lines, top, shift, is_concealed, .. }, width) =
-            (&mut *self.state.borrow_mut(), self.area().w);
+        let State { buffer, lines, top, shift, is_concealed, .. } = &mut *self.state.borrow_mut();
+        let width = self.area().w;
         change(buffer);
         let wraps = self.kind == FieldKind::Message;
         *lines = if wraps {
@@ -268,8 +271,10 @@ impl Field {
     }
 
     fn draw(&self) {
-        let (state, palette, rect, area) =
-            (self.state.borrow(), self.ui.palette(), Rect::of(&self.widget), self.area());
+        let state = self.state.borrow();
+        let palette = self.ui.palette();
+        let rect = Rect::of(&self.widget);
+        let area = self.area();
         let radius = if self.kind == FieldKind::Message { 22 } else { sizes::FIELD_RADIUS };
         let edge = match () {
             () if state.is_wrong => palette.danger,
@@ -288,8 +293,8 @@ impl Field {
         state.lines.draw(state.top, Rect { x: area.x - state.shift, ..area }, selection, palette);
         if self.has_focus() {
             let (line, x) = state.lines.locate(state.buffer.caret);
-            let (x, y) =
-                (area.x + (x - state.shift).clamp(0, area.w), area.y + (line as i32 - state.top as i32) * sizes::LINE);
+            let x = area.x + (x - state.shift).clamp(0, area.w);
+            let y = area.y + (line as i32 - state.top as i32) * sizes::LINE;
             paint::vertical(x, y + 1, sizes::LINE - 2, palette.text);
             // An input method shows its candidates there.
             if let Some(window) = self.widget.window().and_then(|it| Window::from_dyn_widget_ptr(it.as_widget_ptr())) {

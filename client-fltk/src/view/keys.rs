@@ -154,8 +154,9 @@ fn is_sign(sign: char) -> bool {
 }
 
 pub(super) fn in_field() -> Option<InField> {
-    let (command, shift, by_word) =
-        (is_command(), app::is_event_shift(), app::event_state().contains(platform::WORD_MODIFIER));
+    let command = is_command();
+    let shift = app::is_event_shift();
+    let by_word = app::event_state().contains(platform::WORD_MODIFIER);
     Some(match key() {
         Key::Left if command && !by_word => InField::LineStart,
         Key::Right if command && !by_word => InField::LineEnd,
@@ -182,7 +183,8 @@ pub(super) fn in_field() -> Option<InField> {
 }
 
 pub(super) fn in_window() -> Option<InWindow> {
-    let (ctrl, alt) = (is_command(), app::is_event_alt());
+    let ctrl = is_command();
+    let alt = app::is_event_alt();
     Some(match key() {
         Key::Escape => InWindow::Leave,
         Key::Up if alt => InWindow::Step(-1),

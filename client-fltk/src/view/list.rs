@@ -57,11 +57,13 @@ impl List {
         let state = Rc::new(RefCell::new(ListState::default()));
         let mut widget = Widget::new(0, 0, 0, 0, None);
         {
-            let (ui, state) = (ui.clone(), Rc::clone(&state));
+            let ui = ui.clone();
+            let state = Rc::clone(&state);
             widget.draw(move |widget| draw(widget, &ui, &state.borrow()));
         }
         {
-            let (ui, state) = (ui.clone(), Rc::clone(&state));
+            let ui = ui.clone();
+            let state = Rc::clone(&state);
             widget.handle(move |widget, event| {
                 if event == Event::Push && app::event_mouse_button() == app::MouseButton::Right {
                     let items = state.borrow().actions(&ui.app(), app::event_y() - widget.y());
@@ -167,7 +169,8 @@ impl Accessible for AccessibleList {
         let name = if app.tab() == Tab::People { "People" } else { "Conversations" };
         let own = nodes.len();
         nodes.push((ids.whole(), node_of(&self.widget, Role::ListBox, name)));
-        let (mut y, mut children) = (window.y - state.offset, Vec::new());
+        let mut y = window.y - state.offset;
+        let mut children = Vec::new();
         for (at, &line) in listed.iter().enumerate() {
             let h = height(line);
             let in_sight = y + h > window.y && y < window.y + window.h;
@@ -276,7 +279,8 @@ fn handle(state: &Rc<RefCell<ListState>>, widget: &mut Widget, event: Event, ui:
 }
 
 fn draw(widget: &Widget, ui: &Ui, state: &ListState) {
-    let (app, palette) = (ui.app(), ui.palette());
+    let app = ui.app();
+    let palette = ui.palette();
     let window = Rect::of(widget);
     draw::push_clip(window.x, window.y, window.w, window.h);
     paint::fill(window, palette.panel);
@@ -347,7 +351,8 @@ fn found(avatar: &Avatar, name: &str, detail: &str, rect: Rect, palette: &Palett
 fn conversation(app: &App, id: u64, rect: Rect, palette: &Palette) {
     let Some(entry) = app.sidebar().entry(id) else { return };
     paint::picture(&entry.avatar, (rect.x + sizes::PAD, rect.y + 11), Some(palette.panel), palette);
-    let (mut left, mut right) = (rect.x + 64, rect.x + rect.w - sizes::PAD);
+    let mut left = rect.x + 64;
+    let mut right = rect.x + rect.w - sizes::PAD;
     let mut name_right = right;
     if let Some(time) = &entry.time {
         let width = SMALL.width(time).ceil() as i32;

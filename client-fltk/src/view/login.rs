@@ -73,12 +73,14 @@ struct Form {
 
 impl Form {
     fn of(app: &App, page: Rect) -> Self {
-        let (view, w) = (app.login_view(), sizes::FORM.min(page.w - 2 * sizes::PAD));
+        let view = app.login_view();
+        let w = sizes::FORM.min(page.w - 2 * sizes::PAD);
         let error = |at: LoginField| {
             let error = app.login().error.as_ref().filter(|error| under(error.field) == at);
             error.map_or(0, |error| paint::height_of_lines(&error.text, w, SMALL) + 10)
         };
-        let (wrong_name, wrong_password) = (error(LoginField::Username), error(LoginField::Password));
+        let wrong_name = error(LoginField::Username);
+        let wrong_password = error(LoginField::Password);
         let username = HEAD + paint::height_of_lines(&view.head, w, PLAIN);
         let username = username + if page.h < LOW { UNDER_HEAD_MIN } else { UNDER_HEAD };
         let username = username + view.qr.as_ref().map_or(0, |code| code.0.len() as i32 * QR_SCALE);
@@ -129,7 +131,9 @@ impl LoginPage {
         let mut nickname = Field::new(ui, FieldKind::Line, "Optional").named("Display name");
         let mut password = Field::new(ui, FieldKind::Secret, "").named("Password");
         let form = {
-            let (username, nickname, password) = (username.clone(), nickname.clone(), password.clone());
+            let username = username.clone();
+            let nickname = nickname.clone();
+            let password = password.clone();
             move || Input::Submit {
                 username: username.value(),
                 nickname: nickname.value(),
@@ -184,10 +188,11 @@ impl LoginPage {
         for (button, at) in self.methods.iter_mut().zip(1..) {
             button.resize(x, send + 4 + at * METHOD, w, FIELD);
         }
-        let (switch, question) =
-            (self.switch.text_width(), if ui.app().login_view().switch.0.is_empty() { 0 } else { 110 });
+        let switch = self.switch.text_width();
+        let question = if ui.app().login_view().switch.0.is_empty() { 0 } else { 110 };
         self.switch.resize(x + (w + question - switch) / 2, last + 48, switch, 30);
-        let (read, forget) = (self.read.text_width(), self.forget.text_width());
+        let read = self.read.text_width();
+        let forget = self.forget.text_width();
         self.read.resize(if ui.app().login_view().may_delete() { x } else { x + (w - read) / 2 }, last + 48, read, 30);
         self.forget.resize(x + w - forget, last + 48, forget, 30);
         let forgot = self.forgot.text_width();
@@ -259,7 +264,8 @@ impl LoginPage {
 }
 
 fn draw(page: &Widget, ui: &Ui) {
-    let (app, palette) = (ui.app(), ui.palette());
+    let app = ui.app();
+    let palette = ui.palette();
     let rect = Rect::of(page);
     paint::fill(rect, palette.surface);
     let login = app.login();

@@ -59,7 +59,8 @@ impl State {
             let top = bottom(&places) + EDGE;
             places.extend((0..group.len() as i32).map(|at| Rect::new(EDGE, top + at * ITEM, w, ITEM)));
         }
-        let (w, h) = (w + 2 * EDGE, bottom(&places).min(window.h - 2 * EDGE));
+        let w = w + 2 * EDGE;
+        let h = bottom(&places).min(window.h - 2 * EDGE);
         let frame = Rect::new(menu.at.0.min(window.w - w - EDGE), menu.at.1.min(window.h - h - EDGE).max(EDGE), w, h);
         places.iter_mut().for_each(|place| (place.x, place.y) = (place.x + frame.x, place.y + frame.y));
         Self { frame, places, ..Self::default() }
@@ -67,7 +68,9 @@ impl State {
 
     /// Scrolls a menu that is higher than the window.
     fn scroll(&mut self, by: i32) {
-        let (inner, first, last) = (self.frame.inset(EDGE), self.places[0], self.places[self.places.len() - 1]);
+        let inner = self.frame.inset(EDGE);
+        let first = self.places[0];
+        let last = self.places[self.places.len() - 1];
         let by = by.min(last.y + last.h - inner.y - inner.h).max(first.y - inner.y);
         self.places.iter_mut().for_each(|place| place.y -= by);
     }
@@ -75,8 +78,8 @@ impl State {
     /// Moves the cursor to the next or the previous item, and around at the ends. The arrows that go up and down pass
     /// the emoji at once.
     fn step(&mut self, is_forward: bool, is_vertical: bool) {
-        let (count, from) =
-            (self.places.len(), self.cursor.unwrap_or(if is_forward { self.places.len() - 1 } else { 0 }));
+        let count = self.places.len();
+        let from = self.cursor.unwrap_or(if is_forward { self.places.len() - 1 } else { 0 });
         let mut next = (1..=count).map(|by| if is_forward { from + by } else { from + count - by } % count);
         self.cursor = next.find(|&at| !is_vertical || self.places[at].x == self.places[0].x);
         self.scroll(self.cursor.map_or(0, |at| self.places[at].y - self.frame.y - self.frame.h / 2));
@@ -86,7 +89,8 @@ impl State {
 impl Menu {
     pub(super) fn new(ui: &Ui) -> Self {
         let mut menu = Self { widget: Widget::new(0, 0, 0, 0, None), ui: ui.clone(), state: Rc::default() };
-        let (drawn, handled) = (menu.clone(), menu.clone());
+        let drawn = menu.clone();
+        let handled = menu.clone();
         menu.widget.draw(move |_| drawn.draw());
         menu.widget.handle(move |_, event| handled.handle(event));
         menu.widget.hide();
@@ -129,7 +133,8 @@ impl Menu {
     }
 
     fn handle(&self, event: Event) -> bool {
-        let ((x, y), mut state) = (app::event_coords(), self.state.borrow_mut());
+        let (x, y) = app::event_coords();
+        let mut state = self.state.borrow_mut();
         let hovered = state.places.iter().position(|place| place.contains(x, y) && state.frame.contains(x, y));
         let mut closed_with = None;
         match event {
@@ -167,7 +172,8 @@ impl Menu {
     }
 
     fn draw(&self) {
-        let (state, palette) = (self.state.borrow(), self.ui.palette());
+        let state = self.state.borrow();
+        let palette = self.ui.palette();
         let Some(menu) = &*self.ui.menu.borrow() else { return };
         let Rect { x, y, w, h } = state.frame;
         paint::boxed(state.frame, sizes::CARD_RADIUS, palette.raised, palette.avatar_gone);

@@ -108,12 +108,14 @@ impl Panel {
         let is_narrow = self.group.window().is_some_and(|window| is_narrow(window.w()));
         let is_popover = matches!(ui.app().panel().screen(), Some(Screen::Emoji(..)));
         let header = if is_popover && !is_nested { 0 } else { sizes::HEADER };
-        let (has_back, has_close) = (header > 0 && (is_nested || is_narrow), header > 0 && !is_narrow);
+        let has_back = header > 0 && (is_nested || is_narrow);
+        let has_close = header > 0 && !is_narrow;
         self.back.place_in_header(x + 10, y);
         self.close.place_in_header(x + w - 10 - sizes::ICON_BUTTON, y);
         show(&mut *self.back, has_back);
         show(&mut *self.close, has_close);
-        let (from, to) = (x + if has_back { 54 } else { MARGIN }, x + w - if has_close { 54 } else { MARGIN });
+        let from = x + if has_back { 54 } else { MARGIN };
+        let to = x + w - if has_close { 54 } else { MARGIN };
         let title_rect = Rect::new(from, y, to - from, header);
         let room = room.filter(|_| self.group.window().is_some_and(|window| window.w() < sizes::WIDE_WITH_PANEL));
         let typed_in = self.focused_field().filter(|_| self.layout.borrow().page == id);
@@ -187,7 +189,8 @@ impl Panel {
 }
 
 fn draw(top: &Widget, layout: &Layout, ui: &Ui) {
-    let (palette, rect) = (ui.palette(), Rect::of(top));
+    let palette = ui.palette();
+    let rect = Rect::of(top);
     fill(rect, palette.surface);
     if layout.title_rect.h == 0 {
         return;

@@ -48,7 +48,9 @@ impl Server {
     pub(super) fn new(ui: &Ui) -> Self {
         let group = super::begin_group(FrameType::NoBox);
         let chosen = Rc::new(Cell::new(None));
-        let (drawn, spoken, typed) = (chosen.clone(), chosen.clone(), chosen.clone());
+        let drawn = chosen.clone();
+        let spoken = chosen.clone();
+        let typed = chosen.clone();
         let page = canvas(ui, move |page, ui| draw(page, ui, drawn.get()));
         AccessibleText::add(ui, &page, Role::Heading, false, |app| {
             Some(if app.why_broken().is_some() { BROKEN } else { ASK }.to_owned())
@@ -64,7 +66,8 @@ impl Server {
             state.post(Msg::Tick);
         });
         let found = std::array::from_fn(|at| {
-            let (link, chosen) = (link.clone(), chosen.clone());
+            let link = link.clone();
+            let chosen = chosen.clone();
             Button::with_action(ui, Style::Row, "", move |_, ui| {
                 let Some(Cluster { pin, address, .. }) = ui.clusters.borrow().get(at).cloned() else { return };
                 link.set_value(&Link { addresses: vec![address], pin: Some(pin), code: None }.to_string());
@@ -76,7 +79,8 @@ impl Server {
     }
 
     fn form(x: i32, y: i32, w: i32, h: i32) -> Rect {
-        let (width, height) = ((sizes::FORM + 40).min(w - 2 * sizes::PAD), 420);
+        let width = (sizes::FORM + 40).min(w - 2 * sizes::PAD);
+        let height = 420;
         Rect::new(x + (w - width) / 2, y + ((h - height) / 2).max(sizes::PAD), width, height)
     }
 
@@ -129,7 +133,8 @@ fn button_top(form: Rect, under: &str) -> i32 {
 }
 
 fn draw(page: &Widget, ui: &Ui, chosen: Option<Pin>) {
-    let (app, palette) = (ui.app(), ui.palette());
+    let app = ui.app();
+    let palette = ui.palette();
     let rect = Rect::of(page);
     paint::fill(rect, palette.surface);
     let form = Server::form(rect.x, rect.y, rect.w, rect.h);

@@ -115,7 +115,9 @@ impl Settings {
         let mut new = Field::new(ui, FieldKind::Secret, "New password");
         let mut again = Field::new(ui, FieldKind::Secret, "Confirm new password");
         let saved = {
-            let (old, new, again) = (old.clone(), new.clone(), again.clone());
+            let old = old.clone();
+            let new = new.clone();
+            let again = again.clone();
             move || Input::ChangePassword {
                 old: old.value().into(),
                 new: new.value().into(),
@@ -204,7 +206,8 @@ impl Settings {
         bar.set_selection_color(palette.line.into());
         bar.set_label_color(palette.line.into());
         self.scroll.widget_resize(x, y + sizes::HEADER, w, h - sizes::HEADER);
-        let (top, width) = (y + sizes::HEADER - self.scroll.yposition(), WIDTH.min(w - 2 * sizes::PAD));
+        let top = y + sizes::HEADER - self.scroll.yposition();
+        let width = WIDTH.min(w - 2 * sizes::PAD);
         let mut column = Column::new(Rect::new(x + (w - width) / 2, top, width, 0), palette);
         column.card("Profile", |card| {
             card.row(&mut self.profile);

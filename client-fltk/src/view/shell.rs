@@ -80,11 +80,13 @@ impl Shell {
         let server = Server::new(ui);
         let login = LoginPage::new(ui);
         let sidebar = Sidebar::new(ui);
-        let [divider, panel_edge] = [divider(ui), divider(ui)];
+        let panel_edge = divider(ui);
+        let divider = divider(ui);
         let chat = Chat::new(ui, frames);
         let settings = Settings::new(ui);
         let blank = canvas(ui, |blank, ui| {
-            let (rect, palette) = (Rect::of(blank), ui.palette());
+            let rect = Rect::of(blank);
+            let palette = ui.palette();
             paint::fill(rect, palette.surface);
             let problem = problem(&ui.app());
             let words = problem.as_deref().unwrap_or("Select a conversation, or find somebody under People.");
@@ -255,7 +257,8 @@ impl Shell {
         let preferences = self.ui.preferences.borrow().clone();
         self.placement.restore(&preferences);
         self.window.show();
-        (self.accessibility, self.theme) = (Some(Accessibility::new(&self.window)), None);
+        self.accessibility = Some(Accessibility::new(&self.window));
+        self.theme = None;
         if preferences.is_maximized {
             self.window.wait_for_expose();
             self.window.maximize();
@@ -371,7 +374,8 @@ impl Shell {
     }
 
     fn arrange(&mut self, page: Page) {
-        let (w, h) = (self.window.w(), self.window.h());
+        let w = self.window.w();
+        let h = self.window.h();
         let is_open = self.ui.app().conversation().is_some();
         let tab = self.ui.app().tab();
         let is_narrow = is_narrow(w);
@@ -427,7 +431,8 @@ impl Shell {
                 self.chat.place(x, y, right - x, h, is_narrow);
                 let from = if is_beside { right + 1 } else { x };
                 let panel = self.popover_at.map_or(Rect::new(from, y, w - from, h), |(right, bottom)| {
-                    let (wide, high) = (POPOVER.0.min(w), POPOVER.1.min(h));
+                    let wide = POPOVER.0.min(w);
+                    let high = POPOVER.1.min(h);
                     Rect::new((right.min(w) - wide).max(0), (bottom.min(y + h) - high).max(y), wide, high).inset(5)
                 });
                 self.panel_edge.resize(right, y, 1, h);
@@ -454,7 +459,8 @@ fn divider(ui: &Ui) -> Widget {
 
 /// Creates the widget that frames the panel as a popover, and closes it at a click beside it.
 fn backdrop(ui: &Ui, panel: &Panel) -> Widget {
-    let (framed, popover) = (panel.group.clone(), panel.group.clone());
+    let framed = panel.group.clone();
+    let popover = panel.group.clone();
     let mut backdrop = canvas(ui, move |_, ui| {
         paint::boxed(Rect::of(&framed).inset(-5), sizes::CARD_RADIUS, ui.palette().surface, ui.palette().avatar_gone)
     });

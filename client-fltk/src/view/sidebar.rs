@@ -76,7 +76,8 @@ impl Sidebar {
             search.on_change(move |text, _| ui.post(Input::Search(text)));
         }
         {
-            let (ui, list) = (ui.clone(), list.clone());
+            let ui = ui.clone();
+            let list = list.clone();
             search.on_event(move |_, event| {
                 match keys::in_search().filter(|_| event == Event::KeyDown) {
                     Some(InSearch::First) => ui.post(Input::Submit),
@@ -174,7 +175,8 @@ fn main_menu(app: &App) -> Vec<Vec<Item>> {
 }
 
 fn draw_head(head: &Widget, ui: &Ui) {
-    let (app, palette) = (ui.app(), ui.palette());
+    let app = ui.app();
+    let palette = ui.palette();
     let rect = Rect::of(head);
     paint::fill(rect, palette.panel);
     let Some(account) = &app.model.account else { return };
@@ -184,7 +186,8 @@ fn draw_head(head: &Widget, ui: &Ui) {
     let text = Rect::new(rect.x + 62, rect.y + 13, rect.w - 62 - sizes::PAD - beside, 20);
     paint::line(&account.nickname, text, BOLD, palette.text);
     let is_online = app.model.link.state == LinkState::Online;
-    let (x, y) = (text.x, text.y + 25);
+    let x = text.x;
+    let y = text.y + 25;
     match (is_online, app.model.link.stale) {
         (true, false) => paint::circle(x, y, 9, palette.good_text),
         (true, true) => paint::circle(x, y, 9, palette.warning_text),

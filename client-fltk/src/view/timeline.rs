@@ -137,11 +137,13 @@ impl Timeline {
         let state = Rc::new(RefCell::new(TimelineState { fits: true, frames, ..TimelineState::default() }));
         let mut widget = Widget::new(0, 0, 0, 0, None);
         {
-            let (ui, state) = (ui.clone(), Rc::clone(&state));
+            let ui = ui.clone();
+            let state = Rc::clone(&state);
             widget.draw(move |widget| state.borrow_mut().draw(widget, &ui));
         }
         {
-            let (ui, state) = (ui.clone(), Rc::clone(&state));
+            let ui = ui.clone();
+            let state = Rc::clone(&state);
             widget.handle(move |widget, event| ui.flush_after(event, input::handle(&state, widget, event, &ui)));
         }
         widget.set_visible_focus();
@@ -342,7 +344,8 @@ impl TimelineState {
     /// before they come into view, and a jump does not wait for many that nobody looks at.
     fn spread(&mut self, chat: OpenChat<'_>, start: RowId, top: i32, h: i32) -> Vec<Row> {
         let mut above = Vec::new();
-        let (mut row_id, mut y) = (start, top);
+        let mut row_id = start;
+        let mut y = top;
         while y > -h / 2
             && let Some(next) = chat.chat.above(chat.cx.model, row_id)
         {
@@ -356,7 +359,9 @@ impl TimelineState {
         }
         above.reverse();
         let first = self.cache.row(chat, start, chat.chat.above(chat.cx.model, start), top);
-        let (mut row_id, mut y, mut gap) = (start, top + first.h, first.is_gap() && top > 0);
+        let mut row_id = start;
+        let mut y = top + first.h;
+        let mut gap = first.is_gap() && top > 0;
         let mut rows = above;
         rows.push(first);
         while y < h + h / 2

@@ -59,13 +59,17 @@ impl Zoom {
 
 impl Viewer {
     pub(super) fn new(ui: &Ui) -> Self {
-        let (mut group, zoom) = (super::begin_group(FrameType::NoBox), Rc::new(Cell::new(Zoom::NONE)));
+        let mut group = super::begin_group(FrameType::NoBox);
+        let zoom = Rc::new(Cell::new(Zoom::NONE));
         let drawn = Rc::clone(&zoom);
         let mut picture = canvas(ui, move |widget, ui| draw(widget, ui, &drawn));
-        let (posted, moved, mut grip) = (ui.clone(), Rc::clone(&zoom), (0, 0));
+        let posted = ui.clone();
+        let moved = Rc::clone(&zoom);
+        let mut grip = (0, 0);
         picture.handle(move |widget, event| {
-            let (zoom, (x, y)) =
-                (moved.get(), (app::event_x() - widget.w() / 2, app::event_y() - (widget.h() + sizes::HEADER) / 2));
+            let zoom = moved.get();
+            let x = app::event_x() - widget.w() / 2;
+            let y = app::event_y() - (widget.h() + sizes::HEADER) / 2;
             match event {
                 Event::MouseWheel => moved.set(zoom.by(-super::wheel().unwrap_or(0), (x, y))),
                 Event::Push if zoom.factor > 1.0 => grip = (x - zoom.offset.0, y - zoom.offset.1),
@@ -92,7 +96,8 @@ impl Viewer {
         let save = Button::with_state(ui, Style::Plain, "", |app| app.gallery().viewed().map(Card::press));
         let buttons = [Button::new(ui, Style::Plain, strings::CLOSE_PICTURE, || Msg::Back), save, copy.clone()];
         super::end_group(&group);
-        let (ui, zoomed) = (ui.clone(), Rc::clone(&zoom));
+        let ui = ui.clone();
+        let zoomed = Rc::clone(&zoom);
         group.super_handle_first(false);
         group.handle(move |_, event| {
             if event != Event::KeyDown {
@@ -152,7 +157,8 @@ fn copy_picture(ui: &Ui) -> Option<arboard::Clipboard> {
 }
 
 fn draw(widget: &Widget, ui: &Ui, zoom: &Cell<Zoom>) {
-    let (rect, palette) = (Rect::of(widget), ui.palette());
+    let rect = Rect::of(widget);
+    let palette = ui.palette();
     paint::fill(rect, palette.surface);
     let Some((picture, card)) = ui.app().gallery().viewed().and_then(|card| Some((card.picture?, card))) else {
         return;
@@ -160,7 +166,8 @@ fn draw(widget: &Widget, ui: &Ui, zoom: &Cell<Zoom>) {
     let line = Rect::new(20, 10, rect.w - 3 * BUTTON - 60, 20);
     paint::file_name(&card.name, line, BOLD, palette.text);
     paint::line(&card.detail, Rect { y: 30, ..line }, SMALL, palette.text_dim);
-    let (area, mut all) = (Rect { y: sizes::HEADER, h: rect.h - sizes::HEADER, ..rect }.inset(8), ui.images());
+    let area = Rect { y: sizes::HEADER, h: rect.h - sizes::HEADER, ..rect }.inset(8);
+    let mut all = ui.images();
     // The preview stands in until the picture has arrived.
     let whole = all.viewed.clone().filter(|(id, _)| *id == picture.content).map(|(_, image)| (image, 1.0));
     if let Some((mut image, scale_max)) = whole.or_else(|| Some((all.preview(picture.preview)?, 4.0))) {

@@ -56,7 +56,8 @@ impl Placement {
             BEGIN.1,
         ]);
         let [border, title] = [FRAME.0, FRAME.1].map(|pixels| (pixels as f32 / scale) as i32);
-        let (w, h) = (w.max(MIN.0).min(area.w - border), h.max(MIN.1).min(area.h - title));
+        let w = w.max(MIN.0).min(area.w - border);
+        let h = h.max(MIN.1).min(area.h - title);
         self.window.size_range(MIN.0.min(w), MIN.1.min(h), 0, 0);
         self.window.set_screen_num(screen);
         self.window.resize(
@@ -81,7 +82,8 @@ impl Placement {
                 self.window.maximize();
             }
         } else if self.window.shown() && self.window.visible() {
-            let (Rect { x, y, w, h }, scale) = (Rect::of(&self.window), app::screen_scale(self.window.screen_num()));
+            let Rect { x, y, w, h } = Rect::of(&self.window);
+            let scale = app::screen_scale(self.window.screen_num());
             let mut preferences = preferences.borrow_mut();
             preferences.is_maximized = self.window.maximize_active();
             let is_moved = [x - self.restored.x, y - self.restored.y, w - self.restored.w, h - self.restored.h]

@@ -38,7 +38,8 @@ pub fn run<C: Cluster>(cluster: &mut C, command: AccountCommand) -> Result<Outpu
             let person = &mut account.person;
             let username = new_name.unwrap_or_else(|| person.username.clone());
             let kept = if person.nickname == person.username { &username } else { &person.nickname };
-            (person.nickname, person.username) = (nickname.unwrap_or_else(|| kept.clone()), username);
+            person.nickname = nickname.unwrap_or_else(|| kept.clone());
+            person.username = username;
             cluster.rename(person.user, &person.username, &person.nickname)?;
             return Ok(sentence(&account, &format!("is the user name of {}", account.person.nickname)));
         }
@@ -52,7 +53,11 @@ pub fn run<C: Cluster>(cluster: &mut C, command: AccountCommand) -> Result<Outpu
     let mut account = cluster.account(&user.name)?;
     cluster.administer(act, account.person.user)?;
     match act {
-        AdminAct::Suspend => (account.suspended, account.devices, account.seen_ms) = (true, 0, 0),
+        AdminAct::Suspend => {
+            account.suspended = true;
+            account.devices = 0;
+            account.seen_ms = 0;
+        }
         AdminAct::Unsuspend => account.suspended = false,
         _ => account.admin = act == AdminAct::Promote,
     }
@@ -65,7 +70,8 @@ fn delete<C: Cluster>(cluster: &mut C, name: &str, with_messages: bool, yes: boo
         false => (AdminAct::DeleteAccount, "stays", "stay in the conversations of others"),
     };
     let account = cluster.account(name)?;
-    let (name, devices) = (escaped(&account.person.username), count(account.devices, "device"));
+    let name = escaped(&account.person.username);
+    let devices = count(account.devices, "device");
     let mut consequences = format!(
         "This permanently deletes the account {name} with {devices}. Its owner loses all conversations, unread messages \
          included. Every message that it has sent {loss}. `account suspend` is reversible."

@@ -14,7 +14,8 @@ use crate::terminal::{Output, moment};
 pub fn run<C: Cluster>(cluster: &mut C, AuditArgs { limit, before }: AuditArgs) -> Result<Output, C::Error> {
     let entries = cluster.audit(before.unwrap_or(0), limit.get().saturating_add(1))?;
     let rows = entries.iter().take(limit.get()).rev().map(|entry| {
-        let (OwnedAuditEntry { id, time_ms, act, conversation, name, .. }, text) = (entry, entry.wire().to_string());
+        let OwnedAuditEntry { id, time_ms, act, conversation, name, .. } = entry;
+        let text = entry.wire().to_string();
         let [by, user] = [&entry.by, &entry.person].map(|person| person.as_ref().map(|person| &person.username));
         let (conversation, room) = (*conversation != 0).then_some((conversation, name)).unzip();
         let object = json!({

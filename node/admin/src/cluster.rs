@@ -100,7 +100,8 @@ impl Rooms {
     /// The text says that there is no such room, or lists several.
     pub fn find(&self, text: &str) -> Result<(u64, &OwnedRoom), String> {
         let bare = text.strip_prefix('#').or(text.strip_prefix("room:")).unwrap_or(text);
-        let (number, keys) = (bare.parse::<u64>().ok(), [text, bare].map(search_key));
+        let number = bare.parse::<u64>().ok();
+        let keys = [text, bare].map(search_key);
         let may_be_name = number.is_none() || !text.starts_with('#');
         let is_meant = |(id, room): &(&u64, &OwnedRoom)| {
             number == Some(**id) || may_be_name && keys.contains(&search_key(&room.name))

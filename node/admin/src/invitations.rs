@@ -56,7 +56,8 @@ pub(crate) fn link_object(Link { link, digest, expires_ms }: &Link) -> Value {
 }
 
 fn created(new: &Link, whom: &str) -> Output {
-    let (id, until) = (id(&new.digest), moment(new.expires_ms));
+    let id = id(&new.digest);
+    let until = moment(new.expires_ms);
     let note = format!("This link (id {id}) creates {whom}, until {until}. Open it in a browser or a Samira client.");
     Output::secret(link_object(new), &new.link, &note)
 }

@@ -49,7 +49,8 @@ pub fn set_retention<C: Cluster>(
     let policy = cluster.policy(days, id)?;
     if shortens_retention(room.map_or(policy.days, |(_, room)| room.days), days) {
         let place = room.map_or("all conversations".to_owned(), |(_, room)| format!("#{}", escaped(&room.name)));
-        let (messages, period) = (count(policy.count, "message"), count(days, "day"));
+        let messages = count(policy.count, "message");
+        let period = count(days, "day");
         let consequences =
             format!("This permanently deletes {messages} in {place} now, and later each one that is {period} old.");
         cluster.confirm(&consequences, yes)?;
@@ -58,8 +59,9 @@ pub fn set_retention<C: Cluster>(
 }
 
 fn get<C: Cluster>(cluster: &mut C, rooms: &Rooms) -> Result<Output, C::Error> {
-    let (policy, mut object, mut rows) =
-        (cluster.policy(0, 0)?, json!({ "type": "policy", "room_days": {} }), Vec::new());
+    let policy = cluster.policy(0, 0)?;
+    let mut object = json!({ "type": "policy", "room_days": {} });
+    let mut rows = Vec::new();
     for setting in Setting::ALL {
         let value = policy.value(setting);
         object[setting.name().replace('-', "_")] =

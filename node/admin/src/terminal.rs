@@ -46,7 +46,8 @@ impl Output {
 
     /// A secret. It is alone on standard output, so that a script can capture it, except for a QR code in a terminal.
     pub fn secret(object: Value, secret: &str, note: &str) -> Output {
-        let (has_qr_code, secret) = (object["type"] == "link" && io::stdout().is_terminal(), escaped(secret));
+        let has_qr_code = object["type"] == "link" && io::stdout().is_terminal();
+        let secret = escaped(secret);
         let text = if has_qr_code { qr::with_link(&secret) } else { secret };
         Output { text, note: format!("{} It is shown only now.", escaped(note)), objects: vec![object], list: None }
     }

@@ -139,7 +139,8 @@ impl Tunables {
         let given = test_switch("LOG_ENTRIES")?;
         let (between, kept) = given.split_once(',')?;
         let number = |text: &str| text.parse().ok().filter(|&number| number > 0);
-        let (snapshot_entries, log_kept_entries) = (number(between)?, number(kept)?);
+        let snapshot_entries = number(between)?;
+        let log_kept_entries = number(kept)?;
         let purged_entries_min = Tunables::DEFAULT.purged_entries_min.min(log_kept_entries);
         Some(Tunables { snapshot_entries, log_kept_entries, purged_entries_min, ..Tunables::DEFAULT })
     }

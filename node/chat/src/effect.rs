@@ -286,12 +286,16 @@ impl Effects {
                     return Ok(());
                 }
                 let details = Details { references: references.clone(), ..Details::default() };
-                let (text, device, notice) = (text.into(), writer.device, None);
+                let text = text.into();
+                let device = writer.device;
+                let notice = None;
                 let message = Message { id, conversation, number, sender, time_ms, text, device, seq, notice, details };
                 (receivers, EffectKind::Message(Arc::new(message)))
             }
             Change::MessageEdited { conversation, number, sender, text, mentions, added, time_ms, .. } => {
-                let (text, mentions, added) = (text.to_owned(), mentions.to_vec(), added.to_vec());
+                let text = text.to_owned();
+                let mentions = mentions.to_vec();
+                let added = added.to_vec();
                 self.revised(state, conversation, number, Revision::Edit { sender, text, mentions, added, time_ms })?
             }
             Change::ReactionSet { conversation, number, user, emoji, on, count, .. } => {
@@ -301,7 +305,8 @@ impl Effects {
                 self.revised(state, conversation, number, Revision::Annotation { pinned, replies })?
             }
             Change::NoticeAdded { room: conversation, number, time_ms, notice, text, .. } => {
-                let (text, notice) = (text.into(), Some(notice));
+                let text = text.into();
+                let notice = Some(notice);
                 let message = Message { id, conversation, number, time_ms, text, notice, ..Message::default() };
                 (self.members(state, conversation)?, EffectKind::Message(Arc::new(message)))
             }
@@ -423,7 +428,8 @@ impl Effects {
         number: u64,
         revision: Revision,
     ) -> Result<(Receivers, EffectKind), S::Error> {
-        let ((members, scope), mut audience) = (self.members(state, conversation)?, Vec::new());
+        let (members, scope) = self.members(state, conversation)?;
+        let mut audience = Vec::new();
         for &user in members.iter() {
             if state.member_receipts(conversation, user)?.cleared < number {
                 audience.push(user);

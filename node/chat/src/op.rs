@@ -189,7 +189,8 @@ macro_rules! ops {
         // Fails to compile, with the name of the op as the message, if an op has a log tag but is not in the list.
         const _: () = {
             use wire::replication::op::{OPS, tag_of};
-            let (mut missing, mut tag) = (*OPS, 0);
+            let mut missing = *OPS;
+            let mut tag = 0;
             $(missing[tag_of(stringify!($name)) as usize] = None;)+
             while tag < missing.len() {
                 if let Some(op) = missing[tag] {

@@ -138,9 +138,12 @@ impl Client {
         work: impl AsyncFnOnce(&Directory, Ldap) -> Result<T, String> + Send + 'static,
     ) -> Result<T, String> {
         static CONNECTIONS: Semaphore = Semaphore::const_new(CONNECTIONS_MAX);
-        let (permit, client, (done, result)) = (CONNECTIONS.acquire().await, self.clone(), oneshot::channel());
+        let permit = CONNECTIONS.acquire().await;
+        let client = self.clone();
+        let (done, result) = oneshot::channel();
         let run = move || {
-            let (_permit, runtime) = (permit, tokio::runtime::Builder::new_current_thread().enable_all().build()?);
+            let _permit = permit;
+            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
             _ = done.send(runtime.block_on(async { work(&client.directory, client.connect().await?).await }));
             io::Result::Ok(())
         };
@@ -153,7 +156,8 @@ impl Client {
     }
 
     async fn connect(&self) -> Result<Ldap, String> {
-        let (urls, mut errors) = (&self.directory.urls, Vec::new());
+        let urls = &self.directory.urls;
+        let mut errors = Vec::new();
         for (index, url) in urls.iter().enumerate().cycle().skip(self.preferred.load(Relaxed)).take(urls.len()) {
             match timeout(TIMEOUT, self.connect_to(url)).await.unwrap_or_else(|_| Err("timed out; check --url".into()))
             {
@@ -172,7 +176,8 @@ impl Client {
             .ok()
             .filter(|url| matches!(url.scheme(), "ldap" | "ldaps"))
             .ok_or("--url must begin with ldaps:// or ldap://")?;
-        let (host, is_plain) = (url.host_str().unwrap_or_default().trim_matches(['[', ']']), url.scheme() == "ldap");
+        let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
+        let is_plain = url.scheme() == "ldap";
         let tcp = TcpStream::connect((host, url.port().unwrap_or(if is_plain { 389 } else { 636 }))).await;
         let mut tcp = tcp.map_err(|error| format!("{error}; check --url"))?;
         tcp.set_nodelay(true)?;
@@ -196,7 +201,8 @@ impl Client {
             })?;
         let (near, far) = UnixStream::pair()?;
         far.set_nonblocking(true)?;
-        let ((reader, writer), mut far) = (io::split(stream), tokio::net::UnixStream::from_std(far)?);
+        let (reader, writer) = io::split(stream);
+        let mut far = tokio::net::UnixStream::from_std(far)?;
         tokio::spawn(async move {
             io::copy_bidirectional(&mut io::join(reader.take(RECEIVED_BYTES_MAX), writer), &mut far).await
         });
@@ -227,7 +233,8 @@ impl Directory {
         let username = name_attributes.first().map_or("", String::as_str);
         let failed = |error| format!("the search has failed: {}; check --base and --filter", describe(error));
         ldap.with_timeout(TIMEOUT).with_search_options(SearchOptions::new().sizelimit(2));
-        let (filter, wanted) = (format!("(&{filter}{condition})"), [id_attribute, username, "displayName", "cn"]);
+        let filter = format!("(&{filter}{condition})");
+        let wanted = [id_attribute, username, "displayName", "cn"];
         let mut found = ldap.search(base, Scope::Subtree, &filter, wanted).await.map_err(failed)?;
         found.0.retain(|entry| !entry.is_ref() && !entry.is_intermediate());
         if found.0.len() > 1 && !matches!(key, Key::Any) {

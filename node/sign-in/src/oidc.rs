@@ -125,7 +125,8 @@ impl Client {
         verifier: &str,
         is_forced: bool,
     ) -> Result<String, String> {
-        let (client, nonce) = (self.discover(redirect).await?, nonce(verifier));
+        let client = self.discover(redirect).await?;
+        let nonce = nonce(verifier);
         let scopes = ["profile", "email"].map(String::from).into_iter().chain(self.provider.scopes.clone());
         let request = client
             .authorize_url(CoreAuthenticationFlow::AuthorizationCode, || CsrfToken::new(state), || nonce)
@@ -195,7 +196,8 @@ impl Client {
         let metadata = CoreProviderMetadata::discover_async(issuer, self)
             .await
             .map_err(|error| format!("{}; check --issuer", causes(error)))?;
-        let (id, secret) = (ClientId::new(self.provider.client_id.clone()), ClientSecret::new(self.secret.clone()));
+        let id = ClientId::new(self.provider.client_id.clone());
+        let secret = ClientSecret::new(self.secret.clone());
         Ok(CoreClient::from_provider_metadata(metadata, id, Some(secret))
             .set_redirect_uri(RedirectUrl::new(redirect.into()).map_err(causes)?))
     }

@@ -24,8 +24,8 @@ pub fn read_certificates(file: PathBuf) -> Result<Vec<Vec<u8>>, Box<dyn Error>> 
 /// Trusts each of the `certificates` as a CA and as a server, or without any the system's roots.
 pub(crate) fn connector(certificates: &[Vec<u8>]) -> Result<TlsConnector, Box<dyn Error>> {
     static SYSTEM: LazyLock<Vec<CertificateDer<'_>>> = LazyLock::new(|| rustls_native_certs::load_native_certs().certs);
-    let (pinned, mut roots) =
-        (Vec::from_iter(certificates.iter().cloned().map(CertificateDer::from)), RootCertStore::empty());
+    let pinned = Vec::from_iter(certificates.iter().cloned().map(CertificateDer::from));
+    let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(if pinned.is_empty() { &SYSTEM } else { &pinned }.iter().cloned());
     #[expect(deprecated, reason = "ring has no post-quantum keys; docs/dependencies.md says why it stays")]
     let provider = Arc::new(rustls::crypto::ring::default_provider());

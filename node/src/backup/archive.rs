@@ -184,7 +184,8 @@ pub(super) struct Source {
 impl Source {
     /// Opens the state in a data directory. `with_keys` says whether its backups hold the keys.
     pub(super) fn open(data: &Path, with_keys: bool) -> Result<Source, BackupError> {
-        let (cluster_id, pin) = (export::identity(data)?.cluster_id, export::export(data)?.pin);
+        let cluster_id = export::identity(data)?.cluster_id;
+        let pin = export::export(data)?.pin;
         Ok(Source { cluster_id, pin, state: Inspector::of_state(&data.join("state.db"))?, with_keys })
     }
 
@@ -218,7 +219,8 @@ pub struct Options<'p> {
 /// would lose something. An old backup in its place is then still there.
 pub fn make(disk: &DataDisk, file: &Path, options: Options<'_>) -> Result<Manifest, BackupError> {
     let data = disk.data();
-    let (source, directory) = (Source::open(data, options.passphrase.is_some())?, parent(file));
+    let source = Source::open(data, options.passphrase.is_some())?;
+    let directory = parent(file);
     destination::check(directory, data)?;
     // Checked before the snapshot, to refuse early, and after it, because another backup may have finished meanwhile.
     check_replaceable(file, &source, source.index()?, options)?;
@@ -262,7 +264,9 @@ fn write(
     options: Options<'_>,
 ) -> Result<(Temporary, Manifest, Option<Transaction>), BackupError> {
     let data = disk.data();
-    let (identity, exported, state) = (export::identity(data)?, export::export(data)?, data.join("state.db"));
+    let identity = export::identity(data)?;
+    let exported = export::export(data)?;
+    let state = data.join("state.db");
     let keys = options.passphrase.map(|_| Keys::read(data, &exported)).transpose()?;
     let key = options.passphrase.map(|passphrase| Key::derive(passphrase, &identity.cluster_id));
     let check_space = |directory: &Path| {
@@ -292,8 +296,8 @@ fn write(
         keys.check_complete(&snapshot)?;
     }
     let files_key = key.as_ref().filter(|_| !options.plain_files);
-    let (listed, to) =
-        (snapshot.files().map_err(unreadable)?, files::beside(directory, identity.node, files_key.map(Key::id)));
+    let listed = snapshot.files().map_err(unreadable)?;
+    let to = files::beside(directory, identity.node, files_key.map(Key::id));
     let mut files = (!options.without_files && !listed.is_empty()).then(|| Transaction::begin(to)).transpose()?;
     let contents = match &mut files {
         Some(files) => files::copy(&listed, disk, files, files_key)?,
@@ -555,7 +559,9 @@ fn digest(
 ) -> Result<(u64, String), BackupError> {
     let unreadable = |error: io::Error| BackupError::unusable(path, &format!("reading it failed: {error}"));
     let mut file = BufReader::new(File::open(path).map_err(unreadable)?.take(bytes));
-    let (mut hash, mut piece, mut count) = (Sha256::new(), vec![0; PIECE_BYTES], 0);
+    let mut hash = Sha256::new();
+    let mut piece = vec![0; PIECE_BYTES];
+    let mut count = 0;
     loop {
         let read = file.read(&mut piece).map_err(unreadable)?;
         if read == 0 {
@@ -577,7 +583,8 @@ pub(super) fn release(file: &Path, remove: impl FnOnce() -> Result<(), BackupErr
     };
     let Some((shared, Ok(ids))) = listed(file) else { return remove() };
     remove()?;
-    let (mut unused, directory) = (BTreeSet::from_iter(ids), parent(file));
+    let mut unused = BTreeSet::from_iter(ids);
+    let directory = parent(file);
     if unused.is_empty() {
         return Ok(());
     }

@@ -34,12 +34,14 @@ pub(super) fn check(directory: &Path, data: &Path) -> Result<(), BackupError> {
     }
     let Some(actual) = mount_point(&directory) else { return Ok(()) };
     let unmounted = |point: &Path, list: &Path| {
-        let (point, list) = (point.display(), list.display());
+        let point = point.display();
+        let list = list.display();
         let why =
             format!("the disk at {point} is not mounted. Mount it. If it is permanently lost, remove it from {list}");
         Err(BackupError::unusable(&directory, &why))
     };
-    let (fstab, list) = (Path::new("/etc/fstab"), data.join(MOUNTS));
+    let fstab = Path::new("/etc/fstab");
+    let list = data.join(MOUNTS);
     let configured = deepest(mount_points(&fs::read_to_string(fstab).unwrap_or_default()), &directory);
     if let Some(point) = configured.filter(|point| !actual.starts_with(point)) {
         return unmounted(&point, fstab);

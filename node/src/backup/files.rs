@@ -121,9 +121,11 @@ pub(super) fn copy(
     transaction: &mut Transaction,
     key: Option<&Key>,
 ) -> Result<Contents, BackupError> {
-    let (data, Transaction { directory: to, added, .. }) = (disk.data(), transaction);
+    let data = disk.data();
+    let Transaction { directory: to, added, .. } = transaction;
     let from = Directory::of_node(data, &export::identity(data)?.cluster_id);
-    let (mut writer, mut uncopied) = (Writer::beside(to.clone()), Vec::new());
+    let mut writer = Writer::beside(to.clone());
+    let mut uncopied = Vec::new();
     for file in listed.iter().filter(|file| !verify(to, key, file)) {
         added.extend((!to.has(file.id)).then_some(file.id));
         writer.mark_damaged(file.id).map_err(BackupError::write(to.path()))?;
@@ -187,7 +189,8 @@ pub(crate) trait FileSource {
 /// Like [`import`], for the files of `source`. Returns a warning for each that cannot be read.
 pub(crate) fn import_from(disk: &DataDisk, mut source: impl FileSource) -> Result<Vec<String>, BackupError> {
     let (listed, directory) = of_node(disk.data())?;
-    let (mut writer, mut warnings) = (Writer::beside(directory.clone()), Vec::new());
+    let mut writer = Writer::beside(directory.clone());
+    let mut warnings = Vec::new();
     let bar = ProgressBar::new("Copying files", listed.len() as u64);
     let copied: Result<(), BackupError> =
         (0..).zip(&listed).filter(|(_, file)| !directory.has(file.id)).try_for_each(|(done, file)| {
@@ -209,7 +212,8 @@ pub(super) fn copy_missing(
     to: &Directory,
     disk: &DataDisk,
 ) -> Result<Contents, BackupError> {
-    let (mut writer, mut contents) = (Writer::beside(to.clone()), Contents::default());
+    let mut writer = Writer::beside(to.clone());
+    let mut contents = Contents::default();
     for file in listed {
         disk.check_temporary(file.size - writer.progress(file))?;
         if let Some(key) = key {
@@ -274,7 +278,9 @@ pub struct Checked {
 /// There is no node, or a damaged file cannot be renamed.
 pub fn check(data: &Path, mut progress: impl FnMut(u64, u64)) -> Result<Checked, BackupError> {
     let (listed, directory) = of_node(data)?;
-    let (mut checked, mut done, total) = (Checked::default(), 0, listed.iter().map(|file| file.size).sum());
+    let mut checked = Checked::default();
+    let mut done = 0;
+    let total = listed.iter().map(|file| file.size).sum();
     for file in listed {
         if directory.verify(&file) {
             checked.intact += 1;

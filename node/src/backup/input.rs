@@ -39,12 +39,14 @@ impl Input {
         }
         let mut temporary = spool(given)?;
         let path = |temporary: &Option<Temporary>| temporary.as_ref().map_or(given, |it| &it.path).to_owned();
-        let (manifest, mut files_key) = (archive::manifest(&path(&temporary))?, None);
+        let manifest = archive::manifest(&path(&temporary))?;
+        let mut files_key = None;
         if let Some(envelope) = &manifest.envelope {
             let typed = passphrase.map_or_else(ask, Ok)?;
             let key = Key::derive(&typed, &manifest.cluster_id);
             temporary = Some(decrypt(&path(&temporary), &manifest, envelope, &key)?);
-            (passphrase, files_key) = (Some(typed), manifest.files_key.map(|_| key));
+            passphrase = Some(typed);
+            files_key = manifest.files_key.map(|_| key);
         }
         let files = (manifest.files_beside(given), files_key);
         Ok(Input { path: path(&temporary), temporary, manifest, passphrase, files })

@@ -77,13 +77,15 @@ impl Survivor {
     /// Opens the directory of a stopped server. With `trusted`, a log that lacks entries is accepted as it is.
     fn open(directory: &Path, trusted: bool) -> Result<Survivor, BackupError> {
         // A missing directory would otherwise be made.
-        let (path, nobody) = (directory.join("node.json"), || IdentityError::Nobody { path: directory.to_owned() });
+        let path = directory.join("node.json");
+        let nobody = || IdentityError::Nobody { path: directory.to_owned() };
         if !path.try_exists().map_err(|source| IdentityError::File { path, source })? {
             return Err(nobody().into());
         }
         let data = DataDir::open(directory, Entropy::system())?;
         let identity = data.identity()?.ok_or_else(nobody)?;
-        let (log_path, state_path) = (data.file("log.db"), data.file("state.db"));
+        let log_path = data.file("log.db");
+        let state_path = data.file("state.db");
         let damaged = |error: node_storage::fault::Damage| BackupError::Log(error.into());
         node_storage::check_files(&log_path, &state_path).map_err(damaged)?;
         let log = LogStore::open_as(&log_path, FaultLatch::default(), trusted, Clock::system(), Entropy::system())?;
@@ -209,7 +211,8 @@ pub fn recover(
         };
         data.certify(names, &identity.cluster_id, new, Some((identity.node, data.key_pair("node.key")?)))?;
     }
-    let (known_peers, removed_by) = (BTreeMap::new(), None);
+    let known_peers = BTreeMap::new();
+    let removed_by = None;
     data.keep(&Identity { known_peers, removed_by, former_pins, recovered: true, stale: None, ..identity.clone() })?;
     chown_to_directory_owner(data.path())?;
     Ok(Recovered {

@@ -99,7 +99,9 @@ pub fn restore(
     }
     let data = DataDir::open(directory, Entropy::system())?;
     let mut undo = Undo(Some(data.path()));
-    let (staged, state_path, log_path) = (data.file(STAGED), data.file("state.db"), data.file("log.db"));
+    let staged = data.file(STAGED);
+    let state_path = data.file("state.db");
+    let log_path = data.file("log.db");
     let disk = DataDisk::new(data.path(), None);
     disk.check_temporary(manifest.bytes)?;
     archive::extract(file, &manifest, &staged)?;
@@ -158,7 +160,8 @@ pub fn restore(
     };
     takeover::begin(&mut state, &log, &successor)?;
     data.revoke_cross_signatures()?;
-    let (mut former_pins, mut superseded) = (Vec::new(), BTreeSet::new());
+    let mut former_pins = Vec::new();
+    let mut superseded = BTreeSet::new();
     if !drill {
         former_pins.clone_from(&manifest.former_pins);
         former_pins.extend((!same_ca).then(|| manifest.pin.clone()));
@@ -250,7 +253,8 @@ fn unseal(file: &Path, manifest: &Manifest, passphrase: &str) -> Result<Unsealed
         Some(Ok(key)) => Ok(key),
         _ => Err(damaged("a key in it is missing or damaged".into())),
     };
-    let (ca, own) = (Ca::from_parts(certificate, key()?), key()?);
+    let ca = Ca::from_parts(certificate, key()?);
+    let own = key()?;
     let next = CertificateDer::pem_slice_iter(text.as_bytes()).flatten().nth(1);
     let next = next.map(|certificate| key().map(|key| Ca::from_parts(certificate, key))).transpose()?;
     Ok((ca, own, next))

@@ -46,7 +46,8 @@ impl EmptyNode<'_> {
         let &EmptyNode { config, data, listen, socket, .. } = self;
         let instance = u64::from_le_bytes(entropy.bytes().map_err(IdentityError::from)?);
         let own = PeerState::Empty { instance, expected: expected_peers(config) };
-        let (mut code, mut reported) = (None, String::new());
+        let mut code = None;
+        let mut reported = String::new();
         let mut wait = |missing: String| {
             if missing != reported {
                 reported.clone_from(&missing);
@@ -157,9 +158,12 @@ fn expected_peers(config: &Config) -> Vec<String> {
 
 /// The next action of the node whose state is `own`, with its address if that is listed. Otherwise the reason to wait.
 fn decide(config: &Config, poll: &Poll<'_>, own: &PeerState) -> Result<(Action, Option<String>), String> {
-    let (own_list, mut cluster) = (&expected_peers(config), config.expect_cluster.as_ref());
+    let own_list = &expected_peers(config);
+    let mut cluster = config.expect_cluster.as_ref();
     let listed = poll.iter().find(|(_, state)| state.as_ref() == Ok(own)).map(|(&peer, _)| peer.clone());
-    let (mut members, mut obstacles, mut seen) = (Vec::new(), Vec::new(), BTreeMap::new());
+    let mut members = Vec::new();
+    let mut obstacles = Vec::new();
+    let mut seen = BTreeMap::new();
     for (&peer, state) in poll {
         match state {
             Ok(PeerState::Member { cluster_id }) => match *cluster.get_or_insert(cluster_id) {

@@ -240,7 +240,8 @@ pub async fn bootstrap_or_join(
     let expected = config.expect_cluster.as_ref();
     if let Some(mut identity) = data.identity()? {
         if let Some(expected) = expected.filter(|id| **id != identity.cluster_id) {
-            let (expected, found) = (expected.clone(), identity.cluster_id);
+            let expected = expected.clone();
+            let found = identity.cluster_id;
             return Err(BootstrapError::OtherCluster { expected, found, directory: data.path().to_owned() });
         }
         if let Some(by) = &identity.removed_by {
@@ -261,11 +262,13 @@ pub async fn bootstrap_or_join(
         if let Some(code) = code
             && !data.knows_pin(&identity, code.pin)?
         {
-            let (found, directory) = (identity.cluster_id, data.path().to_owned());
+            let found = identity.cluster_id;
+            let directory = data.path().to_owned();
             return Err(BootstrapError::CodeOfAnother { found, directory });
         }
         if config.named && config.name != identity.name {
-            let (name, given) = (&identity.name, &config.name);
+            let name = &identity.name;
+            let given = &config.name;
             tracing::warn!(name, given, "--name is ignored: a server keeps the name it joined with");
         }
         let advertise = config.advertise.clone().or_else(|| identity.advertise.clone());
@@ -273,7 +276,9 @@ pub async fn bootstrap_or_join(
             advertise.or_else(|| identity.restored_ms.and_then(|_| declarative::listed_name(config, listen)));
         let address = advertise.clone().unwrap_or_else(|| address_now(listen, &identity.address, &[]));
         if identity.recovered || (&address, &advertise) != (&identity.address, &identity.advertise) {
-            (identity.address, identity.advertise, identity.recovered) = (address, advertise, false);
+            identity.address = address;
+            identity.advertise = advertise;
+            identity.recovered = false;
             data.keep(&identity)?;
         }
         return Ok(identity);
@@ -312,7 +317,8 @@ pub async fn bootstrap_or_join(
 
 /// Logs a new cluster, and returns the notice for the operator.
 fn bootstrapped(identity: &Identity, data: &DataDir) -> Progress {
-    let (cluster_id, directory) = (identity.cluster_id.clone(), data.path().to_owned());
+    let cluster_id = identity.cluster_id.clone();
+    let directory = data.path().to_owned();
     tracing::info!(cluster_id, directory = %directory.display(), "bootstrapped a new cluster");
     trace_hooks::emit(Step::Bootstrapped);
     Progress::Bootstrapped { cluster_id, directory }

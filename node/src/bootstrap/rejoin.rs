@@ -149,7 +149,8 @@ pub async fn rejoin(
 /// Pin of the CA after a rotation that this node has missed, from a member whose key it knows without its databases.
 async fn rotated_pin(data: &DataDir, old: &Identity, peers: &[String]) -> Result<Option<Pin>, IdentityError> {
     let signers = data.cross_signatures()?.into_iter().filter_map(|it| Fingerprint::of_certificate(&it.by.into()));
-    let (keys, own) = (Vec::from_iter(signers.chain(old.known_peers.values().copied())), data.pin()?);
+    let keys = Vec::from_iter(signers.chain(old.known_peers.values().copied()));
+    let own = data.pin()?;
     let pins = join_all(peers.iter().map(|peer| ca_of_member(peer, own, &keys))).await;
     Ok(pins.into_iter().flatten().find(|pin| *pin != own))
 }

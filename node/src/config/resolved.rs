@@ -186,7 +186,8 @@ impl BackupPlan {
             let is_set = every.is_some() || keep.is_some() || passphrase_file.is_some();
             return if is_set { Err(ConfigError::BackupDirMissing) } else { Ok(None) };
         };
-        let (every, keep) = (every.map_or(BACKUP_EVERY, |Time(every)| every), keep.unwrap_or(BACKUPS_KEPT));
+        let every = every.map_or(BACKUP_EVERY, |Time(every)| every);
+        let keep = keep.unwrap_or(BACKUPS_KEPT);
         if every.is_zero() || keep == 0 {
             return Err(ConfigError::NoBackups);
         }

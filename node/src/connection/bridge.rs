@@ -523,7 +523,8 @@ impl CallReplies {
 
     /// Sends a message to its call. A message to a call that has ended is dropped.
     pub fn send(&self, outgoing: Outgoing) {
-        let (conn, close) = (outgoing.conn, outgoing.close);
+        let conn = outgoing.conn;
+        let close = outgoing.close;
         let mut calls = self.table();
         let Calls { by_conn, bytes: all } = &mut *calls;
         let Some(waiting) = by_conn.get_mut(&conn) else { return };

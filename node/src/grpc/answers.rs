@@ -90,7 +90,8 @@ impl Flow {
             state.writer = Some(cx.waker().clone());
         } else {
             state.last_progress = self.clock.monotonic();
-            let (waiting, sent) = (std::mem::take(&mut state.waiting), std::mem::take(&mut state.sent));
+            let waiting = std::mem::take(&mut state.waiting);
+            let sent = std::mem::take(&mut state.sent);
             drop(state);
             waiting.into_iter().for_each(Waker::wake);
             drop(sent);

@@ -77,7 +77,9 @@ impl<S> Gate<S> {
     fn reserve(&self, request: &Request<Body>) -> Option<(BoxFuture<Reserved, Busy>, Arc<Flow>)> {
         let bytes = answers::bytes_of(request.uri().path())?;
         let peer = request.extensions().get::<Peer>()?;
-        let (answers, origin, flow) = (self.answers.clone(), peer.origin(), peer.flow.clone());
+        let answers = self.answers.clone();
+        let origin = peer.origin();
+        let flow = peer.flow.clone();
         Some((Box::pin(async move { answers.reserve(origin.network, origin.connection, bytes).await }), flow))
     }
 }
@@ -109,7 +111,8 @@ where
             return Box::pin(async move { Ok(status.into_http()) });
         };
         let path = request.uri().path();
-        let (is_v2, streams) = (path.starts_with(V2), path == WRITES);
+        let is_v2 = path.starts_with(V2);
+        let streams = path == WRITES;
         let reserved = self.reserve(&request);
         let events = if path == EVENTS { self.events.take(network, 0) } else { None };
         let future = self.inner.call(request.map(|body| Body::new(MeteredBody::new(body, bytes, streams))));

@@ -89,7 +89,8 @@ pub(super) async fn accept(
     tls: Arc<rustls::ServerConfig>,
     ready: mpsc::Sender<io::Result<Socket>>,
 ) {
-    let (acceptor, numbers) = (TlsAcceptor::from(tls), AtomicU64::new(0));
+    let acceptor = TlsAcceptor::from(tls);
+    let numbers = AtomicU64::new(0);
     let permits = Arc::new(Semaphore::new(GRPC_CONNECTIONS_MAX + REFUSED_WAITING_MAX));
     while let Some(HandedOver { socket, peer, read, secure, refused, slots }) = handed_over.recv().await {
         // The semaphore is never closed.

@@ -114,7 +114,8 @@ impl Transfer {
         let client = head.extensions.get::<Client>().expect("the guard has added it");
         let queries = server.queries.for_connection(Network::from(client.address.ip()), grant.device);
         let (user, file, attachment) = authorize(&queries, grant).await?;
-        let (running, slots) = (server.count(user, 1), head.extensions.get().cloned());
+        let running = server.count(user, 1);
+        let slots = head.extensions.get().cloned();
         let transfer = Transfer { server, queries, grant, user, file, attachment, authorized_at, slots };
         if running > TRANSFERS_PER_USER_MAX {
             return Err((StatusCode::TOO_MANY_REQUESTS, "This account has too many transfers. Wait for one to end."));
@@ -193,7 +194,8 @@ async fn upload(server: Arc<Server>, head: &Parts, mut body: Body) -> Result<Res
     let mut transfer = Transfer::begin(server, head, true).await?;
     let mut offset: u64 = (parameter(head, "offset").map_or(Ok(0), str::parse))
         .map_err(|_| (StatusCode::BAD_REQUEST, "The offset must be a number of bytes."))?;
-    let (mut progress, mut ended) = (transfer.write(0, Vec::new()).await?, None);
+    let mut progress = transfer.write(0, Vec::new()).await?;
+    let mut ended = None;
     // Behind a load balancer, the previous piece may still be on its way from another node.
     for _ in 0..CATCH_UP_POLLS {
         if offset > progress {
@@ -210,7 +212,8 @@ async fn upload(server: Arc<Server>, head: &Parts, mut body: Body) -> Result<Res
         if end > transfer.file.size {
             return Err((StatusCode::PAYLOAD_TOO_LARGE, "There are more bytes than the size of the file."));
         }
-        (progress, offset) = (transfer.write(offset, chunk).await?, end);
+        progress = transfer.write(offset, chunk).await?;
+        offset = end;
     }
     let status = ended.filter(|_| offset <= progress).unwrap_or(StatusCode::CONFLICT);
     Ok((status, [(UPLOAD_OFFSET, progress)]).into_response())
@@ -230,8 +233,10 @@ async fn fill(chunk: &mut Vec<u8>, body: &mut Body) -> Option<StatusCode> {
 
 async fn download(server: Arc<Server>, head: &Parts) -> Result<Response, Rejection> {
     let mut transfer = Transfer::begin(server, head, false).await?;
-    let (file, attachment) = (transfer.file, transfer.attachment.take().ok_or(NO_SUCH_FILE)?);
-    let (size, tag) = (file.size, format!("\"{}\"", HEXLOWER.encode(&file.sha256)));
+    let file = transfer.file;
+    let attachment = transfer.attachment.take().ok_or(NO_SUCH_FILE)?;
+    let size = file.size;
+    let tag = format!("\"{}\"", HEXLOWER.encode(&file.sha256));
     let (status, mut range, content_range) = match requested_range(&head.headers, &tag, size) {
         None => (StatusCode::OK, 0..size, None),
         Some(range) if range.is_empty() => {

@@ -106,7 +106,8 @@ impl Guard {
 /// Redirects to HTTPS if browsers trust the certificate, and else from the start page to the trust page. It rejects other
 /// requests, so that a program does not go on sending its secrets in plain text.
 async fn require_https(State(site): State<watch::Receiver<Arc<Site>>>, request: Parts) -> Response {
-    let (site, path) = (site.borrow(), request.uri.path_and_query().map_or("/", |path| path.as_str()));
+    let site = site.borrow();
+    let path = request.uri.path_and_query().map_or("/", |path| path.as_str());
     // Without HTTPS the trust page would redirect back here.
     let may_redirect = request.method.is_safe() && site.url.starts_with("https:") && path.starts_with('/');
     if may_redirect && site.public_for(host(&request.headers)).is_some() {

@@ -138,7 +138,8 @@ pub async fn serve(parts: Parts) {
             _ => SockRef::from(&socket).set_send_buffer_size(SEND_BYTES_MAX),
         };
         let connection = Connection { peer, secure, refused: refused.is_some(), slots: Arc::new(slots) };
-        let (server, mut stopped) = (server.clone(), stop.subscribe());
+        let server = server.clone();
+        let mut stopped = stop.subscribe();
         task::spawn(async move {
             tokio::select! {
                 biased;

@@ -80,7 +80,8 @@ async fn upgrade(
         Ok(response) => response,
         Err(error) => return reject(&error),
     };
-    let (upgraded, mut stopped) = (hyper::upgrade::on(&mut request), stop.subscribe());
+    let upgraded = hyper::upgrade::on(&mut request);
+    let mut stopped = stop.subscribe();
     task::spawn(async move {
         let Ok(upgraded) = upgraded.await else { return };
         let config = WebSocketConfig::default()
@@ -92,7 +93,8 @@ async fn upgrade(
         let (reader, writer) = tokio::io::split(TokioIo::new(upgraded));
         let stream = tokio::io::join(Yielding { reader, has_read: false }, writer);
         let socket = WebSocket::from_raw_socket(stream, Role::Server, Some(config)).await;
-        let ((ours, pipe), (open, closed)) = (tokio::io::duplex(WEBSOCKET_MESSAGE_BYTES_MAX), oneshot::channel());
+        let (ours, pipe) = tokio::io::duplex(WEBSOCKET_MESSAGE_BYTES_MAX);
+        let (open, closed) = oneshot::channel();
         transport.open_tunnel(Tunnel { pipe, open, peer: client.address, secure: client.secure, slots });
         let mut relay = pin!(relay(socket, ours));
         tokio::select! {
@@ -123,7 +125,8 @@ fn reject(error: &Error) -> Response {
 /// Copies bytes in both directions until the client's input ends. The directions are independent, because the poll
 /// thread stops reading from a client while replies wait for it.
 async fn relay(socket: WebSocket, pipe: DuplexStream) {
-    let ((mut to_client, from_client), (from_pipe, to_pipe)) = (socket.split(), tokio::io::split(pipe));
+    let (mut to_client, from_client) = socket.split();
+    let (from_pipe, to_pipe) = tokio::io::split(pipe);
     let code = tokio::select! {
         biased;
         // After an orderly end, `receive` waits for the client's close frame.

@@ -35,7 +35,8 @@ pub(super) struct Archive {
 impl Archive {
     /// Opens the export at `path`. It begins at the topmost file whose name ends with `main`.
     pub(super) fn open(path: &Path, main: &str) -> Result<Archive, Malformed> {
-        let (mut zip, mut entries) = (None, BTreeMap::new());
+        let mut zip = None;
+        let mut entries = BTreeMap::new();
         if path.is_dir() {
             list_directory(path, "", &mut entries)?;
         } else if main == ".jsonl" && path.extension().is_some_and(|it| it == "jsonl" || it == "json") {

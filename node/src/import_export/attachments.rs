@@ -64,13 +64,17 @@ impl Attachments {
             self.used.insert(name.clone());
         }
         let (sha256, size @ 1..) = hash(BufReader::new(self.open(&source)?))? else { return Ok(None) };
-        let (name, media_type, content) = (name.to_owned(), media_type.to_owned(), Blob { file: 0, size });
+        let name = name.to_owned();
+        let media_type = media_type.to_owned();
+        let content = Blob { file: 0, size };
         let mut file = Attachment { name, media_type, content, preview: None, width: 0, height: 0 };
         hashes.push(sha256);
         if let Some(preview) = (size <= PICTURE_BYTES_MAX).then(|| self.preview(&source)).flatten() {
             let (sha256, size) = hash(&preview.jpeg[..])?;
-            (file.preview, file.media_type) = (Some(Blob { file: 0, size }), preview.media_type.to_owned());
-            (file.width, file.height) = (preview.width.into(), preview.height.into());
+            file.preview = Some(Blob { file: 0, size });
+            file.media_type = preview.media_type.to_owned();
+            file.width = preview.width.into();
+            file.height = preview.height.into();
             hashes.push(sha256);
             self.sources.insert(sha256, Source::Preview(source.clone().into()));
         }
@@ -87,7 +91,8 @@ impl Attachments {
     }
 
     fn preview(&mut self, source: &Source) -> Option<Preview> {
-        let (mut input, mut bytes) = (BufReader::new(self.open(source).ok()?), Vec::new());
+        let mut input = BufReader::new(self.open(source).ok()?);
+        let mut bytes = Vec::new();
         image::guess_format(input.fill_buf().ok()?).ok()?;
         input.take(PICTURE_BYTES_MAX).read_to_end(&mut bytes).ok()?;
         // A bug in a decoder costs only the preview.
@@ -104,7 +109,8 @@ impl FileSource for Attachments {
 
 /// SHA-256 and length of all that is left to read.
 pub(super) fn hash(mut input: impl BufRead) -> io::Result<([u8; 32], u64)> {
-    let (mut hasher, mut size) = (Sha256::new(), 0);
+    let mut hasher = Sha256::new();
+    let mut size = 0;
     while let bytes @ [_, ..] = input.fill_buf()? {
         hasher.update(bytes);
         let length = bytes.len();
@@ -125,11 +131,14 @@ struct Preview {
 impl Preview {
     fn of(bytes: &[u8]) -> Option<Preview> {
         let reader = ImageReader::new(Cursor::new(bytes)).with_guessed_format().ok()?;
-        let (media_type, mut decoder) = (reader.format()?.to_mime_type(), reader.into_decoder().ok()?);
+        let media_type = reader.format()?.to_mime_type();
+        let mut decoder = reader.into_decoder().ok()?;
         image::Limits::default().reserve(decoder.total_bytes()).ok()?;
-        let (orientation, mut picture) = (decoder.orientation().ok()?, DynamicImage::from_decoder(decoder).ok()?);
+        let orientation = decoder.orientation().ok()?;
+        let mut picture = DynamicImage::from_decoder(decoder).ok()?;
         picture.apply_orientation(orientation);
-        let (width, height) = (picture.width(), picture.height());
+        let width = picture.width();
+        let height = picture.height();
         let small = picture.thumbnail(width.min(PREVIEW_SIDE), height.min(PREVIEW_SIDE)).into_rgba8();
         let mut opaque = RgbaImage::from_pixel(small.width(), small.height(), Rgba([255; 4]));
         imageops::overlay(&mut opaque, &small, 0, 0);

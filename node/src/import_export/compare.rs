@@ -26,7 +26,9 @@ pub(super) fn user_id(
 
 /// Moves what exists already out of the counts of `report`, and notes who has more access here than in the source.
 pub(super) fn subtract_known(data: &Dataset, state: &StateReader, report: &mut Imported) -> Result<(), QueryError> {
-    let (mut users, mut deleted, known) = (BTreeMap::new(), BTreeSet::new(), &mut report.already_imported);
+    let mut users = BTreeMap::new();
+    let mut deleted = BTreeSet::new();
+    let known = &mut report.already_imported;
     for (number, person) in (1..).zip(&data.people) {
         let Some(id) = user_id(data, number, state, None)? else { continue };
         let Some(user) = state.user(id)? else { continue };
@@ -45,7 +47,8 @@ pub(super) fn subtract_known(data: &Dataset, state: &StateReader, report: &mut I
 
     let members =
         BTreeSet::from_iter(data.members.iter().filter_map(|it| Some((it.conversation, *users.get(&it.person)?))));
-    let (mut conversations, mut gone) = (BTreeMap::new(), BTreeSet::new());
+    let mut conversations = BTreeMap::new();
+    let mut gone = BTreeSet::new();
     for (number, conversation) in (1..).zip(&data.conversations) {
         match conversation {
             Conversation::Direct { people, .. } => {
@@ -91,7 +94,8 @@ pub(super) fn subtract_known(data: &Dataset, state: &StateReader, report: &mut I
         return Ok(());
     }
     let Counts { people, rooms, direct_conversations, messages } = &mut report.counts;
-    (*people, *rooms) = (*people - known.people, *rooms - known.rooms);
+    *people -= known.people;
+    *rooms -= known.rooms;
     *direct_conversations -= known.direct_conversations;
     report.kept = Default::default();
     for item in data.timeline(0) {

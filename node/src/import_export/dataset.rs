@@ -125,7 +125,8 @@ impl Dataset {
     /// Adds a deleted account for somebody who appears only in messages, and returns its number.
     pub(super) fn add_former_person(&mut self, name: &str) -> u64 {
         self.changes.note("Unknown people imported as deleted accounts", printable(name, NAME_CHARS_MAX));
-        let (created_ms, deleted_ms) = (self.now_ms, Some(self.now_ms));
+        let created_ms = self.now_ms;
+        let deleted_ms = Some(self.now_ms);
         self.add_person(PersonLine { name: name.to_owned(), created_ms, deleted_ms, ..PersonLine::default() })
     }
 
@@ -229,7 +230,8 @@ impl Dataset {
                 self.changes.note("Members omitted, because the room is full or they are in too many rooms", place);
                 return false;
             }
-            (*size, *rooms) = (*size + 1, *rooms + 1);
+            *size += 1;
+            *rooms += 1;
         }
         self.members.push(member);
         true

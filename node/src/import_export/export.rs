@@ -31,7 +31,9 @@ pub fn write(
     output: impl Write,
     check_space: impl Fn() -> Result<(), NoSpace>,
 ) -> Result<(Counts, Attached), ExportError> {
-    let (mut output, mut counts, mut attached) = (BufWriter::new(output), Counts::default(), Vec::new());
+    let mut output = BufWriter::new(output);
+    let mut counts = Counts::default();
+    let mut attached = Vec::new();
     let mut lines = 0_u64;
     state.export(|line| {
         match line {

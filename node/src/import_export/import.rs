@@ -141,7 +141,8 @@ fn copy_files(directory: &Path, attachments: Option<Attachments>, from: &Path) -
 }
 
 fn read(args: &ImportArgs) -> Result<Export, Malformed> {
-    let (path, now_ms) = (&args.file, Clock::system().unix_ms());
+    let path = &args.file;
+    let now_ms = Clock::system().unix_ms();
     let opened = || open(path).map_err(|error| Malformed(error.to_string()));
     let (digest, data) = match (args.from, args.zone.as_deref(), args.download_to.as_deref()) {
         (ImportFormat::Slack, None, downloads) => return slack::read(path, downloads, now_ms),
@@ -264,7 +265,8 @@ impl Target<'_> {
     /// Sends all items that the state lacks, and returns the finished import.
     fn send(&self, plan: &Plan<'_>) -> Result<ImportProgress, ImportError> {
         let bar = ProgressBar::new("Importing", plan.len());
-        let (mut began_at, mut refused) = (None, None);
+        let mut began_at = None;
+        let mut refused = None;
         // A batch that stops at a conflict succeeds. Only the state tells how far it got, and only a batch that begins
         // there is refused for the true reason.
         loop {
@@ -288,7 +290,8 @@ impl Target<'_> {
 
     /// Creates a reset link for each imported person who may log in, and has no password.
     fn reset_links(&self, data: &Dataset, import: ImportProgress) -> Result<Vec<ResetLink>, ImportError> {
-        let (bar, mut links) = (ProgressBar::new("Creating reset links", import.people), Vec::new());
+        let bar = ProgressBar::new("Creating reset links", import.people);
+        let mut links = Vec::new();
         for number in 1..=import.people {
             let user =
                 compare::user_id(data, number, self.state, Some(import))?.map_or(Ok(None), |id| self.state.user(id))?;

@@ -37,7 +37,9 @@ pub(super) fn assign_names(
         Ok::<_, QueryError>(!holders.is_empty() || state.user_named(name)?.is_some())
     };
     let mut folds: BTreeSet<String> = data.people.iter().map(|person| found_by(&person.name)).collect();
-    let (mut live, mut suffixes, mut former) = (BTreeSet::new(), BTreeMap::new(), BTreeMap::new());
+    let mut live = BTreeSet::new();
+    let mut suffixes = BTreeMap::new();
+    let mut former = BTreeMap::new();
     for number in 1..=data.people.len() as u64 {
         let created = user_id(data, number, state, earlier)?.map_or(Ok(None), |user| state.user(user))?;
         let person = &mut data.people[number as usize - 1];
@@ -92,12 +94,15 @@ pub(super) struct Plan<'d> {
 
 impl<'d> Plan<'d> {
     pub(super) fn new(data: &'d Dataset, keys: &'d DatasetKeys) -> Plan<'d> {
-        let (mut before, mut after, mut activations) = (Vec::new(), Vec::new(), Vec::new());
+        let mut before = Vec::new();
+        let mut after = Vec::new();
+        let mut activations = Vec::new();
         for ((person, line), (keys, nickname_search)) in (1..).zip(&data.people).zip(&keys.people) {
             let keys = NameKeys { fold: &keys.fold, skeleton: &keys.skeleton, search: &keys.search };
             let names =
                 Signup { username: &line.name, keys, nickname: &line.nickname, nickname_search, password_hash: "" };
-            let (view_limit, created_ms) = (line.view_limit.unwrap_or(VIEW_LIMIT_DEFAULT), line.created_ms);
+            let view_limit = line.view_limit.unwrap_or(VIEW_LIMIT_DEFAULT);
+            let created_ms = line.created_ms;
             before.extend(data.person_keys.get(&person).map(|&key| Item::PersonKey { person, key }));
             before.push(Item::Person {
                 person,
@@ -109,7 +114,9 @@ impl<'d> Plan<'d> {
             });
             if line.deleted_ms.is_none() {
                 let password_hash = line.password_hash.as_deref().unwrap_or(TOKEN_PREFIX);
-                let (admin, suspended, reset_ms) = (line.admin, line.suspended, line.reset_ms);
+                let admin = line.admin;
+                let suspended = line.suspended;
+                let reset_ms = line.reset_ms;
                 activations.push(Item::Activate {
                     person,
                     password_hash,
@@ -139,7 +146,8 @@ impl<'d> Plan<'d> {
                     };
                     before.extend(data.room_keys.get(&conversation).map(|&key| Item::RoomKey { conversation, key }));
                     before.push(Item::Room { conversation, settings });
-                    let (history_from, days) = (room.history_from.unwrap_or(0), room.days);
+                    let history_from = room.history_from.unwrap_or(0);
+                    let days = room.days;
                     after.push(Item::Publish { conversation, settings, history_from, days });
                 }
             }
@@ -148,7 +156,8 @@ impl<'d> Plan<'d> {
         after.extend(data.organisation.as_deref().map(Item::Organisation));
         after.append(&mut activations);
         let items = (1 + before.len() + data.timeline(0).len() + after.len()) as u64;
-        let (people, conversations) = (data.people.len() as u64, data.conversations.len() as u64);
+        let people = data.people.len() as u64;
+        let conversations = data.conversations.len() as u64;
         before.insert(0, Item::Begin { people, conversations, items });
         Plan { data, before, after }
     }

@@ -25,7 +25,8 @@ pub struct Counts {
 
 impl Display for Counts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (people, rooms) = (counted(self.people, "account"), counted(self.rooms, "room"));
+        let people = counted(self.people, "account");
+        let rooms = counted(self.rooms, "room");
         let direct = counted(self.direct_conversations, "direct conversation");
         write!(f, "{people}, {rooms}, {direct} and {}", counted(self.messages, "message"))
     }

@@ -153,13 +153,14 @@ impl Outbound {
         let provider = rustls::crypto::ring::default_provider();
         let tls = ClientConfig::builder_with_provider(provider.into()).with_safe_default_protocol_versions()?;
         let tls = tls.with_root_certificates(roots).with_no_client_auth();
-        let (mut tcp, proxies) =
-            (HttpConnector::new_with_resolver(service_fn(resolve)), Arc::new(self.settings.matcher()));
+        let mut tcp = HttpConnector::new_with_resolver(service_fn(resolve));
+        let proxies = Arc::new(self.settings.matcher());
         tcp.enforce_http(false);
         tcp.set_nodelay(true);
         tcp.set_connect_timeout(Some(TIMEOUT));
         let connector = Connector::new(service_fn(move |uri: Uri| {
-            let (tcp, proxy) = (tcp.clone(), proxies.intercept(&uri));
+            let tcp = tcp.clone();
+            let proxy = proxies.intercept(&uri);
             async move {
                 let Some(proxy) = proxy else { return Ok(tcp.oneshot(uri).await?) };
                 let tunnel = Tunnel::new(proxy.uri().clone(), tcp);

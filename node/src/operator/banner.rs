@@ -91,7 +91,8 @@ impl Banner {
             }
             lines.push(format!("The code works once, within 15 minutes; `{NODE} join-code` creates another."));
         } else {
-            let (program, data) = (shell_word(&self.program), shell_word(&self.data_dir.display().to_string()));
+            let program = shell_word(&self.program);
+            let data = shell_word(&self.data_dir.display().to_string());
             lines.push(format!(
                 "To add a server: `{program} join-code --data-dir {data}` prints the line to run on the next machine."
             ));
@@ -124,7 +125,8 @@ pub fn client_link(address: &str, pin: &str) -> String {
 
 /// Tells an operator how a cluster gets an administrator.
 pub(super) fn no_administrator(program: &str, data_dir: &Path) -> String {
-    let (program, data) = (shell_word(program), shell_word(&data_dir.display().to_string()));
+    let program = shell_word(program);
+    let data = shell_word(&data_dir.display().to_string());
     format!("none yet; `{program} invite create --admin --data-dir {data}` prints a link that creates one")
 }
 

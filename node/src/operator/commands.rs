@@ -48,7 +48,8 @@ pub fn check(config: &Config) -> Result<String, Box<dyn Error>> {
         Some(source @ CodeSource::File(path)) if !is_member && path.as_os_str() != "-" => Some((source, path)),
         _ => None,
     };
-    let (backups, certificate) = (config.backups.as_ref(), config.web.certificate.iter());
+    let backups = config.backups.as_ref();
+    let certificate = config.web.certificate.iter();
     let mut paths = (code.map(|(_, path)| path).into_iter())
         .chain(certificate.flat_map(|(chain, key)| [chain, key]))
         .chain(&config.cluster_secret_file)

@@ -53,7 +53,8 @@ impl RunningNode {
 /// Whether `now_ms` lies in the maintenance window of `node`. A server that started in this hour waits for the next
 /// day. The second half of the hour is slack for a restart that began at the last moment.
 fn in_window(voters: &[u64], node: u64, began_ms: u64, now_ms: u64) -> bool {
-    let (began, now) = (began_ms / HOUR_MS, now_ms / HOUR_MS);
+    let began = began_ms / HOUR_MS;
+    let now = now_ms / HOUR_MS;
     let place = voters.iter().position(|&voter| voter == node);
     let is_first_half = now_ms % HOUR_MS < HOUR_MS / 2;
     voters.len() >= COMPACTION_VOTERS_MIN

@@ -318,7 +318,8 @@ fn backup_health(backups: &BackupStatus, now_ms: u64) -> Result<String, String> 
         }
     };
     // A network share that is gone blocks its reader for ever.
-    let ((done, read), path) = (mpsc::sync_channel(1), newest.file.clone());
+    let (done, read) = mpsc::sync_channel(1);
+    let path = newest.file.clone();
     thread::spawn(move || done.send(archive::manifest(&path).map_err(|error| causes(&error))).is_ok());
     match read.recv_timeout(REMOTE_TIMEOUT) {
         Ok(Ok(_)) => archive::verify(&newest.file).map(|_| text).map_err(|error| causes(&error)),
@@ -329,7 +330,8 @@ fn backup_health(backups: &BackupStatus, now_ms: u64) -> Result<String, String> 
 
 /// Median latency of small fsyncs on the disk of the data directory.
 fn fsync_latency(directory: &Path) -> io::Result<Duration> {
-    let (clock, path) = (Clock::system(), directory.join(".doctor"));
+    let clock = Clock::system();
+    let path = directory.join(".doctor");
     let mut times = Vec::new();
     let measured = (|| {
         let _ = fs::remove_file(&path);

@@ -136,7 +136,9 @@ impl Manager {
             yes,
         )?;
         self.ask::<()>(Action::RevokeAll { keep_passwords })?;
-        let (mut administrators, mut bots, mut links) = (Vec::new(), Vec::new(), Vec::new());
+        let mut administrators = Vec::new();
+        let mut bots = Vec::new();
+        let mut links = Vec::new();
         for Account { person: Person { username, bot, .. }, admin, suspended, .. } in self.accounts("")? {
             administrators.extend(admin.then(|| username.clone()));
             if bot {

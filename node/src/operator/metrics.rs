@@ -41,7 +41,8 @@ pub(super) fn text(status: &Status, measured: &Measured) -> String {
     gauges(&mut registry, status, measured);
     counters(&mut registry, status, measured);
     members(&mut registry, &status.members);
-    let (writes, fsyncs) = (measured.writes.clone(), measured.fsyncs.clone());
+    let writes = measured.writes.clone();
+    let fsyncs = measured.fsyncs.clone();
     registry.register("samira_write_seconds", "time until the outcome of a write is known", writes);
     registry.register("samira_log_fsync_seconds", "fsync latency of the Raft log", fsyncs);
     let mut text = String::new();

@@ -124,7 +124,8 @@ fn greet(mut stream: impl Read + Write) -> io::Result<PublicStatus> {
     let clock = Clock::system();
     let hello = Hello { samira: PROTOCOL_VERSION, client: "node status", ..Default::default() };
     stream.write_all(format!("{{\"id\":1,\"hello\":{}}}\n", serde_json::to_string(&hello)?).as_bytes())?;
-    let (mut answer, mut piece) = (Vec::new(), [0; 4096]);
+    let mut answer = Vec::new();
+    let mut piece = [0; 4096];
     while !answer.contains(&b'\n') {
         let read = stream.read(&mut piece)?;
         answer.extend_from_slice(&piece[..read]);

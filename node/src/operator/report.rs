@@ -365,7 +365,8 @@ fn undone() -> String {
 /// Output of `node restore`.
 pub fn restored(restored: &Restored) -> String {
     let Restored { backup, same_ca, data_dir, .. } = restored;
-    let (cluster, directory) = (&backup.cluster, data_dir.display());
+    let cluster = &backup.cluster;
+    let directory = data_dir.display();
     if restored.drill {
         return format!(
             "The backup of cluster {cluster} from {} is restored for a drill, as a separate cluster with its own id and CA. The \

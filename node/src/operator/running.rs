@@ -141,15 +141,16 @@ impl RunningNode {
         let leadership = &self.consensus.leadership;
         let (role, term) = leadership.role();
         let leader = leadership.leader();
-        let (known, members) = (leadership.members(), self.member_list());
+        let known = leadership.members();
+        let members = self.member_list();
         let pin = self.pin()?;
         // The status must stay available while the disk hangs, so that the operator can diagnose it.
         let is_published = self.consensus.apply.publish().await;
         let disk = if is_published { self.open_files.warnings(self.data.path()) } else { vec![DISK_HANGS.to_owned()] };
         let state = self.queries.without_commit_wait().run(|reader| reader.state_hash()).await;
         let (hash_at, hash) = state.map_err(|error| error.to_string())?;
-        let (needs_administrator, settings_warnings) =
-            (self.needs_administrator().await, self.settings_warnings().await);
+        let needs_administrator = self.needs_administrator().await;
+        let settings_warnings = self.settings_warnings().await;
         let faults = members.iter().filter_map(MemberStatus::warning).collect::<Vec<_>>();
         let census = self.census(None).await;
         let mut file_warnings = census.as_ref().map_or_else(|error| vec![error.clone()], Census::warnings);
@@ -231,7 +232,8 @@ impl RunningNode {
             );
         }
         files.retain(|file| census.unavailable_file_ids.contains(file));
-        let (count, op) = (files.len(), EncodedOp::new(&ForgetFiles { files }));
+        let count = files.len();
+        let op = EncodedOp::new(&ForgetFiles { files });
         self.consensus.proposer.propose(&op.command(Auth::Operator)).await.map_err(|error| error.to_string())?;
         tracing::warn!(count, "an operator has given up files that no server has");
         self.consensus.is_current().await;
@@ -254,7 +256,9 @@ impl RunningNode {
                     self.queries.without_commit_wait().run(move |reader| reader.policy(setting)).await
                 && value != flag
             {
-                let (name, flag, value) = (setting.name(), setting.display(flag), setting.display(value));
+                let name = setting.name();
+                let flag = setting.display(flag);
+                let value = setting.display(value);
                 warnings.push(format!("--{name} {flag} is ignored, because the policy has {value}. Remove it, or run `{NODE} policy set {name} {flag}`"));
             }
         }
@@ -262,7 +266,8 @@ impl RunningNode {
     }
 
     fn operator(&self) -> Result<Operator<'_>, String> {
-        let (own, members) = (self.consensus.address(), self.consensus.leadership.members());
+        let own = self.consensus.address();
+        let members = self.consensus.leadership.members();
         let site = self.web.site().borrow().clone();
         let page = site.trust_url.clone().unwrap_or_else(|| format!("{}/", site.url));
         // Other clients may not resolve a `.local` name, and cannot use a proxy.
@@ -358,7 +363,8 @@ impl RunningNode {
         self.web.check(&web).map_err(|error| unchanged(&error))?;
         let reloaded = {
             let mut config = self.config.lock().unwrap_or_else(PoisonError::into_inner);
-            let (mut taken_over, needs_restart) = (changed(&config, &taken), changed(&taken, &new));
+            let mut taken_over = changed(&config, &taken);
+            let needs_restart = changed(&taken, &new);
             if self.web.reload(web) && config.web.certificate == taken.web.certificate {
                 taken_over.push(listed::Setting { name: "web-cert".into(), value: "a new certificate".into() });
             }

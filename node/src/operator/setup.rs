@@ -220,7 +220,8 @@ fn resolve(args: &SetupArgs) -> Result<Config, Failure> {
     })?;
     if let Some(link) = &args.join {
         // The code has the pin of its cluster.
-        (config.join_code, config.expect_cluster) = (Some(CodeSource::Given(link.code.clone())), None);
+        config.join_code = Some(CodeSource::Given(link.code.clone()));
+        config.expect_cluster = None;
     }
     Ok(config)
 }
@@ -389,7 +390,8 @@ fn write_config(
 /// Replaces a file atomically and durably. `umask` applies in place of root's.
 fn write_file(path: &Path, text: &str, umask: rustix::fs::RawMode) -> io::Result<()> {
     let umask = rustix::process::umask(rustix::fs::Mode::from_raw_mode(umask));
-    let (directory, temporary) = (path.parent().unwrap_or(path), path.with_added_extension("new"));
+    let directory = path.parent().unwrap_or(path);
+    let temporary = path.with_added_extension("new");
     // `create_new` follows no link that the service's user may have put there.
     let _ = fs::remove_file(&temporary);
     let created = fs::create_dir_all(directory).and_then(|()| fs::File::create_new(&temporary));
@@ -401,7 +403,8 @@ fn write_file(path: &Path, text: &str, umask: rustix::fs::RawMode) -> io::Result
 
 /// Sets a key in the text of a configuration file: in its own line, or else in its comment, or else at the end.
 fn with_setting(text: &str, key: &str, value: &str) -> String {
-    let (mut lines, setting) = (Vec::from_iter(text.lines()), format!("{key} = {value}"));
+    let mut lines = Vec::from_iter(text.lines());
+    let setting = format!("{key} = {value}");
     let find = |wanted: &str| lines.iter().position(|line| line.split('=').next().map(str::trim) == Some(wanted));
     match find(key).or_else(|| find(&format!("#{key}"))) {
         Some(at) => lines[at] = &setting,
@@ -412,11 +415,15 @@ fn with_setting(text: &str, key: &str, value: &str) -> String {
 
 /// Waits until the running server votes and has all files, and prints the progress.
 fn wait_until_ready() -> Result<Status, Failure> {
-    let (clock, data) = (Clock::system(), Path::new(DATA_DIR));
-    let (mut progressed, mut last, mut printed) = (clock.monotonic(), None, None);
+    let clock = Clock::system();
+    let data = Path::new(DATA_DIR);
+    let mut progressed = clock.monotonic();
+    let mut last = None;
+    let mut printed = None;
     loop {
         let Readiness { failures } = admin::ask(data, &Request::Readiness)?;
-        let (status, now): (Status, _) = (admin::ask(data, &Request::Status)?, clock.monotonic());
+        let status: Status = admin::ask(data, &Request::Status)?;
+        let now = clock.monotonic();
         let Some(reason) = failures.first() else { return Ok(status) };
         // One large file can take any time on a slow link.
         if let Some(census @ Census { files_missing_here: 1.., .. }) = &status.files {

@@ -42,7 +42,8 @@ fn start_with(arguments: Vec<OsString>, code: Option<OsString>) -> io::Error {
         Ok(_) => "/proc/self/exe".into(),
         Err(error) => return error,
     };
-    let (mut again, mut arguments) = (Command::new(program), arguments.into_iter());
+    let mut again = Command::new(program);
+    let mut arguments = arguments.into_iter();
     if let Some(name) = arguments.next() {
         again.arg0(name);
     }
@@ -51,7 +52,9 @@ fn start_with(arguments: Vec<OsString>, code: Option<OsString>) -> io::Error {
 
 /// The arguments without the join code, and the code, if there is one.
 fn without_code(arguments: impl Iterator<Item = OsString>) -> Option<(Vec<OsString>, OsString)> {
-    let (mut others, mut code, mut is_next) = (Vec::new(), None, false);
+    let mut others = Vec::new();
+    let mut code = None;
+    let mut is_next = false;
     for argument in arguments {
         if is_next {
             is_next = false;

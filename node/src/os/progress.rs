@@ -21,7 +21,8 @@ impl ProgressBar {
 
     pub(crate) fn set(&self, done: u64) {
         if self.is_shown {
-            let (filled, width) = ("#".repeat((done * BAR_WIDTH / self.total) as usize), BAR_WIDTH as usize);
+            let filled = "#".repeat((done * BAR_WIDTH / self.total) as usize);
+            let width = BAR_WIDTH as usize;
             // The command goes on without its bar.
             let _ = write!(io::stderr(), "\r{} [{filled:<width$}] {:>3}%", self.title, done * 100 / self.total);
         }

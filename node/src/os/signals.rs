@@ -47,7 +47,8 @@ impl Signals {
         for (kind, name) in
             [(SignalKind::terminate(), "SIGTERM"), (SignalKind::interrupt(), "SIGINT")].into_iter().chain(hangup)
         {
-            let (mut received, stop) = (signal(kind)?, stop.clone());
+            let mut received = signal(kind)?;
+            let stop = stop.clone();
             task::spawn(async move { while received.recv().await.is_some() && stop.send(name).await.is_ok() {} });
         }
         Ok(signals)

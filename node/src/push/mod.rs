@@ -88,7 +88,8 @@ impl Push {
         let lost = self.settings().ntfy.filter(|ntfy| ntfy.is_suspended).map(|Ntfy { url, .. }| {
             format!("nothing is pushed to ntfy since a restore without the keys. Run `{NODE} push ntfy {url}` again")
         });
-        let (now_ms, mut counts) = (self.parts.clock.unix_ms(), self.counts());
+        let now_ms = self.parts.clock.unix_ms();
+        let mut counts = self.counts();
         counts.failures.retain(|_, (at_ms, _)| Duration::from_millis(now_ms.abs_diff(*at_ms)) < FAILURE_LIFETIME);
         counts
             .failures
@@ -141,7 +142,8 @@ impl Push {
     /// Why the service has not accepted it.
     pub async fn send_test(&self, subscription: &Subscription) -> Result<(), String> {
         let _permit = self.tests.try_acquire().map_err(|_| "too many tests are running; try again")?;
-        let (now_ms, page) = (self.parts.consensus.clocks.now_ms(), self.parts.site.borrow().url.clone());
+        let now_ms = self.parts.consensus.clocks.now_ms();
+        let page = self.parts.site.borrow().url.clone();
         let request = Requests::new(self.parts.records.read())
             .and_then(|mut requests| requests.build(subscription, Content::test(), &page, now_ms));
         match request::send(&self.outbound, request.ok_or("this kind of push is turned off")?, now_ms).await {
@@ -160,7 +162,9 @@ impl Push {
 
     async fn supervise(self: Arc<Self>) {
         let Parts { consensus, records, .. } = &self.parts;
-        let (mut leadership, mut changes, mut sender) = (consensus.leadership.clone(), records.changes(), None);
+        let mut leadership = consensus.leadership.clone();
+        let mut changes = records.changes();
+        let mut sender = None;
         loop {
             let stored = records.read::<Settings>();
             if self.leads() && stored.is_secret_lost {

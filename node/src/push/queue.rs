@@ -171,7 +171,8 @@ impl Queue {
 
     /// Records that it has ended. With `retry_after`, it has failed, and is repeated after at least that time.
     pub(super) fn handle_ended(&mut self, mut entry: Entry, retry_after: Option<Duration>, now: Instant) {
-        let (service, cursor) = (self.services.entry(entry.service.clone()).or_default(), entry.pending.cursor.take());
+        let service = self.services.entry(entry.service.clone()).or_default();
+        let cursor = entry.pending.cursor.take();
         service.requests -= 1;
         self.in_flight.extract_if(.., |other| *other == (entry.pending.user, cursor)).next();
         let Some(asked) = retry_after else { return (service.failing, service.paused_until) = (None, None) };

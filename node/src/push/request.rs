@@ -60,7 +60,8 @@ impl Content {
             Some(first) if first.to_lowercase() == sender.username.to_lowercase() => sender.nickname.clone(),
             _ => format!("{} (@{})", sender.nickname, sender.username),
         };
-        let (name, text) = (line(&name), line(&message.text));
+        let name = line(&name);
+        let text = line(&message.text);
         let (title, text) = match room {
             Some(room) => (line(&format!("#{room}")), line(&format!("{name}: {text}"))),
             None => (name, text),
@@ -124,8 +125,10 @@ impl Requests {
         page: &str,
         now_ms: u64,
     ) -> Option<Request<Bytes>> {
-        let (origin, Content { message, title, text, summary }) = (self.settings.service(to).ok()?, content);
-        let (text, (conversation, number)) = (if to.hides_text { summary } else { &text }, message.unzip());
+        let origin = self.settings.service(to).ok()?;
+        let Content { message, title, text, summary } = content;
+        let text = if to.hides_text { summary } else { &text };
+        let (conversation, number) = message.unzip();
         let Some(keys) = &to.keys else {
             let (title, text) =
                 if self.settings.ntfy.as_ref()?.with_text { (&*title, text) } else { (APP_NAME, summary) };
@@ -189,8 +192,8 @@ pub(super) enum Outcome {
 }
 
 pub(super) async fn send(outbound: &Outbound, request: Request<Bytes>, now_ms: u64) -> Outcome {
-    let (host, is_web_push) =
-        (request.uri().host().unwrap_or_default().to_owned(), request.headers().contains_key(CONTENT_ENCODING));
+    let host = request.uri().host().unwrap_or_default().to_owned();
+    let is_web_push = request.headers().contains_key(CONTENT_ENCODING);
     let response = match outbound.send(request).await {
         Ok(response) if response.status().is_success() => return Outcome::Sent,
         Ok(response) => response,

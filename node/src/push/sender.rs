@@ -144,7 +144,8 @@ impl Sender<'_> {
         while parts.records.barrier().await.is_err() {
             sleep(seconds(1)).await;
         }
-        let (reader, outbound) = (StateReader::open(&parts.state)?, Outbound::new(parts.outbound.clone()));
+        let reader = StateReader::open(&parts.state)?;
+        let outbound = Outbound::new(parts.outbound.clone());
         let sender =
             Sender { parts, counts, requests, reader, outbound, queue: RefCell::default(), added: Notify::new() };
         Ok(tokio::try_join!(sender.follow(), sender.dispatch())?.0)
@@ -156,11 +157,14 @@ impl Sender<'_> {
         let saved = || records.read::<Cursor>();
         let mut scanned = saved().value.map_or(u64::MAX, |cursor| cursor.0).min(self.reader.last_change()?);
         // The last change at each tick.
-        let (mut recent, mut applied, mut save_at) = (VecDeque::new(), consensus.applied.clone(), clock.now());
+        let mut recent = VecDeque::new();
+        let mut applied = consensus.applied.clone();
+        let mut save_at = clock.now();
         loop {
             applied.mark_unchanged();
             consensus.apply.publish().await;
-            let (last, now) = (self.reader.last_change()?, clock.now());
+            let last = self.reader.last_change()?;
+            let now = clock.now();
             let has_subscriptions = self.reader.subscription_count()? > 0;
             recent.push_back((now + seconds(DELAY_S), last));
             let upto =
@@ -204,8 +208,8 @@ impl Sender<'_> {
                     [MENTION_ALL, user].into_iter().filter_map(|who| mentions.get(&who)?.rchunks(MENTIONS_MAX).next());
                 let mut mentions = Vec::from_iter(lists.flatten().copied().filter(|it| it.is_edit || it.number > read));
                 mentions.sort_unstable_by_key(|it| (it.is_edit, it.number));
-                let (numbers, is_mention) =
-                    (numbers.clone().filter(|numbers| *numbers.end() > read), !mentions.is_empty());
+                let numbers = numbers.clone().filter(|numbers| *numbers.end() > read);
+                let is_mention = !mentions.is_empty();
                 if level.admits(is_mention) && (is_mention || numbers.is_some()) {
                     let priority = if is_mention { Priority::Personal } else { priority };
                     let pending = Pending { user, priority, numbers, mentions, cursor: Some(after), failed_at: None };
@@ -223,7 +227,8 @@ impl Sender<'_> {
     /// Sends the entries that are due, if they still are wanted in the current state.
     async fn dispatch(&self) -> Result<Infallible, QueryError> {
         let Parts { clock, consensus, .. } = self.parts;
-        let (mut in_flight, mut current_until) = (FuturesUnordered::new(), clock.now());
+        let mut in_flight = FuturesUnordered::new();
+        let mut current_until = clock.now();
         loop {
             let due = self.queue.borrow().next_due();
             self.publish_counts();
@@ -252,9 +257,12 @@ impl Sender<'_> {
 
     fn start_next(&self) -> Result<Option<(Entry, Subscription, Request<Bytes>)>, QueryError> {
         let Parts { clock, consensus, site, .. } = self.parts;
-        let (mut queue, now, now_ms) = (self.queue.borrow_mut(), clock.now(), consensus.clocks.now_ms());
+        let mut queue = self.queue.borrow_mut();
+        let now = clock.now();
+        let now_ms = consensus.clocks.now_ms();
         let Some(entry) = queue.pop(now) else { return Ok(None) };
-        let ((device, conversation), Pending { numbers, mentions, .. }) = (entry.key, &entry.pending);
+        let (device, conversation) = entry.key;
+        let Pending { numbers, mentions, .. } = &entry.pending;
         let found = self.reader.snapshot(|reader| {
             Ok(reader.announcement(entry.key, numbers.as_ref(), mentions, now_ms)?.zip(reader.subscription(device)?))
         })?;

@@ -93,7 +93,10 @@ pub(super) async fn update(records: &Records, change: Option<Change>) -> Result<
     };
     match change {
         Some(Change::Web(web)) => settings.web = web,
-        Some(Change::Ntfy(ntfy, token)) => (settings.ntfy, secrets.ntfy_token) = (ntfy, token),
+        Some(Change::Ntfy(ntfy, token)) => {
+            settings.ntfy = ntfy;
+            secrets.ntfy_token = token;
+        }
         None => {}
     }
     records.write(revision, &settings, &secrets).await

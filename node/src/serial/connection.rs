@@ -68,8 +68,10 @@ pub(super) struct Connection<'p> {
 impl<'p> Connection<'p> {
     /// Begins a session. Returns `None` if the service has ended.
     pub(super) async fn open(parts: &'p Parts, network: Network, device: u64) -> Option<Connection<'p>> {
-        let (number, now) = (NEXT.fetch_add(1, Ordering::Relaxed), parts.clock.now());
-        let (conn, origin) = (ConnId::of_call(number), Origin { network, connection: ConnKey::Channel(number) });
+        let number = NEXT.fetch_add(1, Ordering::Relaxed);
+        let now = parts.clock.now();
+        let conn = ConnId::of_call(number);
+        let origin = Origin { network, connection: ConnKey::Channel(number) };
         let connection = Connection {
             parts,
             conn,

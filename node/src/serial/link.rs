@@ -47,10 +47,13 @@ pub(super) async fn serve(
     slot: Option<&HeldSlots>,
     parts: &Parts,
 ) -> io::Result<Infallible> {
-    let (began, listener) = (parts.clock.now(), Listener::default());
+    let began = parts.clock.now();
+    let listener = Listener::default();
     let mut link =
         SerialLink { parts, port, network, listener, connection: None, began, unused_since: began, next_call: began };
-    let (mut packet, mut bytes, mut read) = (Packet::default(), [0; SERIAL_READ_BYTES], 0);
+    let mut packet = Packet::default();
+    let mut bytes = [0; SERIAL_READ_BYTES];
+    let mut read = 0;
     loop {
         let deadline = link.transmit().await?.or(slot.map(|_| link.unused_since + SERIAL_UNUSED_MAX));
         slot.inspect(|slot| slot.note_login(link.connection.is_some()));
@@ -80,7 +83,9 @@ impl SerialLink<'_> {
     }
 
     fn hang_up(&mut self) {
-        (self.connection, self.listener.channel, self.unused_since) = (None, None, self.parts.clock.now());
+        self.connection = None;
+        self.listener.channel = None;
+        self.unused_since = self.parts.clock.now();
     }
 
     /// Writes the packet that is due, or ends the connection. Returns its next deadline, if it goes on.

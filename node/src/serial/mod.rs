@@ -85,8 +85,8 @@ impl SerialLinks {
             return Ok(());
         }
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        let (parts, slots) =
-            (Arc::new(parts), SlotPool::new(Bounds { slots_max: SERIAL_LINKS_MAX, share: SERIAL_LINKS_MAX / 2 }));
+        let parts = Arc::new(parts);
+        let slots = SlotPool::new(Bounds { slots_max: SERIAL_LINKS_MAX, share: SERIAL_LINKS_MAX / 2 });
         for (path, baud) in self.ports {
             runtime.spawn(keep_open(path, baud, parts.clone()));
         }
@@ -127,7 +127,9 @@ async fn accept(listener: TcpListener, slots: SlotPool, parts: Arc<Parts>) {
             tokio::time::sleep(SERIAL_REOPEN_INTERVAL).await;
             continue;
         };
-        let (network, parts, displaced) = (peer.ip().into(), parts.clone(), Arc::new(Notify::new()));
+        let network = peer.ip().into();
+        let parts = parts.clone();
+        let displaced = Arc::new(Notify::new());
         let Ok(port) = Port::socket(socket) else { continue };
         let Ok((slot, evicted)) = slots.lock().take(network, Holder::Task(displaced.clone())) else {
             tracing::debug!(%peer, "serial link refused: connection limit reached");

@@ -357,7 +357,8 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut device_expiry = tokio::time::interval(DEVICE_EXPIRY_INTERVAL);
         loop {
-            let (deadline, clock) = (self.v2.deadline(), self.backend.clock);
+            let deadline = self.v2.deadline();
+            let clock = self.backend.clock;
             let mut was_long = false;
             tokio::select! {
                 // Completed writes come first, because they free capacity for new ones.

@@ -38,7 +38,8 @@ impl<C: Cluster> Backend<C> {
         password_hash: &str,
         invitation: Option<[u8; 32]>,
     ) -> Result<Outcome, ProposeError> {
-        let (name, Keys { fold, skeleton, .. }) = (username.to_owned(), Keys::of(username));
+        let name = username.to_owned();
+        let Keys { fold, skeleton, .. } = Keys::of(username);
         // No barrier is needed: a name stays taken for weeks after its account is deleted.
         let since_ms = self.cluster.now_ms().saturating_sub(NAME_RESERVATION_MS);
         let owners = self.queries.run(move |reader| reader.users_colliding(&name, (&fold, &skeleton), since_ms)).await;

@@ -155,7 +155,8 @@ impl RateLimits {
     /// Takes a new conversation from the bucket of `user`, once. The caller does this after the write, because only the
     /// outcome shows whether the conversation is new.
     pub(crate) fn opened(&self, user: u64, conversation: u64) {
-        let (now, mut state) = (self.clock.monotonic(), self.state());
+        let now = self.clock.monotonic();
+        let mut state = self.state();
         if state.opened.get(&conversation, now).is_none() {
             state.opened.touch(conversation, now);
             state.conversations.force_take(user, 1, now);
@@ -170,7 +171,8 @@ impl RateLimits {
     /// Charges `user` for the people whom a write with this much text has reached. Only its outcome shows how many they
     /// are, so the buckets may go into debt. Each added user counts as a new conversation.
     pub(crate) fn reached(&self, user: u64, text_bytes: usize, Reach { notified, added }: Reach) {
-        let (now, mut state) = (self.clock.monotonic(), self.state());
+        let now = self.clock.monotonic();
+        let mut state = self.state();
         state.writes.force_take(user, write_units(text_bytes) * (notified / MEMBERS_PER_WRITE) as u32, now);
         state.conversations.force_take(user, added as u32, now);
     }

@@ -47,9 +47,12 @@ fn whole(json: &str) -> serde_json::Result<Value> {
 
 /// Repairs single quotes and trailing commas; and in strings, control characters and stray backslashes.
 fn repaired(json: &str) -> String {
-    let (mut valid, mut quote, mut rest) = (String::with_capacity(json.len()), None, json);
+    let mut valid = String::with_capacity(json.len());
+    let mut quote = None;
+    let mut rest = json;
     while let Some(character) = rest.chars().next() {
-        let (escape, from) = (escape_bytes(rest).filter(|_| quote.is_some()), rest);
+        let escape = escape_bytes(rest).filter(|_| quote.is_some());
+        let from = rest;
         rest = &rest[escape.unwrap_or(character.len_utf8())..];
         match (quote, character) {
             _ if let Some(bytes) = escape => valid.push_str(&from[..bytes]),

@@ -57,7 +57,8 @@ fn leading_emoji<'t>(before: &str, text: &'t str) -> Option<(&'static str, &'t s
     let end = text.find(':')?;
     let tone = SKIN_TONES.iter().find(|tone| text[end..].starts_with(tone.0));
     let (name, after) = text.split_at(end + tone.map_or(0, |tone| tone.0.len()));
-    let (after, in_word) = (after.strip_prefix(':')?, |c: char| c.is_ascii_alphanumeric());
+    let after = after.strip_prefix(':')?;
+    let in_word = |c: char| c.is_ascii_alphanumeric();
     let is_data = after.starts_with(in_word) || name.bytes().all(|byte| byte.is_ascii_hexdigit());
     let is_name = !(before.ends_with(':') || before.ends_with(in_word) && is_data);
     Some((by_name(name).filter(|_| is_name)?, after))

@@ -65,7 +65,8 @@ impl<'d> Converter<'d> {
 
     /// Replaces only tags, entities and the names of emoji, for a text of Slack that is not formatted.
     pub(crate) fn plain(&mut self, text: &str) -> String {
-        let (mut plain, mut is_code) = (String::with_capacity(text.len()), false);
+        let mut plain = String::with_capacity(text.len());
+        let mut is_code = false;
         let mut backticks = text.matches('`').count();
         for (before, tag) in split_tags(text) {
             for part in before.split_inclusive(['`', '\n']) {
@@ -206,7 +207,10 @@ fn with_our_marks(line: &str) -> String {
 
 /// Replaces the pairs of `theirs` that enclose whole words outside of code, unlike those in `/a/*/b/*` and `_build/_`.
 fn with_mark(line: &str, theirs: char, ours: &str) -> String {
-    let (mut converted, mut opened, mut is_code, mut before) = (String::new(), None, false, ' ');
+    let mut converted = String::new();
+    let mut opened = None;
+    let mut is_code = false;
+    let mut before = ' ';
     let mut characters = line.chars().peekable();
     while let Some(character) = characters.next() {
         let after = characters.peek().copied().unwrap_or(' ');

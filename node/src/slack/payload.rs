@@ -60,7 +60,8 @@ fn printable(text: &str) -> String {
 
 /// Converts the body of a webhook's request into a valid message text. Also returns whether it mentions everybody.
 pub(crate) fn parse(body: &[u8]) -> Result<(String, bool), BodyError> {
-    let (payload, mut message) = (body::parse(body)?, Message::new(&()));
+    let payload = body::parse(body)?;
+    let mut message = Message::new(&());
     message.converter.links_names =
         matches!(payload["link_names"].to_string().trim_matches('"'), "true" | "1") || payload["parse"] == "full";
     message.content(&payload);
@@ -91,7 +92,8 @@ impl<'d> Message<'d> {
     /// Adds the `blocks` or the `text` of a message.
     pub(crate) fn content(&mut self, payload: &Value) {
         self.blocks(&payload["blocks"]);
-        let (blocks, mentions) = (std::mem::take(&mut self.text), self.converter.mentions.len());
+        let blocks = std::mem::take(&mut self.text);
+        let mentions = self.converter.mentions.len();
         let text = match payload["mrkdwn"] {
             Value::Bool(false) => self.converter.plain(text_of(&payload["text"])),
             _ => self.convert(&payload["text"]),
@@ -145,7 +147,8 @@ impl<'d> Message<'d> {
         self.line(&link(&title, text_of(&attachment["title_link"])));
         self.markup(&attachment["text"]);
         for field in items(&attachment["fields"]) {
-            let (title, value) = (bold(&self.convert(&field["title"])), self.convert(&field["value"]));
+            let title = bold(&self.convert(&field["title"]));
+            let value = self.convert(&field["value"]);
             let between = if value.contains('\n') { "\n" } else { ": " };
             self.line(&[&*title, if title.is_empty() { "" } else { between }, &value].concat());
         }

@@ -227,7 +227,8 @@ pub fn start(
     }
     let address = listeners[0].local_addr().map_err(StartError::at("local address"))?;
     let poll_loop = poll_loop::PollLoop::new(config, listeners, to_service)?;
-    let (shared, replies) = (poll_loop.shared.clone(), poll_loop.replies.clone());
+    let shared = poll_loop.shared.clone();
+    let replies = poll_loop.replies.clone();
     let thread = thread::Builder::new()
         .name("transport".into())
         .spawn(move || {

@@ -181,7 +181,8 @@ impl PollLoop {
         tunnels.into_iter().for_each(|tunnel| self.accept_tunnel(tunnel, now));
         self.accept(now);
         self.handshakes_left = HANDSHAKES_PER_PASS;
-        let (known, unauthenticated) = (self.ready.len(), self.unauthenticated.len().min(UNAUTHENTICATED_PER_PASS));
+        let known = self.ready.len();
+        let unauthenticated = self.unauthenticated.len().min(UNAUTHENTICATED_PER_PASS);
         for position in 0..known + unauthenticated {
             let queue = if position < known { &mut self.ready } else { &mut self.unauthenticated };
             let Some(slot) = queue.pop_front() else { continue };
@@ -212,7 +213,8 @@ impl PollLoop {
         if !self.ready.is_empty() || !self.unauthenticated.is_empty() || may_accept {
             return Some(Duration::ZERO);
         }
-        let (deadlines, now) = (self.deadlines.first().map(|&(at, _)| at), self.config.clock.monotonic());
+        let deadlines = self.deadlines.first().map(|&(at, _)| at);
+        let now = self.config.clock.monotonic();
         let handshake = self.handshakes.delay(now).map(|delay| now + delay);
         let next = [deadlines, handshake, self.accept_after, self.stop_at, self.stall_check_at];
         Some(next.into_iter().flatten().min()?.saturating_duration_since(now))
@@ -289,7 +291,8 @@ impl PollLoop {
         let mut ready = VecDeque::from_iter(0..self.listeners.len());
         for _ in 0..ACCEPTS_PER_PASS {
             let Some(at) = ready.pop_front() else {
-                (self.accept_ready, self.starved) = (false, false);
+                self.accept_ready = false;
+                self.starved = false;
                 return;
             };
             ready.push_back(at);

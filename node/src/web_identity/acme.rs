@@ -83,15 +83,18 @@ pub(super) struct Attempt {
 impl Attempt {
     /// The attempt that this node should begin or continue now.
     pub(super) fn due(view: &View, records: &Arc<Records>, outbound: &Arc<Outbound>) -> Option<Attempt> {
-        let (names, cluster_ca) = (names_to_order(view).filter(|_| view.is_leader)?, view.cluster_ca?.0);
+        let names = names_to_order(view).filter(|_| view.is_leader)?;
+        let cluster_ca = view.cluster_ca?.0;
         let keys = view.public.secret.clone().or_else(|| view.public.is_secret_lost.then(CertificateKeys::default))?;
-        let (public, mut acme) = (view.public.value.clone()?, view.acme()?.clone());
+        let public = view.public.value.clone()?;
+        let mut acme = view.acme()?.clone();
         // A longer wait was computed from a wrong clock.
         let is_waiting = (1..=2 * RETRY_AFTER_MS_MAX).contains(&acme.next_attempt_ms.saturating_sub(view.now_ms));
         if !is_waiting {
             let first_ms = test_switch("ACME_BACKOFF_MS").and_then(|ms| ms.parse().ok()).unwrap_or(BACKOFF_MS_MIN);
             acme.next_attempt_ms = view.now_ms + (first_ms << acme.attempts.min(8)).min(BACKOFF_MS_MAX);
-            (acme.attempts, acme.error) = (acme.attempts.saturating_add(1), None);
+            acme.attempts = acme.attempts.saturating_add(1);
+            acme.error = None;
         } else if acme.order.is_none() || acme.error.is_some() {
             return None;
         }
@@ -125,7 +128,8 @@ impl Attempt {
                     self.acme.refused.extend(self.names.iter().cloned());
                 }
                 let asked_ms = self.http.now_ms + self.http.retry_after_ms.load(Relaxed);
-                (self.acme.next_attempt_ms, self.acme.error) = (self.acme.next_attempt_ms.max(asked_ms), Some(error));
+                self.acme.next_attempt_ms = self.acme.next_attempt_ms.max(asked_ms);
+                self.acme.error = Some(error);
             }
         }
         self.commit().await
@@ -164,7 +168,8 @@ impl Attempt {
             None => {
                 let names = Vec::from_iter(self.names.iter().cloned().map(Identifier::Dns));
                 let order = account.new_order(&NewOrder::new(&names)).await?;
-                (self.acme.order, self.keys.next_leaf) = (Some(order.url().into()), new_key()?.serialize_der());
+                self.acme.order = Some(order.url().into());
+                self.keys.next_leaf = new_key()?.serialize_der();
                 self.commit().await?;
                 order
             }
@@ -210,17 +215,20 @@ impl Attempt {
         let new =
             NewAccount { contact: contact.as_slice(), terms_of_service_agreed: true, only_return_existing: false };
         let (account, credentials) = builder().create(&new, self.acme.directory.clone(), None).await?;
-        (self.acme.thumbprint, self.keys.account) =
-            (Some(account.key_thumbprint().into()), serde_json::to_string(&credentials)?);
+        self.acme.thumbprint = Some(account.key_thumbprint().into());
+        self.keys.account = serde_json::to_string(&credentials)?;
         self.commit().await?;
         Ok(account)
     }
 
     /// Asks the CA to validate the names of an order that it has not begun with, and returns all its names.
     async fn authorize(&mut self, order: &mut Order) -> Result<Vec<String>, BoxError> {
-        let (mut authorizations, mut names, mut refusals) = (order.authorizations(), Vec::new(), Vec::new());
+        let mut authorizations = order.authorizations();
+        let mut names = Vec::new();
+        let mut refusals = Vec::new();
         while let Some(mut authorization) = authorizations.next().await.transpose()? {
-            let (name, status) = (authorization.identifier().to_string(), authorization.status);
+            let name = authorization.identifier().to_string();
+            let status = authorization.status;
             if let Some(problem) = authorization.challenges.iter().find_map(|challenge| challenge.error.as_ref()) {
                 refusals.push(format!("{name} ({})", problem.detail.as_deref().unwrap_or_default()));
                 self.acme.refused.extend(self.names.get(&name).cloned());
@@ -268,10 +276,12 @@ impl Attempt {
         }
         // If a name is still missing, the backoff goes on.
         if self.acme.refused.iter().chain(&self.names).all(|name| covers(leaf, name)) {
-            (self.acme.attempts, self.acme.next_attempt_ms) = (0, 0);
+            self.acme.attempts = 0;
+            self.acme.next_attempt_ms = 0;
         }
         self.acme.refused.clear();
-        (self.public, self.keys) = (new, keys);
+        self.public = new;
+        self.keys = keys;
         Ok(())
     }
 }
@@ -297,7 +307,8 @@ impl HttpClient for Http {
         &self,
         request: Request<BodyWrapper<Bytes>>,
     ) -> Pin<Box<dyn Future<Output = Result<BytesResponse, Error>> + Send>> {
-        let (Http { outbound, now_ms, retry_after_ms }, (head, body)) = (self.clone(), request.into_parts());
+        let Http { outbound, now_ms, retry_after_ms } = self.clone();
+        let (head, body) = request.into_parts();
         Box::pin(async move {
             let failed = |text: String| Error::Other(text.into());
             let Ok(body) = body.collect().await;

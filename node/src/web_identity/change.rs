@@ -77,7 +77,8 @@ impl Change {
     /// Checks the change, and returns its result or the reason for refusing it.
     pub(super) fn plan(self, view: &View) -> Result<Plan, String> {
         let cluster_ca = view.cluster_ca.ok_or("run this command on a voter")?;
-        let (old, mut keys) = (view.public.value.clone(), view.public.secret.clone().unwrap_or_default());
+        let old = view.public.value.clone();
+        let mut keys = view.public.secret.clone().unwrap_or_default();
         let old_end_ms = view.public_leaf().and_then(validity_ms).map_or(0, |valid| valid.end);
         let mut consequences = Vec::new();
         let mut shared_name = |given: Option<String>| {
@@ -90,7 +91,8 @@ impl Change {
         };
         let record = match self {
             Change::Install { name, certificate: Certificate { chain, key } } => {
-                let (name, leaf) = (shared_name(name)?, chain.first().map_or(&[][..], Vec::as_slice));
+                let name = shared_name(name)?;
+                let leaf = chain.first().map_or(&[][..], Vec::as_slice);
                 let valid = validity_ms(leaf).ok_or("the certificate is malformed")?;
                 let [from, until, now] = [valid.start, valid.end, view.now_ms].map(day);
                 if !valid.contains(&view.now_ms) {
@@ -130,11 +132,12 @@ impl Change {
                     consequences.extend(
                         chain.first().map(|_| format!("This replaces the certificate by one from {directory}.")),
                     );
-                    (issued_under, keys.account) = (None, String::new());
+                    issued_under = None;
+                    keys.account = String::new();
                     Acme::default()
                 });
-                let (contact, order) =
-                    (contact.or(same.contact), same.order.filter(|_| old_name == name && same.error.is_none()));
+                let contact = contact.or(same.contact);
+                let order = same.order.filter(|_| old_name == name && same.error.is_none());
                 let acme = Acme { directory, contact, order, attempts: 0, next_attempt_ms: 0, error: None, ..same };
                 Some((PublicCertificate { name, chain, issued_under, acme: Some(acme) }, keys))
             }

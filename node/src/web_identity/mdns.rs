@@ -53,7 +53,8 @@ pub(super) async fn find_members(Announcement { name, own, port, .. }: Announcem
     loop {
         sleep(SEARCH_INTERVAL).await;
         if leadership.members().iter().any(|(member, _)| !leadership.reaches(member.id)) {
-            let (name, peers) = (name.clone(), leadership.peers());
+            let name = name.clone();
+            let peers = leadership.peers();
             let found = tokio::task::spawn_blocking(move || lan_discovery::find(&name)).await.unwrap_or_default();
             join_all(
                 found
@@ -93,7 +94,8 @@ impl Announcement {
 
     async fn answer_queries(&self, clock: Clock) -> io::Result<Infallible> {
         let (socket, group) = join(self.own)?;
-        let (mut datagram, mut next_multicast) = (vec![0; DATAGRAM_BYTES_MAX], clock.now());
+        let mut datagram = vec![0; DATAGRAM_BYTES_MAX];
+        let mut next_multicast = clock.now();
         let mut burst = 0;
         loop {
             let (len, from) = socket.recv_from(&mut datagram).await?;
@@ -129,7 +131,8 @@ impl Announcement {
         let mut response = Packet::new_reply(if is_one_shot { query.id() } else { 0 });
         let question = query.questions.into_iter().find(is_ours)?;
         response.set_flags(PacketFlag::AUTHORITATIVE_ANSWER);
-        let (name, ttl) = (Name::new_unchecked(&self.name), if is_one_shot { ONE_SHOT_TTL_S } else { TTL_S });
+        let name = Name::new_unchecked(&self.name);
+        let ttl = if is_one_shot { ONE_SHOT_TTL_S } else { TTL_S };
         let record = |data| ResourceRecord::new(name.clone(), CLASS::IN, ttl, data).with_cache_flush(!is_one_shot);
         if question.qtype == TYPE::PTR.into() {
             let shared = |name, data| ResourceRecord::new(Name::new_unchecked(name), CLASS::IN, ttl, data);

@@ -128,7 +128,8 @@ pub enum Changed {
 impl Web {
     /// Computes the first [`Site`], and spawns the task that maintains it.
     pub fn start(parts: Parts, settings: Settings, fault_latch: &FaultLatch) -> Arc<Web> {
-        let (settings, site) = (watch::Sender::new(settings), watch::Sender::default());
+        let settings = watch::Sender::new(settings);
+        let site = watch::Sender::default();
         let web = Arc::new(Web { parts, settings, site });
         web.refresh();
         fault_latch.guard("maintaining the web certificate", web.clone().maintain());
@@ -177,7 +178,8 @@ impl Web {
         let view = self.refresh();
         let site = view.site();
         let leaf = url_host(&site.url).and_then(|host| site.certificate_for(host).and(view.leaf(host)));
-        let (Site { url, urls, root, .. }, source) = (site, leaf.map(|leaf| leaf.0));
+        let Site { url, urls, root, .. } = site;
+        let source = leaf.map(|leaf| leaf.0);
         let is_covered = |url: &String| leaf.zip(url_host(url)).is_some_and(|((_, leaf), host)| covers(leaf, host));
         let all = urls.iter().filter(|other| **other != url).chain([&url]);
         WebStatus {
@@ -269,9 +271,11 @@ impl Web {
 
     async fn maintain(self: Arc<Self>) {
         let consensus = &self.parts.consensus;
-        let (mut leadership, mut records) = (consensus.leadership.clone(), self.parts.records.changes());
+        let mut leadership = consensus.leadership.clone();
+        let mut records = self.parts.records.changes();
         let mut settings = self.settings.subscribe();
-        let (mut announced, mut tasks) = (None, JoinSet::new());
+        let mut announced = None;
+        let mut tasks = JoinSet::new();
         loop {
             let view = self.refresh();
             if announced != view.announcement() {
@@ -323,7 +327,8 @@ impl Web {
 
     fn view(&self) -> View {
         let Parts { consensus, identity, records, .. } = &self.parts;
-        let (web_ca, Settings { config, provided }) = (records.read(), self.settings.borrow().clone());
+        let web_ca = records.read();
+        let Settings { config, provided } = self.settings.borrow().clone();
         let members = consensus.leadership.members().into_iter();
         let mut addresses: BTreeMap<_, _> = members.map(|(member, _)| (member.id, member.address)).collect();
         addresses.insert(identity.node, consensus.address());
@@ -347,7 +352,8 @@ impl Web {
 }
 
 fn acme_status(view: &View) -> Option<AcmeStatus> {
-    let (Acme { directory, error, next_attempt_ms, .. }, names) = (view.acme()?.clone(), acme::names_to_order(view));
+    let Acme { directory, error, next_attempt_ms, .. } = view.acme()?.clone();
+    let names = acme::names_to_order(view);
     let error = error.filter(|_| names.is_some());
     Some(AcmeStatus { directory, ordering: names.into_iter().flatten().collect(), error, next_attempt_ms })
 }

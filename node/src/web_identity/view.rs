@@ -191,7 +191,8 @@ impl View {
 
     /// `None` if nothing is announced, or if this node's own address is a name.
     pub(super) fn announcement(&self) -> Option<Announcement> {
-        let (addresses, own) = (self.announced(self.reachable.iter()), literal(self.address())?.ip());
+        let addresses = self.announced(self.reachable.iter());
+        let own = literal(self.address())?.ip();
         let attributes = self
             .cluster_ca
             .iter()
@@ -307,7 +308,8 @@ impl View {
     }
 
     pub(super) fn member_url(&self, node: u64) -> String {
-        let (address, host) = (&self.addresses[&node], host_of(&self.addresses[&node]));
+        let address = &self.addresses[&node];
+        let host = host_of(&self.addresses[&node]);
         let is_plain = is_loopback(host) && !self.leaf(host).is_some_and(|(_, leaf)| covers(leaf, host));
         let from_address = || format!("{}://{}", if is_plain { "http" } else { "https" }, address.to_ascii_lowercase());
         self.configured_url(node).cloned().unwrap_or_else(from_address)

@@ -203,7 +203,8 @@ impl FaultLatch {
 
     /// Spawns a critical task. A panic raises a fault, because other tasks would otherwise wait for it forever.
     pub fn guard(&self, what: &'static str, task: impl Future<Output = ()> + Send + 'static) {
-        let (fault_latch, task) = (self.clone(), task::spawn(task));
+        let fault_latch = self.clone();
+        let task = task::spawn(task);
         task::spawn(async move {
             if let Err(error) = task.await
                 && error.is_panic()

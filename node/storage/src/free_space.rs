@@ -191,7 +191,8 @@ impl DataDisk {
     /// Returns a check for a long read of the state, during which its WAL grows. It fails when the disk has filled up to
     /// near the reserve. A disk that was as full before may still be backed up.
     pub fn watch(&self) -> impl Fn() -> Result<(), NoSpace> + Send + use<> {
-        let (disk, before) = (self.clone(), free(&self.data).unwrap_or(0));
+        let disk = self.clone();
+        let before = free(&self.data).unwrap_or(0);
         move || match free(&disk.data) {
             Some(now) if now + SMALL_BYTES < before => disk.check_temporary(1),
             _ => Ok(()),

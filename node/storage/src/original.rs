@@ -88,7 +88,9 @@ impl OriginalDb {
                             (SELECT CAST(msg_view_limit AS BLOB) FROM userconfig WHERE username = users.username)
                      FROM users JOIN name_keys USING (id) ORDER BY id";
         Ok(self.0.find_all(query, [], |row| {
-            let (name, key, nickname) = (text_at(row, 0)?, text_at(row, 1)?, text_at(row, 2)?);
+            let name = text_at(row, 0)?;
+            let key = text_at(row, 1)?;
+            let nickname = text_at(row, 2)?;
             Ok(User { name, key, nickname, password: text_at(row, 3)?, view_limit: text_at(row, 4)? })
         })?)
     }
@@ -99,7 +101,9 @@ impl OriginalDb {
                             CAST(timestamp AS BLOB), read IS TRUE
                      FROM messages ORDER BY timestamp, id";
         let read = |row: &Row<'_>| {
-            let (people, text, timestamp) = ([text_at(row, 1)?, text_at(row, 2)?], text_at(row, 3)?, text_at(row, 4)?);
+            let people = [text_at(row, 1)?, text_at(row, 2)?];
+            let text = text_at(row, 3)?;
+            let timestamp = text_at(row, 4)?;
             Ok(Message { id: row.get(0)?, people, text, timestamp, is_read: row.get(5)? })
         };
         let mut statement = self.0.prepare(query).map_err(OriginalError::from)?;

@@ -295,7 +295,8 @@ impl StateReader {
              WHERE conversation = ?1 AND number >= ?2 AND number < ?3 AND deleted = 0
              ORDER BY number {order} LIMIT ?4"
         ))?;
-        let (from, before) = (sql(numbers.start), sql(numbers.end.min(i64::MAX as u64)));
+        let from = sql(numbers.start);
+        let before = sql(numbers.end.min(i64::MAX as u64));
         let bounds = params![sql(conversation), from, before, page.messages_max, page.text_chars_max];
         // The first number after each gap, with the length of all gaps up to there.
         let gaps = self.find_all(
@@ -305,7 +306,8 @@ impl StateReader {
         )?;
         let skipped_below = |id| gaps[..gaps.partition_point(|&(next, _)| next <= id)].last().map_or(0, |gap| gap.1);
         let mut rows = statement.query(bounds)?;
-        let (mut messages, mut bytes) = (Vec::new(), 0);
+        let mut messages = Vec::new();
+        let mut bytes = 0;
         while bytes <= page.bytes_max
             && let Some(row) = rows.next()?
         {

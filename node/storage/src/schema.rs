@@ -223,7 +223,8 @@ pub(super) fn no_mutex() -> OpenFlags {
 pub(super) fn check_version(path: &Path, connection: &Connection) -> Result<u32, OpenError> {
     let sqlite = |error| OpenError::from_sqlite(path, error);
     let pragma = |name: &str| connection.pragma_query_value(None, name, |row| row.get::<_, i32>(0)).map_err(sqlite);
-    let (application, version) = (pragma("application_id")?, pragma("user_version")?);
+    let application = pragma("application_id")?;
+    let version = pragma("user_version")?;
     let tables: i64 =
         connection.query_row("SELECT count(*) FROM sqlite_schema", [], |row| row.get(0)).map_err(sqlite)?;
     if application != APPLICATION_ID && (application != 0 || tables != 0) {

@@ -41,7 +41,8 @@ pub struct Server {
 #[expect(clippy::disallowed_methods, reason = "it times a blocking socket")]
 pub fn browse() -> io::Result<Vec<Server>> {
     let interfaces = if_addrs::get_if_addrs()?;
-    let (socket, mut query) = (UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?, Packet::new_query(0));
+    let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
+    let mut query = Packet::new_query(0);
     query.questions.push(Question::new(Name::new_unchecked(SERVICE), TYPE::PTR.into(), CLASS::IN.into(), false));
     let query = query.build_bytes_vec().map_err(io::Error::other)?;
     for interface in interfaces {
@@ -50,7 +51,9 @@ pub fn browse() -> io::Result<Vec<Server>> {
         }
     }
     socket.set_read_timeout(Some(TIMEOUT / 4))?;
-    let (mut found, mut datagram, begun) = (Vec::<Server>::new(), [0; 1500], Instant::now());
+    let mut found = Vec::<Server>::new();
+    let mut datagram = [0; 1500];
+    let begun = Instant::now();
     while begun.elapsed() < TIMEOUT && found.len() < SERVERS_MAX {
         let server = socket.recv_from(&mut datagram).ok().and_then(|(len, from)| parse(&datagram[..len], from.ip()));
         let same_machine = |new: &Server| {
@@ -70,7 +73,8 @@ pub fn find(host: &str) -> Vec<SocketAddr> {
 }
 
 fn parse(datagram: &[u8], from: IpAddr) -> Option<Server> {
-    let (mut service, mut attributes) = (None, HashMap::new());
+    let mut service = None;
+    let mut attributes = HashMap::new();
     for record in Packet::parse(datagram).ok()?.additional_records {
         match record.rdata {
             RData::SRV(found) => service = Some(found),

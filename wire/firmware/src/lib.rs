@@ -58,7 +58,8 @@ pub fn now() -> Millis {
 
 /// Passes the body of each frame in the script to `each`, and counts those for which it returns true.
 pub fn frames(script: &[u8], mut each: impl FnMut(&[u8]) -> bool) -> usize {
-    let (mut rest, mut count) = (wire::samira2::strip_preface(script).ok().flatten().unwrap_or_default(), 0);
+    let mut rest = wire::samira2::strip_preface(script).ok().flatten().unwrap_or_default();
+    let mut count = 0;
     while let Ok(Some((body, after))) = wire::samira2::split_frame(rest, 2048) {
         count += usize::from(each(body));
         rest = after;
@@ -76,7 +77,9 @@ pub fn react(device: &mut Device<'_>, event: Event) {
         Event::Online => _ = black_box(device.send(black_box(To::Name("alice")), black_box("hello"))),
         Event::Message => {
             let message = device.message();
-            let (conversation, number, offset) = (message.conversation, message.number, message.length);
+            let conversation = message.conversation;
+            let number = message.number;
+            let offset = message.length;
             let _ = black_box((device.mark(conversation, number), device.fetch(conversation, number, offset, now())));
             device.set_note(number);
             if black_box(false) {

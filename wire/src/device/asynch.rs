@@ -40,7 +40,8 @@ pub async fn next<'b, P: Read + Write>(
         if let Some(event) = endpoint.poll_storing(journal, now)? {
             return Ok(Some(event));
         }
-        let (bytes, mut byte) = (endpoint.poll_transmit(now), [0]);
+        let bytes = endpoint.poll_transmit(now);
+        let mut byte = [0];
         if !bytes.is_empty() {
             port.write_all(bytes).await.map_err(IoError::Port)?;
             port.flush().await.map_err(IoError::Port)?;
@@ -65,7 +66,8 @@ pub async fn next<'b, P: Read + Write>(
 
 /// Result of `work`, unless `timeout` completes first.
 async fn before<T>(work: impl Future<Output = T>, timeout: impl Future<Output = ()>) -> Option<T> {
-    let (mut work, mut timeout) = (pin!(work), pin!(timeout));
+    let mut work = pin!(work);
+    let mut timeout = pin!(timeout);
     poll_fn(|context| match work.as_mut().poll(context) {
         Poll::Ready(done) => Poll::Ready(Some(done)),
         Poll::Pending => timeout.as_mut().poll(context).map(|()| None),

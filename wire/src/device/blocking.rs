@@ -24,7 +24,8 @@ pub fn poll<'b, P: Read + ReadReady + Write>(
         if let Some(event) = endpoint.poll_storing(journal, now)? {
             return Ok(Some(event));
         }
-        let (bytes, mut byte) = (endpoint.poll_transmit(now), [0]);
+        let bytes = endpoint.poll_transmit(now);
+        let mut byte = [0];
         if !bytes.is_empty() {
             port.write_all(bytes).and_then(|()| port.flush()).map_err(IoError::Port)?;
         } else if !endpoint.device().is_connected() || !port.read_ready().map_err(IoError::Port)? {

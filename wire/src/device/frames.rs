@@ -32,7 +32,9 @@ impl<'b> Incoming<'b> {
     }
 
     pub(super) const fn next_frame(&mut self) {
-        (self.length, self.len, self.filled) = (Varint::new(), None, 0);
+        self.length = Varint::new();
+        self.len = None;
+        self.filled = 0;
     }
 
     /// Body of the frame, once it is whole.

@@ -53,18 +53,22 @@ impl<F: NorFlash> Journal<F> {
     /// See [`JournalError`]. A device must not start without the record that it has.
     pub fn open(flash: F, range: Range<u32>, record: &mut [u8]) -> Result<Self, JournalError> {
         const { assert!(BLOCK_BYTES.is_multiple_of(F::WRITE_SIZE) && BLOCK_BYTES.is_multiple_of(F::READ_SIZE)) };
-        let (half_bytes, page) = (range.end.saturating_sub(range.start) / 2, F::ERASE_SIZE as u32);
+        let half_bytes = range.end.saturating_sub(range.start) / 2;
+        let page = F::ERASE_SIZE as u32;
         if !range.start.is_multiple_of(page) || !half_bytes.is_multiple_of(page) || size(record.len()) > half_bytes {
             return Err(JournalError::LimitExceeded);
         }
-        let (low, high) = (range.start, range.start + half_bytes);
+        let low = range.start;
+        let high = range.start + half_bytes;
         let mut journal = Self { flash, half_bytes, halves: [high, low], used: half_bytes, generation: 0 };
         let mut newest = (0, 0);
         for halves @ [half, _] in [[low, high], [high, low]] {
             let mut used = 0;
             while let Some((generation, len)) = journal.check(half + used, half_bytes - used)? {
                 if generation > journal.generation {
-                    (journal.generation, journal.halves, journal.used) = (generation, halves, used + size(len));
+                    journal.generation = generation;
+                    journal.halves = halves;
+                    journal.used = used + size(len);
                     newest = (half + used, len);
                 }
                 used += size(len);
@@ -94,15 +98,18 @@ impl<F: NorFlash> Journal<F> {
             return Err(JournalError::LimitExceeded);
         }
         // The half counts as full until the record is whole, so that no byte is written twice after a failure.
-        let (mut halves, mut used) = (self.halves, core::mem::replace(&mut self.used, self.half_bytes));
+        let mut halves = self.halves;
+        let mut used = core::mem::replace(&mut self.used, self.half_bytes);
         if used + size > self.half_bytes {
-            (halves, used) = ([halves[1], halves[0]], 0);
+            halves = [halves[1], halves[0]];
+            used = 0;
             self.flash.erase(halves[0], halves[0] + self.half_bytes).map_err(|_| JournalError::Flash)?;
         }
         // The flash wears out before this counter saturates.
         self.generation = self.generation.saturating_add(1);
         let mut head = Block([self.generation.to_le_bytes(), (record.len() as u32).to_le_bytes(), [0; 4], [0; 4]]);
-        let (start, mut checksum) = (halves[0] + used, CRC_32.digest());
+        let start = halves[0] + used;
+        let mut checksum = CRC_32.digest();
         checksum.update(head.0[..3].as_flattened());
         let mut at = start;
         for part in record.chunks(BLOCK_BYTES) {
@@ -117,7 +124,8 @@ impl<F: NorFlash> Journal<F> {
         if self.check(start, size)? != Some((self.generation, record.len())) {
             return Err(JournalError::Flash);
         }
-        (self.halves, self.used) = (halves, used + size);
+        self.halves = halves;
+        self.used = used + size;
         Ok(())
     }
 

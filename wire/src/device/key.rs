@@ -26,7 +26,9 @@ impl Key {
     #[must_use]
     pub const fn parse(text: &[u8]) -> Option<Self> {
         let Some((&cluster, mut digits)) = text.trim_ascii().split_first_chunk() else { return None };
-        let (mut device, mut token, mut link) = ([0; 8], [0; TOKEN_BYTES], [0; 32]);
+        let mut device = [0; 8];
+        let mut token = [0; TOKEN_BYTES];
+        let mut link = [0; 32];
         if fill(&mut device, &mut digits)
             && fill(&mut token, &mut digits)
             && fill(&mut link, &mut digits)
@@ -53,7 +55,9 @@ const fn fill(mut bytes: &mut [u8], digits: &mut &[u8]) -> bool {
     while let [byte, later @ ..] = bytes {
         let [high, low, rest @ ..] = *digits else { return false };
         let (Some(high), Some(low)) = (digit(*high), digit(*low)) else { return false };
-        (*byte, *digits, bytes) = (high << 4 | low, rest, later);
+        *byte = high << 4 | low;
+        *digits = rest;
+        bytes = later;
     }
     true
 }

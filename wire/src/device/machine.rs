@@ -203,14 +203,16 @@ impl<'b> Device<'b> {
         if let Some(before) = self.delivery.before {
             self.record.stored.cursor = before;
             self.delivery = Delivery { is_read: true, current: self.delivery.current, ..Delivery::default() };
-            (self.has_postponed, self.must_sync) = (true, false);
+            self.has_postponed = true;
+            self.must_sync = false;
         }
     }
 
     /// Sets an application-defined value, such as a count of readings. It is stored atomically with the messages that
     /// were sent and received since the last poll.
     pub const fn set_note(&mut self, note: u64) {
-        (self.record.stored.note, self.must_store) = (note, true);
+        self.record.stored.note = note;
+        self.must_store = true;
     }
 
     /// Sends a read receipt for the messages of a conversation up to `number`. A receipt is not retried after a lost
@@ -249,7 +251,10 @@ impl<'b> Device<'b> {
         self.outgoing.take(usize::MAX);
         self.incoming.connected();
         self.delivery = Delivery::default();
-        (self.phase, self.is_online, self.is_fetching, self.has_postponed) = (Phase::Asleep, false, false, false);
+        self.phase = Phase::Asleep;
+        self.is_online = false;
+        self.is_fetching = false;
+        self.has_postponed = false;
     }
 
     /// Ends the sleep. The next poll asks for a connection.
@@ -357,7 +362,9 @@ impl<'b> Device<'b> {
                 self.incoming.connected();
                 self.writes.handle_lost();
                 self.client.connected(now);
-                (self.phase, self.connect_at, self.must_sync) = (Phase::Connected, now, true);
+                self.phase = Phase::Connected;
+                self.connect_at = now;
+                self.must_sync = true;
                 return Some(Event::Connect { attempt: self.attempt });
             }
             Phase::Connected if self.outgoing.is_empty() => self.ask(now),
@@ -378,7 +385,8 @@ impl<'b> Device<'b> {
         let spread = self.backoff_ms * u32::from(self.state().device as u8) / 512;
         self.connect_at = now.after((self.backoff_ms - spread).into());
         self.backoff_ms = (2 * self.backoff_ms + RECONNECT_MS_MIN as u32).min(RECONNECT_MS_MAX as u32);
-        (self.phase, self.attempt) = (Phase::Waiting, self.attempt.wrapping_add(1));
+        self.phase = Phase::Waiting;
+        self.attempt = self.attempt.wrapping_add(1);
         Event::Lost(loss)
     }
 
@@ -422,14 +430,17 @@ impl<'b> Device<'b> {
             self.lose(Loss::ProtocolError);
             return None;
         }
-        let (summary, content, stored) = (frame.summary(), &frame.content, &mut self.record.stored);
+        let summary = frame.summary();
+        let content = &frame.content;
+        let stored = &mut self.record.stored;
         let error = matches!(summary, FrameSummary::Error(_)).then_some(content.code.remedy());
         let loss = match (self.client.handle_summary(frame.re, summary, now), frame.name) {
             (ReceivedKind::Welcome, _) if content.cluster.as_bytes() != stored.cluster => Loss::OtherCluster,
             (ReceivedKind::LoggedIn, _) if content.stale => Loss::NoMajority,
             (ReceivedKind::LoggedIn, _) => {
                 if let Some(token) = content.token {
-                    (stored.token, self.must_store) = (token, true);
+                    stored.token = token;
+                    self.must_store = true;
                 }
                 return self.number_outbox(content.last_seq);
             }
@@ -440,7 +451,8 @@ impl<'b> Device<'b> {
                     self.record.pop();
                     // Otherwise a board that starts, sends and is switched off would accumulate answered messages.
                     if self.record.stored.unanswered == 0 && !self.has_drained {
-                        (self.has_drained, self.must_store) = (true, true);
+                        self.has_drained = true;
+                        self.must_store = true;
                     }
                 }
                 match (disposition, error, content.code) {
@@ -465,7 +477,8 @@ impl<'b> Device<'b> {
                 self.delivery.cursor = (frame.name != view::MESSAGE).then_some(content.cursor);
                 self.must_store |= content.resync;
                 if frame.name == view::CHANGES {
-                    (self.must_sync, self.delivery.is_end_of_sync) = (content.more, !content.more);
+                    self.must_sync = content.more;
+                    self.delivery.is_end_of_sync = !content.more;
                 }
                 return None;
             }
@@ -480,14 +493,17 @@ impl<'b> Device<'b> {
 
     /// Compares the numbers of the unanswered messages with the last one that the cluster has applied.
     fn number_outbox(&mut self, last_seq: u64) -> Option<Event> {
-        let (stored, next) = (&mut self.record.stored, last_seq.saturating_add(1));
+        let stored = &mut self.record.stored;
+        let next = last_seq.saturating_add(1);
         let mut event = None;
         if stored.first == 0 || next.wrapping_sub(stored.first) > stored.unanswered.into() {
             if stored.first != 0 && stored.unanswered > 0 {
                 event = Some(Event::OutcomeUnknown(stored.unanswered));
-                (stored.unanswered, stored.outbox_bytes) = (0, 0);
+                stored.unanswered = 0;
+                stored.outbox_bytes = 0;
             }
-            (stored.first, self.must_store) = (next, true);
+            stored.first = next;
+            self.must_store = true;
         }
         self.writes = Writes::sending(stored.first, stored.unanswered);
         event
@@ -495,9 +511,11 @@ impl<'b> Device<'b> {
 
     /// Moves to the next message of the frame, or past the frame.
     fn deliver_next(&mut self) -> Option<Event> {
-        let (delivery, stored) = (&mut self.delivery, &mut self.record.stored);
+        let delivery = &mut self.delivery;
+        let stored = &mut self.record.stored;
         if delivery.left > 0 {
-            (delivery.current, delivery.left) = (delivery.next, delivery.left - 1);
+            delivery.current = delivery.next;
+            delivery.left -= 1;
             let message = view::message(self.incoming.body()?, &mut delivery.next);
             delivery.before = Some(core::mem::replace(&mut stored.cursor, message.id));
             // A skipped message is skipped again after a reset, so its cursor is not worth a write to the flash.

@@ -130,7 +130,8 @@ impl<'b> Record<'b> {
 
     /// Appends a message of at most `bytes_max` bytes.
     pub(super) fn push<'a>(&mut self, content: &impl Value<'a>, bytes_max: usize) -> Result<(), Refusal> {
-        let (start, available) = (self.len(), self.buffer.len() - Stored::BYTES);
+        let start = self.len();
+        let available = self.buffer.len() - Stored::BYTES;
         let mut out = SliceOutput::new(self.buffer, start + LENGTH_BYTES);
         content.write(&mut out);
         let len = out.position() - start - LENGTH_BYTES;
@@ -152,7 +153,8 @@ impl<'b> Record<'b> {
 
     /// Removes the oldest message, whose number is used up.
     pub(super) fn pop(&mut self) {
-        let (gone, end) = (LENGTH_BYTES + self.oldest().len(), self.len());
+        let gone = LENGTH_BYTES + self.oldest().len();
+        let end = self.len();
         let outbox = Cell::from_mut(self.buffer.get_mut(Stored::BYTES..end).unwrap_or_default()).as_slice_of_cells();
         // Taking each byte keeps the compiler from linking `memmove`, which has more than a kilobyte.
         for (to, from) in outbox.iter().zip(outbox.get(gone..).unwrap_or_default()) {

@@ -145,7 +145,8 @@ fn is_nfc(text: &str) -> bool {
 /// Whether all letters are of one script. Japanese, Chinese and Korean may mix their own scripts and Latin; this is the
 /// level "highly restrictive" of Technical Standard #39. Digits, signs and emoji belong to every script.
 fn is_one_script(name: &str) -> bool {
-    let (mut all, mut but_latin) = (AugmentedScriptSet::default(), AugmentedScriptSet::default());
+    let mut all = AugmentedScriptSet::default();
+    let mut but_latin = AugmentedScriptSet::default();
     for c in name.chars() {
         let scripts = AugmentedScriptSet::for_char(c);
         all.intersect_with(scripts);

@@ -41,7 +41,8 @@ pub const OPS: &[Option<&str>; TAGS_MAX] = &{
         assert!(ops[tag as usize].is_none(), "two ops have the same log tag");
         ops[tag as usize] = Some(name);
     }
-    let (mut ops, mut row) = ([None; TAGS_MAX], 0);
+    let mut ops = [None; TAGS_MAX];
+    let mut row = 0;
     while row < REQUESTS.len() {
         if let Some(log) = REQUESTS[row].log {
             insert(&mut ops, REQUESTS[row].name, log);

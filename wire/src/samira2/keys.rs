@@ -386,7 +386,9 @@ const fn sample(key: &[u8]) -> Option<u32> {
     if len == 0 {
         return None;
     }
-    let (first, middle, last) = (key[0], key[len / 2], key[len - 1]);
+    let first = key[0];
+    let middle = key[len / 2];
+    let last = key[len - 1];
     // The comparison always holds, but without it firmware would contain a panic.
     let second_third = if 2 * len / 3 < len { key[2 * len / 3] } else { 0 };
     let thirds = key[len / 3].wrapping_add(second_third);
@@ -406,11 +408,14 @@ const fn slot(sample: u32, factor: u32) -> usize {
 /// Builds the table from a factor for each bucket. Two names with the same [`sample`] fail the compilation.
 const fn build() -> Table {
     let mut table = Table { factors: [0; BUCKETS], indices: [FREE; SLOTS] };
-    let (mut sizes, mut samples, mut buckets) = ([0; BUCKETS], [0; KEYS.len()], [0; KEYS.len()]);
+    let mut sizes = [0; BUCKETS];
+    let mut samples = [0; KEYS.len()];
+    let mut buckets = [0; KEYS.len()];
     let mut index = 0;
     while index < KEYS.len() {
         let Some(sample) = sample(KEYS[index].as_bytes()) else { panic!("an empty name has no index") };
-        (samples[index], buckets[index]) = (sample, bucket(sample));
+        samples[index] = sample;
+        buckets[index] = bucket(sample);
         sizes[buckets[index]] += 1;
         index += 1;
     }

@@ -66,7 +66,8 @@ pub type Split<'a> = (&'a [u8], &'a [u8]);
 /// # Errors
 /// Fails if the length is malformed, or if the frame would have more than `bytes_max` bytes.
 pub fn split_frame(received: &[u8], bytes_max: usize) -> Result<Option<Split<'_>>, DecodeError> {
-    let (mut rest, mut length) = (received, varint::Varint::new());
+    let mut rest = received;
+    let mut length = varint::Varint::new();
     while let Some(byte) = rest.split_off_first() {
         let digits = received.len() - rest.len();
         let kind = match length.push(*byte) {

@@ -81,7 +81,9 @@ impl Channel {
         }
         if received > self.sent && self.attempts > 0 {
             self.segment.clear();
-            (self.sent, self.attempts, self.retransmit_at) = (received, 0, now);
+            self.sent = received;
+            self.attempts = 0;
+            self.retransmit_at = now;
         }
         if segment.is_empty() {
             return Some(0);

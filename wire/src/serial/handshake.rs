@@ -43,7 +43,8 @@ impl Caller {
             && let (Ok(tag), seal) = (tag.try_into(), Seal { random, ..self.channel.seal })
             && seal.open(ANSWER, &mut [], tag)
         {
-            (self.channel, self.is_answered) = (Channel::new(seal, FROM_DEVICE), true);
+            self.channel = Channel::new(seal, FROM_DEVICE);
+            self.is_answered = true;
         }
         &[]
     }

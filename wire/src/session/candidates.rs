@@ -168,7 +168,8 @@ impl<const COUNT: usize, const BYTES: usize> Candidates<COUNT, BYTES> {
     /// Begins a new round with this address, if it is known. The caller has no connection.
     pub fn prefer(&mut self, address: &str) {
         if let Some(at) = self.known.iter().position(|candidate| candidate.address == address) {
-            (self.last_good, self.wait_until) = (Some(at), None);
+            self.last_good = Some(at);
+            self.wait_until = None;
             self.begin_round();
         }
     }

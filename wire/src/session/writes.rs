@@ -147,7 +147,9 @@ impl<const WINDOW: usize> Writes<WINDOW> {
                 return Err(seq);
             }
             if writes.next == 0 {
-                (writes.first, writes.sent, writes.next) = (seq, seq, seq);
+                writes.first = seq;
+                writes.sent = seq;
+                writes.next = seq;
             }
             if seq > writes.next && seq > writes.window_end() {
                 return Err(seq);
@@ -200,7 +202,9 @@ impl<const WINDOW: usize> Writes<WINDOW> {
         let last_seq = session.last_seq;
         if self.first == self.next && last_seq < u64::MAX {
             // No write waits for an answer, so the number of the cluster counts.
-            (self.first, self.sent, self.next) = (last_seq + 1, last_seq + 1, last_seq + 1);
+            self.first = last_seq + 1;
+            self.sent = last_seq + 1;
+            self.next = last_seq + 1;
         } else if last_seq >= self.next || last_seq < self.first - 1 {
             return Err(Mismatch { first: self.first, last: self.next.saturating_sub(1), last_seq });
         }

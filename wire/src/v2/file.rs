@@ -115,10 +115,12 @@ impl fmt::Display for Size {
         if self.0 < 1000 {
             return write!(f, "{} B", self.0);
         }
-        let (mut tenth, mut units) = (100, &["kB", "MB", "GB", "TB"][..]);
+        let mut tenth = 100;
+        let mut units = &["kB", "MB", "GB", "TB"][..];
         let tenths = |tenth: u64| self.0.saturating_add(tenth / 2) / tenth;
         while tenths(tenth) >= 10_000 && units.len() > 1 {
-            (tenth, units) = (tenth * 1000, &units[1..]);
+            tenth *= 1000;
+            units = &units[1..];
         }
         write!(f, "{}.{} {}", tenths(tenth) / 10, tenths(tenth) % 10, units[0])
     }

@@ -136,7 +136,8 @@ impl<'a> Whole<'a> for FromClient<'a> {
 
 impl<'a> Whole<'a> for FromNode<'a> {
     fn read_pairs(input: &mut Input<'a>) -> Self {
-        let (mut reply, mut event) = (None, None);
+        let mut reply = None;
+        let mut event = None;
         match input
             .envelope(RE, |key, input| Reply::read(key, input, &mut reply) || Event::read(key, input, &mut event))
         {
@@ -248,7 +249,8 @@ impl<'de, B: Body<'de>> Visitor<'de> for Envelope<B> {
     }
 
     fn visit_map<M: MapAccess<'de>>(self, mut pairs: M) -> Result<Self::Value, M::Error> {
-        let (mut id, mut body) = (None, None);
+        let mut id = None;
+        let mut body = None;
         while let Some(name) = pairs.next_key::<&str>()? {
             if name == self.key {
                 if id.is_some() {

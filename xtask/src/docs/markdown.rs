@@ -41,7 +41,8 @@ pub(super) fn anchors(text: &str) -> BTreeSet<String> {
     for heading in headings(text) {
         let mut slug = heading.to_lowercase().replace(' ', "-");
         slug.retain(|c| c.is_alphanumeric() || c == '-' || c == '_');
-        let (mut anchor, mut repeats) = (slug.clone(), 0);
+        let mut anchor = slug.clone();
+        let mut repeats = 0;
         while !anchors.insert(anchor) {
             repeats += 1;
             anchor = format!("{slug}-{repeats}");
@@ -52,7 +53,8 @@ pub(super) fn anchors(text: &str) -> BTreeSet<String> {
 
 /// The lines outside of fenced blocks, each with its byte offset.
 fn prose(text: &str) -> impl Iterator<Item = (usize, &str)> {
-    let (mut end, mut fence) = (0, None);
+    let mut end = 0;
+    let mut fence = None;
     text.split_inclusive('\n').filter_map(move |line| {
         end += line.len();
         let run = backticks(line.trim_start());

@@ -54,7 +54,8 @@ pub(super) fn build(mut cargo: Command) -> Result<Vec<Test>> {
     let mut tests = Vec::new();
     for artifact in artifacts(cargo.args(["--lib", "--bins", "--tests"]))? {
         let Some(program) = artifact.executable.filter(|_| artifact.profile.test) else { continue };
-        let (package, directory) = (package_name(&artifact.package_id), artifact.manifest_path.with_file_name(""));
+        let package = package_name(&artifact.package_id);
+        let directory = artifact.manifest_path.with_file_name("");
         for (name, suite) in list(&program)? {
             let suite = suite.unwrap_or(Suite::of_crate(package));
             tests.push(Test {
@@ -97,7 +98,8 @@ fn parse_list(printed: &str) -> Result<Vec<(String, Option<Suite>)>> {
 /// Runs tests as a part of `suite`, and prints the output of those that fail.
 pub(super) fn run(tests: &[&Test], suite: Suite, env: Env<'_>) -> Vec<Result<()>> {
     let suite_env = &suite.env();
-    let (next, (sender, results)) = (&AtomicUsize::new(0), mpsc::channel());
+    let next = &AtomicUsize::new(0);
+    let (sender, results) = mpsc::channel();
     thread::scope(|scope| {
         for (job, sender) in vec![sender; suite.jobs()].into_iter().enumerate() {
             scope.spawn(move || {
@@ -131,12 +133,14 @@ impl Test {
     /// Output goes to the file `log`, because a leaked child would keep a pipe open.
     fn run(&self, log: &Path, env: Env<'_>, suite_env: &[(&str, String)]) -> Result<()> {
         let Self { package, name, suite, .. } = self;
-        let (file, mut command) = (File::create(log)?, Command::new(&self.program));
+        let file = File::create(log)?;
+        let mut command = Command::new(&self.program);
         command.args([name, "--exact", "--include-ignored", "--nocapture"]).current_dir(&self.directory);
         command.envs(env.iter().copied()).env("INSTA_UPDATE", "no").env("INSTA_WORKSPACE_ROOT", root());
         command.env("INSTA_SNAPSHOT_REFERENCES_FILE", compared_goldens()).envs(suite_env.iter().cloned());
         die_with_parent(command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file));
-        let (started, mut child) = (now(), command.spawn()?);
+        let started = now();
+        let mut child = command.spawn()?;
         let status = wait_for(TIMEOUT, || child.try_wait().transpose()).transpose()?;
         let printed = String::from_utf8_lossy(&fs::read(log)?).into_owned();
         fs::remove_file(log)?;

@@ -183,7 +183,8 @@ fn cycles<T: Ord + Clone>(graph: &Graph<T>) -> Vec<Vec<T>> {
 
 /// Everything that `from` imports, directly or not.
 fn reached<'g, T: Ord>(graph: &'g Graph<T>, from: &'g T) -> BTreeSet<&'g T> {
-    let (mut seen, mut next) = (BTreeSet::new(), vec![from]);
+    let mut seen = BTreeSet::new();
+    let mut next = vec![from];
     while let Some(at) = next.pop() {
         let onwards = graph.get(at).into_iter().flatten();
         next.extend(onwards.filter(|to| seen.insert(*to)));

@@ -16,12 +16,14 @@ use crate::{CliError, secrets};
 pub(super) fn run(command: BotCommand, client: &mut Client, out: &mut Output) -> Result<(), CliError> {
     match command {
         BotCommand::Add { name, nickname } => {
-            let (name, token) = (nfc(&name), secrets::new_secret()?);
+            let name = nfc(&name);
+            let token = secrets::new_secret()?;
             let command = Command::add_bot(&name, &nickname.unwrap_or_default(), &token);
             secrets::write_and_print(client, command, |_| print_token(&name, &token, out))?;
         }
         BotCommand::Token(UserArg { name }) => {
-            let (bot, token) = (remote::account(client, &name)?.person, secrets::new_secret()?);
+            let bot = remote::account(client, &name)?.person;
+            let token = secrets::new_secret()?;
             let command = Command::set_bot_token(bot.user, Some(&token));
             secrets::write_and_print(client, command, |_| print_token(&bot.username, &token, out))?;
         }

@@ -52,7 +52,8 @@ pub(crate) fn run(command: AdminCommand, mut client: Client, out: &mut Output) -
             }
         }
         AdminCommand::Owner { room, user } => {
-            let (rooms, person) = (Remote::new(client).rooms()?, remote::account(client, &user)?.person);
+            let rooms = Remote::new(client).rooms()?;
+            let person = remote::account(client, &user)?.person;
             let (id, room) = rooms.find(&room).map_err(CliError::Refused)?;
             client.write(Command::set_role(id, vec![person.user], Role::Owner))?;
             out.done(&format!("{} is an owner of {}", for_line(&person.username), room_label(&room.name)));
@@ -100,7 +101,8 @@ fn list_reports(client: &mut Client, out: &mut Output) -> Result<(), CliError> {
             "files": files, "screenshots": screenshots,
         });
         let reason = if reason.is_empty() { String::new() } else { format!("\n      reason: {}", for_line(reason)) };
-        let (time, by) = (date_and_time(*time_ms), for_line(&by.username));
+        let time = date_and_time(*time_ms);
+        let by = for_line(&by.username);
         out.either(&value, &format!("{id:<5} {time}  {by} reported {}{reason}", quote(report)));
     }
     if reports.is_empty() && !out.json {
@@ -143,7 +145,8 @@ fn health(client: &mut Client, out: &mut Output) -> Result<(), CliError> {
     let Answer::Health(health) = client.ask(Command::read(Request::Health(request::Nothing {})))? else {
         return Err(unexpected_answer());
     };
-    let (mut nodes, mut lines) = (Vec::new(), Vec::new());
+    let mut nodes = Vec::new();
+    let mut lines = Vec::new();
     for node @ NodeHealth { name, address, leader, voter, online } in &health.nodes {
         nodes.push(json!({"name": name, "address": address, "leader": leader, "voter": voter, "online": online}));
         let role = node.role();

@@ -109,7 +109,8 @@ pub(crate) fn person(client: &mut Client, name: &str) -> Result<Person, CliError
 
 /// Whether a user is in a room, or with `role` has that role in it.
 pub(super) fn is_listed(client: &mut Client, room: u64, user: u64, role: Option<Role>) -> Result<bool, CliError> {
-    let (role, after) = (role.map_or(0, Role::number), user.saturating_sub(1));
+    let role = role.map_or(0, Role::number);
+    let after = user.saturating_sub(1);
     let answer = client.ask(Command::read(Request::Members(request::Members {
         conversation: room,
         role,

@@ -48,7 +48,8 @@ pub(crate) fn run(command: RoomCommand, mut client: Client, out: &mut Output) ->
         }
         RoomCommand::Members { room: RoomArg { room }, pattern, role, banned, read } => {
             let role = if banned { Some(Role::Banned) } else { role.map(Role::from) };
-            let (pattern, role) = (&pattern.unwrap_or_default(), role.map_or(0, Role::number));
+            let pattern = &pattern.unwrap_or_default();
+            let role = role.map_or(0, Role::number);
             let filter = request::Members { pattern, role, read: read.unwrap_or(0), ..Default::default() };
             members(client, &room, &filter, out)
         }
@@ -103,9 +104,11 @@ fn create(
 }
 
 fn add_webhook(client: &mut Client, room: &str, name: &str, out: &mut Output) -> Result<(), CliError> {
-    let ((id, _), code) = (joined_room(client, room)?, secrets::new_secret()?);
+    let (id, _) = joined_room(client, room)?;
+    let code = secrets::new_secret()?;
     secrets::write_and_print(client, Command::add_webhook(id, name, &code), |client| {
-        let (url, username) = (client.model.webhook_url(&code), wire::names::of_webhook(&code.digest()));
+        let url = client.model.webhook_url(&code);
+        let username = wire::names::of_webhook(&code.digest());
         if !out.json {
             warn(format_args!("this URL is shown only now. `{CHAT} room remove {id} {username}` revokes it"));
         }
@@ -152,7 +155,8 @@ fn list_public(client: &mut Client, pattern: &str, out: &mut Output) -> Result<(
 
 pub(crate) fn list_row(id: u64, settings: &RoomSettings, role: Role, out: &mut Output) {
     let own = if role == Role::Out { String::new() } else { format!("; you: {}", json::role(role)) };
-    let (name, topic) = (room_label(&settings.name), for_line(&settings.topic));
+    let name = room_label(&settings.name);
+    let topic = for_line(&settings.topic);
     let text = format!("#{id:<4} {name} ({}{own})  {topic}", room_state(settings));
     out.either(&json::room(id, settings, role), text.trim_end());
 }

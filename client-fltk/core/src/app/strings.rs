@@ -56,7 +56,8 @@ pub fn short(ms: u64, now_ms: u64) -> String {
 
 /// Formats a day for the line above its first message: `Today`, `Monday`, `3 November`, `3 November 2024`.
 pub fn day(ms: u64, now_ms: u64) -> String {
-    let (then, today) = (date(ms), date(now_ms));
+    let then = date(ms);
+    let today = date(now_ms);
     if then == today {
         "Today".to_owned()
     } else if then + Days::new(1) == today {
@@ -68,7 +69,8 @@ pub fn day(ms: u64, now_ms: u64) -> String {
 
 /// Formats a day of the last week as `weekday`, and any other as `day`, with the year if that is not the present one.
 fn other_day(ms: u64, now_ms: u64, weekday: &str, day: &str) -> String {
-    let (then, today) = (date(ms), date(now_ms));
+    let then = date(ms);
+    let today = date(now_ms);
     if then > today - Days::new(6) && then < today {
         local(ms).format(weekday).to_string()
     } else if then.year() == today.year() {
@@ -326,7 +328,9 @@ pub fn show_more(more: u64) -> String {
 /// Beginning of a local calendar day that is written as `2026-01-31`, plus so many days, in Unix milliseconds.
 pub fn parse_day(text: &str, later_days: u64) -> Option<u64> {
     let mut numbers = text.trim().split('-').map(|number| number.parse::<u16>().ok());
-    let (year, month, day) = (numbers.next()??, numbers.next()??, numbers.next()??);
+    let year = numbers.next()??;
+    let month = numbers.next()??;
+    let day = numbers.next()??;
     let date = chrono::NaiveDate::from_ymd_opt(year.into(), month.into(), day.into())?;
     let date = date.checked_add_days(chrono::Days::new(later_days)).filter(|_| numbers.next().is_none())?;
     // Daylight saving time skips midnight in some countries.

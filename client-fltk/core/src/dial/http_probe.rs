@@ -116,7 +116,8 @@ impl HttpProbe {
         if !self.answers.contains_key(node) && !self.open.values().any(|open| open == node) {
             self.start_round(engine, actions, now);
         }
-        let (grace, end) = (self.started.after(GRACE_MS), self.started.after(PROBE_MS_MAX));
+        let grace = self.started.after(GRACE_MS);
+        let end = self.started.after(PROBE_MS_MAX);
         let has_better = self.with_leader().any(|other| other != node);
         let has_other = self.answers.values().any(Result::is_ok);
         let decision = match self.answers.get(node) {

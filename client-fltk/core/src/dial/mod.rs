@@ -280,7 +280,10 @@ impl Dialler {
         }
         match &self.phase {
             Phase::Idle | Phase::Lost | Phase::Stopped => {}
-            Phase::Jitter(_) => (self.phase, self.skips_probe) = (Phase::Idle, true),
+            Phase::Jitter(_) => {
+                self.phase = Phase::Idle;
+                self.skips_probe = true;
+            }
             Phase::Backoff(_) | Phase::Discovering { .. } => self.phase = Phase::Idle,
             Phase::Resolving { lookup, .. } => {
                 self.connect(engine, lookup.address.clone(), Err(DNS_TIMEOUT_ERROR.to_owned()), now);
@@ -367,9 +370,10 @@ impl Dialler {
             Next::Try(address) => address.to_owned(),
             Next::WaitUntil(until) => {
                 if let Some(name) = engine.local_name().filter(|_| now.monotonic >= self.discover_at) {
-                    let (lookup, deadline) = (self.actions.discover(name), now.monotonic.after(DISCOVERY_MS_MAX));
-                    (self.phase, self.discover_at) =
-                        (Phase::Discovering { lookup, deadline }, now.monotonic.after(DISCOVERY_INTERVAL_MS));
+                    let lookup = self.actions.discover(name);
+                    let deadline = now.monotonic.after(DISCOVERY_MS_MAX);
+                    self.phase = Phase::Discovering { lookup, deadline };
+                    self.discover_at = now.monotonic.after(DISCOVERY_INTERVAL_MS);
                     return false;
                 }
                 self.phase = Phase::Backoff(until);
@@ -448,7 +452,8 @@ impl Dialler {
         let Some(target) = rest.next() else { return false };
         let link_pin = if let LinkPin::New(pin) = self.link_pin { Some(pin) } else { None };
         attempts.push((self.actions.connect(target.clone(), link_pin, engine.identity()), target));
-        (*since, self.slow_at) = (now.monotonic, Some(now.monotonic.after(SLOW_HANDSHAKE_MS)));
+        *since = now.monotonic;
+        self.slow_at = Some(now.monotonic.after(SLOW_HANDSHAKE_MS));
         true
     }
 
@@ -473,7 +478,8 @@ impl Dialler {
 
     fn address_failed(&mut self, engine: &mut Engine, why: &str, now: Now) {
         let refusal = if let Phase::Connecting { refusal, .. } = &mut self.phase { refusal.take() } else { None };
-        let (why, from_server) = (refusal.as_deref().unwrap_or(why), refusal.is_some());
+        let why = refusal.as_deref().unwrap_or(why);
+        let from_server = refusal.is_some();
         self.give_up(Phase::Idle);
         let address = engine.candidates().current().unwrap_or("the server").to_owned();
         engine.dial_failed(format!("{address}: {why}"), from_server, now);

@@ -165,7 +165,9 @@ fn names(local: &Local) -> Option<Fetch> {
 
 /// Requests for what a conversation lacks.
 fn wanted(found: &Conversation, model: &Model, view: Option<u64>) -> Vec<Fetch> {
-    let (conversation, me, after) = (found.id, model.me(), found.revisions.known);
+    let conversation = found.id;
+    let me = model.me();
+    let after = found.revisions.known;
     let revisions = found.lacks_revisions().then_some(Fetch::Revisions { conversation, after });
     let Some(room) = found.room.as_ref().filter(|room| room.role.is_member()) else {
         // Only the summary of a backlog is pushed, and it has no preview.
@@ -202,7 +204,8 @@ fn cut_text(room: &Conversation) -> Option<(u64, u64)> {
 /// Takes stored messages out of the outbox if their echo can no longer be fetched. In a room that the user has left, the
 /// local copy takes its place. In a deleted room the message is gone.
 pub(super) fn release_stored_messages(local: &mut Local) {
-    let (model, mut deltas) = (&local.model, Vec::new());
+    let model = &local.model;
+    let mut deltas = Vec::new();
     for outgoing in model.outbox.values() {
         let (
             &WriteState::Stored { conversation, number },

@@ -106,7 +106,8 @@ impl Local {
 
     /// The location that the connected node has named.
     pub(super) fn location(&self, transfer: &reply::Transfer<'_>) -> Location {
-        let (link, identity) = (&self.model.link, self.identity());
+        let link = &self.model.link;
+        let identity = self.identity();
         Location {
             address: link.address.clone(),
             pin: identity.pin.filter(|_| link.encrypted),

@@ -122,7 +122,9 @@ impl Login {
 
     /// Records a login that the user asks for.
     pub(super) fn want(&mut self, ticket: Ticket, username: String, password: Password, kind: LoginKind) {
-        let (attempt, refusal, interrupts) = (Attempt::None, None, kind.interrupts());
+        let attempt = Attempt::None;
+        let refusal = None;
+        let interrupts = kind.interrupts();
         self.wanted = Some(LoginRequest {
             ticket,
             username,
@@ -158,7 +160,8 @@ impl Login {
         let device_name = &self.device_name;
         let (username, password) = match (&self.wanted, identity.token, &self.kept_password) {
             (Some(LoginRequest { username, password, kind: LoginKind::SignUp { nickname, invitation }, .. }), _, _) => {
-                let (password, invitation) = (password.wire(), invitation.as_ref().map_or("", Secret::as_str));
+                let password = password.wire();
+                let invitation = invitation.as_ref().map_or("", Secret::as_str);
                 return Some(Request::Signup(request::Signup {
                     username,
                     nickname,
@@ -168,7 +171,8 @@ impl Login {
                 }));
             }
             (Some(LoginRequest { password, kind: LoginKind::Reset(code), .. }), _, _) => {
-                let (invitation, new_password) = (code.as_str(), password.wire());
+                let invitation = code.as_str();
+                let new_password = password.wire();
                 return Some(Request::Reset(request::Reset { invitation, new_password, device_name }));
             }
             (Some(LoginRequest { kind: LoginKind::SignIn(credentials), .. }), _, _) => {
@@ -232,7 +236,8 @@ impl Login {
             // The attempt whose answer was lost may have taken the name or used the link. A login shows whether the
             // password is the same.
             Attempt::Unanswered if may_have_applied && !wanted.kind.is_plain() => {
-                (wanted.kind, wanted.refusal) = (LoginKind::Plain, Some(refusal.clone()));
+                wanted.kind = LoginKind::Plain;
+                wanted.refusal = Some(refusal.clone());
                 true
             }
             Attempt::First | Attempt::Unanswered => false,

@@ -431,7 +431,8 @@ impl Engine {
                 repeatable => self.requests.waiting.push_front((ticket, repeatable)),
             }
         }
-        let (now, candidates) = (self.local.now(), &mut self.addresses.candidates);
+        let now = self.local.now();
+        let candidates = &mut self.addresses.candidates;
         if std::mem::take(&mut self.is_node_stopping) {
             candidates.redirected(now);
         } else {
@@ -579,7 +580,8 @@ impl Engine {
             }
             self.local.set_identity(Identity { cluster: welcome.cluster.to_owned(), ..known });
         }
-        let (node, address) = (welcome.node.to_owned(), address.unwrap_or_default().to_owned());
+        let node = welcome.node.to_owned();
+        let address = address.unwrap_or_default().to_owned();
         let (page, shared_address) = welcome.url.split_once(NODES_QUERY).unwrap_or((welcome.url, ""));
         self.learn_pin(welcome.pin);
         self.addresses.candidates.succeeded(self.local.now());
@@ -604,7 +606,8 @@ impl Engine {
         if self.login.defer(self.addresses.candidates.current().unwrap_or_default(), self.local.now()) {
             return;
         }
-        let (identity, own) = (self.local.identity(), self.local.model.account.as_ref());
+        let identity = self.local.identity();
+        let own = self.local.model.account.as_ref();
         if let Some(credentials) = self.login.credentials(identity, own) {
             return self.wire.log_in(credentials, self.local.now());
         }
@@ -688,7 +691,8 @@ impl Engine {
         } else if self.login.refused(&error.into()) {
             self.log_in();
         } else if self.login.is_wanted() {
-            let (refusal, interrupts) = (self.login.cause_of(error.into()), self.login.interrupts());
+            let refusal = self.login.cause_of(error.into());
+            let interrupts = self.login.interrupts();
             self.fail_login(Failure::Refused(refusal.clone()));
             // The refusal has logged nobody out.
             if interrupts && self.login.has_account(self.local.identity()) {

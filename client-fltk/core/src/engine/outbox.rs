@@ -500,7 +500,8 @@ impl Outbox {
                 self.refused(local, key, seq_left, refusal);
             }
             (Some(Reply::Sent(sent)), None) => {
-                let (conversation, number) = (sent.conversation, sent.number);
+                let conversation = sent.conversation;
+                let number = sent.number;
                 self.acknowledged = self.acknowledged.max(sent.id);
                 if !is_message(&local.model, key) {
                     self.done(local, key, seq, Answer::Stored { conversation, number });

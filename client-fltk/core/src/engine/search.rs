@@ -13,11 +13,13 @@ const SEARCHED_MAX: usize = 50_000;
 
 /// Answers a search as a node would (docs/wire.md, section 25).
 pub(super) async fn search<S: Storage>(store: &S, model: &Model, search: &MessageSearch) -> Result<Answer, S::Error> {
-    let (query, mut hits) = (Query::parse(&search.pattern), Vec::<(u64, Message)>::new());
+    let query = Query::parse(&search.pattern);
+    let mut hits = Vec::<(u64, Message)>::new();
     for (&id, found) in
         model.conversations.iter().filter(|&(&id, _)| [0, id].contains(&search.conversation) && !is_orphaned(id))
     {
-        let (mut before, mut read) = (0, 0);
+        let mut before = 0;
+        let mut read = 0;
         'pages: while let page @ [.., last] = &store.read_page(id, before, MESSAGES_PER_REPLY_MAX).await?[..] {
             for message in page.iter().filter(|it| {
                 it.number > found.cleared && passes_filters(search, it, model.me()) && query.matches(&it.text)
@@ -41,7 +43,8 @@ pub(super) async fn search<S: Storage>(store: &S, model: &Model, search: &Messag
 }
 
 fn passes_filters(search: &MessageSearch, message: &Message, me: u64) -> bool {
-    let (details, is_below) = (message.details(), |value, bound| bound == 0 || value < bound);
+    let details = message.details();
+    let is_below = |value, bound| bound == 0 || value < bound;
     !message.deleted
         && message.sender != 0
         && is_below(message.id, search.before)

@@ -112,7 +112,8 @@ impl Uploader {
 
     /// Handles the end of the connection. A ticket is valid only on its own node, so the transfer ends too.
     pub(super) fn lost(&mut self) {
-        (self.current.reached, self.current.transfers) = (0, 0);
+        self.current.reached = 0;
+        self.current.transfers = 0;
         self.step = Step::Idle;
     }
 
@@ -151,13 +152,14 @@ impl Uploader {
         self.step = Step::Idle;
         let Some(message) = message_of(&local.model, key).map(|outgoing| outgoing.key) else { return Next::Nothing };
         if self.current.key != key {
-            (self.current, self.backoff_ms) = (Current { key, ..Current::default() }, 0);
+            self.current = Current { key, ..Current::default() };
+            self.backoff_ms = 0;
         }
         match reply {
             Some(Reply::Transfer(transfer)) => {
                 if transfer.offset > self.current.reached {
-                    (self.current, self.backoff_ms) =
-                        (Current { key, reached: transfer.offset, ..Current::default() }, 0);
+                    self.current = Current { key, reached: transfer.offset, ..Current::default() };
+                    self.backoff_ms = 0;
                 }
                 self.report(local, key, transfer.offset);
                 if transfer.stored {
@@ -168,7 +170,9 @@ impl Uploader {
                     }
                     self.current.transfers += 1;
                     self.attempts += 1;
-                    let (attempt, offset, to) = (self.attempts, transfer.offset, local.location(transfer));
+                    let attempt = self.attempts;
+                    let offset = transfer.offset;
+                    let to = local.location(transfer);
                     let end = if in_browser { to.size.min(offset.saturating_add(PIECE_BYTES_MAX)) } else { to.size };
                     self.step = Step::Putting(Put { attempt, key, offset, end, to });
                 } else {

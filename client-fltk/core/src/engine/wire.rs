@@ -253,7 +253,9 @@ impl Wire {
         }
         while let Some(mut frame) = self.client.poll_transmit(now) {
             if let Some(Request::Hello(hello)) = &mut frame.request {
-                (hello.rooms, hello.admin, hello.revisions) = (true, true, true);
+                hello.rooms = true;
+                hello.admin = true;
+                hello.revisions = true;
             }
             self.encode(&frame);
         }

@@ -32,10 +32,16 @@ pub(super) fn marks(line: &str) -> Vec<(Range<usize>, Mark)> {
     };
     // The last unpaired opening mark of bold, italic and struck text, with the depth of the parentheses around it.
     let mut open: [Option<(Range<usize>, isize)>; 3] = Default::default();
-    let (mut marks, mut label, mut depth, mut next) = (Vec::new(), None, 0, 0);
+    let mut marks = Vec::new();
+    let mut label = None;
+    let mut depth = 0;
+    let mut next = 0;
     while let Some(found) = line[next..].find(['*', '~', '`', '[', ']', '(', ')']) {
         let run = run_at(line, next + found);
-        let (start, end, before, after) = (run.start, run.end, &line[..run.start], &line[run.end..]);
+        let start = run.start;
+        let end = run.end;
+        let before = &line[..run.start];
+        let after = &line[run.end..];
         next = end;
         let mut emphasis = |mark: Mark, range: Range<usize>| {
             let slot = &mut open[mark as usize];

@@ -69,7 +69,8 @@ fn ends_address(c: char) -> bool {
 /// The end of `url` that is a safe web address. In `see.https://a.org`, linkify counts `see.` as a part of the scheme.
 fn web_address(url: &str) -> Option<&str> {
     let (prefix, rest) = url.split_once("://")?;
-    let (scheme, host) = (prefix.rsplit(['.', '-', '+']).next()?, rest.split(['/', '?', '#']).next()?);
+    let scheme = prefix.rsplit(['.', '-', '+']).next()?;
+    let host = rest.split(['/', '?', '#']).next()?;
     let is_web = scheme.eq_ignore_ascii_case("https") || scheme.eq_ignore_ascii_case("http");
     (is_web && !host.is_empty() && host.is_ascii() && !host.contains('@')).then(|| &url[prefix.len() - scheme.len()..])
 }

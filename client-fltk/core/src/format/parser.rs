@@ -23,7 +23,8 @@ impl Formatted {
     /// Parses a message. The time is linear in its length, and the text that is shown is never longer.
     #[must_use]
     pub fn parse(source: &str) -> Self {
-        let (source, mut parser) = (legible(source), Parser::default());
+        let source = legible(source);
+        let mut parser = Parser::default();
         let mut rest = Some(&*source);
         while let Some(text) = rest {
             rest = parser.block(text);
@@ -84,7 +85,8 @@ impl Parser {
         let mut fences = backticks(line, 0).filter(|run| run.len() >= 3);
         // Two on one line enclose inline code.
         let first = fences.next().filter(|_| fences.next().is_none() && line.len() < text.len())?;
-        let (before, word) = (&line[..first.start], line[first.end..].trim());
+        let before = &line[..first.start];
+        let word = line[first.end..].trim();
         let is_leading = before.trim().is_empty();
         let is_mentioned = !word.is_empty() && line[first.end..].starts_with(' ');
         if !is_leading && (is_mentioned || !before.ends_with([' ', ':'])) || self.lacks_closing_fence {
@@ -147,7 +149,8 @@ impl Parser {
     /// Appends a line or a cell without its marks.
     fn inline(&mut self, line: &str, base: Style) {
         let marks = Some(marks(line)).filter(|marks| marks.len() <= self.parts_left());
-        let (mut style, mut from) = (base, 0);
+        let mut style = base;
+        let mut from = 0;
         for (range, mark) in marks.into_iter().flatten() {
             self.push_with_links(&line[from..range.start], style);
             from = range.end;
@@ -209,7 +212,8 @@ fn kind_of(line: &str) -> BlockKind {
 fn cells(line: &str) -> Option<Vec<&str>> {
     let row = line.contains('|').then(|| line.trim())?;
     let row = row.strip_prefix('|').and_then(|row| row.strip_suffix('|')).unwrap_or(row);
-    let (mut is_code, mut before) = (false, ' ');
+    let mut is_code = false;
+    let mut before = ' ';
     let cells = row.split(|c| {
         is_code ^= c == '`';
         std::mem::replace(&mut before, c) != '\\' && c == '|' && !is_code

@@ -106,7 +106,8 @@ impl Formatted {
 
     /// Divides a range of the text into parts of one style each. Also yields the whole span that each belongs to.
     pub fn parts(&self, range: Range<usize>) -> impl Iterator<Item = (Range<usize>, Style, Range<usize>)> {
-        let (mut at, mut next) = (range.start, self.spans.partition_point(|(span, _)| span.end <= range.start));
+        let mut at = range.start;
+        let mut next = self.spans.partition_point(|(span, _)| span.end <= range.start);
         std::iter::from_fn(move || {
             let (whole, style) = match self.spans.get(next) {
                 _ if at >= range.end => return None,

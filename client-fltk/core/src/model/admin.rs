@@ -87,7 +87,8 @@ impl Model {
     /// Makes the link with which somebody else uses a code. It has no address until a node has answered.
     #[must_use]
     pub fn share_link(&self, code: &Secret) -> WebLink {
-        let (origin, mut nodes) = (self.origin(), self.addresses());
+        let origin = self.origin();
+        let mut nodes = self.addresses();
         let is_node = self.link.origin.as_ref().is_none_or(|origin| nodes.contains(&origin.address));
         nodes.truncate(if is_node { 0 } else { LINK_ADDRESSES_MAX });
         WebLink { origin, needs_root: self.link.needs_root, nodes, pin: self.link.pin, code: code.clone() }

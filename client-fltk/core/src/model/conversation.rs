@@ -171,7 +171,8 @@ impl Conversation {
     }
 
     pub(super) fn message(&mut self, message: Message, source: MessageSource, me: u64) {
-        let (number, id) = (message.number, message.id);
+        let number = message.number;
+        let id = message.id;
         if number == 0 || number <= self.cleared {
             return;
         }
@@ -288,7 +289,9 @@ impl Conversation {
     pub(super) fn trim(&mut self, me: u64) {
         if self.messages.len() > MEMORY_MESSAGES_MAX {
             let (unheld, announced, preview) = self.without_old_messages(me);
-            (self.unheld, self.announced, self.preview) = (unheld, announced, preview.cloned());
+            self.preview = preview.cloned();
+            self.unheld = unheld;
+            self.announced = announced;
             let first = self.tail_from(me);
             self.messages = self.messages.split_off(&first);
         }

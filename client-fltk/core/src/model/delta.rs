@@ -304,7 +304,8 @@ pub fn of_event(event: &Event<'_>, now_ms: u64) -> Vec<Delta> {
             cursor(it.id),
         ],
         Event::Room(changed) if changed.room.gone => {
-            let (conversation, role) = (changed.conversation, Some(Role::Out));
+            let conversation = changed.conversation;
+            let role = Some(Role::Out);
             let summary = Summary { conversation, role, gone: true, ..Summary::default() };
             vec![Delta::Conversation(summary), cursor(changed.id)]
         }

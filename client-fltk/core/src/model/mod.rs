@@ -443,7 +443,8 @@ impl Model {
             Some(role) => self.room_summary(summary, role),
             None => self.conversation(summary.conversation).summary(summary, me),
         }
-        let (id, upto) = (summary.conversation, summary.cleared);
+        let id = summary.conversation;
+        let upto = summary.cleared;
         self.remove_confirmed(|(conversation, number)| conversation == id && number <= upto);
     }
 

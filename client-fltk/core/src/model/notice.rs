@@ -21,7 +21,8 @@ impl Model {
 
     fn word_notice(&self, message: &Message, is_by_you: bool) -> Option<String> {
         let Notice { act, by, user, count } = message.notice?;
-        let (text, name) = (&*isolated(&message.text), |user| isolated(&self.name(user)));
+        let text = &*isolated(&message.text);
+        let name = |user| isolated(&self.name(user));
         // A name or topic would be a way around the block.
         let is_free_text = matches!(Act::from_number(act)?, Act::Renamed | Act::SetTopic);
         if is_free_text && self.is_blocked(by) {

@@ -96,7 +96,8 @@ impl Model {
     /// Moves stored messages whose echo has not arrived from the outbox into their conversations. This may be the only
     /// copy.
     fn adopt_stored_messages(&mut self) {
-        let (me, mut stored) = (self.me(), Vec::new());
+        let me = self.me();
+        let mut stored = Vec::new();
         self.outbox.retain(|_, outgoing| {
             let (&WriteState::Stored { conversation, number }, Write::Send { to, text, references }) =
                 (&outgoing.state, &outgoing.write)

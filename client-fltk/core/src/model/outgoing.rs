@@ -28,7 +28,8 @@ pub enum Target {
 
 impl Target {
     fn send<'a>(&'a self, text: &'a str, references: &'a References) -> request::Send<'a> {
-        let (reply_to, mentions) = (references.reply_to, references.mentions.clone());
+        let reply_to = references.reply_to;
+        let mentions = references.mentions.clone();
         let files = references.files.iter().map(Attachment::wire).collect();
         let send = request::Send { text, reply_to, mentions, files, ..request::Send::default() };
         match self {
@@ -67,7 +68,8 @@ pub struct EncodedRequest(pub(crate) Vec<u8>);
 impl EncodedRequest {
     pub(crate) fn new(mut request: Request<'_>) -> Self {
         request.set_seq(0);
-        let (message, mut bytes) = (FromClient { id: 0, request: Some(request) }, Vec::new());
+        let message = FromClient { id: 0, request: Some(request) };
+        let mut bytes = Vec::new();
         table::append_frame(&message, &mut bytes);
         Self(wire::frame::body(Codec::Samira2, &mut bytes).to_vec())
     }

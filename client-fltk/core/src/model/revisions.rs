@@ -100,7 +100,10 @@ impl Revision {
 fn set_reaction(reactions: &mut Vec<Reaction>, emoji: &str, count: u64, own: Option<bool>) {
     match reactions.iter().position(|one| one.emoji == emoji) {
         Some(at) if count == 0 => _ = reactions.remove(at),
-        Some(at) => (reactions[at].count, reactions[at].own) = (count, own.unwrap_or(reactions[at].own)),
+        Some(at) => {
+            reactions[at].count = count;
+            reactions[at].own = own.unwrap_or(reactions[at].own);
+        }
         None if count == 0 || reactions.len() >= REACTIONS_MAX => {}
         None => reactions.push(Reaction { emoji: emoji.to_owned(), count, own: own.unwrap_or(false) }),
     }
@@ -169,14 +172,17 @@ impl Model {
             }
             Revision::Annotated(OwnedAnnotated { id, number, pinned, replies, .. }) => {
                 if let Some(details) = found.revise(id, number).and_then(|message| message.details.as_mut()) {
-                    (details.pinned, details.replies) = (pinned, replies);
+                    details.pinned = pinned;
+                    details.replies = replies;
                 }
             }
             Revision::Edited(OwnedEdited { id, number, sender, ref text, length, ref mentions, edited_ms, .. }) => {
                 if let Some(message) = found.revise(id, number) {
-                    (message.text, message.length) = (text.as_str().into(), length);
+                    message.text = text.as_str().into();
+                    message.length = length;
                     let details = message.details.get_or_insert_default();
-                    (details.references.mentions, details.edited_ms) = (mentions.clone(), edited_ms);
+                    details.references.mentions = mentions.clone();
+                    details.edited_ms = edited_ms;
                 } else if found.messages.contains_key(&number) {
                     return;
                 }

@@ -269,7 +269,8 @@ impl Model {
     }
 
     pub(super) fn room_summary(&mut self, summary: &Summary, role: Role) {
-        let (id, me) = (summary.conversation, self.me());
+        let id = summary.conversation;
+        let me = self.me();
         if summary.gone {
             self.remove_confirmed(|(conversation, _)| conversation == id);
             match self.room(id).filter(|_| self.outgoing(id).next().is_some()) {

@@ -28,9 +28,11 @@ impl Spans {
         // Ranges that overlap or touch the new one are merged with it.
         let from = self.ranges.partition_point(|&(_, end)| end.saturating_add(1) < first);
         let to = self.ranges.partition_point(|&(start, _)| start <= last.saturating_add(1));
-        let (mut start, mut end) = (first, last);
+        let mut start = first;
+        let mut end = last;
         if let [low, .., high] | [low @ high] = &self.ranges[from..to] {
-            (start, end) = (start.min(low.0), end.max(high.1));
+            start = start.min(low.0);
+            end = end.max(high.1);
         }
         self.ranges.splice(from..to, [(start, end)]);
     }

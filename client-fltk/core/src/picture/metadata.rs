@@ -81,7 +81,8 @@ impl Stripper {
     /// ITU-T T.81, annex B.
     fn jpeg(&mut self, mut rest: &[u8]) -> Option<()> {
         self.write(&[rest.split_off(..2)?]);
-        let (mut is_in_scan, mut scans_left) = (false, JPEG_SCANS_MAX);
+        let mut is_in_scan = false;
+        let mut scans_left = JPEG_SCANS_MAX;
         loop {
             // Stuffed zeros, restart markers and fill bytes end no scan.
             let is_marker = |pair: &[u8]| pair[0] == 0xff && !matches!(pair[1], 0 | 0xd0..=0xd7 | 0xff);
@@ -152,7 +153,8 @@ impl Stripper {
     /// GIF89a, sections 17 to 27.
     fn gif(&mut self, mut rest: &[u8]) -> Option<()> {
         let palette_bytes = |flags: &u8| if flags & 0x80 == 0 { 0 } else { 6_usize << (flags & 7) };
-        let (width, height) = (little(rest, 6, 2)?, little(rest, 8, 2)?);
+        let width = little(rest, 6, 2)?;
+        let height = little(rest, 8, 2)?;
         self.write(&[rest.split_off(..13 + palette_bytes(rest.get(10)?))?]);
         loop {
             let (mut end, is_kept) = match rest {

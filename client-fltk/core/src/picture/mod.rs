@@ -163,7 +163,8 @@ fn on_white(picture: DynamicImage) -> RgbImage {
 }
 
 fn to_srgb(pixels: &RgbImage, profile: &[u8]) -> Option<RgbImage> {
-    let (from, to) = (ColorProfile::new_from_slice(profile).ok()?, ColorProfile::new_srgb());
+    let from = ColorProfile::new_from_slice(profile).ok()?;
+    let to = ColorProfile::new_srgb();
     let transform = from.create_transform_8bit(Layout::Rgb, &to, Layout::Rgb, TransformOptions::default()).ok()?;
     let mut converted = RgbImage::new(pixels.width(), pixels.height());
     transform.transform(pixels, &mut converted).ok().map(|()| converted)

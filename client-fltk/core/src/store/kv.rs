@@ -135,16 +135,22 @@ fn read_one<V: DeserializeOwned, T: Transaction>(
 /// Those of the transaction, and [`Damaged`].
 pub async fn load<T: Transaction>(from: &T) -> Result<Contents, T::Error> {
     // Each read is requested as early as possible, so that the store works while the previous one is parsed.
-    let (head, conversations) = (read_one(from, HEAD), read_table::<Conversation, _>(from, CONVERSATIONS));
-    let (identity, people) = (read_one(from, IDENTITY), read_table::<Person, _>(from, PEOPLE));
-    let (records, outbox) = (read_table(from, RECORDS), read_table::<Outgoing, _>(from, OUTBOX));
-    let (drafts, addresses) = (read_table::<(u64, Draft), _>(from, DRAFTS), load_addresses(from));
+    let head = read_one(from, HEAD);
+    let conversations = read_table::<Conversation, _>(from, CONVERSATIONS);
+    let identity = read_one(from, IDENTITY);
+    let people = read_table::<Person, _>(from, PEOPLE);
+    let records = read_table(from, RECORDS);
+    let outbox = read_table::<Outgoing, _>(from, OUTBOX);
+    let drafts = read_table::<(u64, Draft), _>(from, DRAFTS);
+    let addresses = load_addresses(from);
     let Head { account, cursor } = head.await?.unwrap_or_default();
     let mut model = Model::default();
-    (model.account, model.cursor) = (account, cursor);
+    model.account = account;
+    model.cursor = cursor;
     let conversations = conversations.await?;
     let tails = Vec::from_iter(conversations.iter().map(|conversation| {
-        let (id, first) = (conversation.id, conversation.tail_from(model.me()));
+        let id = conversation.id;
+        let first = conversation.tail_from(model.me());
         read::<Message, _>(from, under(&key(MESSAGES, id)).start..message_key(id, first - 1), u32::MAX)
     }));
     for person in people.await? {

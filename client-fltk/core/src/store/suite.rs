@@ -83,7 +83,8 @@ impl<S: Subject> Db<S> {
 
     /// Reopens the store, and checks that the model is the same. Messages before the tail must still be on disk.
     async fn reopen_unchanged(self) -> Self {
-        let (mut before, db) = (self.model.clone(), self.reopen().await);
+        let mut before = self.model.clone();
+        let db = self.reopen().await;
         for (&id, found) in &mut before.conversations {
             let tail = found.messages.split_off(&found.tail_from(ME));
             for (number, message) in std::mem::replace(&mut found.messages, tail) {
@@ -107,13 +108,15 @@ fn account() -> Delta {
 }
 
 fn message(conversation: u64, number: u64, sender: u64, seq: u64) -> Delta {
-    let (id, text) = (10 * number + conversation, format!("m{number}").into());
+    let id = 10 * number + conversation;
+    let text = format!("m{number}").into();
     let message = Message { number, id, sender, time_ms: 5, text, seq, ..Message::default() };
     Delta::Message { conversation, message, source: MessageSource::Stream }
 }
 
 fn room(conversation: u64, role: Role, last_number: u64, unread: u64) -> Summary {
-    let (name, topic) = ("Lab".into(), "a topic".into());
+    let name = "Lab".into();
+    let topic = "a topic".into();
     let settings =
         RoomSettings { name, topic, public: true, announce: true, size: 3, changed: 4, days: 5, ..Default::default() };
     let members = vec![(Person { user: ME, ..Person::default() }, Receipts::default())];
@@ -159,7 +162,9 @@ async fn identity_and_token_survive_reopen<S: Subject>() {
     let (store, contents) = S::create().await.reopen().await;
     assert_eq!(contents, Contents::default());
     let mut db = Db { store, model: contents.model };
-    let (pin, former_pins, token) = (Some(Pin([7; 16])), vec![Pin([6; 16])], Some(Token([9; 24])));
+    let pin = Some(Pin([7; 16]));
+    let former_pins = vec![Pin([6; 16])];
+    let token = Some(Token([9; 24]));
     let identity = Identity { cluster: "c1".into(), pin, former_pins, device: u64::MAX >> 1, token };
     let texts = ["b:1".to_owned(), "[::1]:2".to_owned()];
     let batch = Batch { identity: Some(&identity), addresses: Some(&texts), deltas: &[], model: &db.model };
@@ -172,7 +177,8 @@ async fn identity_and_token_survive_reopen<S: Subject>() {
     let mut expected = Contents { identity, addresses, model: Model::default() };
     assert_eq!(contents, expected);
     // A logout deletes the token, but keeps the addresses of the cluster.
-    (expected.identity.device, expected.identity.token) = (0, None);
+    expected.identity.device = 0;
+    expected.identity.token = None;
     let batch = Batch { identity: Some(&expected.identity), addresses: None, deltas: &[], model: &expected.model };
     store.persist(batch).await.expect("the store can be written");
     assert_eq!(store.reopen().await.1, expected);
@@ -359,7 +365,8 @@ async fn orphaned_history_includes_evicted_messages<S: Subject>() {
 
 /// A process that is killed between any two commits, and started again, goes on as if nothing had happened.
 async fn crash_between_commits_recovers_the_same_model<S: Subject>(seed: u64) {
-    let (mut rng, mut db) = (Rng::with_seed(seed), Db::<S>::new().await);
+    let mut rng = Rng::with_seed(seed);
+    let mut db = Db::<S>::new().await;
     db.commit(&[account()]).await;
     let mut never_killed = db.model.clone();
     for _ in 0..rng.u8(1..20) {
@@ -374,8 +381,13 @@ async fn crash_between_commits_recovers_the_same_model<S: Subject>(seed: u64) {
 }
 
 fn random_delta(rng: &mut Rng) -> Delta {
-    let (conversation, in_room, number, user) = (rng.u64(1..4), rng.u64(3..5), rng.u64(1..30), rng.u64(1..4));
-    let (key, unread, flag) = (rng.u64(1..6), rng.u64(0..9), rng.bool());
+    let conversation = rng.u64(1..4);
+    let in_room = rng.u64(3..5);
+    let number = rng.u64(1..30);
+    let user = rng.u64(1..4);
+    let key = rng.u64(1..6);
+    let unread = rng.u64(0..9);
+    let flag = rng.bool();
     match rng.u8(..38) {
         0..8 => message(conversation, number, user, if user == ME { key - 1 } else { 0 }),
         8..10 => Delta::Deleted { conversation, number },
@@ -389,7 +401,9 @@ fn random_delta(rng: &mut Rng) -> Delta {
         }
         15..17 => notice(in_room, number, rng.u64(0..4)),
         17 => {
-            let (id, mentions, text) = (rng.u64(0..300), vec![user], format!("edit {unread}"));
+            let id = rng.u64(0..300);
+            let mentions = vec![user];
+            let text = format!("edit {unread}");
             let revision = match rng.u64(0..4) {
                 0 => Revision::Missed(id),
                 1 => Revision::ReadAt(id),
@@ -419,7 +433,8 @@ fn random_delta(rng: &mut Rng) -> Delta {
         18 => Delta::Cleared { conversation, upto: number },
         19..21 => Delta::ReadHere { conversation, upto: number },
         21 => {
-            let (nickname, bot) = (format!("n{unread}"), unread % 2 == 1);
+            let nickname = format!("n{unread}");
+            let bot = unread % 2 == 1;
             let person = |user| Person {
                 user,
                 username: format!("u{user}"),
@@ -431,7 +446,8 @@ fn random_delta(rng: &mut Rng) -> Delta {
                 status: Default::default(),
             };
             let members = vec![(person(1), Receipts::default()), (person(2), Receipts { delivered: 3, read: 2 })];
-            let (last_number, backlog) = (number, flag);
+            let last_number = number;
+            let backlog = flag;
             Delta::Conversation(Summary { conversation, members, last_number, unread, backlog, ..Summary::default() })
         }
         22 => Delta::Next { conversation, last: number, more: flag },

@@ -44,8 +44,10 @@ impl Resolver {
         if Arc::strong_count(&self.underway) > LOOKUPS_MAX {
             return Err(DNS_TIMEOUT_ERROR.to_owned());
         }
-        let (look_up, underway) = (self.look_up.clone(), self.underway.clone());
-        let (sender, waker) = (self.sender.clone(), self.waker.clone());
+        let look_up = self.look_up.clone();
+        let underway = self.underway.clone();
+        let sender = self.sender.clone();
+        let waker = self.waker.clone();
         // Sending and waking fail only if the driver has ended, and then the names are not needed.
         let run = move || {
             for lookup in lookups {

@@ -163,7 +163,8 @@ impl Driver {
         let directory = settings.directory.as_deref().filter(|_| settings.shares_profile);
         // Everything else works without this socket. Other programs then wait for the profile.
         let sharing = directory.and_then(|directory| Sharing::open(directory, poll.registry(), SHARING).ok());
-        let (waker, stop) = (Arc::new(Waker::new(poll.registry(), WAKE)?), Arc::new(AtomicBool::new(false)));
+        let waker = Arc::new(Waker::new(poll.registry(), WAKE)?);
+        let stop = Arc::new(AtomicBool::new(false));
         let (commands, command_queue) = sync_channel(COMMANDS_MAX);
         let (event_queue, events) = sync_channel(EVENTS_MAX);
         let uploads =
@@ -399,7 +400,8 @@ impl Worker {
         for (&id, socket) in &mut self.sockets {
             let outcome = socket.poll_handshake().and_then(|has_completed| {
                 if has_completed {
-                    let (encrypted, now) = (socket.is_encrypted(), self.clock.now());
+                    let encrypted = socket.is_encrypted();
+                    let now = self.clock.now();
                     self.dialler.handle_connected(&mut self.engine, id, encrypted, socket.cluster(), now);
                 }
                 socket.read(&mut self.buffer)

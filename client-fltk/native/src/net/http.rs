@@ -69,7 +69,8 @@ impl Request {
     /// Reads the head of the response, and returns its status and its body.
     pub(crate) fn response(mut self) -> io::Result<(u16, impl Read)> {
         self.stream.flush()?;
-        let (mut reader, mut head) = (BufReader::new(self.stream).take(HEAD_BYTES_MAX), Vec::new());
+        let mut reader = BufReader::new(self.stream).take(HEAD_BYTES_MAX);
+        let mut head = Vec::new();
         while !head.ends_with(b"\r\n\r\n") {
             if reader.read_until(b'\n', &mut head)? == 0 {
                 return Err(io::ErrorKind::UnexpectedEof.into());
@@ -89,7 +90,8 @@ fn connect(addresses: Vec<SocketAddr>) -> io::Result<TcpStream> {
     if let [only] = &addresses[..] {
         return TcpStream::connect_timeout(only, TIMEOUT);
     }
-    let ((ended, outcomes), mut outcome) = (mpsc::channel(), Err(io::ErrorKind::NotFound.into()));
+    let (ended, outcomes) = mpsc::channel();
+    let mut outcome = Err(io::ErrorKind::NotFound.into());
     for address in interleaved(addresses, SocketAddr::is_ipv6) {
         let ended = ended.clone();
         thread::Builder::new().spawn(move || ended.send(TcpStream::connect_timeout(&address, TIMEOUT)))?;

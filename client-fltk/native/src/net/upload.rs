@@ -67,7 +67,9 @@ impl Uploads {
 
     fn start(&self, put: Put) -> Receiver<Report> {
         let (reports, receiver) = sync_channel(1);
-        let (path, waker, failed) = (self.outbox.path(put.key), self.waker.clone(), reports.clone());
+        let path = self.outbox.path(put.key);
+        let waker = self.waker.clone();
+        let failed = reports.clone();
         let run = move || {
             let outcome = send(&put, &path, &reports, &waker).unwrap_or_else(|error| {
                 PutEnded::Unreadable(format!("the file cannot be read from the outbox: {error}"))
@@ -85,7 +87,8 @@ impl Uploads {
 
 /// Sends the file at `path`. An error is one of reading it.
 fn send(put: &Put, path: &Path, reports: &SyncSender<Report>, waker: &Waker) -> io::Result<PutEnded> {
-    let (mut file, mut buffer) = (File::open(path)?, vec![0; BUFFER_BYTES]);
+    let mut file = File::open(path)?;
+    let mut buffer = vec![0; BUFFER_BYTES];
     file.seek(SeekFrom::Start(put.offset))?;
     let Ok(mut request) = Request::put(put) else { return Ok(PutEnded::Interrupted) };
     let mut reported = Clock::start();

@@ -52,7 +52,8 @@ pub(crate) fn mark_as_download(path: &Path) {
 /// Other users can reach a loopback port too, so the file has a random key beside it (ADR 62).
 #[expect(clippy::disallowed_methods, reason = "`env` depends on this module")]
 pub fn listen(path: &Path) -> io::Result<(LocalListener, String)> {
-    let (listener, mut key) = (LocalListener::bind((Ipv4Addr::LOCALHOST, 0))?, [0; 16]);
+    let listener = LocalListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+    let mut key = [0; 16];
     getrandom::fill(&mut key).map_err(|error| io::Error::other(error.to_string()))?;
     let line = format!("{} {}\n", listener.local_addr()?.port(), HEXLOWER.encode(&key));
     fs::write(path, &line).map(|()| (listener, line))

@@ -62,7 +62,8 @@ impl Store {
     /// # Errors
     /// [`StoreError`] if the file cannot be used, is damaged, or was written in another format.
     pub fn open(path: &Path) -> Result<(Self, Model), StoreError> {
-        let (has_wal, connection) = (path.with_extension("db-wal").exists(), Connection::open(path)?);
+        let has_wal = path.with_extension("db-wal").exists();
+        let connection = Connection::open(path)?;
         connection.busy_timeout(Duration::from_millis(BUSY_MS))?;
         let error = match connection.pragma_query_value(None, "user_version", |row| row.get(0))? {
             format @ (0 | kv::FORMAT) => return Self::begin(connection, format == 0),

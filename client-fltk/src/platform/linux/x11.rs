@@ -41,10 +41,8 @@ pub(crate) fn activate(window: &Window) {
     const BY_THE_USER: u32 = 2;
     let id = window.os_id() as u32;
     with_display(|display| {
-        let (root, mask) = (
-            display.get_geometry(id)?.reply()?.root,
-            EventMask::SUBSTRUCTURE_REDIRECT | EventMask::SUBSTRUCTURE_NOTIFY,
-        );
+        let root = display.get_geometry(id)?.reply()?.root;
+        let mask = EventMask::SUBSTRUCTURE_REDIRECT | EventMask::SUBSTRUCTURE_NOTIFY;
         let request = |name, data: [u32; 5]| {
             display.send_event(false, root, mask, ClientMessageEvent::new(32, id, atom(display, name)?, data))?.check()
         };

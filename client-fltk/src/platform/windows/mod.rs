@@ -122,8 +122,8 @@ pub(crate) fn quoted(argument: &str) -> String {
 }
 
 pub(crate) fn watch_theme(report: impl Fn(Theme)) -> Option<()> {
-    let (key, mut known) =
-        (CURRENT_USER.open(r"Software\Microsoft\Windows\CurrentVersion\Themes\Personalize").ok()?, None);
+    let key = CURRENT_USER.open(r"Software\Microsoft\Windows\CurrentVersion\Themes\Personalize").ok()?;
+    let mut known = None;
     loop {
         let theme = if key.get_u32("AppsUseLightTheme") == Ok(0) { Theme::Dark } else { Theme::Light };
         if known.replace(theme) != Some(theme) {

@@ -93,7 +93,9 @@ pub(crate) fn text_width(text: &str) -> f64 {
 
 #[expect(clippy::disallowed_methods, reason = "only `look::toolkit` calls this")]
 pub(crate) fn draw_text(text: &str, x: i32, baseline: i32) {
-    let (mut pieces, mut x, is_rtl) = (pieces(text), f64::from(x), text.starts_with('\u{200f}'));
+    let mut pieces = pieces(text);
+    let mut x = f64::from(x);
+    let is_rtl = text.starts_with('\u{200f}');
     if is_rtl {
         pieces.reverse();
     }
@@ -112,8 +114,9 @@ pub(crate) fn draw_text(text: &str, x: i32, baseline: i32) {
 
 fn shaped_width(text: &str) -> f64 {
     let is_joined = has_rtl(text);
-    let (index, text, mut size) =
-        (draw::font().bits() as usize % 8, Vec::from_iter(text.encode_utf16()), SIZE::default());
+    let index = draw::font().bits() as usize % 8;
+    let text = Vec::from_iter(text.encode_utf16());
+    let mut size = SIZE::default();
     let mut face = LOGFONTW {
         lfHeight: -((draw::size() as f32 * scale()) as i32),
         lfWeight: [400, 700][index % 2],
@@ -124,9 +127,11 @@ fn shaped_width(text: &str) -> f64 {
     face.lfFaceName.iter_mut().zip(FAMILIES[index / 4].encode_utf16()).for_each(|(to, unit)| *to = unit);
     // SAFETY: the pointers are valid for the lengths given, and the font is deleted after the context that uses it.
     unsafe {
-        let (context, font) = (CreateCompatibleDC(null_mut()), CreateFontIndirectW(&face));
+        let context = CreateCompatibleDC(null_mut());
+        let font = CreateFontIndirectW(&face);
         SelectObject(context, font);
-        let (count, mut shaped) = (text.len() as i32, null_mut());
+        let count = text.len() as i32;
+        let mut shaped = null_mut();
         // Wine's GDI measures joined letters apart.
         if is_joined
             && ScriptStringAnalyse(
@@ -159,7 +164,8 @@ fn shaped_width(text: &str) -> f64 {
 /// An emoji in the present font size; `None` if the font has no coloured one.
 fn rendered(emoji: &str) -> Option<RgbImage> {
     thread_local!(static RENDERED: RefCell<HashMap<(String, u32), Option<RgbImage>>> = RefCell::default());
-    let (size, side) = (draw::size() as f32 * scale(), (draw::size() as f32 * EMOJI_SIDE) as i32);
+    let size = draw::size() as f32 * scale();
+    let side = (draw::size() as f32 * EMOJI_SIDE) as i32;
     let mut image = RENDERED.with_borrow_mut(|all| {
         if all.len() >= RENDERED_MAX {
             all.clear();
@@ -171,21 +177,24 @@ fn rendered(emoji: &str) -> Option<RgbImage> {
 }
 
 fn render(emoji: &str, size: f32) -> Option<RgbImage> {
-    let (font, mut shaping, mut scaling) =
-        (FontRef::from_index(EMOJI_FONT.as_ref()?, 0)?, ShapeContext::new(), ScaleContext::new());
-    let (mut shaper, mut scaler, mut glyphs) =
-        (shaping.builder(font).size(size).build(), scaling.builder(font).size(size).build(), Vec::new());
+    let font = FontRef::from_index(EMOJI_FONT.as_ref()?, 0)?;
+    let mut shaping = ShapeContext::new();
+    let mut scaling = ScaleContext::new();
+    let mut shaper = shaping.builder(font).size(size).build();
+    let mut scaler = scaling.builder(font).size(size).build();
+    let mut glyphs = Vec::new();
     shaper.add_str(emoji);
     shaper.shape_with(|cluster| glyphs.extend_from_slice(cluster.glyphs));
     let side = (size * EMOJI_SIDE) as i32;
-    let (mut canvas, mut pen) = (image::RgbaImage::new(side as u32, side as u32), 0.0);
+    let mut canvas = image::RgbaImage::new(side as u32, side as u32);
+    let mut pen = 0.0;
     // Segoe composes a family of several glyphs.
     for glyph in glyphs {
         if let Some(part) = Render::new(&[Source::ColorOutline(0), Source::ColorBitmap(StrikeWith::BestFit)])
             .render(&mut scaler, glyph.id)
         {
-            let (x, y) =
-                ((pen + glyph.x) as i32 + part.placement.left, side * 3 / 4 - glyph.y as i32 - part.placement.top);
+            let x = (pen + glyph.x) as i32 + part.placement.left;
+            let y = side * 3 / 4 - glyph.y as i32 - part.placement.top;
             image::imageops::overlay(
                 &mut canvas,
                 &image::RgbaImage::from_raw(part.placement.width, part.placement.height, part.data)?,

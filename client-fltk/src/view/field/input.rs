@@ -44,7 +44,8 @@ impl Field {
     }
 
     fn under_mouse(&self) -> usize {
-        let (area, state) = (self.area(), self.state.borrow());
+        let area = self.area();
+        let state = self.state.borrow();
         // The padding belongs to the nearest line.
         let y = if app::event_inside_widget(&self.widget) {
             app::event_y().min(area.y + area.h - 1).max(area.y)
@@ -112,8 +113,10 @@ impl Field {
 
     /// Returns false if the action means nothing in this field.
     fn perform(&self, action: InField) -> bool {
-        let (selects, state) = (app::is_event_shift(), self.state.borrow());
-        let ((line, x), selection) = (state.lines.locate(state.buffer.caret), state.buffer.selection());
+        let selects = app::is_event_shift();
+        let state = self.state.borrow();
+        let (line, x) = state.lines.locate(state.buffer.caret);
+        let selection = state.buffer.selection();
         let to = match action {
             InField::Line(_) | InField::LineFeed if self.kind != FieldKind::Message => return false,
             InField::Line(by) => state.lines.position(line as i32 + by, x),

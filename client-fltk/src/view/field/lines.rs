@@ -83,8 +83,8 @@ impl Lines {
     pub(super) fn locate(&self, at: usize) -> (usize, i32) {
         let at = self.to_shown(at);
         let index = self.lines.partition_point(|line| line.bytes.start <= at).saturating_sub(1);
-        let (line, upto) =
-            (&self.lines[index], |from: usize| PLAIN.width(&prefix(&self.shown[from..], at.saturating_sub(from))));
+        let line = &self.lines[index];
+        let upto = |from: usize| PLAIN.width(&prefix(&self.shown[from..], at.saturating_sub(from)));
         let runs = line.runs.iter().filter(|run| (run.bytes.start..=run.bytes.end).contains(&at));
         let x = match runs.min_by_key(|run| run.bytes.start) {
             Some(run) if run.is_rtl => run.left + run.width - upto(run.bytes.start),

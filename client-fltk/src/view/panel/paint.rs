@@ -96,8 +96,8 @@ pub(super) fn is_in_card(row: &Row) -> bool {
 
 /// Draws a row's part of a card, which may go on above and below it.
 pub(super) fn card(rect: Rect, [joins_above, joins_below]: [bool; 2], is_hovered: bool, palette: &Palette) {
-    let (ground, edge) =
-        (if is_hovered { palette.selected } else { palette.panel }, Rect { h: sizes::CARD_RADIUS, ..rect });
+    let ground = if is_hovered { palette.selected } else { palette.panel };
+    let edge = Rect { h: sizes::CARD_RADIUS, ..rect };
     paint::rounded(rect, sizes::CARD_RADIUS, ground);
     if joins_above {
         paint::fill(edge, ground);
@@ -192,7 +192,9 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
             }
         }
         &RowKind::Choice(is_chosen) => {
-            let (x, y, side) = (inner.x, inner.y + 1, RADIO.0);
+            let x = inner.x;
+            let y = inner.y + 1;
+            let side = RADIO.0;
             paint::circle(x, y, side, if is_chosen { palette.accent } else { palette.text_dim });
             paint::circle(x + 2, y + 2, side - 4, ground);
             if is_chosen {

@@ -55,11 +55,13 @@ impl Rows {
         let rows = Self { widget: Widget::new(0, 0, 0, 0, None), state: Rc::default() };
         let mut widget = rows.widget.clone();
         {
-            let (ui, state) = (ui.clone(), Rc::clone(&rows.state));
+            let ui = ui.clone();
+            let state = Rc::clone(&rows.state);
             widget.draw(move |widget| state.borrow().draw(widget, &ui));
         }
         {
-            let (ui, state) = (ui.clone(), Rc::clone(&rows.state));
+            let ui = ui.clone();
+            let state = Rc::clone(&rows.state);
             widget.handle(move |widget, event| {
                 // This sends another event, so the state must not be borrowed yet.
                 if event == Event::Push {
@@ -112,9 +114,12 @@ fn places(rows: &[Row], space: i32) -> Vec<Rect> {
     let width = column_width(rows, space);
     let column = Rect::new((space - width) / 2, 0, width, 0);
     let inner = column.inset(paint::MARGIN);
-    let (mut last, mut was_cell, mut was_in_card) = (Rect::default(), false, false);
+    let mut last = Rect::default();
+    let mut was_cell = false;
+    let mut was_in_card = false;
     let place = |row: &Row| {
-        let (is_cell, is_in_card) = (matches!(row.kind, RowKind::Emoji(_)), paint::is_in_card(row));
+        let is_cell = matches!(row.kind, RowKind::Emoji(_));
+        let is_in_card = paint::is_in_card(row);
         let y = last.y + last.h + if is_in_card == was_in_card { 0 } else { 6 };
         let span = if is_in_card { inner } else { column };
         last = match is_cell {
@@ -124,7 +129,8 @@ fn places(rows: &[Row], space: i32) -> Vec<Rect> {
             true => Rect::new(inner.x, y, paint::CELL, paint::CELL),
             false => Rect { y, h: paint::height(row, span.w), ..span },
         };
-        (was_cell, was_in_card) = (is_cell, is_in_card);
+        was_cell = is_cell;
+        was_in_card = is_in_card;
         last
     };
     rows.iter().map(place).collect()
@@ -202,7 +208,9 @@ impl State {
     }
 
     fn handle(&mut self, widget: &mut Widget, event: Event, ui: &Ui) -> bool {
-        let (x, y, h) = (app::event_x() - widget.x(), app::event_y() - widget.y(), widget.h());
+        let x = app::event_x() - widget.x();
+        let y = app::event_y() - widget.y();
+        let h = widget.h();
         if event == Event::Push {
             self.is_dragging = self.total() > h && app::event_x() >= widget.x() + widget.w() - BAR_REACH;
         }
@@ -219,7 +227,8 @@ impl State {
                 // The second click of a double click would hit a row of the next screen.
                 let is_repeated = app::event_clicks() && self.hover.is_none();
                 if let Some(at) = self.at(x, y).filter(|_| !is_repeated) {
-                    (self.cursor, self.hover) = (Some(at), Some(at));
+                    self.cursor = Some(at);
+                    self.hover = Some(at);
                     self.choose(at, ui);
                 }
             }
@@ -254,7 +263,8 @@ impl State {
     }
 
     fn draw(&self, widget: &Widget, ui: &Ui) {
-        let (palette, window) = (ui.palette(), Rect::of(widget));
+        let palette = ui.palette();
+        let window = Rect::of(widget);
         draw::push_clip(window.x, window.y, window.w, window.h);
         fill(window, palette.surface);
         let shows_cursor = widget.has_focus() && keys::was_used_last();
@@ -283,7 +293,8 @@ impl State {
 
 impl Accessible for Rows {
     fn nodes(&self, _: &App, ids: NodeIds, nodes: &mut Vec<(NodeId, Node)>) {
-        let (state, own) = (self.state.borrow(), nodes.len());
+        let state = self.state.borrow();
+        let own = nodes.len();
         nodes.push((ids.whole(), node_of(&self.widget, Role::Group, "")));
         for (at, row, rect) in state.shown(Rect::of(&self.widget)) {
             let item = if row.press.is_some() { Role::Button } else { Role::ListItem };

@@ -58,7 +58,9 @@ fn accessible_label(chat: OpenChat<'_>, row_id: RowId, shown: &str) -> Option<St
 impl Accessible for AccessibleTimeline {
     fn nodes(&self, app: &App, ids: NodeIds, nodes: &mut Vec<(NodeId, Node)>) {
         let Some(chat) = app.chat() else { return };
-        let (state, x, y) = (self.state.borrow(), self.widget.x(), self.widget.y());
+        let state = self.state.borrow();
+        let x = self.widget.x();
+        let y = self.widget.y();
         let own = nodes.len();
         nodes.push((ids.whole(), node_of(&self.widget, Role::List, "Messages")));
         let mut children = Vec::new();

@@ -44,7 +44,8 @@ pub(in crate::view) fn size(cards: &[Card], width: i32) -> (i32, i32) {
 fn placed(chat: OpenChat<'_>, row_id: RowId, text: Rect) -> Vec<(Card, Rect)> {
     let cards = chat.cards(row_id);
     let width = text.w;
-    let (x, y) = (text.x, text.y - size(&cards, width).1 + GAP / 2);
+    let x = text.x;
+    let y = text.y - size(&cards, width).1 + GAP / 2;
     let places: Vec<Rect> =
         places(&cards, width).map(|place| Rect { x: x + place.x, y: y + place.y, ..place }).collect();
     cards.into_iter().zip(places).collect()

@@ -25,7 +25,8 @@ const DRAG: i32 = 20;
 
 /// Handles an event of FLTK. Returns whether it was for this widget.
 pub(super) fn handle(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, event: Event, ui: &Ui) -> bool {
-    let (x, y) = (app::event_x() - widget.x(), app::event_y() - widget.y());
+    let x = app::event_x() - widget.x();
+    let y = app::event_y() - widget.y();
     let h = widget.h();
     let app = ui.app();
     let Some(chat) = app.chat() else { return false };
@@ -65,7 +66,8 @@ pub(super) fn handle(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, ev
             repaint(widget);
         }
         Event::Drag => {
-            let (grip, pressed) = (state.borrow().dragged, state.borrow().pressed);
+            let grip = state.borrow().dragged;
+            let pressed = state.borrow().pressed;
             if let Some(grip) = grip {
                 state.borrow_mut().drag_to(chat, y - grip, h);
                 ui.post(Msg::Tick);

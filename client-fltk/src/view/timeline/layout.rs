@@ -130,11 +130,13 @@ impl Row {
     pub(super) fn chips(&self, reactions: &[Reaction]) -> Vec<Rect> {
         let edge = if self.is_own { self.bubble.x + self.bubble.w } else { self.bubble.x };
         let space = (if self.is_own { edge } else { self.w - edge } - MARGIN).min(sizes::BUBBLE);
-        let (mut used, mut y) = (0, self.bubble.y + self.bubble.h + CHIP_GAP);
+        let mut used = 0;
+        let mut y = self.bubble.y + self.bubble.h + CHIP_GAP;
         let place = |reaction: &Reaction| {
             let w = (PLAIN.width(&reaction.emoji) + SMALL_BOLD.width(&reaction.count.to_string())).ceil() as i32 + 20;
             if used > 0 && used + w > space {
-                (used, y) = (0, y + CHIP + CHIP_GAP);
+                used = 0;
+                y += CHIP + CHIP_GAP;
             }
             used += w + CHIP_GAP;
             Rect::new(edge + used - w - CHIP_GAP, y, w, CHIP)
@@ -161,7 +163,8 @@ impl Row {
     /// The buttons that appear under the mouse, with their inputs. The last has none, and opens the menu.
     pub(super) fn buttons(&self, chat: OpenChat<'_>) -> impl Iterator<Item = (Rect, Icon, Option<Input>)> + use<> {
         let offered = [(Icon::Smile, chat.react(self.id)), (Icon::Reply, chat.reply(self.id)), (Icon::More, None)];
-        let (Rect { x, y, w, .. }, is_own) = (self.bubble, self.is_own);
+        let Rect { x, y, w, .. } = self.bubble;
+        let is_own = self.is_own;
         let has_menu = self.id != RowId::Backlog;
         offered.into_iter().filter(move |(icon, msg)| msg.is_some() || (*icon == Icon::More && has_menu)).zip(0..).map(
             move |((icon, msg), at)| {
@@ -272,11 +275,14 @@ impl Cache {
             return row;
         }
         let heading = chat.heading(row_id, &found, above.and_then(|above| chat.shown(above)).as_ref());
-        (row.day, row.new, row.name) = (heading.has_day, heading.has_unread_line, heading.has_name);
+        row.day = heading.has_day;
+        row.new = heading.has_unread_line;
+        row.name = heading.has_name;
         let dividers = if row.day { DAY } else { 0 } + if row.new { NEW } else { 0 };
         if let RowContent::Notice(_, text) = &found {
             let follows = dividers > 0 || text.is_empty() || heading.is_continued;
-            let (y, w) = (dividers + if follows { 0 } else { 12 }, self.width - 2 * MARGIN);
+            let y = dividers + if follows { 0 } else { 12 };
+            let w = self.width - 2 * MARGIN;
             row.bubble = Rect::new(MARGIN, y, w, height_of_lines(text, w, SMALL));
             row.h = y + row.bubble.h;
             return row;
@@ -328,7 +334,8 @@ impl Cache {
         let more = if is_shortened { SMALL_BOLD.width(strings::SHOW_MORE) as i32 + META_GAP + meta } else { 0 };
         let widest = widest.max(attached.0).max(more).max(SMALL.width(label.unwrap_or_default()).ceil() as i32);
         row.quote_top += label.map_or(0, |_| sizes::LINE);
-        (row.text_top, row.is_own) = (row.quote_top + quote.map_or(0, |_| QUOTE) + attached.1, own);
+        row.text_top = row.quote_top + quote.map_or(0, |_| QUOTE) + attached.1;
+        row.is_own = own;
         let width = if beside { widest.max(last + META_GAP + meta) } else { widest.max(meta) };
         let lines = (block.lines.len() as i32 + i32::from(!beside) + i32::from(is_large)).max(1);
         let mut y = match () {
@@ -337,7 +344,8 @@ impl Cache {
             () => 12,
         };
         y += dividers + if row.name { NAME } else { 0 };
-        let (w, h) = (width + 2 * BUBBLE_X, row.text_top + lines * sizes::LINE + BUBBLE_Y);
+        let w = width + 2 * BUBBLE_X;
+        let h = row.text_top + lines * sizes::LINE + BUBBLE_Y;
         let x = if own { self.width - MARGIN - w } else { MARGIN + if is_room { AVATARS } else { 0 } };
         row.bubble = Rect::new(x, y, w, h);
         row.meta = (w - BUBBLE_X - meta, row.text_top + (lines - 1) * sizes::LINE);

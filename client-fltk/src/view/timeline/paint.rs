@@ -206,7 +206,8 @@ impl TimelineState {
                     .into_iter()
                     .flatten()
                 {
-                    let (from, to) = ((left + from).round() as i32, (left + from + width).round() as i32);
+                    let to = (left + from + width).round() as i32;
+                    let from = (left + from).round() as i32;
                     paint::selected(Rect::new(from, top, to - from, sizes::LINE), palette, |rgb| {
                         text_line(text, line, (left, top + baseline), |_| rgb)
                     });
@@ -224,7 +225,8 @@ impl TimelineState {
 /// Draws one line of a message from its left edge on.
 fn text_line(text: &str, line: &TextLine, (left, baseline): (f64, i32), colour: impl Fn(SpanKind) -> Rgb) {
     for run in &line.runs {
-        let (x, rgb) = ((left + run.left).round() as i32, colour(run.style.kind));
+        let x = (left + run.left).round() as i32;
+        let rgb = colour(run.style.kind);
         paint::run(&text[run.bytes.clone()], run.style, run.is_rtl, x, baseline, rgb);
         if run.link.is_some() {
             paint::horizontal(x, baseline + 2, run.width.round() as i32, rgb);
@@ -258,10 +260,8 @@ fn reactions(row: &Row, chat: OpenChat<'_>, window: Rect, palette: &Palette) {
         paint::rounded(chip, chip.h / 2, if reaction.own { palette.selected } else { palette.raised });
         paint::rounded_line(chip, chip.h / 2, 1, if reaction.own { palette.accent } else { palette.line });
         paint::text(&reaction.emoji, chip.x + 8, chip.y + PLAIN.baseline(chip.h), PLAIN, palette.text);
-        let (x, rgb) = (
-            chip.x + 12 + PLAIN.width(&reaction.emoji) as i32,
-            if reaction.own { palette.accent } else { palette.text_dim },
-        );
+        let x = chip.x + 12 + PLAIN.width(&reaction.emoji) as i32;
+        let rgb = if reaction.own { palette.accent } else { palette.text_dim };
         paint::text(&reaction.count.to_string(), x, chip.y + SMALL_BOLD.baseline(chip.h), SMALL_BOLD, rgb);
     }
 }
@@ -269,7 +269,8 @@ fn reactions(row: &Row, chat: OpenChat<'_>, window: Rect, palette: &Palette) {
 /// Draws the time of a message, and its delivery status with this `word`.
 fn meta(row: &Row, found: &RowContent<'_>, (clock, word): (&str, &str), bubble: Rect, dim: Rgb, palette: &Palette) {
     let Some(body) = found.body() else { return };
-    let (mut x, y) = (bubble.x + row.meta.0, bubble.y + row.meta.1 + 1);
+    let mut x = bubble.x + row.meta.0;
+    let y = bubble.y + row.meta.1 + 1;
     let baseline = y + SMALL.baseline(sizes::LINE);
     paint::text(clock, x, baseline, SMALL, dim);
     x += SMALL.width(clock).ceil() as i32 + 4;
@@ -285,7 +286,8 @@ fn meta(row: &Row, found: &RowContent<'_>, (clock, word): (&str, &str), bubble: 
 /// Draws a line across the window, with a few words in it.
 fn divider(words: &str, window: Rect, y: i32, palette: &Palette) {
     let width = SMALL.width(words).ceil() as i32;
-    let (left, right) = (window.x + 20, window.x + window.w - 20);
+    let left = window.x + 20;
+    let right = window.x + window.w - 20;
     let middle = (left + right) / 2;
     paint::horizontal(left, y + 8, middle - width / 2 - 12 - left, palette.accent);
     paint::horizontal(middle + width / 2 + 12, y + 8, right - middle - width / 2 - 12, palette.accent);

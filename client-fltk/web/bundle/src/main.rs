@@ -55,7 +55,8 @@ fn main() -> Result<()> {
 
 /// Runs wasm-bindgen, unless the module is unchanged since the last run. Returns the directory of its output.
 fn generate_bindings(wasm: &Path) -> Result<PathBuf> {
-    let (out, stamp) = (wasm.with_extension("bindings"), wasm.with_extension("stamp"));
+    let out = wasm.with_extension("bindings");
+    let stamp = wasm.with_extension("stamp");
     let modified = |path: &Path| fs::metadata(path)?.modified();
     let newest_input = modified(wasm).context("the module is not built")?.max(modified(&env::current_exe()?)?);
     if !modified(&stamp).is_ok_and(|generated| generated > newest_input) {
@@ -74,7 +75,8 @@ fn generate_bindings(wasm: &Path) -> Result<PathBuf> {
 fn read_tree(directory: &Path, prefix: &str, files: &mut Files) -> Result<()> {
     for entry in fs::read_dir(directory).with_context(|| format!("cannot read {}", directory.display()))? {
         let entry = entry?;
-        let (path, name) = (entry.path(), format!("{prefix}{}", entry.file_name().display()));
+        let path = entry.path();
+        let name = format!("{prefix}{}", entry.file_name().display());
         if path.is_dir() {
             read_tree(&path, &format!("{name}/"), files)?;
         } else {

@@ -47,7 +47,8 @@ pub(crate) async fn at_start() -> Certificate {
 
 /// Checks again during every outage, for the lifetime of the page.
 pub(crate) fn watch(ui: Ui, certificate: RwSignal<Certificate>) {
-    let (at_start, is_checking) = (certificate.get_untracked(), StoredValue::new(false));
+    let at_start = certificate.get_untracked();
+    let is_checking = StoredValue::new(false);
     let is_online = ui.memo(|app| app.model.link.outage.is_none());
     let update = move || {
         if is_https() {

@@ -109,7 +109,8 @@ impl<'a> Driver<'a> {
         };
         let mut clock = Clock::default();
         let engine = Engine::new(options, identity, &addresses, model, clock.now());
-        let (dialler, sockets) = (Dialler::new(LinkPin::Same, ""), HashMap::new());
+        let dialler = Dialler::new(LinkPin::Same, "");
+        let sockets = HashMap::new();
         let uploads = Uploads::new(&engine, matches!(store, Store::IndexedDb(_)));
         let mut driver =
             Self { engine, dialler, store, clock, is_https, sockets, uploads, alive: Rc::new(()), inbox, tabs };
@@ -146,7 +147,8 @@ impl<'a> Driver<'a> {
     }
 
     fn handle(&mut self, input: Input) {
-        let (engine, now) = (&mut self.engine, self.clock.now());
+        let engine = &mut self.engine;
+        let now = self.clock.now();
         match input {
             Input::Attached(port) => self.tabs.attach(port, self.inbox),
             Input::FromTab(tab, message) => self.handle_message(tab, message),

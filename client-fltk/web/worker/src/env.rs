@@ -19,7 +19,8 @@ pub(crate) struct Clock {
 
 impl Clock {
     pub(crate) fn now(&mut self) -> Now {
-        let (unix_ms, running_ms) = (Date::now(), scope().performance().expect("workers have a clock").now());
+        let unix_ms = Date::now();
+        let running_ms = scope().performance().expect("workers have a clock").now();
         self.lead_ms = self.lead_ms.max(unix_ms - running_ms);
         Now { monotonic: Millis::from_ms((running_ms + self.lead_ms) as u64), unix_ms: unix_ms as u64 }
     }

@@ -66,7 +66,8 @@ impl Drop for Socket {
 
 /// Starts to fetch `/node.json`, and reports to `inbox` under `id` if the `caller` still exists.
 pub(crate) fn probe(id: Id, origin: &Origin, inbox: &Rc<Inbox>, caller: Weak<()>) {
-    let (url, inbox) = (format!("{origin}/node.json"), Rc::clone(inbox));
+    let url = format!("{origin}/node.json");
+    let inbox = Rc::clone(inbox);
     spawn_local(async move {
         // Scripts are not told why a request has failed.
         let body = fetch(&url).await.unwrap_or_else(|_| Err("it cannot be reached".to_owned()));

@@ -103,10 +103,12 @@ impl Connection {
         may_share: bool,
         on_update: impl Fn(Update) + 'static,
     ) -> Self {
-        let (worker_url, on_update) = (worker_url.to_owned(), Box::new(on_update));
+        let worker_url = worker_url.to_owned();
+        let on_update = Box::new(on_update);
         let state = RefCell::new(State { started, lacks_shared_worker: !may_share, ..State::default() });
         let this = Self(Rc::new(Shared { worker_url, on_update, state }));
-        let (window, document) = (window(), window().document().expect("a window has a document"));
+        let document = window().document().expect("a window has a document");
+        let window = window();
         this.0.state.borrow_mut().listeners = vec![
             this.listen(&window, "focus", |this, _| this.follow_visibility()),
             this.listen(&window, "online", |this, _| this.follow_visibility()),
@@ -166,7 +168,8 @@ impl Connection {
     pub fn restart(&self) {
         {
             let state = &mut *self.0.state.borrow_mut();
-            (state.stop, state.in_memory) = (None, state.wants_memory);
+            state.stop = None;
+            state.in_memory = state.wants_memory;
         }
         self.connect();
     }
@@ -273,7 +276,8 @@ impl Connection {
     fn handle_message(&self, event: &web_sys::Event) {
         let Some((message, bytes)) = protocol::receive(event) else { return };
         if let Some(channel) = &mut self.0.state.borrow_mut().channel {
-            (channel.has_answered, channel.pings_missed) = (true, 0);
+            channel.has_answered = true;
+            channel.pings_missed = 0;
             channel.received_bytes += if matches!(message, ToPage::Pong) { 0 } else { bytes };
         }
         match message {
@@ -325,7 +329,8 @@ impl Connection {
 
     /// `may_ask` lets the browser prompt the user. Pages without TLS have no `navigator.storage`.
     fn report_persistence(&self, may_ask: bool) {
-        let (this, storage) = (self.clone(), window().navigator().storage());
+        let this = self.clone();
+        let storage = window().navigator().storage();
         spawn_local(async move {
             let answer =
                 (!storage.is_undefined()).then(|| if may_ask { storage.persist() } else { storage.persisted() });
@@ -372,7 +377,8 @@ fn spawn(url: &str, in_memory: bool, may_share: bool) -> Result<(EventTarget, Me
         let port = worker.port();
         return Ok((worker.into(), port, None));
     }
-    let (worker, channel) = (Worker::new_with_options(url, &options)?, MessageChannel::new()?);
+    let worker = Worker::new_with_options(url, &options)?;
+    let channel = MessageChannel::new()?;
     worker.post_message_with_transfer(&JsValue::NULL, &Array::of1(&channel.port2()))?;
     Ok((worker.clone().into(), channel.port1(), Some(worker)))
 }

@@ -56,7 +56,9 @@ enum Feed {
 impl Tabs {
     pub(crate) fn attach(&mut self, port: MessagePort, inbox: &Rc<Inbox>) {
         self.last_number += 1;
-        let (number, inbox, reply_port) = (self.last_number, Rc::clone(inbox), port.clone());
+        let number = self.last_number;
+        let inbox = Rc::clone(inbox);
+        let reply_port = port.clone();
         let listener = EventListener::new(&port, "message", move |event| {
             let Some((message, _)) = protocol::receive(event) else { return };
             // Not from the loop, where a slow disk would make the worker look dead.

@@ -62,7 +62,8 @@ const NIL: u32 = u32::MAX;
 impl<H> ConnectionSlots<H> {
     /// Creates `bounds.slots_max` free slots.
     pub fn new(bounds: Bounds) -> ConnectionSlots<H> {
-        let (unauthenticated, authenticated) = (SlotLists::default(), SlotLists::default());
+        let unauthenticated = SlotLists::default();
+        let authenticated = SlotLists::default();
         ConnectionSlots { bounds, taken: 0, slots: Vec::new(), free: Vec::new(), unauthenticated, authenticated }
     }
 
@@ -131,11 +132,13 @@ impl<H> ConnectionSlots<H> {
     /// Appends a slot to its list.
     fn link(&mut self, at: u32) {
         self.taken += 1;
-        let (network, logged_in) = (self.slots[at as usize].network, self.slots[at as usize].logged_in);
+        let network = self.slots[at as usize].network;
+        let logged_in = self.slots[at as usize].logged_in;
         let side = if logged_in { &mut self.authenticated } else { &mut self.unauthenticated };
         let slots = &mut self.slots;
         side.change(network, |list| {
-            (slots[at as usize].prev, slots[at as usize].next) = (list.last, NIL);
+            slots[at as usize].prev = list.last;
+            slots[at as usize].next = NIL;
             match slots.get_mut(list.last as usize) {
                 Some(last) => last.next = at,
                 None => list.first = at,

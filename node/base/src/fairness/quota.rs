@@ -29,7 +29,8 @@ impl<G: Copy + Eq + Hash> QuotaCounts<G> {
     /// increase would exceed the quota.
     pub fn change(&mut self, group: G, from: usize, to: usize) -> bool {
         let by_group = self.by_group.get(&group).copied().unwrap_or_default();
-        let (group_after, all_after) = (by_group - from + to, self.count - from + to);
+        let group_after = by_group - from + to;
+        let all_after = self.count - from + to;
         if to > from && group_after > self.count_max.saturating_sub(self.count) {
             return false;
         }

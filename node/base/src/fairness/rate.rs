@@ -97,7 +97,8 @@ impl FromStr for Rate {
         let number = |text: &str| text.parse().ok().filter(|number| *number > 0).ok_or(ParseRateError);
         let (burst, steady) = text.split_once(',').ok_or(ParseRateError)?;
         let (count, unit) = steady.split_once('/').ok_or(ParseRateError)?;
-        let (burst, count): (u32, u32) = (number(burst)?, number(count)?);
+        let burst: u32 = number(burst)?;
+        let count: u32 = number(count)?;
         let (_, seconds) = PERIODS.iter().find(|(name, _)| *name == unit).ok_or(ParseRateError)?;
         if count > PER_SECOND_MAX {
             return Err(ParseRateError);
@@ -112,7 +113,8 @@ impl fmt::Display for Rate {
             return f.write_str("off");
         }
         let count = |seconds: u64| {
-            let (period, every) = (u128::from(seconds) * 1_000_000_000, self.every.as_nanos());
+            let period = u128::from(seconds) * 1_000_000_000;
+            let every = self.every.as_nanos();
             u32::try_from((period + every / 2) / every).unwrap_or(u32::MAX).max(1)
         };
         let is_exact = |seconds: u64| Rate::over(self.burst, count(seconds), seconds) == *self;

@@ -37,7 +37,8 @@ impl Op for BindAddress {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        let (address, user) = (&self.address, at.user);
+        let address = &self.address;
+        let user = at.user;
         if self.for_ms == 0 {
             state.write(&Change::AddressFreed { address, user })?;
             return Ok(Outcome::Done);

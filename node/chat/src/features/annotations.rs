@@ -74,7 +74,8 @@ pub(super) fn annotate<S: State>(
     let mut details = state.details(conversation, number, 0)?;
     let before = (details.pinned, details.replies);
     change(&mut details);
-    let (Details { pinned, replies, .. }, changed) = (details, change_number(state));
+    let Details { pinned, replies, .. } = details;
+    let changed = change_number(state);
     if (pinned, replies) == before {
         return Ok(());
     }
@@ -83,7 +84,8 @@ pub(super) fn annotate<S: State>(
 
 /// Deletes a message that exists, and takes it out of the count of its original.
 pub(super) fn delete_message<S: State>(state: &mut S, conversation: u64, number: u64) -> Result<(), S::Error> {
-    let (reply_to, changed) = (state.details(conversation, number, 0)?.references.reply_to, change_number(state));
+    let reply_to = state.details(conversation, number, 0)?.references.reply_to;
+    let changed = change_number(state);
     state.write(&Change::MessageDeleted { conversation, number, changed })?;
     annotate(state, conversation, reply_to, |original| original.replies = original.replies.saturating_sub(1))
 }

@@ -85,7 +85,8 @@ pub(crate) fn direct_with<S: State>(state: &mut S, at: Context, other: u64) -> R
     let legacy_id = free_id(&**state, &live(state, at.user)?.name, &live(state, other)?.name)?;
     let pair = [at.user.min(other), at.user.max(other)];
     let members = if at.user == other { &pair[..1] } else { &pair[..] };
-    let (id, changed) = (state.next_ids().conversation, change_number(state));
+    let id = state.next_ids().conversation;
+    let changed = change_number(state);
     state.write(&Change::ConversationAdded { id, legacy_id: &legacy_id, members, time_ms: at.time_ms, changed })?;
     Ok(id)
 }

@@ -259,7 +259,8 @@ fn rotate<S: State>(
     let mut rank = tokens.last().map_or(0, |newest| newest.rank);
     let mut set = |state: &mut S, token: &mut Token, role| {
         rank += 1;
-        (token.role, token.rank) = (role, rank);
+        token.role = role;
+        token.rank = rank;
         state.write(&Change::TokenSet { device, hash: &token.hash, role, rank })
     };
     if presented == TokenRole::Pending {

@@ -61,7 +61,8 @@ impl Op for BeginFile {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        let (&BeginFile { key, size, ref sha256 }, owner) = (self, at.user);
+        let &BeginFile { key, size, ref sha256 } = self;
+        let owner = at.user;
         if let Some(known) = state.upload(owner, key)? {
             return self.resumes(&known).map(|()| Outcome::Done).or_else(refuse);
         }
@@ -204,7 +205,9 @@ pub(super) fn stored_upload<S: State>(state: &S, user: u64, blob: Blob) -> Resul
 
 /// Checks that the policy allows `user` to forward these files, which then count against their quota too.
 pub(super) fn check_forward<S: State>(state: &S, user: u64, files: &[Attachment]) -> Result<(), Rejection<S::Error>> {
-    let (max_mb, quota_mb, mut added) = (state.setting(Setting::FileMaxMb)?, state.setting(Setting::FileQuotaMb)?, 0);
+    let max_mb = state.setting(Setting::FileMaxMb)?;
+    let quota_mb = state.setting(Setting::FileQuotaMb)?;
+    let mut added = 0;
     for blob in files.iter().flat_map(Attachment::blobs) {
         require(blob.size <= max_mb << 20, FileRefusal::TooLarge(max_mb))?;
         added += state
@@ -227,7 +230,9 @@ pub(super) fn accept(files: &[file::Attachment<'_>]) -> Result<Vec<Attachment>, 
     let blob = |blob: file::Blob<'_>| Blob { file: blob.key, size: blob.size };
     let accept = |&file::Attachment { name, media_type, content, preview, width, height }: &file::Attachment<'_>| {
         let name = wire::names::nfc(name);
-        let (content, preview, media_type) = (blob(content), preview.map(blob), media_type.to_owned());
+        let content = blob(content);
+        let preview = preview.map(blob);
+        let media_type = media_type.to_owned();
         Attachment { name, media_type, content, preview, width, height }
     };
     let files: Vec<Attachment> = files.iter().map(accept).collect();

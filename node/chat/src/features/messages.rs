@@ -57,7 +57,8 @@ pub struct SendMessage<'a> {
 
 impl Prepare for request::Send<'_> {
     fn prepare(&self) -> Result<EncodedOp, Invalid> {
-        let (files, mut spare) = (files::accept(&self.files)?, String::new());
+        let files = files::accept(&self.files)?;
+        let mut spare = String::new();
         let lines = files.iter().map(|one| FallbackLine(&one.name, one.content.size));
         let with_lines = (!files.is_empty()).then(|| with_fallback(lines, self.text));
         let text = revisions::accept_text(with_lines.as_deref().unwrap_or(self.text), &mut spare)?;
@@ -73,7 +74,8 @@ impl Prepare for request::Send<'_> {
                 return Err(Invalid::new(Code::Malformed, text));
             }
             (0, 0, name) => {
-                (fold, skeleton) = (found_by(name), looks_like(name));
+                fold = found_by(name);
+                skeleton = looks_like(name);
                 Recipient::Name { name, fold: &fold, skeleton: &skeleton }
             }
             (0, account, _) => Recipient::Account(account),
@@ -159,7 +161,8 @@ impl Recipient<'_> {
         };
         revisions::check_references(state, conversation, at.user, references)?;
         revisions::mention_author(state, (conversation, references.reply_to), at.user, &mut references.mentions)?;
-        let (id, number) = (state.next_ids().message, state.last_number(conversation)? + 1);
+        let id = state.next_ids().message;
+        let number = state.last_number(conversation)? + 1;
         let Context { user: sender, time_ms, writer, seq, .. } = at;
         state.write(&Change::MessageAdded {
             id,

@@ -99,7 +99,8 @@ impl SetPicture {
 
 impl Op for SetPicture {
     fn cost(&self) -> Cost {
-        let (text_bytes, notifies_everybody) = (self.bytes(), !matches!(self, Self::Room(..)));
+        let text_bytes = self.bytes();
+        let notifies_everybody = !matches!(self, Self::Room(..));
         Cost { text_bytes, needs_free_space: text_bytes > 0, notifies_everybody, ..Cost::SMALL }
     }
 
@@ -156,7 +157,8 @@ pub(super) fn set_profile<S: State>(
 }
 
 pub(super) fn set_room_picture<S: State>(state: &mut S, id: u64, was: &Room, jpeg: &[u8]) -> Result<(), S::Error> {
-    let (picture, changed) = (store(state, 0, id, jpeg)?, change_number(state));
+    let picture = store(state, 0, id, jpeg)?;
+    let changed = change_number(state);
     state.write(&Change::RoomSet { id, room: &Room { picture, changed, ..was.clone() }, touched: Some(changed) })
 }
 

@@ -89,7 +89,8 @@ impl Op for ClearView {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        let (conversation, user) = (self.conversation, at.user);
+        let conversation = self.conversation;
+        let user = at.user;
         if !is_member(&**state, conversation, user)? {
             return rooms::timeline::clear(state, conversation, user, self.upto);
         }

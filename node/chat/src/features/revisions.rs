@@ -40,7 +40,8 @@ pub struct EditMessage<'a> {
 impl Prepare for request::Edit<'_> {
     fn prepare(&self) -> Result<EncodedOp, Invalid> {
         let mut spare = String::new();
-        let (text, mentions) = (accept_text(self.text, &mut spare)?, accept_mentions(&self.mentions)?);
+        let text = accept_text(self.text, &mut spare)?;
+        let mentions = accept_mentions(&self.mentions)?;
         Ok(EncodedOp::new(&EditMessage { conversation: self.conversation, number: self.number, text, mentions }))
     }
 }
@@ -73,7 +74,8 @@ impl Op for EditMessage<'_> {
         }
         let added: Vec<u64> = mentions.iter().copied().filter(|user| !before.contains(user)).collect();
         check_mentions(state, conversation, at.user, &added)?;
-        let (time_ms, changed) = (at.time_ms, change_number(state));
+        let time_ms = at.time_ms;
+        let changed = change_number(state);
         state.write(&Change::MessageEdited {
             conversation,
             number,
@@ -160,7 +162,8 @@ impl React<'_> {
             let own_count = reactions.iter().filter(|one| one.own).count();
             require(own_count < REACTIONS_PER_USER_MAX, MessageRefusal::TooManyOwnReactions)?;
         }
-        let (count, changed) = (if on { count + 1 } else { count - 1 }, change_number(state));
+        let count = if on { count + 1 } else { count - 1 };
+        let changed = change_number(state);
         state.write(&Change::ReactionSet { conversation, number, user, emoji, on, count, changed })?;
         Ok(true)
     }

@@ -70,7 +70,8 @@ impl Op for SignIn<'_> {
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         let (user, time_ms) = self.check(state, at)?;
-        let (at, AddDevice { mut device, name, token_hash }) = (Context { user, ..at }, self.new.clone());
+        let at = Context { user, ..at };
+        let AddDevice { mut device, name, token_hash } = self.new.clone();
         if state.device(self.former)?.is_some_and(|it| it.live && it.user == user && !it.legacy) {
             device = self.former;
             LoginDevice { device, name, token_hash }.log_in(state, at)?;
@@ -184,7 +185,8 @@ impl Op for MakeLoginLink {
             require(may_log_in && at.time_ms.abs_diff(login_ms) <= RECENT_PASSWORD_MS, AdminRefusal::NeedsPassword)?;
         }
         state.write(&Change::InvitationsDropped(InvitationFilter::LoginOf(user)))?;
-        let (created_ms, expires_ms) = (at.time_ms, at.time_ms.saturating_add(valid_ms));
+        let created_ms = at.time_ms;
+        let expires_ms = at.time_ms.saturating_add(valid_ms);
         let invitation =
             &Invitation { user, uses: 1, created_ms, expires_ms, login_ms: login_ms.max(1), ..Invitation::default() };
         state.write(&Change::InvitationSet { digest, invitation })?;

@@ -62,7 +62,9 @@ impl Signup<'_> {
         if !colliding.is_empty() || state.user_named(name)?.is_some() {
             return Err(Rejection::Refused(Refusal::NameTaken));
         }
-        let (id, view_limit, time_ms) = (state.next_ids().user, VIEW_LIMIT_DEFAULT, at.time_ms);
+        let id = state.next_ids().user;
+        let view_limit = VIEW_LIMIT_DEFAULT;
+        let time_ms = at.time_ms;
         state.write(&Change::UserAdded {
             id,
             name,

@@ -137,10 +137,8 @@ impl Op for PostWebhook<'_> {
         // An alert that notifies nobody is better than one that is refused.
         let mentions = (self.mentions_all && revisions::may_mention_all(&settings, own)).then_some(MENTION_ALL);
         let references = References { mentions: Vec::from_iter(mentions), ..References::default() };
-        let (message, send) = (
-            state.next_ids().message,
-            SendMessage { to: Recipient::Chat(Chat::Id(room)), text: self.text, references },
-        );
+        let message = state.next_ids().message;
+        let send = SendMessage { to: Recipient::Chat(Chat::Id(room)), text: self.text, references };
         let outcome = send.apply(state, Context { user, ..at })?;
         if let Some(key) = &self.key {
             state.write(&Change::WebhookKeyUsed { user, key, message, time_ms: at.time_ms, since_ms })?;

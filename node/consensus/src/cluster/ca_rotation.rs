@@ -120,7 +120,9 @@ impl DataDir {
             return Ok(());
         }
         let [old, new] = [CaSlot::Current, CaSlot::Next].map(|slot| self.certificate(slot.ca()));
-        let (old, new, node) = (old?, new?, self.certificate(CaSlot::Current.node())?);
+        let old = old?;
+        let new = new?;
+        let node = self.certificate(CaSlot::Current.node())?;
         if certificate::is_issued_by(&node, &old) || !certificate::is_issued_by(&node, &new) {
             return Ok(());
         }
@@ -149,7 +151,8 @@ impl DataDir {
         for pin in known.iter().filter_map(pin_of) {
             let Some(slot) = self.slot_of(pin)?.filter(|slot| self.file(slot.node()).exists()) else { continue };
             let key = self.key_pair("node.key")?.into();
-            let (ca, certificate) = (self.certificate(slot.ca())?, self.certificate(slot.node())?);
+            let ca = self.certificate(slot.ca())?;
+            let certificate = self.certificate(slot.node())?;
             all.push(Credentials { cluster_id: identity.cluster_id.clone(), ca, certificate, key });
         }
         if all.is_empty() {

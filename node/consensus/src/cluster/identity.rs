@@ -447,7 +447,8 @@ impl DataDir {
     /// # Errors
     /// This node's key or certificate cannot be read, or the request is damaged.
     pub fn cross_sign(&self, cluster_id: &str, node: u64, request: &[u8]) -> Result<CrossSignature, IdentityError> {
-        let (certificate, key) = (self.certificate("node.crt")?, self.key_pair("node.key")?);
+        let certificate = self.certificate("node.crt")?;
+        let key = self.key_pair("node.key")?;
         let cross_signature = cross_signature::cross_sign(certificate, key, (node, request), cluster_id)?;
         let _one_at_a_time = self.cross_signing.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(mut cross_signed) = self.cross_signed()
@@ -564,8 +565,9 @@ impl DataDir {
     /// # Errors
     /// Files are missing or damaged, or do not belong together.
     pub fn credentials(&self, identity: &Identity) -> Result<Credentials, IdentityError> {
-        let (pair, ca, certificate) =
-            (self.key_pair("node.key")?, self.certificate("ca.crt")?, self.certificate("node.crt")?);
+        let pair = self.key_pair("node.key")?;
+        let ca = self.certificate("ca.crt")?;
+        let certificate = self.certificate("node.crt")?;
         if Pin::of_certificate(&certificate) != Some(Pin::of_key(&pair.subject_public_key_info())) {
             return Err(self.damaged("node.key", "it is not the key of node.crt".into()));
         }
@@ -689,7 +691,8 @@ impl DataDir {
 
     /// Replaces a file atomically and fsyncs it: a crash leaves the old content or the new.
     pub fn write(&self, name: &str, mode: u32, content: &[u8]) -> Result<(), IdentityError> {
-        let (path, temporary) = (self.file(name), self.file(&format!("{name}.new")));
+        let path = self.file(name);
+        let temporary = self.file(&format!("{name}.new"));
         let write = || {
             // A file left over from a crash may have another mode.
             remove_if_exists(&temporary)?;
@@ -733,7 +736,8 @@ pub(crate) mod tests {
 
     #[test]
     fn first_and_joining_node_get_certificates_from_one_ca() {
-        let ((_directory, first, identity), second) = (bootstrapped(), tempfile::tempdir().unwrap());
+        let (_directory, first, identity) = bootstrapped();
+        let second = tempfile::tempdir().unwrap();
         assert_eq!(first.identity().unwrap().as_ref(), Some(&identity));
         let credentials = first.credentials(&identity).unwrap();
         assert!(is_node(&credentials.certificate, identity.node, &identity.cluster_id));

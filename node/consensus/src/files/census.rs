@@ -177,7 +177,8 @@ impl Files {
 
         let is_known = |node: &&u64| inventories.get(node).is_some_and(|inventory| inventory.upto >= upto);
         let members_unknown = self.parts.roster.borrow().members.iter().filter(|node| !is_known(node)).count();
-        let (mut census, mut after) = (Census { members_unknown, ..Census::default() }, 0);
+        let mut census = Census { members_unknown, ..Census::default() };
+        let mut after = 0;
         loop {
             let page = queries.run(move |reader| reader.stored_files(after, PAGE_FILES)).await.ok()?;
             let Some(last) = page.last() else { return Some(census) };

@@ -234,7 +234,8 @@ impl Files {
 
     /// The links to the other members that are open now, the nearest first.
     fn links(&self) -> Vec<Arc<Link>> {
-        let (mut linked, mut state) = (self.parts.peers.linked(), self.lock());
+        let mut linked = self.parts.peers.linked();
+        let mut state = self.lock();
         linked.sort_by_cached_key(|linked| (linked.peer.round_trip(), linked.peer.id()));
         state.links.retain(|_, link| linked.iter().any(|linked| link.is(linked)));
         let link = |linked: Linked| {

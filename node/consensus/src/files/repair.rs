@@ -75,7 +75,8 @@ impl Files {
             None => self.differences().await?,
         };
         for ids in Vec::from_iter(ids).chunks(BATCH_FILES) {
-            let (ids, files) = (ids.to_vec(), self.clone());
+            let ids = ids.to_vec();
+            let files = self.clone();
             let read = move |reader: &StateReader| ids.iter().map(|&id| Ok((id, Row::read(reader, id)?))).collect();
             let rows: Vec<(u64, Row)> = self.parts.queries.run(read).await.ok()?;
             self.writer.run(move |writer| rows.into_iter().for_each(|(id, row)| files.follow(writer, id, &row))).await;
@@ -102,7 +103,8 @@ impl Files {
             writer.remove(id).unwrap_or_else(|error| self.report(&error));
         }
         let file = if let Row::Present(file) = row { Some(*file) } else { None };
-        let (missing, mut state) = (file.filter(|file| writer.progress(file) < file.size), self.lock());
+        let missing = file.filter(|file| writer.progress(file) < file.size);
+        let mut state = self.lock();
         if file.is_none_or(|file| is_stored(&file)) {
             state.uploads.remove(&id);
         }
@@ -118,7 +120,8 @@ impl Files {
 
     /// Copies the stored files that are missing here from the other members, in passes.
     pub(super) async fn repair(self: Arc<Self>) {
-        let (mut links, mut backoff) = (self.parts.peers.links(), REPAIR_BACKOFF_MIN);
+        let mut links = self.parts.peers.links();
+        let mut backoff = REPAIR_BACKOFF_MIN;
         loop {
             let mut missing: Vec<File> = self.lock().missing.values().copied().filter(is_stored).collect();
             // Most files are small, so this order protects the most files soonest.
@@ -149,7 +152,8 @@ impl Files {
     ///
     /// The clock chooses the slice, so no cursor has to survive a restart.
     pub(super) async fn scrub(self: Arc<Self>) {
-        let (interval_ms, slices) = (tunables().scrub_interval_ms, tunables().scrub_slices);
+        let interval_ms = tunables().scrub_interval_ms;
+        let slices = tunables().scrub_slices;
         loop {
             let now_ms = self.parts.clock.unix_ms();
             tokio::time::sleep(Duration::from_millis(interval_ms - now_ms % interval_ms)).await;

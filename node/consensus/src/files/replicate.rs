@@ -106,7 +106,8 @@ impl Files {
 
     /// Starts a push to each linked member that lacks the file, unless one is running.
     fn push_to_all(self: &Arc<Self>, file: File) {
-        let (links, mut state) = (self.links(), self.lock());
+        let links = self.links();
+        let mut state = self.lock();
         let replicas = state.uploads.entry(file.id).or_insert_with(|| {
             // The entry is removed when the row is next read, if the file is stored or gone by then.
             self.parts.changed.note([file.id]);
@@ -115,7 +116,8 @@ impl Files {
         for link in links {
             let replica = replicas.entry(link.node()).or_default();
             if replica.bytes < file.size && !std::mem::replace(&mut replica.is_pushing, true) {
-                let (files, offset) = (self.clone(), replica.bytes);
+                let files = self.clone();
+                let offset = replica.bytes;
                 task::spawn(async move {
                     if files.push(&link, file, offset).await.is_none() {
                         tokio::time::sleep(PUSH_BACKOFF).await;

@@ -62,7 +62,9 @@ struct MinRtt {
 impl MinRtt {
     fn add(&mut self, now: Instant, sample: Duration) {
         if now.saturating_duration_since(self.since) >= MIN_RTT_WINDOW {
-            (self.before, self.recent, self.since) = (self.recent, None, now);
+            self.before = self.recent;
+            self.recent = None;
+            self.since = now;
         }
         self.recent = Some(self.recent.map_or(sample, |recent| recent.min(sample)));
     }
@@ -128,7 +130,8 @@ impl Window {
     /// Bytes of CUBIC's window at this time after the start of the curve.
     fn curve(&self, time: Duration) -> u64 {
         let packets = |bytes: u64| float(bytes) / float(self.packet_bytes);
-        let (before, after) = (packets(self.before), packets(self.after.min(self.before)));
+        let before = packets(self.before);
+        let after = packets(self.after.min(self.before));
         let plateau = ((before - after) / GROWTH).cbrt();
         let window = GROWTH * (time.as_secs_f64() - plateau).powi(3) + before;
         scaled(self.packet_bytes, window.max(0.0))

@@ -88,7 +88,8 @@ pub(super) fn transport() -> TransportConfig {
 /// QUIC extends its idle timeout by the latest round trip. After a process stall that includes the stall, so the link
 /// to a dead member would last three times as long as the stall.
 pub(super) async fn close_when_silent(connection: &Connection, grace: Duration) {
-    let (mut received, mut silence) = (0, Duration::ZERO);
+    let mut received = 0;
+    let mut silence = Duration::ZERO;
     while silence <= LINK_IDLE_TIMEOUT + grace {
         tokio::time::sleep(LINK_KEEP_ALIVE).await;
         let before = std::mem::replace(&mut received, connection.stats().udp_rx.datagrams);

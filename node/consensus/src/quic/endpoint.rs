@@ -262,7 +262,8 @@ impl Peers {
     pub async fn probe_for_fork(&self, address: &str, probe: ForkProbe) -> io::Result<Received> {
         let dialler = self.dialler.clone();
         let attempt = move |remote| {
-            let (dialler, probe) = (dialler.clone(), probe.clone());
+            let dialler = dialler.clone();
+            let probe = probe.clone();
             async move { fork_probe::ask(&dialler, remote, &probe).await }
         };
         let (received, _) = tokio::time::timeout(DIAL_TIMEOUT, dial::first(&[address.to_owned()], attempt)).await??;
@@ -354,7 +355,8 @@ pub fn start<H: Handler>(
 
 async fn accept<H: Handler>(peers: Arc<Peers>, handler: Arc<H>) {
     let join_permits = Arc::new(Semaphore::new(JOIN_CONNECTIONS_MAX));
-    let (handshakes, mut rates) = (&peers.dialler.handshakes, TokenBuckets::new(PEER_HANDSHAKE_RATE));
+    let handshakes = &peers.dialler.handshakes;
+    let mut rates = TokenBuckets::new(PEER_HANDSHAKE_RATE);
     while let Some(incoming) = peers.dialler.endpoint.accept().await {
         let remote = unmapped(incoming.remote_address());
         let is_member = peers.is_of_member(remote.ip());
@@ -373,7 +375,9 @@ async fn accept<H: Handler>(peers: Arc<Peers>, handler: Arc<H>) {
             incoming.refuse();
             continue;
         };
-        let (handler, us, join_permits) = (handler.clone(), peers.dialler.clone(), join_permits.clone());
+        let handler = handler.clone();
+        let us = peers.dialler.clone();
+        let join_permits = join_permits.clone();
         task::spawn(async move {
             let ended = unless_displaced(displaced, serve(incoming, slot, &us, handler, &join_permits)).await;
             let ended = ended.unwrap_or_else(|| Err(io::Error::other("evicted to free a handshake slot")));
@@ -446,7 +450,8 @@ async fn serve<H: Handler>(
     let admission = handler.admits(hello.node, certificate.clone(), cross_signatures).await;
     drop(more);
     let Admission::Admitted { cross_signers } = admission else {
-        let (node, remote) = (format_args!("{:016x}", hello.node), unmapped(connection.remote_address()));
+        let node = format_args!("{:016x}", hello.node);
+        let remote = unmapped(connection.remote_address());
         tracing::debug!(node, %remote, ?admission, "rejected a peer");
         reject(&connection, &admission);
         return Ok(());
@@ -545,7 +550,8 @@ async fn serve_stream<H: Handler>(
 async fn serve_joiner<H: Handler>(connection: &Connection, permits: &Semaphore, handler: &H) -> io::Result<()> {
     let (mut send, mut recv) = connection.accept_bi().await?;
     let request: JoinRequest = expect_message(&mut recv, JOIN_FRAME_BYTES_MAX).await?;
-    let (joiner, csr) = (request.member.id, request.csr.clone());
+    let joiner = request.member.id;
+    let csr = request.csr.clone();
     let permit = permits.acquire().await.map_err(io::Error::other)?;
     let reply = handler.join(unmapped(connection.remote_address()), request).await;
     drop(permit);

@@ -168,7 +168,8 @@ impl Peer {
         let mut addresses = AddressBook::listed(address);
         addresses.reached = reached;
         let (connected, connection) = watch::channel(None);
-        let (clock, addresses) = (dialler.clock, watch::Sender::new(addresses));
+        let clock = dialler.clock;
+        let addresses = watch::Sender::new(addresses);
         let lost = Mutex::new(clock.now());
         let shared = Arc::new(Shared { addresses, stats: LinkStats::default(), lost, arrived: Notify::new() });
         let dialling = task::spawn(keep_connected(dialler, id, shared.clone(), connected)).abort_handle();
@@ -371,13 +372,16 @@ async fn keep_connected(
     let Shared { addresses, stats, lost, arrived } = &*shared;
     let mut known = addresses.subscribe();
     let mut backoff = DIAL_BACKOFF_MIN;
-    let (mut last_error, mut new) = (String::new(), true);
+    let mut last_error = String::new();
+    let mut new = true;
     loop {
         match dial_concurrently(&dialler, id, &mut known, arrived).await {
             Ok(((connection, registration), address)) => {
                 stats.measured(connection.rtt());
                 tracing::info!(peer = format_args!("{id:016x}"), %address, "connected");
-                (backoff, last_error, new) = (DIAL_BACKOFF_MIN, String::new(), false);
+                backoff = DIAL_BACKOFF_MIN;
+                last_error = String::new();
+                new = false;
                 // No notification: a new address of the present link is no reason to dial.
                 addresses.send_if_modified(|addresses| {
                     addresses.reached = Some(address);

@@ -47,7 +47,8 @@ impl Responder {
         socket.set_nonblocking(true)?;
         let runtime = Arc::new(quinn::TokioRuntime);
         let endpoint = quinn::Endpoint::new(EndpointConfig::default(), Some(server), socket.try_clone()?, runtime)?;
-        let (accepting, handshakes) = (endpoint.clone(), Arc::new(Handshakes::default()));
+        let accepting = endpoint.clone();
+        let handshakes = Arc::new(Handshakes::default());
         let task = task::spawn(async move {
             while let Some(incoming) = accepting.accept().await {
                 // A forged source address must cost neither a signature nor a slot (RFC 9000, section 8.1). See

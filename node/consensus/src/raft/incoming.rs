@@ -20,7 +20,8 @@ use crate::quic::endpoint::Content;
 
 /// Decides on a vote, regardless of openraft's leader lease; see [`super::election::timer`].
 pub(super) async fn vote(raft: &Raft, log: &RaftLog, vote: WireVote, last_log_id: Option<LogId>) -> PeerReply {
-    let (vote, last_log_id) = (vote_in(vote), last_log_id.map(log_id_in));
+    let vote = vote_in(vote);
+    let last_log_id = last_log_id.map(log_id_in);
     match raft.vote(VoteRequest { vote, last_log_id, leadership_transfer_from: log.vote().map(vote_in) }).await {
         Ok(reply) => PeerReply::Vote {
             vote: vote_out(&reply.vote),

@@ -405,9 +405,11 @@ impl Consensus {
         let removed_texts = state.removed_texts();
         let disk = DataDisk::new(data.path(), parts.disk_reserve);
         let state_files = Arc::new(StateFiles::open(&state_path, fault_latch.clone())?.on(disk.clone()));
-        let (builder, changed_files) = (SnapshotBuilder::new(state_files.clone()), state.changed_files().clone());
+        let builder = SnapshotBuilder::new(state_files.clone());
+        let changed_files = state.changed_files().clone();
         let applied = Arc::new(watch::Sender::new(state.applied().map(|id| id.index)));
-        let (hashes, received_hashes) = (state.hashes().clone(), ReceivedHashes::default());
+        let hashes = state.hashes().clone();
+        let received_hashes = ReceivedHashes::default();
         let time = LogTime::new(clock);
         if let Some(newest) = state.newest_message_ms()? {
             time.observe(newest);
@@ -534,8 +536,10 @@ impl Consensus {
             files: files.clone(),
         });
         fault_latch.guard("monitoring disk space", space.clone().monitor(raft.clone(), leadership.clone()));
-        let (compared, failed) = (leadership.clone(), fault_latch.clone());
-        let (ours, theirs) = (hashes.clone(), received_hashes.clone());
+        let compared = leadership.clone();
+        let failed = fault_latch.clone();
+        let ours = hashes.clone();
+        let theirs = received_hashes.clone();
         task::spawn(async move {
             monitor::divergence::run_divergence_check(compared, ours, theirs, &state_path, failed).await;
         });

@@ -96,7 +96,8 @@ impl Handler for PeerServer {
             let is_superseded = parts.admission.identity.superseded.contains(&node);
             return if is_superseded { Admission::Superseded } else { Admission::Removed(removed.by.clone()) };
         }
-        let (rollback_guard, cluster_id) = (parts.leadership.rollback_guard(), &parts.admission.identity.cluster_id);
+        let rollback_guard = parts.leadership.rollback_guard();
+        let cluster_id = &parts.admission.identity.cluster_id;
         match (rollback_guard.check_key(node, &certificate), Fingerprint::of_certificate(&certificate)) {
             (KeyCheck::Known, _) => return Admission::Admitted { cross_signers: BTreeSet::new() },
             (KeyCheck::Unknown, Some(key)) => {

@@ -69,7 +69,8 @@ impl Ca {
     pub fn seal(&self, secret: &[u8]) -> Result<Vec<u8>, CaError> {
         let failed = |_| rcgen::Error::RingUnspecified;
         let nonce: [u8; NONCE_LEN] = ring::rand::generate(&SystemRandom::new()).map_err(failed)?.expose();
-        let (key, mut text) = (self.sealing_key(), secret.to_vec());
+        let key = self.sealing_key();
+        let mut text = secret.to_vec();
         key.seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), Aad::empty(), &mut text).map_err(failed)?;
         Ok([&nonce[..], &text].concat())
     }
@@ -77,7 +78,8 @@ impl Ca {
     /// Decrypts the result of [`Ca::seal`]; `None` if it is damaged or another CA has sealed it.
     pub fn open(&self, sealed: &[u8]) -> Option<Zeroizing<Vec<u8>>> {
         let (nonce, text) = sealed.split_first_chunk()?;
-        let (key, mut text) = (self.sealing_key(), Zeroizing::new(text.to_vec()));
+        let key = self.sealing_key();
+        let mut text = Zeroizing::new(text.to_vec());
         let len = key.open_in_place(Nonce::assume_unique_for_key(*nonce), Aad::empty(), &mut text).ok()?.len();
         text.truncate(len);
         Some(text)

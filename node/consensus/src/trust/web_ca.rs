@@ -133,7 +133,8 @@ impl WebCa {
         hosts: &BTreeSet<String>,
         now_ms: u64,
     ) -> Result<(WebCa, WebKeys), CaError> {
-        let (root_key, key) = (new_key()?, new_key()?);
+        let root_key = new_key()?;
+        let key = new_key()?;
         // Devices confuse two roots with one subject, and hold both after a rotation.
         let tag = &Fingerprint::of_key(&root_key.subject_public_key_info()).to_string()[..8];
         let root = constraints.ca_params(&format!("Samira root {tag} ({cluster:.32})"), 1);
@@ -160,7 +161,8 @@ impl WebCa {
             rcgen::date_time_ymd(1970, 1, 1) + Duration::from_secs(utc(ms).timestamp().unsigned_abs())
         };
         let from_ms = now_ms.saturating_sub(LEAF_BACKDATING_MS).max(WRITTEN_MS);
-        (params.not_before, params.not_after) = (date(from_ms), date(from_ms.saturating_add(LEAF_LIFETIME_MS)));
+        params.not_before = date(from_ms);
+        params.not_after = date(from_ms.saturating_add(LEAF_LIFETIME_MS));
         params.distinguished_name = name("Samira chat");
         params.is_ca = IsCa::ExplicitNoCa;
         params.use_authority_key_identifier_extension = true;

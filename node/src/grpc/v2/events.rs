@@ -36,7 +36,8 @@ pub(super) async fn stream_events(
     let mut watch = Some(Watch { users: watch, conversation: watch_room }).filter(|watch| *watch != Watch::default());
     let limit = CHANGES_PER_EVENT;
     call.send(FIRST, "sync", &Sync { cursor, limit, behind, stores_behind, seen })?;
-    let (mut id, mut is_checked) = (FIRST, false);
+    let mut id = FIRST;
+    let mut is_checked = false;
     loop {
         // Backpressure: a permit is available once the caller has taken the previous event.
         let permit = tokio::select! {

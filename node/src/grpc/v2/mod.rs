@@ -97,7 +97,8 @@ impl Service {
         F: Future<Output = Result<(), Status>> + Send + 'static,
     {
         let (to, stream) = mpsc::channel(ahead);
-        let (calls, filled) = (self.calls.clone(), fill(to.clone()));
+        let calls = self.calls.clone();
+        let filled = fill(to.clone());
         task::spawn(async move {
             let _permit = permit;
             let ended = tokio::select! {

@@ -28,7 +28,9 @@ pub(super) async fn stream_writes(
 ) -> Result<(), Status> {
     // Sequence number and length of each open write, by request id.
     let mut open: HashMap<u64, (u64, usize)> = HashMap::new();
-    let (mut id, mut bytes, mut more) = (0, 0, true);
+    let mut id = 0;
+    let mut bytes = 0;
+    let mut more = true;
     while more || !open.is_empty() {
         tokio::select! {
             // Replies come first, because they free capacity for new writes.

@@ -38,12 +38,14 @@ const MEDIA_TYPES: [(&str, &str); 8] = [
 /// Reads an export.
 pub(in crate::import_export) fn read(path: &Path, now_ms: u64) -> Result<Export, Malformed> {
     let mut archive = Archive::open(path, ".jsonl")?;
-    let (main, files) = (archive.main.clone(), archive.names().map(str::to_owned).collect());
+    let main = archive.main.clone();
+    let files = archive.names().map(str::to_owned).collect();
     let workspace = Workspace::new(Archive::open(path, ".jsonl")?, now_ms);
     let mut reader = Reader { workspace, files, teams: BTreeMap::new(), channels: BTreeMap::new(), active_users: 0 };
     let mut input = BufReader::new(archive.read(&main).map_err(|error| Malformed::at(&main, error))?);
     for number in 1.. {
-        let (place, mut line) = (format!("line {number}"), Vec::new());
+        let place = format!("line {number}");
+        let mut line = Vec::new();
         let malformed = |reason: &dyn Display| Malformed::at(format_args!("{main}, {place}"), reason);
         (&mut input).take(JSON_BYTES_MAX).read_until(b'\n', &mut line).map_err(|error| malformed(&error))?;
         reader.workspace.digest.update(&line);
@@ -140,11 +142,13 @@ impl Reader {
             ["", ""] => first_text(user, &["/nickname", "/display_name"]).to_owned(),
             names => names.join(" ").trim().to_owned(),
         };
-        let (admin, is_guest) = (has_role(user, "system_admin"), has_role(user, "system_guest"));
+        let admin = has_role(user, "system_admin");
+        let is_guest = has_role(user, "system_guest");
         let suspended = user["delete_at"].as_u64() > Some(0);
         let person = PersonLine { name: name.to_owned(), nickname, admin, suspended, bot, ..PersonLine::default() };
         self.workspace.add_user(text_of(&user["email"]), name, person, is_guest)?;
-        let (person, active) = (self.workspace.people[name], u64::from(!(suspended || is_guest || bot)));
+        let person = self.workspace.people[name];
+        let active = u64::from(!(suspended || is_guest || bot));
         self.active_users += active;
         for team in items(&user["teams"]) {
             self.teams.entry(text_of(&team["name"]).to_owned()).or_default().active_users += active;
@@ -238,7 +242,8 @@ impl Reader {
         let text = message.converter.markdown(post["message"].as_str().unwrap_or_default());
         message.line(&text);
         items(&post["props"]["attachments"]).iter().for_each(|attachment| message.attachment(attachment));
-        let (text, mentions) = (message.text, message.converter.mentions);
+        let text = message.text;
+        let mentions = message.converter.mentions;
         // The post of a webhook is filed under its creator, who has not written it.
         let app = text_of(&post["props"]["override_username"]);
         let sender = match !app.is_empty() && self.workspace.data.room_keys.contains_key(&conversation) {

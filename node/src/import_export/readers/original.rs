@@ -31,7 +31,8 @@ pub(in crate::import_export) fn parse_zone(name: &str) -> Option<TimeZone> {
         return TimeZone::from_posix_tz(&format!(":{name}")).ok();
     };
     let (hours, minutes) = offset.split_once(':')?;
-    let (hours, minutes) = (hours.parse::<u8>().ok()?, minutes.parse::<u8>().ok()?);
+    let hours = hours.parse::<u8>().ok()?;
+    let minutes = minutes.parse::<u8>().ok()?;
     let seconds = (i32::from(hours) * 60 + i32::from(minutes)) * 60;
     TimeZone::fixed(if name.starts_with('-') { -seconds } else { seconds }).ok().filter(|_| hours < 24 && minutes < 60)
 }
@@ -49,10 +50,12 @@ fn parse_time_ms(timestamp: &str, zone: &TimeZone) -> Option<u64> {
 
 /// Reads the database, whose times are local to `zone`.
 pub(in crate::import_export) fn read(path: &Path, zone: &TimeZone, now_ms: u64) -> Result<Dataset, Malformed> {
-    let (database, mut data) = (OriginalDb::open(path)?, Dataset::new(now_ms));
+    let database = OriginalDb::open(path)?;
+    let mut data = Dataset::new(now_ms);
     let mut by_key = BTreeMap::new();
     for user in database.users()? {
-        let (key, is_exact) = (user.key.clone(), user.key == user.name);
+        let key = user.key.clone();
+        let is_exact = user.key == user.name;
         let person = add_user(&mut data, user);
         // The original shows the messages of `7` to `007` too. They go to the exact name, or else to the older account.
         let first = by_key.entry(key).or_insert(person);
@@ -65,7 +68,8 @@ pub(in crate::import_export) fn read(path: &Path, zone: &TimeZone, now_ms: u64) 
     }
 
     // Messages of each conversation so far, and how many of them come before a person's first unread one.
-    let (mut lengths, mut read) = (BTreeMap::<u64, u64>::new(), BTreeMap::new());
+    let mut lengths = BTreeMap::<u64, u64>::new();
+    let mut read = BTreeMap::new();
     database.messages(|message| {
         let place = format_args!("message {}", message.id);
         let time_ms = parse_time_ms(&message.timestamp, zone);
@@ -101,7 +105,8 @@ pub(in crate::import_export) fn read(path: &Path, zone: &TimeZone, now_ms: u64) 
 
 fn add_user(data: &mut Dataset, user: User) -> u64 {
     let User { name, nickname, password, view_limit: stored_limit, .. } = user;
-    let (password, view_limit) = (Zeroizing::new(password), stored_limit.parse().ok());
+    let password = Zeroizing::new(password);
+    let view_limit = stored_limit.parse().ok();
     let view_limit = view_limit.filter(|limit| (1..=VIEW_LIMIT_MAX).contains(limit));
     if view_limit.is_none() && !stored_limit.is_empty() {
         data.changes.note("Invalid view limits replaced by the default", &name);

@@ -104,7 +104,8 @@ impl Directory for Workspace {
 impl Workspace {
     pub(super) fn new(archive: Archive, now_ms: u64) -> Workspace {
         let (digest, people, conversations, contents, early_replies) = Default::default();
-        let (data, attachments) = (Dataset::new(now_ms), Attachments::new(archive));
+        let data = Dataset::new(now_ms);
+        let attachments = Attachments::new(archive);
         Workspace { data, attachments, digest, people, conversations, contents, early_replies }
     }
 
@@ -148,7 +149,8 @@ impl Workspace {
         self.data
             .changes
             .note("Unlisted people and apps imported as suspended accounts", printable(name, NAME_CHARS_MAX));
-        let (name, nickname) = (name.to_owned(), nickname.to_owned());
+        let name = name.to_owned();
+        let nickname = nickname.to_owned();
         self.add_person(scope, id, PersonLine { name, nickname, bot, suspended: true, ..PersonLine::default() })
     }
 
@@ -190,7 +192,9 @@ impl Workspace {
         if room.archived {
             self.data.changes.note("Archived rooms, which only their members see", &room.name);
         }
-        let (place, conversation, mut has_owner) = (room.name.clone(), self.data.add_room(room), false);
+        let place = room.name.clone();
+        let conversation = self.data.add_room(room);
+        let mut has_owner = false;
         self.data.room_keys.insert(conversation, key(ids));
         for (person, role, name) in members {
             let member = Member::up_to_date(conversation, person, if has_owner { role } else { Role::Owner });
@@ -207,7 +211,8 @@ impl Workspace {
             self.data.changes.note("Messages of third parties in direct conversations omitted", place);
             return Ok(time_us);
         }
-        let (mut key, mut content) = (time_us, DefaultHasher::new());
+        let mut key = time_us;
+        let mut content = DefaultHasher::new();
         (sender, thread, &text, files.first().map(|file| file.name)).hash(&mut content);
         for (&(_, taken), &other) in self.contents.range((conversation, key)..(conversation, key.saturating_add(1000)))
         {
@@ -232,7 +237,8 @@ impl Workspace {
             self.data.changes.note("Mentions kept only as text, because the message has too many", place);
         }
         let details = &mut message.details;
-        (details.edited_ms, details.pinned) = (edited_ms.min(self.data.now_ms), pinned);
+        details.edited_ms = edited_ms.min(self.data.now_ms);
+        details.pinned = pinned;
         details.references.mentions = mentions.into_iter().take(MENTIONS_MAX).collect();
         details.references.files = files;
         if let Some(first) = thread.map(|key| (conversation, key)).filter(|first| !self.contents.contains_key(first)) {
@@ -284,9 +290,11 @@ impl Workspace {
         named: Vec<(&str, u64)>,
         place: &dyn Display,
     ) -> Vec<(&'static str, Vec<u64>)> {
-        let (mut groups, mut by_person) = (Vec::<(_, Vec<_>)>::new(), BTreeMap::<_, Vec<_>>::new());
+        let mut groups = Vec::<(_, Vec<_>)>::new();
+        let mut by_person = BTreeMap::<_, Vec<_>>::new();
         for (index, (name, person)) in named.into_iter().enumerate() {
-            let (own, place) = (by_person.entry(person).or_default(), format_args!(":{name}: in {place}"));
+            let own = by_person.entry(person).or_default();
+            let place = format_args!(":{name}: in {place}");
             let Some(emoji) = emoji::by_name(name) else {
                 self.data.changes.note("Reactions with custom emoji omitted", place);
                 continue;

@@ -54,7 +54,8 @@ impl Manager {
             ),
             yes,
         )?;
-        let (mut steps, mut errors) = (Vec::new(), Vec::new());
+        let mut steps = Vec::new();
+        let mut errors = Vec::new();
         for (account, there) in accounts.iter().map(|pair| pair.split_once('=').unwrap_or((pair, pair))) {
             let done = self.steps(if oidc { SignIn::LinkToProvider } else { SignIn::LinkToDirectory }(
                 account.into(),
@@ -87,8 +88,8 @@ impl Manager {
 }
 
 fn output(Steps { steps, error, .. }: Steps) -> Result<Output, CommandError> {
-    let (objects, text) =
-        (steps.iter().map(|[name, result]| json!({ "name": name, "result": result })).collect(), table(steps));
+    let objects = steps.iter().map(|[name, result]| json!({ "name": name, "result": result })).collect();
+    let text = table(steps);
     let Some(error) = error else { return Ok(Output { text, objects, list: Some("steps"), ..Output::default() }) };
     text.lines().for_each(terminal::print_error);
     terminal::flush();

@@ -93,7 +93,8 @@ impl Operator<'_> {
     /// Sets a random password by using a reset link, so that the owner is told and the audit log has it.
     pub(super) async fn temporary_password(&self, name: &str) -> Result<Credential, String> {
         let Person { user, .. } = self.account(name).await?.person;
-        let (code, Secret(letters)) = (self.new_code()?, self.new_code()?);
+        let code = self.new_code()?;
+        let Secret(letters) = self.new_code()?;
         let (first, second) = letters[..PASSWORD_LETTERS].split_at(PASSWORD_LETTERS / 2);
         let password = Secret(format!("{first}-{second}"));
         let hash = self.hash(password.digest()).await?;

@@ -48,7 +48,8 @@ impl Operator<'_> {
     }
 
     pub(super) async fn set_up(&self, code: &Secret, valid_s: u64) -> Result<Link, String> {
-        let (name, search) = (DEFAULT_ROOM, &search_key(DEFAULT_ROOM));
+        let name = DEFAULT_ROOM;
+        let search = &search_key(DEFAULT_ROOM);
         let room = Settings { name, search, topic: "", public: true, history: true, announce: false, archived: false };
         let op = SetUp { digest: code_digest(&code.0), valid_ms: valid_s.saturating_mul(1000), room };
         self.store_link(code, EncodedOp::new(&op)).await
@@ -64,14 +65,16 @@ impl Operator<'_> {
         if uses == 0 {
             return Err("an invitation has at least one use".to_owned());
         }
-        let (code, valid_ms) = (self.new_code()?, valid_s.saturating_mul(1000));
+        let code = self.new_code()?;
+        let valid_ms = valid_s.saturating_mul(1000);
         let request =
             request::Invite { digest: &code.digest().0, uses, valid_ms, conversations, label, ..Default::default() };
         self.store_link(&code, request.prepare().map_err(|invalid| invalid.text)?).await
     }
 
     pub(super) async fn reset_link(&self, code: &Secret, user: u64, valid_s: u64) -> Result<Link, String> {
-        let (digest, valid_ms) = (code_digest(&code.0), valid_s.saturating_mul(1000));
+        let digest = code_digest(&code.0);
+        let valid_ms = valid_s.saturating_mul(1000);
         self.store_link(
             code,
             EncodedOp::new(&Invite { digest, uses: 1, valid_ms, rooms: Vec::new(), user, label: String::new() }),

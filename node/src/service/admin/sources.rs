@@ -129,8 +129,8 @@ impl Operator<'_> {
     }
 
     async fn show(&self, done: &mut Steps) -> Result<(), String> {
-        let (records, count) =
-            (&self.sources().records, |method| self.query(move |reader| Ok(reader.linked(method)?.len())));
+        let records = &self.sources().records;
+        let count = |method| self.query(move |reader| Ok(reader.linked(method)?.len()));
         done.add(
             "LDAP",
             records.read().value.map_or("off".into(), |Directory { name, urls, base, filter, .. }| {
@@ -184,7 +184,8 @@ impl Operator<'_> {
     }
 
     async fn test_provider(&self, settings: (Provider, String), done: &mut Steps) -> Result<(), String> {
-        let (client, uris) = (self.sources().oidc(settings), self.sources().redirect_uris());
+        let client = self.sources().oidc(settings);
+        let uris = self.sources().redirect_uris();
         client.begin(&uris[0], String::new(), &"test".repeat(11), false).await?;
         done.add("discovery", &client.provider.issuer);
         client.check(&uris[0]).await?;

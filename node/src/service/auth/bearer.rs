@@ -109,7 +109,8 @@ pub(in crate::service) fn resume_op(
     incarnation_hash: Option<[u8; 32]>,
     checked_rank: u64,
 ) -> EncodedOp {
-    let (old_hash, family_hash) = (token_hash(old), family_hash(device, old));
+    let old_hash = token_hash(old);
+    let family_hash = family_hash(device, old);
     EncodedOp::new(&ResumeDevice { device, old_hash, new_hash, incarnation_hash, family_hash, checked_rank })
 }
 

@@ -168,7 +168,8 @@ impl LoginThrottle {
 
     /// Lifts the lockout and refills the bucket of an account whose password was reset at `reset_ms`, once for each reset.
     pub(in crate::service) fn note_reset(&self, target: AccountHash, reset_ms: u64) {
-        let (now, mut table) = (self.clock.monotonic(), self.lock());
+        let now = self.clock.monotonic();
+        let mut table = self.lock();
         if std::mem::replace(table.resets.touch(target, now), reset_ms) != reset_ms {
             table.buckets.refill(&target);
             table.lockouts.remove(&target);

@@ -272,7 +272,8 @@ impl Passwords {
     ) -> Result<bool, PasswordError> {
         let requester = Requester { has_failed: attempt.connection_has_failed(), ..self.requester.clone() };
         let shared = Arc::new((attempt, Zeroizing::new(password), hash));
-        let (attempt, deadline) = (&shared.0, self.deadline());
+        let attempt = &shared.0;
+        let deadline = self.deadline();
         loop {
             let delay = attempt.delay();
             if delay.is_zero() {

@@ -159,13 +159,15 @@ impl Sources {
         password: Zeroizing<String>,
         gossip: impl Fn(Vec<GossipEvent>),
     ) -> Result<Bind, String> {
-        let (client, typed) = (self.ldap(self.settings()?), format!("{key:?}").to_lowercase());
+        let client = self.ldap(self.settings()?);
+        let typed = format!("{key:?}").to_lowercase();
         let found = client.find(vec![key]).await?.pop().flatten();
         // Only the limit for the typed name is disclosed. The directory accepts other spellings, which would show who exists.
-        let (name, attempt) = (counter(typed.as_bytes(), false), |entry| {
+        let name = counter(typed.as_bytes(), false);
+        let attempt = |entry| {
             self.count_attempt(entry, client.directory.failures_max)
                 .map(|()| gossip(vec![GossipEvent::Bound { entry, is_right: false }]))
-        });
+        };
         if let Err(time) = attempt(name) {
             return Ok(Bind::Throttled(time));
         }
@@ -182,7 +184,8 @@ impl Sources {
 
     /// Counts an attempt as failed in advance, so that concurrent ones cannot exceed the limit. The error is the time to wait.
     fn count_attempt(&self, entry: u64, limit: u8) -> Result<(), Duration> {
-        let (now, binds) = (self.clock.monotonic(), &mut self.state().binds[entry as usize % 2]);
+        let now = self.clock.monotonic();
+        let binds = &mut self.state().binds[entry as usize % 2];
         if let Some((last, _)) = binds.get(&entry, now).filter(|(_, count)| **count >= limit) {
             return Err(BIND_WINDOW.saturating_sub(now - last));
         }

@@ -248,7 +248,9 @@ impl<C: Cluster> Callers<C> {
         name: &str,
         anybody: bool,
     ) -> Result<Option<Bound>, QueryError> {
-        let (name, now, octets) = (name.to_owned(), self.backend.cluster.now_ms(), octets(address));
+        let name = name.to_owned();
+        let now = self.backend.cluster.now_ms();
+        let octets = octets(address);
         let device_name = job::device_name(origin);
         let look = self.backend.queries.run(move |reader| {
             let found = match reader.user_named(&name)? {
@@ -276,7 +278,9 @@ impl<C: Cluster> Callers<C> {
                 Ok(())
             }
             CallOrigin::Address(address) => {
-                let (user, now, octets) = (who.id, self.backend.cluster.now_ms(), octets(*address));
+                let user = who.id;
+                let now = self.backend.cluster.now_ms();
+                let octets = octets(*address);
                 let until = self.backend.queries.run(move |reader| reader.bound_until(user, &octets)).await?;
                 if until.is_some_and(|until| until > now.saturating_add(millis(ADDRESS_BOUND_AGAIN))) {
                     return Ok(());
@@ -299,7 +303,9 @@ impl<C: Cluster> Callers<C> {
 
     /// Commits a login for a failover, and ends it when no connection of this process references it any more.
     fn share(&self, connection: &Connection, who: &LegacyLogin, address: IpAddr) -> LoginRef {
-        let (callers, who, stopping) = (self.clone(), who.clone(), connection.stopping.clone());
+        let callers = self.clone();
+        let who = who.clone();
+        let stopping = connection.stopping.clone();
         let mut shared = self.shared();
         let (login_ref, others) = match shared.get(&(who.id, address)).and_then(mpsc::WeakSender::upgrade) {
             Some(login_ref) => (login_ref, None),
@@ -324,7 +330,9 @@ impl<C: Cluster> Callers<C> {
 
     /// Ends a login that was committed for a failover, unless its connections were closed because this node stops.
     async fn end(&self, who: &LegacyLogin, address: IpAddr, stopping: &watch::Receiver<bool>) {
-        let (user, octets, now) = (who.id, octets(address), self.backend.cluster.now_ms());
+        let user = who.id;
+        let octets = octets(address);
+        let now = self.backend.cluster.now_ms();
         // The leader may have answered before this node has applied the login.
         self.backend.cluster.barrier().await;
         let by = self.backend.queries.run(move |reader| reader.bound_by(user, &octets, now)).await;

@@ -135,7 +135,9 @@ pub(super) fn plan(who: Option<&LegacyLogin>, pages: &Pages, request: &Request<'
             Ok(LegacyPlan::Job(LegacyJob::Messages { chat: chat_id_of(chat.id)?.to_owned(), open: None }))
         }
         Request::SendChatMessage { chat_id, sender, content } => {
-            let (chat, sender, content) = (chat_id.text(), sender.text(), content.text());
+            let chat = chat_id.text();
+            let sender = sender.text();
+            let content = content.text();
             if chat.is_empty() || sender.is_empty() || content.is_empty() {
                 return Err(text::MISSING_FIELDS.into());
             }

@@ -250,7 +250,8 @@ impl<C: Cluster> Backend<C> {
                 failure => failure,
             })?;
         }
-        let (nickname, view_limit) = (account.nickname, account.view_limit);
+        let nickname = account.nickname;
+        let view_limit = account.view_limit;
         let answer = Answer::LoggedIn(Account { id: who.id, nickname, view_limit, stale });
         Ok(LegacyDone { update: LegacyUpdate::LoggedIn(who), ..answered(answer) })
     }
@@ -268,7 +269,8 @@ impl<C: Cluster> Backend<C> {
     /// in use lately, nothing is written.
     async fn device_of(&self, user: u64, password: [u8; 32]) -> Result<Credential, Failure> {
         let name = device_name(self.origin);
-        let (wanted, now) = (name.clone(), self.cluster.now_ms());
+        let wanted = name.clone();
+        let now = self.cluster.now_ms();
         let known = self.queries.run(move |reader| {
             // All reads see one state. If the password has changed since its check, the device must not be used.
             let current = reader.password_hash(user)?.is_some_and(|hash| password_digest(&hash) == password);
@@ -347,7 +349,9 @@ impl<C: Cluster> Backend<C> {
     }
 
     async fn messages(&self, who: &LegacyLogin, form: Form, chat: String, open: Option<Page>) -> Finished {
-        let (user, name, wanted) = (who.id, who.name.clone(), chat.clone());
+        let user = who.id;
+        let name = who.name.clone();
+        let wanted = chat.clone();
         let read = self
             .read(who.identity(), move |reader, stale| {
                 history(reader, &View { user, name: &name, chat: &wanted, form, stale }, open)
@@ -373,7 +377,8 @@ impl<C: Cluster> Backend<C> {
     /// list, and may mean other messages here.
     async fn refuse_unseen(&self, who: &LegacyLogin, form: Form, chat: String, indices: Vec<usize>) -> Finished {
         refuse_unless_writable(who)?;
-        let (user, name) = (who.id, who.name.clone());
+        let user = who.id;
+        let name = who.name.clone();
         let read = self
             .read(who.identity(), move |reader, stale| {
                 history(reader, &View { user, name: &name, chat: &chat, form, stale }, None)

@@ -20,7 +20,8 @@ pub(super) fn encode(codec: Codec, answer: &Answer) -> Vec<u8> {
         Answer::Refused(why) | Answer::NotNow(why) => bytes(codec, &Outcome::refused(&**why)),
         Answer::InvalidPayload => bytes(codec, &MessagesReply::<[(); 0], _>::invalid_payload()),
         Answer::LoggedIn(Account { id, nickname, view_limit, stale }) => {
-            let (user_id, view_limit) = (small(*id), i64::from(*view_limit));
+            let user_id = small(*id);
+            let view_limit = i64::from(*view_limit);
             bytes(
                 codec,
                 &LoginReply {

@@ -43,7 +43,8 @@ pub(in crate::service) async fn erase_account<C: Cluster>(backend: &Backend<C>) 
         let outcome = backend.propose(&Command::EraseMessages { user, messages, is_last }).await;
         matches!(outcome, Ok(Outcome::Done)).then_some(())
     };
-    let (mut next, mut found) = (Some(0), Vec::new());
+    let mut next = Some(0);
+    let mut found = Vec::new();
     while let Some(after) = next {
         let scan = backend.queries.run(move |reader| reader.sent_by(user, after, SCANNED_AT_ONCE)).await.ok()?;
         next = scan.next;

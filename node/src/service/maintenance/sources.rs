@@ -60,7 +60,9 @@ pub(in crate::service) async fn sync_directory<C: Cluster>(
     confirmed: &[String],
 ) -> Result<(Vec<String>, bool), BoxError> {
     sources.records.barrier().await?;
-    let (revision, client, mut listed) = (sources.revision(), sources.ldap(sources.settings()?), Vec::new());
+    let revision = sources.revision();
+    let client = sources.ldap(sources.settings()?);
+    let mut listed = Vec::new();
     let accounts = backend.queries.run(|reader| reader.linked(Method::Directory)).await?;
     // A full listing would hit the directory's size limit.
     for batch in accounts.chunks(KEYS_MAX) {

@@ -408,7 +408,8 @@ async fn prove<C: Cluster>(
     }
     let account = account.ok_or_else(Rejection::account_unknown)?;
     backend.note_reset(&account);
-    let (attempt, digest) = (backend.login_attempt(&account.name, who.device), password_digest(&account.password_hash));
+    let attempt = backend.login_attempt(&account.name, who.device);
+    let digest = password_digest(&account.password_hash);
     if external(&account.password_hash).is_some() {
         return Err(Rejection::from(&AdminRefusal::IsExternal));
     }

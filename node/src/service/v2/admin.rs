@@ -58,7 +58,8 @@ pub(super) async fn run<C: Cluster>(
     job: AdminJob,
     requester: Requester,
 ) -> Result<Done, Rejection> {
-    let (user, now_ms) = (requester.who.user, backend.cluster.now_ms());
+    let user = requester.who.user;
+    let now_ms = backend.cluster.now_ms();
     // Only an administrator may make this node ask the others.
     let asks_others = matches!(job, AdminJob::Health)
         && backend.read(requester.who, move |reader, _| reader.is_admin(user)).await?.value;
@@ -126,7 +127,8 @@ pub(super) async fn policy<C: Cluster>(
     request @ request::Policy { days, conversation }: request::Policy,
     requester: Requester,
 ) -> Result<Done, Rejection> {
-    let (user, now_ms) = (requester.who.user, backend.cluster.now_ms());
+    let user = requester.who.user;
+    let now_ms = backend.cluster.now_ms();
     if days != 0 {
         backend.rate_limits.request(user, COUNT_UNITS)?;
     }
@@ -164,7 +166,8 @@ pub(super) async fn about<C: Cluster>(backend: &Backend<C>, requester: Requester
     let directory = sources.and_then(|it| it.records.read::<Directory>().value).map(|it| it.name).unwrap_or_default();
     let provider = sources.and_then(|it| it.records.read::<Provider>().value).map(|it| it.name).unwrap_or_default();
     let read = backend.queries.run(move |reader| {
-        let (signup, password_length) = (reader.setting(Setting::Signup)?, reader.setting(Setting::PasswordLength)?);
+        let signup = reader.setting(Setting::Signup)?;
+        let password_length = reader.setting(Setting::PasswordLength)?;
         Ok(requester.reply(Reply::About(reply::About {
             name: &reader.organisation()?,
             signup,

@@ -141,7 +141,8 @@ impl<C: Cluster> V2<C> {
     /// Pushes an effect to a session, if it is for that session. With `frames` it shares its frame with others.
     fn push(&mut self, session: &mut V2Session, effect: &Effect, frames: Option<&mut Frames>, delay_ms: u16) {
         let Some(who) = session.who().filter(|who| is_receiver(effect, who.user, session)) else { return };
-        let (conn, form) = (session.client.conn, session.form);
+        let conn = session.client.conn;
+        let form = session.form;
         let is_own = matches!(&effect.kind, EffectKind::Message(it) if it.device == who.device && it.device != 0);
         let is_whole = is_own || session.takes_all || !matches!(effect.scope, Scope::Room(_));
         let event = || event(effect, who, is_whole);
@@ -243,8 +244,9 @@ fn event(effect: &Effect, who: Identity, is_whole: bool) -> Event<'_> {
         }
         EffectKind::Revised { conversation, number, ref revision } => match **revision {
             Revision::Edit { sender, ref text, ref mentions, ref added, time_ms: edited_ms } => {
-                let ((text, length), mentions, new_mentions) =
-                    (pushed_text(text, is_whole), mentions.clone(), added.clone());
+                let (text, length) = pushed_text(text, is_whole);
+                let mentions = mentions.clone();
+                let new_mentions = added.clone();
                 Event::Edited(Edited {
                     id,
                     conversation,

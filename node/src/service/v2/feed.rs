@@ -285,11 +285,14 @@ impl Feed {
         // A client that continues at the same cursor keeps the rest of its view limit, and the backlogs of earlier
         // parts.
         if self.phase != Phase::Waiting || self.client_cursor() != cursor {
-            (self.cursor, self.since, self.unread_left) = (cursor, 0, None);
+            self.cursor = cursor;
+            self.since = 0;
+            self.unread_left = None;
             self.backlogs = None;
         }
         self.begin(Some(request));
-        (self.limit, self.stores_behind) = (limit, stores_behind);
+        self.limit = limit;
+        self.stores_behind = stores_behind;
         // A first sync replaces everything anyway.
         self.seen = if cursor == 0 { 0 } else { seen };
         let mut backlogs = self.take_backlogs();
@@ -359,7 +362,8 @@ impl Feed {
                 let Some(summary) = summaries.get_mut(&conversation).filter(|_| !is_mentioned) else {
                     return PushAction::Read;
                 };
-                (summary.last_number, summary.unread) = (number, summary.unread + u64::from(sender != own));
+                summary.last_number = number;
+                summary.unread += u64::from(sender != own);
                 PushAction::Summary(conversation)
             }
             EffectKind::Deleted { conversation, .. } | EffectKind::Revised { conversation, .. }
@@ -373,7 +377,8 @@ impl Feed {
             EffectKind::Receipts { conversation, user, delivered, read } => {
                 let members = summaries.get_mut(&conversation).into_iter().flat_map(|one| &mut one.members);
                 for member in members.filter(|member| member.person.user == user) {
-                    (member.delivered, member.read) = (delivered, read);
+                    member.delivered = delivered;
+                    member.read = read;
                 }
                 PushAction::Event
             }
@@ -414,7 +419,9 @@ impl Feed {
     fn begin(&mut self, request: Option<u64>) {
         self.phase = Phase::Reading { request };
         self.read = ReadNumber(self.read.0.wrapping_add(1));
-        (self.is_overtaken, self.to_retry, self.has_gap) = (false, false, false);
+        self.is_overtaken = false;
+        self.to_retry = false;
+        self.has_gap = false;
     }
 
     /// Whether the feed waits for this read, made for `request`.
@@ -435,7 +442,8 @@ impl Feed {
             return Some(Next::Read);
         }
         let SyncFrom { cursor, since, unread_left, backlogs, withheld, .. } = &found.next;
-        (self.cursor, self.seen) = (*cursor, 0);
+        self.cursor = *cursor;
+        self.seen = 0;
         let mut known = self.take_backlogs();
         known.withheld.clone_from(withheld);
         // Earlier conversations that are missing here were read on another device.

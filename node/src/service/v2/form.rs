@@ -63,7 +63,8 @@ impl Form {
 
     /// Encodes a message as a frame that the client can take.
     pub(super) fn frame(self, mut message: FromNode<'_>) -> Vec<u8> {
-        let (whole, max) = (self.encode(&message), self.bytes_max());
+        let whole = self.encode(&message);
+        let max = self.bytes_max();
         if whole.len() <= max {
             return whole;
         }
@@ -89,7 +90,8 @@ impl Form {
             summaries(&mut message).iter_mut().filter(|one| one.role != 0).for_each(|room| room.members.clear());
         }
         // The longest texts that fit have at least `low` bytes, and fewer than `high`.
-        let (mut low, mut high) = (0, max);
+        let mut low = 0;
+        let mut high = max;
         while high - low > 1 {
             let middle = low.midpoint(high);
             if self.fits(&cut(&message, middle)) { low = middle } else { high = middle }
@@ -98,8 +100,8 @@ impl Form {
         if frame.len() <= max {
             return frame;
         }
-        let (code, text) =
-            (Code::Malformed, "the reply exceeds `frame_max` even without its texts: ask for larger frames");
+        let code = Code::Malformed;
+        let text = "the reply exceeds `frame_max` even without its texts: ask for larger frames";
         self.encode(&match message {
             FromNode::Reply { re, .. } => {
                 FromNode::Reply { re, reply: Some(Reply::Error(Error { code, text, retry_ms: 0 })) }
@@ -187,7 +189,8 @@ fn leave_out_reactions_and_mentions(message: &mut FromNode<'_>) {
 fn leave_out_topics(message: &mut FromNode<'_>) {
     for summary in summaries(message) {
         if let Some(room) = &mut summary.room {
-            (room.topic, summary.newest) = ("", None);
+            room.topic = "";
+            summary.newest = None;
         }
     }
     if let FromNode::Event(Some(Event::Room(changed))) = message {
@@ -198,7 +201,9 @@ fn leave_out_topics(message: &mut FromNode<'_>) {
 /// Leaves out names and previews. A name is never cut, because its beginning may be the name of somebody else.
 fn leave_out_names(message: &mut FromNode<'_>) {
     fn person(person: &mut Person<'_>) {
-        (person.username, person.nickname, person.status) = ("", "", "");
+        person.username = "";
+        person.nickname = "";
+        person.status = "";
     }
     for summary in summaries(message) {
         summary.members.iter_mut().for_each(|member| person(&mut member.person));
@@ -236,7 +241,8 @@ fn leave_out_names(message: &mut FromNode<'_>) {
         reply!(
             Reply::Session(Session { username, nickname, .. }) | Reply::Profile(Account { username, nickname, .. })
         ) => {
-            (*username, *nickname) = ("", "");
+            *username = "";
+            *nickname = "";
         }
         _ => {}
     }

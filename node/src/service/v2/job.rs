@@ -189,7 +189,8 @@ async fn sync<C: Cluster>(
     rooms: RoomSync,
     limit: u64,
 ) -> Result<Done, Rejection> {
-    let (Requester { form, who, .. }, limit) = (requester, at_most(limit, MESSAGES_PER_REPLY_MAX));
+    let Requester { form, who, .. } = requester;
+    let limit = at_most(limit, MESSAGES_PER_REPLY_MAX);
     let read = backend.read(who, move |reader, stale| {
         // The answer is encoded here, on the query thread, because all other clients wait for the main thread.
         let From { read, cursor, first, since, unread_left, backlogs, withheld, seen, stores_behind } = from;
@@ -241,7 +242,8 @@ async fn conversations<C: Cluster>(
     requester: Requester,
     page: request::Page,
 ) -> Result<Done, Rejection> {
-    let (who, count) = (requester.who, at_most(page.limit, CONVERSATIONS_PER_REPLY_MAX));
+    let who = requester.who;
+    let count = at_most(page.limit, CONVERSATIONS_PER_REPLY_MAX);
     let read = backend.read(who, move |reader, stale| {
         let (summaries, more) = match page.conversation {
             0 => reader.summaries(who.user, page.skip, count as u32, requester.has_rooms)?,
@@ -262,7 +264,8 @@ async fn unread<C: Cluster>(backend: &Backend<C>, requester: Requester) -> Resul
 }
 
 async fn open<C: Cluster>(backend: &Backend<C>, requester: Requester, username: String) -> Result<Done, Rejection> {
-    let (who, wanted) = (requester.who, username.clone());
+    let who = requester.who;
+    let wanted = username.clone();
     let known = backend.read(who, move |reader, _| {
         let Some((other, name)) = reader.found(&wanted)? else { return Ok(None) };
         Ok(Some((reader.direct(who.user, other)?, name)))
@@ -325,7 +328,8 @@ fn is_first_message(reader: &StateReader, user: u64, to: Recipient<'_>) -> Resul
 }
 
 async fn next<C: Cluster>(backend: &Backend<C>, requester: Requester, next: request::Next) -> Result<Done, Rejection> {
-    let (who, request::Next { conversation, after }) = (requester.who, next);
+    let who = requester.who;
+    let request::Next { conversation, after } = next;
     let read = backend.read(who, move |reader, stale| {
         requester.form.most_that_fit(
             MESSAGES_PER_REPLY_MAX,
@@ -336,7 +340,8 @@ async fn next<C: Cluster>(backend: &Backend<C>, requester: Requester, next: requ
     });
     let Read { value: handed, stale } = read.await?;
     let handed = handed.ok_or_else(|| Rejection::no_such_conversation(stale))?;
-    let (change, left) = (handed.change, handed.unread);
+    let change = handed.change;
+    let left = handed.unread;
     let cursor = requester.cursor_of(&handed);
     let shown = render::MessageRows { messages: handed.messages, cursor, device: who.device, stale };
     // A stale node cannot know that it has the newest message.
@@ -350,7 +355,8 @@ async fn history<C: Cluster>(
     wanted: request::History,
 ) -> Result<Done, Rejection> {
     let request::History { conversation, after, before, limit, offset, time_ms } = wanted;
-    let (who, count) = (requester.who, at_most(limit, MESSAGES_PER_REPLY_MAX));
+    let who = requester.who;
+    let count = at_most(limit, MESSAGES_PER_REPLY_MAX);
     let read = backend.read(who, move |reader, stale| {
         let span = match (time_ms, after, before) {
             (0, 0, 0) => Span::Before(u64::MAX),

@@ -8,7 +8,7 @@
 //! * [`requester`]: sender of a request, and the result of its job.
 //! * [`shared`]: state of all sessions, and the methods for one session at a time.
 //! * [`feed`]: position of a session in the stream of changes.
-//! * [`push`], [`recent`]: fan-out of effects, and the ring buffer that replays them after a read.
+//! * [`fan_out`], [`recent`]: fan-out of effects, and the ring buffer that replays them after a read.
 //! * [`receipts`]: batches receipts before they are written.
 //! * [`retries`]: retried messages while the disk or quota is full.
 //! * [`presence`]: who is online, over all nodes; never stored.
@@ -78,7 +78,8 @@ const FEED_RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
 impl<C: Cluster> V2<C> {
     pub(super) fn new(backend: Backend<C>, node_names: NodeNames, audience: Audience) -> Self {
-        let (nodes, pin) = (backend.cluster.nodes(), backend.cluster.pin().borrow().clone());
+        let nodes = backend.cluster.nodes();
+        let pin = backend.cluster.pin().borrow().clone();
         let now = backend.clock.monotonic();
         V2 {
             work: Work::new(backend, SessionTicket::V2),
@@ -107,7 +108,9 @@ impl<C: Cluster> V2<C> {
         CallOptions { listens, rooms, all, revisions }: CallOptions,
     ) -> V2Session {
         let mut session = V2Session::new(client, secure, self.work.now());
-        (session.has_rooms, session.takes_all, session.has_revisions) = (rooms, all, revisions);
+        session.has_rooms = rooms;
+        session.takes_all = all;
+        session.has_revisions = revisions;
         // Without TLS a call may send passwords, like a connection, but receives no token.
         session.machine = Server::for_call(true, who);
         if let Some(who) = who.filter(|_| listens) {
@@ -217,7 +220,10 @@ impl<C: Cluster> V2<C> {
     pub(super) fn job_done(&mut self, sessions: &mut Sessions, done: Done, held: Option<AnswerMemory>) {
         let Done { requester: requester @ Requester { conn, id, who, .. }, mut frame, update } = done;
         let Some(session) = sessions.v2(conn) else { return };
-        let (mut next, mut types, mut watches, mut slows) = (None, None, None, false);
+        let mut next = None;
+        let mut types = None;
+        let mut watches = None;
+        let mut slows = false;
         let is_outdated = session.who().is_some_and(|present| requester.is_replaced_by(present));
         match update {
             Update::Nothing => {}
@@ -342,11 +348,13 @@ impl<C: Cluster> V2<C> {
 
     /// Sends the list of nodes to all clients if members, leader or pin have changed.
     pub(super) fn cluster_changed(&mut self, sessions: &mut Sessions) {
-        let (nodes, pin) = (self.work.backend.cluster.nodes(), self.work.backend.cluster.pin().borrow().clone());
+        let nodes = self.work.backend.cluster.nodes();
+        let pin = self.work.backend.cluster.pin().borrow().clone();
         if (&nodes, &pin) == (&self.nodes, &self.pin) {
             return;
         }
-        (self.nodes, self.pin) = (nodes, pin);
+        self.nodes = nodes;
+        self.pin = pin;
         let event = |form| answer::event(form, Event::Nodes(Nodes { nodes: node_list(&self.nodes), pin: &self.pin }));
         let mut encoded = BTreeMap::new();
         for session in sessions.all_v2() {

@@ -77,7 +77,8 @@ impl QueryJob {
             None if role == 0 => None,
             _ => return Err(Rejection::new(Code::Malformed, "role is 1, 3, 4 or 5, or left out")),
         };
-        let (read, count) = ((read != 0).then_some(read), at_most(limit, PEOPLE_PER_REPLY_MAX));
+        let read = (read != 0).then_some(read);
+        let count = at_most(limit, PEOPLE_PER_REPLY_MAX);
         let reaction = if number == 0 { None } else { Some((number, bounded(emoji)?.to_owned())) };
         Ok(QueryJob::Members {
             room,

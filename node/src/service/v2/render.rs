@@ -82,7 +82,8 @@ pub(super) fn members(page: &MemberPage, stale: bool) -> Members<'_> {
 }
 
 pub(super) fn revisions(found: &revisions::Revisions, device: u64, stale: bool) -> Revisions<'_> {
-    let (deleted, messages) = (found.deleted.iter().map(deleted).collect(), messages(&found.messages, device));
+    let deleted = found.deleted.iter().map(deleted).collect();
+    let messages = messages(&found.messages, device);
     Revisions { deleted, messages, cursor: found.cursor, more: found.more, stale }
 }
 

@@ -103,7 +103,9 @@ impl<C: Cluster> V2<C> {
         match plan {
             Plan::Welcome { frame_max, all, lean, rooms, admin, revisions } => {
                 session.form.frame_max = usize::try_from(frame_max).ok().filter(|max| *max > 0);
-                (session.takes_all, session.is_lean, session.has_rooms) = (all, lean, rooms);
+                session.takes_all = all;
+                session.is_lean = lean;
+                session.has_rooms = rooms;
                 session.has_revisions = revisions;
                 let (url, pin) = match (lean, admin) {
                     (true, _) => Default::default(),
@@ -184,7 +186,8 @@ impl<C: Cluster> V2<C> {
                 self.end(session, rejection);
             }
             Plan::Job(V2Job::Typing { conversation, on }) => {
-                let (user, rate_limits) = (session.who().map_or(0, |who| who.user), &self.work.backend.rate_limits);
+                let user = session.who().map_or(0, |who| who.user);
+                let rate_limits = &self.work.backend.rate_limits;
                 match rate_limits.request(user, 1).map(|()| rate_limits.allow_typing(user, conversation, on)) {
                     Err(limited) => self.answer(session, id, &Err(Rejection::from(limited))),
                     Ok(false) => self.answer(session, id, &Ok(answer::done())),
@@ -229,7 +232,8 @@ impl<C: Cluster> V2<C> {
     /// # Errors
     /// [`Rejection`] when the write is refused before the cluster receives it. Its sequence number is then still free.
     fn try_propose(&mut self, session: &mut V2Session, id: u64, write: IdempotentWrite) -> Result<(), Rejection> {
-        let (who @ Identity { user, device, .. }, seq) = (session.who().unwrap_or(ANONYMOUS), write.seq);
+        let who @ Identity { user, device, .. } = session.who().unwrap_or(ANONYMOUS);
+        let seq = write.seq;
         if let Some(after) = session.held_for(seq, self.work.now()) {
             return Err(Rejection::blocked_by_earlier_write(after));
         }
@@ -261,7 +265,9 @@ impl<C: Cluster> V2<C> {
 
     /// Begins a job. `id` is the request that it answers; `None` for work of the session itself.
     pub(super) fn spawn(&mut self, session: &mut V2Session, id: Option<u64>, job: V2Job) {
-        let (requester, hashes, answer_bytes) = (session.requester(id), job.hashes(), job.answer_bytes());
+        let requester = session.requester(id);
+        let hashes = job.hashes();
+        let answer_bytes = job.answer_bytes();
         self.work.spawn(&mut session.client, hashes, answer_bytes, move |backend| async move {
             match backend {
                 Ok(backend) => job::run(backend, job, requester).await,
@@ -355,7 +361,8 @@ impl<C: Cluster> V2<C> {
         users.sort_unstable();
         users.dedup();
         let is_same = *users == *session.wanted;
-        (session.wanted, session.room_in_view) = (users.into(), watch.conversation);
+        session.wanted = users.into();
+        session.room_in_view = watch.conversation;
         // Mostly only the room in view has changed.
         if is_same && session.wanted == session.watched {
             self.answer(session, id, &Ok(answer::done()));
@@ -442,7 +449,8 @@ impl<C: Cluster> V2<C> {
 
     /// Updates `by_room` for a session that followed the rooms `before`. One that has left follows none.
     pub(super) fn follow(&mut self, session: &V2Session, before: &[u64]) {
-        let (conn, now) = (session.client.conn, session.entered.map(|_| session.feed.rooms()).unwrap_or_default());
+        let conn = session.client.conn;
+        let now = session.entered.map(|_| session.feed.rooms()).unwrap_or_default();
         for room in before.iter().filter(|room| now.binary_search(room).is_err()) {
             if let Some(conns) = self.by_room.get_mut(room)
                 && conns.remove(&conn)

@@ -47,8 +47,8 @@ pub(super) async fn run<C: Cluster>(
     job: SignInJob,
     requester: Requester,
 ) -> Result<Done, Rejection> {
-    let (who, challenge) =
-        (requester.who, |content: reply::Challenge<'_>| Ok(requester.reply(Reply::Challenge(content))));
+    let who = requester.who;
+    let challenge = |content: reply::Challenge<'_>| Ok(requester.reply(Reply::Challenge(content)));
     let random = || random_code(backend.entropy).map_err(no_randomness);
     match job {
         SignInJob::SignIn { request, secure } => {
@@ -63,7 +63,8 @@ pub(super) async fn run<C: Cluster>(
             })
         }
         SignInJob::Challenge { redirect, is_forced } => {
-            let (state, secret) = (&random()?, &[random()?, random()?].concat());
+            let state = &random()?;
+            let secret = &[random()?, random()?].concat();
             challenge(reply::Challenge {
                 url: &external::begin(backend, &redirect, state, secret, is_forced).await?,
                 state,
@@ -130,8 +131,8 @@ async fn sign_in<C: Cluster>(
         ),
         None => (Auth::Anonymous, Proof::Link(CodeDigest::of(&request.password).0)),
     };
-    let ((token, token_hash), device) =
-        (token_where(secure, backend.entropy)?, new_device_id(backend.entropy).map_err(no_randomness)?);
+    let (token, token_hash) = token_where(secure, backend.entropy)?;
+    let device = new_device_id(backend.entropy).map_err(no_randomness)?;
     match backend
         .write(
             auth,
@@ -152,8 +153,8 @@ async fn first_factor<C: Cluster>(
     request: &OwnedSignIn,
 ) -> Result<(u64, Option<String>), Rejection> {
     let OwnedSignIn { username, password, url, verifier, .. } = request;
-    let (revision, wrong) =
-        (sources(backend)?.revision(), || Rejection::new(Code::BadCredentials, "unknown user name or wrong password"));
+    let revision = sources(backend)?.revision();
+    let wrong = || Rejection::new(Code::BadCredentials, "unknown user name or wrong password");
     let identity = match method {
         Method::Link => {
             return Ok((
@@ -248,7 +249,8 @@ async fn second_factor<C: Cluster>(
     if request.otp.is_empty() || method == Method::Provider || (factor.is_none() && request.secret.is_empty()) {
         return needed.map_or(Ok(Proof::None), |refusal| Err(Rejection::from(&refusal)));
     }
-    let (key, now_s) = (factor_key(backend).await?, backend.cluster.now_ms() / 1000);
+    let key = factor_key(backend).await?;
+    let now_s = backend.cluster.now_ms() / 1000;
     let Some(factor) =
         factor.filter(|old| request.secret.is_empty() || !old.is_released_to(request.device, now_s * 1000))
     else {

@@ -180,8 +180,10 @@ impl Directory {
 
 /// Reads `count` bytes of a copy of a file of `size` bytes, up to the first bad chunk.
 fn read_verified(copy: &fs::File, size: u64, offset: u64, count: usize) -> io::Result<Vec<u8>> {
-    let (first, skipped) = (offset / CHUNK_BYTES as u64, offset as usize % CHUNK_BYTES);
-    let (start, chunks) = (offset - skipped as u64, (skipped + count).div_ceil(CHUNK_BYTES));
+    let first = offset / CHUNK_BYTES as u64;
+    let skipped = offset as usize % CHUNK_BYTES;
+    let start = offset - skipped as u64;
+    let chunks = (skipped + count).div_ceil(CHUNK_BYTES);
     let mut bytes = vec![0; size.saturating_sub(start).min((chunks * CHUNK_BYTES) as u64) as usize];
     let mut crcs = vec![0; chunks * CRC_BYTES];
     copy.read_exact_at(&mut bytes, start)?;
@@ -262,7 +264,8 @@ impl Writer {
     }
 
     fn write(&mut self, file: &File, bytes: &[u8]) -> Result<u64, WriteError> {
-        let (directory, path) = (&self.directory, self.directory.named(file.id, self.suffix));
+        let directory = &self.directory;
+        let path = self.directory.named(file.id, self.suffix);
         let new = || Partial { bytes: 0, sha256: Context::new(&SHA256), crcs: Vec::new() };
         let mut partial = self.partial.remove(&file.id).unwrap_or_else(new);
         let before = partial.bytes;
@@ -377,7 +380,8 @@ impl Partial {
             let mut crc = crc32fast::Hasher::new_with_initial(self.crcs.pop_if(|_| filled != 0).unwrap_or(0));
             crc.update(part);
             self.crcs.push(crc.finalize());
-            (self.bytes, bytes) = (self.bytes + part.len() as u64, rest);
+            self.bytes += part.len() as u64;
+            bytes = rest;
         }
     }
 }

@@ -184,7 +184,8 @@ impl Applier {
     /// Applies entries until their transaction is due. Any other job ends it early, and is returned.
     fn apply_from(&self, first: Entries, open: &mut OpenState<'_, '_>) -> Result<Option<ApplyJob>, ApplyError> {
         let until = self.clock.monotonic() + self.commit_interval;
-        let (mut next, mut writes) = (Some(ApplyJob::Apply(first)), 0);
+        let mut next = Some(ApplyJob::Apply(first));
+        let mut writes = 0;
         while let Some(ApplyJob::Apply(Entries { entries, done })) = next {
             let applied = open.apply(entries.iter().map(LogEntry::as_wire));
             // Raise the fault before `done` is dropped, so that the node exits with the root cause.

@@ -43,7 +43,8 @@ impl Progress {
 
     /// Rejects a state whose cluster version this process does not support. It would apply later entries incorrectly.
     pub(crate) fn check_cluster_version(&self, path: &Path) -> Result<(), OpenError> {
-        let (found, known) = (self.cluster_version, cluster_version());
+        let found = self.cluster_version;
+        let known = cluster_version();
         if found > known { Err(OpenError::ClusterVersion { path: path.to_owned(), found, known }) } else { Ok(()) }
     }
 

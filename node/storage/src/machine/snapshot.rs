@@ -122,7 +122,8 @@ impl StateFiles {
             }
         }
         let checkpointer = Mutex::new(Checkpointer::open(state)?);
-        let (counter, arrivals) = (AtomicU64::new(0), Arc::default());
+        let counter = AtomicU64::new(0);
+        let arrivals = Arc::default();
         Ok(StateFiles {
             state: state.to_owned(),
             disk: DataDisk::new(&directory, None),
@@ -188,7 +189,8 @@ impl StateFiles {
         let path = RemoveOnDrop(self.directory.join(PART));
         let file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&path.0);
         let file = file.map_err(|error| write_failed(&self.fault_latch, &self.directory, needed, error))?;
-        let (kept, fault_latch) = (self.directory.join(KEPT), self.fault_latch.clone());
+        let kept = self.directory.join(KEPT);
+        let fault_latch = self.fault_latch.clone();
         Ok(Receiving { file, path, hash: Sha256::new(), received: 0, needed, announced, arriving, kept, fault_latch })
     }
 

@@ -336,7 +336,8 @@ impl OpenState<'_, '_> {
         let present = watchers.listener.as_ref().map(|listener| listener.audience.present()).unwrap_or_default();
         let mut effects = Effects::new(present.clone());
         let before = (tx.progress.membership_log_id, tx.progress.cluster_version);
-        let (mut applied, mut kept) = (Vec::new(), Vec::new());
+        let mut applied = Vec::new();
+        let mut kept = Vec::new();
         for entry in entries {
             applied.push(apply_one(tx, &entry, &mut effects)?);
             kept.extend(applied_hash(&tx.progress).filter(|(index, _)| Hashes::is_kept(*index)));

@@ -144,8 +144,11 @@ pub fn write_snapshot_throttled(path: &Path, snapshot: &Path, disk: &DataDisk) -
     let io = |source| StateFileError::Io { path: snapshot.to_owned(), source };
     let mut source = schema::open_reader(path).map_err(StateFileError::Unusable)?;
     schema::make_private(snapshot).map_err(io)?;
-    let (clock, written) = (Clock::system(), File::open(snapshot).map_err(io)?);
-    let (mut began, check_space, (stop, stopped)) = (clock.monotonic(), disk.watch(), mpsc::sync_channel(1));
+    let clock = Clock::system();
+    let written = File::open(snapshot).map_err(io)?;
+    let mut began = clock.monotonic();
+    let check_space = disk.watch();
+    let (stop, stopped) = mpsc::sync_channel(1);
     let throttle = move || {
         if clock.monotonic() - began >= THROTTLE_SLICE {
             // Fsync incrementally. One large fsync at the end would stall every other one.

@@ -165,7 +165,8 @@ impl StateReader {
             [capped(now_ms), one_more(count), capped(skip)],
             |row| Ok((row.get::<_, [u8; 32]>(0)?, invitation_at(row, 1)?)),
         )?;
-        let (mut listed, mut bytes) = (Vec::new(), 0);
+        let mut listed = Vec::new();
+        let mut bytes = 0;
         for (digest, found) in rows {
             let one = self.listed_invitation(
                 &digest,
@@ -181,7 +182,8 @@ impl StateReader {
     }
 
     fn listed_invitation(&self, digest: &[u8; 32], invitation: Invitation) -> Result<ListedInvitation, QueryError> {
-        let (by, person) = (self.person(invitation.by)?, self.person(invitation.user)?);
+        let by = self.person(invitation.by)?;
+        let person = self.person(invitation.user)?;
         let name = |&id: &u64| {
             self.find_one("SELECT name FROM rooms WHERE id = ?1", [sql(id)], |row| row.get(0))
                 .map(Option::unwrap_or_default)
@@ -204,7 +206,9 @@ impl StateReader {
                 {REPORT}
              FROM reports WHERE id < ?1 ORDER BY id DESC"
         ))?;
-        let (mut rows, mut listed, mut bytes) = (statement.query([upper_bound(before)])?, Vec::new(), 0);
+        let mut rows = statement.query([upper_bound(before)])?;
+        let mut listed = Vec::new();
+        let mut bytes = 0;
         while let Some(row) = rows.next()? {
             let report = report_at(row, 3)?;
             if !report.is_open_to(reader) {
@@ -234,7 +238,8 @@ impl StateReader {
             "SELECT id, time_ms, act, by, user, room, room_name, setting, value FROM audit
              WHERE id < ?1 ORDER BY id DESC LIMIT ?2",
         )?;
-        let (mut rows, mut listed) = (statement.query([upper_bound(before), one_more(count)])?, Vec::new());
+        let mut rows = statement.query([upper_bound(before), one_more(count)])?;
+        let mut listed = Vec::new();
         while let Some(row) = rows.next()? {
             listed.push(ListedAuditRow {
                 id: u64_at(row, 0)?,

@@ -73,7 +73,8 @@ impl Directory {
 
     /// Bytes of the entry with this user name, or the empty range at which it would be.
     pub(super) fn find(&self, name: &str) -> Range<usize> {
-        let (mut low, mut high) = (0, self.text.len());
+        let mut low = 0;
+        let mut high = self.text.len();
         while low < high {
             let entry = self.entry_at(low.midpoint(high));
             match self.fields(entry.clone()).next().unwrap_or_default().cmp(name) {
@@ -105,7 +106,9 @@ impl Directory {
 
 fn push_entry(text: &mut String, row: &Row<'_>) -> rusqlite::Result<()> {
     let field = |column| Ok::<_, rusqlite::Error>(row.get_ref(column)?.as_str()?);
-    let (name, key, nickname_key) = (field(0)?, field(1)?, field(2)?);
+    let name = field(0)?;
+    let key = field(1)?;
+    let nickname_key = field(2)?;
     text.push_str(name);
     for key in [key].into_iter().chain((nickname_key != key).then_some(nickname_key)) {
         text.push(FIELD_END);

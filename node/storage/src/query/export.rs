@@ -376,7 +376,8 @@ impl<'c> Export<'c> {
             "SELECT id, name, nickname, password_hash, view_limit, created_ms, deleted_ms, {FLAGS} FROM users ORDER BY id"
         );
         self.each(emit, &query, |row| {
-            let (flags, deleted_ms) = (flags_at(row, 7)?, row.get::<_, Option<i64>>(6)?.map(i64::cast_unsigned));
+            let flags = flags_at(row, 7)?;
+            let deleted_ms = row.get::<_, Option<i64>>(6)?.map(i64::cast_unsigned);
             let is_live = deleted_ms.is_none();
             Ok(Some(Line::Person(PersonLine {
                 id: self.person_at(row, 0)?,
@@ -431,7 +432,8 @@ impl<'c> Export<'c> {
 
     fn webhooks(&self, emit: Emit<'_>) -> Result<(), ExportError> {
         self.each(emit, "SELECT user, by, room, digest FROM webhooks ORDER BY user", |row| {
-            let (person, by) = (self.person_at(row, 0)?, self.person_at(row, 1)?);
+            let person = self.person_at(row, 0)?;
+            let by = self.person_at(row, 1)?;
             let conversation = number_in(&self.conversations, u64_at(row, 2)?);
             Ok(Some(Line::Webhook { person, conversation, by, sha256: HEXLOWER.encode(row.get_ref(3)?.as_blob()?) }))
         })?;
@@ -496,7 +498,9 @@ impl<'c> Export<'c> {
                         .filter(|&user| user == MENTION_ALL || person(user) != 0)
                         .map(person)
                         .collect();
-                    let (person, reply_to, files) = (person(sender), self.position(id, reply_to), self.files(files)?);
+                    let person = person(sender);
+                    let reply_to = self.position(id, reply_to);
+                    let files = self.files(files)?;
                     Line::Message(MessageLine {
                         conversation,
                         person,
@@ -541,13 +545,15 @@ impl<'c> Export<'c> {
     /// Members of a room are in the order in which they joined, which decides who succeeds an owner.
     fn members(&self, emit: Emit<'_>) -> Result<(), ExportError> {
         let member = |row: &Row<'_>, role: Option<Role>, numbers: [u64; 3]| {
-            let (id, user) = (u64_at(row, 0)?, u64_at(row, 1)?);
+            let id = u64_at(row, 0)?;
+            let user = u64_at(row, 1)?;
             let [floor, read, delivered] = numbers.map(|number| self.position(id, number));
             let role = ROLES.iter().find(|named| Some(named.1) == role).map(|named| named.0.to_owned());
-            let (conversation, person) = (number_in(&self.conversations, id), number_in(&self.users, user));
+            let conversation = number_in(&self.conversations, id);
+            let person = number_in(&self.users, user);
             let record = |table| records::value(self.connection, user, table, id);
-            let (pinned, Notify { notify, until_ms: muted_until_ms, .. }) =
-                (record(Pin::TABLE)? != 0, Notify::from_record(id, record(Notify::TABLE)?));
+            let pinned = record(Pin::TABLE)? != 0;
+            let Notify { notify, until_ms: muted_until_ms, .. } = Notify::from_record(id, record(Notify::TABLE)?);
             let line = MemberLine {
                 conversation,
                 person,

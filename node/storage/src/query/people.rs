@@ -88,7 +88,9 @@ impl StateReader {
         }
         let literal = Finder::new(search.pattern.longest_literal());
         let counted_max = search.skip.saturating_add(search.count.saturating_add(search.counted_after) as u64);
-        let (mut people, mut total, mut from) = (Vec::new(), 0, 0);
+        let mut people = Vec::new();
+        let mut total = 0;
+        let mut from = 0;
         while total < counted_max {
             let candidates = colliding.iter().filter(|entry| entry.start >= from).cloned();
             let Some(entry) = candidates.chain(directory.next_with(&literal, from)).min_by_key(|entry| entry.start)

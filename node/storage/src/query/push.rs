@@ -89,7 +89,8 @@ impl StateReader {
     /// The activity by conversation in the changes above `after`, without notices and whatever is older than
     /// `since_ms`. Also returns the last change that was read, which is `upto` unless the batch is full.
     pub fn activity(&self, after: u64, upto: u64, since_ms: u64) -> Result<(BTreeMap<u64, Activity>, u64), QueryError> {
-        let (db, mut found) = (&self.connection, BTreeMap::<u64, Activity>::new());
+        let db = &self.connection;
+        let mut found = BTreeMap::<u64, Activity>::new();
         let end = "SELECT id FROM messages WHERE id > ?1 AND id <= ?2 ORDER BY id LIMIT 1 OFFSET ?3";
         let upto = db.find_one(end, [after, upto, BATCH_MESSAGES_MAX].map(sql), |row| u64_at(row, 0))?.unwrap_or(upto);
         let bounds = [after, upto, since_ms].map(sql);
@@ -147,7 +148,8 @@ impl StateReader {
         let record = |table, key| {
             format!("coalesce((SELECT value FROM records WHERE owner = user AND name = '{table}' AND key = {key}), 0)")
         };
-        let (notify, quiet) = (record(Notify::TABLE, "?1"), record(QuietHours::TABLE, "0"));
+        let notify = record(Notify::TABLE, "?1");
+        let quiet = record(QuietHours::TABLE, "0");
         let query = format!("SELECT device, user, floor, read_mark, {notify}, {quiet} FROM {join} AND paused = 0");
         Ok(self.connection.find_all(&query, (sql(conversation), device.map(sql)), |row| {
             let level = match QuietHours::from_record(u64_at(row, 5)?).contain(now_ms) {

@@ -54,7 +54,8 @@ impl StateReader {
             [sql(id), capped(after), count as i64 + 1],
             |row| Ok((u64_at(row, 0)?, u64_at(row, 1)?, row.get(2)?)),
         )?;
-        let (mut found, mut bytes) = (Revisions::default(), 0);
+        let mut found = Revisions::default();
+        let mut bytes = 0;
         for (index, (changed, number, is_deleted)) in revised.into_iter().enumerate() {
             if index == count || bytes >= REPLY_CONTENT_BYTES_MAX {
                 return Ok(Some(Revisions { more: true, ..found }));

@@ -145,7 +145,9 @@ impl StateReader {
         let query =
             format!("SELECT search, id, {ROOM} FROM rooms {filter} ORDER BY search, id LIMIT {ROOMS_SCANNED_MAX}");
         let mut statement = self.connection.prepare_cached(&query)?;
-        let (mut rows, mut listed, mut skipped) = (statement.query([])?, Vec::new(), 0);
+        let mut rows = statement.query([])?;
+        let mut listed = Vec::new();
+        let mut skipped = 0;
         while let Some(row) = rows.next()? {
             if !pattern.matches_key(row.get_ref(0)?.as_str().map_err(rusqlite::Error::from)?) {
                 continue;

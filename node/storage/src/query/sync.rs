@@ -310,13 +310,15 @@ impl StateReader {
             [sql(user)],
             |row| Ok((u64_at(row, 0)?, u64_at(row, 1)?, u64_at(row, 2)?, row.get(3)?, membership_at(row, 4)?)),
         )?;
-        let (known, mut floors) = (from.cursor.max(from.since), Vec::new());
+        let known = from.cursor.max(from.since);
+        let mut floors = Vec::new();
         for (id, touched, changed, is_gone, Membership { role, floor, read, joined }) in rooms {
             // A former member learns nothing of the room's later changes.
             let change = if role.is_member() { touched.max(changed) } else { changed };
             if is_gone || !role.is_member() {
                 if change > known {
-                    let (role, is_gone) = (role.min(Role::Out), is_gone && role.is_member());
+                    let is_gone = is_gone && role.is_member();
+                    let role = role.min(Role::Out);
                     items.push((change, Item::FormerRoom { id, role, is_gone }));
                 }
                 continue;
@@ -352,7 +354,8 @@ impl StateReader {
              ORDER BY number LIMIT ?3",
             params![sql(own.conversation), sql(start), enough],
             |row| {
-                let (number, sender) = (u64_at(row, 1)?, u64_at(row, 2)?);
+                let number = u64_at(row, 1)?;
+                let sender = u64_at(row, 2)?;
                 let unread = sender != user && number > own.read;
                 Ok((u64_at(row, 0)?, Item::Message { conversation: own.conversation, number, unread }))
             },
@@ -397,7 +400,8 @@ impl StateReader {
              WHERE own.user = ?1 AND others.changed > ?2",
             params![sql(user), sql(above)],
             |row| {
-                let (conversation, user) = (u64_at(row, 1)?, u64_at(row, 2)?);
+                let conversation = u64_at(row, 1)?;
+                let user = u64_at(row, 2)?;
                 let receipts =
                     ChangedReceipts { conversation, user, delivered: u64_at(row, 3)?, read: u64_at(row, 4)? };
                 Ok((u64_at(row, 0)?, Item::Receipts(receipts)))
@@ -464,7 +468,8 @@ impl StateReader {
             "SELECT id, number FROM messages WHERE conversation = ?1 AND number >= ?2 AND deleted = 0
              ORDER BY number LIMIT 1",
         )?;
-        let (mut low, mut high) = (own.cleared + 1, newest);
+        let mut low = own.cleared + 1;
+        let mut high = newest;
         while low < high {
             let middle = low + (high - low) / 2;
             let (found, number) = at_or_above
@@ -582,7 +587,9 @@ impl Chunk {
             "SELECT id, number, octet_length(text) FROM messages
              WHERE conversation = ?1 AND number > ?2 AND deleted = 0 ORDER BY number DESC",
         )?;
-        let (mut rows, mut numbers, mut content) = (statement.query([room, floor].map(sql))?, Vec::new(), self.content);
+        let mut rows = statement.query([room, floor].map(sql))?;
+        let mut numbers = Vec::new();
+        let mut content = self.content;
         while let Some(row) = rows.next()?
             && u64_at(row, 0)? > after
         {

@@ -94,9 +94,13 @@ impl StateReader {
         ))?;
         let bound = |number: u64| sql(number.min(i64::MAX as u64));
         let mut rows = statement.query(params![sql(conversation), bound(above), bound(below)])?;
-        let (mut messages, mut more, mut bytes, mut unread) = (Vec::new(), false, 0, 0);
+        let mut messages = Vec::new();
+        let mut more = false;
+        let mut bytes = 0;
+        let mut unread = 0;
         while let Some(row) = rows.next()? {
-            let (number, sender) = (u64_at(row, 2)?, u64_at(row, 3)?);
+            let number = u64_at(row, 2)?;
+            let sender = u64_at(row, 3)?;
             let is_unread = sender != user && sender != 0 && number > own.read;
             if messages.len() >= count.min(MESSAGES_PER_REPLY_MAX)
                 || bytes >= REPLY_CONTENT_BYTES_MAX
@@ -131,7 +135,8 @@ impl StateReader {
         let Some(summary) = self.summary(user, conversation)? else { return Ok(0) };
         let query = "SELECT number, time_ms < ?3 FROM messages WHERE conversation = ?1 AND number > ?2 AND deleted = 0
                      ORDER BY number LIMIT 1";
-        let (mut low, mut high) = (summary.cleared, summary.last_number);
+        let mut low = summary.cleared;
+        let mut high = summary.last_number;
         while low < high {
             let middle = low.midpoint(high);
             let bounds = [sql(conversation), sql(middle), capped(time_ms)];
@@ -152,7 +157,9 @@ impl StateReader {
 
     /// Reads the columns [`COLUMNS`], and the details as `user` sees them.
     pub(super) fn message_at(&self, row: &Row<'_>, user: u64) -> rusqlite::Result<Message> {
-        let (conversation, number, sender) = (u64_at(row, 1)?, u64_at(row, 2)?, u64_at(row, 3)?);
+        let conversation = u64_at(row, 1)?;
+        let number = u64_at(row, 2)?;
+        let sender = u64_at(row, 3)?;
         Ok(Message {
             id: u64_at(row, 0)?,
             conversation,

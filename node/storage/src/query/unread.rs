@@ -45,7 +45,8 @@ impl UnreadCounts {
         if last.saturating_sub(above) < RANGE_MIN {
             return between(above, last);
         }
-        let (mut counts, now) = (self.0.borrow_mut(), version(db, conversation, last)?);
+        let mut counts = self.0.borrow_mut();
+        let now = version(db, conversation, last)?;
         let messages = match counts.get(&key) {
             Some(old)
                 if old.upto <= last

@@ -33,7 +33,8 @@ struct Samples {
 impl Samples {
     fn record(&mut self, time: Duration, now: Instant) {
         self.recent.rotate_left(1);
-        (self.recent[2], self.recorded_at) = (time, Some(now));
+        self.recent[2] = time;
+        self.recorded_at = Some(now);
     }
 
     fn busy_for(&self, now: Instant) -> Duration {

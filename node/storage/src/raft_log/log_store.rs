@@ -271,7 +271,8 @@ impl LogStore {
         let checkpoints =
             Checkpoints::start("log-checkpoint", "log.db", &mut writer, checkpointer, fault_latch.clone());
         let checkpoints = checkpoints.map_err(OpenError::Thread)?;
-        let (fsync_times, latency) = (times(), FsyncLatency::new(clock));
+        let fsync_times = times();
+        let latency = FsyncLatency::new(clock);
         // The threads are detached. They exit with the last handle, and every acknowledged job is durable by then.
         let writer = Writer {
             clock,
@@ -289,7 +290,8 @@ impl LogStore {
             latency: latency.clone(),
         };
         std::thread::Builder::new().name("log".into()).spawn(move || writer.run(&queue)).map_err(OpenError::Thread)?;
-        let (reader, path) = (Arc::new(Mutex::new(reader)), path.to_owned());
+        let reader = Arc::new(Mutex::new(reader));
+        let path = path.to_owned();
         Ok(LogStore {
             jobs,
             committed,
@@ -393,7 +395,8 @@ impl LogStore {
     /// that limit.
     pub fn read(&self, range: Range<u64>, bytes_max: usize) -> io::Result<(Vec<LogEntry>, bool)> {
         let mut entries = Vec::new();
-        let (mut damage, mut stopped) = (None, false);
+        let mut damage = None;
+        let mut stopped = false;
         self.with_reader(|reader| {
             let mut statement = reader
                 .prepare_cached("SELECT idx, crc, record FROM entry WHERE idx >= ?1 AND idx < ?2 ORDER BY idx")?;
@@ -577,7 +580,8 @@ fn check_records(path: &Path, connection: &Connection) -> Result<(), OpenError> 
     let mut rows = statement.query([]).map_err(sqlite)?;
     let mut last = None;
     while let Some(row) = rows.next().map_err(sqlite)? {
-        let (index, crc): (i64, u32) = (row.get(0).map_err(sqlite)?, row.get(1).map_err(sqlite)?);
+        let index: i64 = row.get(0).map_err(sqlite)?;
+        let crc: u32 = row.get(1).map_err(sqlite)?;
         let record = row.get_ref(2).map_err(sqlite)?.as_blob().unwrap_or_default();
         checked(index, crc, record).map_err(|error| Damage::new(path, error.to_string()))?;
         if let Some(last) = last.filter(|last| last + 1 != index) {
@@ -588,7 +592,8 @@ fn check_records(path: &Path, connection: &Connection) -> Result<(), OpenError> 
     let mut statement = connection.prepare("SELECT key, crc, bytes FROM value").map_err(sqlite)?;
     let mut rows = statement.query([]).map_err(sqlite)?;
     while let Some(row) = rows.next().map_err(sqlite)? {
-        let (key, crc): (String, u32) = (row.get(0).map_err(sqlite)?, row.get(1).map_err(sqlite)?);
+        let key: String = row.get(0).map_err(sqlite)?;
+        let crc: u32 = row.get(1).map_err(sqlite)?;
         checked_value(&key, crc, row.get(2).map_err(sqlite)?).map_err(|error| Damage::new(path, error.to_string()))?;
     }
     Ok(())
@@ -616,7 +621,8 @@ struct Writer {
 
 impl Writer {
     fn run(mut self, queue: &Receiver<LogJob>) {
-        let (mut jobs, latency) = (Vec::new(), self.latency.clone());
+        let mut jobs = Vec::new();
+        let latency = self.latency.clone();
         loop {
             let wait = self.erase.wait(self.clock.monotonic());
             match queue.recv_timeout(wait.map_or(HINTS_INTERVAL, |wait| wait.min(HINTS_INTERVAL))) {
@@ -727,7 +733,8 @@ impl Writer {
             if let Some(bytes) = self.peer_acks.take_changed() {
                 put(&transaction, Value::PeerAcks, &bytes)?;
             }
-            (self.fsyncs_since_hints, self.hints_written_at) = (0, now);
+            self.fsyncs_since_hints = 0;
+            self.hints_written_at = now;
         }
         transaction.commit()?;
         if end != self.end

@@ -67,7 +67,8 @@ pub fn start_indexer(
     removed_texts: Arc<AtomicU64>,
     has_free_space: impl Fn(u64) -> bool + Send + 'static,
 ) -> std::result::Result<Sender<()>, OpenError> {
-    let (indexer, (keep_running, stop)) = (Indexer::new(StateReader::open(path)?), mpsc::channel());
+    let indexer = Indexer::new(StateReader::open(path)?);
+    let (keep_running, stop) = mpsc::channel();
     let sleep = move |polls| {
         stop.recv_timeout(polls * Duration::from_millis(tunables().maintenance_poll_ms))
             == Err(RecvTimeoutError::Timeout)
@@ -106,12 +107,14 @@ impl Schedule {
     }
 
     pub(super) fn poll(&mut self, indexer: &Indexer, now_ms: u64, has_free_space: impl Fn(u64) -> bool) -> Result<()> {
-        let (last, path) = (indexer.state.last_change()?, index::path(&indexer.state));
+        let last = indexer.state.last_change()?;
+        let path = index::path(&indexer.state);
         let has_many_removed = self.removed_texts.load(Relaxed) >= REMOVED_MAX;
         let interval = if has_many_removed { EARLY_PURGE_INTERVAL } else { self.purge_after };
         if u128::from(now_ms.abs_diff(self.purged_ms)) >= interval.as_millis() {
             self.removed_texts.store(0, Relaxed);
-            (self.purged_ms, self.purge_after) = (now_ms, PURGE_INTERVAL);
+            self.purged_ms = now_ms;
+            self.purge_after = PURGE_INTERVAL;
             // A purge rewrites the index, through its WAL.
             let bytes = 2 * path.metadata().map_or(0, |index| index.len()) + SMALL_BYTES;
             if has_free_space(bytes) { indexer.purge()? } else { index::discard(&path) }
@@ -160,7 +163,8 @@ impl Indexer {
 
     /// Returns whether there may be more.
     fn add_batch(&self, index: &mut Index) -> Result<bool> {
-        let (state, batch) = (self.state.connection(), tunables().search_batch);
+        let state = self.state.connection();
+        let batch = tunables().search_batch;
         let _snapshot = state.unchecked_transaction()?;
         index.connection.execute_batch("BEGIN IMMEDIATE")?;
         let mut statement = state.prepare_cached(
@@ -170,7 +174,9 @@ impl Indexer {
              UNION ALL SELECT * FROM (SELECT id, conversation, sender, text, time_ms, 0 FROM messages WHERE id > ?2 ORDER BY id)",
         )?;
         let mut rows = statement.query([index.progress.edit, index.progress.message].map(sql))?;
-        let (mut count, mut bytes, last_change) = (0, 0, self.state.last_change()?);
+        let mut count = 0;
+        let mut bytes = 0;
+        let last_change = self.state.last_change()?;
         let has_more = loop {
             let Some(row) = rows.next()? else {
                 index.progress.edit = last_change;
@@ -179,15 +185,25 @@ impl Indexer {
             if count == batch || bytes >= BATCH_BYTES_MAX {
                 break true;
             }
-            let (id, sender, text) = (u64_at(row, 0)?, u64_at(row, 2)?, row.get_ref(3)?.as_str()?);
+            let id = u64_at(row, 0)?;
+            let sender = u64_at(row, 2)?;
+            let text = row.get_ref(3)?.as_str()?;
             if sender != 0 && !text.is_empty() {
                 index.insert(id, u64_at(row, 1)?, sender, text)?;
             }
-            (count, bytes) = (count + 1, bytes + text.len());
+            count += 1;
+            bytes += text.len();
             let progress = &mut index.progress;
             match u64_at(row, 5)? {
-                0 => (progress.message, progress.time_ms, progress.edit) = (id, u64_at(row, 4)?, last_change),
-                edit => (progress.edit, progress.has_garbage) = (edit, true),
+                0 => {
+                    progress.message = id;
+                    progress.time_ms = u64_at(row, 4)?;
+                    progress.edit = last_change;
+                }
+                edit => {
+                    progress.edit = edit;
+                    progress.has_garbage = true;
+                }
             }
         };
         index.save_progress()?;

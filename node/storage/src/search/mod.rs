@@ -131,7 +131,9 @@ struct Hits<'a> {
 impl Hits<'_> {
     /// Adds a message to the hits if it is one. Returns whether the user may see it.
     fn check(&mut self, row: &Row<'_>) -> Result<bool, QueryError> {
-        let (conversation, number, sender) = (u64_at(row, 1)?, u64_at(row, 2)?, u64_at(row, 3)?);
+        let conversation = u64_at(row, 1)?;
+        let number = u64_at(row, 2)?;
+        let sender = u64_at(row, 3)?;
         if self.floors.get(&conversation).is_none_or(|&floor| number <= floor) {
             self.floors.remove(&conversation);
             return Ok(false);
@@ -227,7 +229,8 @@ impl Hits<'_> {
              WHERE {condition} AND conversation = ?2 AND number > ?3 AND number < ?4 AND deleted = 0 AND id < ?5
              ORDER BY number DESC LIMIT 1"
         );
-        let (state, search) = (self.state, self.search);
+        let state = self.state;
+        let search = self.search;
         let next = |conversation, floor, below| {
             let bounds = [search.details.reply_to.unwrap_or(0), conversation, floor, below, search.before].map(capped);
             state.find_one(&query, bounds, |row| Ok((u64_at(row, 0)?, conversation, floor, u64_at(row, 1)?)))

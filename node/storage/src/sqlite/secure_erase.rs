@@ -74,7 +74,8 @@ impl SecureErase {
     /// The error of SQLite.
     pub(crate) fn step(&mut self, connection: &Connection, fault_latch: &FaultLatch) -> rusqlite::Result<()> {
         let is_urgent = fault_latch.is_disk_low();
-        (self.delay, self.next) = (Some(if is_urgent { VACUUM_INTERVAL_DISK_LOW } else { VACUUM_INTERVAL }), None);
+        self.delay = Some(if is_urgent { VACUUM_INTERVAL_DISK_LOW } else { VACUUM_INTERVAL });
+        self.next = None;
         // On a slow disk a second without work is only the wait for the next entry, and a step takes three fsyncs.
         let is_busy = std::mem::take(&mut self.busy) || fault_latch.is_disk_slow();
         if is_busy && self.skipped < VACUUM_SKIPS_MAX && !is_urgent {

@@ -139,7 +139,9 @@ pub(crate) struct Checkpointed {
 /// Checkpoints as much as possible without blocking.
 pub(crate) fn passive_checkpoint(connection: &Connection) -> rusqlite::Result<Checkpointed> {
     connection.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], |row| {
-        let (busy, frames, moved): (i64, i64, i64) = (row.get(0)?, row.get(1)?, row.get(2)?);
+        let busy: i64 = row.get(0)?;
+        let frames: i64 = row.get(1)?;
+        let moved: i64 = row.get(2)?;
         Ok(Checkpointed { pages: u32::try_from(moved).unwrap_or(0), is_complete: busy == 0 && frames == moved })
     })
 }

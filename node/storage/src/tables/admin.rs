@@ -177,7 +177,8 @@ pub(crate) fn add_report(connection: &Connection, report: &Report) -> rusqlite::
 
 pub(crate) fn add_audit_row(connection: &Connection, row: AuditRow<'_>) -> rusqlite::Result<()> {
     let AuditRow { class, time_ms, by, act, subject: Subject { user, room, setting, value }, name } = row;
-    let (class, setting) = (class as u8, setting.map_or(0, Setting::number));
+    let class = class as u8;
+    let setting = setting.map_or(0, Setting::number);
     let position = sql(connection.count("SELECT ifnull(max(position), 0) + 1 FROM audit WHERE class = ?1", [class])?);
     let [time_ms, by, act, user, room, setting, value] =
         [time_ms, by, act.number(), user, room, setting, value].map(sql);

@@ -19,14 +19,17 @@ pub(crate) fn expired_upto(
         "SELECT number, time_ms FROM messages WHERE conversation = ?1 AND deleted = 0 ORDER BY number",
     )?;
     let mut rows = oldest_first.query([sql(conversation)])?;
-    let (mut last_expired, mut first_kept, mut count) = (None, u64::MAX, 0);
+    let mut last_expired = None;
+    let mut first_kept = u64::MAX;
+    let mut count = 0;
     while let Some(row) = rows.next()? {
         let number = u64_at(row, 0)?;
         if count == count_max || u64_at(row, 1)? >= before_ms {
             first_kept = number;
             break;
         }
-        (last_expired, count) = (Some(number), count + 1);
+        last_expired = Some(number);
+        count += 1;
     }
     let tombstones = connection.find_all(
         "SELECT number FROM messages WHERE conversation = ?1 AND deleted = 1 AND number < ?2 AND time_ms < ?3

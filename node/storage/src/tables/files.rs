@@ -70,7 +70,8 @@ pub(crate) fn attach<'a>(
 /// Removes the attachments that an SQL `condition` selects. Deletes the files that have no other, and returns their ids.
 /// A file that only the messages of others have now passes to one of them.
 pub(crate) fn detach(connection: &Connection, condition: &str, params: impl Params) -> rusqlite::Result<Vec<u64>> {
-    let (statement, mut deleted) = (format!("DELETE FROM attachments WHERE {condition} RETURNING file"), Vec::new());
+    let statement = format!("DELETE FROM attachments WHERE {condition} RETURNING file");
+    let mut deleted = Vec::new();
     for file in connection.find_all(&statement, params, |row| u64_at(row, 0))? {
         let unused =
             "DELETE FROM files WHERE id = ?1 AND NOT EXISTS (SELECT 1 FROM attachments WHERE file = ?1) RETURNING id";

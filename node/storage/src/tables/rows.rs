@@ -86,7 +86,10 @@ pub(crate) const FLAGS: &str = "admin, suspended, bot, erasing, reset_ms, promot
 
 /// Reads the columns [`FLAGS`], from column `at` on.
 pub(crate) fn flags_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Flags> {
-    let (admin, suspended, bot, erasing) = (row.get(at)?, row.get(at + 1)?, row.get(at + 2)?, row.get(at + 3)?);
+    let admin = row.get(at)?;
+    let suspended = row.get(at + 1)?;
+    let bot = row.get(at + 2)?;
+    let erasing = row.get(at + 3)?;
     Ok(Flags {
         admin,
         suspended,

@@ -81,12 +81,14 @@ pub fn configure(conversation: u64, room: Room<'_>) -> EncodedOp {
 
 /// Without `users` it sets the writer's own role.
 pub fn set_role(conversation: u64, users: &[u64], role: Role) -> EncodedOp {
-    let (users, role) = (users.to_vec(), role.number());
+    let users = users.to_vec();
+    let role = role.number();
     request::SetRole { conversation, users, role, demote: false, seq: 0 }.prepare().unwrap()
 }
 
 pub fn demote(conversation: u64, users: &[u64]) -> EncodedOp {
-    let (users, role) = (users.to_vec(), Role::Member.number());
+    let users = users.to_vec();
+    let role = Role::Member.number();
     request::SetRole { conversation, users, role, demote: true, seq: 0 }.prepare().unwrap()
 }
 
@@ -104,7 +106,9 @@ pub fn login_legacy(device: u64, name: &str) -> EncodedOp {
 
 /// Each hash repeats the byte that is given for it.
 pub fn resume(device: u64, old: u8, new: u8, incarnation: Option<u8>, family: u8) -> EncodedOp {
-    let (old_hash, new_hash, family_hash) = ([old; 32], [new; 32], [family; 32]);
+    let old_hash = [old; 32];
+    let new_hash = [new; 32];
+    let family_hash = [family; 32];
     let incarnation_hash = incarnation.map(|byte| [byte; 32]);
     EncodedOp::new(&ResumeDevice { device, old_hash, new_hash, incarnation_hash, family_hash, checked_rank: u64::MAX })
 }

@@ -70,7 +70,8 @@ extern "C" fn samira_poll(device: &mut Device, now: u64, out: &mut MaybeUninit<C
         Event::Message => (3, length as u32),
         Event::Fetched => (4, length as u32),
         Event::Sent { conversation: into, number: under } => {
-            (conversation, number) = (into, under);
+            conversation = into;
+            number = under;
             (5, 0)
         }
         Event::Refused(code) => (6, code.into()),

@@ -44,14 +44,17 @@ fn main() -> ! {
 
     let mut flash = Flash(board.NVMC);
     let Some((room, key)) = flash.settings() else { halt("NO KEY") };
-    let (mut receive, mut transmit, mut record) = ([0; 512], [0; 512], [0; 1024]);
+    let mut receive = [0; 512];
+    let mut transmit = [0; 512];
+    let mut record = [0; 1024];
     let Ok(mut journal) = Journal::open(flash, flash::JOURNAL, &mut record) else { halt("FLASH ERROR") };
     restart_initial_sync(&mut record);
     let buffers = Buffers { receive: &mut receive, transmit: &mut transmit, record: &mut record };
     // Copying a .hex file erases the start count. The random number keeps nonces from repeating after that.
     let Ok(device) = &mut Sealed::new(&key, buffers, Rng::new(board.RNG).random_u32()) else { halt("ERROR") };
 
-    let (mut now_us, mut posts) = (0_u64, Posts::new());
+    let mut now_us = 0_u64;
+    let mut posts = Posts::new();
     loop {
         now_us += u64::from(timer.read().wrapping_sub(now_us as u32));
         match blocking::poll(device, &mut serial, &mut journal, Millis::from_ms(now_us / 1000)) {

@@ -148,7 +148,8 @@ impl Debouncer {
         if self.ticks < DEBOUNCE_TICKS {
             return false;
         }
-        (self.is_down, self.ticks) = (!self.is_down, 0);
+        self.is_down = !self.is_down;
+        self.ticks = 0;
         self.is_down
     }
 }

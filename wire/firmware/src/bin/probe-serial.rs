@@ -12,8 +12,8 @@ firmware::probe!(|_, buffers| {
         return false;
     };
     let Ok(device) = Sealed::new(black_box(&firmware::KEY), buffers, black_box(0)) else { return false };
-    let ((device, journal), mut uart) =
-        (firmware::keep!((Sealed<'static>, Journal<Flash>)).write((device, journal)), board::start());
+    let (device, journal) = firmware::keep!((Sealed<'static>, Journal<Flash>)).write((device, journal));
+    let mut uart = board::start();
     while let Ok(event) = blocking::poll(device, &mut uart, journal, firmware::now()) {
         event.into_iter().for_each(|event| firmware::react(device, event));
     }

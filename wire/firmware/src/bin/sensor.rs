@@ -21,7 +21,9 @@ board::entry!(main);
 
 fn main() -> ! {
     let mut uart = board::start();
-    let (mut receive, mut transmit, mut record) = ([0; 2048], [0; 2048], [0; 2048]);
+    let mut receive = [0; 2048];
+    let mut transmit = [0; 2048];
+    let mut record = [0; 2048];
     let Some(key) = Key::parse(board::read_file(c"key.txt", &mut receive)) else { stop("key.txt holds no key") };
     let room = str::from_utf8(board::read_file(c"room.txt", &mut receive)).map(|text| text.trim_ascii().parse());
     let Ok(Ok(room)) = room else { stop("room.txt holds no room id") };
@@ -36,7 +38,8 @@ fn main() -> ! {
         stop("a buffer is too small");
     }
 
-    let (mut next_reading, mut how) = (Millis::from_ms(READING_MS), "missed");
+    let mut next_reading = Millis::from_ms(READING_MS);
+    let mut how = "missed";
     loop {
         let now = Millis::from_ms(board::now_ms());
         match blocking::poll(device, &mut uart, &mut journal, now) {
@@ -60,7 +63,8 @@ fn main() -> ! {
 }
 
 fn send_reading(device: &mut Sealed<'_>, room: u64, now: Millis) {
-    let (count, mut text) = (device.state().note + 1, String::<64>::new());
+    let count = device.state().note + 1;
+    let mut text = String::<64>::new();
     // The clock is the one thing that an emulated board can measure.
     if device.state().unanswered < UNANSWERED_MAX
         && write!(text, "reading {count}: up for {} ms", now.as_ms()).is_ok()
@@ -74,7 +78,8 @@ fn handle_message(device: &mut Sealed<'_>, how: &str) {
     let Message { conversation, number, sender, text, length, .. } = device.message();
     println!("{how} from user {sender}, {} bytes: {text:.40}", length.max(text.len() as u64));
     if text == "!status" {
-        let (mut answer, stack) = (String::<64>::new(), board::stack_bytes().unwrap_or(0));
+        let mut answer = String::<64>::new();
+        let stack = board::stack_bytes().unwrap_or(0);
         if write!(answer, "status: {} readings, stack {stack}", device.state().note).is_err()
             || device.send(To::Conversation(conversation), &answer).is_err()
         {

@@ -128,7 +128,8 @@ impl<'a> Input<'a> {
     }
 
     fn varint(&mut self) -> u64 {
-        let (start, mut varint) = (self.rest.len(), Varint::new());
+        let start = self.rest.len();
+        let mut varint = Varint::new();
         loop {
             match varint.push(self.byte()) {
                 Ok(Some(value)) => return value,
@@ -241,7 +242,8 @@ impl<'a> Input<'a> {
 
     /// Reads raw bytes, of which there must be exactly `N`.
     pub(crate) fn bytes<const N: usize>(&mut self) -> Option<&'a [u8; N]> {
-        let (start, tag) = (self.rest.len(), self.byte());
+        let start = self.rest.len();
+        let tag = self.byte();
         if tag != tag::BYTES {
             self.mismatch(tag);
         }
@@ -259,7 +261,8 @@ impl<'a> Input<'a> {
     /// Enters a container with one of these tags, and returns its count.
     #[cfg_attr(any(unix, windows), inline(always))]
     fn enter(&mut self, short: u8, long: u8) -> usize {
-        let (start, tag) = (self.rest.len(), self.byte());
+        let start = self.rest.len();
+        let tag = self.byte();
         let mut count = usize::from(tag & 0x0f);
         if tag == long {
             count = self.length(tag::COUNT_BASE);
@@ -345,7 +348,9 @@ impl<'a> Input<'a> {
     /// Reads an envelope, and returns the number under `id_key`. `body` reads the value of any other key that it knows,
     /// and returns whether it did.
     pub(crate) fn envelope(&mut self, id_key: u16, mut body: impl FnMut(u16, &mut Self) -> bool) -> Option<u64> {
-        let (start, mut id, mut has_body) = (self.rest.len(), None, false);
+        let start = self.rest.len();
+        let mut id = None;
+        let mut has_body = false;
         while !self.rest.is_empty() {
             let key = self.key();
             if key == id_key {
@@ -375,7 +380,8 @@ impl<'a> Input<'a> {
 
     /// Passes a plain value, or enters a container. Returns the tag, and the count of a container.
     fn skip_head(&mut self) -> (u8, Option<usize>) {
-        let (start, tag) = (self.rest.len(), self.rest.first().copied().unwrap_or(0));
+        let start = self.rest.len();
+        let tag = self.rest.first().copied().unwrap_or(0);
         match tag {
             tag::SHORT_ARRAY..=0x8f | tag::ARRAY => return (tag, Some(self.array())),
             tag::SHORT_DICTIONARY..=0x9f | tag::DICTIONARY => return (tag, self.dictionary().left),

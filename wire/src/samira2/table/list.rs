@@ -66,7 +66,8 @@ impl<'a, T: Value<'a> + Clone> Iterator for Items<'a, T> {
             Source::Slice(items) => items.split_off_first().cloned(),
             Source::Frame { bytes, count, spelling } => {
                 *count = count.checked_sub(1)?;
-                let (mut input, mut item) = (Input::new(bytes, *spelling), T::default());
+                let mut input = Input::new(bytes, *spelling);
+                let mut item = T::default();
                 item.read(&mut input);
                 *bytes = input.rest;
                 Some(item)

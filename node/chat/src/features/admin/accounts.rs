@@ -176,7 +176,8 @@ fn resolve<S: State>(state: &mut S, at: Context, id: u64, delete: bool) -> Resul
     let Some(report) = state.report(id)?.filter(|report| at.user == 0 || report.is_open_to(at.user)) else {
         return refuse(AdminRefusal::NoSuchReport);
     };
-    let (conversation, number) = (report.conversation, report.number);
+    let conversation = report.conversation;
+    let number = report.number;
     require(!delete || number != 0, AdminRefusal::NoSuchMessage)?;
     if delete && state.sender(conversation, number)?.is_some() {
         delete_message(state, conversation, number)?;

@@ -152,7 +152,8 @@ impl Invite {
 }
 
 fn one_use(at: Context, valid_ms: u64) -> Invitation {
-    let (created_ms, expires_ms) = (at.time_ms, at.time_ms.saturating_add(valid_ms));
+    let created_ms = at.time_ms;
+    let expires_ms = at.time_ms.saturating_add(valid_ms);
     Invitation { by: at.user, uses: 1, created_ms, expires_ms, ..Invitation::default() }
 }
 
@@ -183,11 +184,13 @@ impl Op for AcceptInvitation {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        let (digest, user) = (&self.digest, at.user);
+        let digest = &self.digest;
+        let user = at.user;
         let found =
             state.invitation(digest)?.filter(|found| found.user == 0 && !found.admin && found.is_valid(at.time_ms));
         let Some(invitation) = found else { return refuse(AdminRefusal::BadInvitation) };
-        let (mut rooms, mut obstacle) = (BTreeSet::new(), None);
+        let mut rooms = BTreeSet::new();
+        let mut obstacle = None;
         for &room in &invitation.rooms {
             match roles::check_invited(state, room, user) {
                 Ok(true) if may_invite(state, room, invitation.by)? => _ = rooms.insert(room),
@@ -280,7 +283,8 @@ impl Op for SetUp<'_> {
         require(state.admins()?.is_empty(), AdminRefusal::NeedsAdmin)?;
         require(state.invitation(&self.digest)?.is_none(), Refusal::Malformed)?;
         if state.policy(Setting::DefaultRoom)?.is_none() && !state.has_accounts()? {
-            let (id, changed) = (state.next_ids().conversation, change_number(state));
+            let id = state.next_ids().conversation;
+            let changed = change_number(state);
             let room = &Room { changed, ..self.room.replace(&Room::default(), 0) };
             state.write(&Change::RoomSet { id, room, touched: Some(changed) })?;
             state.write(&Change::PolicySet { setting: Setting::DefaultRoom, value: id })?;

@@ -61,14 +61,16 @@ impl Op for SubmitReport<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        let (&SubmitReport { conversation, number, user, reason, .. }, by) = (self, at.user);
+        let &SubmitReport { conversation, number, user, reason, .. } = self;
+        let by = at.user;
         let mut copy = match (conversation, number) {
             (0, _) => copy_person(state, by, user)?,
             (_, 0) => copy_room(state, by, conversation)?,
             _ => copy_message(state, by, conversation, number)?,
         };
         if let Some(webhook) = state.person(copy.sender)?.filter(|person| person.creator != 0) {
-            (copy.sender, copy.webhook) = (webhook.creator, webhook.nickname);
+            copy.sender = webhook.creator;
+            copy.webhook = webhook.nickname;
         }
         copy.screenshots.clone_from(&self.screenshots);
         files::resolve_uploads(state, by, &mut copy.screenshots)?;
@@ -122,8 +124,8 @@ fn copy_message<S: State>(state: &S, by: u64, conversation: u64, number: u64) ->
     let Some(sender) = sender.filter(|sender| ![0, by].contains(sender)) else {
         return refuse(AdminRefusal::NoSuchMessage);
     };
-    let (text, details) =
-        (state.text(conversation, number)?.unwrap_or_default(), state.details(conversation, number, by)?);
+    let text = state.text(conversation, number)?.unwrap_or_default();
+    let details = state.details(conversation, number, by)?;
     Ok(Report {
         conversation,
         number,

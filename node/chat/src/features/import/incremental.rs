@@ -72,7 +72,8 @@ impl<S: State> Importer<'_, S> {
                 reactions.push((*emoji, self.user(person)?));
             }
         }
-        let (conversation, key) = (message.conversation, post.key);
+        let conversation = message.conversation;
+        let key = post.key;
         let number = match self.state.imported(ImportKey::Message { conversation, key })? {
             Some(number) => number,
             // The account may have been deleted with its messages.
@@ -99,8 +100,8 @@ impl<S: State> Importer<'_, S> {
     /// Number of the message with which the thread of `reply` begins.
     fn thread(&mut self, reply: &Message, key: u64) -> Step<S, u64> {
         // The tombstone has a key of its own, so that an older export can still add the message.
-        let (conversation, tombstone) =
-            (reply.conversation, ImportKey::Tombstone { conversation: reply.conversation, key });
+        let conversation = reply.conversation;
+        let tombstone = ImportKey::Tombstone { conversation: reply.conversation, key };
         for known in [ImportKey::Message { conversation, key }, tombstone] {
             if let Some(number) = self.state.imported(known)? {
                 return Ok(number);

@@ -292,8 +292,10 @@ impl Op for Import<'_> {
         let mut progress = match (stored, self.position, self.items.first()) {
             (Some(progress), ..) => progress,
             (None, 0, Some(&Item::Begin { people, conversations, items })) => {
-                let (next, had_accounts) = (state.next_ids(), state.has_accounts()?);
-                let (first_user, first_conversation) = (next.user, next.conversation);
+                let next = state.next_ids();
+                let had_accounts = state.has_accounts()?;
+                let first_user = next.user;
+                let first_conversation = next.conversation;
                 audit::record(state, at, AdminAct::Import, Subject::default())?;
                 ImportProgress {
                     first_user,
@@ -408,7 +410,8 @@ impl<S: State> Importer<'_, S> {
                 self.write(&Change::UserDeleted { id, time_ms, changed })
             }
             Item::Room { conversation, settings } => {
-                let (id, changed) = (self.unused_conversation(conversation)?, change_number(self.state));
+                let id = self.unused_conversation(conversation)?;
+                let changed = change_number(self.state);
                 let hidden = Settings { public: false, history: false, archived: true, ..settings };
                 let room = &Room { changed, ..hidden.replace(&Room::default(), 0) };
                 self.write(&Change::RoomSet { id, room, touched: Some(changed) })
@@ -416,7 +419,8 @@ impl<S: State> Importer<'_, S> {
             Item::Direct { conversation, people, created_ms } => self.add_direct(conversation, people, created_ms),
             Item::Webhook { webhook, ref digest } => self.add_webhook(webhook, digest),
             Item::RevokedWebhook { person, by } => {
-                let (user, by) = (self.user(person)?, self.user(by)?);
+                let user = self.user(person)?;
+                let by = self.user(by)?;
                 require(!self.is_live(user)?, Refusal::Malformed)?;
                 self.write(&Change::CreatorSet { user, by })
             }
@@ -437,7 +441,8 @@ impl<S: State> Importer<'_, S> {
                 marked_by,
                 hidden,
             }) => {
-                let (id, user) = (self.conversation_id(conversation)?, self.user(person)?);
+                let id = self.conversation_id(conversation)?;
+                let user = self.user(person)?;
                 let last = self.state.last_number(id)?;
                 let [floor, read, delivered] = [floor, read, delivered].map(|position| position.min(last));
                 // The conversation may be in use, so its members keep their roles and settings.
@@ -469,7 +474,8 @@ impl<S: State> Importer<'_, S> {
                 Ok(())
             }
             Item::Block { person, blocked } => {
-                let (user, blocked) = (self.user(person)?, self.user(blocked)?);
+                let user = self.user(person)?;
+                let blocked = self.user(blocked)?;
                 if self.is_live(user)? {
                     require(BLOCKS.len(self.state, user)? < BLOCKS_PER_USER_MAX, Refusal::Malformed)?;
                     BLOCKS.put(self.state, user, blocked, 1)?;
@@ -478,7 +484,9 @@ impl<S: State> Importer<'_, S> {
             }
             Item::Publish { conversation, settings, history_from, days } => {
                 let id = self.conversation_id(conversation)?;
-                let (was, last, changed) = (self.room(id)?, self.state.last_number(id)?, change_number(self.state));
+                let was = self.room(id)?;
+                let last = self.state.last_number(id)?;
+                let changed = change_number(self.state);
                 if !self.is_first(ImportKey::Published(id), settings.public.into())? {
                     return Ok(());
                 }
@@ -631,7 +639,9 @@ impl<S: State> Importer<'_, S> {
             blob.file = id;
         }
         // No device has written it, so none may take it for its own write.
-        let (id, writer, seq) = (change_number(self.state), Writer { device: 0, epoch: 0 }, 0);
+        let id = change_number(self.state);
+        let writer = Writer { device: 0, epoch: 0 };
+        let seq = 0;
         let references = &References { reply_to, mentions, files, forwarded };
         self.write(&Change::MessageAdded { id, conversation, number, sender, time_ms, text, writer, seq, references })?;
 
@@ -639,7 +649,9 @@ impl<S: State> Importer<'_, S> {
         if pinned {
             annotate(self.state, conversation, number, |details| details.pinned = true)?;
         }
-        let (changed, mentions, added) = (change_number(self.state), &references.mentions, &[]);
+        let changed = change_number(self.state);
+        let mentions = &references.mentions;
+        let added = &[];
         match (sender, edited_ms) {
             (0, _) => self.write(&Change::MessageDeleted { conversation, number, changed }),
             (_, 0) => Ok(()),
@@ -658,20 +670,24 @@ impl<S: State> Importer<'_, S> {
     }
 
     fn add_direct(&mut self, number: u64, [one, other]: [u64; 2], time_ms: u64) -> Step<S> {
-        let (id, one, other) = (self.unused_conversation(number)?, self.user(one)?, self.user(other)?);
+        let id = self.unused_conversation(number)?;
+        let one = self.user(one)?;
+        let other = self.user(other)?;
         if let Some(known) = self.state.direct(one, other)? {
             return self.remember(ImportKey::ConversationAlias(id), known);
         }
         let name = |user| self.state.user(user).map(|found| found.map(|found| found.name.clone()).unwrap_or_default());
         let legacy_id = &free_id(&**self.state, &name(one)?, &name(other)?)?;
         let pair = [one.min(other), one.max(other)];
-        let (members, changed) = (if one == other { &pair[..1] } else { &pair[..] }, change_number(self.state));
+        let members = if one == other { &pair[..1] } else { &pair[..] };
+        let changed = change_number(self.state);
         self.write(&Change::ConversationAdded { id, legacy_id, members, time_ms, changed })
     }
 
     fn set_receipts(&mut self, conversation: u64, user: u64, [upto, read, delivered]: [u64; 3]) -> Step<S> {
         let was = self.state.member_receipts(conversation, user)?;
-        let (read, delivered) = (read.max(was.read), delivered.max(read).max(was.delivered));
+        let delivered = delivered.max(read).max(was.delivered);
+        let read = read.max(was.read);
         if (read, delivered) != (was.read, was.delivered) {
             let changed = change_number(self.state);
             self.write(&Change::ReceiptsAdvanced { conversation, user, delivered, read, changed })?;

@@ -58,7 +58,8 @@ impl Op for SetRole {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        let (id, own) = (self.room, state.membership(self.room, at.user)?);
+        let id = self.room;
+        let own = state.membership(self.room, at.user)?;
         let is_admin = is_admin(state, at.user)?;
         let Some(room) = state.room(id)?.filter(|room| room.public || own.is_some() || is_admin) else {
             return Err(Rejection::Refused(Refusal::NoSuchConversation));
@@ -69,7 +70,8 @@ impl Op for SetRole {
         let mut users = if self.users.is_empty() { vec![at.user] } else { self.users.clone() };
         users.sort_unstable();
         users.dedup();
-        let (mut changing, mut overruled) = (Vec::new(), Vec::new());
+        let mut changing = Vec::new();
+        let mut overruled = Vec::new();
         for &user in &users {
             let was = state.membership(id, user)?.unwrap_or(Membership::NONE);
             let checked = if user == at.user {
@@ -231,7 +233,8 @@ impl SetRole {
 
 /// Checks that an invited user may join a room. Returns false for one who is a member already.
 pub(crate) fn check_invited<S: State>(state: &S, id: u64, user: u64) -> Result<bool, Rejection<S::Error>> {
-    let (room, was) = (state.room(id)?.unwrap_or_default(), state.membership(id, user)?.unwrap_or(Membership::NONE));
+    let room = state.room(id)?.unwrap_or_default();
+    let was = state.membership(id, user)?.unwrap_or(Membership::NONE);
     require(room.state != RoomState::Gone, RoomRefusal::Deleted)?;
     if was.role.is_member() {
         return Ok(false);
@@ -242,7 +245,8 @@ pub(crate) fn check_invited<S: State>(state: &S, id: u64, user: u64) -> Result<b
 
 /// Makes the acting user a member, after [`check_invited`].
 pub(crate) fn join_invited<S: State>(state: &mut S, at: Context, id: u64) -> Result<(), S::Error> {
-    let (room, was) = (state.room(id)?.unwrap_or_default(), state.membership(id, at.user)?.unwrap_or(Membership::NONE));
+    let room = state.room(id)?.unwrap_or_default();
+    let was = state.membership(id, at.user)?.unwrap_or(Membership::NONE);
     let membership = new_member(state, id, &room, was)?;
     set_membership(state, id, at.user, membership)?;
     resize(state, id, &room, room.size + 1)?;

@@ -124,7 +124,9 @@ impl Op for CreateRoom<'_> {
         let mut others: Vec<u64> = self.users.iter().copied().filter(|user| *user != at.user).collect();
         others.sort_unstable();
         others.dedup();
-        let (id, changed, added) = (state.next_ids().conversation, change_number(state), others.len() as u64);
+        let id = state.next_ids().conversation;
+        let changed = change_number(state);
+        let added = others.len() as u64;
         let room = Room { size: added + 1, changed, ..self.settings.replace(&Room::default(), 0) };
         let members = || [(at.user, Role::Owner)].into_iter().chain(others.iter().map(|&user| (user, Role::Member)));
         for (user, _) in members() {
@@ -253,7 +255,8 @@ pub(crate) fn set_retention<S: State>(state: &mut S, at: Context, id: u64, days:
     if shortens_retention(was.retention.days, days) {
         require_recent_password(state, at)?;
     }
-    let (retention, changed) = (Retention { days, ..was.retention }, change_number(state));
+    let retention = Retention { days, ..was.retention };
+    let changed = change_number(state);
     state.write(&Change::RoomSet {
         id,
         room: &Room { retention, changed, ..Room::clone(&was) },

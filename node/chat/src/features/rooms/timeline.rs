@@ -80,7 +80,8 @@ pub(crate) fn add_notice<S: State>(
     (act, users, text): (Act, &[u64], &str),
 ) -> Result<u64, S::Error> {
     let notice = Notice { act, by: at.user, user: users.first().copied().unwrap_or(0), count: users.len() as u64 };
-    let (id, number) = (change_number(state), state.last_number(room)? + 1);
+    let id = change_number(state);
+    let number = state.last_number(room)? + 1;
     state.write(&Change::NoticeAdded { id, room, number, time_ms: at.time_ms, notice, text })?;
     Ok(id)
 }

@@ -136,7 +136,8 @@ impl RaftLog {
         let cut = store.get(Value::Cut)?.map(|bytes| decode(&bytes)).transpose().map_err(io::Error::other)?;
         let vote =
             store.get(Value::Vote)?.map(|bytes| decode(&bytes).map(vote_in)).transpose().map_err(io::Error::other)?;
-        let (synced, start) = (watch::Sender::new(last.next_index()), purged.next_index());
+        let synced = watch::Sender::new(last.next_index());
+        let start = purged.next_index();
         if store.first_index()?.is_some_and(|first| first > start) {
             return Err(store.entry_missing(start));
         }
@@ -182,7 +183,8 @@ impl RaftLog {
     pub(in crate::raft) fn is_contradicted(&self, leader: u64, claim: Option<WireLogId>) -> bool {
         let committed = self.tail().committed.as_ref().map(log_id_out);
         let (Some(claim), Some(committed)) = (claim, committed) else { return false };
-        let (theirs, ours) = ((claim.term, claim.node), (committed.term, committed.node));
+        let theirs = (claim.term, claim.node);
+        let ours = (committed.term, committed.node);
         let contradicted = (claim.index <= committed.index && theirs > ours)
             || (claim.index >= committed.index && theirs < ours)
             || (claim.index == committed.index && theirs != ours);
@@ -381,7 +383,8 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
         self.tail().is_voting = true;
         ask(|done| self.store.put(Value::Vote, encode(&vote_out(vote)), done)).await??;
         let mut tail = self.tail();
-        (tail.is_voting, tail.voted_at) = (false, Some(self.clock.now()));
+        tail.is_voting = false;
+        tail.voted_at = Some(self.clock.now());
         Ok(())
     }
 

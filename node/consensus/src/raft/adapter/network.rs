@@ -95,7 +95,8 @@ impl RaftNetworkFactory<TypeConfig> for Network {
     type Network = Link;
 
     async fn new_client(&mut self, target: u64, node: &Node) -> Link {
-        let (peer, log) = (self.peers.get(target, &node.address), self.log.clone());
+        let peer = self.peers.get(target, &node.address);
+        let log = self.log.clone();
         Link {
             clock: self.clock,
             peer,
@@ -287,7 +288,8 @@ impl RaftNetworkV2<TypeConfig> for Link {
     /// link. So datagrams keep the follower's failure detector quiet meanwhile.
     async fn append_entries(&mut self, heartbeat: Append, _: RPCOption) -> Answer {
         self.check_own_disk()?;
-        let (request, round_trip) = (self.request(&heartbeat, &[]), self.peer.round_trip());
+        let request = self.request(&heartbeat, &[]);
+        let round_trip = self.peer.round_trip();
         if self.peer.stats().is_slow_for_the_first_time(round_trip > ROUND_TRIP_MAX) {
             let peer = format_args!("{:016x}", self.peer.id());
             tracing::warn!(peer, ?round_trip, "the round trip to a peer is too long; writes may time out");
@@ -333,7 +335,8 @@ impl RaftNetworkV2<TypeConfig> for Link {
         request: VoteRequest<TypeConfig>,
         _: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
-        let (vote, last_log_id) = (vote_out(&request.vote), request.last_log_id.as_ref().map(log_id_out));
+        let vote = vote_out(&request.vote);
+        let last_log_id = request.last_log_id.as_ref().map(log_id_out);
         trace_hooks::emit(Step::Voted(vote));
         // Without a link the request is dropped soon. Otherwise it would reach a node that returns much later.
         timeout(PROBE_TIMEOUT + 2 * self.peer.round_trip(), self.peer.wait_connected()).await.map_err(failed)?;

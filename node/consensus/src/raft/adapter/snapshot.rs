@@ -52,8 +52,10 @@ pub fn meta(last: Option<LogId>, membership: (Option<LogId>, Membership)) -> Met
 
 /// Builds the header with which a file is sent.
 pub fn header_of(file: &SnapshotFile) -> SnapshotHeader {
-    let (last_log_id, (membership_log_id, membership)) = (file.applied(), file.membership());
-    let (bytes, sha256) = (file.bytes(), file.sha256());
+    let last_log_id = file.applied();
+    let (membership_log_id, membership) = file.membership();
+    let bytes = file.bytes();
+    let sha256 = file.sha256();
     SnapshotHeader { last_log_id, membership_log_id, membership, bytes, sha256 }
 }
 

@@ -66,7 +66,9 @@ impl RaftStateMachine<TypeConfig> for ChatStateMachine {
         S: Stream<Item = io::Result<EntryResponder<TypeConfig>>> + Unpin + Send,
     {
         loop {
-            let (mut part, mut responders, mut bytes) = (Vec::new(), Vec::new(), 0);
+            let mut part = Vec::new();
+            let mut responders = Vec::new();
+            let mut bytes = 0;
             while bytes < tunables().apply_bytes_max
                 && let Some((entry, responder)) = entries.try_next().await?
             {

@@ -36,7 +36,8 @@ impl LeaderContact {
 
     /// Records a message of a leader. For a moment, those of a leader that is gone are taken for late packets.
     pub(in crate::raft) fn heard(&self, leader: Vote) {
-        let (now, mut last) = (self.clock.now(), self.lock());
+        let now = self.clock.now();
+        let mut last = self.lock();
         match *last {
             Some((gone, LeaderStatus::Gone(at))) if gone == leader && now - at < ELECTION_TIMEOUT => return,
             Some((_, LeaderStatus::Heard(at))) if now - at < LEADER_SILENCE => {}

@@ -88,7 +88,8 @@ async fn watch(candidate: Candidate, peer: u64) {
     let leadership = &candidate.leadership;
     // Address at which the connection has broken, and the number of the link to the same process. Both stay set until
     // the reason is known.
-    let (mut broken, mut link) = (None, None);
+    let mut broken = None;
+    let mut link = None;
     let mut backoff = REDIAL_BACKOFF_MIN;
     'watch: loop {
         // Only the port that accepted the connection can show whether its process is gone. The member may also be at

@@ -110,8 +110,10 @@ impl Leadership {
 
     /// Counts every change, also those that come with time alone.
     async fn observe(self, changed: watch::Sender<u64>) {
-        let (mut metrics, mut progress) = (self.metrics.clone(), self.progress.clone());
-        let (mut paused, mut shown) = (self.paused.subscribe(), None);
+        let mut metrics = self.metrics.clone();
+        let mut progress = self.progress.clone();
+        let mut paused = self.paused.subscribe();
+        let mut shown = None;
         loop {
             let leader = self.leader();
             // The metrics also change with each message of the leader.
@@ -518,7 +520,8 @@ impl Leadership {
 
 /// Explains to an operator the effect of a long round trip.
 fn slow_link(name: &str, time: Duration) -> String {
-    let (works, takes) = (ROUND_TRIP_MAX.as_secs_f64(), time.as_secs_f64());
+    let works = ROUND_TRIP_MAX.as_secs_f64();
+    let takes = time.as_secs_f64();
     format!("the round trip to {name} takes {takes:.1} s; writes may time out above {works:.1} s")
 }
 

@@ -59,7 +59,8 @@ impl Candidate {
 
     /// Whether this node grants a pre-vote to a candidate whose log ends at `last_log_id`, which may be itself.
     pub(in crate::raft) fn would_vote(&self, last_log_id: Option<LogId>) -> bool {
-        let (now, grace) = (self.leadership.clock().now(), VOTE_GRACE_PERIOD + self.leadership.round_trip());
+        let now = self.leadership.clock().now();
+        let grace = VOTE_GRACE_PERIOD + self.leadership.round_trip();
         let has_just_voted = self.log.voted_at().is_some_and(|at| now - at < grace);
         !self.has_leader() && !has_just_voted && self.leadership.may_vote(last_log_id) && last_log_id >= self.log_end()
     }
@@ -67,7 +68,8 @@ impl Candidate {
     /// Begins a pre-vote whenever the leader has been silent for long enough. Returns when openraft has ended.
     pub(in crate::raft) async fn run_election_timer(self) {
         let mut leadership = self.leadership.clone();
-        let (began, mut led_term) = (leadership.clock().now(), leadership.term());
+        let began = leadership.clock().now();
+        let mut led_term = leadership.term();
         loop {
             let term = leadership.term();
             if leadership.leader().is_some() {
@@ -78,7 +80,8 @@ impl Candidate {
                 leadership.changed().await;
                 continue;
             }
-            let (now, mut next) = (leadership.clock().now(), self.due(began, term.saturating_sub(led_term)));
+            let now = leadership.clock().now();
+            let mut next = self.due(began, term.saturating_sub(led_term));
             if next <= now {
                 if self.would_vote(self.log_end()) && self.pre_vote().await.is_err() {
                     return;
@@ -92,7 +95,8 @@ impl Candidate {
 
     /// Time for the next pre-vote, after so many `elections` without a winner.
     fn due(&self, began: Instant, elections: u64) -> Instant {
-        let (me, voters) = (self.leadership.node(), self.leadership.voters());
+        let me = self.leadership.node();
+        let voters = self.leadership.voters();
         if voters == [me] {
             return began;
         }

@@ -16,7 +16,8 @@ pub(in crate::raft) fn authorize(from: u64, run: &Run<'_>) -> Option<OwnedRun> {
     if run.writer.device != from {
         return None;
     }
-    let (mut commands, mut rest) = (Vec::with_capacity(run.commands.len()), run.commands);
+    let mut commands = Vec::with_capacity(run.commands.len());
+    let mut rest = run.commands;
     while let Ok((command, after)) = postcard::take_from_bytes::<Command<'_>>(rest) {
         if is_leader_only(&command) {
             commands = postcard::to_extend(&Command::Void, commands).expect("a growing buffer has space");

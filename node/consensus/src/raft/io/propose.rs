@@ -306,7 +306,9 @@ impl ProposerTask {
             None => 0,
         };
         let writer = Writer { device: leadership.node(), epoch };
-        let (clock, queue, filled) = (leadership.clock(), Arc::default(), Arc::default());
+        let clock = leadership.clock();
+        let queue = Arc::default();
+        let filled = Arc::default();
         let proposer = Proposer { clock, queue, filled, rollback_guard, began: writer, times: times() };
         let mut task = ProposerTask {
             entropy,
@@ -375,8 +377,10 @@ impl ProposerTask {
     /// Sends each run once, for as long as that succeeds. Then returns all unanswered writes, and whether a leader may
     /// have logged any of them.
     async fn pipeline(&mut self) -> (Packed, bool) {
-        let (mut unanswered, mut attempts) = (VecDeque::<Packed>::new(), FuturesOrdered::new());
-        let (mut interval, mut sent_at) = (RUN_INTERVAL_MIN, self.proposer.clock.now());
+        let mut unanswered = VecDeque::<Packed>::new();
+        let mut attempts = FuturesOrdered::new();
+        let mut interval = RUN_INTERVAL_MIN;
+        let mut sent_at = self.proposer.clock.now();
         let handed_over = loop {
             tokio::select! {
                 biased;
@@ -423,7 +427,8 @@ impl ProposerTask {
         let now = self.proposer.clock.now();
         self.proposer.times.observe((now - since).as_secs_f64());
         if result.is_ok() {
-            (self.leap, self.committed_at) = (0, now);
+            self.leap = 0;
+            self.committed_at = now;
             self.next_seq += tickets.len() as u64;
         }
         self.answer(tickets, result).await;
@@ -519,7 +524,8 @@ struct Route {
 
 impl Route {
     async fn first_attempt(self: Arc<Self>, run: Arc<OwnedRun>, deadline: Instant) -> FirstAttempt {
-        let (clock, mut handed_over) = (self.leadership.clock(), false);
+        let clock = self.leadership.clock();
+        let mut handed_over = false;
         let began = clock.now();
         if began >= deadline {
             return FirstAttempt::Failed { handed_over };

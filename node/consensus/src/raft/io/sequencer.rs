@@ -40,7 +40,8 @@ impl OwnedRun {
 
     /// Lowest cluster version at which an entry can hold all commands of this run.
     pub(super) fn cluster_version(&self) -> u16 {
-        let (mut rest, mut version) = (&self.commands[..], 0);
+        let mut rest = &self.commands[..];
+        let mut version = 0;
         while let Ok((command, behind)) = postcard::take_from_bytes::<Command<'_>>(rest) {
             version = version.max(command.since());
             rest = behind;

@@ -209,7 +209,8 @@ fn helps(address: &str, at: SocketAddr) -> bool {
 /// sides then know each other's address.
 pub(in crate::raft) async fn visit(leadership: Leadership, given: Vec<String>) {
     let mut logged: HashMap<String, String> = HashMap::new();
-    let (mut backoff, mut links) = (SEED_DIAL_BACKOFF_MIN, leadership.peers().links());
+    let mut backoff = SEED_DIAL_BACKOFF_MIN;
+    let mut links = leadership.peers().links();
     while !given.is_empty() {
         // Most members are at their old addresses, and one that was just found needs a moment to connect.
         tokio::time::sleep(backoff).await;

@@ -101,7 +101,8 @@ impl MemberAdmission {
         if !self.apply.publish().await {
             return Err(busy("the leader's disk hangs".into()));
         }
-        let (path, hash) = (self.data.file("state.db"), JoinCode::hash(&request.secret));
+        let path = self.data.file("state.db");
+        let hash = JoinCode::hash(&request.secret);
         let code = tokio::task::spawn_blocking(move || {
             let reader = StateReader::open(&path).map_err(|error| error.to_string())?;
             reader.join_code(&hash).map_err(|error| error.to_string())
@@ -129,7 +130,8 @@ impl MemberAdmission {
     }
 
     async fn probe_joiner(&self, request: &JoinRequest) -> Result<(), JoinRefusal> {
-        let (address, own) = (request.member.address.clone(), self.own.borrow().address.clone());
+        let address = request.member.address.clone();
+        let own = self.own.borrow().address.clone();
         let key = ca::key_of_request(&request.csr).ok_or(JoinRefusal::BadRequest)?;
         let probed = self.leadership.peers().probe(&address, key.pin(), &own).await;
         probed.map_err(|error| {

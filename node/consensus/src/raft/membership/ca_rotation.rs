@@ -117,7 +117,8 @@ impl Rotator {
 
     /// Returns once another CA than the `old` one is active, and this node has a certificate of it.
     async fn adopted(&self, old: Pin) -> Pin {
-        let (mut roster, mut announced) = (self.roster.clone(), self.chains.announced_pin());
+        let mut roster = self.roster.clone();
+        let mut announced = self.chains.announced_pin();
         loop {
             let known = roster.borrow_and_update().known_cas.clone();
             announced.mark_unchanged();
@@ -165,7 +166,8 @@ impl Rotator {
     /// On the leader, adopts an offered CA. If no running node has its key, the leader makes another one after
     /// [`CA_OFFER_TIMEOUT`].
     pub(in crate::raft) async fn lead(self) {
-        let (mut leadership, mut roster) = (self.leadership.clone(), self.roster.clone());
+        let mut leadership = self.leadership.clone();
+        let mut roster = self.roster.clone();
         let mut orphaned = None;
         loop {
             let known = roster.borrow_and_update().known_cas.clone();

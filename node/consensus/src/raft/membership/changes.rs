@@ -162,7 +162,9 @@ impl MemberAdmission {
         if known.map_or_else(|| member.is_none_or(|(_, voter)| !voter), |known| known == *key) {
             return Ok(());
         }
-        let (node, name, address) = (format_args!("{:016x}", joiner.id), &joiner.name, &joiner.address);
+        let node = format_args!("{:016x}", joiner.id);
+        let name = &joiner.name;
+        let address = &joiner.address;
         tracing::warn!(node, name, address, "refused: a joining node claims the id of a server that has another key");
         Err(member.map_or(JoinRefusal::BadRequest, |(member, _)| JoinRefusal::Taken {
             name: member.name.clone(),
@@ -217,7 +219,8 @@ pub(in crate::raft) async fn reconcile(
     candidate: Candidate,
 ) {
     let mut watch = FailureDetector::new(candidate);
-    let (mut logged, mut hand_overs) = (None, 0);
+    let mut logged = None;
+    let mut hand_overs = 0;
     loop {
         let (role, term) = leadership.role();
         let led = leadership.leader().map(|leader| (leader, term));
@@ -310,7 +313,8 @@ fn next_change(
         let chosen = members.iter().filter(|(member, voter)| *voter == voting && removed.contains(&member.id));
         chosen.map(|(member, _)| member.id).collect::<BTreeSet<u64>>()
     };
-    let (voters, learners) = (leaving(true), leaving(false));
+    let voters = leaving(true);
+    let learners = leaving(false);
     if !learners.is_empty() {
         return Some(Some(ChangeMembers::RemoveNodes(learners)));
     }

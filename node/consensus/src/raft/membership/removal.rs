@@ -243,7 +243,8 @@ impl Remover {
             .filter(|member| !self.leadership.reaches(member.id))
             .map(|member| format!("{} ({})", member.name, member.address))
             .collect();
-        let (all, here) = (staying.len(), staying.len() - away.len());
+        let all = staying.len();
+        let here = staying.len() - away.len();
         if all == 0 {
             return Err(format!(
                 "{name} is the only voter: to delete the cluster, stop it and delete its data directory"

@@ -104,10 +104,13 @@ impl Clocks {
     ///
     /// A clock that was set looks the same as a machine that was suspended, after which all samples are behind.
     fn estimate(&self) -> (Option<Bounds>, bool) {
-        let (clock, node) = (self.leadership.clock(), self.leadership.node());
-        let (now, own_ms) = (clock.monotonic(), clock.unix_ms());
+        let clock = self.leadership.clock();
+        let node = self.leadership.node();
+        let now = clock.monotonic();
+        let own_ms = clock.unix_ms();
         let is_own = |ms| !is_skewed(difference(ms, own_ms));
-        let (mut times, mut confirmed) = (vec![(own_ms, node)], BTreeSet::from([node]));
+        let mut times = vec![(own_ms, node)];
+        let mut confirmed = BTreeSet::from([node]);
         for (&member, sample) in self.lock().iter() {
             let Sample { theirs_ms, ours_ms, .. } = sample.extrapolated(now);
             // Otherwise the noise of each measurement would move the time back and forth.
@@ -121,7 +124,8 @@ impl Clocks {
 
     /// Milliseconds by which a member's clock is ahead of this node's.
     pub fn ahead_ms(&self, member: u64) -> Option<i64> {
-        let (sample, clock) = (*self.lock().get(&member)?, self.leadership.clock());
+        let sample = *self.lock().get(&member)?;
+        let clock = self.leadership.clock();
         Some(difference(sample.extrapolated(clock.monotonic()).theirs_ms, clock.unix_ms()))
     }
 
@@ -147,12 +151,14 @@ impl Clocks {
     }
 
     async fn ask(&self, peer: Arc<Peer>) {
-        let (clock, member) = (self.leadership.clock(), peer.id());
+        let clock = self.leadership.clock();
+        let member = peer.id();
         let asked = clock.monotonic();
         let Ok(PeerReply::Clock { time_ms }) = peer.call(Lane::Control, &PeerRequest::Clock, CALL_TIMEOUT).await else {
             return;
         };
-        let (at, ours_ms) = (clock.monotonic(), clock.unix_ms());
+        let at = clock.monotonic();
+        let ours_ms = clock.unix_ms();
         // The answer dates from some time in the round trip, which is long after a stall.
         let theirs_ms = ours_ms.clamp(time_ms, time_ms.saturating_add((at - asked).as_millis() as u64));
         let before = self.lock().insert(member, Sample { at, theirs_ms, ours_ms });

@@ -96,7 +96,8 @@ impl Reports {
 
     /// Reports the state of this disk when it has changed, over each new link, and as [`Self::repeat_after`] says.
     fn send(&mut self, leadership: &Leadership, low: bool) {
-        let (now, fsync) = (leadership.clock().now(), leadership.fsync_latency().slow());
+        let now = leadership.clock().now();
+        let fsync = leadership.fsync_latency().slow();
         let fsync_ms = fsync.map(|latency| u32::try_from(latency.as_millis()).unwrap_or(u32::MAX));
         let slow = fsync.is_some();
         let has_changed = (self.low, self.slow) != (low, slow);
@@ -199,7 +200,8 @@ impl Space {
     }
 
     fn own_warning(&self, free: u64) -> String {
-        let (directory, free_mib) = (self.0.disk.data().display(), free >> 20);
+        let directory = self.0.disk.data().display();
+        let free_mib = free >> 20;
         format!("the disk of {directory} is nearly full ({free_mib} MiB are free){}", self.consequence())
     }
 
@@ -217,13 +219,15 @@ impl Space {
 
     /// Measures the disk, notifies the others and shortens the log, until consensus ends.
     pub(in crate::raft) async fn monitor(self, raft: Raft, leadership: Leadership) {
-        let (mut reports, mut links) = (Reports::default(), leadership.peers().links());
+        let mut reports = Reports::default();
+        let mut links = leadership.peers().links();
         let mut transferred_at: Option<Instant> = None;
         let mut logged = None;
         loop {
             // If the free space cannot be measured, a failed write will show that the disk is full.
             let disk = free_space::disk(self.0.disk.data()).unwrap_or(Disk { free: u64::MAX, bytes: u64::MAX });
-            let (free, reserve) = (disk.free, self.0.disk.reserve().unwrap_or_else(|| disk.default_reserve()));
+            let free = disk.free;
+            let reserve = self.0.disk.reserve().unwrap_or_else(|| disk.default_reserve());
             let left = left(free, free_space::within(&self.0.disk.data().join("state.db")), reserve);
             let was_low = self.lock().here.is_some();
             let low = is_low(was_low, left, reserve);
@@ -262,7 +266,8 @@ impl Space {
 
     /// Decides whether the databases may grow, and which voters are paused. Returns whether this node is among them.
     fn update_paused(&self, leadership: &Leadership) -> bool {
-        let (members, now) = (leadership.members(), self.0.clock.now());
+        let members = leadership.members();
+        let now = self.0.clock.now();
         let voters: BTreeSet<u64> = leadership.voters().into_iter().collect();
         let reached: BTreeSet<u64> = voters.iter().copied().filter(|&voter| leadership.reaches(voter)).collect();
         let low: BTreeSet<u64> = {

@@ -116,9 +116,11 @@ pub(in crate::raft) async fn run_divergence_check(
     state: &Path,
     fault_latch: FaultLatch,
 ) {
-    let (me, clock) = (leadership.node(), leadership.clock());
+    let me = leadership.node();
+    let clock = leadership.clock();
     let rollback_guard = leadership.rollback_guard().clone();
-    let (mut last_sent, mut last_time) = (Vec::new(), clock.now());
+    let mut last_sent = Vec::new();
+    let mut last_time = clock.now();
     let mut since: Option<Instant> = None;
     let mut flagged = BTreeSet::new();
     loop {
@@ -126,7 +128,8 @@ pub(in crate::raft) async fn run_divergence_check(
         let mine = hashes.recent();
         let members = leadership.members();
         if mine != last_sent || clock.now() - last_time >= DIVERGENCE_RESEND_INTERVAL {
-            (last_sent, last_time) = (mine.clone(), clock.now());
+            last_sent = mine.clone();
+            last_time = clock.now();
             for (member, _) in members.iter().filter(|(member, _)| member.id != me) {
                 let Some(peer) = leadership.peers().find(member.id).filter(|peer| peer.is_connected()) else {
                     continue;

@@ -86,7 +86,8 @@ impl Sightings {
             return false;
         }
         let sighting = self.0.entry(node).or_insert(Sighting { address, first: now, last: now, is_confirmed: false });
-        (sighting.address, sighting.last) = (address, now);
+        sighting.address = address;
+        sighting.last = now;
         let confirms = !sighting.is_confirmed && (is_certain || now - sighting.first >= CONFIRMATION);
         sighting.is_confirmed |= confirms;
         confirms
@@ -128,7 +129,8 @@ impl ForkDetector {
     /// Stopping keeps old servers that come back one by one from forming a second cluster. A node that has had a
     /// majority never stops for this, or the reboot of one peer would take the rest down.
     pub async fn superseded(&self) -> Fork {
-        let (mut leadership, mut links) = (self.leadership.clone(), self.leadership.peers().links());
+        let mut leadership = self.leadership.clone();
+        let mut links = self.leadership.peers().links();
         let majority = async {
             while leadership.leader().is_none() && !leadership.reaches_majority() {
                 tokio::select! {
@@ -167,7 +169,8 @@ impl ForkDetector {
     /// Probes the former members, stores their addresses, and sends them to each present member once.
     pub(in crate::raft) async fn keep_probing(self) {
         let mut changes = self.former.subscribe();
-        let (mut informed, mut probes) = (BTreeSet::new(), JoinSet::new());
+        let mut informed = BTreeSet::new();
+        let mut probes = JoinSet::new();
         let mut stored = changes.borrow().clone();
         if changes.wait_for(|former| !former.is_empty()).await.is_err() {
             return;

@@ -22,7 +22,9 @@ const FIRST_ROUND: Duration = Duration::from_secs(30 * 60);
 pub(in crate::raft) async fn purge_old_entries(raft: Raft, clock: Clock) {
     let metrics = raft.metrics();
     let poll_interval = Duration::from_millis(tunables().maintenance_poll_ms);
-    let (mut round, mut began_ms, mut applied) = (FIRST_ROUND, clock.unix_ms(), metrics.borrow_watched().last_applied);
+    let mut round = FIRST_ROUND;
+    let mut began_ms = clock.unix_ms();
+    let mut applied = metrics.borrow_watched().last_applied;
     loop {
         // The time of day, because the monotonic clock stands still while a laptop sleeps. A clock that is
         // set back lengthens a round at most twofold.
@@ -30,7 +32,8 @@ pub(in crate::raft) async fn purge_old_entries(raft: Raft, clock: Clock) {
             tokio::time::sleep(poll_interval).await;
         }
         let upto = std::mem::replace(&mut applied, metrics.borrow_watched().last_applied);
-        (round, began_ms) = (ROUND, clock.unix_ms());
+        round = ROUND;
+        began_ms = clock.unix_ms();
         tracing::info!(purged_upto = upto.map(|id| id.index), "starting log compaction");
         let Some(upto) = upto.filter(|upto| Some(*upto) > metrics.borrow_watched().purged) else { continue };
         // openraft ignores the request while it builds an earlier snapshot, so it is repeated.

@@ -218,7 +218,8 @@ impl RollbackGuard {
 
     /// Reason why a member cannot be relied on.
     pub fn fault(&self, member: u64) -> Option<String> {
-        let (mut state, now) = (self.lock(), self.0.clock.monotonic());
+        let mut state = self.lock();
+        let now = self.0.clock.monotonic();
         // A copy that still runs would have tried again.
         if state.clones.get(&member).is_some_and(|at| now - *at > CLONE_REPORTED_FOR) {
             state.clones.remove(&member);
@@ -579,7 +580,8 @@ impl PeerRegistry for RollbackGuard {
     }
 
     fn is_clone(&self, reporter: u64, first: SocketAddr) {
-        let (name, other) = (&self.0.name, self.name_of(reporter));
+        let name = &self.0.name;
+        let other = self.name_of(reporter);
         self.0.self_fence.trip_as_stale(format!(
             "another server uses this identity now: {other} is connected to {name} at {first}. Was this data directory \
              copied? Two servers must never run from one directory and its copy. Let that one run; for a further server \

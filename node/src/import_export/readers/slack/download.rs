@@ -62,8 +62,8 @@ impl Downloads {
             terminal::print_error(format_args!("Downloading file {}", self.count + 1));
         }
         self.count += 1;
-        let (partial, failed) =
-            (self.directory.join("partial"), |error: io::Error| Failure::Transient(error.to_string()));
+        let partial = self.directory.join("partial");
+        let failed = |error: io::Error| Failure::Transient(error.to_string());
         let mut file = File::create(&partial).map_err(failed)?;
         let head =
             self.runtime.block_on(self.client.download(url, FILE_BYTES_MAX, &mut file)).map_err(Failure::Transient)?;

@@ -66,7 +66,8 @@ pub(in crate::import_export) fn read(path: &Path, downloads: Option<&Path>, now_
     let mut teams = BTreeMap::<_, (bool, u64)>::new();
     reader.for_each(archive, USERS, |_, user| {
         let (has_owner, size) = teams.entry(text_of(&user["team_id"]).to_owned()).or_default();
-        (*has_owner, *size) = (*has_owner || user["is_primary_owner"] == true, *size + 1);
+        *has_owner = *has_owner || user["is_primary_owner"] == true;
+        *size += 1;
         Ok(())
     })?;
     reader.team = teams.into_iter().max_by_key(|team| team.1).unwrap_or_default().0;
@@ -143,7 +144,8 @@ impl Reader {
     }
 
     fn add_user(&mut self, user: &Value) -> Result<(), String> {
-        let (id, is) = (text_of(&user["id"]), |key| user[key] == true);
+        let id = text_of(&user["id"]);
+        let is = |key| user[key] == true;
         let person = PersonLine {
             name: first_text(user, &["/name", "/id"]).to_owned(),
             nickname: first_text(user, &["/real_name", "/profile/real_name", "/profile/display_name"]).to_owned(),
@@ -214,7 +216,8 @@ impl Reader {
     }
 
     fn add_room(&mut self, channel: &Value, kind: Kind) -> u64 {
-        let (workspace, name) = (&mut self.workspace, first_text(channel, &["/name", "/id"]));
+        let workspace = &mut self.workspace;
+        let name = first_text(channel, &["/name", "/id"]);
         let mut members = BTreeMap::new();
         for id in items(&channel["members"]) {
             let role = if *id == channel["creator"] { Role::Moderator } else { Role::Member };
@@ -245,7 +248,8 @@ impl Reader {
 
     fn add_post(&mut self, conversation: u64, post: &Value, day: &str) -> Result<(), String> {
         let time = time_us(&post["ts"]).ok_or("ts is not a time")?;
-        let (place, subtype) = (&format_args!("{day} at {}", text_of(&post["ts"])), text_of(&post["subtype"]));
+        let place = &format_args!("{day} at {}", text_of(&post["ts"]));
+        let subtype = text_of(&post["subtype"]);
         if EVENTS.split(' ').any(|event| subtype.starts_with(event)) {
             self.workspace.data.changes.note(EVENTS_OMITTED, place);
             return Ok(());
@@ -280,7 +284,8 @@ impl Reader {
         }
         let shows_previews = message.text.is_empty();
         previews.iter().filter(|_| shows_previews).for_each(|preview| message.attachment(preview));
-        let (text, mentions) = (message.text, message.converter.mentions);
+        let text = message.text;
+        let mentions = message.converter.mentions;
         if !previews.is_empty() && !shows_previews {
             self.workspace.data.changes.note("Previews of links omitted", place);
         }
@@ -302,7 +307,8 @@ impl Reader {
     fn reactions<'v>(&mut self, post: &'v Value, place: &dyn Display) -> Vec<(&'v str, u64)> {
         let mut all = Vec::new();
         for reaction in items(&post["reactions"]) {
-            let (name, users) = (text_of(&reaction["name"]), items(&reaction["users"]));
+            let name = text_of(&reaction["name"]);
+            let users = items(&reaction["users"]);
             all.extend(users.iter().map(|id| (name, self.person(id))));
             if reaction["count"].as_u64() > Some(users.len() as u64) {
                 self.workspace.data.changes.note("Reactions omitted whose people the export does not list", place);
@@ -312,8 +318,8 @@ impl Reader {
     }
 
     fn file<'v>(&mut self, file: &'v Value) -> Result<DraftFile<'v>, String> {
-        let (url, media_type) =
-            (first_text(file, &["/url_private_download", "/url_private"]), text_of(&file["mimetype"]));
+        let url = first_text(file, &["/url_private_download", "/url_private"]);
+        let media_type = text_of(&file["mimetype"]);
         let source = match (self.files.get(text_of(&file["id"])), &mut self.downloads) {
             (Some(path), _) => Ok(Source::Entry(path.clone())),
             _ if url.is_empty() => Err("Files that Slack has deleted or hidden".to_owned()),
@@ -333,7 +339,8 @@ impl Reader {
 /// Replaces the escapes of half an emoji, which Slack leaves where it has cut a text, and which serde_json rejects.
 fn without_lone_surrogates(json: &str) -> String {
     let unit = |text: &str, at: usize| u16::from_str_radix(text.get(at..at + 6)?.strip_prefix("\\u")?, 16).ok();
-    let (mut valid, mut next) = (json.to_owned(), 0);
+    let mut valid = json.to_owned();
+    let mut next = 0;
     while let Some(at) = json.get(next..).and_then(|rest| Some(next + rest.find('\\')?)) {
         next = at + 2;
         match (unit(json, at), unit(json, at + 6)) {
