@@ -96,6 +96,7 @@ impl Cache {
     pub(super) fn handle_connected(&mut self, out: &mut Output) {
         self.policy.ask(ask_policy(), out);
         self.security.ask(Command::security(), out);
+        self.push.handle_connected();
     }
 
     pub(super) fn handle_reply(&mut self, reply: &mut Reply, device: &Device, out: &mut Output) {

@@ -46,8 +46,20 @@ impl Push {
         }
     }
 
-    pub(in crate::app) fn is_loading(&self) -> bool {
-        self.requests.is_waiting()
+    /// What to show in place of the subscription until the cluster has answered.
+    pub(in crate::app) fn placeholder(&self, is_online: bool) -> &str {
+        match &self.note {
+            _ if self.requests.is_waiting() => strings::LOADING,
+            _ if !is_online => strings::LIST_OFFLINE,
+            Some(Err(failure)) => failure,
+            // The request follows as soon as the device is in sync.
+            Some(Ok(_)) | None => strings::LOADING,
+        }
+    }
+
+    /// Forgets a failure on the previous connection, which says nothing about the new one.
+    pub(super) fn handle_connected(&mut self) {
+        self.note.take_if(|note| note.is_err());
     }
 
     /// Reads the subscription, and then repairs it if necessary. `ntfy` is the user's new choice, if there is one.

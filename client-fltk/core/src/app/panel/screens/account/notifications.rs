@@ -118,12 +118,7 @@ impl Page for LockedPhone {
     fn describe(&self, cx: Context<'_>) -> Content {
         let push = &cx.cache.push;
         let Some(cluster) = &push.cluster else {
-            let is_on_its_way = push.is_loading() || cx.model.link.has_majority() && push.note.is_none();
-            return Content::rows(vec![Row::text(if is_on_its_way {
-                strings::LOADING
-            } else {
-                strings::LIST_OFFLINE
-            })]);
+            return Content::rows(vec![Row::text(push.placeholder(cx.model.link.has_majority()))]);
         };
         let has_topic = !cluster.topic.is_empty();
         let mut rows = vec![Row::statement(push_state(cluster, cx))];
