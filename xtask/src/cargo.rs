@@ -31,17 +31,21 @@ pub(crate) fn in_workspace(mut command: Command) -> Command {
     command
 }
 
+/// The program of `cargo` with its arguments, in the root of the workspace, under `nice`. It ends with this process.
+pub(crate) fn at_lowest_priority(cargo: &Command) -> Command {
+    let mut nice = in_workspace(Command::new("nice"));
+    nice.args(["-n", "19"]).arg(cargo.get_program()).args(cargo.get_args());
+    rig::child::die_with_parent(&mut nice);
+    nice
+}
+
 /// A cargo command that runs at the lowest priority until it is dropped, to use the CPU time that other steps leave idle.
 /// Its errors are ignored: the same command in the foreground waits for cargo's lock, and then reports them.
 pub(crate) struct Background(Option<Child>);
 
 impl Background {
-    /// Starts the program of `cargo` with its arguments, in the root of the workspace.
     pub(crate) fn start(cargo: &Command) -> Background {
-        let mut nice = in_workspace(Command::new("nice"));
-        nice.args(["-n", "19"]).arg(cargo.get_program()).args(cargo.get_args());
-        rig::child::die_with_parent(&mut nice);
-        Background(nice.stderr(Stdio::null()).spawn().ok())
+        Background(at_lowest_priority(cargo).stderr(Stdio::null()).spawn().ok())
     }
 }
 

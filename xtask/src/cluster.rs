@@ -4,6 +4,7 @@
 //! data are just started. All nodes are child processes. On Linux they end with this process even when it is killed.
 
 mod node;
+mod page;
 mod table;
 
 use std::collections::VecDeque;
@@ -12,7 +13,7 @@ use std::io::{self, BufRead, IsTerminal, Write};
 use std::net::{TcpListener, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, RecvTimeoutError};
-use std::thread;
+use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
@@ -22,9 +23,10 @@ use rig::wait::now;
 use rustix::process::Signal;
 
 use self::node::Node;
+use self::page::PageBuild;
 use crate::cargo;
 use crate::steps::{heading, timed};
-use crate::web::{self, Profile};
+use crate::web::Profile;
 
 /// Interval between status requests.
 const REFRESH: Duration = Duration::from_secs(1);
@@ -66,9 +68,10 @@ pub(crate) struct Args {
     program: Option<PathBuf>,
 }
 
-/// A line that the user typed, or the request to stop.
 enum Input {
+    /// A line that the user has typed.
     Line(String),
+    /// Ctrl-C, or a signal to end.
     Stop,
 }
 
@@ -86,8 +89,8 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     }
     (0..count).try_for_each(|i| check_port(args.base_port + i, count))?;
 
-    let binary = match &args.program {
-        Some(program) => std::path::absolute(program)?,
+    let Programs { server: binary, page } = match &args.program {
+        Some(program) => Programs { server: std::path::absolute(program)?, page: None },
         None => build(args.release)?,
     };
     let (input_tx, input) = mpsc::channel();
@@ -96,6 +99,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     ctrlc::set_handler(move || drop(signals.send(Input::Stop))).context("cannot catch Ctrl-C")?;
     let mut cluster = Cluster {
         nodes: (1..=count).map(|i| Node::new(&binary, &data_dir, i, args.base_port + i - 1)).collect(),
+        page,
         input,
         pending: VecDeque::new(),
         stopping: false,
@@ -110,16 +114,31 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     if interrupted { Ok(()) } else { result }
 }
 
-/// Builds the server and the browser client, and returns the path of the server.
-fn build(release: bool) -> Result<PathBuf> {
-    println!("Building the server, then the browser client. The first time, this takes 5 to 10 minutes on two cores.");
+/// What the cluster runs.
+struct Programs {
+    server: PathBuf,
+    /// The thread that builds the browser client, unless that is not built.
+    page: Option<JoinHandle<Result<()>>>,
+}
+
+/// Builds the server. The build of the browser client begins at the same time, and goes on afterwards.
+fn build(release: bool) -> Result<Programs> {
+    println!("Building the server and the browser client. The first time, this takes 5 to 10 minutes on two cores.");
+    let page = PageBuild::start(if release { Profile::Release } else { Profile::Quick });
     let server = timed("server", || cargo::build_binary("node", release))?;
-    if let Err(error) = web::build(if release { Profile::Release } else { Profile::Quick }, &[]) {
-        println!("The browser client could not be built: {error:#}");
-        println!("The other clients work. The link below will too, once `cargo xtask web` has succeeded.");
-    }
     heading("cluster");
-    Ok(server)
+    Ok(Programs { server, page: Some(thread::spawn(|| page?.finish())) })
+}
+
+/// What to tell the user when the build of the browser client has ended.
+fn page_report(result: Result<()>) -> String {
+    match result {
+        Ok(()) => "The browser client is ready.".to_owned(),
+        Err(error) => format!(
+            "The browser client could not be built: {error:#}\n\
+             The other clients work. The link will too, once `cargo xtask web` has succeeded."
+        ),
+    }
 }
 
 /// Numbers of the nodes that have a directory.
@@ -185,6 +204,8 @@ fn read_lines(input: &mpsc::Sender<Input>) {
 
 struct Cluster {
     nodes: Vec<Node>,
+    /// The build of the browser client, until its result has been printed.
+    page: Option<JoinHandle<Result<()>>>,
     input: mpsc::Receiver<Input>,
     /// Lines that were typed while the nodes started.
     pending: VecDeque<String>,
@@ -239,7 +260,7 @@ impl Cluster {
     }
 
     fn wait_ready(&mut self, i: usize, ready: &Ready) -> Result<()> {
-        let Self { nodes, input, pending, stopping } = self;
+        let Self { nodes, input, pending, stopping, .. } = self;
         nodes[i].wait_ready(ready, || {
             for input in input.try_iter() {
                 match input {
@@ -261,6 +282,9 @@ impl Cluster {
             println!("    {}\n", first.invite_administrator()?);
         } else {
             println!("\nSamira is running:\n\n    {}\n", first.url());
+        }
+        if self.page.as_ref().is_some_and(|page| !page.is_finished()) {
+            println!("The browser client is still compiling. You can open the link now: it continues by itself.\n");
         }
         println!("Type `kill 1` or `restart 1` and press Enter to watch a failover. Ctrl-C stops the cluster.");
         println!("`cargo xtask client` starts the desktop client. Other clients can connect to any address below.");
@@ -284,6 +308,9 @@ impl Cluster {
                     i + 1,
                     node.command_line()
                 ));
+            }
+            if let Some(page) = self.page.take_if(|page| page.is_finished()) {
+                screen.print(&page_report(page.join().expect("the thread does not panic")));
             }
             screen.show(&self.nodes)?;
             let line = match self.pending.pop_front() {

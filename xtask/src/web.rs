@@ -1,7 +1,7 @@
 //! `cargo xtask web`: builds the browser client, which is a workspace of its own in `client-fltk/web`. Also its lints and its
 //! tests in real browsers.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Result, ensure};
@@ -18,13 +18,8 @@ pub(crate) const WASM: &str = "wasm32-unknown-unknown";
 /// Manifest of its workspace, relative to the root.
 pub(crate) const MANIFEST: &str = "client-fltk/web/Cargo.toml";
 
-/// Selects the crates that run in the browser.
-const MODULE: [&str; 6] = ["--package", "web", "--package", "web-worker", "--target", WASM];
-
 /// Adds the test suite of the stores to the module, so that a browser test can run it on IndexedDB.
 const TEST_FEATURES: [&str; 1] = ["--features=web-worker/store-suite"];
-
-const BUNDLER: [&str; 2] = ["--package", "bundle"];
 
 const DENY_WARNINGS: [&str; 3] = ["--", "--deny", "warnings"];
 
@@ -63,14 +58,60 @@ pub(crate) fn files() -> PathBuf {
     target_dir().join("web")
 }
 
+/// Target directory of the WebAssembly module. Cargo locks a directory during a build, so with one of its own the module
+/// can be built at the same time as the server.
+fn module_target_dir() -> PathBuf {
+    target_dir().join("web-module")
+}
+
 /// A cargo command for the workspace of the browser client, which ends with this process.
-fn cargo_web(subcommand: &str, selection: &[&str]) -> Command {
+fn cargo_web(subcommand: &str, target_dir: &Path) -> Command {
     let mut command = cargo();
-    command
-        .args([subcommand, "--locked", "--manifest-path", MANIFEST, "--target-dir"])
-        .arg(target_dir())
-        .args(selection);
+    command.args([subcommand, "--locked", "--manifest-path", MANIFEST, "--target-dir"]).arg(target_dir);
     die_with_parent(&mut command);
+    command
+}
+
+/// A cargo command for the crates that run in the browser.
+fn cargo_module(subcommand: &str) -> Command {
+    let mut command = cargo_web(subcommand, &module_target_dir());
+    command.args(["--package", "web", "--package", "web-worker", "--target", WASM]);
+    command
+}
+
+/// A cargo command for the bundler, which runs on this machine.
+fn cargo_bundler(subcommand: &str, profile: Profile) -> Command {
+    let mut command = cargo_web(subcommand, &target_dir());
+    command.args(["--package", "bundle"]);
+    if profile == Profile::Release {
+        command.arg("--features=compress");
+    }
+    command
+}
+
+/// The command that compiles the WebAssembly module.
+pub(crate) fn build_module(profile: Profile) -> Command {
+    let mut command = cargo_module("build");
+    if profile == Profile::Release {
+        command.arg("--release");
+    }
+    command
+}
+
+/// The command that compiles the bundler.
+pub(crate) fn build_bundler(profile: Profile) -> Command {
+    cargo_bundler("build", profile)
+}
+
+/// The command that turns the compiled module and the assets into [`files`].
+pub(crate) fn run_bundler(profile: Profile) -> Command {
+    let profile_dir = match profile {
+        Profile::Quick => "debug",
+        Profile::Release => "release",
+    };
+    let module = module_target_dir().join(WASM).join(profile_dir).join("web.wasm");
+    let mut command = cargo_bundler("run", profile);
+    command.arg("--").arg(module).arg("client-fltk/web/assets").arg(files());
     command
 }
 
@@ -79,31 +120,24 @@ fn cargo_web(subcommand: &str, selection: &[&str]) -> Command {
 /// # Errors
 /// When Rust's target for WebAssembly cannot be installed, or the build fails.
 pub(crate) fn build(profile: Profile, features: &[&str]) -> Result<()> {
-    let (optimise, compress, directory) = match profile {
-        Profile::Quick => (None, None, "debug"),
-        Profile::Release => (Some("--release"), Some("--features=compress"), "release"),
-    };
     add_target(WASM)?;
-    step("browser client", cargo_web("build", &MODULE).args(optimise).args(features))?;
-    let module = target_dir().join(WASM).join(directory).join("web.wasm");
-    step(
-        "bundle",
-        cargo_web("run", &BUNDLER).args(compress).arg("--").arg(module).arg("client-fltk/web/assets").arg(files()),
-    )
+    let _bundler = Background::start(&build_bundler(profile));
+    step("browser client", build_module(profile).args(features))?;
+    step("bundle", &mut run_bundler(profile))
 }
 
 /// Starts the longest part of [`test()`] in the background.
 pub(crate) fn build_early() -> Background {
-    Background::start(cargo_web("build", &MODULE).arg("--release").args(TEST_FEATURES))
+    Background::start(build_module(Profile::Release).args(TEST_FEATURES))
 }
 
 /// Checks the code that the main workspace's checks do not see. That includes `client-core` as it is built for browsers.
 pub(crate) fn lint() -> Result<()> {
     add_target(WASM)?;
     step("format of the browser client", cargo().args(["fmt", "--all", "--check", "--manifest-path", MANIFEST]))?;
-    step("clippy on the browser client", cargo_web("clippy", &MODULE).args(TEST_FEATURES).args(DENY_WARNINGS))?;
-    step("clippy on its bundler", cargo_web("clippy", &BUNDLER).arg("--all-features").args(DENY_WARNINGS))?;
-    let mut doc = cargo_web("doc", &MODULE);
+    step("clippy on the browser client", cargo_module("clippy").args(TEST_FEATURES).args(DENY_WARNINGS))?;
+    step("clippy on its bundler", cargo_bundler("clippy", Profile::Release).args(DENY_WARNINGS))?;
+    let mut doc = cargo_module("doc");
     doc.args(TEST_FEATURES).args(["--no-deps", "--document-private-items"]).env("RUSTDOCFLAGS", "--deny warnings");
     step("documentation of the browser client", &mut doc)
 }

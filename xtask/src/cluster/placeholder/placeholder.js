@@ -1,0 +1,18 @@
+// Shows the progress of the build, and loads the real page once it is there. A reload keeps the invitation in the URL.
+
+const POLL_INTERVAL_MS = 1000;
+
+async function poll() {
+  const response = await fetch("/");
+  if (!response.ok) return;
+  const latest = new DOMParser().parseFromString(await response.text(), "text/html");
+  const status = latest.getElementById("build-status");
+  if (status) {
+    document.getElementById("build-status").textContent = status.textContent;
+  } else {
+    location.reload();
+  }
+}
+
+// A request fails while its node is down. The next one may succeed.
+setInterval(() => poll().catch(() => {}), POLL_INTERVAL_MS);
