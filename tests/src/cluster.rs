@@ -110,7 +110,8 @@ pub fn program(name: &'static str) -> Command {
     program_at(&built(name))
 }
 
-fn program_at(path: &Path) -> Command {
+/// Like [`program`], for the program at `path`.
+pub fn program_at(path: &Path) -> Command {
     let mut command = Command::new(path);
     for (key, _) in std::env::vars_os() {
         if key.to_str().is_some_and(|key| key.starts_with("SAMIRA_")) {

@@ -17,6 +17,7 @@ mod fuzz;
 mod image;
 mod lint;
 mod mutants;
+mod previous_release;
 mod processor;
 mod set_up;
 mod sim;

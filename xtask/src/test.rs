@@ -114,7 +114,8 @@ pub(crate) fn run(args: &Args, env: Env<'_>) -> Result<()> {
             | Suite::Firmware
             | Suite::Namespaces
             | Suite::ThirdParty
-            | Suite::Load => {}
+            | Suite::Load
+            | Suite::Compatibility => {}
         }
     }
     fs::remove_dir_all(runner::scratch_dir())?;

@@ -13,3 +13,9 @@ pub fn root() -> &'static Path {
 pub fn target_dir() -> PathBuf {
     root().join(std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
 }
+
+/// Directory with the sources of the previous release. The suite `compatibility` builds them in its `target/debug`.
+#[must_use]
+pub fn previous_release() -> PathBuf {
+    target_dir().join("previous-release")
+}

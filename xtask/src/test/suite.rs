@@ -8,8 +8,8 @@ use clap::ValueEnum;
 use clap::builder::PossibleValue;
 
 use crate::set_up::{BOT_PACKAGE, GRPC_PACKAGES, boards, python};
-use crate::system::{ACCESSIBILITY, DESKTOP, MACHINES, SCREEN, THIRD_PARTY, WINE};
-use crate::{sim, web};
+use crate::system::{ACCESSIBILITY, DESKTOP, MACHINES, PYTHON, SCREEN, THIRD_PARTY, WINE};
+use crate::{previous_release, sim, web};
 
 /// A test is in the suite that it names with `#[ignore = "SUITE"]`, or else in that of its crate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
@@ -36,6 +36,8 @@ pub(super) enum Suite {
     Browser,
     /// Whole clusters in the deterministic simulator
     Simulator,
+    /// Servers and clients of the previous release beside this build
+    Compatibility,
 }
 
 impl Suite {
@@ -46,7 +48,13 @@ impl Suite {
             Self::ThirdParty => &["proto-generate"],
             Self::Load => &["bench", "chaos", "dos"],
             Self::Simulator => &["sim"],
-            Self::Core | Self::Exhaustive | Self::FreshSeeds | Self::Firmware | Self::Namespaces | Self::Browser => &[],
+            Self::Core
+            | Self::Exhaustive
+            | Self::FreshSeeds
+            | Self::Firmware
+            | Self::Namespaces
+            | Self::Browser
+            | Self::Compatibility => &[],
         }
     }
 
@@ -80,6 +88,7 @@ impl Suite {
                 THIRD_PARTY.require().and_then(|()| python(&[&GRPC_PACKAGES[..], &[BOT_PACKAGE]].concat()).map(drop))
             }
             Self::Browser => web::prepare_tests(),
+            Self::Compatibility => PYTHON.require().and_then(|()| previous_release::build()),
         }
     }
 
