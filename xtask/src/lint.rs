@@ -6,12 +6,18 @@ use anyhow::Result;
 
 use crate::cargo::{cargo, in_workspace};
 use crate::set_up::{BARE_METAL, BOT_PACKAGE, add_component, add_target, boards, python, tool};
-use crate::steps::{heading, step, timed};
+use crate::steps::{heading, output, step, timed};
 use crate::system::DESKTOP;
 use crate::{docs, firmware, size, test, tidy, web};
 
 /// A version that conda-forge has, so that CI need not compile it.
 const CARGO_DENY: &str = "0.19.0";
+
+/// A version that conda-forge has, like [`CARGO_DENY`].
+const CARGO_MACHETE: &str = "0.9.1";
+
+/// The spell checker, whose makers publish it as a Python package.
+const TYPOS: &str = "typos==1.54.0";
 
 /// Its C compiler comes with the headers of macOS.
 const ZIG: &str = "ziglang==0.17.1";
@@ -35,6 +41,8 @@ pub(crate) fn run() -> Result<()> {
     test::check_features_are_shared()?;
     heading("links");
     docs::lint()?;
+    spelling()?;
+    unused_dependencies()?;
     bot_package()?;
     step("clippy", cargo().args(["clippy", "--workspace", "--all-targets", "--locked", "--", "--deny", "warnings"]))?;
     let doc = ["doc", "--workspace", "--no-deps", "--document-private-items", "--locked"];
@@ -48,6 +56,24 @@ pub(crate) fn run() -> Result<()> {
     )?;
     web::lint()?;
     dependencies()
+}
+
+/// Checks code and documentation for known misspellings. `typos.toml` lists the exceptions.
+fn spelling() -> Result<()> {
+    let typos = python(&[TYPOS])?.with_file_name("typos");
+    step("spelling", &mut in_workspace(Command::new(typos)))
+}
+
+/// Checks that each crate names all of its dependencies in its code.
+///
+/// cargo-machete cannot read the manifests of `web` and `fuzz-targets`. They turn on rustc's lint instead, which is exact
+/// only for a package with one target.
+fn unused_dependencies() -> Result<()> {
+    let program = tool("cargo-machete", CARGO_MACHETE, &["--version"])?;
+    let mut machete = in_workspace(Command::new(program));
+    // With this variable, the program would expect to be called as `cargo machete`.
+    machete.env_remove("CARGO").arg("--skip-target-dir");
+    timed("unused dependencies", || output(&mut machete).map(drop))
 }
 
 fn bot_package() -> Result<()> {

@@ -13,6 +13,9 @@
 //! * [`widgets`], [`strings`], [`leptos`]: what the views are made of.
 //! * [`browser`]: history, notifications, files, the service worker and the window.
 
+// cargo-machete cannot read the manifest of this crate.
+#![cfg_attr(not(test), warn(unused_crate_dependencies))]
+
 mod browser;
 mod conversation;
 mod focus;
