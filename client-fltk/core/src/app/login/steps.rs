@@ -1,6 +1,5 @@
 //! The choice of a method, and what may follow the password: a user name, a one-time code, or its enrolment.
 
-use serde::{Deserialize, Serialize};
 use wire::v2::Code;
 use wire::v2::reply::OwnedChallenge;
 use wire::v2::request::Method;
@@ -13,7 +12,6 @@ use crate::command::{Command, Credentials, Failure};
 use crate::qr::QrCode;
 
 /// What a browser keeps while it visits the provider (OpenID Connect Core, section 3.1).
-#[derive(Default, Serialize, Deserialize)]
 struct ProviderVisit {
     /// The value that the provider must return, which ties its answer to this browser.
     state: String,
@@ -25,6 +23,30 @@ struct ProviderVisit {
     name: String,
     /// True if the user logs in again in order to create a login link.
     wants_link: bool,
+}
+
+impl ProviderVisit {
+    /// Encodes the fields for the browser's storage, one on each line.
+    ///
+    /// During an upgrade, the browser may return from the provider to a node that serves the page of another release. The
+    /// order of the lines must therefore stay that of release 0.1.0, and a new field must go at the end.
+    fn encode(&self) -> String {
+        let ProviderVisit { state, verifier, invitation, name, wants_link } = self;
+        format!("{state}\n{verifier}\n{invitation}\n{wants_link}\n{name}")
+    }
+
+    /// Parses the output of [`ProviderVisit::encode`]. A missing line gives an empty field.
+    fn decode(text: &str) -> ProviderVisit {
+        let mut lines = text.split('\n');
+        let mut next_line = || lines.next().unwrap_or_default().to_owned();
+        ProviderVisit {
+            state: next_line(),
+            verifier: next_line(),
+            invitation: next_line(),
+            wants_link: next_line() == "true",
+            name: next_line(),
+        }
+    }
 }
 
 impl Login {
@@ -101,8 +123,7 @@ impl Login {
                 name: self.entered.name.clone(),
                 wants_link: self.intent == Some(Intent::Link),
             };
-            let kept = serde_json::to_string(&visit).unwrap_or_default();
-            return out.push(Cmd::Redirect(challenge.url.to_string(), kept));
+            return out.push(Cmd::Redirect(challenge.url.to_string(), visit.encode()));
         }
         self.entered.secret = challenge.secret.to_string();
         self.entered.remove = false;
@@ -113,7 +134,7 @@ impl Login {
     /// Goes on with the provider's answer.
     pub(super) fn handle_returned(&mut self, kept: &str, state: &str, code: &str, cx: Context<'_>, out: &mut Output) {
         let Some(url) = cx.device.page_url.clone() else { return };
-        let visit: ProviderVisit = serde_json::from_str(kept).unwrap_or_default();
+        let visit = ProviderVisit::decode(kept);
         let intent = if visit.wants_link { Intent::Link } else { Intent::Confirm };
         let entered = Credentials {
             verifier: visit.verifier,
@@ -171,4 +192,20 @@ pub fn authenticator_uri(organisation: &str, Credentials { username, secret, .. 
     let escape = |byte: u8| if byte.is_ascii_alphanumeric() { char::from(byte).into() } else { format!("%{byte:02X}") };
     let [issuer, name] = [organisation, username].map(|text| String::from_iter(text.bytes().map(escape)));
     format!("otpauth://totp/{issuer}:{name}?secret={secret}&issuer={issuer}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn provider_visit_has_the_encoding_of_release_0_1_0() {
+        let stored = "state\nverifier\ninvitation\ntrue\nann";
+        let visit = ProviderVisit::decode(stored);
+
+        assert_eq!([&visit.state, &visit.verifier], ["state", "verifier"]);
+        assert_eq!([&visit.invitation, &visit.name], ["invitation", "ann"]);
+        assert!(visit.wants_link);
+        assert_eq!(visit.encode(), stored);
+    }
 }
