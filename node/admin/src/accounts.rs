@@ -1,4 +1,4 @@
-//! `account`.
+//! The `account` command, which lists, shows, renames, suspends and deletes accounts, and resets their passwords.
 
 use serde_json::{Value, json};
 use wire::v2::admin::{AdminAct, OwnedAccountInfo as Account};
@@ -8,111 +8,142 @@ use crate::cluster::{Cluster, Credential};
 use crate::invitations::link_object;
 use crate::terminal::{Output, count, date, escaped, moment, table};
 
+/// Column titles of the table of accounts, in the order of [`cells`].
 const TITLES: [&str; 6] = ["name", "role", "created", "last seen", "devices", "nickname"];
 
-/// Runs the command.
+/// Runs a subcommand of `account`, and returns what the program should print.
 ///
 /// # Errors
 /// See [`Cluster::Error`].
 pub fn run<C: Cluster>(cluster: &mut C, command: AccountCommand) -> Result<Output, C::Error> {
-    let (user, act, result) = match command {
-        AccountCommand::Promote(user) => (user, AdminAct::Promote, "is an administrator"),
-        AccountCommand::Demote(user) => (user, AdminAct::Demote, "is not an administrator"),
-        AccountCommand::Suspend(user) => (user, AdminAct::Suspend, "is suspended, and logged out on all devices"),
-        AccountCommand::Unsuspend(user) => (user, AdminAct::Unsuspend, "is not suspended, and can log in"),
+    match command {
         AccountCommand::List { pattern } => {
             let accounts = cluster.accounts(&pattern)?;
-            return Ok(Output::list(
-                "accounts",
-                TITLES,
-                accounts.iter().map(|account| (object(account), cells(account))),
-            ));
+            let rows = accounts.iter().map(|account| (object(account), cells(account)));
+            Ok(Output::list("accounts", TITLES, rows))
         }
         AccountCommand::Show(user) => {
             let account = cluster.account(&user.name)?;
             let text = table(TITLES.into_iter().zip(cells(&account)).map(|(title, cell)| [title.to_owned(), cell]));
-            return Ok(Output { text, objects: vec![object(&account)], ..Output::default() });
+            Ok(Output { text, objects: vec![object(&account)], ..Output::default() })
         }
-        AccountCommand::Rename { user, new_name, nickname } => {
-            let mut account = cluster.account(&user.name)?;
-            let person = &mut account.person;
-            let username = new_name.unwrap_or_else(|| person.username.clone());
-            let kept = if person.nickname == person.username { &username } else { &person.nickname };
-            person.nickname = nickname.unwrap_or_else(|| kept.clone());
-            person.username = username;
-            cluster.rename(person.user, &person.username, &person.nickname)?;
-            return Ok(sentence(&account, &format!("is the user name of {}", account.person.nickname)));
+        AccountCommand::Promote(user) => {
+            let account = administer(cluster, &user.name, AdminAct::Promote)?;
+            Ok(sentence(&Account { admin: true, ..account }, "is an administrator"))
         }
+        AccountCommand::Demote(user) => {
+            let account = administer(cluster, &user.name, AdminAct::Demote)?;
+            Ok(sentence(&Account { admin: false, ..account }, "is not an administrator"))
+        }
+        AccountCommand::Suspend(user) => {
+            let account = administer(cluster, &user.name, AdminAct::Suspend)?;
+            let suspended = Account { suspended: true, devices: 0, seen_ms: 0, ..account };
+            Ok(sentence(&suspended, "is suspended, and logged out on all devices"))
+        }
+        AccountCommand::Unsuspend(user) => {
+            let account = administer(cluster, &user.name, AdminAct::Unsuspend)?;
+            Ok(sentence(&Account { suspended: false, ..account }, "is not suspended, and can log in"))
+        }
+        AccountCommand::Rename { user, new_name, nickname } => rename(cluster, &user.name, new_name, nickname),
         AccountCommand::Reset { user, valid } => {
             let person = cluster.account(&user.name)?.person;
-            return Ok(credential(&person.username, &cluster.reset(&person, valid)?));
+            let new_credential = cluster.reset(&person, valid)?;
+            Ok(credential(&person.username, &new_credential))
         }
-        AccountCommand::Delete { user, with_messages, yes } => return delete(cluster, &user.name, with_messages, yes),
-    };
-    // It cannot be read back, because the user may no longer be an administrator.
-    let mut account = cluster.account(&user.name)?;
-    cluster.administer(act, account.person.user)?;
-    match act {
-        AdminAct::Suspend => {
-            account.suspended = true;
-            account.devices = 0;
-            account.seen_ms = 0;
-        }
-        AdminAct::Unsuspend => account.suspended = false,
-        _ => account.admin = act == AdminAct::Promote,
+        AccountCommand::Delete { user, with_messages, yes } => delete(cluster, &user.name, with_messages, yes),
     }
-    Ok(sentence(&account, result))
+}
+
+/// Applies `act` to the account with the user name `name`, and returns the account as it was before the change.
+///
+/// The account is not read again afterwards, because an administrator who has just demoted or suspended their own account
+/// would no longer be allowed to read it.
+fn administer<C: Cluster>(cluster: &mut C, name: &str, act: AdminAct) -> Result<Account, C::Error> {
+    let account = cluster.account(name)?;
+    cluster.administer(act, account.person.user)?;
+    Ok(account)
+}
+
+/// Changes an account's user name, its display name, or both. A display name that equals the old user name is changed along
+/// with the user name, unless `new_nickname` is given.
+fn rename<C: Cluster>(
+    cluster: &mut C,
+    name: &str,
+    new_username: Option<String>,
+    new_nickname: Option<String>,
+) -> Result<Output, C::Error> {
+    let mut account = cluster.account(name)?;
+    let person = &mut account.person;
+    let nickname_follows_username = person.nickname == person.username;
+
+    if let Some(username) = new_username {
+        person.username = username;
+    }
+    if let Some(nickname) = new_nickname {
+        person.nickname = nickname;
+    } else if nickname_follows_username {
+        person.nickname = person.username.clone();
+    }
+
+    cluster.rename(person.user, &person.username, &person.nickname)?;
+    Ok(sentence(&account, &format!("is the user name of {}", account.person.nickname)))
 }
 
 fn delete<C: Cluster>(cluster: &mut C, name: &str, with_messages: bool, yes: bool) -> Result<Output, C::Error> {
-    let (act, loss, result) = match with_messages {
-        true => (AdminAct::EraseAccount, "is deleted for everybody", "are being deleted"),
-        false => (AdminAct::DeleteAccount, "stays", "stay in the conversations of others"),
-    };
     let account = cluster.account(name)?;
-    let name = escaped(&account.person.username);
-    let devices = count(account.devices, "device");
-    let mut consequences = format!(
-        "This permanently deletes the account {name} with {devices}. Its owner loses all conversations, unread messages \
-         included. Every message that it has sent {loss}. `account suspend` is reversible."
-    );
-    if !account.webhooks.is_empty() {
-        consequences += &format!("\nThese webhooks stop working: {}.", escaped(&account.webhooks.join(", ")));
+    cluster.confirm(&deletion_warning(&account, with_messages), yes)?;
+
+    if with_messages {
+        cluster.administer(AdminAct::EraseAccount, account.person.user)?;
+        Ok(sentence(&account, "is deleted. Its messages are being deleted"))
+    } else {
+        cluster.administer(AdminAct::DeleteAccount, account.person.user)?;
+        Ok(sentence(&account, "is deleted. Its messages stay in the conversations of others"))
     }
-    cluster.confirm(&consequences, yes)?;
-    cluster.administer(act, account.person.user)?;
-    Ok(sentence(&account, &format!("is deleted. Its messages {result}")))
 }
 
-/// An account, with a sentence of which it is the subject.
+fn deletion_warning(account: &Account, with_messages: bool) -> String {
+    let name = escaped(&account.person.username);
+    let devices = count(account.devices, "device");
+    let fate_of_messages = if with_messages { "is deleted for everybody" } else { "stays" };
+
+    let mut warning = format!(
+        "This permanently deletes the account {name} with {devices}. Its owner loses all conversations, unread messages \
+         included. Every message that it has sent {fate_of_messages}. `account suspend` is reversible."
+    );
+    if !account.webhooks.is_empty() {
+        warning += &format!("\nThese webhooks stop working: {}.", escaped(&account.webhooks.join(", ")));
+    }
+    warning
+}
+
+/// Builds the output "USERNAME PREDICATE.", such as "ann is an administrator." With `--json`, the account is printed instead.
 pub fn sentence(account: &Account, predicate: &str) -> Output {
     Output::line(object(account), &format!("{} {predicate}.", account.person.username))
 }
 
-/// A new credential of the account `username`.
+/// Builds the output that shows a new reset link, bot token or temporary password of the account `username`.
 pub fn credential(username: &str, credential: &Credential) -> Output {
-    let (mut object, secret, note) = match credential {
-        Credential::Link(new) => {
-            let until = moment(new.expires_ms);
-            (
-                link_object(new),
-                &new.link,
-                format!("With this link {username} can choose a password, once, until {until}."),
-            )
+    match credential {
+        Credential::Link(link) => {
+            let mut object = link_object(link);
+            object["username"] = username.into();
+            let until = moment(link.expires_ms);
+            let note = format!("With this link {username} can choose a password, once, until {until}.");
+            Output::secret(object, &link.link, &note)
         }
         Credential::Token { token } => {
-            (json!({ "type": "token", "token": token }), token, format!("{username} uses this token as its password."))
+            let object = json!({ "type": "token", "token": token, "username": username });
+            Output::secret(object, token, &format!("{username} uses this token as its password."))
         }
-        Credential::Password { password } => (
-            json!({ "type": "password", "password": password }),
-            password,
-            format!("{username} is logged out, and has this password."),
-        ),
-    };
-    object["username"] = username.into();
-    Output::secret(object, secret, &note)
+        Credential::Password { password } => {
+            let object = json!({ "type": "password", "password": password, "username": username });
+            Output::secret(object, password, &format!("{username} is logged out, and has this password."))
+        }
+    }
 }
 
+/// Describes an account as the JSON object that `--json` prints.
 fn object(Account { person, admin, suspended, created_ms, seen_ms, devices, webhooks }: &Account) -> Value {
     json!({
         "type": "account", "user_id": person.user, "username": person.username, "nickname": person.nickname,
@@ -121,13 +152,16 @@ fn object(Account { person, admin, suspended, created_ms, seen_ms, devices, webh
     })
 }
 
+/// Describes an account as a table row, with one cell for each of the [`TITLES`].
 fn cells(Account { person, admin, suspended, created_ms, seen_ms, devices, .. }: &Account) -> [String; 6] {
-    let role = match (admin, person.bot) {
-        (true, _) => "administrator",
-        (_, true) => "bot",
-        _ => "user",
+    let role = if *admin {
+        "administrator"
+    } else if person.bot {
+        "bot"
+    } else {
+        "user"
     };
-    let role = format!("{role}{}", if *suspended { ", suspended" } else { "" });
-    let seen = if *seen_ms == 0 { "-".to_owned() } else { date(*seen_ms) };
-    [person.username.clone(), role, date(*created_ms), seen, devices.to_string(), person.nickname.clone()]
+    let role = if *suspended { format!("{role}, suspended") } else { role.to_owned() };
+    let last_seen = if *seen_ms == 0 { "-".to_owned() } else { date(*seen_ms) };
+    [person.username.clone(), role, date(*created_ms), last_seen, devices.to_string(), person.nickname.clone()]
 }

@@ -1,6 +1,6 @@
-//! The arguments. Doc comments are the text of `--help`.
+//! The command-line arguments of the shared commands. clap uses their doc comments as the text of `--help`.
 
-#![expect(missing_docs, reason = "clap would show that of a type in place of its command's")]
+#![expect(missing_docs, reason = "clap would show a type's doc comment in place of its command's help text")]
 
 use std::num::NonZeroUsize;
 use std::time::Duration;
@@ -9,6 +9,8 @@ use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand, value_parser};
 use wire::limits::{INVITATION_USES_MAX, INVITATION_VALID_MS_MAX};
 use wire::v2::admin::Setting;
+
+use crate::time::{self, InvalidLifetime};
 
 #[derive(Debug, Subcommand)]
 pub enum AccountCommand {
@@ -130,12 +132,15 @@ pub struct AuditArgs {
     pub before: Option<u64>,
 }
 
+/// Builds the parser for the name of a policy setting. `--help` lists each name with the values that the setting accepts.
 fn setting() -> impl TypedValueParser<Value = Setting> {
-    let named = |name: String| Setting::ALL.into_iter().find(|setting| setting.name() == name).ok_or("unknown setting");
-    PossibleValuesParser::new(Setting::ALL.map(|setting| PossibleValue::new(setting.name()).help(setting.accepted())))
-        .try_map(named)
+    let possible_values = Setting::ALL.map(|setting| PossibleValue::new(setting.name()).help(setting.accepted()));
+    PossibleValuesParser::new(possible_values).map(|name| {
+        Setting::ALL.into_iter().find(|setting| setting.name() == name).expect("clap accepts only the listed names")
+    })
 }
 
-fn lifetime(text: &str) -> Result<Duration, String> {
-    crate::time::lifetime(text, Duration::from_millis(INVITATION_VALID_MS_MAX))
+/// Parses the lifetime of an invitation or a password reset link, from 1 second to [`INVITATION_VALID_MS_MAX`].
+fn lifetime(text: &str) -> Result<Duration, InvalidLifetime> {
+    time::lifetime(text, Duration::from_millis(INVITATION_VALID_MS_MAX))
 }

@@ -1,30 +1,39 @@
-//! `audit`.
+//! The `audit` command, which prints the log of what administrators and operators have done.
 
-use serde_json::json;
+use serde_json::{Value, json};
 use wire::v2::admin::OwnedAuditEntry;
 
 use crate::args::AuditArgs;
 use crate::cluster::Cluster;
 use crate::terminal::{Output, moment};
 
-/// Runs the command. The oldest entry comes first, as in a log.
+/// Runs `audit`. It selects the newest `limit` entries, and prints them in chronological order.
 ///
 /// # Errors
 /// See [`Cluster::Error`].
 pub fn run<C: Cluster>(cluster: &mut C, AuditArgs { limit, before }: AuditArgs) -> Result<Output, C::Error> {
+    // One more entry than needed is requested, in order to learn whether older entries exist.
     let entries = cluster.audit(before.unwrap_or(0), limit.get().saturating_add(1))?;
-    let rows = entries.iter().take(limit.get()).rev().map(|entry| {
-        let OwnedAuditEntry { id, time_ms, act, conversation, name, .. } = entry;
-        let text = entry.wire().to_string();
-        let [by, user] = [&entry.by, &entry.person].map(|person| person.as_ref().map(|person| &person.username));
-        let (conversation, room) = (*conversation != 0).then_some((conversation, name)).unzip();
-        let object = json!({
-            "type": "audit", "id": id, "time_ms": time_ms, "act": act, "by": by, "user": user,
-            "conversation": conversation, "room": room, "text": text,
-        });
-        (object, [id.to_string(), moment(*time_ms), text])
-    });
+    let has_older_entries = entries.len() > limit.get();
+
+    let rows = entries.iter().take(limit.get()).rev().map(row);
     let mut output = Output::list("entries", ["id", "time", "action"], rows);
-    output.note.extend((entries.len() > limit.get()).then_some("There are older entries: raise --limit to see them."));
+    if has_older_entries {
+        output.note += "There are older entries: raise --limit to see them.";
+    }
     Ok(output)
+}
+
+/// Describes an audit entry as a JSON object and as the cells of a table row.
+fn row(entry: &OwnedAuditEntry) -> (Value, [String; 3]) {
+    let text = entry.wire().to_string();
+    let actor = entry.by.as_ref().map(|person| &person.username);
+    let affected_user = entry.person.as_ref().map(|person| &person.username);
+    let has_room = entry.conversation != 0;
+
+    let object = json!({
+        "type": "audit", "id": entry.id, "time_ms": entry.time_ms, "act": entry.act, "by": actor, "user": affected_user,
+        "conversation": has_room.then_some(entry.conversation), "room": has_room.then_some(&entry.name), "text": text,
+    });
+    (object, [entry.id.to_string(), moment(entry.time_ms), text])
 }

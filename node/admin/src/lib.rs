@@ -1,5 +1,7 @@
-//! The commands `account`, `invite`, `policy` and `audit`. An operator runs them with `node` over the admin socket, and an
-//! administrator with `chat admin` over the network. Each program implements [`Cluster`], and prints the [`Output`].
+//! The commands `account`, `invite`, `policy` and `audit`, which two programs share.
+//!
+//! An operator runs them with `node` over the admin socket, and an administrator runs them with `chat admin` over the
+//! network. Each program implements [`Cluster`] for its kind of connection, and prints the [`Output`] of the command.
 
 pub mod accounts;
 pub mod args;
@@ -11,5 +13,5 @@ pub mod qr;
 pub mod terminal;
 pub mod time;
 
-pub use cluster::{Cluster, Credential, Link, Rooms};
+pub use cluster::{Cluster, Credential, Link, RoomError, RoomMatch, Rooms};
 pub use terminal::Output;

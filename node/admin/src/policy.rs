@@ -1,41 +1,65 @@
-//! `policy`.
+//! The `policy` command, which shows and changes the cluster's settings, such as the sign-up mode and message retention.
 
 use serde_json::json;
 use wire::v2::admin::{Setting, shortens_retention};
 use wire::v2::room::OwnedRoom;
 
 use crate::args::PolicyCommand;
-use crate::cluster::{Cluster, Rooms};
+use crate::cluster::{Cluster, Rooms, find_room};
 use crate::terminal::{Output, count, escaped, table};
 
-/// Runs the command.
+/// Runs a subcommand of `policy`, and returns what the program should print.
 ///
 /// # Errors
 /// See [`Cluster::Error`].
 pub fn run<C: Cluster>(cluster: &mut C, command: PolicyCommand) -> Result<Output, C::Error> {
-    if let PolicyCommand::Name { name } = command {
-        cluster.rename(0, "", &name)?;
-        return Ok(Output::line(json!({ "type": "done" }), &format!("The organisation is called {name}.")));
+    match command {
+        PolicyCommand::Get => show(cluster),
+        PolicyCommand::Name { name } => {
+            cluster.rename(0, "", &name)?;
+            Ok(Output::line(json!({ "type": "done" }), &format!("The organisation is called {name}.")))
+        }
+        PolicyCommand::Set { setting, value, room, yes } => set(cluster, setting, &value, room.as_deref(), yes),
     }
+}
+
+fn set<C: Cluster>(
+    cluster: &mut C,
+    setting: Setting,
+    value: &str,
+    room: Option<&str>,
+    yes: bool,
+) -> Result<Output, C::Error> {
     let rooms = cluster.rooms()?;
-    let PolicyCommand::Set { setting, value, room, yes } = command else { return get(cluster, &rooms) };
-    let room = room.map(|room| rooms.find(&room)).transpose().map_err(C::not_found)?;
-    let value = match setting.named_values() {
-        [] if setting == Setting::DefaultRoom && value != "0" => Some(rooms.find(&value).map_err(C::not_found)?.0),
-        [] => value.parse().ok().filter(|&number| setting.accepts(number)),
-        named => named.iter().find(|named| named.0 == value).map(|named| named.1),
-    };
-    let value = value.ok_or_else(|| C::usage(format!("{} must be {}", setting.name(), setting.accepted())))?;
-    match (setting, room) {
-        (Setting::MessageDays, _) => set_retention(cluster, room, value, yes)?,
-        (_, None) => cluster.set_policy(setting, value, 0)?,
-        (_, Some(_)) => return Err(C::usage("--room applies only to message-days".to_owned())),
+    let room = room.map(|room| find_room::<C>(&rooms, room)).transpose()?;
+    let value = parse_value::<C>(setting, value, &rooms)?;
+
+    if setting == Setting::MessageDays {
+        set_retention(cluster, room, value, yes)?;
+    } else if room.is_some() {
+        return Err(C::usage("--room applies only to message-days".to_owned()));
+    } else {
+        cluster.set_policy(setting, value, 0)?;
     }
+
     let [name, value] = cells(setting, value, room.map(|(_, room)| room), &rooms);
     Ok(Output::line(json!({ "type": "done" }), &format!("{name} is {value} on all servers.")))
 }
 
-/// Sets the retention period of a room, or with `None` that of the cluster. It asks before it shortens the period.
+/// Converts the typed value of a setting into the number that the cluster stores. Depending on the setting, `text` is a
+/// keyword, the name or id of a room, or a number.
+fn parse_value<C: Cluster>(setting: Setting, text: &str, rooms: &Rooms) -> Result<u64, C::Error> {
+    let value = match setting.named_values() {
+        [] if setting == Setting::DefaultRoom && text != "0" => Some(find_room::<C>(rooms, text)?.0),
+        [] => text.parse().ok().filter(|&number| setting.accepts(number)),
+        keywords => keywords.iter().find(|(keyword, _)| *keyword == text).map(|&(_, number)| number),
+    };
+    value.ok_or_else(|| C::usage(format!("{} must be {}", setting.name(), setting.accepted())))
+}
+
+/// Sets the number of `days` for which messages are kept, in one room or, if `room` is `None`, in the whole cluster.
+///
+/// A shorter period deletes messages, so the user has to confirm it unless `yes` is true.
 ///
 /// # Errors
 /// See [`Cluster::Error`].
@@ -45,9 +69,11 @@ pub fn set_retention<C: Cluster>(
     days: u64,
     yes: bool,
 ) -> Result<(), C::Error> {
-    let id = room.map_or(0, |(id, _)| id);
-    let policy = cluster.policy(days, id)?;
-    if shortens_retention(room.map_or(policy.days, |(_, room)| room.days), days) {
+    let room_id = room.map_or(0, |(id, _)| id);
+    let policy = cluster.policy(days, room_id)?;
+    let current_days = room.map_or(policy.days, |(_, room)| room.days);
+
+    if shortens_retention(current_days, days) {
         let place = room.map_or("all conversations".to_owned(), |(_, room)| format!("#{}", escaped(&room.name)));
         let messages = count(policy.count, "message");
         let period = count(days, "day");
@@ -55,27 +81,37 @@ pub fn set_retention<C: Cluster>(
             format!("This permanently deletes {messages} in {place} now, and later each one that is {period} old.");
         cluster.confirm(&consequences, yes)?;
     }
-    cluster.set_policy(Setting::MessageDays, days, id)
+    cluster.set_policy(Setting::MessageDays, days, room_id)
 }
 
-fn get<C: Cluster>(cluster: &mut C, rooms: &Rooms) -> Result<Output, C::Error> {
+/// Lists every setting of the cluster, followed by the rooms that have their own retention period.
+fn show<C: Cluster>(cluster: &mut C) -> Result<Output, C::Error> {
+    let rooms = cluster.rooms()?;
     let policy = cluster.policy(0, 0)?;
     let mut object = json!({ "type": "policy", "room_days": {} });
     let mut rows = Vec::new();
+
     for setting in Setting::ALL {
         let value = policy.value(setting);
-        object[setting.name().replace('-', "_")] =
+        let json_key = setting.name().replace('-', "_");
+        object[json_key] =
             if setting.named_values().is_empty() { value.into() } else { setting.display(value).to_string().into() };
-        rows.push(cells(setting, value, None, rooms));
+        rows.push(cells(setting, value, None, &rooms));
     }
+
     for (id, room) in rooms.0.iter().filter(|(_, room)| room.days != 0) {
         object["room_days"][id.to_string()] = room.days.into();
-        rows.push(cells(Setting::MessageDays, room.days, Some(room), rooms));
+        rows.push(cells(Setting::MessageDays, room.days, Some(room), &rooms));
     }
     Ok(Output { text: table(rows), objects: vec![object], ..Output::default() })
 }
 
+/// Formats a setting's name and value for display. `room` is given if the setting applies to only that room.
 fn cells(setting: Setting, value: u64, room: Option<&OwnedRoom>, rooms: &Rooms) -> [String; 2] {
+    let name = match room {
+        Some(room) => format!("{} of {}", setting.name(), room.name),
+        None => setting.name().to_owned(),
+    };
     let value = match (setting, value) {
         (Setting::DefaultRoom, 0) => "0 (none)".to_owned(),
         (Setting::DefaultRoom, id) => rooms.name(id),
@@ -83,5 +119,5 @@ fn cells(setting: Setting, value: u64, room: Option<&OwnedRoom>, rooms: &Rooms) 
         (_, 0) if setting.named_values().is_empty() => "0 (no limit)".to_owned(),
         _ => setting.display(value).to_string(),
     };
-    [room.map_or(setting.name().to_owned(), |room| format!("{} of {}", setting.name(), room.name)), value]
+    [name, value]
 }

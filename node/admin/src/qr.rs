@@ -1,20 +1,27 @@
-//! QR codes as text for a terminal.
+//! Draws QR codes with block characters, for display in a terminal.
 
 use std::io::{self, IsTerminal as _};
 
 use qrcodegen::{QrCode, QrCodeEcc};
 
-/// Width of the light border, in modules. ISO/IEC 18004 asks for four; two scan well on a screen, and save lines.
+/// Width of the light border around a QR code, in modules (the code's small squares). ISO/IEC 18004 requires four, but two
+/// scan well from a screen and need fewer lines.
 const QUIET_ZONE: i32 = 2;
 
-/// A link on an indented line, followed by its QR code if standard output is a terminal.
+/// Formats `link` as an indented line, followed by its QR code if standard output is a terminal.
 pub fn with_link(link: &str) -> String {
-    format!("  {link}\n{}", if io::stdout().is_terminal() { draw(link) } else { String::new() })
+    let mut text = format!("  {link}\n");
+    if io::stdout().is_terminal() {
+        text += &draw(link);
+    }
+    text
 }
 
-/// Draws `text` with two modules per character, each line ending with a line feed. Empty if `text` is too long.
+/// Draws the QR code for `text`, with two rows of modules in each line of output. Every line ends with a line feed. The
+/// result is empty if `text` is too long for a QR code.
 ///
-/// Light modules are drawn and dark ones are blank, as `qrencode` does, because most terminals are dark.
+/// Most terminals have a dark background, so light modules are drawn as blocks and dark modules are left blank. `qrencode`
+/// does the same.
 fn draw(text: &str) -> String {
     let Ok(code) = QrCode::encode_text(text, QrCodeEcc::Low) else { return String::new() };
     let span = -QUIET_ZONE..code.size() + QUIET_ZONE;

@@ -1,4 +1,4 @@
-//! Parsing and formatting of durations .
+//! Parsing and formatting of durations in command-line arguments and settings.
 
 use std::fmt;
 use std::str::FromStr;
@@ -8,24 +8,39 @@ use std::time::Duration;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Time(pub Duration);
 
-/// Units with their seconds, the largest first.
+/// The letter of each unit with the unit's length in seconds, from the largest unit to the smallest.
 const UNITS: [(&str, u64); 4] = [("d", 24 * 60 * 60), ("h", 60 * 60), ("m", 60), ("s", 1)];
 
-impl FromStr for Time {
-    type Err = &'static str;
+/// The error for a duration that is not a whole number followed by a unit, or that overflows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("give a number and a unit, like 90s, 15m, 2h or 7d")]
+pub struct InvalidTime;
 
-    fn from_str(text: &str) -> Result<Time, Self::Err> {
-        let read = || {
-            let (number, unit) = UNITS.iter().find_map(|(name, unit)| Some((text.strip_suffix(name)?, unit)))?;
-            number.parse::<u64>().ok()?.checked_mul(*unit)
-        };
-        read()
-            .map(|seconds| Time(Duration::from_secs(seconds)))
-            .ok_or("give a number and a unit, like 90s, 15m, 2h or 7d")
+/// The error for a lifetime of a code or link that is malformed or out of range.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("give a number and a unit, like 90s, 15m or 2h, from 1s to {max}")]
+pub struct InvalidLifetime {
+    /// The longest lifetime that is allowed.
+    pub max: Time,
+}
+
+impl FromStr for Time {
+    type Err = InvalidTime;
+
+    fn from_str(text: &str) -> Result<Time, InvalidTime> {
+        for (letter, unit_s) in UNITS {
+            if let Some(digits) = text.strip_suffix(letter) {
+                let number: u64 = digits.parse().map_err(|_| InvalidTime)?;
+                let seconds = number.checked_mul(unit_s).ok_or(InvalidTime)?;
+                return Ok(Time(Duration::from_secs(seconds)));
+            }
+        }
+        Err(InvalidTime)
     }
 }
 
-/// The form that [`Time::from_str`] reads, in the largest unit that divides the time. One day is `24h`.
+/// Writes the form that [`Time::from_str`] parses, in the largest unit that gives a whole number. As an exception, one day
+/// is written as `24h`.
 impl fmt::Display for Time {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let seconds = self.0.as_secs();
@@ -37,14 +52,14 @@ impl fmt::Display for Time {
     }
 }
 
-/// Parses the lifetime of a code or link, from 1 s to `max`.
+/// Parses the lifetime of a join code or a link, such as `15m`.
 ///
 /// # Errors
-/// The text says what is expected.
-pub fn lifetime(text: &str, max: Duration) -> Result<Duration, String> {
+/// `text` is not a [`Time`], or is outside the range from 1 second to `max`.
+pub fn lifetime(text: &str, max: Duration) -> Result<Duration, InvalidLifetime> {
     match text.parse() {
         Ok(Time(lifetime)) if (Duration::from_secs(1)..=max).contains(&lifetime) => Ok(lifetime),
-        _ => Err(format!("give a number and a unit, like 90s, 15m or 2h, from 1s to {}", Time(max))),
+        _ => Err(InvalidLifetime { max: Time(max) }),
     }
 }
 

@@ -1,9 +1,12 @@
-//! Searches and binds in an LDAP directory (RFC 4511), always over TLS.
+//! Finds people in an LDAP directory (RFC 4511) and checks their passwords, always over TLS.
 //!
-//! `ldap3` panics on malformed replies, and bounds neither their size nor their nesting. So each connection has a thread
-//! of its own, and the library reads from a pipe that ends after a fixed number of bytes.
+//! The `ldap3` crate panics on malformed replies, and limits neither their size nor their nesting. Each connection
+//! therefore runs on its own thread with a large stack, and `ldap3` does not read from the network directly. It reads
+//! from a local socket that is closed after [`RECEIVED_BYTES_MAX`] bytes.
 
-use std::error::Error;
+mod error;
+
+use std::collections::HashMap;
 use std::os::unix::net::UnixStream;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
@@ -11,267 +14,324 @@ use std::thread;
 use std::time::Duration;
 
 use ldap3::{
-    Ldap, LdapConnAsync, LdapConnSettings, LdapError, Scope, SearchEntry, SearchOptions, StdStream, ldap_escape,
+    Ldap, LdapConnAsync, LdapConnSettings, Scope, SearchEntry, SearchOptions, SearchResult, StdStream, ldap_escape,
 };
 use openidconnect::url::Url;
+use rustls::pki_types::ServerName;
 use serde::{Deserialize, Serialize};
 use tokio::io::{self, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::timeout;
+use tokio_rustls::client::TlsStream;
 use zeroize::Zeroizing;
 
+pub use self::error::{ConnectError, DirectoryError, RequestError, ResultCode, ServerFailure};
 use crate::{Identity, SUBJECT_BYTES_MAX, tls};
 
-/// Servers of one directory.
+/// Maximum number of server URLs that an operator may configure for the directory.
 pub const URLS_MAX: usize = 3;
 
-/// Keys of one [`Client::find`].
+/// Maximum number of keys to pass to one call of [`Client::find`]. All their replies share one connection, and must
+/// fit into [`RECEIVED_BYTES_MAX`].
 pub const KEYS_MAX: usize = 16;
 
-/// Timeout for connecting to one server, and for each request.
+/// Timeout for connecting to one LDAP server, and for each request to it.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Bytes that are read from one connection, and a stack for the deepest nesting in them. It takes memory only when used.
+/// Maximum number of bytes that are read from an LDAP server on one connection.
 const RECEIVED_BYTES_MAX: u64 = 32 << 10;
+
+/// Stack size of a connection's thread. `ldap3` parses recursively, so the stack must hold the deepest nesting that
+/// fits into [`RECEIVED_BYTES_MAX`]. The operating system allocates only the pages that are used.
 const STACK_BYTES: usize = 64 << 20;
 
-/// Connections of this process.
+/// Maximum number of concurrent LDAP connections in this process. Further requests wait for a free one.
 const CONNECTIONS_MAX: usize = 32;
 
-/// The request of RFC 4511, section 4.14.1.
+/// The StartTLS request in BER encoding (RFC 4511, section 4.14.1).
 const START_TLS: &[u8] = b"\x30\x1d\x02\x01\x01\x77\x18\x80\x161.3.6.1.4.1.1466.20037";
 
-/// Result code of a bind.
-const INVALID_CREDENTIALS: u32 = 49;
+const LDAP_PORT: u16 = 389;
+const LDAPS_PORT: u16 = 636;
 
-/// Settings of a directory.
+/// Settings of an LDAP directory. They are stored in a cluster record, so the order of the fields must not change.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Directory {
-    /// What users call it.
+    /// The directory's name on the login page, as in "Log in with your NAME account".
     pub name: String,
-    /// `ldaps://HOST[:PORT]`, or `ldap://` for StartTLS.
+    /// One URL for each server: `ldaps://HOST[:PORT]`, or `ldap://HOST[:PORT]` for StartTLS.
     pub urls: Vec<String>,
-    /// Trusted CAs or servers, in DER. Without any, the system's roots are trusted.
+    /// Trusted certificates of CAs or of the servers themselves, in DER. If the list is empty, the system's root
+    /// certificates are trusted.
     pub certificates: Vec<Vec<u8>>,
-    /// The service account.
+    /// Distinguished name of the service account that runs the searches.
     pub bind_dn: String,
-    /// Root of the searches.
+    /// Distinguished name of the subtree that is searched.
     pub base: String,
-    /// Selects those who may log in (RFC 4515).
+    /// Search filter (RFC 4515) that matches the people who may log in.
     pub filter: String,
-    /// Attributes that a typed name is compared with. The first is the user name.
+    /// Attributes with which the name that a person types is compared. The first one supplies the user name of a new
+    /// account.
     pub name_attributes: Vec<String>,
-    /// Attribute that never changes.
+    /// Attribute with a stable identifier, such as `entryUUID`. It supplies [`Identity::subject`].
     pub id_attribute: String,
-    /// Failed binds that each entry gets in 30 minutes.
+    /// Number of wrong passwords for one person that are sent to the directory before a pause of 30 minutes. The caller
+    /// of [`Client::verify`] enforces this limit.
     pub failures_max: u8,
 }
 
-/// What an entry is found by.
+/// What to search the directory for. Only entries that match [`Directory::filter`] are found.
 #[derive(Debug)]
 pub enum Key {
-    /// A name as somebody has typed it.
+    /// The entry that has this name in one of the [`Directory::name_attributes`]. The name may be untrusted input.
     Name(String),
-    /// Its [`Identity::subject`].
+    /// The entry with this [`Identity::subject`].
     Subject(Vec<u8>),
-    /// Nothing: any entry that passes the filter.
+    /// An arbitrary entry, in order to test the settings.
     Any,
 }
 
-/// A person in the directory.
+/// A person's entry in the directory.
 #[derive(Debug)]
 pub struct Entry {
-    /// The distinguished name.
+    /// The distinguished name, which [`Client::verify`] needs to check the person's password.
     pub dn: String,
-    /// The attributes.
+    /// The identifier and the names from the entry's attributes.
     pub identity: Identity,
 }
 
-/// Access to a directory.
+/// A client for one LDAP directory. Each call opens a new connection, and closes it when it is done.
 #[derive(Clone)]
 #[expect(missing_debug_implementations, reason = "it holds a password")]
 pub struct Client {
-    /// Its settings.
+    /// The servers to connect to, and how to search them.
     pub directory: Directory,
     /// Password of the service account.
     pub password: Zeroizing<String>,
-    /// Index of the URL that is tried first, so that a server that is down delays only one login.
+    /// Index in [`Directory::urls`] of the last server that accepted a connection. That server is tried first, so a
+    /// server that is down does not delay every login. Share this value between clients.
     pub preferred: Arc<AtomicUsize>,
 }
 
 impl Client {
-    /// Finds the entries under the filter. `None` means that the search has succeeded, and was empty.
+    /// Searches for each of the `keys`, and returns one result for each, in the same order. A result is `None` only if
+    /// the search succeeded and found no entry.
     ///
     /// # Errors
-    /// No server answers, a search fails, or a key matches several entries.
-    pub async fn find(&self, keys: Vec<Key>) -> Result<Vec<Option<Entry>>, String> {
-        self.connected(async move |directory, mut ldap| {
-            let mut found = Vec::new();
+    /// No server accepts a connection, a search fails, a key matches several entries, or an entry has no identifier.
+    pub async fn find(&self, keys: Vec<Key>) -> Result<Vec<Option<Entry>>, DirectoryError> {
+        self.with_connection(async move |directory, mut ldap| {
+            let mut entries = Vec::new();
             for key in keys {
-                found.push(directory.search(&mut ldap, key).await?);
+                entries.push(directory.search(&mut ldap, key).await?);
             }
-            Ok(found)
+            Ok(entries)
         })
         .await
     }
 
-    /// Whether `password` is that of the entry `dn`.
+    /// Returns whether `password` is the password of the entry with the distinguished name `dn`, by binding as that entry.
     ///
     /// # Errors
-    /// No server answers, or it refuses for another reason.
-    pub async fn verify(&self, dn: String, password: Zeroizing<String>) -> Result<bool, String> {
-        // A directory may accept it as an anonymous bind (RFC 4513, section 5.1.2).
+    /// No server accepts a connection, or the bind fails for a reason other than a wrong password.
+    pub async fn verify(&self, dn: String, password: Zeroizing<String>) -> Result<bool, DirectoryError> {
+        // A server may treat a bind with an empty password as anonymous, and report success (RFC 4513, section 5.1.2).
         if password.is_empty() {
             return Ok(false);
         }
-        self.connected(async move |_, mut ldap| match bind(&mut ldap, &dn, &password).await {
+
+        self.with_connection(async move |_, mut ldap| match bind(&mut ldap, &dn, &password).await {
             Ok(()) => Ok(true),
-            Err(LdapError::LdapResult { result }) if result.rc == INVALID_CREDENTIALS => Ok(false),
-            Err(error) => Err(format!("the user's bind has failed: {}", describe(error))),
+            Err(RequestError::Refused(ResultCode::INVALID_CREDENTIALS)) => Ok(false),
+            Err(error) => Err(DirectoryError::UserBind(error)),
         })
         .await
     }
 
-    async fn connected<T: Send + 'static>(
+    /// Runs `work` on a new thread, with a connection that is bound as the service account.
+    async fn with_connection<T: Send + 'static>(
         &self,
-        work: impl AsyncFnOnce(&Directory, Ldap) -> Result<T, String> + Send + 'static,
-    ) -> Result<T, String> {
+        work: impl AsyncFnOnce(&Directory, Ldap) -> Result<T, DirectoryError> + Send + 'static,
+    ) -> Result<T, DirectoryError> {
         static CONNECTIONS: Semaphore = Semaphore::const_new(CONNECTIONS_MAX);
         let permit = CONNECTIONS.acquire().await;
+
         let client = self.clone();
-        let (done, result) = oneshot::channel();
+        let (result_sender, result_receiver) = oneshot::channel();
         let run = move || {
+            // The thread keeps the permit, because the connection stays open even if the caller stops waiting.
             let _permit = permit;
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-            _ = done.send(runtime.block_on(async { work(&client.directory, client.connect().await?).await }));
+            let result = runtime.block_on(async {
+                let ldap = client.connect().await?;
+                work(&client.directory, ldap).await
+            });
+            _ = result_sender.send(result);
             io::Result::Ok(())
         };
         thread::Builder::new()
             .name("ldap".into())
             .stack_size(STACK_BYTES)
             .spawn(run)
-            .map_err(|error| error.to_string())?;
-        result.await.unwrap_or_else(|_| Err("the directory has sent a malformed reply".into()))
+            .map_err(DirectoryError::Thread)?;
+
+        result_receiver.await.unwrap_or(Err(DirectoryError::MalformedReply))
     }
 
-    async fn connect(&self) -> Result<Ldap, String> {
+    /// Tries each server once, beginning with the preferred one, and returns the first connection that succeeds.
+    async fn connect(&self) -> Result<Ldap, DirectoryError> {
         let urls = &self.directory.urls;
-        let mut errors = Vec::new();
-        for (index, url) in urls.iter().enumerate().cycle().skip(self.preferred.load(Relaxed)).take(urls.len()) {
-            match timeout(TIMEOUT, self.connect_to(url)).await.unwrap_or_else(|_| Err("timed out; check --url".into()))
-            {
+        let first_index = self.preferred.load(Relaxed);
+
+        let mut failures = Vec::new();
+        for offset in 0..urls.len() {
+            let index = (first_index + offset) % urls.len();
+            let url = &urls[index];
+            match timeout(TIMEOUT, self.connect_to(url)).await.unwrap_or(Err(ConnectError::Timeout)) {
                 Ok(ldap) => {
                     self.preferred.store(index, Relaxed);
                     return Ok(ldap);
                 }
-                Err(error) => errors.push(format!("{url}: {error}")),
+                Err(error) => failures.push(ServerFailure { url: url.clone(), error }),
             }
         }
-        Err(errors.join(". "))
+        Err(DirectoryError::Unreachable(failures))
     }
 
-    async fn connect_to(&self, url: &str) -> Result<Ldap, Box<dyn Error>> {
-        let url = Url::parse(url)
-            .ok()
-            .filter(|url| matches!(url.scheme(), "ldap" | "ldaps"))
-            .ok_or("--url must begin with ldaps:// or ldap://")?;
-        let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
-        let is_plain = url.scheme() == "ldap";
-        let tcp = TcpStream::connect((host, url.port().unwrap_or(if is_plain { 389 } else { 636 }))).await;
-        let mut tcp = tcp.map_err(|error| format!("{error}; check --url"))?;
-        tcp.set_nodelay(true)?;
-        if is_plain {
-            tcp.write_all(START_TLS).await?;
-            // The reply is not authenticated, so it is not parsed. After a refusal the handshake fails.
-            _ = tcp.read(&mut [0; 512]).await;
-        }
-        let stream = tls::connector(&self.directory.certificates)?
-            .connect(host.to_owned().try_into()?, tcp)
-            .await
-            .map_err(|error| {
-                let is_untrusted = matches!(
-                    error.get_ref().and_then(|it| it.downcast_ref()),
-                    Some(rustls::Error::InvalidCertificate(_))
-                );
-                format!(
-                    "TLS has failed: {error}; check {}",
-                    if is_untrusted { "--ca-file" } else { "the scheme and port of --url" }
-                )
-            })?;
-        let (near, far) = UnixStream::pair()?;
-        far.set_nonblocking(true)?;
-        let (reader, writer) = io::split(stream);
-        let mut far = tokio::net::UnixStream::from_std(far)?;
-        tokio::spawn(async move {
-            io::copy_bidirectional(&mut io::join(reader.take(RECEIVED_BYTES_MAX), writer), &mut far).await
-        });
-        let (connection, mut ldap) =
-            LdapConnAsync::with_settings(LdapConnSettings::new().set_std_stream(StdStream::Unix(near)), "ldapi://pipe")
-                .await?;
-        tokio::spawn(connection.drive());
-        bind(&mut ldap, &self.directory.bind_dn, &self.password).await.map_err(|error| {
-            format!("the bind has failed: {}; check --bind-dn and --password-file", describe(error))
-        })?;
+    /// Connects to the server at `url`, and binds as the service account.
+    async fn connect_to(&self, url: &str) -> Result<Ldap, ConnectError> {
+        let stream = open_tls(url, &self.directory.certificates).await?;
+        let mut ldap = start_bounded_session(stream).await?;
+        bind(&mut ldap, &self.directory.bind_dn, &self.password).await.map_err(ConnectError::ServiceBind)?;
         Ok(ldap)
     }
 }
 
+/// Opens a TLS connection to an LDAP server: directly for an `ldaps://` URL, and with StartTLS for an `ldap://` URL.
+async fn open_tls(url: &str, certificates: &[Vec<u8>]) -> Result<TlsStream<TcpStream>, ConnectError> {
+    let url = Url::parse(url).map_err(|_| ConnectError::InvalidUrl)?;
+    let needs_start_tls = match url.scheme() {
+        "ldap" => true,
+        "ldaps" => false,
+        _ => return Err(ConnectError::InvalidUrl),
+    };
+    let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
+    let port = url.port().unwrap_or(if needs_start_tls { LDAP_PORT } else { LDAPS_PORT });
+
+    let mut tcp = TcpStream::connect((host, port)).await.map_err(ConnectError::Tcp)?;
+    tcp.set_nodelay(true)?;
+    if needs_start_tls {
+        tcp.write_all(START_TLS).await?;
+        // The reply to StartTLS is not authenticated, so it is discarded without being parsed. If the server has refused
+        // StartTLS, the TLS handshake fails.
+        _ = tcp.read(&mut [0; 512]).await;
+    }
+
+    let connector = tls::connector(certificates)?;
+    let server_name = ServerName::try_from(host.to_owned())?;
+    connector.connect(server_name, tcp).await.map_err(|error| {
+        match error.get_ref().and_then(|cause| cause.downcast_ref()) {
+            Some(rustls::Error::InvalidCertificate(_)) => ConnectError::InvalidCertificate(error),
+            _ => ConnectError::Handshake(error),
+        }
+    })
+}
+
+/// Hands a connection to `ldap3` through a local socket pair, which relays at most [`RECEIVED_BYTES_MAX`] bytes from the
+/// server.
+async fn start_bounded_session(stream: TlsStream<TcpStream>) -> Result<Ldap, ConnectError> {
+    let (library_end, relay_end) = UnixStream::pair()?;
+    relay_end.set_nonblocking(true)?;
+    let mut relay_end = tokio::net::UnixStream::from_std(relay_end)?;
+
+    let (reader, writer) = io::split(stream);
+    let mut bounded_stream = io::join(reader.take(RECEIVED_BYTES_MAX), writer);
+    tokio::spawn(async move { io::copy_bidirectional(&mut bounded_stream, &mut relay_end).await });
+
+    let settings = LdapConnSettings::new().set_std_stream(StdStream::Unix(library_end));
+    let (connection, ldap) = LdapConnAsync::with_settings(settings, "ldapi://pipe")
+        .await
+        .map_err(|error| ConnectError::Library(Box::new(error)))?;
+    tokio::spawn(connection.drive());
+    Ok(ldap)
+}
+
+async fn bind(ldap: &mut Ldap, dn: &str, password: &str) -> Result<(), RequestError> {
+    ldap.with_timeout(TIMEOUT).simple_bind(dn, password).await?.success()?;
+    Ok(())
+}
+
 impl Directory {
-    async fn search(&self, ldap: &mut Ldap, key: Key) -> Result<Option<Entry>, String> {
-        let Directory { base, filter, name_attributes, id_attribute, .. } = self;
-        let condition = match &key {
-            Key::Name(name) => format!(
-                "(|{})",
-                String::from_iter(name_attributes.iter().map(|it| format!("({it}={})", ldap_escape(name))))
-            ),
-            Key::Subject(id) => {
-                format!("({id_attribute}={})", String::from_iter(id.iter().map(|byte| format!("\\{byte:02x}"))))
+    async fn search(&self, ldap: &mut Ldap, key: Key) -> Result<Option<Entry>, DirectoryError> {
+        let search_failed = |error| DirectoryError::Search(RequestError::from(error));
+        let filter = self.filter_for(&key);
+        let attributes = [self.id_attribute.as_str(), self.username_attribute(), "displayName", "cn"];
+
+        // Two entries are enough to detect that a key is ambiguous.
+        ldap.with_timeout(TIMEOUT).with_search_options(SearchOptions::new().sizelimit(2));
+        let SearchResult(mut entries, status) =
+            ldap.search(&self.base, Scope::Subtree, &filter, attributes).await.map_err(search_failed)?;
+        entries.retain(|entry| !entry.is_ref() && !entry.is_intermediate());
+
+        // With several entries the status is not checked, because it may be `sizeLimitExceeded`.
+        if entries.len() <= 1 {
+            status.success().map_err(search_failed)?;
+        } else if !matches!(key, Key::Any) {
+            return Err(DirectoryError::Ambiguous);
+        }
+
+        match entries.pop() {
+            Some(entry) => self.parse_entry(SearchEntry::construct(entry)).map(Some),
+            None => Ok(None),
+        }
+    }
+
+    /// Combines the operator's filter with a condition for `key`. Names and subjects are escaped (RFC 4515, section 3).
+    fn filter_for(&self, key: &Key) -> String {
+        let condition = match key {
+            Key::Name(name) => {
+                let name = ldap_escape(name);
+                let alternatives: String =
+                    self.name_attributes.iter().map(|attribute| format!("({attribute}={name})")).collect();
+                format!("(|{alternatives})")
+            }
+            Key::Subject(subject) => {
+                let escaped: String = subject.iter().map(|byte| format!("\\{byte:02x}")).collect();
+                format!("({}={escaped})", self.id_attribute)
             }
             Key::Any => String::new(),
         };
-        let username = name_attributes.first().map_or("", String::as_str);
-        let failed = |error| format!("the search has failed: {}; check --base and --filter", describe(error));
-        ldap.with_timeout(TIMEOUT).with_search_options(SearchOptions::new().sizelimit(2));
-        let filter = format!("(&{filter}{condition})");
-        let wanted = [id_attribute, username, "displayName", "cn"];
-        let mut found = ldap.search(base, Scope::Subtree, &filter, wanted).await.map_err(failed)?;
-        found.0.retain(|entry| !entry.is_ref() && !entry.is_intermediate());
-        if found.0.len() > 1 && !matches!(key, Key::Any) {
-            return Err("several entries match; check --name-attribute and --filter".into());
-        }
-        if found.0.len() < 2 {
-            found.1.success().map_err(failed)?;
-        }
-        let Some(SearchEntry { dn, attrs, bin_attrs }) = found.0.pop().map(SearchEntry::construct) else {
-            return Ok(None);
+        format!("(&{}{condition})", self.filter)
+    }
+
+    fn username_attribute(&self) -> &str {
+        self.name_attributes.first().map_or("", String::as_str)
+    }
+
+    fn parse_entry(&self, entry: SearchEntry) -> Result<Entry, DirectoryError> {
+        let SearchEntry { dn, attrs: text_attributes, bin_attrs: binary_attributes } = entry;
+        let text = |name| values_of(&text_attributes, name).first().cloned();
+
+        // `ldap3` treats every value that is valid UTF-8 as text, so a binary `objectGUID` can be in either map.
+        let subject = match text(&self.id_attribute) {
+            Some(subject) => subject.into_bytes(),
+            None => values_of(&binary_attributes, &self.id_attribute).last().cloned().unwrap_or_default(),
         };
-        let text = |name: &str| attrs.iter().find(|it| it.0.eq_ignore_ascii_case(name))?.1.first().cloned();
-        // An `objectGUID` is in the other map unless it happens to be UTF-8.
-        let binary = || bin_attrs.into_iter().find(|it| it.0.eq_ignore_ascii_case(id_attribute))?.1.pop();
-        let subject = text(id_attribute)
-            .map(String::into_bytes)
-            .or_else(binary)
-            .filter(|id| (1..=SUBJECT_BYTES_MAX).contains(&id.len()) && !dn.is_empty());
-        let identity = Identity {
-            subject: subject.ok_or_else(|| format!("{dn} has no {id_attribute}; check --preset and --id-attribute"))?,
-            username: text(username).unwrap_or_default(),
-            nickname: text("displayName").or_else(|| text("cn")).unwrap_or_default(),
-        };
-        Ok(Some(Entry { dn, identity }))
+        if subject.is_empty() || subject.len() > SUBJECT_BYTES_MAX || dn.is_empty() {
+            return Err(DirectoryError::MissingId { dn, attribute: self.id_attribute.clone() });
+        }
+
+        let username = text(self.username_attribute()).unwrap_or_default();
+        let nickname = text("displayName").or_else(|| text("cn")).unwrap_or_default();
+        Ok(Entry { dn, identity: Identity { subject, username, nickname } })
     }
 }
 
-async fn bind(ldap: &mut Ldap, dn: &str, password: &str) -> Result<(), LdapError> {
-    ldap.with_timeout(TIMEOUT).simple_bind(dn, password).await?.success().map(drop)
-}
-
-/// Leaves out the server's own text, which might repeat what was typed.
-fn describe(error: LdapError) -> String {
-    match error {
-        LdapError::LdapResult { result } => result.to_string().split(',').take(1).collect(),
-        LdapError::FilterParsing => "the filter is malformed".into(),
-        LdapError::Timeout { .. } => "timed out".into(),
-        _ => "there is no valid reply".into(),
+/// The values of the attribute `name`, or an empty slice if the entry lacks it. LDAP ignores the case of attribute names.
+fn values_of<'a, T>(attributes: &'a HashMap<String, Vec<T>>, name: &str) -> &'a [T] {
+    match attributes.iter().find(|(attribute, _)| attribute.eq_ignore_ascii_case(name)) {
+        Some((_, values)) => values,
+        None => &[],
     }
 }

@@ -1,24 +1,26 @@
-//! Verifies the credentials that the cluster does not issue itself (ADR 67). It knows nothing of accounts or consensus.
+//! Verifies credentials that the cluster does not issue: LDAP passwords, OpenID Connect logins and TOTP codes (ADR 67).
+//! This crate does not depend on accounts or consensus.
 //!
-//! Each error is a text for an operator. It names the option that is probably wrong, and holds no secret.
+//! Error messages are written for operators. They name the command-line option that is probably wrong, and never
+//! contain a password or a client secret.
 
 pub mod ldap;
 pub mod oidc;
 mod tls;
 pub mod totp;
 
-pub use tls::read_certificates;
+pub use tls::{CertificateFileError, TlsConfigError, read_certificates};
 
-/// A person as a directory or provider describes them.
+/// A person, as an LDAP directory or an OpenID Connect provider describes them.
 #[derive(Debug, Clone)]
 pub struct Identity {
-    /// What stays the same when they are renamed: at most [`SUBJECT_BYTES_MAX`] bytes.
+    /// A stable identifier that does not change when the person is renamed. It has 1 to [`SUBJECT_BYTES_MAX`] bytes.
     pub subject: Vec<u8>,
-    /// The proposed user name; may be empty.
+    /// The user name to propose for a new account. It is not validated, and may be empty.
     pub username: String,
-    /// The proposed display name; may be empty.
+    /// The display name to propose for a new account. It is not validated, and may be empty.
     pub nickname: String,
 }
 
-/// Bytes of a subject. An `entryUUID` has 36.
+/// Maximum length of [`Identity::subject`] in bytes. For comparison, OpenLDAP's `entryUUID` has 36 bytes.
 pub const SUBJECT_BYTES_MAX: usize = 64;

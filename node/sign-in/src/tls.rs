@@ -1,42 +1,80 @@
-//! TLS to a directory. Its own certificate can be pinned, because those that Samba makes have no subject alternative name.
+//! TLS for connections to an LDAP directory.
+//!
+//! An operator can pin a server's own certificate instead of trusting a CA. Samba needs that: the certificates that it
+//! generates have no subject alternative name, so the standard verification rejects them.
 
-use std::error::Error;
 use std::path::PathBuf;
 use std::sync::{Arc, LazyLock};
 
-use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::pki_types::pem::PemObject as _;
+use rustls::client::{VerifierBuilderError, WebPkiServerVerifier};
+use rustls::pki_types::pem::{self, PemObject as _};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
 use tokio_rustls::TlsConnector;
 
-/// Reads the certificates of a PEM file, in DER.
-///
-/// # Errors
-/// The file cannot be read, or has none.
-pub fn read_certificates(file: PathBuf) -> Result<Vec<Vec<u8>>, Box<dyn Error>> {
-    let found: Vec<_> =
-        CertificateDer::pem_file_iter(file)?.map(|found| found.map(|der| der.to_vec())).collect::<Result<_, _>>()?;
-    if found.is_empty() { Err("it holds no PEM certificate".into()) } else { Ok(found) }
+/// Reasons why [`read_certificates`] fails.
+#[derive(Debug, thiserror::Error)]
+pub enum CertificateFileError {
+    /// The file cannot be read, or is not valid PEM.
+    #[error(transparent)]
+    Unreadable(#[from] pem::Error),
+    /// The file contains no certificate.
+    #[error("it holds no PEM certificate")]
+    NoCertificate,
 }
 
-/// Trusts each of the `certificates` as a CA and as a server, or without any the system's roots.
-pub(crate) fn connector(certificates: &[Vec<u8>]) -> Result<TlsConnector, Box<dyn Error>> {
-    static SYSTEM: LazyLock<Vec<CertificateDer<'_>>> = LazyLock::new(|| rustls_native_certs::load_native_certs().certs);
+/// Reasons why no TLS configuration can be built for the directory.
+#[derive(Debug, thiserror::Error)]
+pub enum TlsConfigError {
+    /// There is no usable root certificate.
+    #[error(transparent)]
+    Roots(#[from] VerifierBuilderError),
+    /// The cryptography provider does not support the default TLS versions.
+    #[error(transparent)]
+    Versions(#[from] rustls::Error),
+}
+
+/// Reads all certificates from a PEM file, and returns each in DER encoding.
+///
+/// # Errors
+/// The file cannot be read, is malformed, or contains no certificate.
+pub fn read_certificates(file: PathBuf) -> Result<Vec<Vec<u8>>, CertificateFileError> {
+    let mut certificates = Vec::new();
+    for certificate in CertificateDer::pem_file_iter(file)? {
+        certificates.push(certificate?.to_vec());
+    }
+
+    if certificates.is_empty() {
+        return Err(CertificateFileError::NoCertificate);
+    }
+    Ok(certificates)
+}
+
+/// Builds a connector that trusts each of the DER `certificates`, both as a CA and as a pinned server certificate. If the
+/// list is empty, the connector trusts the system's root certificates.
+pub(crate) fn connector(certificates: &[Vec<u8>]) -> Result<TlsConnector, TlsConfigError> {
+    static SYSTEM_ROOTS: LazyLock<Vec<CertificateDer<'_>>> =
+        LazyLock::new(|| rustls_native_certs::load_native_certs().certs);
+
     let pinned = Vec::from_iter(certificates.iter().cloned().map(CertificateDer::from));
+    let trusted = if pinned.is_empty() { &*SYSTEM_ROOTS } else { &pinned };
     let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(if pinned.is_empty() { &SYSTEM } else { &pinned }.iter().cloned());
+    roots.add_parsable_certificates(trusted.iter().cloned());
+
     #[expect(deprecated, reason = "ring has no post-quantum keys; docs/dependencies.md says why it stays")]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let standard = WebPkiServerVerifier::builder_with_provider(roots.into(), provider.clone()).build()?;
-    let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?.dangerous();
-    Ok(Arc::new(
-        builder.with_custom_certificate_verifier(Arc::new(Verifier { pinned, standard })).with_no_client_auth(),
-    )
-    .into())
+    let config = ClientConfig::builder_with_provider(provider)
+        .with_safe_default_protocol_versions()?
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(Verifier { pinned, standard }))
+        .with_no_client_auth();
+    Ok(TlsConnector::from(Arc::new(config)))
 }
 
+/// Accepts a pinned server certificate without checking its name or expiry, and verifies any other certificate in the
+/// standard way. The signatures of the handshake are verified in both cases.
 #[derive(Debug)]
 struct Verifier {
     pinned: Vec<CertificateDer<'static>>,
@@ -52,10 +90,10 @@ impl ServerCertVerifier for Verifier {
         ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
-        match self.pinned.contains(leaf) {
-            true => Ok(ServerCertVerified::assertion()),
-            false => self.standard.verify_server_cert(leaf, chain, name, ocsp, now),
+        if self.pinned.contains(leaf) {
+            return Ok(ServerCertVerified::assertion());
         }
+        self.standard.verify_server_cert(leaf, chain, name, ocsp, now)
     }
 
     fn verify_tls12_signature(

@@ -1,4 +1,6 @@
-//! One-time codes (RFC 6238) with the parameters that all authenticator apps support, and recovery codes.
+//! Time-based one-time passwords (TOTP, RFC 6238) and recovery codes.
+//!
+//! The parameters are those that all authenticator apps support: SHA-1, six digits, and a new code every 30 seconds.
 
 use data_encoding::BASE32_NOPAD;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
@@ -6,59 +8,75 @@ use ring::digest::{SHA256, digest};
 use ring::hmac;
 use totp_rs::{Algorithm, TOTP};
 
+/// Length of a time step in seconds. Each time step has its own one-time code.
 const STEP_S: u64 = 30;
+
+/// Number of decimal digits in a one-time code.
 const DIGITS: usize = 6;
 
-/// The secret that a user shares with the cluster. RFC 4226 recommends 160 bits.
+/// The TOTP secret that a user's authenticator app shares with the cluster. RFC 4226 recommends this length of 160 bits.
 #[derive(Clone, Copy)]
 #[expect(missing_debug_implementations, reason = "it must not be logged")]
 pub struct Secret(pub [u8; 20]);
 
 impl Secret {
-    /// Parses [`Secret::to_base32`].
+    /// Parses the output of [`Secret::to_base32`]. Returns `None` unless `text` is unpadded base32 of exactly 20 bytes.
     pub fn from_base32(text: &str) -> Option<Secret> {
-        BASE32_NOPAD.decode(text.as_bytes()).ok()?.try_into().ok().map(Secret)
+        let bytes = BASE32_NOPAD.decode(text.as_bytes()).ok()?;
+        bytes.try_into().ok().map(Secret)
     }
 
-    /// The form that authenticator apps take.
+    /// Encodes the secret in unpadded base32, which is the form that authenticator apps accept.
     pub fn to_base32(self) -> String {
         BASE32_NOPAD.encode(&self.0)
     }
 
-    /// The code at a time, in seconds since 1970.
+    /// Returns the six-digit code that an authenticator app shows at the time `now_s`, in seconds since 1970.
     pub fn code(self, now_s: u64) -> String {
         self.generator().generate(now_s)
     }
 
-    /// The time step of a typed code, if that is at most one step from `now_s`.
+    /// Checks a code that a user has typed, and returns the time step for which it is right, or `None` if it is wrong.
+    ///
+    /// To allow for clock drift, the steps directly before and after `now_s` (seconds since 1970) are accepted too. To
+    /// prevent replay, the caller must refuse a step that has been used.
     pub fn step_of(self, typed: &str, now_s: u64) -> Option<u64> {
-        let now = now_s / STEP_S;
-        (now.saturating_sub(1)..=now + 1).rfind(|step| self.generator().check(&normalize(typed), step * STEP_S))
+        let code = normalize(typed);
+        let generator = self.generator();
+        let current_step = now_s / STEP_S;
+        (current_step.saturating_sub(1)..=current_step + 1).rfind(|step| generator.check(&code, step * STEP_S))
     }
 
-    /// Ten codes of 120 bits. Deriving them gives nothing away, because whoever has the secret has every code.
+    /// Derives ten recovery codes of 120 bits from the secret, each as four groups of six base32 characters.
+    ///
+    /// Derived codes are no weaker than random ones, because whoever has the secret can already compute every one-time code.
     pub fn recovery_codes(self) -> [String; 10] {
-        std::array::from_fn(|at| {
-            let tag = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &self.0), format!("recovery code {at}").as_bytes());
+        let key = hmac::Key::new(hmac::HMAC_SHA256, &self.0);
+        std::array::from_fn(|index| {
+            let tag = hmac::sign(&key, format!("recovery code {index}").as_bytes());
             let text = BASE32_NOPAD.encode(tag.as_ref()).to_lowercase();
             [0, 6, 12, 18].map(|start| &text[start..start + 6]).join("-")
         })
     }
 
-    /// Encrypts the secret of `user`. The nonce must be random.
+    /// Encrypts the secret with ChaCha20-Poly1305, and returns the nonce followed by the ciphertext and the tag.
+    ///
+    /// The `nonce` must be random. The id `user` is authenticated, so the result cannot be copied to another account.
     pub fn seal(self, key: &[u8; 32], nonce: [u8; NONCE_LEN], user: u64) -> Vec<u8> {
-        let mut text = self.0.to_vec();
+        let mut buffer = self.0.to_vec();
         cipher(key)
-            .seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), Aad::from(user.to_be_bytes()), &mut text)
-            .expect("it is short");
-        [&nonce[..], &text].concat()
+            .seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), Aad::from(user.to_be_bytes()), &mut buffer)
+            .expect("20 bytes are below the cipher's length limit");
+        [&nonce[..], &buffer].concat()
     }
 
-    /// Reverses [`Secret::seal`]; `None` with another key or user.
+    /// Decrypts the output of [`Secret::seal`]. Returns `None` if it is damaged, or was sealed for another key or user.
     pub fn open(sealed: &[u8], key: &[u8; 32], user: u64) -> Option<Secret> {
-        let (nonce, mut text) =
-            sealed.split_first_chunk().map(|(nonce, text)| (Nonce::assume_unique_for_key(*nonce), text.to_vec()))?;
-        cipher(key).open_in_place(nonce, Aad::from(user.to_be_bytes()), &mut text).ok()?.try_into().ok().map(Secret)
+        let (nonce, ciphertext) = sealed.split_first_chunk()?;
+        let nonce = Nonce::assume_unique_for_key(*nonce);
+        let mut buffer = ciphertext.to_vec();
+        let plaintext = cipher(key).open_in_place(nonce, Aad::from(user.to_be_bytes()), &mut buffer).ok()?;
+        plaintext.try_into().ok().map(Secret)
     }
 
     fn generator(self) -> TOTP {
@@ -66,19 +84,23 @@ impl Secret {
     }
 }
 
-/// The digest under which a recovery code is stored; `None` if the text is too short for one.
+/// Returns the SHA-256 digest under which a recovery code is stored. Returns `None` if `typed` is no longer than a
+/// six-digit one-time code, so callers can use this function to tell the two kinds of code apart.
 pub fn recovery_digest(typed: &str) -> Option<[u8; 32]> {
-    Some(normalize(typed))
-        .filter(|code| code.len() > DIGITS)
-        .and_then(|code| digest(&SHA256, code.as_bytes()).as_ref().try_into().ok())
+    let code = normalize(typed);
+    if code.len() <= DIGITS {
+        return None;
+    }
+    digest(&SHA256, code.as_bytes()).as_ref().try_into().ok()
 }
 
+/// Converts a typed code to lowercase, and removes whitespace and hyphens.
 fn normalize(typed: &str) -> String {
     typed.to_lowercase().replace(|c: char| c.is_whitespace() || c == '-', "")
 }
 
 fn cipher(key: &[u8; 32]) -> LessSafeKey {
-    LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, key).expect("the length is right"))
+    LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, key).expect("ChaCha20 keys have 32 bytes"))
 }
 
 #[cfg(test)]

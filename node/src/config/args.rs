@@ -7,7 +7,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use admin_cli::args::{AuditArgs, InviteCommand, PolicyCommand};
-use admin_cli::time::{self, Time};
+use admin_cli::time::{self, InvalidLifetime, Time};
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use ipnet::IpNet;
 use node_base::fairness::rate::Rate;
@@ -18,6 +18,7 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 use wire::v2::admin::SignupMode;
 
+use super::error::ValueError;
 use super::import::ImportArgs;
 use super::manage::AccountCommand;
 use super::push_command::PushCommand;
@@ -415,13 +416,12 @@ pub enum CaCommand {
 }
 
 /// Parses the name of a server.
-fn server_name(text: &str) -> Result<String, &'static str> {
-    let wrong = "1 to 64 letters, digits, dots, dashes and underscores are allowed";
-    if valid_name(text) { Ok(text.to_owned()) } else { Err(wrong) }
+fn server_name(text: &str) -> Result<String, ValueError> {
+    if valid_name(text) { Ok(text.to_owned()) } else { Err(ValueError::ServerName) }
 }
 
 /// Parses the lifetime of a join code, from 1 s to [`JOIN_CODE_LIFETIME_MAX`].
-fn lifetime(text: &str) -> Result<Duration, String> {
+fn lifetime(text: &str) -> Result<Duration, InvalidLifetime> {
     time::lifetime(text, JOIN_CODE_LIFETIME_MAX)
 }
 
@@ -699,7 +699,7 @@ mod tests {
             assert_eq!(lifetime(text), Ok(Duration::from_secs(seconds)), "{text}");
         }
         for wrong in ["", "s", "0s", "15", "15 m", "-1s", "2d", "25h", "1441m", "99999999999999999999h", "1\u{fc}"] {
-            assert!(lifetime(wrong).is_err_and(|error| error.contains("24h")), "{wrong}");
+            assert!(lifetime(wrong).is_err_and(|error| error.to_string().contains("24h")), "{wrong}");
         }
     }
 }

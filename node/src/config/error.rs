@@ -5,11 +5,34 @@ use std::path::PathBuf;
 
 use node_base::program::NODE;
 use node_consensus::trust::join_code::CodeError;
+use wire::names::NameError;
 use wire::v2::admin::Setting;
+
+/// Reasons why the value of one command-line option is malformed. clap prints the message after the option and its value.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum ValueError {
+    #[error("1 to 64 letters, digits, dots, dashes and underscores are allowed")]
+    ServerName,
+    #[error("expected a URL that begins with https://")]
+    HttpsUrl,
+    #[error("expected an address like it@example.org")]
+    Email,
+    /// The contact address for Web Push has no domain, or a domain such as `.local` that cannot exist on the internet.
+    #[error("Apple accepts only an address with a public domain")]
+    PrivateContact,
+    /// The name of the directory or provider for the login page breaks the rules for display names.
+    #[error("it {0}")]
+    SourceName(NameError),
+    #[error("expected CLAIM=VALUE")]
+    RequiredClaim,
+}
 
 /// Errors in the configuration.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
+    /// clap rejected the arguments or environment variables when they were parsed again for a reload.
+    #[error("{0}")]
+    Arguments(clap::Error),
     /// The configuration file cannot be read.
     #[error("cannot read the configuration file {path}: {source}; check --config and SAMIRA_CONFIG")]
     Unreadable {

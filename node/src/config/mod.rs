@@ -3,6 +3,7 @@
 //! * [`args`]: the command line, as clap parses it, and the keys of the configuration file.
 //! * [`manage`]: the subcommands for accounts, invitations and policy.
 //! * [`import`]: the arguments of `node import`.
+//! * [`push_command`], [`sign_in_command`], [`web_command`]: the arguments of `node push`, `node sign-in` and `node web`.
 //! * [`web`]: names and certificates for browsers.
 //! * [`size`]: parsing and formatting of byte sizes.
 //! * [`resolved`]: the checked [`Config`](resolved::Config), in which every setting with a default has a value.

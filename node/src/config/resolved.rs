@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use admin_cli::time::Time;
 use clap::Parser as _;
-use node_base::causes::causes;
 use node_base::fairness::rate::{Rate, Rates};
 use node_base::host::{host_of, is_host_port, is_link_local, valid_name};
 use node_base::limits::MAX_CLIENTS_DEFAULT;
@@ -242,10 +241,10 @@ impl Config {
     /// the configuration file may have changed.
     ///
     /// # Errors
-    /// A sentence about the first setting that is wrong.
-    pub fn read_again() -> Result<Config, String> {
-        let arguments = Cli::try_parse().map_err(|error| error.to_string())?;
-        Config::resolve(arguments.run).map_err(|error| causes(&error))
+    /// [`ConfigError`] for the first setting that is wrong.
+    pub fn read_again() -> Result<Config, ConfigError> {
+        let arguments = Cli::try_parse().map_err(ConfigError::Arguments)?;
+        Config::resolve(arguments.run)
     }
 
     /// Returns these settings with the hot-reloadable ones taken from `new`.

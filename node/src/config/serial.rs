@@ -23,27 +23,36 @@ pub enum Serial {
     Tcp(SocketAddr),
 }
 
-impl FromStr for Serial {
-    type Err = String;
+/// The error for a value of `--serial` that is neither an absolute path with a usable baud rate nor a TCP address.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "give a port like /dev/ttyUSB0 or /dev/ttyUSB0:57600, with {SERIAL_BAUD_MIN} baud or more, or an address like \
+     tcp:0.0.0.0:5556"
+)]
+pub struct InvalidSerial;
 
-    fn from_str(text: &str) -> Result<Serial, String> {
-        // Names under /dev/serial/by-path have colons of their own.
-        let with_speed = text.rsplit_once(':').and_then(|(path, baud)| Some((path, baud.parse().ok()?)));
-        match (text.strip_prefix("tcp:").map(str::parse), with_speed.unwrap_or((text, SERIAL_BAUD))) {
-            (Some(Ok(address)), _) => Ok(Serial::Tcp(address)),
-            (_, (path, baud @ SERIAL_BAUD_MIN..)) if path.starts_with('/') => Ok(Serial::Port(path.into(), baud)),
-            _ => Err(format!(
-                "give a port like /dev/ttyUSB0 or /dev/ttyUSB0:57600, with {SERIAL_BAUD_MIN} baud or more, or an address \
-                 like tcp:0.0.0.0:5556"
-            )),
+impl FromStr for Serial {
+    type Err = InvalidSerial;
+
+    fn from_str(text: &str) -> Result<Serial, InvalidSerial> {
+        if let Some(address) = text.strip_prefix("tcp:") {
+            return address.parse().map(Serial::Tcp).map_err(|_| InvalidSerial);
         }
+
+        // Paths under /dev/serial/by-path contain colons, so only a number after the last colon is taken as the baud rate.
+        let with_baud = text.rsplit_once(':').and_then(|(path, baud)| Some((path, baud.parse().ok()?)));
+        let (path, baud) = with_baud.unwrap_or((text, SERIAL_BAUD));
+        if !path.starts_with('/') || baud < SERIAL_BAUD_MIN {
+            return Err(InvalidSerial);
+        }
+        Ok(Serial::Port(path.into(), baud))
     }
 }
 
 impl TryFrom<String> for Serial {
-    type Error = String;
+    type Error = InvalidSerial;
 
-    fn try_from(text: String) -> Result<Serial, String> {
+    fn try_from(text: String) -> Result<Serial, InvalidSerial> {
         text.parse()
     }
 }

@@ -1,12 +1,15 @@
-//! Arguments of `node sign-in`. Doc comments are the text of `--help`.
+//! The arguments of `node sign-in`. clap uses their doc comments as the text of `--help`.
 
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
+use sign_in::CertificateFileError;
 use sign_in::ldap::{Directory, URLS_MAX};
-use sign_in::oidc::Provider;
+use sign_in::oidc::{Provider, RequiredClaim};
 
-/// Commands for the organisation's accounts.
+use super::error::ValueError;
+
+/// The subcommands of `node sign-in`, which let people log in with the accounts that their organisation already has.
 #[derive(Debug, Subcommand)]
 pub enum SignInCommand {
     /// An LDAP directory, such as Active Directory
@@ -17,37 +20,37 @@ pub enum SignInCommand {
     Oidc(OidcCommand),
 }
 
-/// Commands for the directory.
+/// The subcommands of `node sign-in ldap`.
 #[derive(Debug, Subcommand)]
 pub enum LdapCommand {
     /// Test these settings, and use them if they work
     Set(Box<LdapArgs>),
-    /// Show each step of a login from this server
+    /// Test the connection from this server to the directory, and show each step
     Test {
         /// Name of the person to look up
         name: Option<String>,
-        /// Also check the password on standard input
+        /// Also check the person's password, which is read from standard input
         #[arg(long, requires = "name")]
         password_stdin: bool,
     },
-    /// Suspend those who have left the directory now, instead of within 15 minutes
+    /// Suspend the accounts of people who have left the directory now, instead of within 15 minutes
     Sync {
-        /// Do not ask for confirmation if they are many
+        /// Do not ask for confirmation, even if many accounts would be suspended
         #[arg(long)]
         yes: bool,
     },
-    /// Refuse new logins. Devices stay logged in
+    /// Refuse new logins through the directory. Devices stay logged in
     Off,
 }
 
-/// Commands for the provider.
+/// The subcommands of `node sign-in oidc`.
 #[derive(Debug, Subcommand)]
 pub enum OidcCommand {
     /// Test these settings, and use them if they work
     Set(Box<OidcArgs>),
     /// Check that this server reaches the provider, and that the client secret is right
     Test,
-    /// Refuse new logins. Devices stay logged in
+    /// Refuse new logins through the provider. Devices stay logged in
     Off,
 }
 
@@ -57,97 +60,133 @@ enum Preset {
     ActiveDirectory,
 }
 
-/// Settings of the directory.
+/// The search settings that a [`Preset`] stands for.
+struct PresetSettings {
+    /// One or more LDAP filters, all of which the entry of a person must match.
+    people_filter: &'static str,
+    name_attributes: &'static [&'static str],
+    id_attribute: &'static str,
+}
+
+impl Preset {
+    fn settings(self) -> PresetSettings {
+        match self {
+            Preset::Openldap => PresetSettings {
+                people_filter: "(|(objectClass=inetOrgPerson)(objectClass=posixAccount))",
+                name_attributes: &["uid"],
+                id_attribute: "entryUUID",
+            },
+            Preset::ActiveDirectory => PresetSettings {
+                // Active Directory also returns disabled accounts. The condition on `userAccountControl` excludes them.
+                people_filter: "(objectCategory=person)(objectClass=user)(!(userAccountControl:1.2.840.113556.1.4.803:=2))",
+                name_attributes: &["sAMAccountName", "userPrincipalName"],
+                id_attribute: "objectGUID",
+            },
+        }
+    }
+}
+
+/// Reasons why the arguments of `node sign-in ldap set` do not describe a directory.
+#[derive(Debug, thiserror::Error)]
+pub enum LdapArgsError {
+    /// The operator gave more than [`URLS_MAX`] server URLs.
+    #[error("give --url at most {URLS_MAX} times")]
+    TooManyUrls,
+    /// The file named by `--ca-file` is unreadable, or contains no certificate.
+    #[error("--ca-file: {0}")]
+    CaFile(CertificateFileError),
+}
+
+/// The arguments of `node sign-in ldap set`.
 #[derive(Debug, Args)]
 pub struct LdapArgs {
-    /// Kind of directory, which decides the attributes
+    /// Kind of directory, which determines the default filter and attributes
     #[arg(long)]
     preset: Preset,
-    /// `ldaps://HOST`, or `ldap://HOST` for StartTLS. Repeat it for up to three servers
+    /// `ldaps://HOST`, or `ldap://HOST` for StartTLS. Repeat this option for up to three servers
     #[arg(long = "url", value_name = "URL", required = true)]
     urls: Vec<String>,
-    /// Where the people are, like dc=example,dc=org
+    /// Subtree in which people are searched for, like dc=example,dc=org
     #[arg(long, value_name = "DN")]
     base: String,
-    /// Service account, which needs only to read
+    /// Service account that runs the searches. It needs only read access
     #[arg(long, value_name = "DN")]
     bind_dn: String,
-    /// File with its password
+    /// File with the service account's password
     #[arg(long, value_name = "FILE")]
     pub(crate) password_file: PathBuf,
     /// PEM file with the CA, or with the servers' own certificates [default: the system's roots]
     #[arg(long, value_name = "FILE")]
     ca_file: Option<PathBuf>,
-    /// Admit only those who also match this, like (memberOf=cn=chat,dc=example,dc=org)
+    /// Admit only people who also match this LDAP filter, like (memberOf=cn=chat,dc=example,dc=org)
     #[arg(long)]
     filter: Option<String>,
-    /// Attribute with the name that people type. Repeat it for alternatives
+    /// Attribute with the name that people type to log in. Repeat this option to accept several
     #[arg(long, value_name = "NAME")]
     name_attribute: Vec<String>,
-    /// Attribute that identifies a person for good
+    /// Attribute that identifies a person permanently, even after a change of name
     #[arg(long, value_name = "NAME")]
     id_attribute: Option<String>,
-    /// Wrong passwords that reach the directory for one person, before a pause of 30 minutes
+    /// Number of wrong passwords for one person that are sent to the directory before a pause of 30 minutes
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
     attempts: u8,
-    /// What users call it, as in "Log in with your NAME account"
-    #[arg(long, default_value = "organisation", value_parser = label)]
+    /// Name of the directory on the login page, as in "Log in with your NAME account"
+    #[arg(long, default_value = "organisation", value_parser = source_name)]
     name: String,
 }
 
 impl LdapArgs {
-    pub(crate) fn into_directory(self) -> Result<Directory, String> {
-        let (people, names, id): (_, &[_], _) = match self.preset {
-            Preset::Openldap => ("(|(objectClass=inetOrgPerson)(objectClass=posixAccount))", &["uid"], "entryUUID"),
-            // Searches also return disabled accounts.
-            Preset::ActiveDirectory => (
-                "(objectCategory=person)(objectClass=user)(!(userAccountControl:1.2.840.113556.1.4.803:=2))",
-                &["sAMAccountName", "userPrincipalName"],
-                "objectGUID",
-            ),
-        };
+    /// Combines the preset with the operator's own options, and reads the certificates from `--ca-file`.
+    pub(crate) fn into_directory(self) -> Result<Directory, LdapArgsError> {
         if self.urls.len() > URLS_MAX {
-            return Err(format!("give --url at most {URLS_MAX} times"));
+            return Err(LdapArgsError::TooManyUrls);
         }
-        let LdapArgs { name, urls, bind_dn, base, .. } = self;
-        let more = self.filter.map(|it| if it.starts_with('(') { it } else { format!("({it})") }).unwrap_or_default();
+        let certificates = match self.ca_file {
+            Some(file) => sign_in::read_certificates(file).map_err(LdapArgsError::CaFile)?,
+            None => Vec::new(),
+        };
+
+        let preset = self.preset.settings();
+        let extra_filter = match self.filter {
+            Some(filter) if filter.starts_with('(') => filter,
+            Some(filter) => format!("({filter})"),
+            None => String::new(),
+        };
+        let mut name_attributes = self.name_attribute;
+        if name_attributes.is_empty() {
+            name_attributes = preset.name_attributes.iter().map(|&name| name.to_owned()).collect();
+        }
+
         Ok(Directory {
-            name,
-            urls,
-            bind_dn,
-            base,
-            certificates: self
-                .ca_file
-                .map_or(Ok(Vec::new()), sign_in::read_certificates)
-                .map_err(|error| format!("--ca-file: {error}"))?,
-            filter: format!("(&{people}{more})"),
-            name_attributes: if self.name_attribute.is_empty() {
-                names.iter().map(|&name| name.into()).collect()
-            } else {
-                self.name_attribute
-            },
-            id_attribute: self.id_attribute.unwrap_or(id.into()),
+            name: self.name,
+            urls: self.urls,
+            certificates,
+            bind_dn: self.bind_dn,
+            base: self.base,
+            filter: format!("(&{}{extra_filter})", preset.people_filter),
+            name_attributes,
+            id_attribute: self.id_attribute.unwrap_or_else(|| preset.id_attribute.to_owned()),
             failures_max: self.attempts,
         })
     }
 }
 
-/// Settings of the provider.
+/// The arguments of `node sign-in oidc set`.
 #[derive(Debug, Args)]
 pub struct OidcArgs {
-    /// Its URL, like `https://accounts.google.com`
+    /// URL of the provider, like `https://accounts.google.com`
     #[arg(long, value_name = "URL")]
     issuer: String,
-    /// Id of the client that you have registered there
+    /// Id of the client that you have registered at the provider
     #[arg(long, value_name = "ID")]
     client_id: String,
     /// File with the client's secret
     #[arg(long, value_name = "FILE")]
     pub(crate) secret_file: PathBuf,
-    /// Admit only those whose claim has or contains this value. If it is repeated, all must hold
-    #[arg(long, value_name = "CLAIM=VALUE", value_parser = claim, required_unless_present = "anybody")]
-    require: Vec<(String, String)>,
-    /// Admit everybody who has an account there. At Google, that is the whole world
+    /// Admit only people whose claim equals or contains this value. If the option is repeated, all conditions must hold
+    #[arg(long, value_name = "CLAIM=VALUE", value_parser = required_claim, required_unless_present = "anybody")]
+    require: Vec<RequiredClaim>,
+    /// Admit everybody who has an account at the provider. At Google, that is the whole world
     #[arg(long, conflicts_with = "require")]
     anybody: bool,
     /// Scope to request besides openid, profile and email
@@ -156,8 +195,8 @@ pub struct OidcArgs {
     /// Days after which a device has to log in again; 0 for never
     #[arg(long, value_name = "N", default_value_t = 30)]
     days: u16,
-    /// What users call it, as in "Log in with NAME"
-    #[arg(long, default_value = "single sign-on", value_parser = label)]
+    /// Name of the provider on the login page, as in "Log in with NAME"
+    #[arg(long, default_value = "single sign-on", value_parser = source_name)]
     name: String,
 }
 
@@ -167,10 +206,13 @@ impl From<OidcArgs> for Provider {
     }
 }
 
-fn label(text: &str) -> Result<String, String> {
-    wire::names::check_nickname(text).map(|_| text.into()).map_err(|why| format!("it {why}"))
+/// Parses the name under which the login page shows a directory or provider. The rules for display names apply.
+fn source_name(text: &str) -> Result<String, ValueError> {
+    wire::names::check_nickname(text).map_err(ValueError::SourceName)?;
+    Ok(text.to_owned())
 }
 
-fn claim(text: &str) -> Result<(String, String), &'static str> {
-    text.split_once('=').map(|(name, value)| (name.into(), value.into())).ok_or("expected CLAIM=VALUE")
+fn required_claim(text: &str) -> Result<RequiredClaim, ValueError> {
+    let (name, value) = text.split_once('=').ok_or(ValueError::RequiredClaim)?;
+    Ok(RequiredClaim { name: name.to_owned(), value: value.to_owned() })
 }

@@ -1,15 +1,18 @@
-//! `node account`, `node invite`, `node policy` and `node audit`, as they run in the operator's own process.
-//! [`admin_cli`] has the commands that `chat admin` shares.
+//! The client side of `node account`, `node invite`, `node policy`, `node audit` and `node sign-in`.
+//!
+//! This code runs in the process that the operator starts, and sends requests to the admin socket of the running node. The
+//! commands that `chat admin` offers too are implemented in [`admin_cli`].
 
+mod input;
 mod sign_in;
 
-use std::io::{self, BufRead as _, IsTerminal as _, Read as _};
 use std::path::PathBuf;
 use std::time::Duration;
 
 use admin_cli::terminal::{count, escaped, table};
 use admin_cli::{Cluster, Credential, Link, Output, Rooms, accounts};
 use node_base::program::NODE;
+use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 use wire::v2::admin::{AdminAct, OwnedAccountInfo as Account, OwnedAuditEntry, OwnedInvitation, Setting};
@@ -17,30 +20,43 @@ use wire::v2::item::OwnedPerson as Person;
 use wire::v2::reply::OwnedPolicy;
 use wire::v2::request;
 
+pub use self::input::InputError;
+use self::input::read_password;
+use self::sign_in::LinkTarget;
 use super::admin::{self, AskError, LoggedOut, Request};
 use super::confirm::{self, Declined};
 use crate::config::args::RunningNode;
 use crate::config::manage::AccountCommand;
 use crate::config::resolved::data_dir;
+use crate::config::sign_in_command::LdapArgsError;
 use crate::os::terminal;
 use crate::service::admin::WEEK_S;
-use crate::service::admin::protocol::{Action, NewAccount, Secret, SignIn};
+use crate::service::admin::protocol::{Action, NewAccount, SignIn};
 
-/// Longest password that is read from standard input, in bytes.
-const PASSWORD_BYTES_MAX: u64 = 1024;
-
-/// Reasons why a command has failed.
+/// Reasons why one of the operator's commands for accounts, invitations, the policy or sign-in has failed.
 #[derive(Debug, thiserror::Error)]
 pub enum CommandError {
-    /// The node did not answer, or refused.
+    /// The running node did not answer on its admin socket, or refused the request.
     #[error(transparent)]
     Ask(#[from] AskError),
-    /// The operator did not confirm, or gave a wrong argument.
+    /// The operator did not confirm the command, or [`admin_cli`] rejected an argument.
     #[error(transparent)]
     Declined(#[from] Declined),
+    /// A password, a secret file or an argument of `node account link` cannot be used.
+    #[error(transparent)]
+    Input(#[from] InputError),
+    /// The arguments of `node sign-in ldap set` are invalid.
+    #[error(transparent)]
+    LdapArgs(#[from] LdapArgsError),
+    /// The running node reported that a step of a [`SignIn`] request failed.
+    #[error("{}", escaped(.message))]
+    StepFailed {
+        /// The error message from the node's answer. It may quote the directory, so it is escaped for display.
+        message: String,
+    },
 }
 
-/// The commands for one running node.
+/// Runs an operator's commands against one running node, which it reaches through the admin socket in its data directory.
 #[derive(Debug)]
 pub struct Manager {
     directory: PathBuf,
@@ -54,7 +70,8 @@ impl From<RunningNode> for Manager {
 }
 
 impl Manager {
-    /// Runs a command, and returns the text for standard output.
+    /// Runs `command` with `args`, and returns what to print on standard output: text, or JSON if the operator gave `--json`.
+    /// Without `--json`, the command's note is printed to standard error first.
     ///
     /// # Errors
     /// See [`CommandError`].
@@ -65,8 +82,12 @@ impl Manager {
     ) -> Result<String, CommandError> {
         let Output { text, note, objects, list } = command(&mut self, args)?;
         if self.json {
-            return Ok(terminal::json(&list.map_or_else(|| objects[0].clone(), |list| json!({ list: objects }))));
+            return Ok(match list {
+                Some(list_name) => terminal::json(&json!({ list_name: objects })),
+                None => terminal::json(&objects[0]),
+            });
         }
+
         note.lines().for_each(terminal::print_error);
         Ok(text)
     }
@@ -78,108 +99,107 @@ impl Manager {
     pub fn accounts_command(&mut self, command: AccountCommand) -> Result<Output, CommandError> {
         match command {
             AccountCommand::Shared(command) => accounts::run(self, command),
-            AccountCommand::Add { account: name, nickname, password_stdin, admin, bot } => {
-                let password_digest = password_stdin.then(read_password).transpose()?.map(|password| password.digest());
-                let new = NewAccount { account: name.clone(), nickname, password_digest, admin, bot };
-                Ok(match self.ask(Action::AddAccount(new))? {
-                    Some(credential) => accounts::credential(&name, &credential),
-                    None => accounts::sentence(&self.account(&name)?, "is created"),
-                })
+            AccountCommand::Add { account, nickname, password_stdin, admin, bot } => {
+                let password_digest = if password_stdin { Some(read_password()?.digest()) } else { None };
+                self.add_account(NewAccount { account, nickname, password_digest, admin, bot })
             }
             AccountCommand::Password { account } => {
-                let account = self.account(&account)?.person.username;
-                Ok(accounts::credential(&account, &self.ask(Action::TemporaryPassword { account: account.clone() })?))
+                let username = self.account(&account)?.person.username;
+                let password = self.ask(Action::TemporaryPassword { account: username.clone() })?;
+                Ok(accounts::credential(&username, &password))
             }
-            AccountCommand::Link { accounts, oidc, yes } => self.link(&accounts, oidc, yes),
-            AccountCommand::Unlink { account, yes } => {
-                confirm::ask(
-                    &format!("If {} is linked, this ends that, and logs out all its devices.", escaped(&account)),
-                    yes,
-                )?;
-                self.take_steps(SignIn::Unlink(account.clone()))?;
-                Ok(accounts::credential(
-                    &account,
-                    &self.ask(Action::Reset { account: account.clone(), valid_s: WEEK_S })?,
-                ))
+            AccountCommand::Link { accounts, oidc, yes } => {
+                let target = if oidc { LinkTarget::Provider } else { LinkTarget::Directory };
+                self.link(&accounts, target, yes)
             }
-            AccountCommand::LoginLink { account } => self.take_steps(SignIn::LoginLink(account)),
-            AccountCommand::ResetTwoFactor { account, yes } => {
-                confirm::ask(
-                    &format!(
-                        "This removes the second factor of {}, and logs out all its devices. Make sure that its owner has asked.",
-                        escaped(&account)
-                    ),
-                    yes,
-                )?;
-                self.take_steps(SignIn::ResetSecondFactor(account))
-            }
+            AccountCommand::Unlink { account, yes } => self.unlink(&account, yes),
+            AccountCommand::LoginLink { account } => self.run_steps(SignIn::LoginLink(account)),
+            AccountCommand::ResetTwoFactor { account, yes } => self.reset_second_factor(account, yes),
             AccountCommand::RevokeAll { keep_passwords, yes } => self.revoke_all(keep_passwords, yes),
-            AccountCommand::LogoutAll { yes } => {
-                let log_out = |confirm| admin::ask::<LoggedOut>(&self.directory, &Request::LogoutAll { confirm });
-                confirm::ask(&logout_warning(log_out(false)?.devices), yes)?;
-                let done = log_out(true)?;
-                let devices = count(done.devices, "device");
-                let text = format!("Logged out {devices}. After a theft, also run `{NODE} account revoke-all`.");
-                Ok(Output::line(json!(done), &text))
-            }
+            AccountCommand::LogoutAll { yes } => self.log_out_all(yes),
         }
     }
 
+    fn add_account(&mut self, new: NewAccount) -> Result<Output, CommandError> {
+        let username = new.account.clone();
+        match self.ask(Action::AddAccount(new))? {
+            Some(credential) => Ok(accounts::credential(&username, &credential)),
+            None => Ok(accounts::sentence(&self.account(&username)?, "is created")),
+        }
+    }
+
+    /// Unlinks an account from the directory or provider, and shows a reset link with which its owner chooses a password.
+    fn unlink(&self, username: &str, yes: bool) -> Result<Output, CommandError> {
+        let consequences = format!("If {} is linked, this ends that, and logs out all its devices.", escaped(username));
+        confirm::ask(&consequences, yes)?;
+
+        self.run_steps(SignIn::Unlink(username.to_owned()))?;
+        let reset_link = self.ask(Action::Reset { account: username.to_owned(), valid_s: WEEK_S })?;
+        Ok(accounts::credential(username, &reset_link))
+    }
+
+    fn reset_second_factor(&self, username: String, yes: bool) -> Result<Output, CommandError> {
+        let consequences = format!(
+            "This removes the second factor of {}, and logs out all its devices. Make sure that its owner has asked.",
+            escaped(&username)
+        );
+        confirm::ask(&consequences, yes)?;
+        self.run_steps(SignIn::ResetSecondFactor(username))
+    }
+
+    fn log_out_all(&self, yes: bool) -> Result<Output, CommandError> {
+        // Without `confirm`, the node only counts the devices that it would log out.
+        let preview: LoggedOut = admin::ask(&self.directory, &Request::LogoutAll { confirm: false })?;
+        confirm::ask(&logout_warning(preview.devices), yes)?;
+
+        let logged_out: LoggedOut = admin::ask(&self.directory, &Request::LogoutAll { confirm: true })?;
+        let devices = count(logged_out.devices, "device");
+        let text = format!("Logged out {devices}. After a theft, also run `{NODE} account revoke-all`.");
+        Ok(Output::line(json!(logged_out), &text))
+    }
+
+    /// Revokes every credential. Unless `keep_passwords` is true, creates a reset link for each person who is not suspended.
     fn revoke_all(&mut self, keep_passwords: bool, yes: bool) -> Result<Output, CommandError> {
-        let unlinked =
-            if keep_passwords { "" } else { ", and all accounts are unlinked from the directory and the provider" };
-        confirm::ask(
-            &format!(
-                "{}\nAll second factors are removed{unlinked}.",
-                revocation_warning(&self.accounts("")?, keep_passwords)
-            ),
-            yes,
-        )?;
+        confirm::ask(&revocation_warning(&self.accounts("")?, keep_passwords), yes)?;
         self.ask::<()>(Action::RevokeAll { keep_passwords })?;
-        let mut administrators = Vec::new();
-        let mut bots = Vec::new();
-        let mut links = Vec::new();
+
+        let mut report = RevocationReport::default();
         for Account { person: Person { username, bot, .. }, admin, suspended, .. } in self.accounts("")? {
-            administrators.extend(admin.then(|| username.clone()));
+            if admin {
+                report.administrators.push(username.clone());
+            }
             if bot {
-                bots.push(username);
+                report.bots.push(username);
             } else if !keep_passwords && !suspended {
                 let Link { link, .. } = self.ask(Action::Reset { account: username.clone(), valid_s: WEEK_S })?;
-                links.push([username, link]);
+                report.reset_links.push(ResetLink { username, link });
             }
         }
-        let reset_links =
-            Vec::from_iter(links.iter().map(|[username, link]| json!({ "username": username, "link": link })));
-        let object = json!({ "administrators": administrators, "bots": bots, "reset_links": reset_links });
-        let [administrators, bots] = [administrators, bots]
-            .map(|names| if names.is_empty() { "none".to_owned() } else { escaped(&names.join(", ")) });
-        let mut text = table(links);
-        if !text.is_empty() {
-            text += "\nGive each link only to the person whose account it is. They are valid for 7 days.\n";
-        }
-        text += &format!(
-            "Bots, which get a new token from `{NODE} account reset NAME`: {bots}\nAdministrators: {administrators}\n\
-             Demote those who should not be. Look for other changes with `{NODE} audit`, `{NODE} account list` and \
-             `{NODE} policy get`."
-        );
-        Ok(Output { text, objects: vec![object], ..Output::default() })
+        Ok(report.into_output())
     }
 
+    /// Sends `action` to the node's admin socket, and parses the answer as a `T`.
     fn ask<T: DeserializeOwned>(&self, action: Action) -> Result<T, CommandError> {
         Ok(admin::ask(&self.directory, &Request::Manage(action))?)
     }
 
-    /// Reads pages until the list ends or has `limit` items. `next` gets the items so far.
-    fn list<T: DeserializeOwned>(&self, limit: usize, next: impl Fn(&[T]) -> Action) -> Result<Vec<T>, CommandError> {
-        let mut all = Vec::new();
-        while all.len() < limit
-            && let page = self.ask::<Vec<T>>(next(&all))?
-            && !page.is_empty()
-        {
-            all.extend(page);
+    /// Fetches pages of a list until the list ends or `limit` items have arrived. `next_page` receives the items fetched so
+    /// far, and returns the request for the following page.
+    fn list<T: DeserializeOwned>(
+        &self,
+        limit: usize,
+        next_page: impl Fn(&[T]) -> Action,
+    ) -> Result<Vec<T>, CommandError> {
+        let mut items = Vec::new();
+        while items.len() < limit {
+            let page: Vec<T> = self.ask(next_page(&items))?;
+            if page.is_empty() {
+                break;
+            }
+            items.extend(page);
         }
-        all.truncate(limit);
-        Ok(all)
+        items.truncate(limit);
+        Ok(items)
     }
 }
 
@@ -251,6 +271,43 @@ impl Cluster for Manager {
     }
 }
 
+/// What an operator needs after `node account revoke-all`: the accounts to review, and the links to hand out.
+#[derive(Default, Serialize)]
+struct RevocationReport {
+    administrators: Vec<String>,
+    bots: Vec<String>,
+    reset_links: Vec<ResetLink>,
+}
+
+#[derive(Serialize)]
+struct ResetLink {
+    username: String,
+    link: String,
+}
+
+impl RevocationReport {
+    fn into_output(self) -> Output {
+        let object = json!(self);
+        let administrators = names_or_none(&self.administrators);
+        let bots = names_or_none(&self.bots);
+
+        let mut text = table(self.reset_links.into_iter().map(|ResetLink { username, link }| [username, link]));
+        if !text.is_empty() {
+            text += "\nGive each link only to the person whose account it is. They are valid for 7 days.\n";
+        }
+        text += &format!(
+            "Bots, which get a new token from `{NODE} account reset NAME`: {bots}\nAdministrators: {administrators}\n\
+             Demote those who should not be. Look for other changes with `{NODE} audit`, `{NODE} account list` and \
+             `{NODE} policy get`."
+        );
+        Output { text, objects: vec![object], ..Output::default() }
+    }
+}
+
+fn names_or_none(names: &[String]) -> String {
+    if names.is_empty() { "none".to_owned() } else { escaped(&names.join(", ")) }
+}
+
 fn logout_warning(devices: u64) -> String {
     let devices = count(devices, "device");
     format!(
@@ -261,30 +318,20 @@ fn logout_warning(devices: u64) -> String {
 }
 
 fn revocation_warning(accounts: &[Account], keep_passwords: bool) -> String {
-    let people = count(accounts.iter().filter(|account| !account.person.bot).count() as u64, "account");
-    let passwords = match keep_passwords {
-        true => "Passwords stay valid, including any that a thief has set.".to_owned(),
-        false => format!(
-            "ALL PASSWORDS STOP WORKING ({people}). This command prints a reset link for each that is not \
-             suspended, so save its output."
-        ),
-    };
-    format!(
-        "{}\nIt also revokes all invitations, reset links, join codes and bot tokens, and removes all webhooks.\n{passwords}",
-        logout_warning(accounts.iter().map(|account| account.devices).sum())
-    )
-}
+    let mut warning = logout_warning(accounts.iter().map(|account| account.devices).sum());
+    warning += "\nIt also revokes all invitations, reset links, join codes and bot tokens, and removes all webhooks.";
 
-/// Reads the first line of standard input. A terminal is refused, because it would show the password.
-fn read_password() -> Result<Secret, Declined> {
-    let mut line = String::new();
-    let is_read =
-        !io::stdin().is_terminal() && io::stdin().lock().take(PASSWORD_BYTES_MAX).read_line(&mut line).is_ok();
-    let password = line.trim_end_matches(['\r', '\n']);
-    if !is_read || password.is_empty() || password.len() as u64 == PASSWORD_BYTES_MAX {
-        return Err(Declined(format!(
-            "nothing was changed: pipe the password into this command, as one line of less than {PASSWORD_BYTES_MAX} bytes"
-        )));
+    if keep_passwords {
+        warning += "\nPasswords stay valid, including any that a thief has set.";
+        warning += "\nAll second factors are removed.";
+    } else {
+        let people = count(accounts.iter().filter(|account| !account.person.bot).count() as u64, "account");
+        warning += &format!(
+            "\nALL PASSWORDS STOP WORKING ({people}). This command prints a reset link for each that is not suspended, so \
+             save its output."
+        );
+        warning +=
+            "\nAll second factors are removed, and all accounts are unlinked from the directory and the provider.";
     }
-    Ok(Secret(password.to_owned()))
+    warning
 }

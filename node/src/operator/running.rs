@@ -110,9 +110,10 @@ impl Administration for RunningNode {
             Request::DiskReserve => to_line(Ok(self.consensus.space.disk().reserve())),
             Request::PassphraseFile => to_line(Ok(self.schedule.as_ref().and_then(Schedule::passphrase_file))),
             Request::Manage(action) => to_line(self.manage(action).await),
-            Request::Import { batch } => to_line(accounts.import(&batch.0).await),
+            Request::Import { batch } => to_line(accounts.import(&batch.0).await.map_err(|error| error.to_string())),
             Request::LogoutAll { confirm } => {
-                to_line(accounts.log_out_all(confirm).await.map(|devices| LoggedOut { devices }))
+                let devices = accounts.log_out_all(confirm).await.map_err(|error| error.to_string());
+                to_line(devices.map(|devices| LoggedOut { devices }))
             }
             Request::RemoveMember { member, now } => {
                 to_line(self.remove(&member, if now { Removal::Now } else { Removal::Safe }).await)
@@ -282,7 +283,7 @@ impl RunningNode {
     }
 
     async fn manage(&self, action: Action) -> Result<serde_json::Value, String> {
-        self.operator()?.handle(action).await
+        self.operator()?.handle(action).await.map_err(|error| error.to_string())
     }
 
     /// Sets up a cluster that this node has bootstrapped and that has never had an account. The state decides, so a
@@ -298,7 +299,7 @@ impl RunningNode {
         for _ in 0..3 {
             match self.operator().ok()?.first_run(admin_password_file.as_deref()).await {
                 Ok(link) => return link,
-                Err(error) => tracing::warn!(error, "cannot prepare the first administrator"),
+                Err(error) => tracing::warn!(error = error.to_string(), "cannot prepare the first administrator"),
             }
             self.consensus.is_current().await;
         }
@@ -357,7 +358,7 @@ impl RunningNode {
 
     async fn reload(&self) -> Result<Reloaded, String> {
         let unchanged = |error: &dyn std::fmt::Display| format!("no setting was changed: {error}");
-        let new = Config::read_again().map_err(|error| unchanged(&error))?;
+        let new = Config::read_again().map_err(|error| unchanged(&node_base::causes::causes(&error)))?;
         let taken = self.config.lock().unwrap_or_else(PoisonError::into_inner).with_reloadable(&new);
         let web = crate::web_identity::Settings::load(&taken.web).map_err(|error| unchanged(&error))?;
         self.web.check(&web).map_err(|error| unchanged(&error))?;

@@ -1,11 +1,13 @@
-//! The service as an operator uses it: login statistics, reloaded settings, and administration without a password.
+//! Handles the requests that an operator sends over the admin socket: login statistics, new rate limits, and the
+//! administration of accounts. An operator needs no account, because access to the socket is the authorization.
 //!
-//! * [`protocol`]: the requests.
-//! * [`accounts`], [`invitations`]: their handlers, which propose the same ops as an administrator's requests.
-//! * [`sources`]: the directory, the provider and second factors.
-//! * [`import`]: the batches of `node import`.
+//! * [`protocol`] defines the requests, and [`error`] the reasons why they fail.
+//! * [`accounts`] and [`invitations`] propose the same ops as the requests of an administrator's client.
+//! * [`sources`] manages the LDAP directory, the OpenID Connect provider, login links and second factors.
+//! * [`import`] proposes the batches of `node import`.
 
 mod accounts;
+mod error;
 pub mod import;
 mod invitations;
 pub mod protocol;
@@ -14,19 +16,17 @@ mod sources;
 use admin_cli::Rooms;
 use chat_state::op::{EncodedOp, Prepare};
 use node_base::fairness::rate::Rates;
-use node_base::program::NODE;
-use node_consensus::raft::io::propose::ProposeError;
 use node_consensus::raft::io::read::Freshness;
 use node_storage::query::{QueryError, StateReader};
 use serde::Serialize;
 use serde_json::Value;
-use wire::limits::INVITATIONS_MAX;
 use wire::names::Pattern;
-use wire::replication::command::{AdminRefusal, Command, Outcome, Refusal, RoomRefusal};
+use wire::replication::command::{Command, Outcome};
 use wire::replication::op::Auth;
 use wire::v2::owned::Twin as _;
 use wire::v2::request;
 
+use self::error::OperatorError;
 use self::protocol::{Action, Secret};
 use super::auth::sources::FactorKey;
 use super::backend::{Backend, Cluster};
@@ -34,46 +34,47 @@ use super::v2::render;
 use super::{LoginFailureCounts, RealCluster};
 use crate::service::auth::codes::random_code;
 
-/// Rows of a list in one answer, which then stays far below the size limit of the admin socket.
+/// Maximum number of rows in one page of a list. It keeps an answer far below the admin socket's size limit.
 const PAGE_ROWS_MAX: usize = 1000;
 
-/// Validity of the link for the first administrator, and of those for accounts without a password, in seconds.
+/// One week in seconds. The link that creates the first administrator is valid for this long, and so is the password reset
+/// link of an account that has no password yet.
 pub(crate) const WEEK_S: u64 = 7 * 24 * 60 * 60;
 
-/// The running service, for reports and commands of an operator.
+/// The admin socket's handle to the running chat service, through which it reads statistics and runs commands.
 #[derive(Debug)]
 pub struct AdminHandle(pub(crate) Backend<RealCluster>);
 
 impl AdminHandle {
-    /// Counts of wrong passwords and refused attempts.
+    /// Returns how many wrong passwords and throttled login attempts this node has counted.
     pub(crate) fn login_failures(&self) -> LoginFailureCounts {
         self.0.login_throttle.counts()
     }
 
-    /// Recent failures of the directory and the provider.
+    /// Returns warnings about recent failures of the LDAP directory and the OpenID Connect provider.
     pub(crate) fn source_warnings(&self) -> Vec<String> {
         self.0.cluster.sources.warnings()
     }
 
-    /// Replaces the rate limits.
+    /// Replaces the rate limits for clients, after the configuration has been reloaded.
     pub(crate) fn set_rates(&self, rates: Rates) {
         self.0.rate_limits.set_rates(rates);
     }
 
-    /// The handler of an operator's requests. The links that it makes are `client_link`, a slash and a code.
+    /// Returns the handler for an operator's requests. It builds invitation, reset and login links as `{client_link}/{code}`.
     pub(crate) fn operator(&self, client_link: String) -> Operator<'_> {
         Operator { backend: &self.0, client_link }
     }
 }
 
 impl<C: Cluster> Backend<C> {
-    /// Counts the devices that are logged in, over all accounts. With `confirm` they are logged out.
+    /// Returns the number of devices that are logged in, over all accounts. If `confirm` is true, also logs them all out.
     ///
     /// # Errors
-    /// An error message for the operator.
-    pub(crate) async fn log_out_all(&self, confirm: bool) -> Result<u64, String> {
+    /// There is no majority, or the query or the write fails.
+    pub(crate) async fn log_out_all(&self, confirm: bool) -> Result<u64, OperatorError> {
         self.require_majority().await?;
-        let devices = self.queries.run(|reader| reader.logged_in_devices()).await.map_err(|error| error.to_string())?;
+        let devices = self.queries.run(|reader| reader.logged_in_devices()).await?;
         if confirm {
             self.manage(&Command::LogOutAll).await?;
             tracing::warn!(devices, "an operator has logged out all devices");
@@ -81,85 +82,41 @@ impl<C: Cluster> Backend<C> {
         Ok(devices)
     }
 
-    async fn require_majority(&self) -> Result<(), String> {
+    async fn require_majority(&self) -> Result<(), OperatorError> {
         if self.cluster.barrier().await == Freshness::Stale {
-            return Err(format!("this command needs a majority of the servers: see `{NODE} status`"));
+            return Err(OperatorError::NoMajority);
         }
         Ok(())
     }
 
-    async fn manage(&self, command: &Command<'_>) -> Result<(), String> {
-        match self.propose(command).await {
-            Ok(Outcome::Refused(refusal)) => Err(format!("nothing was changed: {}", explain(&refusal))),
-            Ok(_) => Ok(()),
-            Err(error @ (ProposeError::Unknown { .. } | ProposeError::Stopping)) => {
-                Err(format!("{error}; `{NODE} audit` on a running server shows whether the change was made"))
-            }
-            Err(error) => Err(format!("nothing was changed: {error}")),
+    /// Proposes an operator's command and waits for its outcome. A refusal by the state machine is returned as an error.
+    async fn manage(&self, command: &Command<'_>) -> Result<(), OperatorError> {
+        match self.propose(command).await? {
+            Outcome::Refused(refusal) => Err(OperatorError::Refused(refusal)),
+            _ => Ok(()),
         }
     }
 }
 
-/// The reason for a refusal, with what an operator can do about it. The texts for clients address a user instead.
-fn explain(refusal: &Refusal) -> String {
-    let text = match refusal {
-        Refusal::NameTaken => "another account has this name or a similar one, or had it until recently",
-        Refusal::Admin(AdminRefusal::LastAdmin) => "this is the last administrator; promote another account first",
-        // Of an operator's ops, only `SetUp` is refused so.
-        Refusal::Admin(AdminRefusal::NeedsAdmin) => {
-            return format!("the cluster already has an administrator; `{NODE} account promote NAME` adds another");
-        }
-        Refusal::Admin(AdminRefusal::IsBot) => {
-            return format!(
-                "a bot has no password and cannot be an administrator; `{NODE} account reset` replaces its token"
-            );
-        }
-        Refusal::Admin(AdminRefusal::DefaultRoomPrivate) => "the default room must be public",
-        Refusal::Admin(AdminRefusal::TooManyInvitations) => {
-            return format!("there are {INVITATIONS_MAX} invitations; revoke some first");
-        }
-        Refusal::Admin(AdminRefusal::IsExternal) => {
-            return format!(
-                "this account has no password here; see `{NODE} account login-link` and `{NODE} account unlink`"
-            );
-        }
-        Refusal::Admin(AdminRefusal::IdentityTaken) => {
-            "another account is linked to this person; unlink or delete it first"
-        }
-        Refusal::Admin(AdminRefusal::LastLocalAdmin) => {
-            "one administrator must keep a local account, for when the source is down"
-        }
-        Refusal::Admin(AdminRefusal::Suspended) => "the account is suspended",
-        Refusal::Room(RoomRefusal::Archived) => "the room is archived",
-        // The others need a concurrent change, or a request that no command sends.
-        other => return format!("the cluster refused it ({other:?})"),
-    };
-    text.to_owned()
-}
-
-/// Handles an operator's requests. Each error is a message for the operator.
+/// Handles an operator's requests about accounts, invitations, the policy and the ways to log in.
 pub(crate) struct Operator<'a> {
     backend: &'a Backend<RealCluster>,
     client_link: String,
 }
 
 impl Operator<'_> {
-    /// Carries out a request, and returns the answer that [`Action`] names.
+    /// Carries out `action`, and returns its answer as JSON. The type of the answer depends on the [`Action`].
     ///
     /// # Errors
     /// There is no majority, the request names something that does not exist, or a rule forbids it.
-    pub(crate) async fn handle(&self, action: Action) -> Result<Value, String> {
+    pub(crate) async fn handle(&self, action: Action) -> Result<Value, OperatorError> {
         fn json(answer: impl Serialize) -> Value {
             serde_json::to_value(answer).expect("plain structs have a JSON form")
         }
+
         self.backend.require_majority().await?;
         Ok(match action {
-            Action::RevokeAll { keep_passwords } => {
-                self.backend.manage(&Command::RevokeAll { keep_passwords }).await?;
-                self.replace::<FactorKey>(None).await?;
-                tracing::warn!(keep_passwords, "an operator has revoked all credentials");
-                Value::Null
-            }
+            Action::RevokeAll { keep_passwords } => json(self.revoke_all(keep_passwords).await?),
             Action::SignIn { request } => json(Box::pin(self.sign_in(*request)).await),
             Action::ListAccounts { pattern, skip } => json(self.accounts(&pattern, skip).await?),
             Action::ShowAccount { account } => json(self.account(&account).await?),
@@ -176,10 +133,7 @@ impl Operator<'_> {
             Action::Revoke { ref digest } => {
                 json(self.request(request::Invite { digest, ..Default::default() }).await?)
             }
-            Action::Rooms => {
-                let (rooms, _) = self.query(|reader| reader.all_rooms(0, &Pattern::parse(""), 0, usize::MAX)).await?;
-                json(Rooms(rooms.iter().map(|listed| (listed.id, render::room(&listed.room).to_twin())).collect()))
-            }
+            Action::Rooms => json(self.rooms().await?),
             Action::Policy(request) => {
                 let now_ms = self.backend.cluster.now_ms();
                 json(self.query(move |reader| super::policy::read(reader, &request, now_ms)).await?)
@@ -192,28 +146,42 @@ impl Operator<'_> {
         })
     }
 
+    async fn revoke_all(&self, keep_passwords: bool) -> Result<(), OperatorError> {
+        self.backend.manage(&Command::RevokeAll { keep_passwords }).await?;
+        // A thief may have the key that encrypts TOTP secrets. The next enrolment generates a new key.
+        self.delete_record::<FactorKey>().await?;
+        tracing::warn!(keep_passwords, "an operator has revoked all credentials");
+        Ok(())
+    }
+
+    async fn rooms(&self) -> Result<Rooms, OperatorError> {
+        let (rooms, _) = self.query(|reader| reader.all_rooms(0, &Pattern::parse(""), 0, usize::MAX)).await?;
+        Ok(Rooms(rooms.iter().map(|listed| (listed.id, render::room(&listed.room).to_twin())).collect()))
+    }
+
     async fn query<T: Send + 'static>(
         &self,
         query: impl FnOnce(&StateReader) -> Result<T, QueryError> + Send + 'static,
-    ) -> Result<T, String> {
-        self.backend.queries.run(query).await.map_err(|error| error.to_string())
+    ) -> Result<T, OperatorError> {
+        Ok(self.backend.queries.run(query).await?)
     }
 
-    /// Applies an op, and waits until queries see it. A follower learns the outcome before it has applied the entry.
-    async fn write(&self, op: EncodedOp) -> Result<(), String> {
+    /// Commits an op with an operator's authority, and waits until queries on this node see its effect. The wait is needed
+    /// because a follower learns the outcome of a write before it has applied the log entry.
+    async fn write(&self, op: EncodedOp) -> Result<(), OperatorError> {
         self.backend.manage(&op.command(Auth::Operator)).await?;
-        // The write has succeeded even if the majority is gone by now.
+        // The barrier's result is ignored, because the write has succeeded even if the majority has been lost since.
         self.backend.cluster.barrier().await;
         Ok(())
     }
 
-    /// Applies the request of an administrator.
-    async fn request(&self, request: impl Prepare) -> Result<(), String> {
-        self.write(request.prepare().map_err(|invalid| invalid.text)?).await
+    /// Validates and commits a request of the client protocol that an administrator could also send.
+    async fn request(&self, request: impl Prepare) -> Result<(), OperatorError> {
+        self.write(request.prepare()?).await
     }
 
-    /// A random code or token, in lowercase base32.
-    fn new_code(&self) -> Result<Secret, String> {
-        random_code(self.backend.entropy).map(Secret).map_err(|error| error.to_string())
+    /// Generates a random code for a link or a bot token, in lowercase base32.
+    fn new_code(&self) -> Result<Secret, OperatorError> {
+        random_code(self.backend.entropy).map(Secret).map_err(OperatorError::NoRandomness)
     }
 }

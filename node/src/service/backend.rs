@@ -86,7 +86,7 @@ pub(crate) trait Cluster: Clone + Send + Sync + 'static {
     /// See [`push::Push::send_test`].
     fn send_test_push(&self, to: &Subscription) -> impl Future<Output = Result<(), String>> + Send;
 
-    /// The directory and the provider; `None` without cluster records.
+    /// Access to the LDAP directory and the OpenID Connect provider. It is `None` only in the fake cluster of the unit tests.
     fn sources(&self) -> Option<&Sources> {
         None
     }

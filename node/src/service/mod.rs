@@ -399,7 +399,10 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
                 }
                 Some((node, gossip)) = gossip_rx.recv() => {
                     self.v2.handle_gossip(&mut self.sessions, node, &gossip);
-                    self.backend.login_throttle.handle_gossip(&gossip); self.backend.cluster.sources().inspect(|sources| sources.handle_gossip(&gossip));
+                    self.backend.login_throttle.handle_gossip(&gossip);
+                    if let Some(sources) = self.backend.cluster.sources() {
+                        sources.handle_gossip(&gossip);
+                    }
                 }
             }
             let mut gossip = self.v2.take_gossip(&mut self.sessions);

@@ -54,7 +54,7 @@ pub(crate) fn run(command: AdminCommand, mut client: Client, out: &mut Output) -
         AdminCommand::Owner { room, user } => {
             let rooms = Remote::new(client).rooms()?;
             let person = remote::account(client, &user)?.person;
-            let (id, room) = rooms.find(&room).map_err(CliError::Refused)?;
+            let (id, room) = rooms.find(&room).map_err(|error| CliError::Refused(error.to_string()))?;
             client.write(Command::set_role(id, vec![person.user], Role::Owner))?;
             out.done(&format!("{} is an owner of {}", for_line(&person.username), room_label(&room.name)));
         }

@@ -310,9 +310,11 @@ fn configure(
 ) -> Result<(), CliError> {
     let (id, old) = match joined_room(client, room) {
         // An archived room may have nobody left in it.
-        Err(_) if client.model.is_admin() => {
-            Remote::new(client).rooms()?.find(room).map(|(id, found)| (id, found.clone())).map_err(CliError::Refused)?
-        }
+        Err(_) if client.model.is_admin() => Remote::new(client)
+            .rooms()?
+            .find(room)
+            .map(|(id, found)| (id, found.clone()))
+            .map_err(|error| CliError::Refused(error.to_string()))?,
         found => found.map(|(id, found)| (id, found.settings))?,
     };
     let settings = edit(old.clone());

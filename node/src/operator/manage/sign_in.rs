@@ -1,106 +1,128 @@
-//! `node sign-in` and `node account link`.
-
-use std::path::Path;
+//! The commands `node sign-in` and `node account link`, which manage logins through LDAP and OpenID Connect.
 
 use admin_cli::Output;
 use admin_cli::terminal::{escaped, table};
 use serde_json::json;
 
-use super::{CommandError, Manager, read_password};
-use crate::config::resolved::read_start;
+use super::input::{InputError, read_password, read_secret_file};
+use super::{CommandError, Manager};
 use crate::config::sign_in_command::{LdapCommand, OidcCommand, SignInCommand};
-use crate::operator::confirm::{self, Declined};
+use crate::operator::confirm;
 use crate::os::terminal;
-use crate::service::admin::protocol::{Action, Secret, SignIn, Steps};
+use crate::service::admin::protocol::{Action, SignIn, Step, Steps};
+
+/// The external system to which `node account link` links accounts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum LinkTarget {
+    /// The LDAP directory.
+    Directory,
+    /// The OpenID Connect provider.
+    Provider,
+}
 
 impl Manager {
-    /// Runs `node sign-in`.
+    /// Runs `node sign-in`. Without a subcommand, it shows the current settings.
     ///
     /// # Errors
     /// See [`CommandError`].
     pub fn sign_in_command(&mut self, command: Option<SignInCommand>) -> Result<Output, CommandError> {
-        self.take_steps(match command {
-            None => SignIn::Show,
-            Some(SignInCommand::Ldap(LdapCommand::Set(args))) => {
-                let password = read_secret(&args.password_file)?;
-                SignIn::SetDirectory(Some((args.into_directory().map_err(Declined)?, password)))
-            }
-            Some(SignInCommand::Ldap(LdapCommand::Test { name, password_stdin })) => {
-                SignIn::TestDirectory(name, password_stdin.then(read_password).transpose()?)
-            }
-            Some(SignInCommand::Ldap(LdapCommand::Sync { yes })) => return self.sync(yes),
-            Some(SignInCommand::Ldap(LdapCommand::Off)) => SignIn::SetDirectory(None),
-            Some(SignInCommand::Oidc(OidcCommand::Set(args))) => {
-                let secret = read_secret(&args.secret_file)?;
-                SignIn::SetProvider(Some(((*args).into(), secret)))
-            }
-            Some(SignInCommand::Oidc(OidcCommand::Test)) => SignIn::TestProvider,
-            Some(SignInCommand::Oidc(OidcCommand::Off)) => SignIn::SetProvider(None),
-        })
-    }
-
-    pub(super) fn take_steps(&self, request: SignIn) -> Result<Output, CommandError> {
-        output(self.steps(request)?)
-    }
-
-    pub(super) fn link(&self, accounts: &[String], oidc: bool, yes: bool) -> Result<Output, CommandError> {
-        if oidc && !accounts.iter().all(|pair| pair.contains('=')) {
-            return Err(Declined("nothing was changed: with --oidc, give each as NAME=SUB".into()).into());
+        match command {
+            None => self.run_steps(SignIn::Show),
+            Some(SignInCommand::Ldap(command)) => self.ldap_command(command),
+            Some(SignInCommand::Oidc(command)) => self.oidc_command(command),
         }
-        confirm::ask(
-            &format!(
-                "These accounts lose their passwords and logins, and go to whoever has that name there: {}",
-                escaped(&accounts.join(", "))
-            ),
-            yes,
-        )?;
-        let mut steps = Vec::new();
-        let mut errors = Vec::new();
-        for (account, there) in accounts.iter().map(|pair| pair.split_once('=').unwrap_or((pair, pair))) {
-            let done = self.steps(if oidc { SignIn::LinkToProvider } else { SignIn::LinkToDirectory }(
-                account.into(),
-                there.into(),
-            ))?;
-            steps.extend(done.steps);
-            errors.extend(done.error.map(|error| format!("{account}: {error}")));
-        }
-        output(Steps { steps, error: (!errors.is_empty()).then(|| errors.join(". ")), ..Steps::default() })
     }
 
+    fn ldap_command(&self, command: LdapCommand) -> Result<Output, CommandError> {
+        match command {
+            LdapCommand::Set(args) => {
+                let password = read_secret_file(&args.password_file)?;
+                let directory = args.into_directory()?;
+                self.run_steps(SignIn::SetDirectory(Some((directory, password))))
+            }
+            LdapCommand::Test { name, password_stdin } => {
+                let password = if password_stdin { Some(read_password()?) } else { None };
+                self.run_steps(SignIn::TestDirectory(name, password))
+            }
+            LdapCommand::Sync { yes } => self.sync(yes),
+            LdapCommand::Off => self.run_steps(SignIn::SetDirectory(None)),
+        }
+    }
+
+    fn oidc_command(&self, command: OidcCommand) -> Result<Output, CommandError> {
+        match command {
+            OidcCommand::Set(args) => {
+                let secret = read_secret_file(&args.secret_file)?;
+                self.run_steps(SignIn::SetProvider(Some(((*args).into(), secret))))
+            }
+            OidcCommand::Test => self.run_steps(SignIn::TestProvider),
+            OidcCommand::Off => self.run_steps(SignIn::SetProvider(None)),
+        }
+    }
+
+    /// Runs `node account link`. Each argument is `ACCOUNT=EXTERNAL_NAME`, or for the directory just a name that is the same
+    /// in both places. If one account cannot be linked, the others are still tried.
+    pub(super) fn link(&self, arguments: &[String], target: LinkTarget, yes: bool) -> Result<Output, CommandError> {
+        if target == LinkTarget::Provider && !arguments.iter().all(|argument| argument.contains('=')) {
+            return Err(InputError::SubMissing.into());
+        }
+        let names = escaped(&arguments.join(", "));
+        let consequences =
+            format!("These accounts lose their passwords and logins, and go to whoever has that name there: {names}");
+        confirm::ask(&consequences, yes)?;
+
+        let mut combined = Steps::default();
+        let mut failures = Vec::new();
+        for argument in arguments {
+            let (account, external_name) = argument.split_once('=').unwrap_or((argument, argument));
+            let answer = self.ask_for_steps(match target {
+                LinkTarget::Directory => SignIn::LinkToDirectory(account.into(), external_name.into()),
+                LinkTarget::Provider => SignIn::LinkToProvider(account.into(), external_name.into()),
+            })?;
+            combined.steps.extend(answer.steps);
+            if let Some(error) = answer.error {
+                failures.push(format!("{account}: {error}"));
+            }
+        }
+
+        if !failures.is_empty() {
+            combined.error = Some(failures.join(". "));
+        }
+        into_output(combined)
+    }
+
+    /// Runs `node sign-in ldap sync`. If the set of missing people changes while the operator is confirming it, the operator
+    /// is asked again.
     fn sync(&self, yes: bool) -> Result<Output, CommandError> {
-        let mut done = self.steps(SignIn::Sync(Vec::new()))?;
-        while !done.unconfirmed.is_empty() {
-            confirm::ask(
-                &format!(
-                    "This suspends and logs out those whom the directory does not list: {}",
-                    escaped(&done.unconfirmed.join(", "))
-                ),
-                yes,
-            )?;
-            done = self.steps(SignIn::Sync(done.unconfirmed))?;
+        let mut answer = self.ask_for_steps(SignIn::Sync(Vec::new()))?;
+        while !answer.unconfirmed.is_empty() {
+            let names = escaped(&answer.unconfirmed.join(", "));
+            confirm::ask(&format!("This suspends and logs out those whom the directory does not list: {names}"), yes)?;
+            answer = self.ask_for_steps(SignIn::Sync(answer.unconfirmed))?;
         }
-        output(done)
+        into_output(answer)
     }
 
-    fn steps(&self, request: SignIn) -> Result<Steps, CommandError> {
+    /// Sends `request` to the node, and formats the steps that the node reports as the command's output.
+    pub(super) fn run_steps(&self, request: SignIn) -> Result<Output, CommandError> {
+        into_output(self.ask_for_steps(request)?)
+    }
+
+    fn ask_for_steps(&self, request: SignIn) -> Result<Steps, CommandError> {
         self.ask(Action::SignIn { request: request.into() })
     }
 }
 
-fn output(Steps { steps, error, .. }: Steps) -> Result<Output, CommandError> {
-    let objects = steps.iter().map(|[name, result]| json!({ "name": name, "result": result })).collect();
-    let text = table(steps);
-    let Some(error) = error else { return Ok(Output { text, objects, list: Some("steps"), ..Output::default() }) };
-    text.lines().for_each(terminal::print_error);
-    terminal::flush();
-    Err(Declined(escaped(&error)).into())
-}
+/// Formats the successful steps as a table. If a step has failed, the table is printed to standard error instead, and the
+/// failure is returned.
+fn into_output(Steps { steps, error, .. }: Steps) -> Result<Output, CommandError> {
+    let objects = steps.iter().map(|Step { name, result }| json!({ "name": name, "result": result })).collect();
+    let text = table(steps.into_iter().map(|Step { name, result }| [name, result]));
 
-fn read_secret(file: &Path) -> Result<Secret, Declined> {
-    let text = read_start(file).map_err(|error| Declined(format!("{}: {error}", file.display())))?;
-    text.lines()
-        .next()
-        .filter(|line| !line.is_empty())
-        .map(|line| Secret(line.into()))
-        .ok_or_else(|| Declined(format!("{} is empty", file.display())))
+    if let Some(message) = error {
+        text.lines().for_each(terminal::print_error);
+        terminal::flush();
+        return Err(CommandError::StepFailed { message });
+    }
+    Ok(Output { text, objects, list: Some("steps"), ..Output::default() })
 }

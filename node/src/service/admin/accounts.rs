@@ -1,4 +1,4 @@
-//! An operator's changes to accounts.
+//! Handles an operator's requests to list and create accounts, and to reset their passwords.
 
 use admin_cli::Credential;
 use chat_state::features::admin::bots::TOKEN_PREFIX;
@@ -13,62 +13,69 @@ use wire::v2::admin::OwnedAccountInfo as Account;
 use wire::v2::item::OwnedPerson as Person;
 use wire::v2::owned::Twin as _;
 
+use super::error::OperatorError;
 use super::protocol::{NewAccount, Secret};
 use super::{Operator, PAGE_ROWS_MAX, WEEK_S};
 use crate::service::auth::passwords;
 use crate::service::v2::render;
 
-/// Letters of a temporary password. With login throttling 50 bits are impractical to guess, and ten letters can be read
-/// out on the telephone.
+/// Number of base32 characters in a temporary password. Ten characters can be read out over the telephone, and their 50 bits
+/// are impractical to guess because logins are throttled.
 const PASSWORD_LETTERS: usize = 10;
 
-/// Validity of the reset link behind a temporary password, in seconds. It is used at once, and nobody sees it.
+/// Validity, in seconds, of the internal reset link with which a temporary password is set. The node uses that link
+/// immediately, and never shows it to anybody.
 const HIDDEN_LINK_VALID_S: u64 = 60 * 60;
 
 impl Operator<'_> {
-    pub(super) async fn accounts(&self, pattern: &str, skip: u64) -> Result<Vec<Account>, String> {
+    /// Returns one page of the accounts whose names match `pattern`, after skipping the first `skip` matches.
+    pub(super) async fn accounts(&self, pattern: &str, skip: u64) -> Result<Vec<Account>, OperatorError> {
         let pattern = Pattern::parse(pattern);
         let (page, _) = self.query(move |reader| reader.accounts(pattern, skip, PAGE_ROWS_MAX)).await?;
         Ok(Vec::from_iter(page.iter().map(render::account_info)).to_twin())
     }
 
-    /// The live account with this user name.
-    pub(super) async fn account(&self, name: &str) -> Result<Account, String> {
+    /// Returns the account with the user name `name`. Deleted accounts are not found.
+    pub(super) async fn account(&self, name: &str) -> Result<Account, OperatorError> {
         let wanted = name.to_owned();
         let found =
             self.query(move |reader| reader.found(&wanted)?.map_or(Ok(None), |(id, _)| reader.listed_account(id)));
-        match found.await?.map(|row| render::account_info(&row).to_twin()) {
-            // Some commands cannot be undone, so a look-alike is only suggested.
-            Some(Account { person: Person { username: account, .. }, .. })
-                if names::found_by(&account) != names::found_by(name) =>
-            {
-                Err(format!("there is no user {name}; if you mean {account}, use that spelling"))
-            }
-            found => found.ok_or_else(|| format!("there is no user {name}; use the user name, not the display name")),
+        let Some(row) = found.await? else { return Err(OperatorError::UnknownUser { name: name.to_owned() }) };
+        let account: Account = render::account_info(&row).to_twin();
+
+        // The query also finds a name that only looks like the given one. Some commands cannot be undone, so such an account
+        // is suggested to the operator instead of being used.
+        if names::found_by(&account.person.username) != names::found_by(name) {
+            return Err(OperatorError::OnlySimilarUser { name: name.to_owned(), similar: account.person.username });
         }
+        Ok(account)
     }
 
-    pub(super) async fn add_account(&self, new: NewAccount) -> Result<Option<Credential>, String> {
+    /// Creates an account. Returns the token of a bot, a reset link for a person without a password, and otherwise `None`.
+    pub(super) async fn add_account(&self, new: NewAccount) -> Result<Option<Credential>, OperatorError> {
         let NewAccount { account, nickname, password_digest, admin, bot } = new;
         let nickname = nickname.as_deref().unwrap_or(&account);
-        names::check(&account).map_err(|reason| format!("this user name {reason}"))?;
-        check_nickname(nickname).map_err(|invalid| invalid.text)?;
+        names::check(&account).map_err(OperatorError::InvalidUserName)?;
+        check_nickname(nickname)?;
+
         if bot {
             let (token, hash) = self.new_token()?;
             self.write(Signup::with_keys_in(&account, nickname, &hash, |signup| EncodedOp::new(&SetBot::Add(signup))))
                 .await?;
             return Ok(Some(Credential::Token { token: token.0 }));
         }
+
         let needs_link = password_digest.is_none();
         let hash = match password_digest {
             Some(digest) => self.hash(digest).await?,
-            // No password matches this.
+            // No password matches this value, so the owner has to use the reset link.
             None => TOKEN_PREFIX.to_owned(),
         };
         let register = |signup: Signup<'_>| EncodedOp::new(&Register { signup, invitation: None });
         self.write(Signup::with_keys_in(&account, nickname, &hash, register)).await?;
-        let unfinished = |error| format!("the account {account} was created, but the next step failed: {error}");
-        // Before the link, which a promotion would void.
+
+        let unfinished = |error| OperatorError::AccountIncomplete { account: account.clone(), error: Box::new(error) };
+        // The promotion must come first, because promoting an account revokes its password reset link.
         if admin {
             let user = self.account(&account).await.map_err(unfinished)?.person.user;
             self.write(EncodedOp::new(&Administer::SetAdmin { user, admin })).await.map_err(unfinished)?;
@@ -79,8 +86,8 @@ impl Operator<'_> {
         Ok(None)
     }
 
-    /// Makes a password reset link, or replaces the token of a bot.
-    pub(super) async fn reset(&self, name: &str, valid_s: u64) -> Result<Credential, String> {
+    /// Creates a password reset link that is valid for `valid_s` seconds. For a bot, replaces its token instead.
+    pub(super) async fn reset(&self, name: &str, valid_s: u64) -> Result<Credential, OperatorError> {
         let Person { user, bot, .. } = self.account(name).await?.person;
         if bot {
             let (token, hash) = self.new_token()?;
@@ -90,29 +97,34 @@ impl Operator<'_> {
         self.reset_link(&self.new_code()?, user, valid_s).await.map(Credential::Link)
     }
 
-    /// Sets a random password by using a reset link, so that the owner is told and the audit log has it.
-    pub(super) async fn temporary_password(&self, name: &str) -> Result<Credential, String> {
+    /// Gives an account a random password, and returns that password.
+    ///
+    /// The password is set by creating and using a reset link. That way the owner is told about the reset, and the audit log
+    /// records it, without a separate op.
+    pub(super) async fn temporary_password(&self, name: &str) -> Result<Credential, OperatorError> {
         let Person { user, .. } = self.account(name).await?.person;
         let code = self.new_code()?;
         let Secret(letters) = self.new_code()?;
         let (first, second) = letters[..PASSWORD_LETTERS].split_at(PASSWORD_LETTERS / 2);
         let password = Secret(format!("{first}-{second}"));
         let hash = self.hash(password.digest()).await?;
+
         self.reset_link(&code, user, HIDDEN_LINK_VALID_S).await?;
         let reset = EncodedOp::new(&ResetPassword { digest: code_digest(&code.0), password_hash: &hash });
         self.backend.manage(&reset.command(Auth::Anonymous)).await?;
         Ok(Credential::Password { password: password.0 })
     }
 
-    pub(super) async fn hash(&self, Secret(digest): Secret) -> Result<String, String> {
+    /// Computes the Argon2 hash to store for a password, which is given as its hexadecimal SHA-256 digest.
+    pub(super) async fn hash(&self, Secret(digest): Secret) -> Result<String, OperatorError> {
         if !passwords::is_digest(&digest) {
-            return Err(passwords::NO_DIGEST.to_owned());
+            return Err(OperatorError::NotAPasswordDigest);
         }
-        self.backend.passwords.hash(digest).await.map_err(|error| error.to_string())
+        Ok(self.backend.passwords.hash(digest).await?)
     }
 
-    /// A token for a bot, and the password hash to store for it.
-    fn new_token(&self) -> Result<(Secret, String), String> {
+    /// Generates a token for a bot. Returns the token, and the value to store as the bot's password hash.
+    fn new_token(&self) -> Result<(Secret, String), OperatorError> {
         let token = self.new_code()?;
         let hash = format!("{TOKEN_PREFIX}{}", token.digest().digest().0);
         Ok((token, hash))

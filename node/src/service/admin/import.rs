@@ -10,35 +10,46 @@ use wire::replication::op::Auth;
 
 use crate::service::backend::{Backend, Cluster};
 
-/// Largest encoded batch in bytes.
+/// Maximum size of one batch of an import, in bytes of its postcard encoding.
 pub const BATCH_BYTES_MAX: usize = wire::limits::RUN_BYTES_MAX * 3 / 4;
 
-/// Answer to a batch of an import.
+/// The node's answer to one batch of `node import`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BatchAnswer {
-    /// Why nothing was changed, if a retry would not help.
+    /// `None` if the batch was applied. Otherwise this text says why it was refused; nothing was changed, and sending the
+    /// batch again would not help.
     pub refused: Option<String>,
 }
 
 impl<C: Cluster> Backend<C> {
-    /// Proposes an [`Import`], given in postcard and then base64.
+    /// Proposes one batch of an import. `batch` is an [`Import`] op, encoded with postcard and then with base64.
     ///
     /// # Errors
-    /// A message for the operator, if the batch may be retried. It may have been applied.
-    pub(crate) async fn import(&self, batch: &str) -> Result<BatchAnswer, String> {
-        let bytes = BASE64.decode(batch.as_bytes()).ok().filter(|bytes| bytes.len() <= BATCH_BYTES_MAX);
-        let Some(op) = bytes.as_deref().and_then(|bytes| postcard::from_bytes::<Import<'_>>(bytes).ok()) else {
+    /// The proposal failed in a way that a retry may fix. The batch may nevertheless have been applied.
+    pub(crate) async fn import(&self, batch: &str) -> Result<BatchAnswer, ProposeError> {
+        let Some(op) = decode_batch(batch) else {
             return Ok(BatchAnswer { refused: Some("the batch is malformed or too large".to_owned()) });
         };
-        let refused = match self.propose(&EncodedOp::new(&op).command(Auth::Operator)).await {
+
+        let refused = match self.propose(&op.command(Auth::Operator)).await {
             Ok(Outcome::Refused(Refusal::NameTaken)) => {
                 Some("one of the user names was taken during the import".to_owned())
             }
             Ok(Outcome::Refused(refusal)) => Some(format!("the cluster refused a batch ({refusal:?})")),
             Ok(_) => None,
             Err(error @ (ProposeError::DiskFull | ProposeError::NotYet)) => Some(error.to_string()),
-            Err(error) => return Err(error.to_string()),
+            Err(error) => return Err(error),
         };
         Ok(BatchAnswer { refused })
     }
+}
+
+/// Converts a batch in base64 into an op. Returns `None` if the batch is malformed or larger than [`BATCH_BYTES_MAX`].
+fn decode_batch(batch: &str) -> Option<EncodedOp> {
+    let bytes = BASE64.decode(batch.as_bytes()).ok()?;
+    if bytes.len() > BATCH_BYTES_MAX {
+        return None;
+    }
+    let op: Import<'_> = postcard::from_bytes(&bytes).ok()?;
+    Some(EncodedOp::new(&op))
 }

@@ -1,5 +1,8 @@
-//! The requests of `node account`, `node invite`, `node policy` and `node audit` on the admin socket. They are
-//! answered with the results of the methods of [`admin_cli::Cluster`], and lists end with an empty page.
+//! The requests that `node account`, `node invite`, `node policy`, `node audit` and `node sign-in` send over the admin
+//! socket, as JSON.
+//!
+//! Unless a request says otherwise, its answer has the type that the corresponding method of [`admin_cli::Cluster`] returns.
+//! Lists are fetched page by page, and an empty page marks the end.
 
 use std::fmt;
 
@@ -10,12 +13,13 @@ use sign_in::ldap::Directory;
 use sign_in::oidc::Provider;
 use wire::v2::request;
 
-/// A password, token or link. Its `Debug` output omits it.
+/// A password, a token or the code of a link. The `Debug` output does not show the value.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Secret(pub String);
 
 impl Secret {
-    /// SHA-256 in lowercase hexadecimal form, which clients send in place of a typed password.
+    /// Returns the SHA-256 digest of the NFC-normalized secret, in lowercase hexadecimal form. Clients send this digest in
+    /// place of a typed password.
     #[must_use]
     pub fn digest(&self) -> Secret {
         Secret(HEXLOWER.encode(&Sha256::digest(wire::names::nfc(&self.0))))
@@ -28,105 +32,105 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// An operator's request. An account is given by its user name, and a room by its id.
+/// An operator's request on the admin socket. Fields named `account` hold a user name, and rooms are given by their ids.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "action", rename_all = "kebab-case")]
 pub enum Action {
-    /// Revokes every credential. The answer is `null`.
+    /// Revokes the credentials of all accounts, for example after a server was stolen. The answer is `null`.
     RevokeAll {
-        /// Whether the passwords of people stay valid.
+        /// Whether people's passwords stay valid. Device tokens, bot tokens and links are revoked in any case.
         keep_passwords: bool,
     },
-    /// One page of the accounts.
+    /// Returns one page of the list of accounts.
     ListAccounts {
-        /// Pattern for their names; empty for all.
+        /// Only accounts whose names match this pattern are listed. An empty pattern matches all accounts.
         #[serde(default)]
         pattern: String,
         /// Number of accounts on the earlier pages.
         #[serde(default)]
         skip: u64,
     },
-    /// Finds an account.
+    /// Returns the details of one account.
     ShowAccount {
-        /// The account.
+        /// User name of the account.
         account: String,
     },
-    /// The answer is its credential, unless the operator chose a password.
+    /// Creates an account. The answer is a bot's token or a person's reset link, or `null` if the operator chose a password.
     AddAccount(NewAccount),
     /// Promotes, demotes, suspends or deletes an account.
     Administer(request::Administer),
     /// Makes a password reset link, or replaces the token of a bot.
     Reset {
-        /// The account.
+        /// User name of the account.
         account: String,
-        /// Seconds for which the link is valid.
+        /// Number of seconds for which the reset link is valid.
         valid_s: u64,
     },
     /// Renames an account or the organisation; see [`request::Rename`].
     #[expect(missing_docs)]
     Rename { user: u64, username: String, name: String },
-    /// Sets a random password.
+    /// Gives an account a random password. The answer is an [`admin_cli::Credential`] with that password.
     TemporaryPassword {
-        /// The account.
+        /// User name of the account.
         account: String,
     },
-    /// Makes an invitation.
+    /// Creates an invitation link with which people can sign up.
     Invite {
-        /// Number of accounts that it can create.
+        /// Number of accounts that can be created with the invitation.
         uses: u64,
-        /// Seconds for which it is valid.
+        /// Number of seconds for which the link is valid.
         valid_s: u64,
-        /// Rooms that the new accounts join.
+        /// Ids of the rooms that the new accounts join.
         #[serde(default)]
         rooms: Vec<u64>,
-        /// What administrators call it.
+        /// A name under which administrators see the invitation in their list; may be empty.
         #[serde(default)]
         label: String,
     },
     /// Makes the link that creates the first administrator.
     SetUp {
-        /// Seconds for which it is valid.
+        /// Number of seconds for which the link is valid.
         valid_s: u64,
     },
-    /// One page of the invitations and password reset links.
+    /// Returns one page of the list of invitations and password reset links.
     ListInvitations {
-        /// Number of those on the earlier pages.
+        /// Number of invitations and reset links on the earlier pages.
         #[serde(default)]
         skip: u64,
     },
     /// Revokes an invitation or a reset link.
     Revoke {
-        /// SHA-256 of its code, in lowercase hexadecimal form.
+        /// SHA-256 digest of the link's code, in lowercase hexadecimal form.
         digest: String,
     },
-    /// Reads the policy.
+    /// Returns the cluster's policy, such as the sign-up mode and the retention period.
     Policy(request::Policy),
-    /// Changes a setting.
+    /// Changes one setting of the policy.
     SetPolicy(request::SetPolicy),
-    /// The answer is [`admin_cli::Rooms`].
+    /// Lists all rooms. The answer is an [`admin_cli::Rooms`].
     Rooms,
-    /// One page of the audit log, the newest row first.
+    /// Returns one page of the audit log, with the newest row first.
     Audit {
-        /// Only rows with a lower id; 0 for the newest.
+        /// Only rows with an id below this value are returned. With 0, the page begins at the newest row.
         #[serde(default)]
         before: u64,
     },
-    /// Manages the ways to log in. The answer is a [`Steps`].
+    /// Manages LDAP, OpenID Connect, login links and second factors. The answer is a [`Steps`].
     SignIn {
-        /// What to do.
+        /// The operation to carry out, with its arguments.
         request: Box<SignIn>,
     },
 }
 
-/// An account to create.
+/// The properties of an account that an operator creates.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct NewAccount {
-    /// User name.
+    /// User name with which the new account logs in.
     pub account: String,
-    /// Name that others see, if it is not the user name.
+    /// Display name that other people see. With `None`, the user name is displayed.
     pub nickname: Option<String>,
-    /// [`Secret::digest`] of the password. Without it a person gets a reset link.
+    /// The [`Secret::digest`] of the account's password. With `None`, the owner chooses a password through a reset link.
     pub password_digest: Option<Secret>,
     /// Whether the account is an administrator.
     pub admin: bool,
@@ -134,44 +138,69 @@ pub struct NewAccount {
     pub bot: bool,
 }
 
-/// A request about the ways to log in. Accounts are given by their user names.
+/// An operator's request about LDAP, OpenID Connect, login links or second factors. Accounts are given by their user names.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum SignIn {
-    /// Describes the settings.
+    /// Describes the settings of the directory and the provider, and counts the accounts that are linked to each.
     Show,
-    /// Tests and stores the directory with its password, or turns it off.
+    /// Tests and then stores the LDAP settings and the service account's password. `None` turns LDAP logins off.
     SetDirectory(Option<(Directory, Secret)>),
-    /// The same for the provider.
+    /// Tests and then stores the OpenID Connect settings and the client secret. `None` turns such logins off.
     SetProvider(Option<(Provider, Secret)>),
-    /// Tests the directory, perhaps with a person's name and password.
+    /// Tests the stored LDAP settings. The first field is the name of a person to look up, and the second is a password to
+    /// check for that person.
     TestDirectory(Option<String>, Option<Secret>),
-    /// Tests the provider.
+    /// Tests the stored OpenID Connect settings.
     TestProvider,
-    /// Tests whichever is turned on.
+    /// Tests the directory if one is configured, and then the provider if one is configured.
     TestAll,
-    /// Suspends those who have left the directory, even if they are as many as these.
+    /// Suspends the accounts of people who have left the LDAP directory. The list is empty at first. To confirm that many
+    /// accounts may be suspended, repeat the request with the names from [`Steps::unconfirmed`].
     Sync(Vec<String>),
-    /// Links an account to the person with this name in the directory.
+    /// Links the account in the first field to the person whose name in the LDAP directory is in the second field.
     LinkToDirectory(String, String),
-    /// Links an account to this `sub` at the provider.
+    /// Links the account in the first field to the person whose `sub` claim at the provider is in the second field.
     LinkToProvider(String, String),
-    /// Makes an account a local one without a password.
+    /// Unlinks an account from the directory or provider. It becomes a local account that has no password yet.
     Unlink(String),
-    /// Creates a login link.
+    /// Creates a link that logs one device in to this account, without a password or a second factor.
     LoginLink(String),
-    /// Removes a second factor.
+    /// Removes the second factor of an account, and logs out all its devices.
     ResetSecondFactor(String),
 }
 
-/// What a [`SignIn`] has done.
+/// The answer to a [`SignIn`] request: the steps that succeeded, and the error if a step failed.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Steps {
-    /// Name and result of each step that has succeeded.
-    pub steps: Vec<[String; 2]>,
-    /// Why the next one has failed. The admin socket reserves the key `error`.
+    /// The steps that succeeded, in the order in which they ran.
+    pub steps: Vec<Step>,
+    /// The error message of the step that failed. Its JSON key is `failure`, because the admin socket treats an answer with
+    /// the key `error` as a failure of the whole request.
     #[serde(rename = "failure")]
     pub error: Option<String>,
-    /// Accounts whose suspension needs confirmation.
+    /// User names of the accounts that [`SignIn::Sync`] suspends only after the operator has confirmed them.
     pub unconfirmed: Vec<String>,
+}
+
+/// One successful step of a [`SignIn`] request. In JSON it is the array `[name, result]`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(from = "[String; 2]", into = "[String; 2]")]
+pub struct Step {
+    /// A short label for the step, such as `bind` or `search`, or the user name of the account that was changed.
+    pub name: String,
+    /// What the step found or did, as text for the operator.
+    pub result: String,
+}
+
+impl From<[String; 2]> for Step {
+    fn from([name, result]: [String; 2]) -> Step {
+        Step { name, result }
+    }
+}
+
+impl From<Step> for [String; 2] {
+    fn from(step: Step) -> [String; 2] {
+        [step.name, step.result]
+    }
 }

@@ -1,227 +1,281 @@
-//! An operator's requests about the directory, the provider, and how an account logs in.
+//! Handles an operator's requests about the LDAP directory, the OpenID Connect provider, login links and second factors.
 
 use chat_state::features::admin::invitations::code_digest;
 use chat_state::features::{External, MakeLoginLink, ResetSecondFactor, SetPolicy};
 use chat_state::op::EncodedOp;
 use chat_state::sign_in::external_hash;
 use chat_state::state::Lookup as _;
-use sign_in::ldap::{Directory, Entry, Key};
-use sign_in::oidc::Provider;
+use sign_in::ldap::{self, Directory, Entry, Key};
+use sign_in::oidc::{self, Provider, RequiredClaim};
 use wire::v2::admin::{Setting, SignupMode};
 use wire::v2::request::Method;
 
 use super::Operator;
-use super::protocol::{Secret, SignIn, Steps};
+use super::error::OperatorError;
+use super::protocol::{Secret, SignIn, Step, Steps};
 use crate::cluster_records::Record;
 use crate::service::auth::sources::{Source, Sources};
-use crate::service::maintenance::sources::sync_directory;
+use crate::service::maintenance::sources::{SyncOutcome, sync_directory};
 
-/// Validity of an operator's login link, which has to be carried to somebody.
-const LINK_VALID_MS: u64 = 10 * 60 * 1000;
+/// Minutes for which a login link from an operator is valid. The operator needs that time to pass it to the account's owner.
+const LINK_VALID_MINUTES: u64 = 10;
 
 impl Steps {
     fn add(&mut self, name: &str, result: impl Into<String>) {
-        self.steps.push([name.into(), result.into()]);
+        self.steps.push(Step { name: name.into(), result: result.into() });
     }
 }
 
 impl Operator<'_> {
+    /// Carries out `request`. The answer lists the steps that succeeded even if a later step fails, which shows the
+    /// operator how far a connection test got.
     pub(super) async fn sign_in(&self, request: SignIn) -> Steps {
-        let mut done = Steps::default();
-        done.error = self.take_steps(request, &mut done).await.err();
-        done
+        let mut steps = Steps::default();
+        if let Err(error) = self.run_steps(request, &mut steps).await {
+            steps.error = Some(error.to_string());
+        }
+        steps
+    }
+
+    async fn run_steps(&self, request: SignIn, steps: &mut Steps) -> Result<(), OperatorError> {
+        let sources = self.sources();
+        sources.records.barrier().await.map_err(OperatorError::Records)?;
+
+        match request {
+            SignIn::Show => self.show_sources(steps).await,
+            SignIn::SetDirectory(Some((directory, Secret(password)))) => {
+                let client = sources.ldap_client_with(directory.clone(), password.clone());
+                test_directory(&client, Key::Any, steps).await?;
+                self.enable_source(Source::Directory, &directory, &password, steps).await
+            }
+            SignIn::SetDirectory(None) => self.disable_source::<Directory>(Source::Directory, steps).await,
+            SignIn::SetProvider(Some((provider, Secret(secret)))) => {
+                let client = sources.oidc_client_with(provider.clone(), secret.clone());
+                self.test_provider(&client, steps).await?;
+                self.enable_source(Source::Provider, &provider, &secret, steps).await
+            }
+            SignIn::SetProvider(None) => self.disable_source::<Provider>(Source::Provider, steps).await,
+            SignIn::TestDirectory(name, password) => self.test_directory_login(name, password, steps).await,
+            SignIn::TestProvider => self.test_provider(&sources.oidc_client()?, steps).await,
+            SignIn::TestAll => self.test_configured_sources(steps).await,
+            SignIn::Sync(confirmed) => self.sync(&confirmed, steps).await,
+            SignIn::LinkToDirectory(account, name) => self.link_to_directory(&account, name, steps).await,
+            SignIn::LinkToProvider(account, sub) => self.link_to_provider(&account, &sub, steps).await,
+            SignIn::Unlink(account) => {
+                let user = self.user_id(&account).await?;
+                self.write(EncodedOp::new(&External::Unlink(user))).await
+            }
+            SignIn::LoginLink(account) => self.create_login_link(&account, steps).await,
+            SignIn::ResetSecondFactor(account) => {
+                let user = self.user_id(&account).await?;
+                self.write(EncodedOp::new(&ResetSecondFactor(user))).await?;
+                steps.add(&account, "two-factor authentication is off");
+                Ok(())
+            }
+        }
+    }
+
+    async fn show_sources(&self, steps: &mut Steps) -> Result<(), OperatorError> {
+        let records = &self.sources().records;
+        let count_accounts = |method| self.query(move |reader| Ok(reader.linked(method)?.len()));
+
+        steps.add("LDAP", describe_directory(records.read().value));
+        steps.add("LDAP accounts", count_accounts(Method::Directory).await?.to_string());
+        steps.add("OIDC", describe_provider(records.read().value));
+        steps.add("OIDC accounts", count_accounts(Method::Provider).await?.to_string());
+        for uri in self.sources().redirect_uris() {
+            steps.add("redirect URI", uri);
+        }
+        Ok(())
+    }
+
+    /// Stores the settings of the directory or the provider. If sign-up is open to anybody, this first restricts it to
+    /// people with an invitation.
+    async fn enable_source<R: Record>(
+        &self,
+        source: Source,
+        settings: &R,
+        secret: &R::Secret,
+        steps: &mut Steps,
+    ) -> Result<(), OperatorError> {
+        // With open sign-up, anybody could create a local account under the name of a colleague who has not logged in yet.
+        if self.query(|reader| reader.setting(Setting::Signup)).await? == SignupMode::Open.number() {
+            let op = SetPolicy { setting: Setting::Signup, value: SignupMode::Invitation.number(), room: 0 };
+            self.write(EncodedOp::new(&op)).await?;
+            steps.add("sign-up", "local accounts now need an invitation");
+        }
+
+        self.begin_source_change(source).await?;
+        let records = &self.sources().records;
+        let revision = records.read::<R>().revision;
+        records.write(revision, settings, secret).await.map_err(OperatorError::Records)?;
+        steps.add("saved", "people can log in");
+        Ok(())
+    }
+
+    async fn disable_source<R: Record>(&self, source: Source, steps: &mut Steps) -> Result<(), OperatorError> {
+        self.begin_source_change(source).await?;
+        self.delete_record::<R>().await?;
+        steps.add("saved", "turned off; devices stay logged in");
+        Ok(())
+    }
+
+    /// Records in the audit log that the settings of a source are about to change, and clears the warning about the old ones.
+    async fn begin_source_change(&self, source: Source) -> Result<(), OperatorError> {
+        self.write(EncodedOp::new(&External::Configure)).await?;
+        self.sources().clear_warning(source);
+        Ok(())
+    }
+
+    /// Deletes the cluster record `R`. Does nothing if that record has never been written.
+    pub(super) async fn delete_record<R: Record>(&self) -> Result<(), OperatorError> {
+        let records = &self.sources().records;
+        match records.read::<R>().revision {
+            0 => Ok(()),
+            revision => records.delete::<R>(revision).await.map_err(OperatorError::Records),
+        }
+    }
+
+    async fn test_configured_sources(&self, steps: &mut Steps) -> Result<(), OperatorError> {
+        let sources = self.sources();
+        if sources.is_configured(Source::Directory) {
+            test_directory(&sources.ldap_client()?, Key::Any, steps).await?;
+        }
+        if sources.is_configured(Source::Provider) {
+            self.test_provider(&sources.oidc_client()?, steps).await?;
+        }
+        Ok(())
+    }
+
+    /// Tests the stored directory settings by looking up the person `name`, or an arbitrary person without a name. If a
+    /// `password` is given, it is checked too.
+    async fn test_directory_login(
+        &self,
+        name: Option<String>,
+        password: Option<Secret>,
+        steps: &mut Steps,
+    ) -> Result<(), OperatorError> {
+        let client = self.sources().ldap_client()?;
+        let entry = test_directory(&client, name.map_or(Key::Any, Key::Name), steps).await?;
+
+        if let Some(Secret(password)) = password {
+            if !client.verify(entry.dn, password.into()).await? {
+                return Err(OperatorError::WrongDirectoryPassword);
+            }
+            steps.add("password", "accepted");
+        }
+        Ok(())
+    }
+
+    /// Tests the provider's discovery document and the client credentials, and lists the redirect URIs that the operator
+    /// must register at the provider.
+    async fn test_provider(&self, client: &oidc::Client, steps: &mut Steps) -> Result<(), OperatorError> {
+        let redirect_uris = self.sources().redirect_uris();
+        let main_uri = &redirect_uris[0];
+
+        client.check_discovery(main_uri).await?;
+        steps.add("discovery", &client.provider.issuer);
+        client.check_credentials(main_uri).await?;
+        steps.add("client", &client.provider.client_id);
+
+        for uri in &redirect_uris {
+            steps.add("redirect URI", format!("{uri} must be registered there"));
+        }
+        Ok(())
+    }
+
+    async fn sync(&self, confirmed: &[String], steps: &mut Steps) -> Result<(), OperatorError> {
+        match sync_directory(self.backend, self.sources(), confirmed).await? {
+            SyncOutcome::Done { suspended } => {
+                self.sources().clear_warning(Source::Directory);
+                steps.add("suspended", if suspended.is_empty() { "nobody".into() } else { suspended.join(", ") });
+            }
+            SyncOutcome::NeedsConfirmation { missing } => steps.unconfirmed = missing,
+        }
+        Ok(())
+    }
+
+    async fn link_to_directory(&self, account: &str, name: String, steps: &mut Steps) -> Result<(), OperatorError> {
+        let Entry { dn, identity } = find_entry(&self.sources().ldap_client()?, Key::Name(name)).await?;
+        let hash = external_hash(Method::Directory, &identity.subject);
+
+        self.write(EncodedOp::new(&External::Link(self.user_id(account).await?, &hash))).await?;
+        steps.add(account, format!("linked to {dn}"));
+        Ok(())
+    }
+
+    async fn link_to_provider(&self, account: &str, sub: &str, steps: &mut Steps) -> Result<(), OperatorError> {
+        let subject = self.sources().oidc_client()?.provider.subject(sub);
+        let hash = external_hash(Method::Provider, &subject);
+
+        self.write(EncodedOp::new(&External::Link(self.user_id(account).await?, &hash))).await?;
+        steps.add(account, format!("linked to {sub}"));
+        Ok(())
+    }
+
+    async fn create_login_link(&self, account: &str, steps: &mut Steps) -> Result<(), OperatorError> {
+        let code = self.new_code()?;
+        let op = MakeLoginLink {
+            digest: code_digest(&code.0),
+            user: self.user_id(account).await?,
+            device: 0,
+            valid_ms: LINK_VALID_MINUTES * 60 * 1000,
+        };
+        let link = self.store_link(&code, EncodedOp::new(&op)).await?;
+
+        steps.add("link", link.link);
+        steps.add("valid", format!("once, for {LINK_VALID_MINUTES} minutes"));
+        Ok(())
+    }
+
+    async fn user_id(&self, name: &str) -> Result<u64, OperatorError> {
+        Ok(self.account(name).await?.person.user)
     }
 
     fn sources(&self) -> &Sources {
         &self.backend.cluster.sources
     }
+}
 
-    async fn take_steps(&self, request: SignIn, done: &mut Steps) -> Result<(), String> {
-        let sources = self.sources();
-        sources.records.barrier().await?;
-        match request {
-            SignIn::Show => self.show(done).await?,
-            SignIn::SetDirectory(new) => {
-                let new = new.map(|(directory, password)| (directory, password.0));
-                if let Some(new) = &new {
-                    self.test_directory(new.clone(), Key::Any, done).await?;
-                }
-                self.set(Source::Directory, new, done).await?;
-            }
-            SignIn::SetProvider(new) => {
-                let new = new.map(|(provider, secret)| (provider, secret.0));
-                if let Some(new) = &new {
-                    self.test_provider(new.clone(), done).await?;
-                }
-                self.set(Source::Provider, new, done).await?;
-            }
-            SignIn::TestDirectory(name, password) => {
-                let Entry { dn, .. } =
-                    self.test_directory(sources.settings()?, name.map_or(Key::Any, Key::Name), done).await?;
-                if let Some(Secret(password)) = password {
-                    done.add(
-                        "password",
-                        sources
-                            .ldap(sources.settings()?)
-                            .verify(dn, password.into())
-                            .await?
-                            .then_some("accepted")
-                            .ok_or("the directory refuses this password")?,
-                    );
-                }
-            }
-            SignIn::TestProvider => self.test_provider(sources.settings()?, done).await?,
-            SignIn::TestAll => {
-                if sources.records.read::<Directory>().value.is_some() {
-                    self.test_directory(sources.settings()?, Key::Any, done).await?;
-                }
-                if sources.records.read::<Provider>().value.is_some() {
-                    self.test_provider(sources.settings()?, done).await?;
-                }
-            }
-            SignIn::Sync(confirmed) => {
-                match sync_directory(self.backend, sources, &confirmed).await.map_err(|error| error.to_string())? {
-                    (names, true) => {
-                        sources.note_failure(Source::Directory, None);
-                        done.add("suspended", if names.is_empty() { "nobody".into() } else { names.join(", ") })
-                    }
-                    (names, false) => done.unconfirmed = names,
-                }
-            }
-            SignIn::LinkToDirectory(account, name) => {
-                let Entry { dn, identity } = self.find(sources.settings()?, Key::Name(name)).await?;
-                self.write(EncodedOp::new(&External::Link(
-                    self.user(&account).await?,
-                    &external_hash(Method::Directory, &identity.subject),
-                )))
-                .await?;
-                done.add(&account, format!("linked to {dn}"));
-            }
-            SignIn::LinkToProvider(account, sub) => {
-                let hash = external_hash(Method::Provider, &sources.settings::<Provider>()?.0.subject(&sub));
-                self.write(EncodedOp::new(&External::Link(self.user(&account).await?, &hash))).await?;
-                done.add(&account, format!("linked to {sub}"));
-            }
-            SignIn::Unlink(account) => {
-                self.write(EncodedOp::new(&External::Unlink(self.user(&account).await?))).await?
-            }
-            SignIn::LoginLink(account) => {
-                let code = self.new_code()?;
-                let link = MakeLoginLink {
-                    digest: code_digest(&code.0),
-                    user: self.user(&account).await?,
-                    device: 0,
-                    valid_ms: LINK_VALID_MS,
-                };
-                done.add("link", self.store_link(&code, EncodedOp::new(&link)).await?.link);
-                done.add("valid", format!("once, for {} minutes", LINK_VALID_MS / 60_000));
-            }
-            SignIn::ResetSecondFactor(account) => {
-                self.write(EncodedOp::new(&ResetSecondFactor(self.user(&account).await?))).await?;
-                done.add(&account, "two-factor authentication is off");
-            }
-        }
-        Ok(())
+/// Connects to every server of the directory, and then returns the entry that `key` finds.
+async fn test_directory(client: &ldap::Client, key: Key, steps: &mut Steps) -> Result<Entry, OperatorError> {
+    // Each server is tested alone, because failover would hide a server that does not work.
+    for url in &client.directory.urls {
+        let mut single_server = client.clone();
+        single_server.directory.urls = vec![url.clone()];
+        // A search for no keys only connects and binds as the service account.
+        single_server.find(Vec::new()).await?;
+        steps.add("connect", format!("{url}, with a trusted certificate"));
+        steps.add("bind", &client.directory.bind_dn);
     }
 
-    async fn user(&self, name: &str) -> Result<u64, String> {
-        Ok(self.account(name).await?.person.user)
+    let entry = find_entry(client, key).await?;
+    steps.add("search", &entry.dn);
+    if entry.identity.username.is_empty() {
+        return Err(OperatorError::EntryWithoutUserName);
     }
+    steps.add("names", format!("{} ({})", entry.identity.username, entry.identity.nickname));
+    Ok(entry)
+}
 
-    async fn show(&self, done: &mut Steps) -> Result<(), String> {
-        let records = &self.sources().records;
-        let count = |method| self.query(move |reader| Ok(reader.linked(method)?.len()));
-        done.add(
-            "LDAP",
-            records.read().value.map_or("off".into(), |Directory { name, urls, base, filter, .. }| {
-                format!("{name} at {}, for {filter} in {base}", urls.join(", "))
-            }),
-        );
-        done.add("LDAP accounts", count(Method::Directory).await?.to_string());
-        done.add(
-            "OIDC",
-            records.read().value.map_or("off".into(), |Provider { name, issuer, required, .. }| {
-                required.iter().fold(format!("{name} at {issuer}, for anybody"), |text, (claim, value)| {
-                    format!("{text} with {claim}={value}")
-                })
-            }),
-        );
-        done.add("OIDC accounts", count(Method::Provider).await?.to_string());
-        self.sources().redirect_uris().into_iter().for_each(|uri| done.add("redirect URI", uri));
-        Ok(())
-    }
+async fn find_entry(client: &ldap::Client, key: Key) -> Result<Entry, OperatorError> {
+    let not_found = match key {
+        Key::Any => OperatorError::DirectoryIsEmpty,
+        Key::Name(_) | Key::Subject(_) => OperatorError::NotInDirectory,
+    };
+    client.find(vec![key]).await?.pop().flatten().ok_or(not_found)
+}
 
-    async fn find(&self, settings: (Directory, String), key: Key) -> Result<Entry, String> {
-        let missing = if matches!(key, Key::Any) {
-            "the search finds nobody; check --base, --filter and --preset"
-        } else {
-            "the directory has nobody of that name; check it, and then --filter and --name-attribute"
-        };
-        Ok(self.sources().ldap(settings).find(vec![key]).await?.pop().flatten().ok_or(missing)?)
-    }
+fn describe_directory(directory: Option<Directory>) -> String {
+    let Some(Directory { name, urls, base, filter, .. }) = directory else { return "off".to_owned() };
+    format!("{name} at {}, for {filter} in {base}", urls.join(", "))
+}
 
-    async fn test_directory(
-        &self,
-        (directory, password): (Directory, String),
-        key: Key,
-        done: &mut Steps,
-    ) -> Result<Entry, String> {
-        for url in &directory.urls {
-            self.sources()
-                .ldap((Directory { urls: vec![url.clone()], ..directory.clone() }, password.clone()))
-                .find(Vec::new())
-                .await?;
-            done.add("connect", format!("{url}, with a trusted certificate"));
-            done.add("bind", &directory.bind_dn);
-        }
-        let entry = self.find((directory, password), key).await?;
-        done.add("search", &entry.dn);
-        if entry.identity.username.is_empty() {
-            return Err("this entry has no user name; check --name-attribute and --filter".into());
-        }
-        done.add("names", format!("{} ({})", entry.identity.username, entry.identity.nickname));
-        Ok(entry)
+fn describe_provider(provider: Option<Provider>) -> String {
+    let Some(Provider { name, issuer, required, .. }) = provider else { return "off".to_owned() };
+    let mut text = format!("{name} at {issuer}, for anybody");
+    for RequiredClaim { name, value } in required {
+        text += &format!(" with {name}={value}");
     }
-
-    async fn test_provider(&self, settings: (Provider, String), done: &mut Steps) -> Result<(), String> {
-        let client = self.sources().oidc(settings);
-        let uris = self.sources().redirect_uris();
-        client.begin(&uris[0], String::new(), &"test".repeat(11), false).await?;
-        done.add("discovery", &client.provider.issuer);
-        client.check(&uris[0]).await?;
-        done.add("client", &client.provider.client_id);
-        uris.into_iter().for_each(|uri| done.add("redirect URI", format!("{uri} must be registered there")));
-        Ok(())
-    }
-
-    async fn set<R: Record>(
-        &self,
-        source: Source,
-        new: Option<(R, R::Secret)>,
-        done: &mut Steps,
-    ) -> Result<(), String> {
-        // Otherwise anybody could take a colleague's name.
-        if new.is_some() && self.query(|reader| reader.setting(Setting::Signup)).await? == SignupMode::Open.number() {
-            self.write(EncodedOp::new(&SetPolicy {
-                setting: Setting::Signup,
-                value: SignupMode::Invitation.number(),
-                room: 0,
-            }))
-            .await?;
-            done.add("sign-up", "local accounts now need an invitation");
-        }
-        let result = if new.is_some() { "people can log in" } else { "turned off; devices stay logged in" };
-        self.write(EncodedOp::new(&External::Configure)).await?;
-        self.sources().note_failure(source, None);
-        self.replace(new).await.map(|()| done.add("saved", result))
-    }
-
-    pub(super) async fn replace<R: Record>(&self, new: Option<(R, R::Secret)>) -> Result<(), String> {
-        let records = &self.sources().records;
-        match (new, records.read::<R>().revision) {
-            (Some((public, secret)), revision) => records.write(revision, &public, &secret).await,
-            (None, 0) => Ok(()),
-            (None, revision) => records.delete::<R>(revision).await,
-        }
-    }
+    text
 }

@@ -68,7 +68,7 @@ pub(crate) fn is_digest(password: &str) -> bool {
 
 /// Reason why a password was not checked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub(in crate::service) enum PasswordError {
+pub(crate) enum PasswordError {
     /// Too many passwords wait already.
     #[error("too many passwords are waiting to be hashed")]
     Busy,

@@ -1,4 +1,6 @@
-//! The directory and the provider of a running node, and the key for second factors (ADR 67).
+//! A node's access to the external sources of identity: the LDAP directory and the OpenID Connect provider (ADR 67).
+//!
+//! The settings of both are cluster records, and so is the key that encrypts the users' TOTP secrets.
 
 use std::io;
 use std::sync::atomic::AtomicUsize;
@@ -6,39 +8,41 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use node_base::env::Clock;
-use node_base::fairness::expiring_map::ExpiringMap;
 use node_base::fairness::network::Network;
 use node_base::fairness::rate::{Rate, TokenBuckets};
 use serde::{Deserialize, Serialize};
-use sha2::{Digest as _, Sha256};
 use sign_in::Identity;
-use sign_in::ldap::{self, Directory, Key};
-use sign_in::oidc::{self, Provider};
+use sign_in::ldap::{self, Directory, DirectoryError, Key};
+use sign_in::oidc::{self, Provider, ProviderError};
 use tokio::sync::watch;
 use wire::replication::rpc::GossipEvent;
 use zeroize::Zeroizing;
 
-use crate::cluster_records::{Record, RecordId, Records, Stored};
+use super::bind_throttle::{BindThrottle, CounterId, Throttled};
+use crate::cluster_records::{Record, RecordId, Records};
 use crate::network::outbound::{Outbound, printable};
 use crate::web_identity::Site;
 
-/// Time after the last failed bind at which an entry's count restarts, as is usual in Active Directory.
-const BIND_WINDOW: Duration = Duration::from_mins(30);
-const ENTRIES_MAX: usize = 1 << 16;
+/// How long `node status` shows a warning after a request to the directory or the provider has failed.
+const WARNING_LIFETIME: Duration = Duration::from_mins(30);
 
-/// Logins that one network may cause at a source. A school behind one address fits into the burst.
-const RATE: Rate = Rate::per_second(600, 10);
+/// Rate limit for the logins that the clients in one IP network may attempt at the directory and the provider. The burst
+/// is large enough for a school whose pupils share one address.
+const LOGIN_RATE: Rate = Rate::per_second(600, 10);
 
 impl Record for Directory {
     const ID: RecordId = RecordId::Directory;
+    /// The password of the directory's service account.
     type Secret = String;
 }
 
 impl Record for Provider {
     const ID: RecordId = RecordId::Provider;
+    /// The OpenID Connect client secret.
     type Secret = String;
 }
 
+/// The cluster record whose secret part is the key that encrypts the users' TOTP secrets. Its public part is empty.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct FactorKey;
 
@@ -47,50 +51,60 @@ impl Record for FactorKey {
     type Secret = [u8; 32];
 }
 
+/// An external system that verifies who a person is.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Source {
+    /// The LDAP directory.
     Directory,
+    /// The OpenID Connect provider.
     Provider,
 }
 
-/// The last failure of each [`Source`], and its time.
-#[derive(Debug, Default)]
-struct Failures([Option<(Instant, String)>; 2]);
-
-impl Failures {
-    fn set(&mut self, source: Source, reason: Option<String>, now: Instant) {
-        self.0[source as usize] = reason.map(|reason| (now, printable(&reason)));
-    }
-
-    fn recent(&self, now: Instant) -> Vec<String> {
-        self.0.iter().flatten().filter(|(at, _)| now - *at < BIND_WINDOW).map(|(_, reason)| reason.clone()).collect()
-    }
+/// Reasons why the LDAP directory or the OpenID Connect provider could not be asked.
+///
+/// The messages are for operators only, because they describe the internal network.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SourceError {
+    #[error("no such source is set up")]
+    NotConfigured,
+    #[error("this server cannot decrypt its secret. After a restore without the keys, set it again")]
+    SecretUnavailable,
+    #[error("timed out")]
+    Timeout,
+    #[error(transparent)]
+    Directory(#[from] DirectoryError),
+    #[error(transparent)]
+    Provider(#[from] ProviderError),
 }
 
-/// Result of a password check at the directory.
-pub(crate) enum Bind {
-    Right(Identity),
-    Wrong,
-    Throttled(Duration),
+/// The result of checking a password at the LDAP directory.
+pub(crate) enum BindOutcome {
+    /// The directory has accepted the password of this person.
+    Accepted(Identity),
+    /// The name is unknown, the password is wrong, or the person's entry has had too many wrong passwords. Clients must not
+    /// be able to tell these cases apart.
+    Rejected,
+    /// Too many wrong passwords were tried with this name, so this password was not sent to the directory.
+    Throttled { retry_after: Duration },
 }
 
+/// Creates clients for the directory and the provider, and holds this node's rate limits and warnings for them.
 #[derive(Debug)]
 pub(crate) struct Sources {
     pub(crate) records: Arc<Records>,
     clock: Clock,
     outbound: Arc<Outbound>,
     site: watch::Receiver<Arc<Site>>,
+    /// All LDAP clients of this node share this value as their [`ldap::Client::preferred`].
     preferred_url: Arc<AtomicUsize>,
     state: Mutex<State>,
 }
 
 #[derive(Debug)]
 struct State {
-    rate: TokenBuckets<Network>,
-    /// Binds since the last success on any node, for typed names and for entries. Kept apart, so that
-    /// made-up names push no entry out.
-    binds: [ExpiringMap<u64, u8>; 2],
-    failures: Failures,
+    login_rate: TokenBuckets<Network>,
+    bind_throttle: BindThrottle,
+    warnings: Warnings,
 }
 
 impl Sources {
@@ -101,116 +115,146 @@ impl Sources {
         site: watch::Receiver<Arc<Site>>,
     ) -> Sources {
         let state = State {
-            rate: TokenBuckets::new(RATE),
-            binds: [(); 2].map(|()| ExpiringMap::new(BIND_WINDOW, ENTRIES_MAX)),
-            failures: Failures::default(),
+            login_rate: TokenBuckets::new(LOGIN_RATE),
+            bind_throttle: BindThrottle::new(),
+            warnings: Warnings::default(),
         };
         Sources { records, clock, outbound, site, preferred_url: Arc::default(), state: state.into() }
     }
 
-    /// The settings of a source, with its secret.
-    pub(crate) fn settings<R: Record>(&self) -> Result<(R, R::Secret), String> {
-        let Stored { value, secret, .. } = self.records.read::<R>();
-        Ok((
-            value.ok_or("no such source is set up")?,
-            secret.ok_or("this server cannot decrypt its secret. After a restore without the keys, set it again")?,
-        ))
+    /// Whether an operator has configured `source`, according to the log entries that this node has applied.
+    pub(crate) fn is_configured(&self, source: Source) -> bool {
+        match source {
+            Source::Directory => self.records.read::<Directory>().value.is_some(),
+            Source::Provider => self.records.read::<Provider>().value.is_some(),
+        }
     }
 
-    /// A number that changes with the settings of either source.
+    /// A number that increases whenever the settings of the directory or of the provider change.
     pub(crate) fn revision(&self) -> u64 {
         self.records.read::<Directory>().revision + self.records.read::<Provider>().revision
     }
 
-    pub(crate) fn ldap(&self, (directory, password): (Directory, String)) -> ldap::Client {
+    /// Creates an LDAP client with the stored settings.
+    ///
+    /// # Errors
+    /// No directory is configured, or this node cannot decrypt the service account's password.
+    pub(crate) fn ldap_client(&self) -> Result<ldap::Client, SourceError> {
+        let stored = self.records.read::<Directory>();
+        let directory = stored.value.ok_or(SourceError::NotConfigured)?;
+        let password = stored.secret.ok_or(SourceError::SecretUnavailable)?;
+        Ok(self.ldap_client_with(directory, password))
+    }
+
+    /// Creates an LDAP client with the given settings, which lets an operator test them before they are stored.
+    pub(crate) fn ldap_client_with(&self, directory: Directory, password: String) -> ldap::Client {
         ldap::Client { directory, password: password.into(), preferred: self.preferred_url.clone() }
     }
 
-    pub(crate) fn oidc(&self, (provider, secret): (Provider, String)) -> oidc::Client {
+    /// Creates an OpenID Connect client with the stored settings.
+    ///
+    /// # Errors
+    /// No provider is configured, or this node cannot decrypt the client secret.
+    pub(crate) fn oidc_client(&self) -> Result<oidc::Client, SourceError> {
+        let stored = self.records.read::<Provider>();
+        let provider = stored.value.ok_or(SourceError::NotConfigured)?;
+        let secret = stored.secret.ok_or(SourceError::SecretUnavailable)?;
+        Ok(self.oidc_client_with(provider, secret))
+    }
+
+    /// Creates an OpenID Connect client with the given settings, which lets an operator test them before they are stored.
+    pub(crate) fn oidc_client_with(&self, provider: Provider, secret: String) -> oidc::Client {
         let outbound = self.outbound.clone();
         let send = move |request: http::Request<Vec<u8>>| -> oidc::Response {
             let outbound = outbound.clone();
             Box::pin(async move {
-                Ok(outbound.send(request.map(Into::into)).await.map_err(io::Error::other)?.map(Into::into))
+                let response = outbound.send(request.map(Into::into)).await.map_err(io::Error::other)?;
+                Ok(response.map(Into::into))
             })
         };
         oidc::Client { provider, secret, send: Box::new(send) }
     }
 
-    /// The pages to which a provider may send a browser back, the usual one first.
+    /// The URLs to which the provider may send a browser back after a login. The list is never empty, and begins with the
+    /// cluster's main URL.
     pub(crate) fn redirect_uris(&self) -> Vec<String> {
         let site = self.site.borrow();
-        [&site.url]
-            .into_iter()
-            .chain(site.urls.iter().filter(|url| **url != site.url))
-            .map(|url| format!("{url}/"))
-            .collect()
+        let mut uris = vec![format!("{}/", site.url)];
+        uris.extend(site.urls.iter().filter(|url| **url != site.url).map(|url| format!("{url}/")));
+        uris
     }
 
-    /// Takes one login from the rate limit of a network.
+    /// Counts one login against the rate limit of the client's `network`, and returns whether the limit allows it.
     pub(crate) fn admit(&self, network: Network) -> bool {
-        self.state().rate.take(network, 1, self.clock.monotonic()).is_ok()
+        self.state().login_rate.take(network, 1, self.clock.monotonic()).is_ok()
     }
 
-    /// Checks a password at the directory, unless that might lock the account there.
+    /// Finds the person that `key` names in the LDAP directory, and checks their password with a bind.
+    ///
+    /// After too many wrong passwords the bind is skipped, because the directory might lock the account. `send_gossip` is
+    /// called with the events that let the other nodes count this attempt too.
+    ///
+    /// # Errors
+    /// The directory is not configured, or does not answer properly.
     pub(crate) async fn bind(
         &self,
         key: Key,
         password: Zeroizing<String>,
-        gossip: impl Fn(Vec<GossipEvent>),
-    ) -> Result<Bind, String> {
-        let client = self.ldap(self.settings()?);
-        let typed = format!("{key:?}").to_lowercase();
-        let found = client.find(vec![key]).await?.pop().flatten();
-        // Only the limit for the typed name is disclosed. The directory accepts other spellings, which would show who exists.
-        let name = counter(typed.as_bytes(), false);
-        let attempt = |entry| {
-            self.count_attempt(entry, client.directory.failures_max)
-                .map(|()| gossip(vec![GossipEvent::Bound { entry, is_right: false }]))
+        send_gossip: impl Fn(Vec<GossipEvent>),
+    ) -> Result<BindOutcome, SourceError> {
+        let client = self.ldap_client()?;
+        let count_attempt = |counter: CounterId| -> Result<(), Throttled> {
+            let now = self.clock.monotonic();
+            self.state().bind_throttle.count_attempt(counter, client.directory.failures_max, now)?;
+            send_gossip(vec![counter.attempt_event()]);
+            Ok(())
         };
-        if let Err(time) = attempt(name) {
-            return Ok(Bind::Throttled(time));
+
+        let key_counter = CounterId::of_search_key(&key);
+        let entry = client.find(vec![key]).await?.pop().flatten();
+        if let Err(Throttled { retry_after }) = count_attempt(key_counter) {
+            return Ok(BindOutcome::Throttled { retry_after });
         }
-        let Some(found) = found else { return Ok(Bind::Wrong) };
-        let entry = counter(&found.identity.subject, true);
-        if attempt(entry).is_err() || !client.verify(found.dn, password).await? {
-            return Ok(Bind::Wrong);
+        let Some(entry) = entry else { return Ok(BindOutcome::Rejected) };
+
+        // A throttled entry is reported like a wrong password. The directory finds one entry under several spellings of a
+        // name, so answering "throttled" to a spelling that has not been tried yet would reveal that the person exists.
+        let entry_counter = CounterId::of_entry(&entry.identity.subject);
+        if count_attempt(entry_counter).is_err() {
+            return Ok(BindOutcome::Rejected);
         }
-        let success = [name, entry].map(|entry| GossipEvent::Bound { entry, is_right: true });
-        self.handle_gossip(&success);
-        gossip(success.into());
-        Ok(Bind::Right(found.identity))
+        if !client.verify(entry.dn, password).await? {
+            return Ok(BindOutcome::Rejected);
+        }
+
+        let resets = vec![key_counter.success_event(), entry_counter.success_event()];
+        self.handle_gossip(&resets);
+        send_gossip(resets);
+        Ok(BindOutcome::Accepted(entry.identity))
     }
 
-    /// Counts an attempt as failed in advance, so that concurrent ones cannot exceed the limit. The error is the time to wait.
-    fn count_attempt(&self, entry: u64, limit: u8) -> Result<(), Duration> {
-        let now = self.clock.monotonic();
-        let binds = &mut self.state().binds[entry as usize % 2];
-        if let Some((last, _)) = binds.get(&entry, now).filter(|(_, count)| **count >= limit) {
-            return Err(BIND_WINDOW.saturating_sub(now - last));
-        }
-        *binds.touch(entry, now) += 1;
-        Ok(())
-    }
-
+    /// Updates this node's counters of failed LDAP binds from the events in `gossip`.
     pub(crate) fn handle_gossip(&self, gossip: &[GossipEvent]) {
+        let now = self.clock.monotonic();
+        let mut state = self.state();
         for event in gossip {
-            if let GossipEvent::Bound { entry, is_right } = *event {
-                let mut state = self.state();
-                let count = state.binds[entry as usize % 2].touch(entry, self.clock.monotonic());
-                *count = if is_right { 0 } else { count.saturating_add(1) };
-            }
+            state.bind_throttle.handle_event(event, now);
         }
     }
 
-    /// Keeps a failure of a source for `node status`, or forgets its last one.
-    pub(crate) fn note_failure(&self, source: Source, reason: Option<String>) {
-        self.state().failures.set(source, reason, self.clock.monotonic());
+    /// Stores a warning about `source` for `node status`, in place of any earlier warning about the same source.
+    pub(crate) fn set_warning(&self, source: Source, text: &str) {
+        self.state().warnings.set(source, text, self.clock.monotonic());
     }
 
-    /// The last failure of each source, if it is recent.
+    /// Removes the warning about `source` from `node status`.
+    pub(crate) fn clear_warning(&self, source: Source) {
+        self.state().warnings.clear(source);
+    }
+
+    /// The latest warning about the directory and the latest about the provider, if younger than [`WARNING_LIFETIME`].
     pub(crate) fn warnings(&self) -> Vec<String> {
-        self.state().failures.recent(self.clock.monotonic())
+        self.state().warnings.recent(self.clock.monotonic())
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -218,10 +262,39 @@ impl Sources {
     }
 }
 
-/// Key of a name or an entry. Its lowest bit selects the table.
-fn counter(bytes: &[u8], is_entry: bool) -> u64 {
-    let digest = Sha256::digest(bytes);
-    u64::from_le_bytes(std::array::from_fn(|at| digest[at])) << 1 | u64::from(is_entry)
+/// The latest warning for operators about each [`Source`].
+#[derive(Debug, Default)]
+struct Warnings {
+    directory: Option<Warning>,
+    provider: Option<Warning>,
+}
+
+#[derive(Debug)]
+struct Warning {
+    text: String,
+    raised_at: Instant,
+}
+
+impl Warnings {
+    fn set(&mut self, source: Source, text: &str, now: Instant) {
+        *self.slot_of(source) = Some(Warning { text: printable(text), raised_at: now });
+    }
+
+    fn clear(&mut self, source: Source) {
+        *self.slot_of(source) = None;
+    }
+
+    fn recent(&self, now: Instant) -> Vec<String> {
+        let all = self.directory.iter().chain(&self.provider);
+        all.filter(|warning| now - warning.raised_at < WARNING_LIFETIME).map(|warning| warning.text.clone()).collect()
+    }
+
+    fn slot_of(&mut self, source: Source) -> &mut Option<Warning> {
+        match source {
+            Source::Directory => &mut self.directory,
+            Source::Provider => &mut self.provider,
+        }
+    }
 }
 
 #[cfg(test)]
@@ -230,12 +303,15 @@ mod tests {
 
     #[test]
     fn one_source_does_not_hide_the_failure_of_the_other() {
-        let (mut failures, now) = (Failures::default(), Clock::system().monotonic());
-        failures.set(Source::Provider, Some("oidc".into()), now);
-        failures.set(Source::Directory, Some("ldap".into()), now);
-        assert_eq!(failures.recent(now), ["ldap", "oidc"]);
-        failures.set(Source::Directory, None, now);
-        assert_eq!(failures.recent(now), ["oidc"]);
-        assert!(failures.recent(now + BIND_WINDOW).is_empty());
+        let now = Clock::system().monotonic();
+        let mut warnings = Warnings::default();
+
+        warnings.set(Source::Provider, "oidc", now);
+        warnings.set(Source::Directory, "ldap", now);
+        assert_eq!(warnings.recent(now), ["ldap", "oidc"]);
+
+        warnings.clear(Source::Directory);
+        assert_eq!(warnings.recent(now), ["oidc"]);
+        assert!(warnings.recent(now + WARNING_LIFETIME).is_empty());
     }
 }

@@ -1,4 +1,7 @@
-//! The leader suspends people who have left the directory, and ends old logins at the provider (ADR 67).
+//! Background work of the leader for accounts that log in through an external source (ADR 67).
+//!
+//! The leader suspends the accounts of people who have left the LDAP directory, and lifts the suspension if they return. It
+//! also logs out devices whose login at the OpenID Connect provider has expired.
 
 use std::time::Duration;
 
@@ -8,98 +11,166 @@ use chat_state::sign_in::external;
 use node_base::program::NODE;
 use node_base::tunables::test_switch;
 use node_consensus::raft::election::leader::Leadership;
-use sign_in::ldap::{Directory, KEYS_MAX, Key};
-use sign_in::oidc::Provider;
-use tower::BoxError;
+use node_consensus::raft::io::propose::ProposeError;
+use node_storage::query::QueryError;
+use node_storage::query::sign_in::Linked;
+use sign_in::ldap::{self, KEYS_MAX, Key};
 use wire::limits::DEVICES_PER_COMMAND_MAX;
 use wire::replication::op::Auth;
 use wire::v2::request::Method;
 
-use crate::service::auth::sources::{Source, Sources};
+use crate::service::auth::sources::{Source, SourceError, Sources};
 use crate::service::backend::{Backend, Cluster};
 
+/// Time between two rounds in which the leader checks the directory and the provider.
 const INTERVAL: Duration = Duration::from_mins(15);
 
-/// Passes in a row in which the provider must have answered, which take an hour. Otherwise nobody could log in again.
-const ANSWERS_MIN: u32 = 5;
+/// Logins expire only after the provider has answered in this many consecutive rounds, which takes an hour. People who
+/// were logged out during an outage of the provider could not log in again.
+const HEALTHY_ROUNDS_MIN: u32 = 5;
 
-/// One pass suspends at most so many accounts, or a tenth of them, unless an operator confirms it.
+/// One sync with the directory may suspend this many accounts, or a tenth of the active ones if that is more, without an
+/// operator's confirmation. More departures at once suggest a wrong filter or a damaged directory.
 const SUSPENSIONS_MAX: usize = 5;
 
+/// Reasons why the accounts could not be brought up to date with the directory or the provider.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SyncError {
+    #[error("{0}")]
+    Records(String),
+    #[error(transparent)]
+    Source(#[from] SourceError),
+    #[error("the directory's settings have changed during the sync")]
+    SettingsChanged,
+    #[error(transparent)]
+    Query(#[from] QueryError),
+    #[error(transparent)]
+    Propose(#[from] ProposeError),
+}
+
+/// The result of [`sync_directory`].
+pub(in crate::service) enum SyncOutcome {
+    /// The accounts match the directory. `suspended` has the user names of the accounts that this sync has suspended.
+    Done { suspended: Vec<String> },
+    /// Nobody was suspended, because suspiciously many people are missing from the directory. `missing` has their user names.
+    NeedsConfirmation { missing: Vec<String> },
+}
+
+/// Checks the directory and the provider every [`INTERVAL`] while this node is the leader.
 pub(in crate::service) async fn follow_sources<C: Cluster>(backend: Backend<C>, leadership: Leadership) {
     let interval =
         test_switch("SOURCES_INTERVAL_MS").and_then(|ms| ms.parse().ok()).map_or(INTERVAL, Duration::from_millis);
-    let (Some(sources), mut answers) = (backend.cluster.sources(), 0) else { return };
+    let Some(sources) = backend.cluster.sources() else { return };
+
+    let mut healthy_rounds = 0;
     loop {
         tokio::time::sleep(interval).await;
-        let leads = leadership.leader() == Some(leadership.node());
-        if leads && sources.records.read::<Directory>().value.is_some() {
-            let failure = match sync_directory(&backend, sources, &[]).await {
-                Ok((names, false)) => Some(format!(
-                    "it lacks {} of the accounts, which is suspicious. Run `{NODE} sign-in ldap sync`",
-                    names.len()
-                )),
-                other => other.err().map(|error| error.to_string()),
-            };
-            let failure = failure.map(|reason| format!("the accounts do not follow the directory: {reason}"));
-            sources.note_failure(Source::Directory, failure);
+        if leadership.leader() != Some(leadership.node()) {
+            healthy_rounds = 0;
+            continue;
         }
-        answers = if leads && expire_logins(&backend, sources, answers + 1 >= ANSWERS_MIN).await.is_ok() {
-            answers + 1
-        } else {
-            0
+
+        if sources.is_configured(Source::Directory) {
+            sync_directory_and_warn(&backend, sources).await;
+        }
+
+        let Some(lifetime_ms) = login_lifetime_if_provider_answers(sources).await else {
+            healthy_rounds = 0;
+            continue;
         };
+        healthy_rounds += 1;
+        if healthy_rounds >= HEALTHY_ROUNDS_MIN && expire_logins(&backend, lifetime_ms).await.is_err() {
+            healthy_rounds = 0;
+        }
     }
 }
 
-/// Looks up every linked account. Returns the names of those who have left, and whether they were suspended. Many are
-/// suspended only if they are `confirmed`.
+/// Runs [`sync_directory`], and sets or clears the warning about the directory that `node status` shows.
+async fn sync_directory_and_warn<C: Cluster>(backend: &Backend<C>, sources: &Sources) {
+    let reason = match sync_directory(backend, sources, &[]).await {
+        Ok(SyncOutcome::Done { .. }) => return sources.clear_warning(Source::Directory),
+        Ok(SyncOutcome::NeedsConfirmation { missing }) => {
+            format!("it lacks {} of the accounts, which is suspicious. Run `{NODE} sign-in ldap sync`", missing.len())
+        }
+        Err(error) => error.to_string(),
+    };
+    sources.set_warning(Source::Directory, &format!("the accounts do not follow the directory: {reason}"));
+}
+
+/// Looks up every account that is linked to the LDAP directory. Suspends the accounts of people who are missing there, and
+/// lifts such a suspension for people who have returned.
+///
+/// If suspiciously many people are missing, they are suspended only if `confirmed` lists exactly their user names, as an
+/// earlier call has returned them in [`SyncOutcome::NeedsConfirmation`].
+///
+/// # Errors
+/// There is no majority, the directory does not answer, or the settings change during the lookups.
 pub(in crate::service) async fn sync_directory<C: Cluster>(
     backend: &Backend<C>,
     sources: &Sources,
     confirmed: &[String],
-) -> Result<(Vec<String>, bool), BoxError> {
-    sources.records.barrier().await?;
+) -> Result<SyncOutcome, SyncError> {
+    sources.records.barrier().await.map_err(SyncError::Records)?;
     let revision = sources.revision();
-    let client = sources.ldap(sources.settings()?);
-    let mut listed = Vec::new();
+    let client = sources.ldap_client()?;
     let accounts = backend.queries.run(|reader| reader.linked(Method::Directory)).await?;
-    // A full listing would hit the directory's size limit.
-    for batch in accounts.chunks(KEYS_MAX) {
-        let keys = batch.iter().map(|account| Key::Subject(external(&account.hash).unwrap_or_default().1)).collect();
-        listed.extend(client.find(keys).await?.iter().map(Option::is_some));
-    }
+    let lookups = look_up(&client, &accounts).await?;
     if sources.revision() != revision {
-        return Err("its settings have changed meanwhile".into());
+        return Err(SyncError::SettingsChanged);
     }
-    let changes =
-        Vec::from_iter(accounts.iter().zip(listed).filter(|(account, is_listed)| account.flags.follows(*is_listed)));
-    let left =
-        Vec::from_iter(changes.iter().filter(|(_, is_listed)| !is_listed).map(|(account, _)| account.name.clone()));
-    let active = accounts.iter().filter(|account| !account.flags.suspended).count();
-    let is_plausible = left == confirmed || (left.len() < active && left.len() <= SUSPENSIONS_MAX.max(active / 10));
-    for (account, is_listed) in changes {
-        if is_listed || is_plausible {
+
+    let changes = Vec::from_iter(lookups.into_iter().filter(|lookup| lookup.account.flags.follows(lookup.is_listed)));
+    let missing =
+        Vec::from_iter(changes.iter().filter(|change| !change.is_listed).map(|change| change.account.name.clone()));
+    let active_count = accounts.iter().filter(|account| !account.flags.suspended).count();
+    let is_plausible = missing.len() < active_count && missing.len() <= SUSPENSIONS_MAX.max(active_count / 10);
+    let may_suspend = is_plausible || missing == confirmed;
+
+    for AccountLookup { account, is_listed } in changes {
+        if is_listed || may_suspend {
             backend.write(Auth::Operator, &EncodedOp::new(&External::Listed(&account.hash, is_listed))).await?;
         }
     }
-    Ok((left, is_plausible))
+    Ok(if may_suspend { SyncOutcome::Done { suspended: missing } } else { SyncOutcome::NeedsConfirmation { missing } })
 }
 
-/// Checks that the provider answers, and then, if that `is_due`, logs out the devices whose login is too old.
-async fn expire_logins<C: Cluster>(backend: &Backend<C>, sources: &Sources, is_due: bool) -> Result<(), BoxError> {
-    let client = sources.oidc(sources.settings::<Provider>()?);
-    let lifetime_ms = client.provider.lifetime_ms().ok_or("logins do not expire")?;
-    client.check(&sources.redirect_uris()[0]).await?;
-    let Some(now_ms) = backend.cluster.earliest_ms().await.filter(|_| is_due) else { return Ok(()) };
+/// A linked account, and whether the directory has an entry for its owner that matches the configured filter.
+struct AccountLookup<'a> {
+    account: &'a Linked,
+    is_listed: bool,
+}
+
+/// Searches the directory for the owner of each account. One search for all people would be simpler, but would exceed the
+/// directory's limit on the size of a result.
+async fn look_up<'a>(client: &ldap::Client, accounts: &'a [Linked]) -> Result<Vec<AccountLookup<'a>>, SourceError> {
+    let mut lookups = Vec::new();
+    for batch in accounts.chunks(KEYS_MAX) {
+        let keys = batch.iter().map(|account| Key::Subject(external(&account.hash).unwrap_or_default().1)).collect();
+        let entries = client.find(keys).await?;
+        for (account, entry) in batch.iter().zip(entries) {
+            lookups.push(AccountLookup { account, is_listed: entry.is_some() });
+        }
+    }
+    Ok(lookups)
+}
+
+/// Returns how long a login at the provider lasts, in milliseconds. Returns `None` if no provider is usable, if its logins
+/// never expire, or if it does not accept this cluster's client credentials right now.
+async fn login_lifetime_if_provider_answers(sources: &Sources) -> Option<u64> {
+    let client = sources.oidc_client().ok()?;
+    let lifetime_ms = client.provider.lifetime_ms()?;
+    client.check_credentials(&sources.redirect_uris()[0]).await.ok()?;
+    Some(lifetime_ms)
+}
+
+/// Logs out the devices whose last login at the provider is more than `lifetime_ms` ago. Does nothing without a majority.
+async fn expire_logins<C: Cluster>(backend: &Backend<C>, lifetime_ms: u64) -> Result<(), SyncError> {
+    let Some(now_ms) = backend.cluster.earliest_ms().await else { return Ok(()) };
     let before_ms = now_ms.saturating_sub(lifetime_ms);
-    for devices in backend
-        .queries
-        .run(move |reader| reader.provider_logins_before(before_ms))
-        .await?
-        .chunks(DEVICES_PER_COMMAND_MAX)
-    {
-        backend.write(Auth::Operator, &EncodedOp::new(&External::Expire(devices.to_vec(), before_ms))).await?;
+
+    let expired_devices = backend.queries.run(move |reader| reader.provider_logins_before(before_ms)).await?;
+    for batch in expired_devices.chunks(DEVICES_PER_COMMAND_MAX) {
+        backend.write(Auth::Operator, &EncodedOp::new(&External::Expire(batch.to_vec(), before_ms))).await?;
     }
     Ok(())
 }

@@ -187,9 +187,7 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool) -> Result<Plan<'r
         Request::Discard(discard) => file(FileJob::Discard(DiscardFile { key: discard.key })),
         Request::Fetch(fetch) => file(FileJob::Fetch(fetch.file)),
         Request::SignIn(request) => sign_in(SignInJob::SignIn { request: Box::new(request.into()), secure }),
-        Request::Challenge(request) => {
-            sign_in(SignInJob::Challenge { redirect: request.url.into(), is_forced: request.reauthenticate })
-        }
+        Request::Challenge(request) => sign_in(SignInJob::challenge(request)),
         Request::Security(_) => sign_in(SignInJob::Security),
         Request::LoginLink(_) => sign_in(SignInJob::LoginLink),
         Request::Push(push) => Ok(Plan::Job(V2Job::Push(PushJob::Show { sends_test: push.test }))),

@@ -129,7 +129,10 @@ impl V2Job {
             V2Job::Authenticate { enter, .. } => {
                 !matches!(enter, Authenticate::Resume { .. } | Authenticate::SerialLink { .. })
             }
-            V2Job::SignIn(job) => matches!(job, SignInJob::SignIn { .. } | SignInJob::Challenge { .. }),
+            V2Job::SignIn(job) => matches!(
+                job,
+                SignInJob::SignIn { .. } | SignInJob::ProviderChallenge { .. } | SignInJob::EnrolmentChallenge
+            ),
             V2Job::Account(job) => matches!(
                 job,
                 AccountJob::Password { .. } | AccountJob::Reauthenticate { .. } | AccountJob::Delete { .. }

@@ -1,4 +1,11 @@
-//! The requests `sign_in`, `challenge`, `security` and `login_link` (docs/wire.md, section 31).
+//! Handles the requests `sign_in`, `challenge`, `security` and `login_link` (docs/wire.md, section 31, and ADR 67).
+//!
+//! A `sign_in` request is handled in three steps, and the node keeps no state between requests:
+//!
+//! 1. The first factor identifies the account: a local password, an LDAP password, an OpenID Connect authorization code, or
+//!    a login link.
+//! 2. The second factor, a one-time code or a recovery code, is checked if the account has one. Login links skip this step.
+//! 3. One replicated write uses up the code or the link, and logs the device in.
 
 use chat_state::features::accounts::password_digest;
 use chat_state::features::settings::check_nickname;
@@ -9,7 +16,7 @@ use chat_state::sign_in::{SecondFactor, external_hash, method};
 use chat_state::state::Lookup as _;
 use sign_in::Identity;
 use sign_in::ldap::Key;
-use sign_in::oidc::Provider;
+use sign_in::oidc::{Prompt, Provider};
 use sign_in::totp::{Secret, recovery_digest};
 use wire::limits::LOGIN_LINK_VALID_MS;
 use wire::replication::command::{AdminRefusal, Outcome};
@@ -23,19 +30,37 @@ use super::external::{self, CREDENTIALS_BYTES_MAX, sources};
 use super::rejection::Rejection;
 use super::requester::{Done, Requester};
 use super::{answer, checks};
-use crate::cluster_records::Stored;
 use crate::service::auth::bearer::new_device_id;
 use crate::service::auth::codes::random_code;
 use crate::service::auth::sources::FactorKey;
 use crate::service::backend::{Backend, Cluster};
 
+/// A request that this module handles.
 pub(super) enum SignInJob {
+    /// Logs a device in. `secure` says whether the connection may carry secrets, such as a directory password or a token.
     SignIn { request: Box<OwnedSignIn>, secure: bool },
-    Challenge { redirect: String, is_forced: bool },
+    /// Starts a login at the OpenID Connect provider, which will send the browser back to `redirect_uri`.
+    ProviderChallenge { redirect_uri: String, prompt: Prompt },
+    /// Generates the TOTP secret and the recovery codes for a new second factor.
+    EnrolmentChallenge,
+    /// Reports how the user logs in, whether they have a second factor, and when the login of this device expires.
     Security,
+    /// Creates a link with which the user can log in on another device.
     LoginLink,
 }
 
+impl SignInJob {
+    /// The job for a `challenge` request, which has a redirect URI only for a login at the provider.
+    pub(super) fn challenge(request: &wire::v2::request::Challenge<'_>) -> SignInJob {
+        if request.url.is_empty() {
+            return SignInJob::EnrolmentChallenge;
+        }
+        let prompt = if request.reauthenticate { Prompt::Always } else { Prompt::IfNeeded };
+        SignInJob::ProviderChallenge { redirect_uri: request.url.into(), prompt }
+    }
+}
+
+/// The debug output omits all fields, because a `sign_in` request contains a password.
 impl std::fmt::Debug for SignInJob {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_tuple("SignInJob").finish_non_exhaustive()
@@ -47,63 +72,91 @@ pub(super) async fn run<C: Cluster>(
     job: SignInJob,
     requester: Requester,
 ) -> Result<Done, Rejection> {
-    let who = requester.who;
-    let challenge = |content: reply::Challenge<'_>| Ok(requester.reply(Reply::Challenge(content)));
-    let random = || random_code(backend.entropy).map_err(no_randomness);
     match job {
         SignInJob::SignIn { request, secure } => {
-            open_session(backend, sign_in(backend, &request, secure).await?, false, requester).await
+            let authenticated = sign_in(backend, &request, secure).await?;
+            open_session(backend, authenticated, false, requester).await
         }
-        SignInJob::Challenge { redirect, .. } if redirect.is_empty() => {
-            let secret = Secret(backend.entropy.bytes().map_err(no_randomness)?);
-            challenge(reply::Challenge {
-                secret: &secret.to_base32(),
-                recovery_codes: secret.recovery_codes().iter().map(String::as_str).collect(),
-                ..Default::default()
-            })
+        SignInJob::ProviderChallenge { redirect_uri, prompt } => {
+            provider_challenge(backend, &redirect_uri, prompt, requester).await
         }
-        SignInJob::Challenge { redirect, is_forced } => {
-            let state = &random()?;
-            let secret = &[random()?, random()?].concat();
-            challenge(reply::Challenge {
-                url: &external::begin(backend, &redirect, state, secret, is_forced).await?,
-                state,
-                secret,
-                ..Default::default()
-            })
-        }
-        SignInJob::LoginLink => {
-            let secret = &random()?;
-            let link = MakeLoginLink {
-                digest: CodeDigest::of(secret).0,
-                user: who.user,
-                device: who.device,
-                valid_ms: LOGIN_LINK_VALID_MS,
-            };
-            answer::of_outcome(&backend.write_for(who, &EncodedOp::new(&link)).await?)?;
-            challenge(reply::Challenge { secret, ..Default::default() })
-        }
-        SignInJob::Security => {
-            let read = backend.read(who, move |reader, _| {
-                Ok((reader.password_hash(who.user)?, reader.second_factor(who.user)?, reader.login_ms(who.device)?))
-            });
-            let (hash, factor, login_ms) = read.await?.value;
-            let method = method(&hash.unwrap_or_default());
-            let lifetime_ms = backend
-                .cluster
-                .sources()
-                .filter(|_| method == Method::Provider)
-                .and_then(|it| it.records.read::<Provider>().value?.lifetime_ms());
-            Ok(requester.reply(Reply::Security(reply::Security {
-                method: method.number(),
-                second_factor: factor.is_some(),
-                count: factor.map_or(0, |factor| factor.recovery.len() as u64),
-                expires_ms: login_ms.zip(lifetime_ms).map_or(0, |(login_ms, lifetime_ms)| login_ms + lifetime_ms),
-            })))
-        }
+        SignInJob::EnrolmentChallenge => enrolment_challenge(backend, requester),
+        SignInJob::Security => report_security(backend, requester).await,
+        SignInJob::LoginLink => create_login_link(backend, requester).await,
     }
 }
 
+/// Replies with the URL of the provider's login page, and with the OAuth `state` and the PKCE verifier. The client keeps
+/// both values until the browser returns from the provider.
+async fn provider_challenge<C: Cluster>(
+    backend: &Backend<C>,
+    redirect_uri: &str,
+    prompt: Prompt,
+    requester: Requester,
+) -> Result<Done, Rejection> {
+    let state = new_code(backend)?;
+    // A PKCE verifier needs at least 43 characters, and one random code has 26.
+    let verifier = [new_code(backend)?, new_code(backend)?].concat();
+    let url = external::begin(backend, redirect_uri, &state, &verifier, prompt).await?;
+
+    let challenge = reply::Challenge { url: &url, state: &state, secret: &verifier, ..Default::default() };
+    Ok(requester.reply(Reply::Challenge(challenge)))
+}
+
+/// Replies with a new TOTP secret and its recovery codes. Nothing is stored until the client sends the secret back in a
+/// `sign_in` request, together with a matching one-time code.
+fn enrolment_challenge<C: Cluster>(backend: &Backend<C>, requester: Requester) -> Result<Done, Rejection> {
+    let secret = Secret(backend.entropy.bytes().map_err(no_randomness)?);
+    let base32_secret = secret.to_base32();
+    let recovery_codes = secret.recovery_codes();
+
+    Ok(requester.reply(Reply::Challenge(reply::Challenge {
+        secret: &base32_secret,
+        recovery_codes: recovery_codes.iter().map(String::as_str).collect(),
+        ..Default::default()
+    })))
+}
+
+/// Stores the digest of a new login link's code, and replies with the code itself.
+async fn create_login_link<C: Cluster>(backend: &Backend<C>, requester: Requester) -> Result<Done, Rejection> {
+    let who = requester.who;
+    let code = new_code(backend)?;
+    let op = MakeLoginLink {
+        digest: CodeDigest::of(&code).0,
+        user: who.user,
+        device: who.device,
+        valid_ms: LOGIN_LINK_VALID_MS,
+    };
+    answer::of_outcome(&backend.write_for(who, &EncodedOp::new(&op)).await?)?;
+
+    Ok(requester.reply(Reply::Challenge(reply::Challenge { secret: &code, ..Default::default() })))
+}
+
+async fn report_security<C: Cluster>(backend: &Backend<C>, requester: Requester) -> Result<Done, Rejection> {
+    let who = requester.who;
+    let read = backend.read(who, move |reader, _| {
+        Ok((reader.password_hash(who.user)?, reader.second_factor(who.user)?, reader.login_ms(who.device)?))
+    });
+    let (hash, factor, login_ms) = read.await?.value;
+    let method = method(&hash.unwrap_or_default());
+
+    let lifetime_ms = if method == Method::Provider { provider_login_lifetime_ms(backend) } else { None };
+    let expires_ms = login_ms.zip(lifetime_ms).map(|(login_ms, lifetime_ms)| login_ms + lifetime_ms);
+    Ok(requester.reply(Reply::Security(reply::Security {
+        method: method.number(),
+        second_factor: factor.is_some(),
+        count: factor.map_or(0, |factor| factor.recovery.len() as u64),
+        expires_ms: expires_ms.unwrap_or(0),
+    })))
+}
+
+/// How long a login at the provider lasts, or `None` if no provider is configured or its logins never expire.
+fn provider_login_lifetime_ms<C: Cluster>(backend: &Backend<C>) -> Option<u64> {
+    let provider = backend.cluster.sources()?.records.read::<Provider>().value?;
+    provider.lifetime_ms()
+}
+
+/// Verifies both factors of a `sign_in` request, and logs the device in with a replicated write.
 async fn sign_in<C: Cluster>(
     backend: &Backend<C>,
     request: &OwnedSignIn,
@@ -118,187 +171,299 @@ async fn sign_in<C: Cluster>(
     if !secure && matches!(method, Method::Directory | Method::Provider) {
         return Err(Rejection::new(Code::PlaintextRefused, "this way to log in requires TLS"));
     }
-    // Before a code is used up at the provider.
-    barrier(backend).await?;
-    let (user, hash) = first_factor(backend, method, request).await?;
-    if ![0, user].contains(&request.user) {
-        return Err(other_account());
-    }
-    let (auth, proof) = match hash {
-        Some(hash) => (
-            Auth::Password { user, digest: password_digest(&hash) },
-            second_factor(backend, user, method, request).await?,
-        ),
-        None => (Auth::Anonymous, Proof::Link(CodeDigest::of(&request.password).0)),
+
+    // An authorization code works only once. Check for a majority first, so that the code is not spent on a login that
+    // cannot be committed.
+    read_barrier(backend).await?;
+    let FirstFactor { user, credential } = verify_first_factor(backend, method, request).await?;
+    require_expected_account(request, user)?;
+
+    let (auth, proof) = match credential {
+        Credential::StoredHash(hash) => {
+            let auth = Auth::Password { user, digest: password_digest(&hash) };
+            (auth, check_second_factor(backend, user, method, request).await?)
+        }
+        Credential::LoginLink => (Auth::Anonymous, Proof::Link(CodeDigest::of(&request.password).0)),
     };
+
     let (token, token_hash) = token_where(secure, backend.entropy)?;
     let device = new_device_id(backend.entropy).map_err(no_randomness)?;
-    match backend
-        .write(
-            auth,
-            &EncodedOp::new(&SignIn { former: request.device, new: AddDevice { device, name, token_hash }, proof }),
-        )
-        .await?
-    {
+    let op = SignIn { former: request.device, new: AddDevice { device, name, token_hash }, proof };
+    match backend.write(auth, &EncodedOp::new(&op)).await? {
         Outcome::DeviceAdded { device } => Ok(Authenticated { user, device, token, stale: false }),
         Outcome::Refused(refusal) => Err(Rejection::from(&refusal)),
         _ => Err(unconfirmed()),
     }
 }
 
-/// Returns the user, and unless they have a login link, the stored hash that they have proved.
-async fn first_factor<C: Cluster>(
+/// The account that the first factor of a login has identified, and the credential that was verified.
+struct FirstFactor {
+    user: u64,
+    credential: Credential,
+}
+
+enum Credential {
+    /// A password or an external identity that matches this value of the account's `password_hash`. The state machine
+    /// refuses the login if the stored value has changed in the meantime.
+    StoredHash(String),
+    /// A valid login link, which needs no second factor.
+    LoginLink,
+}
+
+/// Verifies the password, authorization code or login link in `request`. A person's first login through the directory or
+/// the provider also creates or links their account.
+async fn verify_first_factor<C: Cluster>(
     backend: &Backend<C>,
     method: Method,
     request: &OwnedSignIn,
-) -> Result<(u64, Option<String>), Rejection> {
-    let OwnedSignIn { username, password, url, verifier, .. } = request;
-    let revision = sources(backend)?.revision();
-    let wrong = || Rejection::new(Code::BadCredentials, "unknown user name or wrong password");
+) -> Result<FirstFactor, Rejection> {
+    let settings_revision = sources(backend)?.revision();
     let identity = match method {
-        Method::Link => {
-            return Ok((
-                find_code(backend, CodeDigest::of(password), |it| it.invitation.login_ms != 0)
-                    .await?
-                    .value
-                    .invitation
-                    .user,
-                None,
-            ));
-        }
-        Method::Password => {
-            checks::password(password)?;
-            let account = backend
-                .check_login::<Rejection>(username, password.to_string(), request.device)
-                .await?
-                .value
-                .ok_or_else(wrong)?;
-            return Ok((account.id, Some(account.password_hash)));
-        }
-        Method::Directory if username.is_empty() || password.is_empty() => return Err(wrong()),
-        Method::Directory => {
-            // Somebody who is logged in may have another name here than in the directory.
-            let user = request.user;
-            let own =
-                backend.queries.run(move |reader| Ok(reader.user(user)?.zip(reader.password_hash(user)?))).await?;
-            // The password of a local account must not reach the directory. Nor may the answer tell which accounts are local.
-            if request.invitation.is_empty() && own.as_ref().is_some_and(|(_, hash)| self::method(hash) != method) {
-                return Err(wrong());
-            }
-            let subject = own
-                .filter(|(account, _)| account.name == **username)
-                .and_then(|(_, hash)| chat_state::sign_in::external(&hash));
-            // Windows shows names as DOMAIN\name.
-            let key = subject.map_or_else(
-                || Key::Name(username.rsplit('\\').take(1).collect()),
-                |(_, subject)| Key::Subject(subject),
-            );
-            external::bind(backend, key, password).await?.ok_or_else(wrong)?
-        }
-        Method::Provider => external::redeem(backend, url, password, verifier).await?,
+        Method::Link => return verify_login_link(backend, &request.password).await,
+        Method::Password => return verify_local_password(backend, request).await,
+        Method::Directory => verify_directory_password(backend, request).await?,
+        Method::Provider => external::redeem(backend, &request.url, &request.password, &request.verifier).await?,
     };
-    barrier(backend).await?;
-    if sources(backend)?.revision() != revision {
+
+    // An operator may have changed or turned off the directory or provider while it was being asked. Its answer is then no
+    // longer trusted.
+    read_barrier(backend).await?;
+    if sources(backend)?.revision() != settings_revision {
         return Err(unconfirmed());
     }
+
     let hash = external_hash(method, &identity.subject);
-    Ok((account_of(backend, &hash, identity, request).await?, Some(hash)))
+    let user = find_or_create_account(backend, &hash, identity, request).await?;
+    Ok(FirstFactor { user, credential: Credential::StoredHash(hash) })
 }
 
-/// Finds, links or creates the account of a verified person.
-async fn account_of<C: Cluster>(
+async fn verify_login_link<C: Cluster>(backend: &Backend<C>, code: &str) -> Result<FirstFactor, Rejection> {
+    // Login links share a table with invitations and password reset links. Only login links have a `login_ms`.
+    let link = find_code(backend, CodeDigest::of(code), |found| found.invitation.login_ms != 0).await?.value;
+    Ok(FirstFactor { user: link.invitation.user, credential: Credential::LoginLink })
+}
+
+async fn verify_local_password<C: Cluster>(
+    backend: &Backend<C>,
+    request: &OwnedSignIn,
+) -> Result<FirstFactor, Rejection> {
+    checks::password(&request.password)?;
+    let login =
+        backend.check_login::<Rejection>(&request.username, request.password.to_string(), request.device).await?;
+    let account = login.value.ok_or_else(wrong_credentials)?;
+    Ok(FirstFactor { user: account.id, credential: Credential::StoredHash(account.password_hash) })
+}
+
+async fn verify_directory_password<C: Cluster>(
+    backend: &Backend<C>,
+    request: &OwnedSignIn,
+) -> Result<Identity, Rejection> {
+    if request.username.is_empty() || request.password.is_empty() {
+        return Err(wrong_credentials());
+    }
+    let key = directory_key(backend, request).await?;
+    external::bind(backend, key, &request.password).await?.ok_or_else(wrong_credentials)
+}
+
+/// Chooses what to search the LDAP directory for: usually the typed name, but the stored subject if the request names a
+/// linked account by both its id and its user name.
+async fn directory_key<C: Cluster>(backend: &Backend<C>, request: &OwnedSignIn) -> Result<Key, Rejection> {
+    let user = request.user;
+    let expected = backend.queries.run(move |reader| Ok(reader.user(user)?.zip(reader.password_hash(user)?))).await?;
+
+    if let Some((account, hash)) = expected {
+        // The password of a local account must not be sent to the directory, unless the user is linking that account with
+        // a reset link. The error is the same as for a wrong password, so that it does not reveal which accounts are local.
+        if request.invitation.is_empty() && method(&hash) != Method::Directory {
+            return Err(wrong_credentials());
+        }
+        // A client that is already logged in sends the account's user name, which may differ from the name in the directory.
+        if account.name == *request.username
+            && let Some((_, subject)) = chat_state::sign_in::external(&hash)
+        {
+            return Ok(Key::Subject(subject));
+        }
+    }
+
+    // Windows users often type their name as DOMAIN\name, but the directory stores the name without the domain.
+    let name = request.username.rsplit_once('\\').map_or(&*request.username, |(_domain, name)| name);
+    Ok(Key::Name(name.to_owned()))
+}
+
+/// Returns the id of the account that belongs to a person whom the directory or provider has verified. `hash` is the
+/// [`external_hash`] of their identity.
+///
+/// If the request has a password reset link, the account of that link is linked to the person. Otherwise a person without
+/// an account gets a new one.
+async fn find_or_create_account<C: Cluster>(
     backend: &Backend<C>,
     hash: &str,
     identity: Identity,
     request: &OwnedSignIn,
 ) -> Result<u64, Rejection> {
     let linked = |hash: String| backend.queries.run(move |reader| reader.user_linked(&hash));
-    let op = match linked(hash.into()).await? {
-        Some(user) if request.invitation.is_empty() || user == request.user => return Ok(user),
-        _ if !request.invitation.is_empty() => {
-            // Otherwise the link would be used up by a login that is then refused.
-            let link = find_code(backend, CodeDigest::of(&request.invitation), |_| true).await?.value.invitation;
-            if ![0, link.user].contains(&request.user) {
-                return Err(other_account());
-            }
-            EncodedOp::new(&External::Claim(CodeDigest::of(&request.invitation).0, hash))
-        }
-        _ if request.user != 0 => return Err(other_account()),
-        _ => {
-            let username = if request.name.is_empty() { &*identity.username } else { &*request.name };
-            checks::username(username)?;
-            backend.may_sign_up(true)?;
-            let nickname = check_nickname(&identity.nickname).map_or(username, |_| &identity.nickname);
-            Signup::with_keys_in(username, nickname, hash, |signup| EncodedOp::new(&External::Provision(signup)))
-        }
+    let has_reset_link = !request.invitation.is_empty();
+    if let Some(user) = linked(hash.into()).await?
+        && (!has_reset_link || user == request.user)
+    {
+        return Ok(user);
+    }
+
+    let op = if has_reset_link {
+        link_account_op(backend, hash, request).await?
+    } else {
+        create_account_op(backend, hash, &identity, request)?
     };
     answer::of_outcome(&backend.write(Auth::Operator, &op).await?)?;
-    barrier(backend).await?;
+
+    read_barrier(backend).await?;
     linked(hash.into()).await?.ok_or_else(unconfirmed)
 }
 
-/// Judges the code. Only apply decides whether it counts, so a refusal here just saves a log entry.
-async fn second_factor<C: Cluster>(
+/// Builds the op that uses up the request's password reset link, and links the link's account to the identity `hash`.
+async fn link_account_op<C: Cluster>(
+    backend: &Backend<C>,
+    hash: &str,
+    request: &OwnedSignIn,
+) -> Result<EncodedOp, Rejection> {
+    let link = find_code(backend, CodeDigest::of(&request.invitation), |_| true).await?.value.invitation;
+    // `sign_in` checks the account again later, but by then the reset link would have been used up.
+    require_expected_account(request, link.user)?;
+    Ok(EncodedOp::new(&External::Claim(CodeDigest::of(&request.invitation).0, hash)))
+}
+
+/// Builds the op that creates an account for a person who logs in through the directory or provider for the first time.
+fn create_account_op<C: Cluster>(
+    backend: &Backend<C>,
+    hash: &str,
+    identity: &Identity,
+    request: &OwnedSignIn,
+) -> Result<EncodedOp, Rejection> {
+    // A client that expects a particular account must not get a new one.
+    if request.user != 0 {
+        return Err(other_account());
+    }
+
+    let username = if request.name.is_empty() { &*identity.username } else { &*request.name };
+    checks::username(username)?;
+    backend.may_sign_up(true)?;
+    let nickname = if check_nickname(&identity.nickname).is_ok() { &*identity.nickname } else { username };
+    Ok(Signup::with_keys_in(username, nickname, hash, |signup| EncodedOp::new(&External::Provision(signup))))
+}
+
+/// Refuses the login if the client has asked for a particular account, and `user` is a different one.
+fn require_expected_account(request: &OwnedSignIn, user: u64) -> Result<(), Rejection> {
+    let accepts_any_account = request.user == 0;
+    if accepts_any_account || request.user == user { Ok(()) } else { Err(other_account()) }
+}
+
+/// Checks the one-time code or recovery code in `request`, and returns the proof to include in the login's write.
+///
+/// The state machine makes the final decision, because only it can ensure that a code is used once. Refusing a request here
+/// merely avoids a log entry.
+async fn check_second_factor<C: Cluster>(
     backend: &Backend<C>,
     user: u64,
     method: Method,
     request: &OwnedSignIn,
 ) -> Result<Proof, Rejection> {
-    let (factor, needed) =
+    let (factor, refusal_without_code) =
         backend.queries.run(move |reader| Ok((reader.second_factor(user)?, reader.factor_needed(user)?))).await?;
-    if request.otp.is_empty() || method == Method::Provider || (factor.is_none() && request.secret.is_empty()) {
-        return needed.map_or(Ok(Proof::None), |refusal| Err(Rejection::from(&refusal)));
+    let wants_to_enrol = !request.secret.is_empty();
+
+    let has_code_to_check =
+        !request.otp.is_empty() && method != Method::Provider && (factor.is_some() || wants_to_enrol);
+    if !has_code_to_check {
+        return match refusal_without_code {
+            Some(refusal) => Err(Rejection::from(&refusal)),
+            None => Ok(Proof::None),
+        };
     }
+
     let key = factor_key(backend).await?;
     let now_s = backend.cluster.now_ms() / 1000;
-    let Some(factor) =
-        factor.filter(|old| request.secret.is_empty() || !old.is_released_to(request.device, now_s * 1000))
-    else {
-        let secret = Secret::from_base32(&request.secret)
-            .ok_or_else(|| Rejection::new(Code::Malformed, "the secret must be 20 bytes in base32"))?;
-        return Ok(Proof::Enrol(SecondFactor {
-            step: secret.step_of(&request.otp, now_s).ok_or_else(|| {
-                Rejection::new(Code::OtpNeeded, "this code is wrong: check it, and the clock of your phone")
-            })?,
-            sealed: secret.seal(&key, backend.entropy.bytes().map_err(no_randomness)?, user),
-            recovery: secret.recovery_codes().iter().filter_map(|code| recovery_digest(code)).collect(),
-            ..SecondFactor::default()
-        }));
-    };
-    let otp = match (recovery_digest(&request.otp), Secret::open(&factor.sealed, &key, user)) {
-        (Some(digest), _) if factor.recovery.contains(&digest) => Otp::Recovery(digest),
-        (Some(_), _) => return Err(Rejection::from(&AdminRefusal::WrongOtp)),
-        (None, Some(secret)) => Otp::Step(secret.step_of(&request.otp, now_s).unwrap_or(0)),
-        (None, None) => {
-            return Err(Rejection::new(
-                Code::OtpNeeded,
-                "the servers were restored, and only recovery codes work. Then turn two-factor authentication off and on",
-            ));
-        }
-    };
+    let Some(factor) = factor else { return enrol(backend, user, request, &key, now_s) };
+    // A device may replace an existing second factor only shortly after it has asked, with a valid code, to remove it.
+    if wants_to_enrol && factor.is_released_to(request.device, now_s * 1000) {
+        return enrol(backend, user, request, &key, now_s);
+    }
+
+    let otp = check_code(&request.otp, &factor, user, &key, now_s)?;
     Ok(if request.remove { Proof::Remove(otp) } else { Proof::Otp(otp) })
 }
 
-/// The key for TOTP secrets, which is made at its first use.
+/// Builds a new second factor from the TOTP secret in `request`, encrypted with `key`. The request's one-time code must
+/// match the secret, which shows that the user's authenticator app is set up.
+fn enrol<C: Cluster>(
+    backend: &Backend<C>,
+    user: u64,
+    request: &OwnedSignIn,
+    key: &[u8; 32],
+    now_s: u64,
+) -> Result<Proof, Rejection> {
+    let Some(secret) = Secret::from_base32(&request.secret) else {
+        return Err(Rejection::new(Code::Malformed, "the secret must be 20 bytes in base32"));
+    };
+    let Some(step) = secret.step_of(&request.otp, now_s) else {
+        return Err(Rejection::new(Code::OtpNeeded, "this code is wrong: check it, and the clock of your phone"));
+    };
+
+    let nonce = backend.entropy.bytes().map_err(no_randomness)?;
+    let sealed = secret.seal(key, nonce, user);
+    let recovery = secret.recovery_codes().iter().filter_map(|code| recovery_digest(code)).collect();
+    Ok(Proof::Enrol(SecondFactor { step, sealed, recovery, ..SecondFactor::default() }))
+}
+
+/// Compares a typed one-time code or recovery code with the user's stored second factor, whose secret `key` decrypts.
+fn check_code(typed: &str, factor: &SecondFactor, user: u64, key: &[u8; 32], now_s: u64) -> Result<Otp, Rejection> {
+    if let Some(digest) = recovery_digest(typed) {
+        if !factor.recovery.contains(&digest) {
+            return Err(Rejection::from(&AdminRefusal::WrongOtp));
+        }
+        return Ok(Otp::Recovery(digest));
+    }
+
+    let Some(secret) = Secret::open(&factor.sealed, key, user) else {
+        return Err(Rejection::new(
+            Code::OtpNeeded,
+            "the servers were restored, and only recovery codes work. Then turn two-factor authentication off and on",
+        ));
+    };
+    // A wrong one-time code is still proposed, as time step 0, so that the state machine counts the failed attempt.
+    Ok(Otp::Step(secret.step_of(typed, now_s).unwrap_or(0)))
+}
+
+/// Returns the cluster's key for encrypting TOTP secrets. A new key is generated on first use, and also if the stored key
+/// can no longer be decrypted, as after a restore without the key of the cluster CA.
 async fn factor_key<C: Cluster>(backend: &Backend<C>) -> Result<[u8; 32], Rejection> {
     let records = &sources(backend)?.records;
-    if let Stored { revision, value: None, .. } | Stored { revision, is_secret_lost: true, .. } =
-        records.read::<FactorKey>()
-    {
-        // If another node was faster, the client's next attempt finds that key.
-        _ = records.write(revision, &FactorKey, &backend.entropy.bytes().map_err(no_randomness)?).await;
+    let stored = records.read::<FactorKey>();
+    if stored.value.is_none() || stored.is_secret_lost {
+        let new_key = backend.entropy.bytes().map_err(no_randomness)?;
+        // The write fails if another node has just stored a key. The error is ignored, because the read below or the
+        // client's next attempt finds that node's key.
+        _ = records.write(stored.revision, &FactorKey, &new_key).await;
     }
     records.read::<FactorKey>().secret.ok_or_else(unconfirmed)
 }
 
-async fn barrier<C: Cluster>(backend: &Backend<C>) -> Result<(), Rejection> {
+/// Waits until this node has applied every acknowledged write. Fails if the node cannot reach a majority.
+async fn read_barrier<C: Cluster>(backend: &Backend<C>) -> Result<(), Rejection> {
     sources(backend)?.records.barrier().await.map_err(|_| unconfirmed())
+}
+
+fn new_code<C: Cluster>(backend: &Backend<C>) -> Result<String, Rejection> {
+    random_code(backend.entropy).map_err(no_randomness)
 }
 
 fn unconfirmed() -> Rejection {
     Rejection::unconfirmed("you may log in")
 }
 
+fn wrong_credentials() -> Rejection {
+    Rejection::new(Code::BadCredentials, "unknown user name or wrong password")
+}
+
 fn other_account() -> Rejection {
-    Rejection::new(Code::NotAllowed, "that is another account than the one of this device or link")
+    Rejection::new(Code::NotAllowed, "this login is for a different account than this device or link")
 }
