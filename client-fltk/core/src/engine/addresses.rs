@@ -13,7 +13,7 @@ use crate::store::Identity;
 pub(super) const NO_LINK: &str =
     "failover to the other servers needs the client link that each server prints: pass it once with --connect";
 
-/// Addresses of one search that are tried. Each may cost a timeout.
+/// Maximum number of addresses that are tried from one search of the local network. Each attempt may cost a timeout.
 const FOUND_MAX: usize = 3;
 
 /// Addresses of one cluster.
@@ -22,20 +22,20 @@ pub(super) struct Addresses {
     pub(super) candidates: Candidates<ADDRESSES_MAX>,
     /// Addresses in the client link that the user gave.
     given: Vec<String>,
-    /// Addresses as they were last handed to the store.
+    /// The addresses that were last passed to the store, which avoids writing an unchanged list again.
     kept: Vec<String>,
-    /// Addresses that only the last search of the local network has given.
+    /// Addresses that are known only from the last search of the local network, and that no node has confirmed.
     found: Vec<String>,
     /// Allows connections without TLS to other machines.
     plaintext_any: bool,
-    /// Whether the addresses are those of URLs, whose servers the browser verifies.
+    /// Whether the client runs in a browser. The addresses then come from URLs, and the browser verifies the servers.
     pub(super) in_browser: bool,
-    /// Whether there are nodes that may not be used, because this profile has no pin.
+    /// Whether the cluster has nodes that this profile may not connect to, because it has no pin to verify them with.
     pub(super) lacks_link: bool,
 }
 
 impl Addresses {
-    /// `given` are tried before `known`, which the disk remembers.
+    /// Creates the address book. The addresses `given` by the user are tried before the `known` ones from the store.
     pub(super) fn new(given: &[Address], known: &[Address], plaintext_any: bool, in_browser: bool) -> Self {
         let texts = |addresses: &[Address]| addresses.iter().map(Address::to_string).collect::<Vec<_>>();
         let given = texts(given);
@@ -43,15 +43,16 @@ impl Addresses {
         Self { candidates, given, kept: Vec::new(), found: Vec::new(), plaintext_any, in_browser, lacks_link: false }
     }
 
-    /// Resets the backoff, so that the next attempt starts immediately.
+    /// Resets the reconnection backoff, so that the next attempt starts immediately. Does nothing while an address is
+    /// in use.
     pub(super) fn reset_backoff(&mut self) {
         if self.candidates.current().is_none() {
             self.candidates = build_candidates(&self.given, &self.best_first());
         }
     }
 
-    /// Whether an address may be used. With a pin or in a browser every address may. Otherwise only this machine's
-    /// may, unless the user allowed others.
+    /// Whether the client may connect to `address`. Any address is allowed if the server can be verified, by a pin or
+    /// by the browser. Otherwise only loopback addresses are, unless the user has allowed plaintext to other machines.
     pub(super) fn may_use(&self, address: &Address, identity: &Identity) -> bool {
         identity.pin.is_some() || self.in_browser || self.plaintext_any || address.is_loopback()
     }
@@ -76,8 +77,8 @@ impl Addresses {
         self.keep(local);
     }
 
-    /// Begins a round with the new ones among these addresses. Anybody may have sent them, so they replace only those of
-    /// the previous search.
+    /// Makes the unknown addresses among `found` the next ones to try. Multicast DNS answers are not authenticated, so
+    /// they replace only the results of the previous search, never an address from the user or from a node.
     pub(super) fn try_found(&mut self, found: &[Address]) {
         let mut known = self.best_first();
         known.retain(|address| !self.found.contains(address));
@@ -88,7 +89,7 @@ impl Addresses {
         }
     }
 
-    /// Stores the known addresses of the cluster.
+    /// Queues the list of addresses for the store, if it has changed and the cluster's id is known.
     pub(super) fn keep(&mut self, local: &mut Local) {
         let addresses = self.best_first();
         if local.identity().cluster.is_empty() || addresses == self.kept {
@@ -98,7 +99,7 @@ impl Addresses {
         self.kept = addresses;
     }
 
-    /// All known addresses, the one that worked last first.
+    /// Returns all known addresses, starting with the one that worked last.
     fn best_first(&self) -> Vec<String> {
         let good = self.candidates.last_good();
         let others = self.candidates.addresses().filter(|&address| Some(address) != good);
@@ -106,7 +107,8 @@ impl Addresses {
     }
 }
 
-/// Lists the addresses to try: first those of the user, then those learned from nodes, which nodes may remove again.
+/// Builds the list of addresses to try. Those `given` by the user come first and are permanent. The `learned` ones
+/// follow, and a later node list may remove them.
 fn build_candidates(given: &[String], learned: &[String]) -> Candidates<ADDRESSES_MAX> {
     let mut candidates = Candidates::new();
     for address in given {

@@ -1,7 +1,8 @@
-//! Background requests: revisions, the newest message of a backlog, and for rooms summaries, unread messages, cut texts
-//! and names.
+//! Background requests for data that the model lacks: revisions (such as edits and deletions), the newest message of a
+//! conversation with a backlog, and the summaries, unread messages, truncated texts and member names of rooms.
 //!
-//! What is missing follows from the model, so nothing here has to survive a reconnect or a restart.
+//! The requests are derived from the model in each turn, so no state in this module has to survive a reconnect or a
+//! restart.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +17,8 @@ use crate::model::{
     WriteState,
 };
 
-/// Maximum background requests in flight. A user in hundreds of rooms keeps capacity for commands after a reconnect.
+/// Maximum number of background requests in flight. The limit leaves capacity for the user's commands when a member of
+/// hundreds of rooms reconnects.
 const FETCHES_MAX: usize = 16;
 
 /// Minimum interval between fetches of one room's summary, and before a request that made no progress is repeated.
@@ -29,7 +31,8 @@ pub(super) enum Fetch {
         conversation: u64,
         after: u64,
     },
-    /// `revised` and `read` are the room's at the time of the request. If they change, the reply may be too old.
+    /// Fetches the summary of a room. `revised` and `read` are the room's latest revision and the user's read position
+    /// when the request was made. If either has changed when the reply arrives, the reply is ignored as out of date.
     Summary {
         conversation: u64,
         revised: u64,
@@ -43,7 +46,8 @@ pub(super) enum Fetch {
     People(Vec<u64>),
 }
 
-/// Requests with the same slot are sent one at a time.
+/// The subject of a background request. At most one request for each slot is in flight. The numbers are conversation
+/// ids.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Slot {
     Revisions(u64),
@@ -82,26 +86,30 @@ impl Fetch {
 #[derive(Debug, Default)]
 pub(super) struct Fetcher {
     in_flight: Vec<Slot>,
-    /// Time until which a slot is not used.
+    /// For each paused slot, the time at which it may be used again.
     paused: BTreeMap<Slot, Millis>,
 }
 
 impl Fetcher {
-    /// Requests to send now, those for the conversation in `view` first.
+    /// Returns the requests to send now. Requests for the conversation on screen (`view`) come before those for other
+    /// conversations.
     pub(super) fn due(&self, local: &Local, view: Option<u64>) -> Vec<Fetch> {
         let is_free = |slot| !self.in_flight.contains(&slot) && !self.paused.contains_key(&slot);
         let conversations = &local.model.conversations;
+        let on_screen = view.and_then(|id| conversations.get(&id));
         let others = conversations.values().filter(|found| Some(found.id) != view);
-        let rooms = view.and_then(|id| conversations.get(&id)).into_iter().chain(others);
-        let wanted = names(local).into_iter().chain(rooms.flat_map(|room| wanted(room, &local.model, view)));
-        wanted.filter(|fetch| is_free(fetch.slot())).take(FETCHES_MAX.saturating_sub(self.in_flight.len())).collect()
+        let for_conversations = on_screen.into_iter().chain(others).flat_map(|found| wanted(found, &local.model, view));
+
+        let capacity = FETCHES_MAX.saturating_sub(self.in_flight.len());
+        names(local).into_iter().chain(for_conversations).filter(|fetch| is_free(fetch.slot())).take(capacity).collect()
     }
 
     pub(super) fn sent(&mut self, fetch: &Fetch) {
         self.in_flight.push(fetch.slot());
     }
 
-    /// Applies a reply; `None` is one that this client does not know.
+    /// Applies the reply to `fetch`, and frees or pauses its slot. `reply` is `None` if its type is unknown to this
+    /// client.
     pub(super) fn handle_reply(
         &mut self,
         local: &mut Local,
@@ -128,7 +136,9 @@ impl Fetcher {
             }
             (Fetch::People(asked), Some(Reply::Users(users))) if !users.stale => {
                 local.add_people(users.people.iter().map(Person::from));
-                asked.iter().for_each(|user| _ = local.unnamed.remove(user));
+                for user in asked {
+                    local.unnamed.remove(user);
+                }
             }
             (_, Some(Reply::Error(error))) => pause_ms = error.retry_ms.clamp(REFETCH_MS, RETRY_MS_MAX),
             _ => {}
@@ -140,7 +150,7 @@ impl Fetcher {
         }
     }
 
-    /// Time at which [`Fetcher::handle_timeout`] is due.
+    /// When [`Fetcher::handle_timeout`] must be called next to end the pause of a slot.
     pub(super) fn poll_timeout(&self) -> Option<Millis> {
         self.paused.values().copied().min()
     }
@@ -150,7 +160,7 @@ impl Fetcher {
     }
 }
 
-/// Whether the model, as it is now, calls for exactly this request.
+/// Whether the current model would produce exactly this request again.
 fn is_wanted(local: &Local, fetch: &Fetch, view: Option<u64>) -> bool {
     let (Slot::Revisions(id) | Slot::Summary(id) | Slot::Page(id)) = fetch.slot() else {
         return names(local).as_ref() == Some(fetch);
@@ -158,37 +168,47 @@ fn is_wanted(local: &Local, fetch: &Fetch, view: Option<u64>) -> bool {
     local.model.conversations.get(&id).is_some_and(|room| wanted(room, &local.model, view).contains(fetch))
 }
 
+/// Returns the request for the next batch of users whose names are unknown.
 fn names(local: &Local) -> Option<Fetch> {
     let users: Vec<_> = local.unnamed.iter().copied().take(PEOPLE_PER_REPLY_MAX).collect();
     (!users.is_empty()).then_some(Fetch::People(users))
 }
 
-/// Requests for what a conversation lacks.
+/// Returns the requests that would fetch the data missing from one conversation.
 fn wanted(found: &Conversation, model: &Model, view: Option<u64>) -> Vec<Fetch> {
     let conversation = found.id;
     let me = model.me();
-    let after = found.revisions.known;
-    let revisions = found.lacks_revisions().then_some(Fetch::Revisions { conversation, after });
+    let mut fetches = Vec::new();
+    if found.lacks_revisions() {
+        fetches.push(Fetch::Revisions { conversation, after: found.revisions.known });
+    }
+
     let Some(room) = found.room.as_ref().filter(|room| room.role.is_member()) else {
-        // Only the summary of a backlog is pushed, and it has no preview.
-        let newest = Fetch::Page { conversation, before: found.last_number.saturating_add(1), limit: 1 };
-        return revisions.into_iter().chain(found.lacks_newest().then_some(newest)).collect();
+        // For a direct conversation with a backlog, the node pushes only a summary without a preview. So the newest
+        // message has to be fetched.
+        if found.lacks_newest() {
+            fetches.push(Fetch::Page { conversation, before: found.last_number.saturating_add(1), limit: 1 });
+        }
+        return fetches;
     };
-    let summary = room.outdated.then(|| Fetch::Summary {
-        conversation,
-        revised: found.revisions.latest,
-        read: found.read_by(me),
-    });
-    let page = unread_gap(found, me).or_else(|| view.filter(|&id| id == conversation).and_then(|_| cut_text(found)));
-    let page = page.map(|(first, last)| Fetch::Page {
-        conversation,
-        before: last.saturating_add(1),
-        limit: (last - first + 1).min(ROOM_UNREAD_MAX),
-    });
-    [revisions, summary, page].into_iter().flatten().collect()
+
+    if room.outdated {
+        fetches.push(Fetch::Summary { conversation, revised: found.revisions.latest, read: found.read_by(me) });
+    }
+
+    let mut missing = unread_gap(found, me);
+    if missing.is_none() && view == Some(conversation) {
+        missing = cut_text(found);
+    }
+    if let Some((first, last)) = missing {
+        let limit = (last - first + 1).min(ROOM_UNREAD_MAX);
+        fetches.push(Fetch::Page { conversation, before: last.saturating_add(1), limit });
+    }
+    fetches
 }
 
-/// The newest gap above the read position, if the room has unread messages to fetch and few enough to count.
+/// Returns the first and last number of the newest range of unread messages that this device does not have. Returns
+/// `None` if there is no such range, or if the unread count has already reached [`ROOM_UNREAD_MAX`].
 fn unread_gap(room: &Conversation, me: u64) -> Option<(u64, u64)> {
     if room.unheld == 0 || room.unread(me) >= ROOM_UNREAD_MAX {
         return None;
@@ -196,13 +216,15 @@ fn unread_gap(room: &Conversation, me: u64) -> Option<(u64, u64)> {
     room.spans.missing(room.read(me).max(room.cleared).saturating_add(1), room.last_number).last()
 }
 
-/// The newest message in memory with a cut text, as a range of one number.
+/// Finds the newest message in memory whose text is truncated, and returns its number as both ends of a range.
 fn cut_text(room: &Conversation) -> Option<(u64, u64)> {
     room.messages.values().rfind(|message| message.is_cut()).map(|message| (message.number, message.number))
 }
 
-/// Takes stored messages out of the outbox if their echo can no longer be fetched. In a room that the user has left, the
-/// local copy takes its place. In a deleted room the message is gone.
+/// Removes acknowledged messages from the outbox if their echo (the node's stored copy) can no longer be fetched.
+///
+/// If the user has left the room, the outbox's copy is added to the conversation in place of the echo. If the room was
+/// deleted, the message is dropped.
 pub(super) fn release_stored_messages(local: &mut Local) {
     let model = &local.model;
     let mut deltas = Vec::new();
@@ -224,7 +246,8 @@ pub(super) fn release_stored_messages(local: &mut Local) {
             Some(found) if found.is_left() => {
                 let message = Message::from_outbox(number, model.me(), outgoing.created_ms, text, references);
                 deltas.push(Delta::Message { conversation, message, source: MessageSource::Outbox });
-                // Any revision may concern it, which matters if the user joins again.
+                // The local copy may have missed any edit or deletion. Mark it as current at revision 0, so that all
+                // revisions are fetched if the user joins the room again.
                 deltas.push(Delta::Revised { conversation, revision: Revision::ReadAt(0) });
             }
             None if model.synced => {}

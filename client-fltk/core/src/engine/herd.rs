@@ -6,45 +6,52 @@ use wire::time::Millis;
 use super::Engine;
 use crate::model::LinkState;
 
-/// Size of a site below which all its clients may reconnect at once.
+/// Number of members in the user's largest room below which the site counts as small. The clients of a small site may
+/// all reconnect at once.
 const SITE_MIN: u64 = 500;
 
-/// Longest window. It leaves time to be in sync again within ten seconds.
+/// Upper limit of the window over which clients spread their reconnections. It leaves a client time to be in sync again
+/// within ten seconds of a failure.
 const WINDOW_MS_MAX: u64 = 8_000;
 
-/// Windows after a failure in which the other nodes are expected to be slow.
+/// How long the remaining nodes are expected to answer slowly after a node has failed, in multiples of the reconnect
+/// window.
 const GRACE_WINDOWS: u64 = 3;
 
 impl Engine {
-    /// Handles a sign that a node has failed: the end of a connection, or a list of nodes without a leader.
+    /// Starts a grace period in which handshakes and pings do not time out. Called on any sign that a node has failed:
+    /// a lost connection, or a node list without a leader.
     pub(super) fn expect_herd(&mut self) {
         let grace_ms = REPLY_TIMEOUT_MS.min(GRACE_WINDOWS * self.reconnect_window_ms());
         self.wire.grace_until = self.local.now().after(grace_ms);
     }
 
-    /// Restores the usual timeouts, because the user has asked for a connection.
+    /// Ends the grace period and restores the usual timeouts. Called when the user asks to reconnect now.
     pub(crate) fn end_grace(&mut self) {
         self.wire.grace_until = Millis::default();
     }
 
-    /// Time before which no handshake or ping times out. A retry costs an overloaded node further handshakes, and
-    /// thousands of them keep it overloaded.
+    /// The end of the grace period after a node failure. Until then no handshake or ping times out, because each retry
+    /// costs another handshake, and thousands of retries would keep a slow node overloaded.
     pub(crate) fn grace_until(&self) -> Millis {
         self.wire.grace_until
     }
 
-    /// Time over which the clients of this site spread their reconnections: 4 ms for each member of the largest room.
+    /// Length of the window over which clients spread their reconnections. The user's largest room serves as an
+    /// estimate of the number of clients: the window is 4 ms for each member, at most [`WINDOW_MS_MAX`], and 0 below
+    /// [`SITE_MIN`] members.
     pub(crate) fn reconnect_window_ms(&self) -> u64 {
         let size = self.local.model.rooms().map(|(_, room)| room.settings.size).max().filter(|&size| size >= SITE_MIN);
         size.map_or(0, |size| WINDOW_MS_MAX.min(size.saturating_mul(4)))
     }
 
-    /// Whether the user is logged in, and waits for no write or request.
+    /// Whether the engine wants a connection only to receive messages: the outbox is empty, and no command is waiting.
     pub(crate) fn is_only_listening(&self) -> bool {
         self.wants_connection() && self.local.model.outbox.is_empty() && self.requests.waiting.is_empty()
     }
 
-    /// Whether the connection that is ending was online, and the engine is not replacing it on purpose.
+    /// Whether the loss of the current connection starts an outage: the client was online, and the engine did not close
+    /// the connection in order to redial.
     pub(crate) fn begins_outage(&self) -> bool {
         self.redial.is_none() && self.local.model.link.state == LinkState::Online
     }

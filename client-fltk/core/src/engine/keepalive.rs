@@ -1,19 +1,21 @@
-//! Detects a connection that has died without a reset, by pings during silence.
+//! Detects a connection that has died without a TCP reset, by sending pings when nothing has been received for a while.
 
 use wire::time::Millis;
 
-/// Silence after which the first ping is sent, and the time for its answer. The user learns of a dead connection within
-/// ten seconds, and a lossy link has time to retransmit.
+/// Idle time before the first ping, and also the time allowed for its reply. With this value a dead connection is
+/// detected within ten seconds, and a lossy link still has time to retransmit.
 pub(super) const PING_MS: u64 = 4_000;
 
-/// Longest silence before a browser's ping, because its link may be metered. It is below the 30 s after which nodes send
-/// TCP keepalives and many proxies give up.
+/// Maximum idle time before a ping in a browser, which pings less often because its connection may be metered. The
+/// value is below the 30 s after which nodes send TCP keepalives and many proxies close an idle connection.
 pub(super) const BROWSER_PING_MS_MAX: u64 = 25_000;
 
+/// The ping timer and the timeout of one connection.
 #[derive(Debug)]
 pub(super) struct Keepalive {
-    /// Silence before the next ping. It doubles with each ping, until the next request. If an event reset it, all members of a
-    /// room would ping together after each message.
+    /// Idle time before the next ping. It doubles with each ping, up to `interval_ms_max`, and is reset when the client
+    /// sends a request. Incoming events do not reset it, because all members of a room would then ping at the same
+    /// moment after each message.
     interval_ms: u64,
     interval_ms_max: u64,
     ping_at: Option<Millis>,
@@ -25,7 +27,7 @@ impl Keepalive {
         Self { interval_ms: PING_MS, interval_ms_max, ping_at: None, dead_at: None }
     }
 
-    /// Stops the timers until the next connection receives something.
+    /// Stops both timers. They start again when the next connection receives its first bytes.
     pub(super) fn reset(&mut self) {
         *self = Self::new(self.interval_ms_max);
     }
@@ -35,20 +37,21 @@ impl Keepalive {
         self.dead_at = Some(now.after(self.interval_ms + PING_MS));
     }
 
-    /// Handles a login request, which restarts the timers.
+    /// Resets the ping interval and restarts both timers, because a login request was sent.
     pub(super) fn handle_login(&mut self, now: Millis) {
         self.interval_ms = PING_MS;
         self.handle_bytes(now);
     }
 
-    /// Handles a request, whose user must not wait for a long interval to end.
+    /// Resets the ping interval and brings both timers forward, because a request was sent. The user is now waiting, so
+    /// a dead connection must be detected quickly.
     pub(super) fn handle_request(&mut self, now: Millis) {
         self.interval_ms = PING_MS;
         self.ping_at = self.ping_at.min(Some(now.after(PING_MS)));
         self.dead_at = self.dead_at.min(Some(now.after(2 * PING_MS)));
     }
 
-    /// Whether to send a ping now.
+    /// Returns true if a ping must be sent now, and then doubles the interval before the following ping.
     pub(super) fn poll_ping(&mut self, now: Millis) -> bool {
         let is_due = self.ping_at.take_if(|at| now >= *at).is_some();
         if is_due {
@@ -57,7 +60,7 @@ impl Keepalive {
         is_due
     }
 
-    /// Whether the connection has just timed out, which it does not before `earliest`.
+    /// Returns true once when the connection has timed out. The timeout is postponed until at least `earliest`.
     pub(super) fn poll_dead(&mut self, now: Millis, earliest: Millis) -> bool {
         self.dead_at.take_if(|at| now >= earliest.max(*at)).is_some()
     }
@@ -93,7 +96,7 @@ mod tests {
 
     #[test]
     fn grace_period_postpones_the_timeout_until_it_ends() {
-        // The grace period expires, or Retry ends it early.
+        // The first case lets the grace period expire. In the second, the user ends it early by pressing Retry.
         for (now, earliest) in [(20_000, 20_000), (9_000, 0)] {
             let (mut keepalive, at) = (Keepalive::new(PING_MS), Millis::from_ms);
             keepalive.handle_login(at(0));

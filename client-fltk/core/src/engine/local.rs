@@ -24,9 +24,9 @@ use crate::store::{Batch, Identity, Storage, Touched};
 /// Time of an input to the engine.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Now {
-    /// Time for deadlines. It must never go back.
+    /// Monotonic time, which is used for all deadlines. It must never decrease.
     pub monotonic: Millis,
-    /// Milliseconds since 1970, UTC. Nothing is ordered by them.
+    /// Wall-clock time in milliseconds since the Unix epoch. It may jump, so it is never used for ordering.
     pub unix_ms: u64,
 }
 
@@ -53,8 +53,8 @@ pub(super) struct Local {
     pages: Vec<PageRead>,
     /// Searches that are still to be answered from disk.
     pub(super) searches: Vec<(Ticket, MessageSearch)>,
-    /// Error to show during an outage: the last one in this round over all addresses, preferring one that came from a
-    /// server.
+    /// The error to show during an outage. It is the latest error of the current round of connection attempts, except
+    /// that an error from a server is not replaced by a local one.
     last_error: String,
     error_is_from_server: bool,
 }
@@ -66,7 +66,7 @@ struct PageRead {
     conversation: u64,
     before: u64,
     limit: u64,
-    /// Accepts gaps in the page.
+    /// Whether the page may have gaps and truncated texts, because no node can supply them.
     stale: bool,
 }
 
@@ -74,7 +74,9 @@ impl Local {
     pub(super) fn new(identity: Identity, model: Model, time: Now) -> Self {
         let mut local = Self { identity, model, time, ..Self::default() };
         let rooms: Vec<_> = local.model.rooms().map(|(id, _)| id).collect();
-        rooms.into_iter().for_each(|room| local.want_names_in(room));
+        for room in rooms {
+            local.want_names_in(room);
+        }
         local
     }
 
@@ -82,7 +84,7 @@ impl Local {
         self.time.monotonic
     }
 
-    /// Applies a change to the model. The disk and the program receive it at the end of the turn.
+    /// Applies a change to the model now. The store and the application receive the change at the end of the turn.
     pub(super) fn change(&mut self, delta: Delta) {
         self.model.apply(&delta);
         match &delta {
@@ -104,7 +106,7 @@ impl Local {
         self.deltas.push(delta);
     }
 
-    /// The location that the connected node has named.
+    /// Returns where to upload or download a file: the URL in `transfer`, on the node that the client is connected to.
     pub(super) fn location(&self, transfer: &reply::Transfer<'_>) -> Location {
         let link = &self.model.link;
         let identity = self.identity();
@@ -118,14 +120,15 @@ impl Local {
         }
     }
 
-    /// Notes the unknown ones among users of a room. The summary of a direct conversation has all names.
+    /// Schedules a fetch of the names of unknown `users`, if `conversation` is a room. A direct conversation needs no
+    /// fetch, because its summary includes all names.
     fn want_names(&mut self, conversation: u64, users: impl IntoIterator<Item = u64>) {
         if self.model.room(conversation).is_some() && !is_orphaned(conversation) {
             self.want_people(users);
         }
     }
 
-    /// Notes users whose names are shown outside a conversation.
+    /// Schedules a fetch of the names of those `users` that the model does not have yet.
     pub(super) fn want_people(&mut self, users: impl IntoIterator<Item = u64>) {
         self.unnamed.extend(users.into_iter().filter(|user| !self.model.people.contains_key(user)));
     }
@@ -142,7 +145,8 @@ impl Local {
         self.want_names(room, users);
     }
 
-    /// Adds people from a confirmed reply. Known ones are skipped, because a push may have overtaken the reply.
+    /// Adds the people from a reply that is not stale. People who are already in the model are skipped, because the
+    /// node may have pushed a newer version while the reply was in flight.
     pub(super) fn add_people(&mut self, people: impl IntoIterator<Item = Person>) {
         for person in people {
             if !self.model.people.contains_key(&person.user) && !is_orphaned(person.user) {
@@ -151,7 +155,8 @@ impl Local {
         }
     }
 
-    /// Applies the changes in a reply about a conversation, unless it is a room that was deleted meanwhile.
+    /// Applies the changes from a reply about `conversation`. They are dropped if the conversation is unknown, or is a
+    /// room that was deleted while the request was in flight.
     pub(super) fn change_existing(&mut self, conversation: u64, deltas: Vec<Delta>) {
         let found = self.model.conversations.get(&conversation);
         if found.is_some_and(|found| found.room.as_ref().is_none_or(|room| !room.is_deleted())) {
@@ -159,10 +164,11 @@ impl Local {
         }
     }
 
-    /// Applies a reply to `history` with the upper bound `before`, or 0 for none.
+    /// Applies the reply to a `history` request for the messages numbered below `before`. A `before` of 0 means no
+    /// upper bound, as on the wire.
     pub(super) fn add_page(&mut self, conversation: u64, before: u64, messages: &reply::Messages<'_>) {
         let deltas = of_history(conversation, before, messages);
-        // A page without a cursor is never that of a room.
+        // Pages of rooms always have a cursor, so a page without one needs no check for a deleted room.
         if messages.cursor == 0 { self.change_all(deltas) } else { self.change_existing(conversation, deltas) }
     }
 
@@ -189,7 +195,8 @@ impl Local {
         }
     }
 
-    /// Returns the changes of the batch, which is now on disk, and the answers that waited for it.
+    /// Handles the commit of the current batch. Returns the events that were waiting for it: first the changes to the
+    /// model, then the keys of new writes, then the answers.
     pub(super) fn persisted(&mut self) -> Vec<Event> {
         self.is_identity_new = false;
         self.new_addresses = None;
@@ -212,7 +219,7 @@ impl Local {
         &self.identity
     }
 
-    /// Replaces the identity of this device. The disk receives it at the end of the turn.
+    /// Replaces the identity of this device. The new identity is persisted at the end of the turn.
     pub(super) fn set_identity(&mut self, identity: Identity) {
         self.identity = identity;
         self.is_identity_new = true;
@@ -250,14 +257,15 @@ impl Local {
         }
     }
 
-    /// Appends to the recorded error.
+    /// Appends `why` to the recorded connection error, unless there is no error or it already ends with `why`.
     pub(super) fn append_error(&mut self, why: &str) {
         if !self.last_error.is_empty() && !self.last_error.ends_with(why) {
             self.last_error = format!("{}; {why}", self.last_error);
         }
     }
 
-    /// Reports that no address answered, and returns the error. Any error of the next round may replace it.
+    /// Sets the link state to offline until the Unix time `retry_ms`, and returns the failure for waiting commands. Any
+    /// error in the next round of attempts may replace the recorded one.
     pub(super) fn offline(&mut self, retry_ms: u64) -> Failure {
         self.set_link(LinkState::Offline { retry_ms });
         self.error_is_from_server = false;
@@ -266,7 +274,7 @@ impl Local {
 
     // ---- old messages ------------------------------------------------------------------------------------------
 
-    /// First and last number of a page of history; `None` if there is no such conversation.
+    /// Returns the first and last message number of a page of history, or `None` if the conversation is unknown.
     fn page(&self, conversation: u64, before: u64, limit: u64) -> Option<(u64, u64)> {
         let found = self.model.conversations.get(&conversation)?;
         let last = if before == 0 { found.last_number } else { before - 1 };
@@ -274,18 +282,20 @@ impl Local {
         Some((last.saturating_sub(limit).max(found.cleared) + 1, last))
     }
 
-    /// Whether the disk holds a page of history without a gap.
+    /// Whether the store has every message of the given page of history.
     pub(super) fn has_page(&self, conversation: u64, before: u64, limit: u64) -> bool {
         let Some((first, last)) = self.page(conversation, before, limit) else { return false };
         self.model.conversations.get(&conversation).is_some_and(|found| found.spans.covers(first, last))
     }
 
-    /// Queues the read of a page of history, which answers `ticket`. `stale` accepts gaps in the page.
+    /// Queues a read of a page of history from the store, whose result is the answer to `ticket`. If `stale` is true,
+    /// the page may have gaps and truncated texts.
     pub(super) fn answer_page(&mut self, ticket: Ticket, conversation: u64, before: u64, limit: u64, stale: bool) {
         self.pages.push(PageRead { ticket, conversation, before, limit, stale });
     }
 
-    /// Reads the queued pages. Returns the commands for those that have a cut text, which a node has to answer.
+    /// Runs the queued searches and page reads against the store. A page with a truncated text is not answered here:
+    /// its command is returned, so that the caller can send it to a node.
     pub(super) async fn read_pages<S: Storage>(&mut self, store: &S) -> Result<Vec<(Ticket, Command)>, S::Error> {
         for (ticket, wanted) in mem::take(&mut self.searches) {
             let found = super::search::search(store, &self.model, &wanted).await?;
@@ -301,7 +311,8 @@ impl Local {
         Ok(incomplete)
     }
 
-    /// Returns false if the command is still unanswered.
+    /// Reads one page from the store and answers its command. Returns false, without answering, if the page has a
+    /// truncated text that must be fetched from a node.
     async fn read_page<S: Storage>(&mut self, store: &S, read: PageRead) -> Result<bool, S::Error> {
         let PageRead { ticket, conversation, before, limit, stale } = read;
         let Some((first, last)) = self.page(conversation, before, limit) else {
@@ -311,19 +322,19 @@ impl Local {
         let count = usize::try_from(limit.clamp(1, MESSAGES_PER_REPLY_MAX as u64)).unwrap_or(MESSAGES_PER_REPLY_MAX);
         let stored = store.read_page(conversation, last.saturating_add(1), count).await?;
         let mut messages = self.with_uncommitted(conversation, stored);
-        // Without a node, a page with gaps is better than none.
+        // When no node can be asked, keep the older messages beyond a gap too, which is better than an empty page.
         messages.retain(|message| stale || message.number >= first);
         if !stale && messages.iter().any(Message::is_cut) {
             return Ok(false);
         }
         let lowest = messages.last().map_or(first, |message| message.number.min(first));
         let found = self.model.conversations.get(&conversation);
-        // The gaps of a room that the user has left are never filled.
+        // In a room that the user has left, missing messages can never be fetched, so a short page is the last one.
         let is_last = messages.len() < count && found.is_some_and(Conversation::is_left);
         let more = !is_last && lowest > found.map_or(0, |found| found.cleared) + 1;
         for message in messages.iter().cloned() {
-            // Programs receive these messages as changes of the model, like all others. The disk is only written with
-            // the same content. A message without a change number is a copy from the outbox, or a tombstone.
+            // The application receives these messages as deltas, like all other messages. The store rewrites them with
+            // the same content, which is harmless. A message with id 0 is a copy from the outbox or a tombstone.
             let source = if message.id == 0 { MessageSource::Outbox } else { MessageSource::History };
             self.change(Delta::Message { conversation, message, source });
         }
@@ -332,7 +343,7 @@ impl Local {
         Ok(true)
     }
 
-    /// Applies the changes of this turn, which the disk does not have yet, to messages that were read from it.
+    /// Applies this turn's uncommitted changes to messages that were just read from the store.
     fn with_uncommitted(&self, conversation: u64, stored: Vec<Message>) -> Vec<Message> {
         let touched = Touched::by(&self.deltas);
         let is_replaced = touched.wipe || touched.orphan_history || touched.gone.contains(&conversation);
@@ -340,9 +351,11 @@ impl Local {
             return Vec::new();
         };
         let changed: BTreeSet<_> = touched.messages(&self.model).collect();
-        let current = |message: Message| match changed.contains(&(conversation, message.number)) {
-            true => found.messages.get(&message.number).cloned().unwrap_or_else(|| message.tombstone()),
-            false => message,
+        let current = |message: Message| {
+            if !changed.contains(&(conversation, message.number)) {
+                return message;
+            }
+            found.messages.get(&message.number).cloned().unwrap_or_else(|| message.tombstone())
         };
         stored.into_iter().filter(|message| message.number > found.cleared).map(current).collect()
     }

@@ -22,22 +22,25 @@ pub(super) const NOT_LOGGED_IN: &str = "nobody is logged in: log in or sign up";
 #[derive(Debug, Default)]
 pub(super) struct Login {
     device_name: String,
-    /// Incarnation: a random id of this process. It lets the node tell a delayed `resume` of the same process from
-    /// token theft.
+    /// A random id of this process. It lets the node distinguish a delayed `resume` of the same process from the use of
+    /// a stolen token.
     incarnation: u64,
-    /// Login, sign-up or reset that the user asked for and no node has answered.
+    /// The login, sign-up or password reset that the user has asked for, until a node accepts or refuses it.
     wanted: Option<LoginRequest>,
-    /// User name and password for the next login, kept in memory where the nodes give out no token.
+    /// User name and password for the next login. They are kept, in memory only, if the node issued no token.
     kept_password: Option<(String, Password)>,
-    /// The node's reason for a logout, while a `resume` finds out whether that was a revocation.
+    /// The reason that the node gave for ending the session. It is kept while a `resume` checks whether this device was
+    /// revoked, and is then shown to the user.
     pub(super) logout_reason: Option<String>,
-    /// The reply to a password change was lost, so a revocation may be this device's own doing.
+    /// Whether the reply to a password change was lost. If so, a later `Revoked` may have been caused by that change,
+    /// and must not erase the profile.
     pub(super) may_have_changed_password: bool,
-    /// No majority answered at login, so the session cannot write.
+    /// Whether the node had no majority at login, in which case the session cannot write.
     pub(super) read_only: bool,
-    /// End of the `retry_ms` that each node has asked for, by address. Other nodes may be tried immediately.
+    /// For each address whose node asked the client to back off, the earliest time of the next login. Other nodes may
+    /// be tried immediately.
     retry_at: BTreeMap<String, Millis>,
-    /// Time at which the login on this connection is sent, if it has to wait.
+    /// When to send the login on the current connection, if it is delayed by a backoff.
     pub(super) due_at: Option<Millis>,
 }
 
@@ -48,37 +51,39 @@ struct LoginRequest {
     username: String,
     password: Password,
     kind: LoginKind,
-    /// [`LoginKind::interrupts`], also after `kind` became a plain login.
+    /// The value of [`LoginKind::interrupts`] for the original `kind`, which may since have fallen back to a plain
+    /// login.
     interrupts: bool,
-    /// True if it follows a password change on this device.
+    /// Whether this is the automatic login that follows a password change on this device.
     is_renewal: bool,
-    /// Refusal of a repeated sign-up or reset, after which `kind` became a plain login.
+    /// The node's refusal of a retried sign-up or reset. If this is set, `kind` has fallen back to a plain login.
     refusal: Option<Refusal>,
     attempt: Attempt,
-    /// Address of a node that could not confirm the password without a majority.
+    /// Address of the first node that could not verify the password because it had no majority.
     unconfirmed_at: Option<String>,
 }
 
-/// What happens before the user is logged in.
+/// The kind of request with which the user logs in.
 #[derive(Debug, PartialEq)]
 pub(super) enum LoginKind {
-    /// Nothing: the account has the password already.
+    /// Logs in to an existing account with its password.
     Plain,
-    /// The account is created.
+    /// Creates the account, and logs in to it.
     SignUp { nickname: String, invitation: Option<Secret> },
-    /// The password is set with the code of a reset link.
+    /// Sets a new password with the code from a reset link, and logs in.
     Reset(Secret),
-    /// The request `sign_in`, which has its own name and password.
+    /// Logs in with the `sign_in` request, whose credentials include their own user name and password.
     SignIn(Box<Credentials>),
 }
 
 impl LoginKind {
-    /// Whether it may be sent although the device is logged in. If it is refused, that login goes on.
+    /// Whether this kind of login may be started while the device is logged in. If the node refuses it, the earlier
+    /// login is resumed.
     pub(super) fn interrupts(&self) -> bool {
         matches!(self, Self::Reset(_) | Self::SignIn(_))
     }
 
-    /// Whether it uses a password that the account has already.
+    /// Whether this kind of login uses existing credentials, as opposed to setting a password.
     fn is_plain(&self) -> bool {
         matches!(self, Self::Plain | Self::SignIn(_))
     }
@@ -110,20 +115,19 @@ impl Login {
         self.wanted.is_some()
     }
 
-    /// Whether the pending login [interrupts](LoginKind::interrupts).
+    /// Whether the pending login may replace an active one. See [`LoginKind::interrupts`].
     pub(super) fn interrupts(&self) -> bool {
         self.wanted.as_ref().is_some_and(|wanted| wanted.interrupts)
     }
 
-    /// Whether the pending login uses a password that the user did not set just now.
+    /// Whether a login is pending that uses existing credentials, and not a password that the user has just set by a
+    /// sign-up or reset.
     pub(super) fn is_plain(&self) -> bool {
         self.wanted.as_ref().is_some_and(|wanted| wanted.kind.is_plain() && wanted.refusal.is_none())
     }
 
     /// Records a login that the user asks for.
     pub(super) fn want(&mut self, ticket: Ticket, username: String, password: Password, kind: LoginKind) {
-        let attempt = Attempt::None;
-        let refusal = None;
         let interrupts = kind.interrupts();
         self.wanted = Some(LoginRequest {
             ticket,
@@ -132,8 +136,8 @@ impl Login {
             kind,
             interrupts,
             is_renewal: false,
-            refusal,
-            attempt,
+            refusal: None,
+            attempt: Attempt::None,
             unconfirmed_at: None,
         });
     }
@@ -142,15 +146,19 @@ impl Login {
     pub(super) fn renew(&mut self, ticket: Ticket, username: String, password: Password) {
         self.forget_password();
         self.want(ticket, username, password, LoginKind::Plain);
-        self.wanted.iter_mut().for_each(|wanted| wanted.is_renewal = true);
+        if let Some(wanted) = &mut self.wanted {
+            wanted.is_renewal = true;
+        }
     }
 
-    /// Whether the pending login comes from [`Login::renew`].
+    /// Whether the pending login is the automatic one that follows a password change on this device.
     pub(super) fn is_renewal(&self) -> bool {
         self.wanted.as_ref().is_some_and(|wanted| wanted.is_renewal)
     }
 
-    /// Returns the credentials for a login that is sent now. `own` is the account whose messages are held here.
+    /// Builds the login request to send now, or returns `None` if there are no credentials. A login that the user asked
+    /// for takes priority over the token, and the token over a password kept in memory. `own` is the account whose
+    /// messages this profile holds.
     pub(super) fn credentials(&mut self, identity: &Identity, own: Option<&Account>) -> Option<Request<'_>> {
         if let Some(wanted) = &mut self.wanted
             && wanted.attempt == Attempt::None
@@ -212,7 +220,8 @@ impl Login {
         self.read_only = session.stale;
         self.logout_reason = None;
         self.may_have_changed_password &= session.stale;
-        // The `resume` that was in flight when the user asked has not changed the password.
+        // If the user asked for a reset or a `sign_in` while a `resume` was in flight, this session is the reply to the
+        // `resume`. The user's request has not been sent yet, so it stays pending.
         let is_open = |wanted: &LoginRequest| wanted.attempt == Attempt::None && wanted.kind.interrupts();
         let wanted = self.wanted.take_if(|wanted| !is_open(wanted));
         let ticket = wanted.as_ref().map(|wanted| wanted.ticket);
@@ -231,10 +240,11 @@ impl Login {
         let Some(wanted) = &mut self.wanted else { return false };
         let may_have_applied = matches!(refusal.code, Code::NameTaken | Code::BadInvitation | Code::SignupClosed);
         match wanted.attempt {
-            // The refusal is for an earlier request, usually the `resume` that was in flight when the user asked.
+            // The user's login has not been sent yet. The refusal is for an earlier request, usually a `resume` that
+            // was in flight.
             Attempt::None => true,
-            // The attempt whose answer was lost may have taken the name or used the link. A login shows whether the
-            // password is the same.
+            // The earlier attempt, whose reply was lost, may itself have taken the name or used up the link. If so, a
+            // plain login with the same password will succeed.
             Attempt::Unanswered if may_have_applied && !wanted.kind.is_plain() => {
                 wanted.kind = LoginKind::Plain;
                 wanted.refusal = Some(refusal.clone());
@@ -244,14 +254,18 @@ impl Login {
         }
     }
 
-    /// The refusal to report. If the login after a repeated sign-up or reset fails, that was refused for good.
+    /// Returns the refusal to report to the user. If a retried sign-up or reset fell back to a plain login and the
+    /// password was wrong, the refusal of the sign-up or reset is the real cause.
     pub(super) fn cause_of(&self, refusal: Refusal) -> Refusal {
-        let first = self.wanted.as_ref().and_then(|wanted| wanted.refusal.clone());
-        first.filter(|_| refusal.code == Code::BadCredentials).unwrap_or(refusal)
+        match self.wanted.as_ref().and_then(|wanted| wanted.refusal.as_ref()) {
+            Some(original) if refusal.code == Code::BadCredentials => original.clone(),
+            _ => refusal,
+        }
     }
 
-    /// Records that the node at `address` cannot verify the password. Returns true the second time, because further
-    /// attempts would only count as failed logins.
+    /// Records that the node at `address` could not verify the password without a majority. Returns true if the login
+    /// should be given up: when the first node to say so says it again, further attempts would only count as failed
+    /// logins. A sign-up or reset is never given up here.
     pub(super) fn unconfirmed(&mut self, address: &str) -> bool {
         let Some(wanted) = &mut self.wanted else { return false };
         let is_known = wanted.unconfirmed_at.as_deref() == Some(address);
@@ -259,7 +273,7 @@ impl Login {
         is_known && wanted.kind.is_plain()
     }
 
-    /// Backs off from logging in at `address` for `retry_ms`.
+    /// Delays the next login at `address` by `retry_ms`, at most [`RETRY_MS_MAX`].
     pub(super) fn back_off(&mut self, address: &str, retry_ms: u64, now: Millis) {
         self.retry_at.retain(|_, at| *at > now);
         self.retry_at.insert(address.to_owned(), now.after(retry_ms.min(RETRY_MS_MAX)));
@@ -271,7 +285,7 @@ impl Login {
         self.due_at.is_some()
     }
 
-    /// Handles the loss of the answer to a login.
+    /// Records that the login that was sent will get no final reply, so that its outcome is unknown.
     pub(super) fn unanswered(&mut self) {
         if let Some(wanted) = &mut self.wanted
             && wanted.attempt == Attempt::First
@@ -297,7 +311,8 @@ impl Login {
     }
 }
 
-/// Whether `username` may find the account `own`. Only the node knows for certain.
+/// Whether `username` appears to name the account `own`. This is a guess, because only the node knows the current
+/// names.
 pub(super) fn may_be_own(own: Option<&Account>, username: &str) -> bool {
     own.is_some_and(|account| collide(username, &account.username))
 }
@@ -319,7 +334,8 @@ pub(super) fn login_prompt(model: &Model) -> String {
     }
 }
 
-/// Reason to log in again after the node's refusal. `text` is the node's own reason.
+/// Returns the text that tells the user why they must log in again. `code` and `text` are the node's reason for the
+/// logout.
 pub(super) fn logged_out(code: Code, text: &str) -> &str {
     match code {
         Code::TokenReused => {

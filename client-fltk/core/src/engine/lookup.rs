@@ -11,14 +11,14 @@ use super::local::Local;
 use super::wire::Wire;
 use crate::command::{Answer, Command, Failure, Ticket};
 
-/// Lookups that may wait, one for each tab of a browser that is restored.
+/// Maximum number of waiting lookups. A browser that restores a session may start one in each of its tabs.
 const WAITING_MAX: usize = 32;
 
-/// The lookups that commands have asked for. They are sent one at a time.
+/// The queue of requests that need no login. They are sent one at a time.
 #[derive(Debug, Default)]
 pub(super) struct Lookups {
     wanted: VecDeque<(Ticket, Command)>,
-    /// Time by which the node must reply; `None` unless the request is in flight.
+    /// When the request in flight times out, or `None` if no request is in flight.
     pub(super) deadline: Option<Millis>,
 }
 
@@ -28,16 +28,19 @@ impl Lookups {
     }
 
     pub(super) fn want(&mut self, local: &mut Local, ticket: Ticket, command: Command) {
-        match self.wanted.len() {
-            WAITING_MAX.. => local.answer(ticket, Err(Failure::Busy("too many lookups are waiting".to_owned()))),
-            _ => self.wanted.push_back((ticket, command)),
+        if self.wanted.len() >= WAITING_MAX {
+            return local.answer(ticket, Err(Failure::Busy("too many lookups are waiting".to_owned())));
         }
+        self.wanted.push_back((ticket, command));
     }
 
-    /// Sends the request if the connection allows it.
+    /// Sends the first waiting lookup, if the node has sent its `welcome` and no other lookup is in flight.
     pub(super) fn pump(&mut self, wire: &mut Wire, local: &mut Local) {
         let may_send = matches!(wire.state(), State::Greeted | State::Ready) && wire.hangup.is_none();
-        let Some((_, command)) = self.wanted.front().filter(|_| may_send && self.deadline.is_none()) else { return };
+        if !may_send || self.deadline.is_some() {
+            return;
+        }
+        let Some((_, command)) = self.wanted.front() else { return };
         wire.request_without_login(match command {
             Command::Invitation(code) => Request::Invitation(request::Invitation { invitation: code.as_str() }),
             &Command::Challenge { ref url, reauthenticate } => {
@@ -48,15 +51,16 @@ impl Lookups {
         self.deadline = Some(local.now().after(REPLY_TIMEOUT_MS));
     }
 
-    /// Handles the reply; `None` is one that this client does not know.
+    /// Answers the first waiting lookup with the node's reply. `reply` is `None` if its type is unknown to this client.
     pub(super) fn handle_reply(&mut self, local: &mut Local, reply: Option<&Reply<'_>>) {
-        let found = if let Some(Reply::Invitations(list)) = reply { list.invitations.first() } else { None };
-        let outcome = match (found, reply) {
-            (Some(invitation), _) => Ok(Answer::Invitation(Box::new(invitation.into()))),
-            (None, Some(Reply::About(about))) => Ok(Answer::About(about.into())),
-            (None, Some(Reply::Challenge(challenge))) => Ok(Answer::Challenge(Box::new(challenge.into()))),
-            (None, Some(Reply::Error(error))) => Err(Failure::Refused(error.into())),
-            (None, _) => Err(Failure::NotNow("unexpected reply from the server".to_owned())),
+        let outcome = match reply {
+            Some(Reply::Invitations(list)) if let Some(invitation) = list.invitations.first() => {
+                Ok(Answer::Invitation(Box::new(invitation.into())))
+            }
+            Some(Reply::About(about)) => Ok(Answer::About(about.into())),
+            Some(Reply::Challenge(challenge)) => Ok(Answer::Challenge(Box::new(challenge.into()))),
+            Some(Reply::Error(error)) => Err(Failure::Refused(error.into())),
+            _ => Err(Failure::NotNow("unexpected reply from the server".to_owned())),
         };
         self.deadline = None;
         if let Some((ticket, _)) = self.wanted.pop_front() {
@@ -64,7 +68,7 @@ impl Lookups {
         }
     }
 
-    /// Fails all lookups.
+    /// Answers all waiting lookups with `failure`.
     pub(super) fn fail(&mut self, local: &mut Local, failure: &Failure) {
         self.deadline = None;
         self.wanted.drain(..).for_each(|(ticket, _)| local.answer(ticket, Err(failure.clone())));

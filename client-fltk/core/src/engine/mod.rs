@@ -1,8 +1,9 @@
 //! The client's sans-IO state machine. It has no socket, thread, clock or store.
 //!
 //! Inputs are commands ([`Engine::command`]), connection events ([`Engine::connected`], [`Engine::received`],
-//! [`Engine::lost`], [`Engine::dial_failed`]) and time ([`Engine::tick`]). After any number of inputs, the caller ends
-//! the turn with these steps, and holds back further inputs until the last one:
+//! [`Engine::lost`], [`Engine::dial_failed`]) and time ([`Engine::tick`]). A *turn* is one iteration of the caller's
+//! event loop. After any number of inputs, the caller ends the turn with these steps, and holds back further inputs
+//! until the last step is done:
 //!
 //! 1. [`Engine::read_pages`] reads the history that commands asked for.
 //! 2. [`Engine::poll_batch`] decides what to send, and returns the changes to pass to [`Storage::persist`].
@@ -12,8 +13,16 @@
 //!
 //! This file and [`requests`] dispatch each input to the components, which have their own state and do not depend on
 //! the engine: [`Wire`] (the connection), [`Login`], [`PendingRequests`], [`SyncState`] (sync and receipts), [`Outbox`]
-//! (idempotent writes), [`Fetcher`], [`Lookups`] and [`Addresses`]. All of them change the model and
-//! answer commands through [`Local`].
+//! (idempotent writes), [`Fetcher`], [`Lookups`] and [`Addresses`]. All of them change the model and answer commands
+//! through [`Local`].
+//!
+//! # Terms
+//!
+//! - The *profile* is everything that this device stores for one account: its identity and its model.
+//! - The *pin* is the fingerprint of the cluster's certificate authority, with which TLS connections are verified.
+//! - A reply is *stale* if the node answered from its own copy, because it could not reach a majority.
+//! - The *echo* of a message that this device sent is the stored copy that the node delivers back to it.
+//! - After a restore from a backup, the cluster has another *history*, in which ids and message numbers may be reused.
 
 mod addresses;
 mod fetch;
@@ -61,7 +70,8 @@ use crate::model::delta::of_event;
 use crate::model::{self, Account, Delta, Link, LinkState, Model};
 use crate::store::{Batch, Identity, Storage};
 
-/// Reason to close a connection that is logged in, because a login needs one that is not.
+/// Reason for closing the connection when the user logs in again. A connection that is logged in accepts no second
+/// login, so the engine opens a new one.
 const LOGGING_IN_AGAIN: &str = "logging in again";
 
 /// State of one client: its profile, its connection and its open requests.
@@ -76,9 +86,11 @@ pub struct Engine {
     outbox: Outbox,
     fetcher: Fetcher,
     lookup: Lookups,
-    /// Whether the node closed the connection because it is shutting down.
+    /// Whether the node said goodbye because it is shutting down. The end of the connection then does not count as a
+    /// failure of its address.
     is_node_stopping: bool,
-    /// Address to redial immediately, because the current connection is being closed although its node is healthy.
+    /// Address to dial next, without a backoff. It is set when the engine closes the connection to a healthy node in
+    /// order to open a new one.
     redial: Option<String>,
 }
 
@@ -87,15 +99,17 @@ pub struct Engine {
 pub struct Options {
     /// Codec of the connection, either [`Codec::Samira2`] or [`Codec::Json2`].
     pub codec: Codec,
-    /// Name of this device, for the list of the account's devices.
+    /// Name of this device, as it is shown in the list of the account's devices.
     pub device_name: String,
-    /// Allows connections without TLS to other machines.
+    /// Allows connections without TLS to other machines. Otherwise they are allowed only to loopback addresses.
     pub plaintext_any: bool,
-    /// True in a browser, which verifies servers itself, and learns their addresses from `/node.json`.
+    /// Whether the engine runs in a browser. There the browser verifies the servers' certificates, and the servers'
+    /// addresses come from `/node.json`.
     pub in_browser: bool,
     /// Addresses that the user gave. They are tried before the stored ones.
     pub addresses: Vec<Address>,
-    /// Random number that tells this engine from earlier ones on the same profile.
+    /// Random number that distinguishes this engine from earlier engines on the same profile. It is sent with each
+    /// `resume` request.
     pub incarnation: u64,
 }
 
@@ -105,12 +119,13 @@ pub struct Options {
 pub struct Output {
     /// Events for the application, in order.
     pub events: Vec<Event>,
-    /// Bytes for the node. They are dropped if there is no connection.
+    /// Bytes to write to the connection. The caller drops them if there is no connection.
     pub bytes: Vec<u8>,
 }
 
 impl Engine {
-    /// Creates an engine from the contents of a store: its identity, the cluster's `known` addresses and its model.
+    /// Creates an engine from the contents of a store: the device's `identity`, the cluster's `known` addresses, and
+    /// the `model`. If the store has no credentials, the link state becomes [`LinkState::LogInNeeded`].
     pub fn new(options: Options, identity: Identity, known: &[Address], model: Model, now: Now) -> Self {
         let addresses = Addresses::new(&options.addresses, known, options.plaintext_any, options.in_browser);
         let mut local = Local::new(identity, model, now);
@@ -144,7 +159,7 @@ impl Engine {
         &mut self.addresses.candidates
     }
 
-    /// Resets the backoff, so that the next attempt starts immediately.
+    /// Resets the reconnection backoff, so that the next connection attempt starts immediately.
     pub(crate) fn reset_backoff(&mut self) {
         self.addresses.reset_backoff();
     }
@@ -154,48 +169,57 @@ impl Engine {
         self.local.identity()
     }
 
-    /// Whether there is an account or a lookup to connect for.
+    /// Whether the engine needs a connection: it has credentials to log in with, or a lookup is waiting.
     pub(crate) fn wants_connection(&self) -> bool {
         self.login.has_account(self.local.identity()) || self.lookup.is_wanted()
     }
 
-    /// Whether an address may be used without or with the profile's pin.
+    /// Whether the client may connect to `address`. See [`Addresses::may_use`] for the rule.
     pub(crate) fn may_use(&self, address: &Address) -> bool {
         self.addresses.may_use(address, self.local.identity())
     }
 
-    /// See [`Options::in_browser`].
+    /// Whether the engine runs in a browser. See [`Options::in_browser`].
     pub(crate) fn in_browser(&self) -> bool {
         self.addresses.in_browser
     }
 
-    /// Addresses of the members, as a node has listed them last.
+    /// Addresses of the cluster's nodes, from the most recent node list.
     pub(crate) fn members(&self) -> impl Iterator<Item = &String> {
         self.local.model.nodes.iter().map(|node| &node.address)
     }
 
-    /// Whether the node still has to answer the `hello`.
+    /// Whether the client is still waiting for the node's reply to `hello`.
     pub(crate) fn is_greeting(&self) -> bool {
         self.wire.state() == State::Greeting
     }
 
-    /// Why another node that knows a leader would be better than the connected one, if that is so.
+    /// Returns why the client should switch to another node that knows a leader, or `None` if the connected node is
+    /// healthy.
     pub(crate) fn why_leave(&self) -> Option<&'static str> {
         let model = &self.local.model;
-        let is_partitioned = self.wire.is_ready() && model.link.stale && !model.nodes.iter().any(|node| node.leader);
-        let partitioned = is_partitioned.then_some("the node is partitioned from the others");
-        partitioned.or(self.wire.is_silent().then_some("the node stopped responding"))
+        let knows_leader = model.nodes.iter().any(|node| node.leader);
+        if self.wire.is_ready() && model.link.stale && !knows_leader {
+            Some("the node is partitioned from the others")
+        } else if self.wire.is_silent() {
+            Some("the node stopped responding")
+        } else {
+            None
+        }
     }
 
-    /// Whether the application can exit cleanly: receipts and writes are acknowledged, and missed echoes have arrived.
-    /// One that always exited earlier would request those echoes at every start and never get them.
+    /// Whether the application can exit without leaving work undone. That is the case if there is no logged-in session,
+    /// or if all receipts and writes are acknowledged and no echo of a sent message is being fetched.
+    ///
+    /// Echoes count because a short-lived program that never waited for them would request them again at every start.
     pub fn is_idle(&self) -> bool {
         let is_busy =
             !self.sync.are_receipts_acked(&self.local.model) || self.outbox.is_busy() || self.requests.awaits_echo();
         !self.wire.is_ready() || !is_busy
     }
 
-    /// Time at which [`Engine::tick`] is due.
+    /// When [`Engine::tick`] must be called next, on the clock of [`Now::monotonic`]. Returns `None` if no timer is
+    /// running.
     pub fn deadline(&self) -> Option<Millis> {
         let receipts = if self.may_send_receipts() { self.sync.receipts_deadline(&self.local.model) } else { None };
         let writes =
@@ -212,12 +236,15 @@ impl Engine {
         [session, writes, receipts, probe].into_iter().chain(retries).flatten().min()
     }
 
-    /// Receipts refer to messages by number, so they wait until the node is known to have the same history.
+    /// Whether delivery and read receipts may be sent now. Receipts refer to messages by number, so they wait until a
+    /// `sync` has confirmed that the cluster was not restored to another history.
     fn may_send_receipts(&self) -> bool {
         self.wire.has_capacity() && !self.login.read_only && self.sync.is_confirmed
     }
 
-    /// Deletions and messages to rooms wait for the same reason. Other messages need not, which keeps a failover short.
+    /// Whether the outbox may send writes now. If any write refers to ids or message numbers, the outbox waits until a
+    /// `sync` has confirmed that the cluster was not restored to another history. Plain direct messages alone are sent
+    /// without waiting, which keeps a failover short.
     fn may_write(&self) -> bool {
         !self.login.read_only
             && (self.sync.is_confirmed || outbox::history_dependent(&self.local.model).next().is_none())
@@ -225,7 +252,8 @@ impl Engine {
 
     // ---- a turn ------------------------------------------------------------------------------------------------
 
-    /// Handles timeouts of the connection, and checks for a majority when that is due.
+    /// Handles all timers that have expired: connection timeouts, retries, and the periodic check whether the cluster
+    /// has a majority again.
     pub fn tick(&mut self, now: Now) {
         self.local.time = now;
         let now = self.local.now();
@@ -246,27 +274,31 @@ impl Engine {
         }
     }
 
-    /// Reads the pages of history that commands have asked for. Call it after each command too, so that no deletion
-    /// from the node gets between the command and its read.
+    /// Reads from `store` the pages of history, and runs the offline searches, that commands have asked for.
+    ///
+    /// Call this after each command as well as at the end of the turn, so that a deletion from the node cannot be
+    /// applied between a command and its read.
     ///
     /// # Errors
-    /// Those of [`Storage::read_page`].
+    /// Returns the error of [`Storage::read_page`].
     pub async fn read_pages<S: Storage>(&mut self, store: &S) -> Result<(), S::Error> {
         for (ticket, command) in self.local.read_pages(store).await? {
             self.requests.add(&mut self.local, ticket, command);
         }
-        // Without a node, those commands have just been queued for the disk again, and now accept cut texts.
+        // If no node is reachable, `add` has just queued those commands as reads from the store again. This time they
+        // accept truncated texts, so a second pass answers them.
         self.local.read_pages(store).await.map(drop)
     }
 
-    /// Decides what to send, and returns the changes that must be durable first.
+    /// Decides what to send, and returns the changes that the caller must make durable before anything is sent.
     pub fn poll_batch(&mut self, now: Now) -> Batch<'_> {
         self.local.time = now;
         self.pump();
         self.local.batch()
     }
 
-    /// Releases events and bytes. Call it once the last batch is durable, with no input since [`Engine::poll_batch`].
+    /// Returns the events and the bytes to send that were held back during the turn. Call this once the batch from
+    /// [`Engine::poll_batch`] is durable, with no other input in between.
     pub fn persisted(&mut self, now: Now) -> Output {
         self.local.time = now;
         let events = self.local.persisted();
@@ -279,10 +311,12 @@ impl Engine {
         Output { events, bytes: std::mem::take(&mut self.wire.out) }
     }
 
+    /// Encodes all requests that are due into the send buffer.
     fn pump(&mut self) {
         let now = self.local.now();
         if self.wire.is_suspicious(now) {
-            // A node that takes in a herd is slow. To leave it would add to the herd.
+            // After a failover, thousands of clients reconnect and the remaining nodes answer slowly. Switching nodes
+            // now would add another handshake to that load, so wait longer for the reply to the ping.
             self.wire.tolerance_ms = self.reconnect_window_ms() / 2;
         }
         self.wire.pump(now);
@@ -298,15 +332,21 @@ impl Engine {
         self.requests.pump(&mut self.wire, &mut self.local);
         self.fetch_missing();
         self.outbox.uploader.follow_outbox(&mut self.local);
-        if !self.wire.is_ready() || !self.may_write() {
-            return;
+
+        if self.wire.is_ready() && self.may_write() {
+            self.send_writes(now);
         }
+    }
+
+    /// Sends the upload requests and the writes that are due, while the connection has capacity.
+    fn send_writes(&mut self, now: Millis) {
         while self.wire.has_capacity()
-            && let Some((request, key)) = self.outbox.uploader.poll_request(&self.local.model)
+            && let Some((request, purpose)) = self.outbox.uploader.poll_request(&self.local.model)
         {
-            self.requests.ask(&mut self.wire, &request, Purpose::Upload(key), now);
+            self.requests.ask(&mut self.wire, &request, purpose, now);
         }
-        // A password change revokes this device, after which the outcome of its in-flight writes is unknowable.
+        // Send no new writes during a password change or a login. A password change revokes this device, and the
+        // outcome of any write that is in flight then can never be learned.
         if !self.requests.is_changing_password() && !self.login.is_wanted() {
             self.outbox.number(&mut self.local);
         }
@@ -317,53 +357,62 @@ impl Engine {
         }
     }
 
-    /// Event with the whole model, which a program receives first. The model is not `synced` before the next `sync`.
+    /// Returns the event that an application receives first: a copy of the whole model. The copy has `synced` set to
+    /// false until the next `sync` completes.
     pub fn first_event(&self) -> Event {
         let mut model = Box::new(self.local.model.clone());
         model.synced = false;
         Event::Model(model)
     }
 
-    /// Requests a new `sync`, so that a program that has just attached sees every acknowledged write. One that is open
-    /// does not count, because it may end before the program has received the model.
+    /// Requests a new `sync`, so that an application that has just attached to the engine sees every acknowledged
+    /// write. A `sync` that is already in flight is not enough, because it may complete before the application has
+    /// received the model.
     pub fn catch_up(&mut self) {
         self.sync.is_due = true;
     }
 
-    /// Sends the read receipts of rooms without their usual delay. Call it before the program exits.
+    /// Makes the read receipts of rooms due without their usual delay. Call this before the application exits.
     pub fn flush_receipts(&mut self) {
         self.sync.flush_room_receipts();
     }
 
+    /// Sends a request, and records its `purpose` for the reply. Returns false if the connection has no capacity.
     fn ask(&mut self, request: &Request<'_>, purpose: Purpose) -> bool {
         self.requests.ask(&mut self.wire, request, purpose, self.local.now())
     }
 
     // ---- the connection ----------------------------------------------------------------------------------------
 
-    /// Shows the address that is about to be tried.
+    /// Sets the link state to "connecting to `address`".
     pub(crate) fn dialling(&mut self, address: &str, now: Now) {
         self.local.time = now;
         self.local.set_link(LinkState::Connecting { address: address.to_owned() });
     }
 
-    /// Adopts the addresses at which a browser reaches the `members`.
+    /// Records the addresses at which a browser can reach the cluster's nodes.
     pub(crate) fn learn_origins(&mut self, members: &[String]) {
         self.addresses.learn_origins(members, &mut self.local);
     }
 
-    /// The cluster's multicast DNS name, if a server that is found by it can be verified and may be on this network.
+    /// Returns the multicast DNS name under which to search for the cluster on the local network.
+    ///
+    /// Returns `None` in a browser, without a pin to verify the servers that answer, and if no known address is a
+    /// non-loopback IP address.
     pub(crate) fn local_name(&self) -> Option<String> {
         let Identity { pin, cluster, .. } = self.identity();
+        if pin.is_none() || cluster.is_empty() || self.in_browser() {
+            return None;
+        }
+
         let is_remote = |text: &str| text.parse::<std::net::SocketAddr>().is_ok_and(|at| !at.ip().is_loopback());
-        let may_search = pin.is_some()
-            && !cluster.is_empty()
-            && !self.in_browser()
-            && self.addresses.candidates.addresses().any(is_remote);
-        may_search.then(|| format!("samira-{cluster:.4}.local"))
+        if !self.addresses.candidates.addresses().any(is_remote) {
+            return None;
+        }
+        Some(format!("samira-{cluster:.4}.local"))
     }
 
-    /// Tries the addresses that were found under that name.
+    /// Makes the addresses that a multicast DNS search has found the next ones to try.
     pub(crate) fn try_addresses(&mut self, found: &[Address]) {
         self.addresses.try_found(found);
     }
@@ -375,7 +424,8 @@ impl Engine {
         self.addresses.candidates.failed(self.local.now());
     }
 
-    /// Handles the end of a round in which no address answered. The next one begins at `retry`.
+    /// Handles the end of a round of connection attempts in which no address answered. Commands that wait for a node
+    /// fail, or are answered from the store. The next round begins at `retry`.
     pub(crate) fn offline(&mut self, retry: Millis, now: Now) {
         self.local.time = now;
         let retry_ms = self.local.time.unix_ms.saturating_add(retry.since(self.local.now()));
@@ -390,7 +440,8 @@ impl Engine {
         }
     }
 
-    /// Stops trying, because further attempts would fail too until the user does something.
+    /// Handles the dialler's decision to stop connecting, because every attempt would fail until the user acts.
+    /// Commands that wait for a node fail with `why`, or are answered from the store.
     pub(crate) fn stopped(&mut self, why: &str, now: Now) {
         self.local.time = now;
         self.local.set_link(LinkState::Stopped { why: why.to_owned() });
@@ -406,7 +457,7 @@ impl Engine {
         self.wire.connected(certified, self.local.now());
     }
 
-    /// Handles a closed connection. Idempotent requests are queued for the next one.
+    /// Handles a closed connection. Unanswered commands that are safe to repeat are queued for the next connection.
     pub(crate) fn lost(&mut self, why: String, now: Now) {
         self.local.time = now;
         if self.begins_outage() {
@@ -420,9 +471,21 @@ impl Engine {
         self.fetcher = Fetcher::default();
         self.lookup.deadline = None;
         self.login.lost();
+        self.requeue(commands);
+        self.choose_next_address();
+
+        if !self.wants_connection() && !matches!(self.local.model.link.state, LinkState::LogInNeeded { .. }) {
+            self.need_account();
+        }
+    }
+
+    /// Puts the commands that were in flight on a lost connection back at the front of the queue, in their original
+    /// order. Commands that must not be repeated are answered instead.
+    fn requeue(&mut self, commands: Vec<(Ticket, Command)>) {
         for (ticket, command) in commands.into_iter().rev() {
             match command {
-                // Not idempotent: a retry could fail, or have another effect, although the first attempt succeeded.
+                // These commands are not idempotent. If the first attempt succeeded, a retry could fail or have
+                // another effect.
                 Command::ChangePassword { .. } | Command::DeleteAccount { confirm: true, .. } => {
                     self.login.may_have_changed_password |= matches!(command, Command::ChangePassword { .. });
                     self.local.answer(ticket, Err(Failure::Unknown));
@@ -431,6 +494,10 @@ impl Engine {
                 repeatable => self.requests.waiting.push_front((ticket, repeatable)),
             }
         }
+    }
+
+    /// Tells the list of addresses how the connection ended, which determines the next address and its backoff.
+    fn choose_next_address(&mut self) {
         let now = self.local.now();
         let candidates = &mut self.addresses.candidates;
         if std::mem::take(&mut self.is_node_stopping) {
@@ -441,20 +508,18 @@ impl Engine {
         if let Some(address) = self.redial.take() {
             candidates.prefer(&address);
         }
-        if !self.wants_connection() && !matches!(self.local.model.link.state, LinkState::LogInNeeded { .. }) {
-            self.need_account();
-        }
     }
 
-    /// Returns the reason to close the connection, if there is one.
+    /// Returns a reason if the engine wants the caller to close the connection.
     pub(crate) fn wants_hangup(&mut self) -> Option<String> {
         self.wire.take_hangup()
     }
 
-    /// Takes bytes from the node out of `bytes`, and handles every whole frame.
+    /// Drains the received `bytes`, and handles every complete frame. An incomplete frame is kept for the next call.
     pub(crate) fn received(&mut self, bytes: &mut Vec<u8>, now: Now) {
         self.local.time = now;
-        // Frames borrow from the buffer while the rest of the engine changes, so the buffer is moved out.
+        // Decoded frames borrow from the receive buffer, and handling them needs `&mut self`. So the buffer is moved
+        // out of the engine for the duration of the loop.
         let mut incoming = self.wire.receive(bytes, self.local.now());
         loop {
             let was_ready = self.wire.is_ready();
@@ -522,18 +587,22 @@ impl Engine {
         if let Some(pin) = reported {
             self.renew_pin(pin);
         }
-        // A profile without TLS has no pin, but those whom it invites need one.
+        // A profile that connects without TLS stores no pin, but the invitation links that it creates need one. So the
+        // model keeps the reported pin.
         let pin = self.local.identity().pin.or(reported).or(self.local.model.link.pin);
         if pin != self.local.model.link.pin {
             self.local.change(Delta::Link(Link { pin, ..self.local.model.link.clone() }));
         }
     }
 
-    /// Stores a new pin of the same cluster. A profile without a pin does not get one.
+    /// Replaces the stored pin after the cluster's CA was rotated. Does nothing if the profile has no pin.
     pub(crate) fn renew_pin(&mut self, pin: Pin) {
         let mut identity = self.local.identity().clone();
-        // A node that lags behind may still report a former pin.
-        if let Some(known) = identity.pin.filter(|&known| known != pin && !identity.former_pins.contains(&pin)) {
+        // A node that lags behind may still report a former pin, which must not replace the current one.
+        if let Some(known) = identity.pin
+            && known != pin
+            && !identity.former_pins.contains(&pin)
+        {
             identity.former_pins.push(known);
             identity.pin = Some(pin);
             self.local.set_identity(identity);
@@ -547,12 +616,14 @@ impl Engine {
         let own = self.local.model.account.as_ref();
         let is_own = matches!(kind, LoginKind::SignIn(_))
             || (!matches!(kind, LoginKind::SignUp { .. }) && login::may_be_own(own, &username));
-        // Somebody who has forgotten the password may well be logged in on this device.
+        // A password reset or a `sign_in` for the user's own account is allowed while logged in, because somebody who
+        // has forgotten the password may still have a session on this device.
         let refusal = if self.wire.is_ready() && !(is_own && kind.interrupts()) {
             let who = own.map_or("somebody", |account| &account.username);
             Some(format!("{who} is logged in: log out first"))
         } else if is_own || kind == LoginKind::Plain {
-            // The account may have been renamed. `logged_in` compares the ids.
+            // A different user name may still be the same account after a rename. `logged_in` decides by comparing the
+            // account ids.
             None
         } else {
             login::profile_in_use_error(&self.local.model)
@@ -568,7 +639,8 @@ impl Engine {
         self.log_in();
     }
 
-    /// Handles the node's `welcome`. A node of another cluster than the profile's is refused.
+    /// Handles the node's `welcome`. Once the profile has a device id, the engine hangs up on a node of any other
+    /// cluster.
     fn welcome(&mut self, welcome: &Welcome<'_>) {
         let address = self.addresses.candidates.current();
         let known = self.local.identity().clone();
@@ -598,7 +670,8 @@ impl Engine {
         self.log_in();
     }
 
-    /// Logs in, if the connection is ready for that and there is an account to log in to.
+    /// Sends a login request if the node has sent its `welcome` and no backoff applies. Without credentials, asks the
+    /// user to log in.
     fn log_in(&mut self) {
         if self.wire.state() != State::Greeted || self.wire.hangup.is_some() {
             return;
@@ -614,27 +687,30 @@ impl Engine {
         self.need_account();
     }
 
-    /// Handles a successful login. The token is on disk before anything is sent or reported.
+    /// Handles a successful login. The new token is persisted in this turn, before any further request is sent and
+    /// before the application is told.
     fn logged_in(&mut self, session: &Session<'_>) {
         let before = self.local.identity().clone();
         let me = self.local.model.me();
         let is_another = me != 0 && me != session.user;
         if is_another && let Some(why) = login::profile_in_use_error(&self.local.model) {
-            // The messages that are held here belong to somebody else.
+            // The profile holds the messages of another account, which this login must neither see nor delete.
             self.fail_login(Failure::NotNow(why.clone()));
             self.login.forget_password();
             self.wire.hang_up(&why);
             return self.need_login(&why);
         }
-        // Without a majority a node gives out neither tokens nor devices, and the ones stored here stay valid.
+        // Without a majority, a node issues neither a token nor a device id, and the stored ones remain valid.
         let is_kept = session.stale && before.device != 0;
         let same_device = is_kept || session.device == before.device;
         if !is_kept {
             self.local.set_identity(Identity { device: session.device, token: session.token, ..before });
         }
-        // Whoever has just used the reset link needs no warning, and a `resume` would repeat it at every start.
+        // Tell the user about a password reset only at a login with an existing password. A user who has just used the
+        // reset link knows about it, and a `resume` would repeat the warning at every start.
         let reset_ms = self.login.is_plain().then_some(session.reset_ms);
-        // Whoever was at this device after its logout may have written what is waiting.
+        // This device was logged out and now has a new id. Somebody else may have used it in between, so the queued
+        // writes are not sent without the user's confirmation.
         if before.device != 0 && !same_device && !self.login.is_renewal() {
             self.outbox.hold(&mut self.local);
         }
@@ -682,11 +758,14 @@ impl Engine {
             self.fail_login(Failure::Offline(error.text.to_owned()));
             self.wire.hang_up(error.text);
         } else if matches!(self.wire.state(), State::Lost(_)) || error.code.remedy() == Remedy::Retry {
-            // Another node may accept, or this one later.
+            // The failure is temporary or specific to this node, so reconnect and try the login again.
             self.wire.hang_up(error.text);
             self.login.unanswered();
         } else if self.login.is_renewal() && matches!(error.code, Code::OtpNeeded | Code::EnrolmentNeeded) {
-            self.login.give_up().into_iter().for_each(|ticket| self.local.answer(ticket, Ok(Answer::Done)));
+            // The password change succeeded, but the login after it needs a second factor from the user.
+            if let Some(ticket) = self.login.give_up() {
+                self.local.answer(ticket, Ok(Answer::Done));
+            }
             self.need_login("your password was changed: log in with the new one");
         } else if self.login.refused(&error.into()) {
             self.log_in();
@@ -694,7 +773,7 @@ impl Engine {
             let refusal = self.login.cause_of(error.into());
             let interrupts = self.login.interrupts();
             self.fail_login(Failure::Refused(refusal.clone()));
-            // The refusal has logged nobody out.
+            // A refused reset or `sign_in` does not end the earlier login, so resume that login.
             if interrupts && self.login.has_account(self.local.identity()) {
                 return self.log_in();
             }
@@ -704,7 +783,7 @@ impl Engine {
         }
     }
 
-    /// Handles the report of the node that this device is not logged in. `text` is the node's reason, human-readable.
+    /// Handles the node's report that this device is not logged in. `text` is the node's human-readable reason.
     fn logged_out(&mut self, code: Code, text: &str) {
         self.outbox.writes.handle_lost();
         self.outbox.uploader.lost();
@@ -712,7 +791,7 @@ impl Engine {
         if code == Code::NotLoggedIn {
             return self.log_in();
         }
-        // The logout that our own password change causes may arrive before its reply, or after it.
+        // This device's own password change also logs it out. That logout may arrive before the reply to the change.
         if let Some((ticket, password)) = self.requests.take_password_change() {
             return self.log_in_after_password_change(ticket, password);
         }
@@ -722,13 +801,15 @@ impl Engine {
         self.login.forget_password();
         let why = self.login.logout_reason.take().unwrap_or_else(|| login::logged_out(code, text).to_owned());
         if code == Code::Revoked && self.local.identity().token.is_some() {
-            // A session also ends with this code after eviction or token reuse. Only `resume` tells a revocation.
+            // `Revoked` also ends a session after an eviction or the reuse of a token. Only the reply to a `resume`
+            // shows whether the device was really revoked, so reconnect before erasing anything.
             self.reconnect(&why);
             self.login.logout_reason = Some(why);
             return;
         }
         if code == Code::Revoked && !self.local.model.is_revoked() {
-            // Without a token there is no way to ask. Replies that are still under way must not fill the cache again.
+            // Without a token, a `resume` cannot confirm the revocation, so erase the profile now. Hang up first, so
+            // that replies that are still in flight do not store data again.
             self.wire.hang_up(&why);
             self.erase();
         }
@@ -736,7 +817,7 @@ impl Engine {
         self.need_login(&why);
     }
 
-    /// Handles the revocation of this device. Deletes everything but the account's name and the unsent messages.
+    /// Erases the profile after this device was revoked. Only the account's details and the unsent messages are kept.
     fn erase(&mut self) {
         self.local.set_identity(Identity { token: None, ..self.local.identity().clone() });
         let Some(account) = self.local.model.account.clone() else { return };
@@ -749,11 +830,12 @@ impl Engine {
         self.local.change_all(deltas);
     }
 
-    /// Reconnects and logs in with the new password, because the change has logged out this device too. That login
-    /// answers `ticket`.
+    /// Reconnects and logs in with the new password, because a password change logs out this device too. The outcome of
+    /// that login is the answer to `ticket`.
     fn log_in_after_password_change(&mut self, ticket: Ticket, password: Password) {
         let username = self.local.model.account.as_ref().map(|account| account.username.clone()).unwrap_or_default();
-        // A `resume` would report a revocation, should this login fail.
+        // Drop the old token. If this login fails, a `resume` with that token would be answered with `Revoked`, and the
+        // profile would be erased.
         self.local.set_identity(Identity { token: None, ..self.local.identity().clone() });
         self.login.renew(ticket, username, password);
         self.reconnect("the password was changed");
@@ -765,7 +847,7 @@ impl Engine {
         self.wire.hang_up(why);
     }
 
-    /// Deletes everything this profile holds of the account, and ends the connection.
+    /// Deletes all data of the account from this profile, and closes the connection.
     fn leave(&mut self, why: &str) {
         self.login.forget_password();
         self.local.set_identity(Identity { device: 0, token: None, ..self.local.identity().clone() });
@@ -780,11 +862,13 @@ impl Engine {
         self.local.answer(ticket, Ok(Answer::Done));
     }
 
+    /// Asks the user to log in, with the prompt for a profile that has no credentials.
     fn need_account(&mut self) {
         let why = login::login_prompt(&self.local.model);
         self.need_login(&why);
     }
 
+    /// Asks the user to log in for the reason `why`, and fails the commands that wait for a node.
     fn need_login(&mut self, why: &str) {
         self.local.set_link(LinkState::LogInNeeded { why: why.to_owned() });
         self.requests.fail_waiting(&mut self.local, &Failure::LogInNeeded(why.to_owned()));

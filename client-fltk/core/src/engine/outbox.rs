@@ -3,17 +3,21 @@
 //! A write is queued under a local key, and gets a sequence number once a session has capacity for it. The number and
 //! the content are on disk before it is sent. A write without a number was therefore never sent, and can be cancelled.
 //!
-//! The messages of one conversation are sent in the order in which they were queued. So a message whose files are still
-//! being uploaded holds up the later ones to the same recipient, and nothing else.
+//! The messages of one conversation are sent in the order in which they were queued. A message whose files are still
+//! being uploaded therefore delays later messages to the same recipient, but no other writes.
 //!
 //! A message that is refused because the servers' disks are full has consumed its sequence number. It is requeued and
 //! retried under a new one, unless a later message may have been stored. In that case it stays refused, to preserve
 //! ordering.
 //!
-//! A write that carries a record stays after its reply, until a `sync` that began later has ended. Dropping it at once
-//! would show the old value until the push arrives. Storing its record could overwrite a newer value from another
-//! device, and waiting for the push would never end if the write changed nothing. A write that changes a room
-//! stays as long and is only answered then, so that the program finds the result in its model.
+//! A write that sets a record (a per-user setting that devices share) stays in the outbox after its reply, until a
+//! `sync` that began later has ended. Dropping the write immediately would show the old value until the node pushes the
+//! new one. Storing the value locally could overwrite a newer value from another device, and waiting for the push would
+//! never end if the write changed nothing. A write that changes a room also waits for that `sync`, and its command is
+//! answered only then, so that the application finds the result in its model.
+//!
+//! Sequence numbers must have no gaps. If a write is refused without consuming its number, the outbox sends a *blank*
+//! in its place: a no-op request with the same number.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -38,22 +42,23 @@ use crate::model::{
     Delta, EncodedRequest, Model, Outgoing, References, Refusal, Target, Text, Write, WriteState, is_orphaned,
 };
 
-/// Error for writes to an orphaned conversation.
+/// Error text for a write to an orphaned conversation, which this device still has but the servers have lost.
 pub(super) const GONE: &str = "the servers no longer have this conversation: it is kept here read-only";
 
 /// Retry interval for a message while the servers' disks are full. Each attempt costs a log entry.
 const DISK_FULL_RETRY_MS: u64 = 3_000;
 
-/// Bytes of an encoded request. A node closes the connection on a frame that is too long, and the write would block the
-/// outbox for ever.
+/// Maximum size of an encoded request. A node closes the connection if a frame is too long, so an oversized write would
+/// be retried for ever and block the outbox.
 const REQUEST_BYTES_MAX: usize = MESSAGE_TEXT_BYTES_MAX + FIELD_BYTES_MAX;
 
-/// Writes without a final answer. Their content and progress are in [`Model::outbox`].
+/// The writes that have no final answer yet. This struct schedules them; their content and state are in
+/// [`Model::outbox`].
 #[derive(Debug, Default)]
 pub(super) struct Outbox {
     pub(super) writes: Writes<WRITES_MAX>,
     pub(super) uploader: Uploader,
-    /// Tickets of writes, by outbox key.
+    /// For each outbox key, the ticket of the command that queued the write and has not been answered yet.
     tickets: HashMap<u64, Ticket>,
     /// Outbox keys of unanswered writes, by sequence number.
     numbers: BTreeMap<u64, u64>,
@@ -61,40 +66,44 @@ pub(super) struct Outbox {
     queued: BTreeSet<u64>,
     /// Outbox keys of applied writes for which no `sync` was requested yet.
     applied: Vec<u64>,
-    /// Outbox keys of applied writes that are dropped when a `sync` ends.
+    /// Outbox keys of applied writes for which a `sync` has been requested. They are dropped when that `sync`
+    /// completes.
     syncing: Vec<u64>,
-    /// Answers that wait for that `sync`, by outbox key.
+    /// Answers to room changes, by outbox key. They are held back until a `sync` has brought the change into the model.
     deferred: HashMap<u64, Answer>,
     next_key: u64,
-    /// Change number of the last message that was acknowledged in this history; 0 for none since the start.
+    /// Highest change number of a message that the cluster has acknowledged to this engine. It is 0 at startup and
+    /// after the cluster's history has changed.
     pub(super) acknowledged: u64,
-    /// Highest key of a message that may have been stored.
+    /// Highest outbox key of any message that the cluster may have stored. A refused message with a lower key is not
+    /// retried, because it would arrive out of order.
     sent_key_max: u64,
-    /// Set from a refusal for lack of disk space until a message has another outcome.
+    /// Set when a message is refused because the servers' disks are full, and cleared when a later message has any
+    /// other outcome.
     disk_full: Option<DiskFull>,
 }
 
 /// Retry state while the servers' disks are full. Messages are sent one at a time, and other writes may overtake them.
 #[derive(Debug, Default)]
 struct DiskFull {
-    /// Keys of refused messages that are queued again once all later ones are answered.
+    /// Outbox keys of the refused messages. They are queued again once no message is in flight.
     refused: Vec<u64>,
     /// Time before which no message is sent.
     retry_at: Option<Millis>,
 }
 
-/// Where a message goes, in a form that is equal for all the ways to address the same conversation.
+/// The recipient of a message, normalised so that all ways to address the same conversation compare equal.
 #[derive(Debug, PartialEq, Eq)]
 enum Recipient {
     Conversation(u64),
     /// An account with which this device has no conversation yet.
     User(u64),
-    /// The search key of a user name that this device does not know.
+    /// A user name that this device does not know, in the normalised form by which nodes look names up.
     Name(String),
 }
 
 impl Recipient {
-    /// Returns `None` for a write that adds no message to a conversation.
+    /// Returns the recipient of `write`, or `None` if the write adds no message to a conversation.
     fn of(model: &Model, write: &Write) -> Option<Self> {
         let of_user =
             |user| model.conversation_with(user).map_or(Self::User(user), |found| Self::Conversation(found.id));
@@ -124,13 +133,15 @@ impl Outbox {
             match state {
                 WriteState::Queued => _ = outbox.queued.insert(key),
                 WriteState::Sent => _ = outbox.numbers.insert(seq, key),
-                // Later writes would be out of order if this sequence number were never consumed.
+                // This refused write still holds its sequence number. A blank (no-op) must consume the number, or the
+                // node would reject later writes as out of order.
                 WriteState::Refused(_) if seq != 0 => _ = outbox.numbers.insert(seq, key),
                 WriteState::Applied => outbox.applied.push(key),
                 WriteState::Stored { .. } | WriteState::Refused(_) => {}
             }
         }
-        // Messages after an unanswered one may have been stored, and have left the outbox.
+        // Messages that were sent after an unanswered one may have been stored and left the outbox already. Assume that
+        // they were, so that no unanswered message is requeued out of order.
         outbox.sent_key_max = outbox.numbers.values().copied().max().unwrap_or(0);
         match Writes::restored(outbox.numbers.keys().copied()) {
             Ok(writes) => outbox.writes = writes,
@@ -139,7 +150,8 @@ impl Outbox {
         outbox
     }
 
-    /// Handles a successful login. Sequence numbers continue only for the same device.
+    /// Handles a successful login. If the device id has changed, the old sequence numbers are invalid, and the writes
+    /// in flight are given up.
     pub(super) fn logged_in(&mut self, local: &mut Local, session: &Session<'_>, same_device: bool) {
         if !same_device {
             self.give_up_unanswered(local);
@@ -152,11 +164,12 @@ impl Outbox {
         }
     }
 
-    /// Refuses all pending writes, because their device was logged out. The user may send the messages among them again.
+    /// Marks all pending writes as refused, because this device was logged out. Messages stay visible, so that the user
+    /// can choose to send them again.
     pub(super) fn hold(&mut self, local: &mut Local) {
         self.give_up_unanswered(local);
         self.disk_full = None;
-        let queued = self.queued.iter().map(|&key| (key, 0)).collect();
+        let queued = self.queued.iter().copied().collect();
         self.refuse_all(local, queued, Code::Revoked, "this device was logged out. Send it again only if you wrote it");
     }
 
@@ -168,16 +181,18 @@ impl Outbox {
         *self = Self { next_key: self.next_key, sent_key_max: self.sent_key_max, ..Self::default() };
     }
 
-    /// Refuses the writes that refer to ids or message numbers, because the cluster's history has changed.
+    /// Refuses the writes that refer to ids or message numbers. Called when the cluster's history has changed, for
+    /// example by a restore, after which those numbers may mean something else.
     pub(super) fn history_changed(&mut self, local: &mut Local) {
         self.acknowledged = 0;
-        let void = history_dependent(&local.model).map(|outgoing| (outgoing.key, outgoing.seq)).collect();
-        self.refuse_all(local, void, Code::NoSuchConversation, GONE);
+        let keys = history_dependent(&local.model).map(|outgoing| outgoing.key).collect();
+        self.refuse_all(local, keys, Code::NoSuchConversation, GONE);
     }
 
-    /// Refuses writes, given by key and sequence number.
-    fn refuse_all(&mut self, local: &mut Local, writes: Vec<(u64, u64)>, code: Code, text: &str) {
-        for (key, seq) in writes {
+    /// Marks the writes with the given outbox keys as refused. Each keeps the sequence number that it holds, if any.
+    fn refuse_all(&mut self, local: &mut Local, keys: Vec<u64>, code: Code, text: &str) {
+        for key in keys {
+            let seq = local.model.outbox.get(&key).map_or(0, |outgoing| outgoing.seq);
             self.queued.remove(&key);
             self.refused(local, key, seq, Refusal { code, text: text.to_owned() });
         }
@@ -202,12 +217,13 @@ impl Outbox {
         self.writes = Writes::new();
     }
 
-    /// Queues a write in the outbox, if it is allowed.
+    /// Validates a write and adds it to the outbox. An invalid write is answered with a failure immediately.
     pub(super) fn queue(&mut self, local: &mut Local, ticket: Ticket, mut write: Write) {
         if let Write::Send { text, .. } = &mut write
             && let Cow::Owned(stored) = text::with_line_feeds(text)
         {
-            // The server stores it in this form, so the echo equals what was sent.
+            // The server stores texts with line feeds only. Normalise them here too, so that the stored copy equals the
+            // text that was sent.
             *text = Text(stored);
         }
         if let Err(failure) = self.check(local, &write) {
@@ -223,14 +239,16 @@ impl Outbox {
         self.tickets.insert(key, ticket);
     }
 
-    /// Queues a write and, if that succeeds, cancels the write with `key`.
+    /// Replaces the unsent write with the outbox key `key`: queues `write` and, if that succeeds, cancels the old
+    /// write.
     pub(super) fn resend(&mut self, local: &mut Local, ticket: Ticket, key: u64, write: Write) {
         let is_unsent = |outgoing: &Outgoing| matches!(outgoing.state, WriteState::Queued | WriteState::Refused(_));
         if !local.model.outbox.get(&key).is_some_and(is_unsent) {
             return local.answer(ticket, Err(Failure::TooLate));
         }
         let new_key = self.next_key;
-        // In this order, the bytes of its attachments always belong to a message.
+        // Queue the new write before cancelling the old one, so that their attachments are referenced at all times and
+        // are not deleted.
         self.queue(local, ticket, write);
         if self.queued.contains(&new_key) && local.model.outbox.get(&key).is_some_and(may_cancel) {
             self.cancel(local, key);
@@ -239,7 +257,8 @@ impl Outbox {
 
     fn check(&self, local: &Local, write: &Write) -> Result<(), Failure> {
         let not_now = |text: &str| Err(Failure::NotNow(text.to_owned()));
-        // Without a majority a login gives no device yet. What is written until then waits for the account.
+        // Check for an account and not for a device id: a login without a majority gets no device id, but the user may
+        // already queue writes.
         if local.model.account.is_none() || local.model.is_revoked() {
             return Err(Failure::LogInNeeded(login_prompt(&local.model)));
         }
@@ -261,7 +280,9 @@ impl Outbox {
                 }
                 Err(error @ TextError::Control(_)) => not_now(&error.to_string()),
             },
-            Write::Request { request, .. } => check_request(request).map_err(Failure::NotNow),
+            Write::Request { request, .. } => {
+                check_request(request).map_err(|error| Failure::NotNow(error.to_string()))
+            }
         }
     }
 
@@ -278,12 +299,15 @@ impl Outbox {
         local.answer(ticket, outcome);
     }
 
-    /// Takes a file out of a message, which keeps its place in the queue, unless the message may have been sent.
+    /// Removes the attachment with the key `content` from the unsent message with the outbox key `key`. The message
+    /// keeps its place in the queue, or is cancelled if that was its last file. Fails if the message may have been
+    /// sent.
     pub(super) fn detach(&mut self, local: &mut Local, ticket: Ticket, key: u64, content: u64) {
         let Some(mut outgoing) = local.model.outbox.get(&key).filter(|outgoing| may_cancel(outgoing)).cloned() else {
             return self.discard(local, ticket, key);
         };
-        // Only the uploads that no queued message has any more are discarded.
+        // This marks all of the message's uploads, but the uploader discards only those that no queued message refers
+        // to.
         self.uploader.cancelled(&outgoing);
         let Write::Send { references, .. } = &mut outgoing.write else {
             return local.reject(ticket, "this is not a message");
@@ -307,13 +331,17 @@ impl Outbox {
             return local.reject(ticket, "a message to this room is still being sent: try again when you are online");
         }
         let keys: Vec<_> = local.model.outgoing(conversation).map(|outgoing| outgoing.key).collect();
-        keys.into_iter().for_each(|key| self.cancel(local, key));
+        for key in keys {
+            self.cancel(local, key);
+        }
         local.change(Delta::RoomRemoved { conversation });
         local.answer(ticket, Ok(Answer::Done));
     }
 
     fn cancel(&mut self, local: &mut Local, key: u64) {
-        local.model.outbox.get(&key).inspect(|outgoing| self.uploader.cancelled(outgoing));
+        if let Some(outgoing) = local.model.outbox.get(&key) {
+            self.uploader.cancelled(outgoing);
+        }
         self.queued.remove(&key);
         local.change(Delta::Dropped { key });
         self.answer_write(local, key, Err(Failure::Cancelled));
@@ -333,7 +361,9 @@ impl Outbox {
             }
             let Some(seq) = self.writes.assign() else { break };
             self.queued.remove(&key);
-            local.model.outbox.get(&key).inspect(|outgoing| self.uploader.sending(outgoing));
+            if let Some(outgoing) = local.model.outbox.get(&key) {
+                self.uploader.sending(outgoing);
+            }
             self.numbers.insert(seq, key);
             local.change(Delta::WriteState { key, seq, state: WriteState::Sent });
         }
@@ -366,12 +396,14 @@ impl Outbox {
         self.numbers.values().any(|&key| is_message(model, key))
     }
 
-    /// Queues the messages that were refused for lack of disk space again, if no later one has overtaken them.
+    /// Requeues the messages that were refused for lack of disk space, unless a later message may have been stored.
     fn queue_again(&mut self, local: &mut Local) {
-        let is_due = self.disk_full.is_some() && !self.awaits_a_message(&local.model);
-        let Some(full) = self.disk_full.as_mut().filter(|_| is_due) else { return };
+        if self.disk_full.is_none() || self.awaits_a_message(&local.model) {
+            return;
+        }
+        let Some(full) = &mut self.disk_full else { return };
         for key in full.refused.drain(..) {
-            // The user may have discarded it.
+            // The user may have discarded the message in the meantime.
             if key > self.sent_key_max && local.model.outbox.contains_key(&key) {
                 local.change(Delta::WriteState { key, seq: 0, state: WriteState::Queued });
                 self.queued.insert(key);
@@ -379,7 +411,7 @@ impl Outbox {
         }
     }
 
-    /// Records the final outcome of a message.
+    /// Records the final outcome of a message, which starts or ends the retries for a full disk.
     fn record_outcome(&mut self, key: u64, is_disk_full: bool, now: Millis) {
         if is_disk_full {
             let full = self.disk_full.get_or_insert_default();
@@ -391,7 +423,8 @@ impl Outbox {
         }
     }
 
-    /// Time at which [`Outbox::handle_timeout`] is due.
+    /// When the next message may be sent after a refusal for lack of disk space. [`Outbox::handle_timeout`] must be
+    /// called then.
     pub(super) fn retry_at(&self) -> Option<Millis> {
         self.disk_full.as_ref()?.retry_at
     }
@@ -404,12 +437,13 @@ impl Outbox {
         }
     }
 
-    /// Whether a reply, or the record of an applied write, is still to come.
+    /// Whether any write is still waiting for its reply, or for the `sync` that follows it.
     pub(super) fn is_busy(&self) -> bool {
         self.writes.in_flight() > 0 || self.needs_sync() || !self.syncing.is_empty()
     }
 
-    /// Whether a write that carries a record or changes a room was applied after the last `sync` was requested.
+    /// Whether a new `sync` is needed, because a write that sets a record or changes a room was applied after the last
+    /// `sync` was requested.
     pub(super) fn needs_sync(&self) -> bool {
         !self.applied.is_empty()
     }
@@ -419,12 +453,13 @@ impl Outbox {
         !self.syncing.is_empty()
     }
 
-    /// Handles the request of a `sync`, whose result includes every write that was applied until now.
+    /// Records that a `sync` was sent. Its result will include every write that has been applied so far.
     pub(super) fn sync_requested(&mut self) {
         self.syncing.append(&mut self.applied);
     }
 
-    /// Handles a reply to `sync` that is in the model. Drops the applied writes if their records have arrived with it.
+    /// Handles a reply to `sync`, after it was applied to the model. If it is the last reply and is not stale, drops
+    /// the writes that were waiting for the `sync`, and answers their commands.
     pub(super) fn synced(&mut self, local: &mut Local, changes: &Changes<'_>) {
         if !changes.more && !changes.stale {
             for key in std::mem::take(&mut self.syncing) {
@@ -441,13 +476,15 @@ impl Outbox {
         let due = self.writes.poll_send(now)?;
         let outgoing = self.numbers.get(&due.seq).and_then(|key| model.outbox.get(key));
         let outgoing = outgoing.filter(|outgoing| !due.blank && outgoing.state == WriteState::Sent);
-        // A request that only a newer release knows is replaced by a blank too, so that later writes can proceed.
+        // If a newer release stored a request that this build cannot decode, a blank (no-op) is sent in its place, so
+        // that later writes can proceed.
         let request = outgoing.and_then(|outgoing| outgoing.write.request(due.seq));
         let purpose = Purpose::Write { seq: due.seq, blank: request.is_none() };
         Some((request.unwrap_or_else(|| blank(due.seq)), purpose))
     }
 
-    /// Handles the reply to a write. Returns true if a message was stored, so that its echo is expected.
+    /// Handles the reply to the write with sequence number `seq`. Returns true if a message was stored, in which case
+    /// it stays in the outbox until the node delivers its stored copy.
     pub(super) fn answered(&mut self, local: &mut Local, seq: u64, was_blank: bool, reply: Option<&Reply<'_>>) -> bool {
         let error = match reply {
             Some(Reply::Error(error)) => Some(error),
@@ -469,22 +506,11 @@ impl Outbox {
         }
         match (reply, final_refusal) {
             (_, Some(error)) if error.code == Code::AlreadyDone => {
-                let answer = match local.model.outbox.get(&key).map(|outgoing| &outgoing.write) {
-                    Some(Write::Send { to, .. }) => {
-                        let conversation = match to {
-                            Target::Conversation(id) => *id,
-                            Target::Username(username) => local.model.direct(username).map_or(0, |found| found.id),
-                            Target::Account { user, .. } => {
-                                local.model.conversation_with(*user).map_or(0, |found| found.id)
-                            }
-                        };
-                        Answer::Stored { conversation, number: 0 }
-                    }
-                    _ => Answer::Done,
-                };
+                let answer = answer_to_duplicate(&local.model, key);
                 self.done(local, key, seq, answer);
             }
-            // An upload was dropped while the message waited for days.
+            // The servers have deleted an uploaded file because the message waited too long. Queue the message again,
+            // which repeats its uploads.
             (_, Some(error)) if error.code == Code::NoSuchFile => {
                 self.numbers.remove(&seq);
                 self.queued.insert(key);
@@ -515,7 +541,7 @@ impl Outbox {
             (Some(Reply::Removed(removed)), None) => self.done(local, key, seq, Answer::Count(removed.count)),
             (_, None) => {
                 let request = local.model.outbox.get(&key).and_then(|outgoing| outgoing.write.request(seq));
-                // The conversation may be a room that was deleted since.
+                // Skip a conversation that is gone, such as a room that was deleted while the request was in flight.
                 if let Some(Request::Clear(clear)) = request
                     && local.model.conversations.contains_key(&clear.conversation)
                 {
@@ -527,8 +553,8 @@ impl Outbox {
         false
     }
 
-    /// Handles the reply to a blank: a no-op that consumes the sequence number of a refused write. If the cluster did
-    /// store the write, it repeats the original reply.
+    /// Handles the reply to a blank, which is a no-op that consumes the sequence number of a refused write. If the
+    /// cluster had in fact stored the original write, it answers the blank with the reply to that write.
     fn blank_answered(
         &mut self,
         local: &mut Local,
@@ -538,12 +564,13 @@ impl Outbox {
         refused: Option<Code>,
     ) {
         let not_now = matches!(reply, Some(Reply::Error(_))) && refused.is_none();
-        // A blank is well formed, so `Malformed` is about the write.
+        // A blank is always well formed. So `Malformed` can only be the repeated reply to the original write, and the
+        // sequence number is consumed.
         if not_now || refused.is_some_and(|code| code != Code::Malformed && !uses_number(code)) {
             return;
         }
-        // The message itself may have come before this reply. Then it has left the outbox, but its command is still
-        // unanswered.
+        // The stored copy of the message may have arrived before this reply. In that case the message has left the
+        // outbox, but its command still needs an answer.
         match (reply, refused) {
             (Some(Reply::Sent(sent)), _) => {
                 let stored = Answer::Stored { conversation: sent.conversation, number: sent.number };
@@ -557,6 +584,8 @@ impl Outbox {
         self.seq_consumed(local, key, seq);
     }
 
+    /// Completes a write that the cluster has applied. A write that sets a record or changes a room stays in the outbox
+    /// until the next `sync`.
     fn done(&mut self, local: &mut Local, key: u64, seq: u64, answer: Answer) {
         self.numbers.remove(&seq);
         let write = local.model.outbox.get(&key).map(|outgoing| &outgoing.write);
@@ -574,8 +603,9 @@ impl Outbox {
         }
     }
 
-    /// Marks a write as permanently refused. A message stays visible until it is discarded, any other write until its
-    /// sequence number is consumed. `seq` is that number, or 0 if there is none.
+    /// Marks a write as permanently refused. A message stays in the outbox until the user discards it, and any other
+    /// write stays until its sequence number is consumed. `seq` is the number that the write still holds, or 0 for
+    /// none, as in [`Outgoing::seq`].
     fn refused(&mut self, local: &mut Local, key: u64, seq: u64, refusal: Refusal) {
         let is_send = local.model.outbox.get(&key).is_some_and(|outgoing| outgoing.write.is_send());
         local.change(Delta::WriteState { key, seq, state: WriteState::Refused(refusal.clone()) });
@@ -603,34 +633,59 @@ impl Outbox {
     }
 }
 
-/// Whether a write is sure not to be applied, and holds no sequence number.
+/// Returns the answer to a write that the cluster had applied before, and whose original reply it no longer has. For a
+/// message, the answer has the number 0, and the conversation 0 if this device does not know it.
+fn answer_to_duplicate(model: &Model, key: u64) -> Answer {
+    let Some(Outgoing { write: Write::Send { to, .. }, .. }) = model.outbox.get(&key) else { return Answer::Done };
+    let conversation = match to {
+        Target::Conversation(id) => *id,
+        Target::Username(username) => model.direct(username).map_or(0, |found| found.id),
+        Target::Account { user, .. } => model.conversation_with(*user).map_or(0, |found| found.id),
+    };
+    Answer::Stored { conversation, number: 0 }
+}
+
+/// Whether a write can be cancelled: the cluster has certainly not applied it, and it holds no sequence number.
 fn may_cancel(outgoing: &Outgoing) -> bool {
     outgoing.seq == 0 && matches!(outgoing.state, WriteState::Queued | WriteState::Refused(_))
 }
 
-/// Checks a write other than a message. The node validates every request, so a new one needs no rule here.
-fn check_request(encoded: &EncodedRequest) -> Result<(), String> {
-    let Some(request) = encoded.decode().filter(|request| request.seq().is_some()) else {
-        return Err("this request is not an idempotent write".to_owned());
-    };
+/// Why a write other than a message cannot be queued.
+#[derive(Debug, thiserror::Error)]
+enum InvalidRequest {
+    #[error("this request is not an idempotent write")]
+    NotAWrite,
+    #[error("{GONE}")]
+    Orphaned,
+    #[error("no messages specified")]
+    NoMessages,
+    #[error("too many at once: at most {ITEMS_PER_REQUEST_MAX}")]
+    TooManyMessages,
+    #[error("input too long: at most {bytes_max} bytes")]
+    TooLong { bytes_max: usize },
+}
+
+/// Checks the size and the target of a write other than a message. All other validation is left to the node, so a new
+/// type of request needs no rule here.
+fn check_request(encoded: &EncodedRequest) -> Result<(), InvalidRequest> {
+    let request = encoded.decode().filter(|request| request.seq().is_some()).ok_or(InvalidRequest::NotAWrite)?;
+    if encoded.conversation().is_some_and(is_orphaned) {
+        return Err(InvalidRequest::Orphaned);
+    }
+
     match request {
-        _ if encoded.conversation().is_some_and(is_orphaned) => Err(GONE.to_owned()),
-        Request::Delete(delete) if delete.numbers.is_empty() => Err("no messages specified".to_owned()),
-        Request::Delete(delete) if delete.numbers.len() > ITEMS_PER_REQUEST_MAX => {
-            Err(format!("too many at once: at most {ITEMS_PER_REQUEST_MAX}"))
-        }
+        Request::Delete(delete) if delete.numbers.is_empty() => Err(InvalidRequest::NoMessages),
+        Request::Delete(delete) if delete.numbers.len() > ITEMS_PER_REQUEST_MAX => Err(InvalidRequest::TooManyMessages),
         Request::Nickname(nickname) if nickname.nickname.len() > FIELD_BYTES_MAX => {
-            Err(format!("input too long: at most {FIELD_BYTES_MAX} bytes"))
+            Err(InvalidRequest::TooLong { bytes_max: FIELD_BYTES_MAX })
         }
-        _ if encoded.encoded_len() > REQUEST_BYTES_MAX => {
-            Err(format!("input too long: at most {REQUEST_BYTES_MAX} bytes"))
-        }
+        _ if encoded.encoded_len() > REQUEST_BYTES_MAX => Err(InvalidRequest::TooLong { bytes_max: REQUEST_BYTES_MAX }),
         _ => Ok(()),
     }
 }
 
-/// Unanswered writes that refer to ids or message numbers. After a history change they would hit the wrong ones.
-/// That includes messages to rooms, which cannot be addressed to an account instead.
+/// Returns the unanswered writes that refer to ids or message numbers, which may mean something else after the cluster
+/// is restored to another history. These include messages to rooms, because a room is addressed only by its id.
 pub(super) fn history_dependent(model: &Model) -> impl Iterator<Item = &Outgoing> {
     model.outbox.values().filter(|outgoing| {
         matches!(outgoing.state, WriteState::Queued | WriteState::Sent)
@@ -643,13 +698,14 @@ pub(super) fn history_dependent(model: &Model) -> impl Iterator<Item = &Outgoing
     })
 }
 
-/// Whether the write under `key` is a message. Only a message leaves the outbox before it is answered.
+/// Whether the write with the outbox key `key` is a message. A key that is no longer in the outbox counts as a message,
+/// because only messages leave the outbox before they are answered.
 fn is_message(model: &Model, key: u64) -> bool {
     model.outbox.get(&key).is_none_or(|outgoing| outgoing.write.is_send())
 }
 
-/// Addresses a message to an account instead of a name, if the name's owner is known. Somebody who gets the name
-/// later does not get the message.
+/// Readdresses a message from a user name to the account that has the name, if this device knows the account. If the
+/// name passes to somebody else before the message is sent, the new owner does not receive it.
 fn addressed(model: &Model, write: Write) -> Write {
     match write {
         Write::Send { to: Target::Username(username), text, references } => {
@@ -665,8 +721,8 @@ fn addressed(model: &Model, write: Write) -> Write {
     }
 }
 
-/// Whether a message to a name has waited so long that the name may have a new owner. Messages to an account are
-/// never outdated.
+/// Whether a message that is addressed to a user name has waited so long that the name may have a new owner. Messages
+/// that are addressed to an account never expire.
 fn is_outdated(local: &Local, key: u64) -> bool {
     let written_before = local.time.unix_ms.saturating_sub(NAME_RESERVATION_MS);
     local.model.outbox.get(&key).is_some_and(|outgoing| {

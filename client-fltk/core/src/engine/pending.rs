@@ -26,12 +26,13 @@ pub(super) struct PendingRequests {
     pub(super) waiting: VecDeque<(Ticket, Command)>,
 }
 
-/// Purpose of an open request.
+/// Why a request was sent, which determines how its reply is handled.
 #[derive(Debug, PartialEq)]
 pub(super) enum Purpose {
     Sync,
     Fetch(Fetch),
-    /// Fetches a stored message of ours whose echo never arrived ([`super::sync::missed`]).
+    /// Fetches a message that this device sent and the cluster stored, but that the node never delivered back
+    /// ([`super::sync::missed`]).
     Echo {
         conversation: u64,
         number: u64,
@@ -39,8 +40,10 @@ pub(super) enum Purpose {
     Receipts(Vec<(u64, Receipts)>),
     Watch,
     Typing,
-    /// `upload` with this key; `None` for `discard`.
-    Upload(Option<u64>),
+    /// An `upload` request for the file with this key.
+    Upload(u64),
+    /// A `discard` request, which deletes an upload that no message needs any more.
+    Discard,
     Write {
         seq: u64,
         blank: bool,
@@ -54,7 +57,7 @@ pub(super) enum Purpose {
         ticket: Ticket,
         conversation: u64,
         after: u64,
-        /// Number of the room's newest message when the request was sent.
+        /// Number of the conversation's newest message when the request was sent.
         newest: u64,
     },
     Command(Ticket, Command),
@@ -71,7 +74,7 @@ impl PendingRequests {
         sent
     }
 
-    /// Removes the request that a reply belongs to.
+    /// Removes the in-flight request with this tag, and returns its purpose.
     pub(super) fn replied(&mut self, tag: u64) -> Option<Purpose> {
         self.open.remove(&tag)
     }
@@ -99,8 +102,8 @@ impl PendingRequests {
         self.open.values().any(|purpose| matches!(purpose, Purpose::Echo { .. }))
     }
 
-    /// Forgets all open requests after the end of their connection. Returns the commands among them, in the order of
-    /// `tags`.
+    /// Forgets all in-flight requests, because their connection was lost. Returns the commands that they were sent for,
+    /// in the order of `tags`.
     pub(super) fn lost(&mut self, tags: &[u64]) -> Vec<(Ticket, Command)> {
         let mut open = mem::take(&mut self.open);
         let commands = tags.iter().filter_map(|tag| match open.remove(tag)? {
@@ -116,14 +119,16 @@ impl PendingRequests {
 
     // ---- commands that wait ------------------------------------------------------------------------------------
 
-    /// Queues a command until there is capacity, or fails it if no node is reachable.
+    /// Queues a command until the connection has capacity. If no node is reachable or a login is needed, the command is
+    /// answered from the store or fails.
     pub(super) fn add(&mut self, local: &mut Local, ticket: Ticket, command: Command) {
         let failure = match &local.model.link.state {
             LinkState::LogInNeeded { why } => Failure::LogInNeeded(why.clone()),
             LinkState::Offline { .. } | LinkState::Stopped { .. } => {
                 Failure::Offline(local.model.link.why().unwrap_or_default().to_owned())
             }
-            // The user would wait for the timeouts of a whole round.
+            // During an outage, search the local store immediately. Otherwise the user would wait until every address
+            // has timed out.
             LinkState::Connecting { .. }
                 if let (Some(why), Some(Request::Search(_))) = (local.model.link.why(), command.as_read()) =>
             {
@@ -152,7 +157,8 @@ impl PendingRequests {
             let (request, purpose) = match command {
                 Command::After { conversation, after } => {
                     let newest = model.conversations.get(&conversation).map_or(0, |found| found.last_number);
-                    // On the wire, `after: 0` means no bound, so the first message is fetched by itself.
+                    // On the wire, `after: 0` means "no lower bound" and would return the newest page. So ask for
+                    // message 1 alone.
                     let before = if after == 0 { 2 } else { 0 };
                     let request = Request::History(request::History {
                         conversation,
@@ -195,7 +201,8 @@ fn answer_offline(local: &mut Local, ticket: Ticket, command: &Command, failure:
     }
 }
 
-/// Builds the request for a command. `None`: the command is no request of its own, or needs more than its fields.
+/// Builds the request for a command. Returns `None` if the command has no request of its own, or if its request also
+/// depends on the model.
 fn request_of(command: &Command) -> Option<Request<'_>> {
     Some(match command {
         Command::LogOut => Request::Logout(request::Nothing {}),
@@ -221,10 +228,11 @@ fn request_of(command: &Command) -> Option<Request<'_>> {
     })
 }
 
-/// Converts a reply into the command's answer and applies the changes in it. `None` is an unknown reply type.
+/// Converts a reply into the answer to `command`, and applies the data in it to the model. `reply` is `None` if its
+/// type is unknown to this client.
 pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Reply<'_>>) -> Result<Answer, Failure> {
     let unexpected = || Failure::NotNow("the server sent an unexpected reply".to_owned());
-    // The device forgets the account, whatever the node says.
+    // A logout always succeeds locally, whatever the node replies.
     if *command == Command::LogOut {
         return Ok(Answer::Done);
     }
@@ -286,7 +294,7 @@ pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Rep
         Reply::Challenge(challenge) => Answer::Challenge(Box::new(challenge.into())),
         Reply::Security(security) => Answer::Security(security.into()),
         Reply::Push(push) => Answer::Push(push.into()),
-        // These answer the engine's own requests.
+        // These replies belong to requests that the engine sends by itself, never to a command.
         Reply::Welcome(_)
         | Reply::Session(_)
         | Reply::Profile(_)
@@ -297,7 +305,7 @@ pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Rep
     })
 }
 
-/// Applies a page of the backlog and returns it as an answer.
+/// Applies the reply to [`Command::Next`], which is the next page of a backlog, and returns it as an answer.
 pub(super) fn next_of(local: &mut Local, conversation: u64, after: u64, messages: &reply::Messages<'_>) -> Answer {
     local.change_all(of_next(conversation, after, messages));
     page(conversation, messages)
@@ -325,7 +333,8 @@ fn page(conversation: u64, messages: &reply::Messages<'_>) -> Answer {
     Answer::Messages { conversation, messages: list, more: messages.more, stale: messages.stale }
 }
 
-/// Whether a request can be repeated at any time, and does not change the session.
+/// Whether a request is allowed in [`Command::Read`]: it is safe to repeat at any time, and does not change the state
+/// of the session.
 pub(super) fn is_read(request: &Request<'_>) -> bool {
     let Rule { stage, effect, .. } = request.rule();
     stage == Stage::LoggedIn
@@ -333,24 +342,24 @@ pub(super) fn is_read(request: &Request<'_>) -> bool {
         && !matches!(request, Request::Sync(_) | Request::Next(_) | Request::Watch(_) | Request::Typing(_))
 }
 
-/// Whether a name or pattern is longer than any node accepts.
+/// Whether a command has a name, or a total size, that is larger than any node accepts.
 pub(super) fn has_long_field(command: &Command) -> bool {
-    let fields: [&str; 2] = match command {
-        Command::SignUp { username, nickname, .. } => [username, nickname],
+    let is_long = |field: &str| field.len() > FIELD_BYTES_MAX;
+    match command {
+        Command::SignUp { username, nickname, .. } => is_long(username) || is_long(nickname),
         Command::LogIn { username, .. } | Command::Reset { username, .. } | Command::OpenConversation { username } => {
-            [username, ""]
+            is_long(username)
         }
         Command::Send { to: Target::Username(username), .. }
         | Command::Write(Write::Send { to: Target::Username(username), .. })
-        | Command::Resend { write: Write::Send { to: Target::Username(username), .. }, .. } => [username, ""],
-        Command::SignIn(it) => {
-            return [&*it.username, it.password.wire(), &it.name, &it.otp].map(str::len).iter().sum::<usize>()
-                > REQUEST_BYTES_MAX / 2;
+        | Command::Resend { write: Write::Send { to: Target::Username(username), .. }, .. } => is_long(username),
+        Command::SignIn(credentials) => {
+            let typed = [&*credentials.username, credentials.password.wire(), &credentials.name, &credentials.otp];
+            typed.map(str::len).iter().sum::<usize>() > REQUEST_BYTES_MAX / 2
         }
-        Command::Read(request) => return request.encoded_len() > REQUEST_BYTES_MAX,
-        _ => return false,
-    };
-    fields.iter().any(|field| field.len() > FIELD_BYTES_MAX)
+        Command::Read(request) => request.encoded_len() > REQUEST_BYTES_MAX,
+        _ => false,
+    }
 }
 
 #[cfg(test)]

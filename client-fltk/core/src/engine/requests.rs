@@ -13,12 +13,14 @@ use crate::command::{Answer, Command, Ticket};
 use crate::files::{Put, PutEnded};
 use crate::limits::FIELD_BYTES_MAX;
 use crate::model::delta::of_changes;
-use crate::model::{Delta, Link, Write, is_orphaned};
+use crate::model::{Delta, Link, Receipts, Write, is_orphaned};
 
 impl Engine {
     // ---- commands and replies ----------------------------------------------------------------------------------
 
-    /// Handles a command. It is done immediately, queued in the outbox, or sent to a node.
+    /// Handles a command from the application. The command is carried out locally, queued in the outbox, or sent to a
+    /// node. Its outcome is reported as an [`Event::Answer`](crate::command::Event::Answer) with `ticket`, at the end
+    /// of this turn or of a later one.
     pub fn command(&mut self, ticket: Ticket, command: Command, now: Now) {
         self.local.time = now;
         if pending::has_long_field(&command) {
@@ -59,7 +61,8 @@ impl Engine {
             {
                 return self.local.reject(ticket, GONE);
             }
-            // Other programs share this connection, and must not change its login.
+            // Several applications may share this connection, so an arbitrary request must not be able to change the
+            // login.
             Command::Read(ref request) if !request.decode().is_some_and(|request| pending::is_read(&request)) => {
                 return self.local.reject(ticket, "this request is not a read");
             }
@@ -71,7 +74,7 @@ impl Engine {
                     self.local.change(Delta::ReadHere { conversation, upto });
                 }
             }
-            // The draft was under way when a logout or a revocation erased the others.
+            // Ignore a draft that arrives after a logout or a revocation has erased the profile.
             Command::Draft { .. } if self.local.model.account.is_none() || self.local.model.is_revoked() => {}
             Command::Draft { conversation, draft } => self.local.change(Delta::Draft { conversation, draft }),
             Command::Typing { conversation, on } => {
@@ -88,13 +91,15 @@ impl Engine {
         self.local.answer(ticket, Ok(Answer::Done));
     }
 
+    /// Answers a request for a page of history from the store if possible, and otherwise queues it for a node.
     fn history(&mut self, ticket: Ticket, conversation: u64, mut before: u64, limit: u64) {
         let model = &self.local.model;
         let room = model.conversations.get(&conversation).filter(|found| found.room.is_some());
         let is_local = is_orphaned(conversation) || room.is_some_and(|room| room.is_left());
-        // A page covers all numbers below its bound, so the bound must not be above numbers that have yet to be used.
+        // The reply marks every number below `before` as fetched. So `before` must not exceed the newest message, or
+        // future messages would count as fetched too.
         if let Some(room) = room
-            && before.wrapping_sub(1) > room.last_number
+            && (before == 0 || before - 1 > room.last_number)
         {
             before = if model.synced { room.last_number.saturating_add(1) } else { 0 };
         }
@@ -105,7 +110,7 @@ impl Engine {
         }
     }
 
-    /// Handles the reply to a request; `None` is a reply that this client does not know.
+    /// Handles the reply to a request. `reply` is `None` if its type is unknown to this client.
     pub(super) fn replied(&mut self, purpose: Purpose, reply: Option<&Reply<'_>>) {
         match (purpose, reply) {
             (Purpose::Write { seq, blank }, reply) => {
@@ -118,7 +123,8 @@ impl Engine {
                 if let (Some(Reply::Error(error)), Some(address)) = (reply, self.addresses.candidates.current()) {
                     self.login.back_off(address, error.retry_ms, self.local.now());
                 }
-                // Nothing is pushed before a `sync` has succeeded, so another node is tried.
+                // A node pushes no updates until a `sync` has succeeded, so this connection is useless. Try another
+                // node.
                 self.sync.is_open = false;
                 self.wire.hang_up("sync failed");
             }
@@ -126,22 +132,12 @@ impl Engine {
                 self.local.add_page(conversation, number + 1, messages);
             }
             (Purpose::Fetch(fetch), reply) => self.fetcher.handle_reply(&mut self.local, &fetch, reply, self.sync.view),
-            (Purpose::Receipts(receipts), reply) => {
-                let retry_ms = if let Some(Reply::Error(error)) = reply { Some(error.retry_ms) } else { None };
-                self.sync.handle_receipts_reply(retry_ms, self.local.now());
-                let user = self.local.model.me();
-                for (conversation, receipts) in receipts.into_iter().filter(|_| retry_ms.is_none()) {
-                    // It may be a room that was deleted since.
-                    if self.local.model.conversations.contains_key(&conversation) {
-                        self.local.change(Delta::Receipts { conversation, user, receipts });
-                    }
-                }
-            }
-            (Purpose::Upload(Some(key)), reply) => {
+            (Purpose::Receipts(receipts), reply) => self.receipts_answered(receipts, reply),
+            (Purpose::Upload(key), reply) => {
                 let next = self.outbox.uploader.handle_reply(&mut self.local, key, reply, self.addresses.in_browser);
                 self.after_upload(next);
             }
-            (Purpose::Echo { .. } | Purpose::Watch | Purpose::Typing | Purpose::Upload(None), _) => {}
+            (Purpose::Echo { .. } | Purpose::Watch | Purpose::Typing | Purpose::Discard, _) => {}
             (Purpose::Next { ticket, conversation, after }, Some(Reply::Messages(messages))) => {
                 self.set_stale_if_changed(messages.stale);
                 let answer = pending::next_of(&mut self.local, conversation, after, messages);
@@ -162,6 +158,23 @@ impl Engine {
         }
     }
 
+    /// Handles the reply to a batch of receipts. Accepted receipts are recorded in the model. Refused ones stay due.
+    fn receipts_answered(&mut self, batch: Vec<(u64, Receipts)>, reply: Option<&Reply<'_>>) {
+        if let Some(Reply::Error(error)) = reply {
+            return self.sync.handle_receipts_reply(Some(error.retry_ms), self.local.now());
+        }
+        self.sync.handle_receipts_reply(None, self.local.now());
+
+        let user = self.local.model.me();
+        for (conversation, receipts) in batch {
+            // Skip a conversation that is gone, such as a room that was deleted while the request was in flight.
+            if self.local.model.conversations.contains_key(&conversation) {
+                self.local.change(Delta::Receipts { conversation, user, receipts });
+            }
+        }
+    }
+
+    /// Handles the reply to the request that was sent for `command`.
     fn answered(&mut self, ticket: Ticket, command: Command, reply: Option<&Reply<'_>>) {
         match (&command, reply) {
             // The engine logs in again by itself and then repeats the command.
@@ -185,17 +198,20 @@ impl Engine {
 
     // ---- uploads -----------------------------------------------------------------------------------------------
 
-    /// The HTTP upload that should be running. After each turn the caller cancels any other, and starts this one if it is new.
+    /// Returns the HTTP upload that should be running now. After each turn, the caller cancels any other upload, and
+    /// starts this one if it is not running yet.
     pub fn upload(&self) -> Option<&Put> {
         self.outbox.uploader.put()
     }
 
-    /// Handles the progress of an upload, which has sent the bytes below `position`.
+    /// Reports that the HTTP upload identified by `attempt` ([`Put::attempt`]) has sent the file up to the byte offset
+    /// `position`.
     pub fn upload_progressed(&mut self, attempt: u64, position: u64) {
         self.outbox.uploader.handle_progress(&mut self.local, attempt, position);
     }
 
-    /// Handles the end of an upload.
+    /// Reports how the HTTP upload identified by `attempt` ([`Put::attempt`]) ended. Reports about an earlier attempt
+    /// are ignored.
     pub fn upload_ended(&mut self, attempt: u64, outcome: PutEnded) {
         let next = self.outbox.uploader.handle_ended(&mut self.local, attempt, outcome);
         self.after_upload(next);
@@ -209,12 +225,14 @@ impl Engine {
         }
     }
 
-    /// Keys of the uploads in the outbox, whose bytes the program must keep.
+    /// Returns the keys of all files that messages in the outbox refer to. The application must keep the contents of
+    /// these files.
     pub fn upload_keys(&self) -> impl Iterator<Item = u64> {
         self.local.model.outbox.values().flat_map(|outgoing| outgoing.write.uploads()).map(|blob| blob.key)
     }
 
-    /// Keys of the bytes that drafts hold. The program that shows a draft releases them.
+    /// Returns the keys of all files that are attached to drafts. The application that shows a draft is responsible for
+    /// deleting their contents.
     pub fn draft_keys(&self) -> impl Iterator<Item = u64> {
         self.local.model.drafts.values().flat_map(|draft| &draft.state.files).flat_map(|(file, _)| file.keys())
     }
@@ -230,7 +248,8 @@ impl Engine {
         }
     }
 
-    /// Handles the flags of a reply to `sync` or of an update, before its content is taken in.
+    /// Handles the `resync` and `stale` flags of a `sync` reply or a pushed update. Call this before applying its
+    /// changes to the model.
     pub(super) fn handle_sync_flags(&mut self, changes: &Changes<'_>) {
         if changes.resync && !changes.stale {
             self.outbox.history_changed(&mut self.local);
@@ -254,7 +273,7 @@ impl Engine {
         }
     }
 
-    /// Fetches our stored messages whose echo the node will not push.
+    /// Fetches the messages that this device sent and the cluster stored, but that the node will not push back to it.
     pub(super) fn fetch_missed_echoes(&mut self) {
         if self.sync.is_open {
             return;
@@ -271,7 +290,8 @@ impl Engine {
         }
     }
 
-    /// Sends the background requests. They refer to ids and numbers, so they wait for a confirmed `sync`.
+    /// Sends the background requests that are due. They refer to ids and message numbers, so they wait until a majority
+    /// has confirmed a `sync`.
     pub(super) fn fetch_missing(&mut self) {
         let link = &self.local.model.link;
         if !self.sync.is_confirmed || self.sync.is_open || link.stale {
@@ -284,14 +304,17 @@ impl Engine {
         }
     }
 
-    /// Records whether replies are stale, and schedules the next majority probe if they are.
+    /// Records whether the node's replies are stale (answered without a majority). While a majority is missing,
+    /// schedules the next probe for it.
     pub(super) fn set_stale(&mut self, stale: bool) {
         if self.local.model.link.stale != stale {
-            // A stale `sync` confirms no write, and any fresh reply ends the probes that would repeat it.
+            // Applied writes may still be waiting for a `sync` that is not stale. The probes, which would have repeated
+            // the `sync`, stop now, so request one more.
             self.sync.is_due |= !stale && self.outbox.awaits_sync();
             self.local.change(Delta::Link(Link { stale, ..self.local.model.link.clone() }));
         }
-        // A fresh reply may have been read before the node lost its leader, so it must not cancel the probe for that.
+        // A reply that is not stale may have been produced just before the node lost its leader. So keep probing while
+        // the node list shows no leader.
         let nodes = &self.local.model.nodes;
         let is_leaderless = !nodes.is_empty() && !nodes.iter().any(|node| node.leader);
         let is_missing = stale || is_leaderless || self.login.read_only || !self.sync.is_confirmed;

@@ -12,36 +12,37 @@ use crate::model::{Model, Receipts, WriteState, is_orphaned};
 /// Sync state of the current session.
 #[derive(Debug, Default)]
 pub(super) struct SyncState {
-    /// A `sync` was sent, and its last reply has not come.
+    /// Whether a `sync` is in flight. A `sync` can span several replies, and is in flight until the last one.
     pub(super) is_open: bool,
-    /// A `sync` is to be sent as soon as none is open.
+    /// Whether another `sync` must be sent as soon as none is in flight.
     pub(super) is_due: bool,
-    /// A majority has confirmed a `sync` of this login, so the model and the node have the same history.
+    /// Whether a majority has confirmed a `sync` since the login. Only then are the ids and message numbers in the
+    /// model known to match the cluster's.
     pub(super) is_confirmed: bool,
-    /// A batch of receipts is unacknowledged.
+    /// Whether a batch of receipts has been sent and not yet acknowledged.
     receipts_in_flight: bool,
     /// Earliest time for the next batch of receipts.
     next_receipts_at: Millis,
     /// Earliest time for the next read receipts of rooms.
     next_room_receipts_at: Millis,
-    /// Time of the next check whether a majority has returned.
+    /// When to send the next probe, which is a `sync` that checks whether the cluster has a majority again.
     pub(super) probe_at: Option<Millis>,
     watched: Vec<u64>,
     watch_due: bool,
-    /// Conversation in view, as the program has set it.
+    /// The conversation that the application shows on screen, if any.
     pub(super) view: Option<u64>,
-    /// Room that this session watches; 0 for none.
-    watched_room: u64,
+    /// The room that was named in this session's last `watch` request, if any.
+    watched_room: Option<u64>,
 }
 
 impl SyncState {
-    /// Handles a login. A new session has no presence subscriptions.
+    /// Handles a login. A new session has no presence subscriptions, so they must be sent again.
     pub(super) fn logged_in(&mut self) {
         self.watch_due = !self.watched.is_empty();
-        self.watched_room = 0;
+        self.watched_room = None;
     }
 
-    /// Handles the end of the login.
+    /// Handles the end of the logged-in session, after which its requests will not be answered.
     pub(super) fn logged_out(&mut self) {
         self.is_open = false;
         self.is_confirmed = false;
@@ -56,7 +57,8 @@ impl SyncState {
 
     // ---- receipts ------------------------------------------------------------------------------------------------
 
-    /// Time at which receipts are to be sent; `None` if there are none, or if a request has to be answered first.
+    /// When the next batch of receipts may be sent. Returns `None` if no receipts are due, or while a `sync` or an
+    /// earlier batch is in flight.
     pub(super) fn receipts_deadline(&self, model: &Model) -> Option<Millis> {
         if self.receipts_in_flight || self.is_open {
             return None;
@@ -71,7 +73,7 @@ impl SyncState {
         }
     }
 
-    /// Lets the read receipts of rooms go out with the next batch.
+    /// Lifts the rate limit on the read receipts of rooms, so that they are sent with the next batch.
     pub(super) fn flush_room_receipts(&mut self) {
         self.next_room_receipts_at = Millis::default();
     }
@@ -83,10 +85,13 @@ impl SyncState {
 
     /// Returns the receipts that are due. The caller must have capacity for the request.
     pub(super) fn poll_receipts(&mut self, model: &Model, now: Millis) -> Option<(Request<'static>, Purpose)> {
-        self.receipts_deadline(model).filter(|&from| now >= from)?;
+        if now < self.receipts_deadline(model)? {
+            return None;
+        }
         let due = model.receipts_due().filter(|&(conversation, _)| now >= self.receipts_at(model, conversation));
         let due: Vec<_> = due.take(ITEMS_PER_REQUEST_MAX).collect();
-        // A full batch may have left some out.
+        // Rate-limit the receipts of rooms only if this batch is not full. A full batch may have left some out, and
+        // those should follow promptly.
         if due.len() < ITEMS_PER_REQUEST_MAX && due.iter().any(|&(id, _)| model.room(id).is_some()) {
             self.next_room_receipts_at = now.after(ROOM_RECEIPT_INTERVAL_MS);
         }
@@ -99,7 +104,8 @@ impl SyncState {
         Some((Request::Mark(request::Receipts { marks: receipts }), Purpose::Receipts(due)))
     }
 
-    /// Handles the reply to receipts. Refused ones, which have a `retry_ms`, stay due and are sent later.
+    /// Handles the reply to a batch of receipts. `retry_ms` is `Some` if the node refused the batch, in which case the
+    /// receipts stay due and are sent again after that delay.
     pub(super) fn handle_receipts_reply(&mut self, retry_ms: Option<u64>, now: Millis) {
         self.receipts_in_flight = false;
         if let Some(retry_ms) = retry_ms {
@@ -125,10 +131,14 @@ impl SyncState {
     /// for it.
     pub(super) fn poll_watch(&mut self, model: &Model) -> Option<Request<'static>> {
         let is_joined = |&id: &u64| model.room(id).is_some_and(|room| room.role.is_member());
-        let conversation = self.view.filter(is_joined).unwrap_or(0);
-        let is_due = std::mem::take(&mut self.watch_due) || conversation != self.watched_room;
-        self.watched_room = conversation;
-        is_due.then(|| Request::Watch(request::Watch { users: self.watched.clone(), conversation }))
+        let room = self.view.filter(is_joined);
+        let is_due = std::mem::take(&mut self.watch_due) || room != self.watched_room;
+        if !is_due {
+            return None;
+        }
+
+        self.watched_room = room;
+        Some(Request::Watch(request::Watch { users: self.watched.clone(), conversation: room.unwrap_or(0) }))
     }
 
     // ---- majority probe ----------------------------------------------------------------------------------------
@@ -147,22 +157,24 @@ impl SyncState {
         self.probe_at = is_missing.then(|| now.after(MAJORITY_PROBE_MS));
     }
 
-    /// Schedules a probe when the node list shows that the leader was lost or is back. Only a request shows how that
-    /// affects this node, and a read-only client must learn that its data may be stale. A returning leader is probed
-    /// immediately.
+    /// Schedules a probe (a `sync` that checks for a majority) when the node list contradicts `is_stale`.
+    ///
+    /// If the leader is gone, the probe follows after a delay, so that even a client that only reads learns that its
+    /// data may be stale. If the leader is back, the probe is sent immediately.
     pub(super) fn handle_node_list(&mut self, nodes: &[Node<'_>], is_stale: bool, now: Millis) {
         let is_led = nodes.iter().any(|node| node.leader);
         if is_led == is_stale {
             self.probe_at = Some(if is_led { now } else { now.after(MAJORITY_PROBE_MS) });
         } else if is_led && self.is_confirmed {
-            // Otherwise every client of the site would sync at the same moment after each election.
+            // The election ended before the probe was due. Cancel the probe, or every client would sync at the same
+            // moment after each election.
             self.probe_at = None;
         }
     }
 }
 
-/// Builds the request for all that has happened since the model's cursor. `acknowledged` is the change number of the
-/// last message that this device has sent.
+/// Builds the `sync` request for all changes since the model's cursor. `acknowledged` is the change number of the last
+/// message that the cluster has acknowledged to this device.
 pub(super) fn request_for(model: &Model, acknowledged: u64) -> Request<'static> {
     let conversations = || model.conversations.values().filter(|found| !is_orphaned(found.id));
     let behind = conversations().filter(|found| found.has_backlog()).map(|found| found.id).take(WATCHED_MAX).collect();
@@ -172,8 +184,8 @@ pub(super) fn request_for(model: &Model, acknowledged: u64) -> Request<'static> 
     Request::Sync(request::Sync { cursor: model.cursor, limit: 0, behind, stores_behind: true, seen })
 }
 
-/// Our stored messages that the node skipped, as (conversation, number). This happens to deleted messages, and to those
-/// among unread messages that were read on another device.
+/// Returns the conversation and number of each message that this device sent and that the node skipped when it pushed
+/// later changes. A node skips deleted messages, and messages within a range that was already read on another device.
 pub(super) fn missed(model: &Model) -> Vec<(u64, u64)> {
     let announced = |id| model.conversations.get(&id).map_or(0, |found| found.announced);
     let stored = model.outbox.values().filter_map(|outgoing| match outgoing.state {

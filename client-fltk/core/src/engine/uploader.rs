@@ -1,7 +1,10 @@
 //! Uploads the files of queued messages, one file at a time.
 //!
-//! Such a message gets its sequence number only once its files are stored, because numbers have no gaps and it would hold
-//! up all later ones. Nothing here is persisted: after a restart or a failover, `upload` tells how far the node is.
+//! A message with files gets its sequence number only once the files are stored. Writes are applied in the order of
+//! their numbers, so an earlier number would block all later writes during the upload.
+//!
+//! This module persists nothing. After a restart or a failover, the reply to an `upload` request says how many bytes
+//! the node already has.
 
 use std::collections::BTreeSet;
 
@@ -11,18 +14,21 @@ use wire::v2::file::Blob;
 use wire::v2::{Code, Reply, Request, request};
 
 use super::local::Local;
+use super::pending::Purpose;
 use crate::files::{Put, PutEnded};
 use crate::model::{Delta, Model, Outgoing, Refusal, UploadProgress, WriteState};
 
-/// Backoff after a failed request or transfer. It doubles up to [`BACKOFF_MS_MAX`] while the node gets no further.
+/// Initial backoff after a failed request or transfer. It doubles, up to [`BACKOFF_MS_MAX`], for as long as the upload
+/// makes no progress.
 const BACKOFF_MS_MIN: u64 = 100;
 const BACKOFF_MS_MAX: u64 = 10_000;
 
-/// Bytes that a browser sends in one request: nginx's default limit. Other clients never pass a proxy.
+/// Maximum number of bytes that a browser sends in one HTTP request, which is nginx's default body limit. Other clients
+/// do not go through a proxy, and send the whole file at once.
 const PIECE_BYTES_MAX: u64 = 1 << 20;
 
-/// Transfers without progress on one connection, after which a message is refused. Not every refusal can be recognised:
-/// a proxy may just close the connection.
+/// Number of transfers without progress on one connection after which the message is marked as refused. The limit is
+/// needed because some refusals look like network errors: a proxy may simply close the connection.
 const FAILURES_MAX: u32 = 8;
 
 const TOO_LARGE: &str = "the server's proxy refuses files of this size. Tell whoever runs the chat";
@@ -31,9 +37,10 @@ const NO_PROGRESS: &str = "the file could not be uploaded. Try again, or tell wh
 
 #[derive(Debug, Default)]
 pub(super) struct Uploader {
-    /// Keys of the uploads that are stored.
+    /// Keys of the files that the cluster has stored completely.
     stored: BTreeSet<u64>,
-    /// Keys of the uploads that a node may know and that were not sent. They are discarded once no queued message has them.
+    /// Keys of the files that a node may hold, in whole or in part, and whose message has not been sent. Once no queued
+    /// message refers to such a file, the node is asked to discard it.
     begun: BTreeSet<u64>,
     step: Step,
     attempts: u64,
@@ -41,14 +48,15 @@ pub(super) struct Uploader {
     current: Current,
 }
 
-/// The upload that a node was last asked about.
+/// Progress of the file that the latest `upload` reply was about.
 #[derive(Debug, Default)]
 struct Current {
     key: u64,
-    /// Highest offset that was reported on this connection, and the transfers that were started since.
+    /// Highest byte offset that the node has reported on this connection.
     reached: u64,
+    /// Number of transfers that were started since `reached` last advanced.
     transfers: u32,
-    /// Nodes in a row that could not take it.
+    /// Number of consecutive nodes that answered `FileUnavailable` for this file.
     failovers: usize,
 }
 
@@ -56,26 +64,30 @@ struct Current {
 enum Step {
     #[default]
     Idle,
+    /// An `upload` request is in flight.
     Asking,
+    /// An HTTP transfer is running.
     Putting(Put),
+    /// The uploader backs off until this time.
     Waiting(Millis),
 }
 
-/// What the engine has to do after a reply.
+/// What the engine has to do after the uploader has handled a reply or the end of a transfer.
 pub(super) enum Next {
     Nothing,
-    /// Refuse the message with this outbox key.
+    /// Mark the message with this outbox key as refused.
     Refuse(u64, Refusal),
-    /// Leave this node for the given reason.
+    /// Close the connection for the given reason, and try another node.
     FailOver(String),
 }
 
-/// The blobs of a write that has not left this device yet.
+/// Returns the files of a write that is still queued, and nothing for a write in any other state.
 fn unsent_blobs(outgoing: &Outgoing) -> impl Iterator<Item = Blob<'_>> {
-    (outgoing.state == WriteState::Queued).then(|| outgoing.write.uploads()).into_iter().flatten()
+    let blobs = if outgoing.state == WriteState::Queued { outgoing.write.uploads() } else { Vec::new() };
+    blobs.into_iter()
 }
 
-/// The queued message that has the upload with this key.
+/// Finds the queued message that the file with this key is attached to.
 fn message_of(model: &Model, key: u64) -> Option<&Outgoing> {
     model.outbox.values().find(|outgoing| unsent_blobs(outgoing).any(|blob| blob.key == key))
 }
@@ -86,12 +98,17 @@ impl Uploader {
         unsent_blobs(outgoing).all(|blob| self.stored.contains(&blob.key))
     }
 
-    /// Forgets the uploads of a message that has got its sequence number. If it is ever queued again, the node is asked again.
+    /// Forgets the files of a message that has been given its sequence number. If the message is ever queued again, the
+    /// node is asked about each file again.
     pub(super) fn sending(&mut self, outgoing: &Outgoing) {
-        unsent_blobs(outgoing).for_each(|blob| _ = (self.stored.remove(&blob.key), self.begun.remove(&blob.key)));
+        for blob in unsent_blobs(outgoing) {
+            self.stored.remove(&blob.key);
+            self.begun.remove(&blob.key);
+        }
     }
 
-    /// Notes the uploads of a message that is cancelled. A node may know them from before a refusal or a restart.
+    /// Marks the files of a cancelled message, so that the node is asked to discard them. The node may hold them from
+    /// an attempt before a refusal or a restart.
     pub(super) fn cancelled(&mut self, outgoing: &Outgoing) {
         self.begun.extend(outgoing.write.uploads().iter().map(|blob| blob.key));
     }
@@ -110,14 +127,15 @@ impl Uploader {
         }
     }
 
-    /// Handles the end of the connection. A ticket is valid only on its own node, so the transfer ends too.
+    /// Handles the loss of the connection. The running transfer ends too, because its upload ticket is valid only on
+    /// the node that issued it.
     pub(super) fn lost(&mut self) {
         self.current.reached = 0;
         self.current.transfers = 0;
         self.step = Step::Idle;
     }
 
-    /// Ends the transfer and the progress of a message that is no longer queued.
+    /// Stops the transfer and clears the progress display if their message is no longer queued.
     pub(super) fn follow_outbox(&mut self, local: &mut Local) {
         if self.put().is_some_and(|put| message_of(&local.model, put.key).is_none()) {
             self.step = Step::Idle;
@@ -128,20 +146,22 @@ impl Uploader {
         }
     }
 
-    /// The next request, which the caller must send. With it comes the key of an `upload`.
-    pub(super) fn poll_request<'m>(&mut self, model: &'m Model) -> Option<(Request<'m>, Option<u64>)> {
+    /// Returns the next `discard` or `upload` request, if one is due. The caller must send it.
+    pub(super) fn poll_request<'m>(&mut self, model: &'m Model) -> Option<(Request<'m>, Purpose)> {
         if let Some(key) = self.begun.iter().copied().find(|&key| message_of(model, key).is_none()) {
-            _ = (self.begun.remove(&key), self.stored.remove(&key));
-            return Some((Request::Discard(request::Discard { key }), None));
+            self.begun.remove(&key);
+            self.stored.remove(&key);
+            return Some((Request::Discard(request::Discard { key }), Purpose::Discard));
         }
         let Step::Idle = self.step else { return None };
         let blob = model.outbox.values().flat_map(unsent_blobs).find(|blob| !self.stored.contains(&blob.key))?;
         self.step = Step::Asking;
         self.begun.insert(blob.key);
-        Some((Request::Upload(blob), Some(blob.key)))
+        Some((Request::Upload(blob), Purpose::Upload(blob.key)))
     }
 
-    /// Handles the reply to `upload`.
+    /// Handles the reply to the `upload` request for the file with this key. Starts an HTTP transfer if the node lacks
+    /// some of the bytes.
     pub(super) fn handle_reply(
         &mut self,
         local: &mut Local,
@@ -195,10 +215,11 @@ impl Uploader {
         Next::Nothing
     }
 
-    /// Handles the progress of a transfer, which has sent the bytes below `position`.
+    /// Handles a report that the HTTP transfer `attempt` has sent the file up to the byte offset `position`.
     pub(super) fn handle_progress(&self, local: &mut Local, attempt: u64, position: u64) {
         if let Some(put) = self.put().filter(|put| put.attempt == attempt) {
-            // The last byte counts only once it is accepted, because then the file is shown as being replicated.
+            // Count the last byte only once the node has accepted it, because the user interface shows a complete
+            // upload as being replicated.
             self.report(local, put.key, position.min(put.end - 1));
         }
     }
@@ -210,11 +231,11 @@ impl Uploader {
         let Some(message) = message_of(&local.model, key).map(|outgoing| outgoing.key) else { return Next::Nothing };
         match outcome {
             PutEnded::Status(204) => self.report(local, key, end),
-            // The next reply to `upload` has a new ticket and offset, or says what is wrong.
+            // Send `upload` again after a backoff. Its reply either has a new ticket and offset, or says what is wrong.
             PutEnded::Status(400 | 401 | 404 | 408 | 409 | 500..) | PutEnded::Interrupted => {
                 self.back_off(local.now(), 0)
             }
-            // A rate limit is no failure.
+            // A rate limit does not count towards `FAILURES_MAX`.
             PutEnded::Status(429) => {
                 self.current.transfers = 0;
                 self.back_off(local.now(), 0)
@@ -230,7 +251,8 @@ impl Uploader {
         Next::Nothing
     }
 
-    /// Gives up on a message. If the user sends it again, its failures are counted from zero.
+    /// Gives up on the message with the outbox key `message`. If the user sends it again, its failures are counted from
+    /// zero.
     fn refuse(&mut self, message: u64, text: String) -> Next {
         self.current = Current::default();
         Next::Refuse(message, Refusal { code: Code::Malformed, text })
@@ -241,7 +263,8 @@ impl Uploader {
         self.step = Step::Waiting(now.after(self.backoff_ms));
     }
 
-    /// Shows that the upload with this key has come to `position`.
+    /// Updates the progress display of a message, given that its file with this key has been sent up to the byte offset
+    /// `position`.
     fn report(&self, local: &mut Local, key: u64, position: u64) {
         let Some(outgoing) = message_of(&local.model, key) else { return };
         let before: u64 = unsent_blobs(outgoing).take_while(|blob| blob.key != key).map(|blob| blob.size).sum();

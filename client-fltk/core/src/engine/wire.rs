@@ -17,29 +17,32 @@ use wire::v2::{Code, FromClient, FromNode, Request};
 use super::keepalive::{Keepalive, PING_MS};
 use crate::limits::{PENDING_MAX, PROGRAM, SEND_BUFFER_BYTES_MAX, SUSPICION_MS};
 
-/// Id and tag of a request that bypasses [`Client`], which allows none before the login. Other ids and tags count up from
-/// 0, and never reach it.
+/// The request id, and the tag, of a request that needs no login. Such a request bypasses [`Client`], which refuses
+/// requests before the login. Ordinary ids and tags count up from 0 and never reach this value.
 pub(super) const WITHOUT_LOGIN: u64 = 1 << 48;
 
-/// Id of the pings of [`Liveness`] and [`Keepalive`], which also bypass [`Client`].
+/// The request id of the pings sent for [`Liveness`] and [`Keepalive`]. These pings bypass [`Client`] too.
 const EARLY_PING: u64 = WITHOUT_LOGIN + 1;
 
-/// Upload rate for which [`Liveness`] allows, in bytes per millisecond: 64 kbit/s. A ping queues behind the requests.
+/// Slowest upload rate that [`Liveness`] tolerates, in bytes per millisecond (64 kbit/s). A ping queues behind earlier
+/// requests, so it is delayed by the time that they take to upload at this rate.
 const BYTES_PER_MS_MIN: u64 = 8;
 
-/// Early failure detector for a node that has a request to answer. Any byte from the node resets it.
+/// A fast failure detector that runs while a request is waiting for its reply. Any byte from the node resets it to
+/// `Alive`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Liveness {
     Alive,
-    /// A ping is due at this time.
+    /// A request was sent. If nothing is received by this time, the client sends a ping.
     Asked(Millis),
-    /// The answer to the ping is due at this time.
+    /// A ping was sent. If nothing is received by this time, the node counts as silent.
     Pinged(Millis),
-    /// The connection stays open, but another node is preferred.
+    /// The node has not answered the ping. The connection stays open while the client looks for a better node.
     Silent,
 }
 
-/// State of a connection. A failover probe uses it without an engine, to read a `welcome`.
+/// The protocol state and buffers of one connection. The dialler also uses this type on its own, to read the `welcome`
+/// of a node that it probes for a failover.
 #[derive(Debug)]
 pub(crate) struct Wire {
     codec: Codec,
@@ -49,19 +52,21 @@ pub(crate) struct Wire {
     incoming: Incoming,
     liveness: Liveness,
     pub(super) keepalive: Keepalive,
-    /// Further time for the answer to the ping of [`Liveness`].
+    /// Extra time that [`Liveness`] allows for the reply to its ping. It is larger on large sites, whose nodes answer
+    /// slowly after a failover.
     pub(super) tolerance_ms: u64,
-    /// See [`Engine::grace_until`](super::Engine::grace_until).
+    /// The end of the grace period in which pings do not time out. See
+    /// [`Engine::grace_until`](super::Engine::grace_until).
     pub(super) grace_until: Millis,
     /// Bytes to send once all changes are on disk.
     pub(crate) out: Vec<u8>,
     /// Cluster id in the certificate of this connection; `None` without TLS.
     certified: Option<String>,
-    /// Reason to close the connection, as soon as there is one.
+    /// If set, the connection must be closed for this reason.
     pub(super) hangup: Option<String>,
 }
 
-/// Bytes from the node, of which the first `taken` are handled.
+/// The receive buffer. Its first `taken` bytes have been decoded already.
 #[derive(Debug, Default)]
 pub(crate) struct Incoming {
     bytes: Vec<u8>,
@@ -69,7 +74,7 @@ pub(crate) struct Incoming {
 }
 
 impl Wire {
-    /// Creates the state without a connection.
+    /// Creates the state of a client that is not connected yet.
     pub(crate) fn new(codec: Codec) -> Self {
         Self {
             codec,
@@ -96,18 +101,18 @@ impl Wire {
         self.state() == State::Ready
     }
 
-    /// Whether the node has answered neither a request nor the ping after it. A login never counts, because a token that
-    /// is sent to two nodes looks stolen.
+    /// Whether the node has answered neither a request nor the ping that followed it. This is always false during a
+    /// login, because switching nodes then would send the same token twice, which the cluster treats as theft.
     pub(super) fn is_silent(&self) -> bool {
         self.is_ready() && self.liveness == Liveness::Silent
     }
 
-    /// Whether the ping of [`Liveness`] is due.
+    /// Whether a request has gone unanswered for so long that [`Liveness`] must send its ping now.
     pub(super) fn is_suspicious(&self, now: Millis) -> bool {
         matches!(self.liveness, Liveness::Asked(at) if now >= at)
     }
 
-    /// Time at which a turn is due for the connection's sake.
+    /// When the engine must run next to send a ping or detect a timeout.
     pub(super) fn poll_timeout(&self) -> Option<Millis> {
         let early = match self.liveness {
             Liveness::Asked(at) => Some(at),
@@ -127,7 +132,8 @@ impl Wire {
     /// Starts a session. `certified` is the cluster id in the server's TLS certificate.
     pub(crate) fn connected(&mut self, certified: Option<&str>, now: Millis) {
         self.certified = certified.map(str::to_owned);
-        // A logout without a connection may have left one, which would end this connection immediately.
+        // A logout while disconnected may have left a reason to hang up, which would close this new connection
+        // immediately.
         self.hangup = None;
         self.incoming = Incoming::default();
         self.out.clear();
@@ -156,7 +162,8 @@ impl Wire {
         self.hangup = Some(why.to_owned());
     }
 
-    /// Returns the reason to close the connection, if there is one.
+    /// Takes the reason to close the connection, if there is one. A reason given to [`Wire::hang_up`] takes priority
+    /// over the session's own.
     pub(super) fn take_hangup(&mut self) -> Option<String> {
         let known = self.hangup.take();
         let State::Lost(why) = self.state() else { return known };
@@ -173,8 +180,8 @@ impl Wire {
 
     // ---- bytes from the node -----------------------------------------------------------------------------------
 
-    /// Takes bytes out of `bytes`, and hands out all that are not handled yet. [`Wire::next`] finds the frames in them,
-    /// and [`Wire::put_back`] keeps the rest.
+    /// Moves `bytes` into the receive buffer, and returns that buffer. The caller decodes its frames with
+    /// [`Wire::next`], and then returns it with [`Wire::put_back`].
     pub(crate) fn receive(&mut self, bytes: &mut Vec<u8>, now: Millis) -> Incoming {
         self.client.handle_bytes(now);
         self.keepalive.handle_bytes(now);
@@ -183,7 +190,8 @@ impl Wire {
         mem::take(&mut self.incoming)
     }
 
-    /// Handles the next whole frame, and returns its meaning. `None`: there is no other, or the connection is lost.
+    /// Decodes the next frame and passes it to the session. Returns `None` if the buffer has no complete frame, or if
+    /// the connection is lost.
     pub(crate) fn next<'a>(&mut self, incoming: &'a mut Incoming, now: Millis) -> Option<Received<'a>> {
         if matches!(self.state(), State::Lost(_)) {
             return None;
@@ -207,7 +215,8 @@ impl Wire {
         Some(received)
     }
 
-    /// The codec. In a browser it is a constant, so that the other codecs are not part of the download.
+    /// Returns the connection's codec. In a browser build it is a constant, so that the linker can leave the other
+    /// codecs out of the download.
     #[inline(always)]
     fn codec(&self) -> Codec {
         if cfg!(target_family = "wasm") { Codec::Samira2 } else { self.codec }
@@ -229,7 +238,7 @@ impl Wire {
         self.codec().decode_v2(frame::body(self.codec, frame)).map(Some)
     }
 
-    /// Keeps the bytes that are not yet a whole frame.
+    /// Takes back the buffer from [`Wire::receive`], and keeps the bytes of an incomplete frame.
     pub(crate) fn put_back(&mut self, mut incoming: Incoming) {
         incoming.bytes.drain(..mem::take(&mut incoming.taken));
         self.incoming = incoming;
@@ -261,17 +270,18 @@ impl Wire {
         }
     }
 
-    /// Encodes a request that is answered with `session`.
+    /// Encodes a login request, which is any request that the node answers with `session`.
     pub(super) fn log_in(&mut self, request: Request<'_>, now: Millis) {
-        // The session only needs to know that a login is open, and its `Credentials` lack `reset`.
+        // `Client` only needs to know that a login is in flight, and its `Credentials` cannot express every kind of
+        // login. So give it a placeholder, and encode the real request under the id that it returns.
         if let Ok(FromClient { id, .. }) = self.client.log_in(Credentials::Resume(Default::default()), now) {
             self.keepalive.handle_login(now);
             self.encode(&FromClient { id, request: Some(request) });
         }
     }
 
-    /// Encodes a request whose reply will carry the tag [`WITHOUT_LOGIN`]. The caller sends one at a time, and keeps its
-    /// timeout.
+    /// Encodes a request that needs no login. Its reply will carry the tag [`WITHOUT_LOGIN`], so the caller must send
+    /// only one at a time. The caller also enforces the timeout.
     pub(super) fn request_without_login(&mut self, request: Request<'_>) {
         self.encode(&FromClient { id: WITHOUT_LOGIN, request: Some(request) });
     }
@@ -281,7 +291,8 @@ impl Wire {
         let Ok(id) = self.client.request(tag, now) else { return false };
         let queued = self.out.len();
         self.encode(&FromClient { id, request: Some(request.clone()) });
-        // Nobody waits for receipts, and nodes delay their replies on purpose.
+        // Receipts do not start the failure detector: no user is waiting for them, and nodes delay their replies on
+        // purpose.
         if matches!(request, Request::Mark(_)) {
             return true;
         }
