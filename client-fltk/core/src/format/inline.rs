@@ -1,42 +1,48 @@
-//! Finds the marks within a line. In doubt a character is no mark: a stray asterisk is harmless, a missing one is not.
+//! Finds the formatting marks within a line. An ambiguous character is treated as plain text, because showing a stray
+//! asterisk is harmless, while removing a real one changes the message.
 
 use std::cell::LazyCell;
 use std::ops::Range;
 
 use super::edges::{continues_word, is_edge};
 use super::links::links;
+use super::work;
 
-/// Backticks in the longest mark around inline code. More than one allow backticks inside the code.
+/// Maximum number of backticks in a delimiter of inline code. A delimiter of several backticks allows single ones
+/// inside the code.
 const BACKTICKS_MAX: usize = 3;
 
 /// Punctuation that may stand before an opening mark.
 const OPENING: &str = "([{\"'*~";
 
-/// What a mark does. The first four come in pairs, which turn a style on and off.
+/// The effect of a formatting mark. `Bold`, `Italic`, `Struck` and `Code` come in pairs that turn a style on and off.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Mark {
     Bold,
     Italic,
     Struck,
     Code,
-    /// The brackets of `[label](URL)`.
+    /// The opening bracket of `[label](URL)`.
     LabelStart,
+    /// The closing bracket of `[label](URL)`.
     LabelEnd,
 }
 
-/// The marks of a line with their byte ranges, ascending and disjoint.
+/// Returns the formatting marks of a line with their byte ranges, which are in ascending order and do not overlap.
 pub(super) fn marks(line: &str) -> Vec<(Range<usize>, Mark)> {
     let urls = LazyCell::new(|| Vec::from_iter(links(line)));
     let is_target = |start: usize| {
         urls.binary_search_by_key(&start, |url| url.start).is_ok_and(|at| line[urls[at].end..].starts_with(')'))
     };
-    // The last unpaired opening mark of bold, italic and struck text, with the depth of the parentheses around it.
+    // For bold, italic and struck text, the last opening mark that has no partner yet, and how deeply it is nested in
+    // parentheses.
     let mut open: [Option<(Range<usize>, isize)>; 3] = Default::default();
     let mut marks = Vec::new();
     let mut label = None;
     let mut depth = 0;
     let mut next = 0;
     while let Some(found) = line[next..].find(['*', '~', '`', '[', ']', '(', ')']) {
+        work::add(found);
         let run = run_at(line, next + found);
         let start = run.start;
         let end = run.end;
@@ -45,7 +51,7 @@ pub(super) fn marks(line: &str) -> Vec<(Range<usize>, Mark)> {
         next = end;
         let mut emphasis = |mark: Mark, range: Range<usize>| {
             let slot = &mut open[mark as usize];
-            // In `*p = (char*) q`, the second asterisk belongs to the parentheses.
+            // A mark cannot close a style that was opened outside its parentheses. This keeps `*p = (char*) q` plain.
             let closes = |(first, outer): &mut (Range<usize>, isize)| {
                 depth <= *outer && may_close(mark, &line[first.end..start], after)
             };
@@ -84,22 +90,27 @@ pub(super) fn marks(line: &str) -> Vec<(Range<usize>, Mark)> {
     marks
 }
 
-/// The repetitions of the ASCII character at `start`.
+/// Returns the byte range of the run of identical ASCII characters that begins at `start`.
 fn run_at(text: &str, start: usize) -> Range<usize> {
     let rest = &text.as_bytes()[start..];
-    start..start + rest.iter().take_while(|&&byte| byte == rest[0]).count()
+    let length = rest.iter().take_while(|&&byte| byte == rest[0]).count();
+    work::add(length);
+    start..start + length
 }
 
-/// The runs of backticks in a text from the byte `from` on.
+/// Yields the byte range of each run of backticks in `text`, starting at the byte offset `from`.
 pub(super) fn backticks(text: &str, mut from: usize) -> impl Iterator<Item = Range<usize>> {
     std::iter::from_fn(move || {
-        let run = run_at(text, from + text[from..].find('`')?);
+        let distance = text[from..].find('`');
+        work::add(distance.unwrap_or(text.len() - from));
+        let run = run_at(text, from + distance?);
         from = run.end;
         Some(run)
     })
 }
 
-/// The mark that ends the inline code which `first` begins. Backticks also serve as apostrophes, and in ``x=`date` ``.
+/// Finds the backticks that close the inline code opened by the run `first`. Returns `None` if there are none, or if
+/// `first` looks like an apostrophe or like the shell syntax ``x=`date` ``.
 fn end_of_code(line: &str, first: &Range<usize>) -> Option<Range<usize>> {
     if line[..first.start].ends_with(|c| continues_word(c) || matches!(c, '=' | '\\')) {
         return None;
@@ -109,8 +120,8 @@ fn end_of_code(line: &str, first: &Range<usize>) -> Option<Range<usize>> {
     (!is_blank && !line[last.end..].starts_with(continues_word)).then_some(last)
 }
 
-/// Whether a mark between these texts may begin a style. The rules for a single asterisk are the strictest, because it
-/// is also a wildcard (`*.txt`, `'*log*'`) and a multiplication sign (`长*宽*高`).
+/// Whether a mark that stands between the texts `before` and `after` may open a style. The rules for a single asterisk
+/// are the strictest, because it is also a wildcard (`*.txt`, `'*log*'`) and a multiplication sign (`长*宽*高`).
 fn may_open(mark: Mark, before: &str, after: &str) -> bool {
     is_edge(before.chars().rev(), OPENING)
         && match mark {
@@ -122,14 +133,14 @@ fn may_open(mark: Mark, before: &str, after: &str) -> bool {
         }
 }
 
-/// Whether a mark between `styled` and `after` may end the style of `styled`.
+/// Whether a mark may close a style. `styled` is the text since the opening mark, and `after` is the rest of the line.
 fn may_close(mark: Mark, styled: &str, after: &str) -> bool {
     !styled.ends_with(|c: char| c.is_whitespace() || "([{\\".contains(c))
         && match mark {
             Mark::Italic => !styled.ends_with(['/', '_', '-', '=']) && is_edge(after.chars(), ".,:;!?)]}\"'~"),
-            // `**/build/**` is a glob.
+            // Text between two slashes is a glob pattern, as in `**/build/**`.
             _ => !(after.starts_with(continues_word) || styled.starts_with('/') && styled.ends_with('/')),
         }
-        // Marks around nothing but other marks would vanish without a trace.
-        && styled.contains(|c| !matches!(c, '*' | '~'))
+        // The styled text must contain something besides marks, or all of it would disappear.
+        && styled.chars().inspect(|_| work::add(1)).any(|c| !matches!(c, '*' | '~'))
 }

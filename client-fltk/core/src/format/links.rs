@@ -1,21 +1,25 @@
-//! Finds the web and mail addresses in a text. linkify decides where an address ends, and this module which are safe.
+//! Finds the web and mail addresses in a text. The linkify crate decides where an address ends, and this module decides
+//! which addresses are safe to open.
 
 use std::ops::Range;
 
 use linkify::{LinkFinder, LinkKind};
 
 use super::edges::is_unspaced;
+use super::work;
 use crate::sanitize::is_direction;
 
-/// The scheme of an address that begins with `www.`.
+/// The scheme that is assumed for an address that begins with `www.`.
 const HTTPS: &str = "https://";
 
 /// Finds `http` and `https` URLs, addresses that begin with `www.`, and mail addresses. Yields ascending byte ranges.
 ///
-/// A URL with a user name, or with a host that is not ASCII, is left out, because it can pass for that of another site.
+/// A URL with a user name, or with a host that is not ASCII, is skipped, because it can be made to look like the URL of
+/// another site.
 pub(super) fn links(text: &str) -> impl Iterator<Item = Range<usize>> {
     words(text).filter(|(_, word)| word.contains(['.', ':'])).flat_map(|(start, word)| {
-        // Without a scheme, linkify would take `notes.txt` for a link, and need quadratic time.
+        // Add the scheme to `www.` addresses here. linkify can find addresses without one, but would then treat
+        // `notes.txt` as a link and take quadratic time.
         let scheme = if starts_with_www(word) { HTTPS } else { "" };
         let word = [scheme, word].concat();
         let found = LinkFinder::new().links(&word).filter_map(|link| {
@@ -30,7 +34,8 @@ pub(super) fn links(text: &str) -> impl Iterator<Item = Range<usize>> {
     })
 }
 
-/// The URL to open for the text of a link. Its scheme is `http`, `https` or `mailto`.
+/// Returns the URL to open when the user clicks a link whose text is `shown`. The URL's scheme is `http`, `https` or
+/// `mailto`.
 #[must_use]
 pub fn link_target(shown: &str) -> String {
     match shown.split_once("://") {
@@ -44,10 +49,10 @@ fn starts_with_www(word: &str) -> bool {
     word.split_at_checked(4).is_some_and(|(www, rest)| www.eq_ignore_ascii_case("www.") && rest.contains('.'))
 }
 
-/// Splits a text where no address continues, and yields each part with its offset. linkify alone would take every
-/// character outside ASCII for a letter.
+/// Splits a text at characters that cannot be part of an address, and yields each part with its byte offset. This is
+/// needed because linkify treats every non-ASCII character as a letter.
 fn words(text: &str) -> impl Iterator<Item = (usize, &str)> {
-    let mut chars = text.char_indices();
+    let mut chars = text.char_indices().inspect(|_| work::add(1));
     std::iter::from_fn(move || {
         let (start, mut before) = chars.find(|&(_, c)| c.is_alphanumeric() && !is_unspaced(c))?;
         let mut is_path = false;
@@ -66,7 +71,8 @@ fn ends_address(c: char) -> bool {
     c.is_whitespace() || (!c.is_ascii() && (is_direction(c) || is_punctuation || is_emoji || "«»‹›—…،؛؟۔।".contains(c)))
 }
 
-/// The end of `url` that is a safe web address. In `see.https://a.org`, linkify counts `see.` as a part of the scheme.
+/// Returns the suffix of `url` that is a safe web address, if there is one. A prefix may have to be dropped because, in
+/// `see.https://a.org`, linkify counts `see.` as part of the scheme.
 fn web_address(url: &str) -> Option<&str> {
     let (prefix, rest) = url.split_once("://")?;
     let scheme = prefix.rsplit(['.', '-', '+']).next()?;
@@ -75,7 +81,8 @@ fn web_address(url: &str) -> Option<&str> {
     (is_web && !host.is_empty() && host.is_ascii() && !host.contains('@')).then(|| &url[prefix.len() - scheme.len()..])
 }
 
-/// The end of `address` that is safe after `mailto:`, where a `?` would begin headers. `git@host:path` is none.
+/// Returns the suffix of `address` that is safe in a `mailto:` URL, where a `?` would start headers. `after` is the
+/// text that follows, which is used to reject remote paths like `git@host:path`.
 fn mail_address<'t>(address: &'t str, after: &str) -> Option<&'t str> {
     let address = address.rsplit(|c: char| c.is_ascii_punctuation() && !"@._+-'".contains(c)).next()?;
     let is_remote_path = after.len() > 1 && after.starts_with(':');

@@ -1,8 +1,8 @@
-//! The formatting of messages, parsed once for all clients. The rules are those of docs/user/messages.md, and resemble
-//! XEP-0393: a few marks count at the edges of words, and everything else is shown as typed (ADR 60).
+//! Parses the markup in messages, for all clients. The rules are those of docs/user/messages.md, and resemble XEP-0393:
+//! a few marks, such as `*`, have an effect at word boundaries, and everything else is shown as typed (ADR 60).
 //!
-//! The result is the text to show, with ranges for its styles. It has no attributes, so nothing can be hidden behind
-//! what is shown: the text of a link is its address, and a labelled link becomes `label (address)`.
+//! The result is the text to show, with byte ranges for its styles. It has no hidden attributes, so a link cannot
+//! conceal its target: the text of a link is its address, and a labelled link is shown as `label (address)`.
 
 mod edges;
 mod inline;
@@ -11,6 +11,7 @@ mod parser;
 #[cfg(test)]
 mod tests;
 mod text;
+mod work;
 
 pub use links::link_target;
 pub use text::{Block, BlockKind, Formatted, SpanKind, Style, mention_starts};

@@ -6,21 +6,24 @@ use super::edges::continues_word;
 use super::inline::{Mark, backticks, marks};
 use super::links::links;
 use super::text::{Block, BlockKind, CELL_SEPARATOR, Formatted, PARTS_MAX, SpanKind, Style};
+use super::work;
 use crate::sanitize::legible;
 
-/// Words after an opening fence that name its language. Any other word there is code, and is shown.
+/// Words that are recognised as a language name after an opening code fence, and are hidden. Any other word in that
+/// position is shown as part of the code.
 const LANGUAGES: &str = "bash c c# c++ console cpp cs csharp css csv diff dockerfile go html ini java javascript js json \
     jsx julia kotlin latex lua makefile markdown matlab md perl php plaintext powershell py python r rb rs ruby rust sh \
     shell sql swift tex text toml ts tsx txt typescript xml yaml yml zsh";
 
-/// Columns of a table, at most. More would not fit a bubble.
+/// Maximum number of columns in a table. More would not fit in a message bubble.
 const COLUMNS_MAX: usize = 12;
 
-/// Bytes of a list marker with its indentation, at most, so that there is room for the text beside it.
+/// Maximum length of a list marker in bytes, including its indentation. The limit leaves room for the item's text.
 const MARKER_BYTES_MAX: usize = 16;
 
 impl Formatted {
-    /// Parses a message. The time is linear in its length, and the text that is shown is never longer.
+    /// Parses the markup of a message. This takes time linear in the length of `source`, and the resulting text is
+    /// never longer than `source`.
     #[must_use]
     pub fn parse(source: &str) -> Self {
         let source = legible(source);
@@ -36,13 +39,14 @@ impl Formatted {
 #[derive(Default)]
 struct Parser {
     out: Formatted,
-    /// Table cells so far.
+    /// Number of table cells parsed so far, which count towards [`PARTS_MAX`].
     cells: usize,
-    /// Whether a search for a closing fence has failed. To repeat it for each line would take quadratic time.
+    /// Whether a search for a closing code fence has failed. The search is then not repeated for later lines, which
+    /// would take quadratic time.
     lacks_closing_fence: bool,
 }
 
-/// A code block, and the text around it.
+/// A fenced code block, with the text before it on the same line and the rest of the message after it.
 struct Fenced<'t> {
     before: &'t str,
     code: &'t str,
@@ -50,7 +54,8 @@ struct Fenced<'t> {
 }
 
 impl Parser {
-    /// Consumes the line, code block or table with which `text` begins. Returns the lines after it.
+    /// Parses the line, code block or table at the start of `text`. Returns the remaining text, or `None` at the end of
+    /// the message.
     fn block<'t>(&mut self, text: &'t str) -> Option<&'t str> {
         if self.parts_left() == 0 {
             self.begin_line(BlockKind::Text);
@@ -80,10 +85,10 @@ impl Parser {
         rest
     }
 
-    /// The code block that begins in `line`, which is the first of `text`.
+    /// Finds a fenced code block that opens in `line`, which must be the first line of `text`.
     fn fenced<'t>(&mut self, text: &'t str, line: &'t str) -> Option<Fenced<'t>> {
         let mut fences = backticks(line, 0).filter(|run| run.len() >= 3);
-        // Two on one line enclose inline code.
+        // A line with two fences has inline code, and does not open a block.
         let first = fences.next().filter(|_| fences.next().is_none() && line.len() < text.len())?;
         let before = &line[..first.start];
         let word = line[first.end..].trim();
@@ -101,7 +106,8 @@ impl Parser {
         self.lacks_closing_fence = last.is_none();
         let is_language = LANGUAGES.split(' ').any(|name| name.eq_ignore_ascii_case(word));
         let has_own_line = word.is_empty() || is_language && last.as_ref().is_none_or(begins_line);
-        // As in XEP-0393, the end of the message closes a block. So a preview can parse only the beginning.
+        // As in XEP-0393, the end of the message closes an open block. This lets a preview parse only the start of a
+        // message.
         let last = last.or((is_leading && has_own_line).then_some(text.len()..text.len()))?;
         let code = text[if has_own_line { line.len() + 1 } else { first.end }..last.start].trim_end();
         let after = text[last.end..].trim_start_matches([' ', '\t']);
@@ -109,7 +115,8 @@ impl Parser {
         (!code.is_empty()).then_some(Fenced { before: before.trim_end(), code, rest })
     }
 
-    /// Adds a table. It ends before the first line that has another number of cells.
+    /// Adds a table with this header and the rows at the start of `rest`. The table ends before the first line that has
+    /// a different number of cells. Returns the remaining text.
     fn table<'t>(&mut self, header: &[&str], mut rest: Option<&'t str>) -> Option<&'t str> {
         self.begin_line(BlockKind::Table);
         self.row(header, Style { is_bold: true, ..Style::default() });
@@ -136,22 +143,28 @@ impl Parser {
         self.inline(line, Style::default());
     }
 
-    /// Begins a line, in a new block unless it continues a text or a quote.
+    /// Starts a new line of output. Consecutive lines of text, or of a quote, share a block; any other line starts a
+    /// new block.
     fn begin_line(&mut self, kind: BlockKind) {
         let Formatted { text, blocks, .. } = &mut self.out;
         let last = blocks.last().map(|block| block.kind);
-        text.extend(last.map(|_| '\n'));
+        if last.is_some() {
+            text.push('\n');
+        }
         if last != Some(kind) || !matches!(kind, BlockKind::Text | BlockKind::Quote) {
             blocks.push(Block { range: text.len()..text.len(), kind });
         }
     }
 
-    /// Appends a line or a cell without its marks.
+    /// Appends a line or a table cell, replacing its formatting marks with styles.
     fn inline(&mut self, line: &str, base: Style) {
-        let marks = Some(marks(line)).filter(|marks| marks.len() <= self.parts_left());
+        let mut marks = marks(line);
+        if marks.len() > self.parts_left() {
+            marks.clear();
+        }
         let mut style = base;
         let mut from = 0;
-        for (range, mark) in marks.into_iter().flatten() {
+        for (range, mark) in marks {
             self.push_with_links(&line[from..range.start], style);
             from = range.end;
             match mark {
@@ -168,8 +181,12 @@ impl Parser {
     }
 
     fn push_with_links(&mut self, text: &str, style: Style) {
+        if style.kind == SpanKind::Code {
+            return self.push(text, style);
+        }
+
         let mut from = 0;
-        for link in links(text).take(if style.kind == SpanKind::Code { 0 } else { self.parts_left() }) {
+        for link in links(text).take(self.parts_left()) {
             self.push(&text[from..link.start], style);
             from = link.end;
             self.push(&text[link], Style { kind: SpanKind::Link, ..style });
@@ -182,6 +199,7 @@ impl Parser {
         if style != Style::default() && !shown.is_empty() {
             spans.push((text.len()..text.len() + shown.len(), style));
         }
+        work::add(shown.len());
         text.push_str(shown);
         if let Some(block) = blocks.last_mut() {
             block.range.end = text.len();
@@ -194,10 +212,12 @@ impl Parser {
 }
 
 fn split_line(text: &str) -> (&str, Option<&str>) {
-    text.split_once('\n').map_or((text, None), |(line, rest)| (line, Some(rest)))
+    let (line, rest) = text.split_once('\n').map_or((text, None), |(line, rest)| (line, Some(rest)));
+    work::add(line.len() + 1);
+    (line, rest)
 }
 
-/// Whether a line is the item of a list, or other text.
+/// Classifies a line as a list item or as ordinary text.
 fn kind_of(line: &str) -> BlockKind {
     let marker = line.trim_start_matches([' ', '\t']);
     let sign = marker.trim_start_matches(|c: char| c.is_ascii_digit());
@@ -208,9 +228,14 @@ fn kind_of(line: &str) -> BlockKind {
     }
 }
 
-/// The cells of a line that can be the row of a table.
+/// Splits a line into table cells, or returns `None` if the line cannot be a row of a table.
 fn cells(line: &str) -> Option<Vec<&str>> {
-    let row = line.contains('|').then(|| line.trim())?;
+    work::add(line.len());
+    if !line.contains('|') {
+        return None;
+    }
+
+    let row = line.trim();
     let row = row.strip_prefix('|').and_then(|row| row.strip_suffix('|')).unwrap_or(row);
     let mut is_code = false;
     let mut before = ' ';
@@ -222,7 +247,8 @@ fn cells(line: &str) -> Option<Vec<&str>> {
     ((2..=COLUMNS_MAX).contains(&cells.len()) && !cells.iter().any(|it| it.contains(CELL_SEPARATOR))).then_some(cells)
 }
 
-/// Whether a line is like `|---|:-:|`, or like the `---+---` that database shells print.
+/// Whether a line separates a table's header from its rows, like `|---|:-:|` or the `---+---` that database shells
+/// print.
 fn is_separator_row(line: &str, columns: usize) -> bool {
     let is_rule = |cell: &&str| cell.contains('-') && cell.trim_matches(':').bytes().all(|byte| byte == b'-');
     cells(&line.replace('+', "|")).is_some_and(|cells| cells.len() == columns && cells.iter().all(is_rule))

@@ -191,3 +191,31 @@ fn unsafe_or_unlikely_address_is_no_link() {
         check(&[(text, text)]);
     }
 }
+
+/// Fragments of markup. A message that repeats one of them is a worst case for some part of the parser.
+#[rustfmt::skip]
+const FRAGMENTS: &[&str] = &[
+    " ", "\n", "\t", "*", "**", " *a", "a* ", "~~", "~*", "`", "` ``", "```", "\n```\n", "a ```b\n", "sh", "> ", "- ",
+    "1. ", "[", "](", "[a](", "(", "(*", ")", "|", "a|b\n-|-\n", ".", "\\", "http://a.org/", "www.", "1.1:", "@bob",
+    "שם", "重", "ที่", "\u{301}", "\u{200d}", "\u{202e}", "\u{2029}", "🇩",
+];
+
+/// Returns the parser's steps for a message of `count` copies of `fragment`, followed by `count` plain lines.
+fn parsing_steps(fragment: &str, count: usize) -> usize {
+    let text = fragment.repeat(count) + &"a\n".repeat(count);
+    work::take();
+    let formatted = Formatted::parse(&text);
+    assert!(formatted.text.len() <= text.len(), "{fragment:?}");
+    work::take()
+}
+
+/// Four times the text takes about 4 times the steps if parsing is linear, and up to 16 times if it is quadratic. The
+/// texts are small enough to stay below [`PARTS_MAX`], at which the parser would stop early.
+#[test]
+fn parsing_is_linear() {
+    for fragment in FRAGMENTS {
+        let small = parsing_steps(fragment, 50);
+        let large = parsing_steps(fragment, 200);
+        assert!(small > 0 && large <= 5 * small, "{fragment:?}: {small} steps, and {large} for four times the text");
+    }
+}

@@ -4,7 +4,8 @@ use std::ops::Range;
 
 use super::edges::continues_word;
 
-/// Spans, blocks and cells after which the rest of a message is shown as typed. Each costs a client far more than a letter.
+/// Number of styled spans, blocks and table cells after which the rest of a message is shown as typed. Each of them
+/// costs a client far more to lay out than a character does.
 pub(super) const PARTS_MAX: usize = 1000;
 
 /// Separates the cells of a table, so that a copy can be pasted into a spreadsheet.
@@ -17,16 +18,16 @@ pub struct Formatted {
     pub text: String,
     /// The blocks, from top to bottom.
     pub blocks: Vec<Block>,
-    /// The parts of the text that are not plain, ascending and disjoint.
+    /// The byte ranges of `text` that have a style, in ascending order and without overlap.
     pub(super) spans: Vec<(Range<usize>, Style)>,
 }
 
 /// Consecutive lines of one kind.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Block {
-    /// Bytes of [`Formatted::text`].
+    /// The block's byte range in [`Formatted::text`].
     pub range: Range<usize>,
-    /// How the lines are set off.
+    /// What kind of lines the block has, which determines how it is drawn.
     pub kind: BlockKind,
 }
 
@@ -37,34 +38,35 @@ pub enum BlockKind {
     Text,
     /// One line of a list. If it wraps, it is indented by the width of its marker.
     Item {
-        /// Length of the marker, with the spaces before it and one after it.
+        /// Length of the list marker in bytes, including the indentation before it and one space after it.
         marker_bytes: usize,
     },
     /// Lines that began with `> `.
     Quote,
-    /// Lines between fences.
+    /// A code block: the lines between two fences of backticks.
     Code,
-    /// One line for each row, with the same number of [`Formatted::cells`]. The first row is the header.
+    /// A table with one line for each row. All rows have the same number of [`Formatted::cells`], and the first row is
+    /// the header.
     Table,
 }
 
 /// Style of a part of the text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Style {
-    /// `**bold**`, or the header of a table.
+    /// Whether the text was marked as `**bold**`, or is in the header of a table.
     pub is_bold: bool,
-    /// `*italic*`.
+    /// Whether the text was marked as `*italic*`.
     pub is_italic: bool,
-    /// `~~struck~~`.
+    /// Whether the text was marked as `~~struck~~` through.
     pub is_struck: bool,
-    /// What the part is.
+    /// Whether the text is ordinary text, code, a link or a mention.
     pub kind: SpanKind,
 }
 
 /// Meaning of a part of the text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum SpanKind {
-    /// Words.
+    /// Ordinary text.
     #[default]
     Text,
     /// Inline code, or a line of a code block.
@@ -86,7 +88,8 @@ impl Formatted {
         }
     }
 
-    /// Byte ranges of the lines of a block. Each is a paragraph with a direction of its own.
+    /// Yields the byte range of each line of a block. For bidirectional text, each line is a paragraph with its own
+    /// direction.
     pub fn lines(&self, block: &Block) -> impl Iterator<Item = Range<usize>> {
         self.split(block.range.clone(), "\n")
     }
@@ -104,7 +107,8 @@ impl Formatted {
         })
     }
 
-    /// Divides a range of the text into parts of one style each. Also yields the whole span that each belongs to.
+    /// Divides a byte range of the text into parts that each have one style. Yields each part's range, its style, and
+    /// the range of the whole span that it belongs to, which may extend beyond `range`.
     pub fn parts(&self, range: Range<usize>) -> impl Iterator<Item = (Range<usize>, Style, Range<usize>)> {
         let mut at = range.start;
         let mut next = self.spans.partition_point(|(span, _)| span.end <= range.start);
@@ -123,7 +127,8 @@ impl Formatted {
         })
     }
 
-    /// Gives a range another kind, if it is words of one style. Returns whether it was.
+    /// Changes the kind of a byte range to `kind`, if the range is ordinary text in a single style. Returns whether it
+    /// was changed.
     fn mark(&mut self, range: Range<usize>, kind: SpanKind) -> bool {
         let Some((part, style, _)) = self.parts(range.clone()).next() else { return false };
         if part != range || style.kind != SpanKind::Text {
@@ -142,7 +147,8 @@ impl Formatted {
         true
     }
 
-    /// Replaces the name in each mention for which `name_of` has one.
+    /// Replaces the name in each mention with the one that `name_of` returns for the user's id. A mention for which it
+    /// returns `None` is left as typed.
     pub fn rename_mentions<'n>(&mut self, name_of: impl Fn(u64) -> Option<&'n str>) {
         for index in 0..self.spans.len() {
             let (Range { start, end }, Style { kind: SpanKind::Mention(user), .. }) = self.spans[index] else {
@@ -184,7 +190,8 @@ impl Formatted {
     }
 }
 
-/// Positions of each `@` that may begin a mention, unlike those in `ann@bob.org` and `x.org/@bob`.
+/// Yields the byte offset of each `@` that may begin a mention. This excludes the `@` in `ann@bob.org` and in
+/// `x.org/@bob`.
 pub fn mention_starts(text: &str) -> impl DoubleEndedIterator<Item = usize> {
     text.match_indices('@')
         .map(|(at, _)| at)

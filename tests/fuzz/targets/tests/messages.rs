@@ -1,10 +1,9 @@
-//! Runs the checks of the target `message` on generated markup, on huge texts, and on this repository.
+//! Runs the checks of the target `message` on generated markup, on the longest messages, and on this repository.
 
 use std::fs;
 use std::panic::catch_unwind;
 use std::path::Path;
 
-use client_core::format::Formatted;
 use fuzz_targets::message::check;
 use proptest::prelude::*;
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
@@ -69,15 +68,6 @@ fn crossing_marks_around_no_text_are_shown() {
 fn longest_messages_are_shown_faithfully() {
     for piece in PIECES {
         check(&piece.repeat(MESSAGE_TEXT_BYTES_MAX / piece.len()), 500.0);
-    }
-}
-
-/// With quadratic work, a text of this size would not be parsed before the test runner's timeout.
-#[test]
-fn parsing_is_linear() {
-    for piece in PIECES {
-        let text = piece.repeat((1 << 20) / piece.len()) + &"a\n".repeat(1 << 14);
-        assert!(Formatted::parse(&text).text.len() <= text.len());
     }
 }
 
