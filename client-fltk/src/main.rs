@@ -1,12 +1,14 @@
 //! Desktop client for a Samira cluster.
 //!
 //! [`client_core::app`] has the state and its logic, `look` the colours, shapes and text layout, and `view` the
-//! widgets. This file parses the command line and runs the event loop: driver events and user actions become messages,
-//! messages update the state and return commands, and then the views are synced. `frames` measures how
-//! long that takes. `transfers` does the slow work for attachments.
+//! widgets. This file parses the command line and runs the event loop. In each iteration (a *turn*), user actions and
+//! events from the network driver become messages, the messages update the state and return commands, and then the
+//! widgets are updated from the state. `frames` measures how long a turn takes, and `transfers` does the slow work for
+//! attachments.
 //!
-//! The rest belongs to the desktop: `instance`, `tray`, `notify`, `discovery` and `preferences`. They reach the loop
-//! through `signal`, and `platform` has what differs between systems.
+//! The modules `instance`, `tray`, `notify`, `discovery` and `preferences` integrate the client with the desktop. Other
+//! threads send their results to the event loop through `signal`. `platform` has the code that differs between
+//! operating systems.
 #![windows_subsystem = "windows"]
 
 mod discovery;
@@ -72,17 +74,26 @@ struct Cli {
     frames: Option<PathBuf>,
 }
 
-fn scale(text: &str) -> Result<f32, String> {
+/// The value of `--scale` is not a number in the allowed range.
+#[derive(Debug, thiserror::Error)]
+#[error("expected a number from 0.5 to 5")]
+struct InvalidScale;
+
+fn scale(text: &str) -> Result<f32, InvalidScale> {
     match text.parse::<f32>() {
         Ok(scale) if (0.5..=5.0).contains(&scale) => Ok(scale),
-        _ => Err("expected a number from 0.5 to 5".to_owned()),
+        _ => Err(InvalidScale),
     }
 }
 
 fn main() -> ExitCode {
     client_native::platform::disable_core_dumps();
     // The default hook prints the panic's message, which can quote the text of a chat message.
-    std::panic::set_hook(Box::new(|panic| panic.location().iter().for_each(|at| eprintln!("error: panicked at {at}"))));
+    std::panic::set_hook(Box::new(|panic| {
+        if let Some(location) = panic.location() {
+            eprintln!("error: panicked at {location}");
+        }
+    }));
     platform::init_process();
     let cli = Cli::parse();
     let settings = match cli.options.into_settings() {
@@ -99,7 +110,8 @@ fn main() -> ExitCode {
     };
     let frames = if cli.frames.is_some() { Frames::measured() } else { Frames::default() };
     let profile = settings.directory.clone().expect("the options name a directory");
-    // After an error, the driver says what is wrong with the profile.
+    // `Ok(None)` means that another instance has this profile open and was asked to show its window. An error is
+    // ignored here, because the driver will report what is wrong with the profile.
     let lock = instance::claim(&profile, settings.link.as_ref());
     if let Ok(None) = lock {
         return ExitCode::SUCCESS;
@@ -116,26 +128,41 @@ fn main() -> ExitCode {
     ExitCode::SUCCESS
 }
 
-/// Longest wait for a new driver's first event. Its thread sends that before it touches the disk or the network.
+/// Maximum wait for the first event of a new driver, which is the model. The driver's thread sends that event before
+/// doing any disk or network I/O.
 const MODEL_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Files of the settings that belong to this device.
+/// Name of the file in the profile directory that stores this device's colour theme.
 const THEME: &str = "colours";
+/// Name of the file in the profile directory that stores this device's notification settings.
 const NOTIFICATIONS: &str = "notifications";
 
-/// Events that one turn takes. The window is drawn before more are taken.
+/// Maximum number of driver events that are handled in one turn. The window is redrawn before any more are handled.
 const EVENTS_PER_TURN: usize = 64;
 
-/// Rounds in one turn in which views may ask for missing data. Each request is then under way, so few are needed.
+/// Maximum number of times in one turn that the views are updated and may request missing data. A view does not repeat
+/// a request that is in flight, so a few rounds are enough.
 const ROUNDS_MAX: usize = 8;
 
-/// Longest interval between searches of the local network, while the first page is shown.
+/// Maximum interval between searches for clusters on the local network, while the page for choosing a server is shown.
 const BROWSE_INTERVAL: Duration = Duration::from_secs(3);
 
-/// Seconds from a change of the preferences until they are saved, so that a drag of the window writes them rarely.
+/// Delay in seconds between a change of the preferences and saving them, so that dragging the window does not write the
+/// file at every step.
 const SAVE_DELAY_S: f64 = 0.5;
 
-/// A file dialog that is open.
+/// A pending timer is kept if it fires less than this many milliseconds before the time that is needed.
+const TICK_SLACK_MS: u64 = 500;
+
+/// An FLTK timer that will post [`Msg::Tick`].
+#[derive(Clone, Copy)]
+struct TickTimer {
+    /// When the timer fires, in Unix milliseconds.
+    due_ms: u64,
+    handle: fltk::app::TimeoutHandle,
+}
+
+/// An open file dialog, and what its result will be used for.
 struct Choice {
     dialog: FileDialog,
     purpose: Purpose,
@@ -143,7 +170,7 @@ struct Choice {
 
 /// What the user chooses files for.
 enum Purpose {
-    /// To attach them at this place, where the user has asked for the dialog.
+    /// The files become attachments in the place where the user opened the dialog.
     Attachments(Route),
     Avatar(AvatarOwner),
 }
@@ -156,21 +183,22 @@ struct Program {
     shell: Shell,
     settings: Settings,
     driver: Option<Driver>,
-    /// Link with which the driver has started, without its code.
+    /// The link with which the current driver was started, without its invitation or reset code. The client falls back
+    /// to it if a new link is refused.
     last_link: Option<Link>,
     /// The requests that the driver has not answered yet.
     requests: HashMap<Ticket, RequestId>,
     /// Commands for the views, which run at the end of this turn.
     for_views: Vec<Cmd>,
     clock: Clock,
-    /// Time of the next [`Msg::Tick`], in Unix milliseconds, and its timer; `None` once the timer has fired.
-    tick_at: Rc<Cell<Option<(u64, fltk::app::TimeoutHandle)>>>,
+    /// The pending timer that posts the next [`Msg::Tick`], or `None` once it has fired.
+    tick_at: Rc<Cell<Option<TickTimer>>>,
     frames: Frames,
     notifier: notify::Notifier,
     transfers: Transfers,
     tray: Option<Tray>,
     choice: Option<Choice>,
-    /// The preferences on disk; `None` while a timer is going to save newer ones.
+    /// The preferences as they were last saved, or `None` while a timer is pending that will save newer ones.
     saved: Rc<RefCell<Option<Preferences>>>,
     is_browsing: bool,
     has_quit: bool,
@@ -215,44 +243,48 @@ impl Program {
         }
     }
 
-    /// Starts the driver with the present settings.
+    /// Starts a new network driver with the current settings, in place of any existing driver.
     fn connect(&mut self) {
         // Only one driver can use the profile, so the old one ends first.
         let had_driver = self.driver.take().is_some();
         self.fail_requests();
         let started = Driver::start(self.settings.clone(), fltk::app::awake);
         let was_typed = std::mem::replace(&mut self.settings.may_replace_pin, true);
-        let why = match started {
-            Ok(driver) => {
-                // A window that appeared before the model would show the wrong page, and drop the first keys.
-                let model = driver.wait_event(MODEL_TIMEOUT);
-                self.driver = Some(driver);
-                self.last_link = self.settings.link.take();
-                let code = self.last_link.as_mut().and_then(|link| link.code.take());
-                if let Some(model) = model {
-                    self.event(model);
-                }
-                if let Some(code) = code {
-                    self.handle(Msg::Code(code));
-                }
-                return;
-            }
-            Err(StartError::NoLink) => String::new(),
-            // After a bad link, the user can go on with the previous cluster.
+        match started {
+            Ok(driver) => self.adopt_driver(driver),
+            Err(StartError::NoLink) => self.posted.borrow_mut().push_back(Msg::NotStarted(String::new())),
+            // The new link is unusable, so go back to the previous cluster and show the error there.
             Err(error) if self.settings.link.is_some() && (had_driver || matches!(error, StartError::ForeignLink)) => {
                 self.settings.link = self.last_link.take();
                 self.connect();
                 if had_driver && was_typed {
                     self.handle(Msg::ChangeServer);
                 }
-                return self.handle(Msg::LinkRefused(error.to_string()));
+                self.handle(Msg::LinkRefused(error.to_string()));
             }
-            Err(error) => error.to_string(),
-        };
-        self.posted.borrow_mut().push_back(Msg::NotStarted(why));
+            Err(error) => self.posted.borrow_mut().push_back(Msg::NotStarted(error.to_string())),
+        }
     }
 
-    /// Answers the requests of a driver that has ended. It may have carried them out.
+    /// Loads the model of a driver that has just started, and then opens the invitation or reset code in its link.
+    fn adopt_driver(&mut self, driver: Driver) {
+        // Wait for the model. A window that appeared without it would show the wrong page, and lose the first
+        // keystrokes.
+        let model = driver.wait_event(MODEL_TIMEOUT);
+        self.driver = Some(driver);
+        self.last_link = self.settings.link.take();
+        let code = self.last_link.as_mut().and_then(|link| link.code.take());
+
+        if let Some(model) = model {
+            self.event(model);
+        }
+        if let Some(code) = code {
+            self.handle(Msg::Code(code));
+        }
+    }
+
+    /// Answers all requests to a driver that has ended with [`Failure::Unknown`], because the driver may have carried
+    /// them out.
     fn fail_requests(&mut self) {
         let mut requests = Vec::from_iter(std::mem::take(&mut self.requests).into_values());
         requests.sort_unstable();
@@ -261,7 +293,8 @@ impl Program {
         }
     }
 
-    /// Opens the conversation that was open last, and keeps a notice about a link.
+    /// Opens the conversation that was open last. A notice that is being shown, such as an error about a link, is shown
+    /// again afterwards.
     fn reopen(&mut self) {
         let app = self.app.borrow();
         let open = self.shell.ui.preferences.borrow().open.filter(|(user, id)| {
@@ -291,14 +324,22 @@ impl Program {
         let frames = self.frames.clone();
         let program = Rc::new(RefCell::new(self));
         let weak = Rc::downgrade(&program);
-        // FLTK may handle events during a turn, which is then not begun again.
-        ui.on_flush(move || _ = weak.upgrade().map(|program| program.try_borrow_mut().map(|mut it| it.flush())));
-        // FLTK handles events and drawing itself. Only the turn that follows is measured here.
+        // FLTK may dispatch events in the middle of a turn. The program is already borrowed then, and the nested flush
+        // is skipped.
+        ui.on_flush(move || {
+            if let Some(program) = weak.upgrade()
+                && let Ok(mut program) = program.try_borrow_mut()
+            {
+                program.flush();
+            }
+        });
+        // `wait_for` dispatches FLTK's events and draws the window. Only the turn that follows it is measured here.
         while !program.borrow().has_quit {
             _ = fltk::app::wait_for(1e20);
             let mut program = program.borrow_mut();
             while let Some(signal) = signal::poll() {
-                // What the user has typed comes first, or closing the window would overlook it.
+                // Apply pending input before the signal. Otherwise closing the window would miss text that was just
+                // typed.
                 program.flush();
                 program.handle_signal(signal);
             }
@@ -306,7 +347,7 @@ impl Program {
             frames.measure(frames::TURN, || program.turn());
             program.shell.update_accessibility();
         }
-        // Takes actions from the moment before the window was closed.
+        // Handle the actions that were posted just before the window closed.
         program.borrow_mut().take_posted();
         program.borrow_mut().handle(composer::Input::Left);
         _ = ui.preferences.borrow().save();
@@ -316,11 +357,13 @@ impl Program {
     fn handle_signal(&mut self, signal: Signal) {
         match signal {
             Signal::Raise(link) => {
-                link.into_iter().for_each(|link| self.open_link(link));
+                if let Some(link) = link {
+                    self.open_link(link);
+                }
                 self.shell.raise();
             }
             Signal::Open(id) => {
-                // A notification may outlive its conversation.
+                // The user may click a notification after its conversation has been removed.
                 if self.app.borrow().model.conversations.contains_key(&id) {
                     self.handle(Destination::Conversation(id));
                 }
@@ -330,7 +373,7 @@ impl Program {
             Signal::Close if self.shell.ui.preferences.borrow().keeps_running => self.shell.close(),
             Signal::Close | Signal::Quit => {
                 self.handle(Msg::Quit);
-                // The tray can ask for this while the window is closed.
+                // The user can quit from the tray while the window is closed, so show the window for the confirmation.
                 if matches!(self.app.borrow().question(), Some(Question::Quit(_))) {
                     self.shell.raise();
                 }
@@ -344,7 +387,8 @@ impl Program {
         self.posted.borrow_mut().push_back(Msg::Tick);
     }
 
-    /// Opens a link that a second start has handed over. A working login is not interrupted for it.
+    /// Opens a link that a second instance of the program has passed to this one. A link to another cluster is refused,
+    /// and a working connection is never interrupted.
     fn open_link(&mut self, link: Link) {
         let own = self.app.borrow().model.link.clone();
         if own.pin.is_some() && link.pin.is_none() {
@@ -360,7 +404,7 @@ impl Program {
         }
     }
 
-    /// Opens the file dialog, unless it is open.
+    /// Opens a file dialog for `purpose`, unless one is already open.
     fn choose(&mut self, purpose: Purpose) {
         if self.choice.is_some() {
             return;
@@ -373,17 +417,21 @@ impl Program {
         self.choice = Some(Choice { dialog, purpose });
     }
 
-    /// Uses the files that the user has chosen, once the dialog has ended.
+    /// Checks whether the file dialog has closed, and if so uses the chosen files.
     fn poll_choice(&mut self) {
         let Some(mut paths) = self.choice.as_mut().and_then(|choice| choice.dialog.poll()) else { return };
-        let Some(choice) = self.choice.take().filter(|_| !paths.is_empty()) else { return };
+        let Some(choice) = self.choice.take() else { return };
+        if paths.is_empty() {
+            return;
+        }
         match choice.purpose {
             Purpose::Attachments(route) => self.attach(paths, route),
             Purpose::Avatar(owner) => self.transfers.prepare_avatar(owner, paths.remove(0)),
         }
     }
 
-    /// Attaches files where they were asked for, although the user may have moved on.
+    /// Navigates back to `route`, where the user opened the file dialog, and attaches the files there. The files are
+    /// dropped if that place can no longer be reached.
     fn attach(&mut self, paths: Vec<PathBuf>, mut route: Route) {
         self.flush();
         route.place = route.place.map(|(id, number)| (self.app.borrow().current_id(id), number));
@@ -395,23 +443,27 @@ impl Program {
         self.shell.ui.post(Msg::Tick);
     }
 
-    /// Updates what is outside the window from the state.
+    /// Updates the tray icon, and starts the background threads that watch the system theme and search the local
+    /// network, if the state calls for them.
     fn sync_desktop(&mut self) {
         let app = self.app.borrow();
-        self.tray.iter_mut().for_each(|tray| tray.set_unread(app.unread_total()));
+        if let Some(tray) = &mut self.tray {
+            tray.set_unread(app.unread_total());
+        }
         if app.device.theme == Theme::System {
             static WATCH: Once = Once::new();
             WATCH.call_once(|| {
                 _ = thread::spawn(|| platform::watch_theme(|theme| signal::send(Signal::SystemTheme(theme))))
             });
         }
-        // A profile with an account must not be led to another pin.
+        // Discovery is not authenticated, so a profile that has an account is never offered another cluster.
         if app.page() != Page::Server
             || app.model.account.is_some()
             || app.server_error().is_some_and(|error| !error.is_empty())
         {
             self.shell.ui.clusters.take();
-        } else if !std::mem::replace(&mut self.is_browsing, true) {
+        } else if !self.is_browsing {
+            self.is_browsing = true;
             let pause = self.clock.elapsed().min(BROWSE_INTERVAL);
             thread::spawn(move || {
                 thread::sleep(pause);
@@ -420,32 +472,40 @@ impl Program {
         }
     }
 
+    /// Starts a timer that saves the preferences, if they have changed and no such timer is pending.
     fn save_preferences(&self) {
         let app = self.app.borrow();
         let preferences = Rc::clone(&self.shell.ui.preferences);
         preferences.borrow_mut().open = app.conversation().map(|id| (app.model.me(), id));
-        if self.saved.borrow_mut().take_if(|saved| *saved != *preferences.borrow()).is_some() {
-            let saved = Rc::clone(&self.saved);
-            fltk::app::add_timeout3(SAVE_DELAY_S, move |_| {
-                _ = saved.borrow_mut().insert(preferences.borrow().clone()).save()
-            });
+        let is_unsaved = self.saved.borrow().as_ref().is_some_and(|saved| *saved != *preferences.borrow());
+        if !is_unsaved {
+            return;
         }
+
+        self.saved.replace(None);
+        let saved = Rc::clone(&self.saved);
+        fltk::app::add_timeout3(SAVE_DELAY_S, move |_| {
+            let current = preferences.borrow().clone();
+            _ = current.save();
+            saved.replace(Some(current));
+        });
     }
 
-    /// Handles everything that has happened, and updates the window once.
+    /// Runs one turn: handles pending user input and driver events, and then updates the window once.
     fn turn(&mut self) {
-        // The user has aimed these inputs at what is on the screen, which the driver's events may change.
+        // Handle user input first. It refers to what is on the screen now, which the driver's events may change.
         let has_inputs = self.take_posted();
         let has_events = self.take_events();
         self.finish_turn(has_inputs || has_events);
     }
 
-    /// Applies the user's inputs between two keys or clicks. The driver's events wait for the next turn.
+    /// Applies pending user input and updates the window, so that the next keystroke or click sees its effect. The
+    /// driver's events wait for the next turn.
     fn flush(&mut self) {
         self.finish_turn(false);
     }
 
-    /// Handles the events of the driver. Returns whether there were any.
+    /// Handles up to [`EVENTS_PER_TURN`] events from the driver. Returns whether there were any.
     fn take_events(&mut self) -> bool {
         let mut any = false;
         for _ in 0..EVENTS_PER_TURN {
@@ -454,13 +514,14 @@ impl Program {
             self.event(event);
         }
         if any {
-            // There may be more events than one turn takes.
+            // More events may be waiting, so make the event loop run another turn.
             fltk::app::awake();
         }
         any
     }
 
-    /// Handles what was posted, and updates the window if the state has changed.
+    /// Handles posted messages and focus changes, and updates the window if anything has changed. `changed` says
+    /// whether the state already changed earlier in this turn.
     fn finish_turn(&mut self, mut changed: bool) {
         if self.app.borrow().page() != Page::Main {
             self.transfers.forget();
@@ -483,7 +544,8 @@ impl Program {
         if self.shell.is_open() {
             self.sync_views();
         } else {
-            // The others wait, because FLTK shows the window of a widget that gets focus.
+            // The window is closed. Drop requests for attention, and keep the other commands until it opens: running
+            // them now could focus a widget, which makes FLTK show the window.
             self.for_views.retain(|cmd| !matches!(cmd, Cmd::Attention(_)));
         }
         self.save_preferences();
@@ -493,7 +555,7 @@ impl Program {
     fn sync_views(&mut self) {
         let for_views = std::mem::take(&mut self.for_views);
         if !for_views.is_empty() {
-            // The views for these commands must exist first.
+            // Update the views first, because a command may refer to a widget that does not exist yet.
             self.shell.sync();
             for cmd in &for_views {
                 self.shell.run(cmd);
@@ -510,7 +572,7 @@ impl Program {
                 break;
             }
         }
-        // A view may have posted while it ran a command.
+        // A view may have posted a message while it ran a command. Wake the event loop to handle it.
         if !self.posted.borrow().is_empty() {
             fltk::app::awake();
         }
@@ -546,7 +608,7 @@ impl Program {
         }
     }
 
-    /// Sends a command to the driver. One that the driver does not take is answered with a failure.
+    /// Sends a command to the driver. If the driver is busy or has ended, the request is answered with a failure.
     fn ask(&mut self, command: Command, request: RequestId) {
         let failure = match self.driver.as_ref().map_or(Err(SendError::Ended), |driver| driver.send(command)) {
             Ok(ticket) => {
@@ -559,6 +621,7 @@ impl Program {
         self.shell.ui.post(Msg::Answered(request, Err(failure)));
     }
 
+    /// Updates the state with a message, and carries out the commands that result.
     fn handle(&mut self, msg: impl Into<Msg>) {
         let now_ms = self.clock.unix_ms();
         let cmds = self.app.borrow_mut().update(msg, now_ms);
@@ -581,7 +644,8 @@ impl Program {
                 }
                 Cmd::Files(Task::ChooseAvatar(owner)) => self.choose(Purpose::Avatar(owner)),
                 Cmd::Files(task) => self.transfers.perform(task, platform::scale()),
-                // Losing the choice of colours is no reason for an error. The next start is dark then.
+                // A failure to save the theme is not worth an error message. The next start then uses the default
+                // theme.
                 Cmd::SaveTheme(theme) => _ = std::fs::write(self.profile.join(THEME), theme.name()),
                 Cmd::SaveNotifications(chosen) => {
                     _ = std::fs::write(self.profile.join(NOTIFICATIONS), chosen.to_words())
@@ -593,33 +657,33 @@ impl Program {
         }
     }
 
-    /// Sets a timer for the next change on the screen that happens by itself.
+    /// Sets a timer for the next time that the screen changes without any input.
     fn set_tick(&mut self) {
         let now_ms = self.clock.unix_ms();
         let in_ms = self.app.borrow().changes_in_ms();
-        let at = now_ms + in_ms;
-        if let Some((set, handle)) = self.tick_at.get() {
-            // Waking up a little too early does no harm.
-            if set <= at && at - set < 500 {
+        let due_ms = now_ms + in_ms;
+        if let Some(pending) = self.tick_at.get() {
+            // Keep the pending timer if it fires at most slightly too early, which does no harm.
+            if pending.due_ms <= due_ms && due_ms - pending.due_ms < TICK_SLACK_MS {
                 return;
             }
-            fltk::app::remove_timeout3(handle);
+            fltk::app::remove_timeout3(pending.handle);
         }
         let posted = Rc::clone(&self.posted);
         let tick_at = Rc::clone(&self.tick_at);
         let handle = fltk::app::add_timeout3(in_ms as f64 / 1000.0, move |_| {
-            // By the clock this may be a little early. The next turn then sets the timer again.
+            // The timer may fire slightly early by the wall clock. In that case the next turn sets it again.
             tick_at.set(None);
             posted.borrow_mut().push_back(Msg::Tick);
-            // FLTK calls this before it waits for events, and would not return from that wait.
+            // FLTK runs timers before it blocks to wait for events, so the event loop must be woken explicitly.
             fltk::app::awake();
         });
-        self.tick_at.set(Some((at, handle)));
+        self.tick_at.set(Some(TickTimer { due_ms, handle }));
     }
 }
 
-/// Opens a URL with the desktop's own program. Callers pass only addresses that were found in a message and begin with
-/// http, the directory of downloads, and files that `transfers` has checked.
+/// Opens a URL or path with the desktop's default program. This could run anything, so callers pass only http(s) URLs,
+/// the downloads directory, and files that `transfers` has checked.
 fn open_url(address: &OsStr) {
     _ = open::that_detached(address);
 }

@@ -65,22 +65,22 @@ fn too_long() -> CliError {
 mod tests {
     use super::*;
 
-    fn piped(input: impl AsRef<[u8]>, strip_controls: bool) -> Result<String, String> {
-        read(input.as_ref()).and_then(|text| checked(&text, strip_controls)).map_err(|stop| stop.text().to_owned())
+    fn piped(input: impl AsRef<[u8]>, strip_controls: bool) -> Result<String, CliError> {
+        checked(&read(input.as_ref())?, strip_controls)
     }
 
     #[test]
     fn oversized_message_is_reported_as_too_long() {
         let longest = "é".repeat(MESSAGE_TEXT_BYTES_MAX / 2);
         for end in ["", "\n", "\r\n"] {
-            assert_eq!(piped(format!("{longest}{end}"), false).as_ref(), Ok(&longest));
+            assert_eq!(piped(format!("{longest}{end}"), false).unwrap(), longest);
         }
-        assert_eq!(piped(format!("\x1b[1m{longest}\x1b[0m"), true).as_ref(), Ok(&longest));
+        assert_eq!(piped(format!("\x1b[1m{longest}\x1b[0m"), true).unwrap(), longest);
         // The last letter may be cut at any of its bytes.
         for text in [format!("x{longest}"), longest.repeat(17), format!("x{}", longest.repeat(17))] {
-            assert!(piped(text, false).unwrap_err().contains("too long"));
+            assert!(piped(text, false).unwrap_err().text().contains("too long"));
         }
-        assert!(piped(b"\xff", false).unwrap_err().contains("UTF-8"));
+        assert!(piped(b"\xff", false).unwrap_err().text().contains("UTF-8"));
     }
 
     #[test]
@@ -92,8 +92,8 @@ mod tests {
             ("\x1b]0;unterminated\nnext", "\nnext"),
             ("a\0\x07\x7f\u{85}b", "ab"),
         ] {
-            assert_eq!(piped(input, true).as_deref(), Ok(expected), "{input:?}");
-            assert!(piped(input, false).unwrap_err().contains("--strip-controls"), "{input:?}");
+            assert_eq!(piped(input, true).unwrap(), expected, "{input:?}");
+            assert!(piped(input, false).unwrap_err().text().contains("--strip-controls"), "{input:?}");
         }
     }
 }

@@ -455,12 +455,21 @@ fn run(cli: Cli, out: &mut output::Output) -> Result<(), CliError> {
     commands::run(cli.command, settings, &secrets, cli.timeout, out)
 }
 
-fn duration(text: &str) -> Result<Duration, &'static str> {
+/// Why a command-line value is not a usable duration.
+#[derive(Debug, PartialEq, thiserror::Error)]
+enum InvalidDuration {
+    #[error("at most a day")]
+    TooLong,
+    #[error("expected a number and a unit: 10s, 500ms, 2m")]
+    Malformed,
+}
+
+fn duration(text: &str) -> Result<Duration, InvalidDuration> {
     match duration_ms(text) {
         // A day is longer than anybody waits for a message.
         Some(ms @ ..=DAY_MS) => Ok(Duration::from_millis(ms)),
-        Some(_) => Err("at most a day"),
-        None => Err("expected a number and a unit: 10s, 500ms, 2m"),
+        Some(_) => Err(InvalidDuration::TooLong),
+        None => Err(InvalidDuration::Malformed),
     }
 }
 

@@ -133,8 +133,13 @@ pub(crate) enum Level {
     Nothing,
 }
 
-fn day(text: &str, later_days: u64) -> Result<u64, &'static str> {
-    strings::parse_day(text, later_days).ok_or("expected year-month-day, such as 2026-01-31")
+/// A command-line value is not a date.
+#[derive(Debug, thiserror::Error)]
+#[error("expected year-month-day, such as 2026-01-31")]
+struct InvalidDay;
+
+fn day(text: &str, later_days: u64) -> Result<u64, InvalidDay> {
+    strings::parse_day(text, later_days).ok_or(InvalidDay)
 }
 
 pub(crate) fn run(mut client: Client, command: MessagingCommand, out: &mut Output) -> Result<(), CliError> {

@@ -1,6 +1,8 @@
 //! I/O actions of a [`Dialler`](super::Dialler), and their errors.
 
 use std::collections::VecDeque;
+use std::io;
+use std::sync::Arc;
 
 use crate::link::{Address, Pin};
 use crate::store::Identity;
@@ -26,8 +28,42 @@ pub struct Lookup {
     pub is_discovery: bool,
 }
 
-/// Answer to a [`Lookup`]: IP addresses, or a human-readable error.
-pub type Found = Result<Vec<Address>, String>;
+/// Answer to a [`Lookup`]: the host's IP addresses with their ports.
+pub type Found = Result<Vec<Address>, ResolveError>;
+
+/// Why a [`Lookup`] has no result.
+#[derive(Debug, Clone, thiserror::Error)]
+pub enum ResolveError {
+    /// The DNS server did not answer in time, or too many earlier lookups are still waiting for it.
+    #[error("DNS lookup timed out")]
+    TimedOut,
+    /// The operating system could not resolve the name, or could not start the lookup.
+    #[error(transparent)]
+    System(Arc<io::Error>),
+}
+
+impl From<io::Error> for ResolveError {
+    fn from(error: io::Error) -> Self {
+        Self::System(Arc::new(error))
+    }
+}
+
+/// Why an [`Action::Fetch`] did not yield the `/node.json` of a node of this cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum FetchError {
+    /// The request failed or timed out. Browsers do not tell scripts why.
+    #[error("it cannot be reached")]
+    Unreachable,
+    /// The response has this HTTP status, which is not one of success.
+    #[error("HTTP status {0}")]
+    Status(u16),
+    /// The body is not a node's `/node.json`.
+    #[error("unexpected answer: is this a Samira server?")]
+    Malformed,
+    /// The node belongs to another cluster than the one that this device is logged in to.
+    #[error("it belongs to another cluster than this login: log out to use it")]
+    OtherCluster,
+}
 
 /// I/O for the caller to start. None of it may block.
 #[derive(Debug)]

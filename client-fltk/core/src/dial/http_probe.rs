@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use wire::time::Millis;
 
-use super::action::{Actions, CONNECT_MS_MAX, Id, NO_ANSWER};
+use super::action::{Actions, CONNECT_MS_MAX, FetchError, Id, NO_ANSWER};
 use crate::engine::Engine;
 use crate::link::Origin;
 
@@ -32,11 +32,11 @@ pub(super) struct NodeInfo {
 }
 
 impl NodeInfo {
-    pub(super) fn parse(body: &[u8], engine: &Engine) -> Result<Self, String> {
-        let info: Self = serde_json::from_slice(body).map_err(|_| "unexpected answer: is this a Samira server?")?;
+    pub(super) fn parse(body: &[u8], engine: &Engine) -> Result<Self, FetchError> {
+        let info: Self = serde_json::from_slice(body).map_err(|_| FetchError::Malformed)?;
         let known = engine.identity();
         if known.device != 0 && known.cluster != info.cluster {
-            return Err("it belongs to another cluster than this login: log out to use it".to_owned());
+            return Err(FetchError::OtherCluster);
         }
         Ok(info)
     }
@@ -68,7 +68,7 @@ pub(super) struct HttpProbe {
     pub(super) next_round: Option<Millis>,
     open: BTreeMap<Id, String>,
     /// Answers of the nodes that have not had their turn.
-    answers: BTreeMap<String, Result<NodeInfo, String>>,
+    answers: BTreeMap<String, Result<NodeInfo, FetchError>>,
     /// Addresses of the members when their URLs were last requested.
     members: Vec<String>,
     /// Time at which the connected node is asked for the URLs again.
@@ -99,7 +99,7 @@ impl HttpProbe {
         &mut self,
         engine: &mut Engine,
         id: Id,
-        answer: Result<NodeInfo, String>,
+        answer: Result<NodeInfo, FetchError>,
         connected: bool,
     ) {
         let Some(node) = self.open.remove(&id) else { return };
@@ -121,7 +121,7 @@ impl HttpProbe {
         let has_better = self.with_leader().any(|other| other != node);
         let has_other = self.answers.values().any(Result::is_ok);
         let decision = match self.answers.get(node) {
-            Some(Err(why)) => Decision::Skip(why.clone()),
+            Some(Err(error)) => Decision::Skip(error.to_string()),
             Some(Ok(info)) if !info.leader && has_better => Decision::Skip("it has no leader".to_owned()),
             Some(Ok(info)) if !info.leader && !self.open.is_empty() && now < grace => return Decision::Wait(grace),
             Some(Ok(info)) => {

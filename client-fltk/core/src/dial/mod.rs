@@ -27,7 +27,7 @@ use std::{mem, vec};
 use wire::session::candidates::Next;
 use wire::time::Millis;
 
-pub use self::action::{Action, ErrorKind, Found, Id, Lookup};
+pub use self::action::{Action, ErrorKind, FetchError, Found, Id, Lookup, ResolveError};
 use self::action::{Actions, CONNECT_MS_MAX, NO_ANSWER};
 use self::dns_cache::{DnsCache, is_name};
 pub use self::http_probe::PROBE_MS_MAX;
@@ -54,9 +54,6 @@ const DISCOVERY_INTERVAL_MS: u64 = 20_000;
 
 /// IP addresses of one name that are tried.
 const ATTEMPTS_MAX: usize = 16;
-
-/// Error text for a DNS server that does not answer in time.
-pub const DNS_TIMEOUT_ERROR: &str = "DNS lookup timed out";
 
 /// Error for a server that accepts the connection and does not answer the `hello` in time.
 const NO_WELCOME: &str = "no welcome from the node: is this a Samira server?";
@@ -206,8 +203,8 @@ impl Dialler {
         }
     }
 
-    /// Handles the end of a fetch, with the response's body or a human-readable error.
-    pub fn handle_fetched(&mut self, engine: &mut Engine, id: Id, body: Result<Vec<u8>, String>, now: Now) {
+    /// Handles the end of a fetch, with the body of the response if it succeeded.
+    pub fn handle_fetched(&mut self, engine: &mut Engine, id: Id, body: Result<Vec<u8>, FetchError>, now: Now) {
         let answer = body.and_then(|body| NodeInfo::parse(&body, engine));
         self.http_probe.handle_answer(engine, id, answer, self.connection().is_some());
         if let Phase::Probing { address, .. } = &self.phase {
@@ -286,7 +283,7 @@ impl Dialler {
             }
             Phase::Backoff(_) | Phase::Discovering { .. } => self.phase = Phase::Idle,
             Phase::Resolving { lookup, .. } => {
-                self.connect(engine, lookup.address.clone(), Err(DNS_TIMEOUT_ERROR.to_owned()), now);
+                self.connect(engine, lookup.address.clone(), Err(ResolveError::TimedOut), now);
             }
             Phase::Probing { address, .. } => self.probe_first(engine, address.clone(), now),
             Phase::Connecting { .. } => {
@@ -430,7 +427,7 @@ impl Dialler {
     fn connect(&mut self, engine: &mut Engine, name: Address, found: Found, now: Now) {
         let cached = self.cache.get(&name);
         let mut targets = match found {
-            Err(why) if cached.is_empty() => return self.address_failed(engine, &why, now),
+            Err(error) if cached.is_empty() => return self.address_failed(engine, &error.to_string(), now),
             Err(_) => cached,
             Ok(mut found) => {
                 found.extend(cached.into_iter().next().filter(|ip| !found.contains(ip)));

@@ -88,7 +88,8 @@ impl Harness {
                 let cluster = if target.host == "foreign" { "d" } else { "c" };
                 let (leader, url) = (!target.host.starts_with("partitioned"), format!("https://{}", self.listed));
                 let body = serde_json::json!({"cluster": cluster, "leader": leader, "url": url, "urls": [url]});
-                let body = if target.host == "refusing" { Err("refused".into()) } else { Ok(body.to_string().into()) };
+                let body =
+                    if target.host == "refusing" { Err(FetchError::Unreachable) } else { Ok(body.to_string().into()) };
                 dialler.handle_fetched(engine, id, body, now);
             }
             Action::Connect { id, target, .. } => {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread;
 
-use client_core::dial::{DNS_TIMEOUT_ERROR, Found, Lookup};
+use client_core::dial::{Found, Lookup, ResolveError};
 use client_core::limits::ADDRESSES_MAX;
 use client_core::link::Address;
 use mio::Waker;
@@ -40,9 +40,9 @@ impl Resolver {
 
     /// Starts a thread that runs `lookups` in order and then wakes the poller. Fails if too many are running, or if the
     /// system starts no thread.
-    pub(super) fn start(&self, lookups: Vec<Lookup>) -> Result<(), String> {
+    pub(super) fn start(&self, lookups: Vec<Lookup>) -> Result<(), ResolveError> {
         if Arc::strong_count(&self.underway) > LOOKUPS_MAX {
-            return Err(DNS_TIMEOUT_ERROR.to_owned());
+            return Err(ResolveError::TimedOut);
         }
         let look_up = self.look_up.clone();
         let underway = self.underway.clone();
@@ -55,7 +55,7 @@ impl Resolver {
                 let found = if lookup.is_discovery {
                     Ok(lan_discovery::find(host))
                 } else {
-                    look_up(host, *port).map_err(|error| error.to_string())
+                    look_up(host, *port).map_err(ResolveError::from)
                 };
                 let found =
                     found.map(|ips| ips.iter().filter_map(|ip| ip.to_string().parse::<Address>().ok()).collect());
@@ -64,6 +64,7 @@ impl Resolver {
             drop(underway);
             let _ = waker.wake();
         };
-        thread::Builder::new().name("samira-names".into()).spawn(run).map(drop).map_err(|error| error.to_string())
+        thread::Builder::new().name("samira-names".into()).spawn(run)?;
+        Ok(())
     }
 }

@@ -1,4 +1,7 @@
-//! Carries out the [`Task`]s of the view model with `assets/files.js`. Ids and keys are exact as doubles.
+//! Carries out the file [`Task`]s of the view model by calling `assets/files.js`. Ids and keys are passed as `f64`,
+//! which represents them exactly.
+
+use std::fmt;
 
 use client_core::app::files::Input;
 use client_core::app::{Ended, Job, Task, Use};
@@ -18,7 +21,7 @@ use crate::ui::Ui;
 extern "C" {
     fn start(offered: JsValue, progressed: JsValue);
     fn choose();
-    /// Reports these `File`s as added, at once.
+    /// Reports each `File` in the array to the view model as a new attachment, before the call returns.
     pub(crate) fn offer(files: Array);
     fn prepare(source: f64, name: &str, port: Option<MessagePort>) -> Promise;
     fn release(key: f64, port: Option<MessagePort>);
@@ -42,9 +45,9 @@ extern "C" {
     #[wasm_bindgen(js_name = showAvatar)]
     fn show_avatar(id: f64);
     fn play(id: f64, is_video: bool, url: &str) -> Promise;
-    /// Begins to record a voice message, or fails with a sentence for the user.
+    /// Starts recording a voice message. If that fails, the promise is rejected with a message for the user.
     pub(crate) fn record() -> Promise;
-    /// Ends the recording. The result is a `File` with this name and an extension.
+    /// Stops the recording. The promise resolves to a `File` whose name is `name` plus an extension.
     #[wasm_bindgen(js_name = endRecording)]
     pub(crate) fn end_recording(name: &str) -> Promise;
     /// Puts the picture in the viewer on the clipboard.
@@ -52,7 +55,8 @@ extern "C" {
     pub(crate) fn copy_picture() -> Promise;
 }
 
-/// SHA-256 for `files.js`. That of the browser takes a file only as a whole, and only over HTTPS.
+/// An incremental SHA-256 hasher for `files.js`. The browser's own can only hash a whole file at once, and is available
+/// only over HTTPS.
 #[wasm_bindgen]
 #[derive(Default)]
 pub(crate) struct Sha256(sha2::Sha256);
@@ -112,7 +116,8 @@ pub(crate) fn picture_url(id: u64) -> Option<String> {
     url_of(id as f64)
 }
 
-/// Reports dropped and pasted files and the progress of downloads, for the lifetime of the page.
+/// Registers the callbacks through which JavaScript reports dropped and pasted files, download progress and missing
+/// avatars. They stay registered for the lifetime of the page.
 pub(crate) fn attach(ui: Ui) {
     let offered =
         move |source: f64, name, size: f64| ui.post(Input::Add { source: source as u64, name, size: size as u64 });
@@ -141,12 +146,12 @@ pub(crate) fn perform(ui: Ui, task: Task, port: Option<MessagePort>) {
         Task::Download(job, from) => run(ui, job, from.map_or(Source::Local, Source::Node), port.is_none()),
         Task::Decode(job, bytes) => run(ui, job, Source::Bytes(bytes), port.is_none()),
         Task::Cancel(serial) => cancel(serial as f64),
-        // The browser does not tell where it has saved a file, so this is never offered.
+        // The browser does not reveal where it has saved a file, so the page never offers "Show in folder".
         Task::ShowFolder(_) => {}
     }
 }
 
-/// Where the bytes of a download are.
+/// Where the contents of a download come from.
 enum Source {
     Local,
     Node(Box<Location>),
@@ -155,11 +160,13 @@ enum Source {
 
 fn run(ui: Ui, job: Job, from: Source, may_cache: bool) {
     spawn_local(async move {
-        ui.post(Input::Ended(job.serial, attempt(job, from, may_cache).await.unwrap_or_else(Ended::Failed)));
+        let serial = job.serial;
+        let ended = attempt(job, from, may_cache).await.unwrap_or_else(|error| Ended::Failed(error.to_string()));
+        ui.post(Input::Ended(serial, ended));
     });
 }
 
-async fn attempt(job: Job, from: Source, may_cache: bool) -> Result<Ended, String> {
+async fn attempt(job: Job, from: Source, may_cache: bool) -> Result<Ended, Rejected> {
     let id = job.id as f64;
     let mut cache_key = job.cache_key.clone().filter(|_| may_cache);
     let url = |from: &Location| format!("//{}{}", from.address, from.url);
@@ -172,7 +179,7 @@ async fn attempt(job: Job, from: Source, may_cache: bool) -> Result<Ended, Strin
         }
         Source::Node(from) => match media_type(&job.name).filter(|&kind| kind != "application/pdf") {
             Some(kind) => settled(play(id, kind.starts_with("video"), &url(&from))).await?,
-            // Not as a blob, which would have this page's origin.
+            // Open the node's URL and not a blob URL, which would give the untrusted file this page's origin.
             None => {
                 _ = window().open_with_url_and_target_and_features(&url(&from), "_blank", "noopener,noreferrer");
                 JsValue::NULL
@@ -191,18 +198,29 @@ async fn attempt(job: Job, from: Source, may_cache: bool) -> Result<Ended, Strin
     Ok(Ended::Done(None))
 }
 
-/// The value of a promise, or the message of its error without a full stop.
-pub(crate) async fn settled(promise: Promise) -> Result<JsValue, String> {
-    JsFuture::from(promise)
-        .await
-        .map_err(|error| String::from(error.unchecked_into::<Error>().message()).trim_end_matches('.').to_owned())
+/// A JavaScript promise was rejected with this `Error`.
+#[derive(Debug)]
+pub(crate) struct Rejected(Error);
+
+impl fmt::Display for Rejected {
+    /// Writes the message without the browser's final full stop, like the text of any Rust error.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(String::from(self.0.message()).trim_end_matches('.'))
+    }
 }
 
-fn prepared(source: u64, outcome: Result<JsValue, String>) -> Input {
+impl std::error::Error for Rejected {}
+
+/// Waits for a promise of `files.js`, `media.js` or the browser, and returns its value.
+pub(crate) async fn settled(promise: Promise) -> Result<JsValue, Rejected> {
+    JsFuture::from(promise).await.map_err(|error| Rejected(error.unchecked_into()))
+}
+
+fn prepared(source: u64, outcome: Result<JsValue, Rejected>) -> Input {
     let parse = |forms: JsValue| {
         let form =
             |index| serde_json::from_slice(forms.unchecked_ref::<Array>().get(index).as_string()?.as_bytes()).ok();
         Box::new(Prepared { file: form(0).expect("`files.js` makes an attachment"), picture: form(1) })
     };
-    Input::Prepared(source, outcome.map(parse))
+    Input::Prepared(source, outcome.map(parse).map_err(|error| error.to_string()))
 }

@@ -1,7 +1,7 @@
 //! The microphone button, and the bar that covers the composer while it records.
 //!
-//! The microphone must not stay on out of sight, so leaving the conversation ends the recording. It is not dropped, but
-//! waits here until the user returns, and is then attached to the draft.
+//! The microphone must not stay on while the recording bar is hidden, so leaving the conversation ends the recording.
+//! The recording is kept here until the user returns, and is then attached to the draft.
 
 use std::time::Duration;
 
@@ -22,7 +22,7 @@ use crate::widgets::{self, Icon, Style, block, button, icon_button, text};
 
 /// A finished recording that is not attached yet.
 struct Recorded {
-    /// Id of the user who has spoken. The next one to log in must not get the recording.
+    /// Id of the user who made the recording. It is discarded if another user logs in.
     user: u64,
     conversation: u64,
     file: JsValue,
@@ -37,7 +37,8 @@ struct Recorder {
     waiting: StoredValue<Vec<Recorded>, LocalStorage>,
 }
 
-/// Whether the composer of a conversation is in sight, and a file that is added now goes into it.
+/// Whether the composer of `conversation` is visible and accepts attachments, so that a file that is added now would go
+/// into it.
 fn takes_files(app: &App, conversation: u64) -> bool {
     let Some(chat) = app.chat().filter(|chat| chat.id() == app.current_id(conversation)) else { return false };
     let is_covered = app.is_chat_covered() || (app.panel().is_open() && !app.device.is_wide);
@@ -50,7 +51,7 @@ fn may_record(app: &App, conversation: u64) -> bool {
     takes_files(app, conversation) && is_empty && app.question().is_none()
 }
 
-/// Whether the user can still return to a conversation. That ends with a logout.
+/// Whether the user can still open `conversation` again, which is no longer so after a logout.
 fn may_return(app: &App, conversation: u64) -> bool {
     let id = app.current_id(conversation);
     app.model.account.is_some() && (is_provisional(id) || app.model.conversations.contains_key(&id))
@@ -88,9 +89,10 @@ impl Recorder {
                     self.seconds.set(0);
                     self.recording_for.set(Some(conversation));
                 }
-                // The user has moved on while the browser asked for the microphone.
+                // The user has left the conversation or started typing while the browser asked for permission to use
+                // the microphone.
                 Ok(_) => self.cancel(),
-                Err(why) => self.ui.post(Action::Notice(strings::sentence(&why))),
+                Err(error) => self.ui.post(Action::Notice(strings::sentence(&error.to_string()))),
             }
         });
     }
@@ -110,7 +112,8 @@ impl Recorder {
             let Ok(file) = settled(ended).await else { return };
             self.waiting.write_value().push(Recorded { user, conversation, file });
             self.attach_waiting();
-            // The browser needs a moment for the file, in which the user may have left or begun to type.
+            // Check again before sending. The browser takes a moment to produce the file, and the user may have left or
+            // started typing meanwhile.
             if wants_to_send && self.ui.with(|app| may_record(app, conversation)) {
                 self.ui.post(Input::Send { conversation, text: String::new() });
             } else {

@@ -1,9 +1,9 @@
-//! Queue of the worker's inputs. They wait here while a transaction commits.
+//! The queue of the worker's inputs. Inputs wait here while the worker is busy, for example with a commit to IndexedDB.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-use client_core::dial::Id;
+use client_core::dial::{FetchError, Id};
 use client_core::files::PutEnded;
 use gloo_timers::callback::Timeout;
 use tokio::sync::Notify;
@@ -11,8 +11,9 @@ use web_sys::MessagePort;
 
 use crate::protocol::ToWorker;
 
-/// Bytes from nodes that may wait. A WebSocket has no backpressure, so it is closed at this bound, and the next one
-/// catches up page by page. Each tab bounds its own commands.
+/// Maximum number of received bytes that may wait in the queue. A WebSocket has no backpressure, so the connection is
+/// closed at this limit, and the next connection catches up page by page. Commands need no limit here, because each tab
+/// limits its own.
 const RECEIVED_BYTES_MAX: usize = 16 << 20;
 
 /// Something that has happened outside the worker's loop.
@@ -21,14 +22,14 @@ pub(crate) enum Input {
     Attached(MessagePort),
     /// A message from the tab with this number.
     FromTab(u32, ToWorker),
-    /// A probe has ended, with its body or a human-readable error.
-    Fetched(Id, Result<Vec<u8>, String>),
+    /// A fetch of a node's `/node.json` has ended, with the body of the response if it succeeded.
+    Fetched(Id, Result<Vec<u8>, FetchError>),
     Connected(Id),
     Received(Id, Vec<u8>),
     Closed(Id),
-    /// The upload with this attempt has come to a position.
+    /// An HTTP upload has made progress. The values are the id of the attempt and the byte offset reached.
     Uploading(u64, u64),
-    /// It has ended.
+    /// The HTTP upload with this attempt id has ended.
     Uploaded(u64, PutEnded),
 }
 
@@ -45,7 +46,7 @@ impl Inbox {
         self.notify.notify_one();
     }
 
-    /// Accounts for bytes from a node. Returns false if they exceed the bound.
+    /// Counts `bytes` received from a node towards [`RECEIVED_BYTES_MAX`]. Returns false if the limit is exceeded.
     pub(crate) fn reserve(&self, bytes: usize) -> bool {
         self.received_bytes.update(|sum| sum.saturating_add(bytes));
         self.received_bytes.get() <= RECEIVED_BYTES_MAX
@@ -56,7 +57,7 @@ impl Inbox {
         self.inputs.take()
     }
 
-    /// Waits for an input, or for `timeout_ms`. It may return earlier.
+    /// Waits until an input arrives or `timeout_ms` has passed. Spurious wake-ups are possible.
     pub(crate) async fn wait(self: &Rc<Self>, timeout_ms: Option<u32>) {
         let this = Rc::clone(self);
         let _timer = timeout_ms.map(|ms| Timeout::new(ms, move || this.notify.notify_one()));

@@ -2,7 +2,7 @@
 
 use std::rc::{Rc, Weak};
 
-use client_core::dial::{Id, PROBE_MS_MAX};
+use client_core::dial::{FetchError, Id, PROBE_MS_MAX};
 use client_core::link::Origin;
 use gloo_events::EventListener;
 use js_sys::Uint8Array;
@@ -14,7 +14,7 @@ use wire::limits::WEBSOCKET_MESSAGE_BYTES_MAX;
 use crate::env;
 use crate::inbox::{Inbox, Input};
 
-/// Bytes of `/node.json`. The URLs of the largest cluster need a quarter of this.
+/// Maximum number of bytes that are read from `/node.json`. The URLs of the largest cluster need a quarter of this.
 const NODE_JSON_BYTES_MAX: u32 = 64 << 10;
 
 /// Connection to a node. Dropping it closes it.
@@ -24,7 +24,7 @@ pub(crate) struct Socket {
 }
 
 impl Socket {
-    /// Starts to connect, and reports to `inbox` under `id`.
+    /// Starts to connect to `origin`. The socket's events are pushed to `inbox`, labelled with `id`.
     pub(crate) fn open(id: Id, origin: &Origin, inbox: &Rc<Inbox>) -> Result<Self, JsValue> {
         let socket = WebSocket::new(&format!("{origin}/ws").replacen("http", "ws", 1))?;
         socket.set_binary_type(BinaryType::Arraybuffer);
@@ -42,16 +42,16 @@ impl Socket {
                     Input::Closed(id)
                 }
             }),
-            // Every `error` is followed by a `close`, and has no details.
+            // There is no listener for `error`, because that event has no details and is always followed by `close`.
             listen("close", |id, _, _| Input::Closed(id)),
         ];
         Ok(Self { socket, _listeners: listeners })
     }
 
-    /// Sends bytes. The engine bounds them by its requests in flight.
+    /// Sends bytes to the node. No backpressure is needed here, because the engine limits its requests in flight.
     pub(crate) fn send(&self, bytes: &[u8]) {
         for chunk in bytes.chunks(WEBSOCKET_MESSAGE_BYTES_MAX) {
-            // Only a socket that is still connecting refuses, and the dialler sends on none.
+            // Sending fails only while the socket is still connecting, and the dialler never sends then.
             let _ = self.socket.send_with_u8_array(chunk);
         }
     }
@@ -59,33 +59,38 @@ impl Socket {
 
 impl Drop for Socket {
     fn drop(&mut self) {
-        // Only an invalid close code is an error.
+        // Closing fails only for an invalid close code, and none is given.
         let _ = self.socket.close();
     }
 }
 
-/// Starts to fetch `/node.json`, and reports to `inbox` under `id` if the `caller` still exists.
+/// Starts to fetch `/node.json` from `origin`. The result is pushed to `inbox`, labelled with `id`, unless `caller` has
+/// been dropped by then.
 pub(crate) fn probe(id: Id, origin: &Origin, inbox: &Rc<Inbox>, caller: Weak<()>) {
     let url = format!("{origin}/node.json");
     let inbox = Rc::clone(inbox);
     spawn_local(async move {
-        // Scripts are not told why a request has failed.
-        let body = fetch(&url).await.unwrap_or_else(|_| Err("it cannot be reached".to_owned()));
+        let body = fetch(&url).await;
         if caller.strong_count() > 0 {
             inbox.push(Input::Fetched(id, body));
         }
     });
 }
 
-async fn fetch(url: &str) -> Result<Result<Vec<u8>, String>, JsValue> {
+async fn fetch(url: &str) -> Result<Vec<u8>, FetchError> {
+    // The browser's exceptions do not say why a request has failed.
+    let unreachable = |_: JsValue| FetchError::Unreachable;
     let options = RequestInit::new();
     options.set_cache(RequestCache::NoStore);
     options.set_signal(Some(&AbortSignal::timeout_with_u32(PROBE_MS_MAX as u32)));
-    let response: Response =
-        JsFuture::from(env::scope().fetch_with_str_and_init(url, &options)).await?.unchecked_into();
+    let response: Response = JsFuture::from(env::scope().fetch_with_str_and_init(url, &options))
+        .await
+        .map_err(unreachable)?
+        .unchecked_into();
     if !response.ok() {
-        return Ok(Err(format!("HTTP status {}", response.status())));
+        return Err(FetchError::Status(response.status()));
     }
-    let body = Uint8Array::new(&JsFuture::from(response.array_buffer()?).await?);
-    Ok(Ok(body.slice(0, NODE_JSON_BYTES_MAX).to_vec()))
+
+    let buffer = JsFuture::from(response.array_buffer().map_err(unreachable)?).await.map_err(unreachable)?;
+    Ok(Uint8Array::new(&buffer).slice(0, NODE_JSON_BYTES_MAX).to_vec())
 }

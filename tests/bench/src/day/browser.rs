@@ -224,9 +224,12 @@ impl Browser {
             Finished::Connect(id, Err(error)) => {
                 dialler.handle_error(engine, id, ErrorKind::Network, &error.to_string(), now())
             }
-            Finished::Fetch(id, response) => {
-                dialler.handle_fetched(engine, id, response.map(|it| it.body).map_err(|it| it.to_string()), now())
-            }
+            Finished::Fetch(id, response) => dialler.handle_fetched(
+                engine,
+                id,
+                response.map(|it| it.body).map_err(|_| dial::FetchError::Unreachable),
+                now(),
+            ),
             Finished::Upload(attempt, response) => {
                 engine.upload_ended(attempt, response.map_or(PutEnded::Interrupted, |it| PutEnded::Status(it.status)))
             }
