@@ -23,13 +23,13 @@ use super::{Ui, canvas, head_left, keys, show};
 use crate::look::paint::{self, Face, PLAIN, Rect, SMALL};
 use crate::look::{Palette, sizes};
 
-/// Width of the page at most.
+/// Maximum width of the page's content, in pixels.
 const WIDTH: i32 = 620;
 
 /// Pixels that one turn of the wheel scrolls.
 const WHEEL: i32 = 60;
 
-/// Devices in the list. Nodes never report more.
+/// Maximum number of devices in the list. Nodes never report more.
 const DEVICES_MAX: usize = wire::limits::DEVICES_PER_USER_MAX;
 
 pub(super) struct Settings {
@@ -39,7 +39,7 @@ pub(super) struct Settings {
     scroll: Scroll,
     page: Widget,
     column: Rc<RefCell<Column>>,
-    /// Top of the widget that had focus, from that of `page`.
+    /// The top edge of the widget that was last scrolled into view, relative to `page`.
     revealed: Option<i32>,
     nickname: Field,
     save_nickname: Button,
@@ -70,7 +70,7 @@ impl Settings {
     pub(super) fn new(ui: &Ui) -> Self {
         let group = super::begin_group(FrameType::FlatBox);
         let head = canvas(ui, draw_head);
-        let back = Button::new(ui, Style::Icon(Icon::Back), "Back", || Msg::Back);
+        let back = Button::new(ui, Style::Icon(Icon::Back), strings::BACK, || Msg::Back);
         let mut scroll = Scroll::new(0, 0, 0, 0, None);
         scroll.set_type(ScrollType::Vertical);
         scroll.set_frame(FrameType::FlatBox);
@@ -80,40 +80,40 @@ impl Settings {
         let drawn = Rc::clone(&column);
         let page = canvas(ui, move |page, _| drawn.borrow().draw(Rect::of(page)));
         AccessibleText::add(ui, &page, Role::Heading, false, |app| {
-            Some(format!("Settings. {}", strings::known_as(&app.model)))
+            Some(format!("{}. {}", strings::SETTINGS, strings::known_as(&app.model)))
         });
         AccessibleText::add(ui, &page, Role::Status, true, |app| Some(app.settings()?.feedback()?.text.clone()));
         let profile = Button::new(ui, Style::Row, strings::PICTURE_AND_STATUS, || Screen::Profile);
-        let mut nickname = Field::new(ui, FieldKind::Line, "").named("Display name");
-        let save_nickname = nickname.with_button(ui, Style::Plain, "Save", |_| Input::SaveNickname);
+        let mut nickname = Field::new(ui, FieldKind::Line, "").named(strings::DISPLAY_NAME);
+        let save_nickname = nickname.with_button(ui, Style::Plain, strings::SAVE, |_| Input::SaveNickname);
         let posted = ui.clone();
         nickname.on_change(move |text, _| posted.post(Input::TypeNickname(text)));
         let theme = |theme, label| (theme, Button::new(ui, Style::Choice, label, move || Msg::Theme(theme)));
         let themes = [
-            theme(Theme::System, "System"),
-            theme(Theme::Dark, "Dark"),
-            theme(Theme::Light, "Light"),
-            theme(Theme::Contrast, "Contrast"),
+            theme(Theme::System, strings::SYSTEM_THEME_SHORT),
+            theme(Theme::Dark, strings::DARK),
+            theme(Theme::Light, strings::LIGHT),
+            theme(Theme::Contrast, strings::HIGH_CONTRAST_SHORT),
         ];
-        let zoom = [("Smaller", -1), ("Larger", 1)].map(|(label, by)| {
+        let zoom = [(strings::SMALLER_TEXT, -1), (strings::LARGER_TEXT, 1)].map(|(label, by)| {
             Button::with_action(ui, Style::Plain, label, move |_, ui| ui.preferences.borrow_mut().step_zoom(by))
         });
         let notifications = Button::new(ui, Style::Row, strings::NOTIFICATIONS, || Screen::NotificationSettings);
-        let keep_running = Button::with_action(ui, Style::Switch, "Keep running when closed", |_, ui| {
+        let keep_running = Button::with_action(ui, Style::Switch, strings::KEEP_RUNNING, |_, ui| {
             ui.preferences.borrow_mut().keeps_running ^= true
         });
-        let start_at_login = Button::with_action(ui, Style::Switch, "Start at login", |_, ui| {
+        let start_at_login = Button::with_action(ui, Style::Switch, strings::START_AT_LOGIN, |_, ui| {
             if let Err(error) = ui.preferences.borrow_mut().toggle_start_at_login() {
                 ui.post(Action::Notice(format!("This could not be changed: {error}")));
             }
         });
-        let mut limit = Field::new(ui, FieldKind::Line, strings::NO_VIEW_LIMIT).named("Unread messages at a time");
-        let save_limit = limit.with_button(ui, Style::Plain, "Save", |_| Input::SaveViewLimit);
+        let mut limit = Field::new(ui, FieldKind::Line, strings::NO_VIEW_LIMIT).named(strings::VIEW_LIMIT);
+        let save_limit = limit.with_button(ui, Style::Plain, strings::SAVE, |_| Input::SaveViewLimit);
         let posted = ui.clone();
         limit.on_change(move |text, _| posted.post(Input::TypeViewLimit(text)));
-        let mut old = Field::new(ui, FieldKind::Secret, "Current password");
-        let mut new = Field::new(ui, FieldKind::Secret, "New password");
-        let mut again = Field::new(ui, FieldKind::Secret, "Confirm new password");
+        let mut old = Field::new(ui, FieldKind::Secret, strings::CURRENT_PASSWORD);
+        let mut new = Field::new(ui, FieldKind::Secret, strings::NEW_PASSWORD);
+        let mut again = Field::new(ui, FieldKind::Secret, strings::REPEAT_PASSWORD);
         let saved = {
             let old = old.clone();
             let new = new.clone();
@@ -127,23 +127,23 @@ impl Settings {
         for field in [&mut old, &mut new, &mut again] {
             field.on_enter(ui, saved.clone());
         }
-        let save_password = Button::new(ui, Style::Plain, "Change password", saved);
-        let open_link = Button::new(ui, Style::Row, "Open a link…", || Msg::ChangeServer);
+        let save_password = Button::new(ui, Style::Plain, strings::CHANGE_PASSWORD, saved);
+        let open_link = Button::new(ui, Style::Row, strings::OPEN_A_LINK_ITEM, || Msg::ChangeServer);
         let two_factor = Button::new(ui, Style::Row, strings::TWO_FACTOR, || Screen::TwoFactor);
         let link_device = Button::new(ui, Style::Row, strings::LINK_A_DEVICE, || Screen::LinkDevice);
         let revoke = |at: usize| {
             let pressed = move |app: &App| Some(Input::Revoke(app.settings()?.devices().ok()?.get(at)?.device));
-            Button::with_state(ui, Style::Link, "Log out", pressed)
+            Button::with_state(ui, Style::Link, strings::LOG_OUT, pressed)
         };
         let revoke = (0..DEVICES_MAX).map(revoke).collect();
-        let blocked = Button::new(ui, Style::Row, "Blocked people", || Screen::Blocked);
-        let log_out = Button::new(ui, Style::Plain, "Log out", || Msg::LogOut);
-        let mut delete_password = Field::new(ui, FieldKind::Secret, "Your password");
+        let blocked = Button::new(ui, Style::Row, strings::BLOCKED_PEOPLE, || Screen::Blocked);
+        let log_out = Button::new(ui, Style::Plain, strings::LOG_OUT, || Msg::LogOut);
+        let mut delete_password = Field::new(ui, FieldKind::Secret, strings::OWN_PASSWORD);
         let deleted = |password: String| Input::DeleteAccount(password.into());
-        let delete = delete_password.with_button(ui, Style::Danger, "Delete account…", deleted);
+        let delete = delete_password.with_button(ui, Style::Danger, strings::DELETE_ACCOUNT_ITEM, deleted);
         scroll.end();
         let state = ui.clone();
-        // Tab may have moved focus out of view.
+        // Tab may have moved the focus to a widget that is out of view, so request an update, which scrolls to it.
         scroll.handle(move |_, event| {
             if event == Event::KeyDown {
                 state.post(Msg::Tick);
@@ -209,9 +209,9 @@ impl Settings {
         let top = y + sizes::HEADER - self.scroll.yposition();
         let width = WIDTH.min(w - 2 * sizes::PAD);
         let mut column = Column::new(Rect::new(x + (w - width) / 2, top, width, 0), palette);
-        column.card("Profile", |card| {
+        column.card(strings::PROFILE, |card| {
             card.row(&mut self.profile);
-            card.text("Display name", PLAIN, palette.text);
+            card.text(strings::DISPLAY_NAME, PLAIN, palette.text);
             card.field(&mut self.nickname, &mut [&mut self.save_nickname], settings.under(Setting::Nickname));
             card.note(&strings::known_as(&app.model));
         });
@@ -230,7 +230,7 @@ impl Settings {
         self.reveal_focus();
     }
 
-    /// Moves focus into the page, unless it is there.
+    /// Moves the focus into the page, unless it is already there.
     pub(super) fn focus(&mut self) {
         if fltk::app::focus().is_some_and(|focused| focused.inside(&self.group)) {
             return;
@@ -238,7 +238,7 @@ impl Settings {
         if keys::was_used_last() {
             _ = self.profile.take_focus();
         } else {
-            // Focus on the first row would scroll the page away from where the user has clicked.
+            // Focus the header. Focusing the first row would scroll the page away from where the user has clicked.
             fltk::app::set_focus(&self.head);
         }
     }
@@ -257,7 +257,7 @@ impl Settings {
 
     fn add_device(&mut self, column: &mut Column, ui: &Ui) {
         let preferences = ui.preferences.borrow();
-        column.card("Appearance", |card| {
+        column.card(strings::APPEARANCE, |card| {
             let line = card.take(sizes::FIELD);
             for ((theme, button), at) in self.themes.iter_mut().zip(0..) {
                 button.resize(line.x + at * (line.w + 4) / 4, line.y, (line.w + 4) / 4 - 4, line.h);
@@ -273,7 +273,7 @@ impl Settings {
         });
         self.keep_running.set_chosen(preferences.keeps_running);
         self.start_at_login.set_chosen(preferences.starts_at_login);
-        column.card("This computer", |card| {
+        column.card(strings::THIS_COMPUTER, |card| {
             [&mut self.notifications, &mut self.keep_running, &mut self.start_at_login]
                 .into_iter()
                 .for_each(|button| card.row(button));
@@ -281,10 +281,10 @@ impl Settings {
     }
 
     fn add_account(&mut self, column: &mut Column, app: &App, settings: &settings::Settings, palette: &Palette) {
-        column.card("Messages", |card| {
-            card.text("Unread messages at a time", PLAIN, palette.text);
+        column.card(strings::MESSAGES, |card| {
+            card.text(strings::VIEW_LIMIT, PLAIN, palette.text);
             card.field(&mut self.limit, &mut [&mut self.save_limit], settings.under(Setting::ViewLimit));
-            card.note("How many missed messages of a direct conversation to show at once.");
+            card.note(strings::VIEW_LIMIT_ABOUT);
         });
         let is_local = app.cx().has_local_account();
         for field in [&mut self.old, &mut self.new, &mut self.again, &mut self.delete_password] {
@@ -293,15 +293,13 @@ impl Settings {
         for button in [&mut self.save_password, &mut self.delete] {
             show(&mut **button, is_local);
         }
-        column.card("Password", |card| {
+        column.card(strings::PASSWORD, |card| {
             if is_local {
                 card.field(&mut self.old, &mut [], None);
                 card.field(&mut self.new, &mut [], None);
                 card.field(&mut self.again, &mut [], None);
                 card.result(settings.under(Setting::Password));
-                card.note(
-                    "Other devices have to log in again. If you forgot it, ask an administrator for a reset link.",
-                );
+                card.note(strings::PASSWORD_ABOUT);
                 card.buttons(&mut [&mut self.save_password]);
             } else {
                 card.note(strings::MANAGED_ACCOUNT);
@@ -309,7 +307,7 @@ impl Settings {
             card.row(&mut self.open_link);
             card.row(&mut self.two_factor);
         });
-        column.card("Devices", |card| {
+        column.card(strings::DEVICES, |card| {
             card.row(&mut self.link_device);
             let devices = settings.devices().unwrap_or_else(|placeholder| {
                 card.note(placeholder);
@@ -318,7 +316,11 @@ impl Settings {
             for (at, button) in self.revoke.iter_mut().enumerate() {
                 show(&mut **button, devices.get(at).is_some_and(|device| !device.own));
                 let Some(device) = devices.get(at) else { continue };
-                button.set_text(if settings.is_revoking(device.device) { "Logging out…" } else { "Log out" });
+                button.set_text(if settings.is_revoking(device.device) {
+                    strings::LOGGING_OUT
+                } else {
+                    strings::LOG_OUT
+                });
                 let (name, seen) = strings::device(device, app.now_ms);
                 let rest = card.buttons(&mut [button]);
                 for (text, y, face, rgb) in
@@ -329,19 +331,23 @@ impl Settings {
             }
         });
 
-        column.card("Privacy", |card| {
+        column.card(strings::PRIVACY, |card| {
             card.row(&mut self.blocked);
             card.note(&strings::blocked(&app.model));
         });
-        column.card("Log out", |card| {
-            card.note("Your messages stay on the servers.");
+        column.card(strings::LOG_OUT, |card| {
+            card.note(strings::LOG_OUT_ABOUT);
             card.buttons(&mut [&mut self.log_out]);
         });
         if !is_local {
             return;
         }
-        self.delete.set_text(if settings.loss().is_some() { "Delete forever" } else { "Delete account…" });
-        column.card("Delete account", |card| {
+        self.delete.set_text(if settings.loss().is_some() {
+            strings::DELETE_FOREVER
+        } else {
+            strings::DELETE_ACCOUNT_ITEM
+        });
+        column.card(strings::DELETE_ACCOUNT, |card| {
             let rgb = if settings.loss().is_some() { palette.danger_text } else { palette.text_dim };
             card.text(&strings::account_loss(&app.model, settings.loss()), SMALL, rgb);
             card.field(&mut self.delete_password, &mut [&mut self.delete], settings.under(Setting::Account));
@@ -362,5 +368,5 @@ fn draw_head(head: &Widget, ui: &Ui) {
     paint::horizontal(rect.x, rect.y + rect.h - 1, rect.w, palette.line);
     let left = head_left(head);
     let title = Face { bold: true, size: 16 };
-    paint::line("Settings", Rect::new(left, rect.y, rect.x + rect.w - left, rect.h), title, palette.text);
+    paint::line(strings::SETTINGS, Rect::new(left, rect.y, rect.x + rect.w - left, rect.h), title, palette.text);
 }

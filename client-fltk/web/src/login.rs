@@ -14,7 +14,8 @@ use crate::widgets::field::{self, Feedback, Field, Kind};
 use crate::widgets::{self, Style, block, button, show, text};
 
 const USERNAME: Field = Field::new("username", strings::USERNAME, Kind::Username);
-const NICKNAME: Field = Field { hint: strings::NICKNAME_HINT, ..Field::new("nickname", strings::NICKNAME, Kind::Text) };
+const NICKNAME: Field =
+    Field { hint: strings::NICKNAME_HINT, ..Field::new("nickname", strings::DISPLAY_NAME, Kind::Text) };
 const PASSWORD: Field = Field::new("password", strings::PASSWORD, Kind::Password);
 
 /// Page with the product's name above `content`.
@@ -91,7 +92,8 @@ fn fields(ui: Ui) -> AnyView {
     let optional = |is_shown: Memo<bool>, field: Field, feedback| {
         show(move || if is_shown.get() { field.view(feedback) } else { ().into_any() })
     };
-    // A new field for each purpose: what was typed for another would become the unseen beginning of a new password.
+    // Clear and recreate the field whenever its purpose changes. Otherwise text typed for an earlier purpose would
+    // become the hidden beginning of a new password.
     let purpose = ui.memo(|app| {
         let view = app.login_view();
         let kind = match (view.is_concealed, view.is_new_password) {
@@ -112,10 +114,12 @@ fn fields(ui: Ui) -> AnyView {
     vec![username, nickname, password].into_any()
 }
 
-/// Checkbox that keeps the login in memory. It is not offered while this browser stores an account.
+/// The "shared computer" checkbox, which keeps the login in memory only. It is hidden while this browser stores an
+/// account.
 fn shared_computer(ui: Ui, session: Session) -> AnyView {
     let is_offered = ui.memo(|app| app.model.account.is_none());
-    // Not at the start of the page: the login of a stored account must reach the engine that has its messages.
+    // Apply the saved choice only while no account is stored, because the login to a stored account must go to the
+    // engine that holds its messages.
     widgets::effect(move || {
         if is_offered.get() && preferences::get(preferences::SHARED_COMPUTER).is_some() {
             session.set_shared(preferences::is_on(preferences::SHARED_COMPUTER));
@@ -134,7 +138,7 @@ fn shared_computer(ui: Ui, session: Session) -> AnyView {
     html::label().class("check").attr("hidden", move || !is_offered.get()).child(checkbox).child(label).into_any()
 }
 
-/// Links below the form. Nobody can sign up while this browser holds the messages of an account.
+/// The links below the login form. Signing up is not offered while this browser holds the messages of an account.
 fn alternatives(ui: Ui) -> AnyView {
     let state = ui.memo(|app| {
         let view = app.login_view();
@@ -163,7 +167,7 @@ pub(crate) fn focus(ui: Ui) {
     if let Some(known) = known.filter(|_| USERNAME.value().is_empty()) {
         USERNAME.set(&known);
     }
-    // On a phone the keyboard would cover the text that says what the link is for.
+    // Do not focus a field on a phone, where the on-screen keyboard would cover the text that explains the link.
     if !is_touch() {
         let needs_name = USERNAME.value().is_empty() && ui.with(|app| app.login_view().has_username);
         if needs_name { USERNAME.focus() } else { PASSWORD.focus() }

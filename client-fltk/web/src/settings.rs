@@ -13,13 +13,13 @@ use crate::ui::Ui;
 use crate::widgets::field::{self, Feedback, Field, Kind};
 use crate::widgets::{self, Icon, Style, block, button, icon, icon_button, paragraph, show, text};
 
-const NICKNAME: Field = Field::new("own-nickname", strings::NICKNAME, Kind::Text);
+const NICKNAME: Field = Field::new("own-nickname", strings::DISPLAY_NAME, Kind::Text);
 const VIEW_LIMIT: Field =
     Field { hint: strings::NO_VIEW_LIMIT, ..Field::new("view-limit", strings::VIEW_LIMIT, Kind::Number) };
 const OLD_PASSWORD: Field = Field::new("old-password", strings::CURRENT_PASSWORD, Kind::Password);
 const NEW_PASSWORD: Field = Field::new("new-password", strings::NEW_PASSWORD, Kind::NewPassword);
 const REPEATED_PASSWORD: Field = Field::new("repeated-password", strings::REPEAT_PASSWORD, Kind::NewPassword);
-const LAST_PASSWORD: Field = Field::new("last-password", strings::YOUR_PASSWORD, Kind::Password);
+const LAST_PASSWORD: Field = Field::new("last-password", strings::OWN_PASSWORD, Kind::Password);
 
 pub(crate) fn view(ui: Ui, alerts: Alerts) -> AnyView {
     ui.on_command(|cmd| {
@@ -47,7 +47,13 @@ pub(crate) fn view(ui: Ui, alerts: Alerts) -> AnyView {
                 opener(
                     ui,
                     strings::TWO_FACTOR,
-                    |app| app.cx().cache.security().map_or("", |it| if it.second_factor { "On" } else { "" }).into(),
+                    |app| {
+                        app.cx()
+                            .cache
+                            .security()
+                            .map_or("", |it| if it.second_factor { strings::ON } else { "" })
+                            .into()
+                    },
                     Screen::TwoFactor,
                 ),
             ],
@@ -72,7 +78,8 @@ pub(crate) fn view(ui: Ui, alerts: Alerts) -> AnyView {
         .into_any()
 }
 
-/// Focuses the page, unless the user is in it already. A field whose text could not be saved comes first.
+/// Moves the focus to the first field with an error. If there is none, focuses the heading, unless the focus is already
+/// in the page.
 pub(crate) fn focus() {
     if !widgets::focus(".settings [aria-invalid=true]") && !widgets::is_focus_on(".settings *") {
         widgets::focus(".settings h2");
@@ -96,7 +103,7 @@ fn is_saving(app: &App, setting: Setting) -> bool {
     app.settings().is_some_and(|settings| settings.is_saving(setting))
 }
 
-/// Explanation that follows the view model.
+/// Creates a line of explanatory text that is recomputed with `read` whenever the view model changes.
 fn about(ui: Ui, read: fn(&App) -> String) -> AnyView {
     let text = ui.memo(read);
     html::p().class("about").attr("aria-live", "polite").child(show(move || text.get())).into_any()
@@ -243,7 +250,7 @@ fn devices(ui: Ui) -> AnyView {
     });
     let placeholder = ui.memo(|app| app.settings()?.devices().err().map(str::to_owned));
     let placeholder = widgets::show_some(placeholder, |why| block("row", vec![text("detail", why)]));
-    // Each row has a key, so that a click or focus cannot pass to another device when the list changes.
+    // Rows are keyed by device id, so that a click or the focus cannot land on another device when the list changes.
     block("rows", vec![widgets::keyed(ids, move |id| device(ui, id)), placeholder])
 }
 

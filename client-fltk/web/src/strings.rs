@@ -4,7 +4,7 @@
 
 pub(crate) use client_core::app::strings::*;
 
-// Everywhere.
+// Strings that several pages use.
 pub(crate) const PRODUCT: &str = "Samira";
 pub(crate) const CLOSE: &str = "Close";
 pub(crate) const MENU: &str = "Menu";
@@ -12,7 +12,7 @@ pub(crate) const VIEWER: &str = "Picture";
 pub(crate) const SHOW_PASSWORD: &str = "Show password";
 pub(crate) const HIDE_PASSWORD: &str = "Hide password";
 
-// Banners, and pages on which nothing works.
+// Banners, and the pages that are shown when the client cannot run.
 pub(crate) const NOTICES: &str = "Notices";
 pub(crate) const NEW_BUILD: &str = "A new version is ready.";
 pub(crate) const RELOAD: &str = "Reload";
@@ -33,7 +33,6 @@ pub(crate) const CONTINUE_WITHOUT_SAVING: &str = "Continue without saving";
 pub(crate) const NO_RANDOMNESS: &str = "the browser refused";
 
 // The login page.
-pub(crate) const NICKNAME: &str = "Display name";
 pub(crate) const NICKNAME_HINT: &str = "Optional, such as Ann Berg";
 pub(crate) const SHARED_COMPUTER: &str = "This is a shared computer";
 pub(crate) const SHARED_COMPUTER_ABOUT: &str = "Keep no messages. Closing the tab logs out.";
@@ -48,13 +47,7 @@ pub(crate) const SEARCH: &str = "Search";
 pub(crate) const NEW_CONVERSATION: &str = "New conversation";
 pub(crate) const CHOOSE_CONVERSATION: &str = "Choose a conversation, or start a new one.";
 
-// The settings.
-pub(crate) const SETTINGS: &str = "Settings";
-pub(crate) const APPEARANCE: &str = "Appearance";
-pub(crate) const SYSTEM_THEME: &str = "Follow the system";
-pub(crate) const DARK: &str = "Dark";
-pub(crate) const LIGHT: &str = "Light";
-pub(crate) const HIGH_CONTRAST: &str = "High contrast";
+// The settings that only a browser has.
 pub(crate) const SHOW_NOTIFICATIONS: &str = "Show notifications";
 pub(crate) const SHOW_NOTIFICATIONS_ABOUT: &str = "For new messages, on this device.";
 pub(crate) const PUSH_INSTALL: &str =
@@ -69,20 +62,6 @@ pub(crate) const PUSH_FAILED: &str =
 pub(crate) const NOTIFICATIONS_DENIED: &str = "Blocked. Allow them in the browser's settings for this site.";
 pub(crate) const NOTIFICATIONS_UNAVAILABLE: &str =
     "Not available here. They need HTTPS, and on an iPhone the home screen.";
-pub(crate) const MESSAGES: &str = "Messages";
-pub(crate) const VIEW_LIMIT: &str = "Unread messages at a time";
-pub(crate) const VIEW_LIMIT_ABOUT: &str =
-    "After an absence, a direct conversation shows this many unread messages, and a button for more.";
-pub(crate) const CURRENT_PASSWORD: &str = "Current password";
-pub(crate) const REPEAT_PASSWORD: &str = "Confirm new password";
-pub(crate) const CHANGE_PASSWORD: &str = "Change password";
-pub(crate) const PASSWORD_ABOUT: &str =
-    "Other devices have to log in again. If you have forgotten your password, ask an administrator for a reset link.";
-pub(crate) const DEVICES: &str = "Devices";
-pub(crate) const LOGGING_OUT: &str = "Logging out…";
-pub(crate) const LOG_OUT_ABOUT: &str = "Your messages stay on the servers.";
-pub(crate) const YOUR_PASSWORD: &str = "Your password";
-pub(crate) const DELETE_FOREVER: &str = "Delete forever";
 
 // The open conversation.
 pub(crate) const OPEN_CONVERSATION: &str = "Conversation";

@@ -13,6 +13,7 @@ mod messaging;
 mod people;
 mod push;
 mod rooms;
+mod settings;
 mod sign_in;
 mod timeline;
 
@@ -31,6 +32,7 @@ pub use messaging::*;
 pub use people::*;
 pub use push::*;
 pub use rooms::*;
+pub use settings::*;
 pub use sign_in::*;
 pub use timeline::*;
 
