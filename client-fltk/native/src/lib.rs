@@ -23,7 +23,37 @@
 //! *The delivery status is never optimistic.* A sent message is queued locally, stored by the cluster, delivered, or
 //! read ([`client_core::model::Delivery`]).
 //!
-//! # Example
+//! # Examples
+//!
+//! A driver starts without waiting for a server. Its first event is the model, and each command is answered by an
+//! event with the command's ticket.
+//!
+//! ```
+//! use std::time::Duration;
+//!
+//! use client_core::command::{Command, Event, Failure};
+//! use client_core::model::Target;
+//! use client_native::net::driver::{Driver, Settings};
+//!
+//! // Without a `directory`, the profile is kept in memory.
+//! let link = Some("127.0.0.1:5555".parse()?);
+//! let driver = Driver::start(Settings { link, ..Settings::default() }, || ())?;
+//! let next_event = || driver.wait_event(Duration::from_secs(60)).expect("the driver is running");
+//! assert!(matches!(next_event(), Event::Model(model) if model.account.is_none()));
+//!
+//! let sent = driver.send(Command::Send { to: Target::Username("bo".into()), text: "hello".into() })?;
+//! let outcome = loop {
+//!     if let Event::Answer { ticket, outcome } = next_event()
+//!         && ticket == sent
+//!     {
+//!         break outcome;
+//!     }
+//! };
+//! assert!(matches!(outcome, Err(Failure::LogInNeeded(_))));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! With a running server, an application logs in, and keeps its own copy of the model up to date:
 //!
 //! ```no_run
 //! use std::time::Duration;

@@ -13,6 +13,28 @@
 //! | [`login`], [`settings`], [`composer`], [`panel`] | Parts that know no other part. |
 //! | [`sidebar`], [`chat`] | Parts that also read the composers. |
 //! | `root` | [`App`], which owns the parts and passes inputs and replies to them. |
+//!
+//! # Examples
+//!
+//! The program turns each event into a [`Msg`], carries out the returned [`Cmd`]s, and then draws the state.
+//!
+//! ```
+//! use client_core::app::{App, Cmd, Msg, Page, Theme};
+//! use client_core::secret::Secret;
+//!
+//! // A real program makes secrets from the system's random numbers, and reads its clock for each input.
+//! let mut app = App::new(|| Ok(Secret::from_random([7; 16])));
+//! let now_ms = 1_800_000_000_000;
+//! assert_eq!(app.page(), Page::Server);
+//!
+//! // The driver has started, and its model has no account yet.
+//! app.update(Msg::Started(Box::default()), now_ms);
+//! assert_eq!(app.page(), Page::Login);
+//!
+//! // The view model does no I/O itself, so it asks the program to save the user's choice.
+//! let cmds = app.update(Msg::Theme(Theme::Light), now_ms);
+//! assert!(cmds.contains(&Cmd::SaveTheme(Theme::Light)));
+//! ```
 
 mod base;
 pub mod cache;

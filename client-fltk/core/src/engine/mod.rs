@@ -75,6 +75,47 @@ use crate::store::{Batch, Identity, Storage};
 const LOGGING_IN_AGAIN: &str = "logging in again";
 
 /// State of one client: its profile, its connection and its open requests.
+///
+/// # Examples
+///
+/// One turn of an engine that has no connection. The message is queued, committed to the store, and only then
+/// reported. A real client also runs a [`Dialler`](crate::dial::Dialler), and writes [`Output::bytes`] to its socket.
+///
+/// ```
+/// use client_core::command::{Command, Event, Ticket};
+/// use client_core::engine::{Engine, Now, Options};
+/// use client_core::model::{Account, Model, Target};
+/// use client_core::store::{Identity, MemoryStore, Storage, block_on};
+/// use wire::codec::Codec;
+///
+/// // A real client loads the identity and the model from its store.
+/// let mut store = MemoryStore::default();
+/// let mut model = Model::default();
+/// model.account = Some(Account { user: 1, username: "ann".into(), ..Account::default() });
+///
+/// let options = Options {
+///     codec: Codec::Samira2,
+///     device_name: "laptop".into(),
+///     plaintext_any: false,
+///     in_browser: false,
+///     addresses: vec!["127.0.0.1:5555".parse()?],
+///     incarnation: 42,
+/// };
+/// let now = Now::default();
+/// let mut engine = Engine::new(options, Identity::default(), &[], model, now);
+///
+/// let send = Command::Send { to: Target::Username("bob".into()), text: "hello".into() };
+/// engine.command(Ticket(1), send, now);
+///
+/// // End the turn.
+/// block_on(engine.read_pages(&store))?;
+/// block_on(store.persist(engine.poll_batch(now)))?;
+/// let output = engine.persisted(now);
+///
+/// assert!(matches!(output.events.last(), Some(Event::Queued { ticket: Ticket(1), .. })));
+/// assert!(output.bytes.is_empty());
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[derive(Debug)]
 pub struct Engine {
     local: Local,
