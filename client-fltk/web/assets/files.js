@@ -1,8 +1,9 @@
-// The bytes of attachments, which stay in the browser's blobs. Only pictures enter WebAssembly memory as a whole.
-// `src/browser/files.rs` calls the functions for the page, and `worker/src/upload.rs` those for the worker.
+// Stores, uploads and downloads the contents of attachments, which stay in the browser's blobs. Only pictures are
+// copied whole into WebAssembly memory. The page calls this module from `src/browser/files.rs`, and the worker from
+// `worker/src/upload.rs`.
 import { Picture, Sha256 } from "./web.js";
 
-// As in `client_core::files` and `wire::limits`.
+// These limits must match those in `client_core::files` and `wire::limits`.
 const PICTURE_BYTES_MAX = 64 << 20;
 const PREVIEW_SIDE = 640;
 const PREVIEW_BYTES_MAX = 128 << 10;
@@ -15,7 +16,8 @@ const SLICE_BYTES = 1 << 20;
 
 export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
-// The outbox. It is a database, except for a login on a shared computer, whose page passes each blob to its worker.
+// The outbox's files are stored in IndexedDB. On a shared computer they are kept in memory instead, and the page passes
+// each blob to its worker.
 
 const inMemory = new Map();
 let database;
@@ -42,7 +44,10 @@ export function receiveBlob({ data: { key, blob } }) {
   if (key) blob ? inMemory.set(key, blob) : inMemory.delete(key);
 }
 
-/** Stores a blob, or deletes it if there is none. `port` leads to a worker that keeps everything in memory. */
+/**
+ * Stores `blob` under `key`, or deletes the key if `blob` is undefined. `port` is set if the worker keeps everything in
+ * memory.
+ */
 async function write(key, blob, port) {
   if (!port && !inMemory.has(key)) return transact("readwrite", (files) => (blob ? files.put(blob, key) : files.delete(key)));
   receiveBlob({ data: { key, blob } });
@@ -51,7 +56,7 @@ async function write(key, blob, port) {
 
 const read = async (key) => inMemory.get(key) ?? transact("readonly", (files) => files.get(key));
 
-/** What is not deleted now goes at the next start of the worker. */
+/** Deletes a file. Errors are ignored, because the worker deletes any leftovers at its next start. */
 export function release(key, port) {
   if (!sources.delete(key)) write(key, undefined, port).catch(() => {});
 }
@@ -61,7 +66,10 @@ export async function keepOnly(keys) {
   for (const key of stored) if (!keys.includes(key)) release(key);
 }
 
-/** Starts an upload, and returns what cancels it. `ended` gets the HTTP status, 0 without one, or the text of a final error. */
+/**
+ * Starts an upload, and returns a function that cancels it. `ended` is called with the HTTP status, with 0 if there was
+ * no response, or with the text of a permanent error.
+ */
 export function upload(key, url, offset, until, progressed, ended) {
   const request = new XMLHttpRequest();
   let isCancelled = false;
@@ -78,7 +86,7 @@ export function upload(key, url, offset, until, progressed, ended) {
     request.upload.onprogress = ({ loaded }) => moved(loaded);
     request.onloadend = () => end(request.status);
     request.open("PUT", `${url}&offset=${offset}`);
-    // Without a type, so that the request needs no further permission from another node.
+    // The slice has no content type, so the request to another node needs no CORS permission for that header.
     request.send(blob.slice(offset, until));
     moved(0);
   };
@@ -86,7 +94,7 @@ export function upload(key, url, offset, until, progressed, ended) {
   return () => ((isCancelled = true), request.abort());
 }
 
-// The cache of previews and avatars. Without it they are downloaded again, so its errors are ignored.
+// The cache of previews and avatars. Its errors are ignored, because anything missing is downloaded again.
 
 const inCache = (mode, act) => transact(mode, act, "previews").catch(() => {});
 
@@ -99,10 +107,10 @@ function addToCache(key, blob) {
   });
 }
 
-/** Resolves to a blob of the cache, or without a key to one of the outbox. */
+/** Resolves to the cached blob with `cacheKey`, or, if that is not given, to the outbox's blob with `id`. */
 export const readLocal = async (id, cacheKey) => (cacheKey ? (await inCache("readonly", (cache) => cache.get(cacheKey)))?.blob : read(id));
 
-// Attaching.
+// The functions below turn the user's files into attachments.
 
 const sources = new Map();
 let page;
@@ -121,7 +129,7 @@ export function offer(files) {
   }
 }
 
-/** Begins to take the files that are dropped on the page or pasted into it. */
+/** Adds the listeners that attach files when they are dropped on the page or pasted into it. */
 export function start(offered, progressed) {
   page = { offered, progressed };
   const take = (event, files) => files?.length && (event.preventDefault(), offer(files));
@@ -131,7 +139,7 @@ export function start(offered, progressed) {
   addEventListener("drop", (event) => (highlight(false), take(event, event.dataTransfer.files)));
   addEventListener("paste", (event) => {
     const { types, files } = event.clipboardData;
-    // Office programs offer a picture beside the text that was copied.
+    // Office programs put a picture on the clipboard along with copied text. In that case, paste only the text.
     const isText = types.includes("text/plain") && (types.includes("text/html") || types.includes("text/rtf"));
     if (!isText && !event.target.closest("input")) take(event, files);
   });
@@ -145,15 +153,20 @@ export const choose = () => pick({ multiple: true }).then(offer);
 export const chooseAvatar = () => pick({ accept: "image/*" }).then(([file]) => withPicture(file, false, (picture) => picture.avatar()));
 
 function pick(options) {
-  // Safari reports nothing if the input is collected before the user has chosen.
+  // Keep a reference to the input, because Safari reports nothing if it is garbage-collected before the user has
+  // chosen.
   const input = (page.input = Object.assign(document.createElement("input"), { type: "file", ...options }));
   input.click();
   return new Promise((resolve) => (input.onchange = () => resolve(input.files)));
 }
 
-/** Calls `use` with a `Picture`, unless the blob is none or exceeds the limits. Browsers would decode any size. */
+/**
+ * Calls `use` with the blob parsed as a `Picture`, unless it is not a picture or exceeds the limits. The check is
+ * needed because browsers would decode a picture of any size.
+ */
 async function withPicture(blob, isPreview, use) {
-  // Only JPEG, PNG, GIF and WebP begin like this. WebAssembly memory never shrinks, so other files stay out of it.
+  // Check the first byte for JPEG, PNG, GIF and WebP. WebAssembly memory never shrinks, so other files should not be
+  // copied into it.
   const [first] = new Uint8Array(await blob.slice(0, 1).arrayBuffer());
   if (blob.size > PICTURE_BYTES_MAX || ![0xff, 0x89, 0x47, 0x52].includes(first)) return;
   const picture = Picture.parse(new Uint8Array(await blob.arrayBuffer()), isPreview);
@@ -173,14 +186,20 @@ export function filledCanvas(width, height, fillStyle) {
   return context;
 }
 
-/** Browsers that resist fingerprinting return noise or white for a canvas. Those that only change its low bits will do. */
+/**
+ * Whether pixels can be read back from a canvas. Browsers that resist fingerprinting return noise or white instead.
+ * Small changes to the low bits are tolerated.
+ */
 function isCanvasReadable() {
   const colour = [40, 120, 200, 255];
   const { data } = filledCanvas(4, 4, `rgb(${colour.slice(0, 3)})`).getImageData(0, 0, 4, 4);
   return data.every((value, at) => Math.abs(value - colour[at % 4]) < 8);
 }
 
-/** The browser's codecs come first, because ours block the page while they run. */
+/**
+ * Makes the preview of a picture. The browser's codecs are preferred, because the WebAssembly ones block the page while
+ * they run.
+ */
 async function previewOf(picture, bitmap) {
   if (!isCanvasReadable()) {
     const bytes = picture.preview();
@@ -202,7 +221,7 @@ function scaled(bitmap, scale) {
 
 const toJpeg = (canvas, quality) => new Promise((resolve) => canvas.toBlob(resolve, "image/jpeg", quality));
 
-/** A large photo, scaled down. `undefined` if it is to be sent as it is. */
+/** Resolves to a scaled-down copy of a large photo, or to `undefined` if the original should be sent. */
 async function smaller(original, bitmap) {
   const scale = Math.sqrt(PHOTO_PIXELS_MAX / (bitmap.width * bitmap.height));
   if (original.type !== "image/jpeg" || scale >= 1 || !isCanvasReadable()) return;
@@ -211,7 +230,10 @@ async function smaller(original, bitmap) {
   if (content?.size < original.size) return { content, width: canvas.width, height: canvas.height };
 }
 
-/** A picture as it is sent, without metadata such as a location. `undefined` if it is only a file. */
+/**
+ * Prepares a file for sending as a picture, without metadata such as its location. Resolves to `undefined` if the file
+ * is not a usable picture.
+ */
 function asPicture(file) {
   return withPicture(file, false, async (picture) => {
     const content = toBlob(picture);
@@ -229,7 +251,10 @@ async function store(blob, port) {
   return { file: 0, key, size: blob.size, digest: hash.finish() };
 }
 
-/** Stores a source. Resolves to the JSON of its `Attachment` as a file, and as a picture if it is one. */
+/**
+ * Copies a chosen file into the outbox. Resolves to an array with the JSON of its `Attachment` as a plain file,
+ * followed by that as a picture if it is one.
+ */
 export async function prepare(source, name, port) {
   const file = sources.get(source);
   sources.delete(source);
@@ -244,13 +269,13 @@ export async function prepare(source, name, port) {
   return forms.map((form) => JSON.stringify(form));
 }
 
-// Downloads.
+// The functions below download, save and show attachments.
 
 const downloads = new Map();
-/** The URLs of the pictures that are loaded, and how many of each kind are kept. */
+/** For each kind of picture, a map from id to blob URL, and the maximum number of entries in that map. */
 const loaded = { viewed: [new Map(), 1], previews: [new Map(), 256], avatars: [new Map(), CACHED_MAX] };
 
-/** The URL of a picture that was loaded. Only an `img` may get it. */
+/** Returns the blob URL of a loaded picture. Use it only in an `img` element, because its content is untrusted. */
 export const pictureUrl = (id) => Object.values(loaded).map(([urls]) => urls.get(id)).find(Boolean);
 
 export function cancel(serial) {
@@ -258,7 +283,10 @@ export function cancel(serial) {
   downloads.delete(serial);
 }
 
-/** Downloads the rest of a file. Resolves to the blob, or to the reason why it has to be resumed. */
+/**
+ * Downloads the rest of a file. Resolves to the blob, or to a string with the reason if the download was interrupted
+ * and must be resumed.
+ */
 async function receive(serial, url, size, digest) {
   const state = downloads.get(serial) ?? { parts: [], bytes: 0, hash: new Sha256() };
   const controller = new AbortController();
@@ -267,7 +295,7 @@ async function receive(serial, url, size, digest) {
   try {
     const headers = state.bytes ? { range: `bytes=${state.bytes}-` } : {};
     const response = await fetch(url, { headers, signal: controller.signal });
-    // A node explains itself in a sentence, but a proxy sends a whole page.
+    // Show the body of an error only if it is plain text, as from a node. A proxy would send a whole HTML page.
     const isExplained = response.headers.get("content-type")?.startsWith("text/plain");
     if (!response.ok) return isExplained ? response.text() : `the download was refused (HTTP ${response.status})`;
     for (let reader = response.body.getReader(), reported = 0; state.bytes < size; ) {
@@ -278,7 +306,7 @@ async function receive(serial, url, size, digest) {
       state.bytes += value.length;
       state.parts.push(value);
       if (Date.now() - reported < PROGRESS_MS) continue;
-      // The browser may keep a blob on disk.
+      // Merge the parts into a blob, which the browser can move from memory to disk.
       [state.parts, reported] = [[new Blob(state.parts)], Date.now()];
       page.progressed(serial, state.bytes);
     }
@@ -289,11 +317,13 @@ async function receive(serial, url, size, digest) {
   }
   downloads.delete(serial);
   if (state.hash.finish() !== digest) throw new Error("the downloaded bytes do not match the file's SHA-256");
-  // A blob has none of the node's protective headers, so its type must be one that no browser runs.
+  // A blob URL has none of the node's security headers, so give the blob a type that no browser executes.
   return new Blob(state.parts, { type: "application/octet-stream" });
 }
 
-/** Makes one attempt at a download. Resolves like `receive`. */
+/**
+ * Makes one attempt at a download, and resolves like `receive`. After an interruption it waits a second, as a backoff.
+ */
 export async function download(...what) {
   const outcome = await receive(...what);
   if (typeof outcome === "string") await sleep(1000);
@@ -306,7 +336,7 @@ export function save(blob, name) {
   sleep(60_000).then(() => URL.revokeObjectURL(link.href));
 }
 
-/** Checks a picture, and keeps it for `pictureUrl`. `kind` is a key of `loaded`. */
+/** Validates a picture, and makes it available through `pictureUrl`. `kind` is a key of `loaded`. */
 export async function show(id, bytes, kind, cacheKey) {
   const checked = await withPicture(new Blob([bytes]), kind !== "viewed", toBlob);
   const url = checked && URL.createObjectURL(checked);

@@ -5,12 +5,12 @@
   var WORKER = "{{base}}/worker.js";
 
   try {
-    // Before the first paint, so that a light theme does not start dark.
+    // Set the theme before the first paint, so that a light theme does not flash dark.
     var theme = localStorage.getItem("theme");
     if (theme === "system") theme = matchMedia("(prefers-color-scheme: light)").matches && "light";
     document.documentElement.dataset.theme = theme || "dark";
   } catch (denied) {
-    // The module reports storage that is denied.
+    // Storage is denied. The WebAssembly module reports that to the user later.
   }
 
   function whenLoaded(action) {
@@ -29,8 +29,8 @@
     return explain("unsupported");
   }
   if (window.trustedTypes) {
-    // Only our two workers and the certificate check can be started. There is no policy for HTML, so no
-    // string can become markup.
+    // Allow only the scripts of our two workers and of the certificate check. There is no policy for HTML, so no string
+    // can become markup.
     trustedTypes.createPolicy("default", {
       createScriptURL: function (url) {
         return url === WORKER || url === "/sw.js" || url === "/trust/link.js" ? url : null;
@@ -38,10 +38,12 @@
     });
   }
 
-  // The worker reads the profile while the page loads. If it fails, the module tries again, and has a fallback.
+  // Start the worker now, so that it reads the profile while the page loads. If this fails, the WebAssembly module
+  // tries again, and can fall back to a dedicated worker.
   var worker;
   try {
-    // An accepted certificate warning does not cover a shared worker. On a first visit, the module checks for that.
+    // An accepted certificate warning does not apply to a shared worker. So on a first visit over HTTPS, leave the
+    // start to the module, which checks the certificate.
     if (location.protocol === "http:" || navigator.serviceWorker.controller) {
       worker = new SharedWorker(WORKER, { type: "module" });
       worker.onerror = function () {
@@ -49,7 +51,7 @@
       };
     }
   } catch (unavailable) {
-    // As above.
+    // The WebAssembly module will start a worker itself.
   }
 
   Promise.all([import("{{base}}/web.js"), fetch("{{base}}/web_bg.wasm"), import("{{base}}/files.js"), import("{{base}}/media.js"), import("{{base}}/push.js")])

@@ -28,7 +28,8 @@ export function startMedia(needAvatar) {
       inView.unobserve(this);
     }
   }
-  // A row is rebuilt when somebody reacts to it. The player then moves to the new row, and plays on.
+  // A message's row is rebuilt when somebody reacts to it. The media element then moves to the new row, and keeps
+  // playing.
   class Player extends HTMLElement {
     connectedCallback() {
       if (playing?.id === Number(this.dataset.id)) this.append(playing.media);
@@ -44,7 +45,7 @@ export function startMedia(needAvatar) {
 
 export const showAvatar = (id) => document.querySelectorAll(`samira-avatar[data-id="${id}"]`).forEach((avatar) => avatar.paint());
 
-// The player. There is one, because each holds a transfer open.
+// The audio and video player. Only one file plays at a time, because each player holds a transfer open.
 
 let playing;
 
@@ -57,7 +58,10 @@ function stop() {
   end();
 }
 
-/** Streams a file in its row. Resolves when the player is gone, or to the reason why it needs another URL. */
+/**
+ * Streams a file in its message's row. Resolves when the player is removed, or to a string with the reason if the
+ * stream was interrupted and needs a new URL.
+ */
 export function play(id, isVideo, url) {
   const time = playing?.id === id ? playing.media.currentTime : 0;
   if (playing) stop();
@@ -68,7 +72,8 @@ export function play(id, isVideo, url) {
   return new Promise((end, fail) => {
     playing = { id, media, end };
     media.onerror = async () => {
-      // Browsers report a refused request like an unknown format.
+      // Browsers report a refused request in the same way as an unknown format, so send a test request to tell them
+      // apart.
       const isServed = await fetch(url, { headers: { range: "bytes=0-0" } }).then(({ ok }) => ok, () => false);
       if (!isServed || media.error?.code === MediaError.MEDIA_ERR_NETWORK) return sleep(1000).then(() => end("the connection was lost"));
       fail(new Error("this browser cannot play it"));
@@ -77,9 +82,12 @@ export function play(id, isVideo, url) {
   });
 }
 
-// The recorder.
+// The recorder for voice messages.
 
-/** Formats with their extensions. Every browser plays the first, but not all can record it. */
+/**
+ * Recording formats with their file extensions, in order of preference. Every browser can play the first, but not all
+ * can record it.
+ */
 const FORMATS = [["audio/mp4;codecs=mp4a.40.2", "m4a"], ["audio/webm", "weba"], ["audio/mp4", "m4a"]];
 
 const MICROPHONE_ERRORS = {
@@ -110,7 +118,7 @@ export async function endRecording(name) {
   return new File([await data], `${name}.${extension}`);
 }
 
-// The viewer.
+// The picture viewer.
 
 const viewed = () => document.querySelector(".viewer[open] .stage img");
 
@@ -120,7 +128,10 @@ export async function copyPicture() {
   await navigator.clipboard.write([new ClipboardItem({ "image/png": new Promise((resolve) => context.canvas.toBlob(resolve)) })]);
 }
 
-/** Zooms with the wheel, two fingers, a double click or + and -. A drag pans, or without a zoom turns to the next picture. */
+/**
+ * Adds the viewer's gestures. The wheel, two fingers, a double click, + and - zoom. Dragging pans a zoomed picture, and
+ * otherwise swipes to the next or previous one.
+ */
 function watchViewer() {
   const pointers = new Map();
   let [zoom, x, y, swiped] = [1, 0, 0, 0];

@@ -1,12 +1,12 @@
-// The browser's side of Web Push. `src/browser/push.rs` decides when.
+// Manages the browser's Web Push subscription. `src/browser/push.rs` decides when to subscribe and unsubscribe.
 
-/** Without the internet, Chromium never answers. */
+/** Timeout for subscribing. It is needed because Chromium never answers if it has no internet connection. */
 const SUBSCRIBE_MS = 15_000;
 
 const base64url = (bytes) => btoa(String.fromCharCode(...new Uint8Array(bytes))).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 const installed = async () => navigator.serviceWorker?.getRegistration();
 
-/** Resolves to the endpoint and the two keys of the subscription for a cluster's key. */
+/** Subscribes with the cluster's VAPID public key, and resolves to the subscription's endpoint and its two keys. */
 export function subscribe(applicationServerKey) {
   const subscribed = navigator.serviceWorker.ready.then(async ({ pushManager }) => {
     const old = await pushManager.getSubscription();

@@ -1,6 +1,6 @@
 // Service worker: serves the page from the cache, so that it starts while every node is down, and shows pushes.
 //
-// Any script of this origin can write to the cache, so nothing in it is trusted: no content, header or name.
+// Any script of this origin can write to the cache, so its contents, headers and names are never trusted.
 
 const BUILT = Number("{{built}}");
 const CACHE = "{{base}}";
@@ -8,7 +8,7 @@ const CACHE = "{{base}}";
 const FILES = new Map(Object.entries({{files}}));
 const PAGE = "/";
 
-/** The headers of node/src/http. A test compares them. */
+/** These content types and headers must match those that node/src/http sends. A test compares them. */
 const TYPES = {
   "/": "text/html; charset=utf-8", css: "text/css; charset=utf-8", js: "text/javascript; charset=utf-8", wasm: "application/wasm",
   webmanifest: "application/manifest+json", svg: "image/svg+xml", png: "image/png",
@@ -24,10 +24,13 @@ const HEADERS = {
   "cross-origin-resource-policy": "same-origin",
 };
 
-/** How long the active service worker may take to name its build. */
+/** How long to wait for the active service worker to report its build number. */
 const ANSWER_MS = 5000;
 
-/** A new response with the content of `response`, if that is this build's file at `url`. */
+/**
+ * Verifies that `response` has the SHA-256 of this build's file at `url`. If so, returns a copy with trusted headers,
+ * and otherwise `undefined`.
+ */
 async function verified(url, response) {
   const content = await response?.arrayBuffer().catch(() => {});
   if (!content) return;
@@ -52,8 +55,9 @@ function activeBuild() {
   });
 }
 
-// During a rolling upgrade one name serves several builds, and each request may reach another node. If this throws, the
-// browser keeps the present service worker, and tries again at a later navigation.
+// Caches all files of this build. During a rolling upgrade, one host name serves several builds, and each request may
+// reach a different node. If this throws, the browser keeps the current service worker and tries again at a later
+// navigation.
 async function install() {
   if ((await activeBuild()) > BUILT) throw new Error("a newer build is installed");
   const stored = await Promise.all([...FILES.keys()].map(async (url) => store(url, await fetch(url))));
@@ -61,16 +65,17 @@ async function install() {
   await self.skipWaiting();
 }
 
-// Open tabs of the previous build find its files in the HTTP cache.
+// Deletes the caches of other builds. Tabs that still run the previous build find its files in the HTTP cache.
 async function activate() {
   await Promise.all((await caches.keys()).filter((name) => name !== CACHE).map((name) => caches.delete(name)));
   await self.clients.claim();
 }
 
-// Chromium withdraws an accepted certificate warning when it loads anything that was cached under a trusted certificate.
+// Removes this service worker and everything cached. This is needed because Chromium revokes an accepted certificate
+// warning when it loads anything that was cached under a trusted certificate.
 async function uninstall() {
   await self.registration.unregister();
-  // Even a request that fails removes its entry from the HTTP cache.
+  // Reload each file to remove it from the HTTP cache, which works even if the request fails.
   await Promise.allSettled([...FILES.keys()].map((url) => fetch(url, { cache: "reload" })));
   await Promise.all((await caches.keys()).map((name) => caches.delete(name)));
 }
@@ -83,16 +88,19 @@ async function respond(event, url) {
   return response;
 }
 
-// It always shows something, or Safari would end the subscription. It uses only the payload: the phone may be away from
-// the servers, and using the device's token beside the page would log it out.
+// Shows the notification for a push. Something is always shown, or Safari would end the subscription. Only the payload
+// is used: the phone may be unable to reach the servers, and using the device's token at the same time as the page
+// would log the device out.
 async function announce(data) {
   const { conversation, number, title = "Samira", body = "New message", silent } = await (async () => ({ ...data.json() }))().catch(() => ({}));
   const [tag, shown] = [`${conversation ?? ""}`, await self.registration.getNotifications().catch(() => [])];
-  // The leader before a failover may have announced this message. The page's own notifications make no sound.
+  // After a failover, the new leader may push the same message again, which should not alert twice. A notification that
+  // the page itself has shown counts as the same message too.
   const isRepeat = shown.some((it) => it.tag === tag && it.data?.number === number);
   const options = { body, tag, silent, renotify: Boolean(tag) && !isRepeat, icon: `${CACHE}/icon-192.png`, data: { number, isPushed: Boolean(tag) } };
   await self.registration.showNotification(title, options);
-  // Only the page knows the number of unread messages, and this many conversations have some.
+  // Only the page knows the number of unread messages, so set the badge to the number of conversations with a
+  // notification.
   if (tag && (await self.clients.matchAll({ type: "window" })).every((tab) => tab.visibilityState === "hidden")) {
     await navigator.setAppBadge?.(new Set([tag, ...shown.map((it) => it.tag).filter(Boolean)]).size).catch(() => {});
   }
@@ -110,7 +118,7 @@ self.addEventListener("install", (event) => event.waitUntil(install()));
 self.addEventListener("activate", (event) => event.waitUntil(activate()));
 self.addEventListener("message", (event) => {
   const [command, next] = event.data;
-  // The navigation is reported as failed when it ends at the browser's warning.
+  // Ignore the error, because a navigation that ends at the browser's certificate warning is reported as failed.
   const leave = () => next && event.source.navigate(next).catch(() => {});
   if (command === "built") event.ports[0].postMessage(BUILT);
   if (command === "uninstall") event.waitUntil(uninstall().finally(leave));

@@ -1,9 +1,9 @@
-// Entry point of the engine's worker. Each tab arrives with a port: in `connect` if the worker is shared, and otherwise
-// in a message.
+// Entry point of the engine's worker. Each tab passes in a message port: in the `connect` event if the worker is
+// shared, and in a message otherwise.
 import { receiveBlob } from "./files.js";
 import init, { start_worker } from "./web.js";
 
-// Not awaited here, because events that arrive before their listener exists are lost.
+// Do not await the module here, because events that arrive before their listener is set would be lost.
 const ready = init();
 
 self.onconnect = self.onmessage = async ({ ports: [port] }) => {

@@ -1,7 +1,7 @@
 //! The parts of Leptos that the views use: signals, elements and timers.
 //!
-//! The crate `leptos` also has macros, server functions and a configuration loader, none of them optional. They would
-//! double the number of crates to compile.
+//! The `leptos` crate itself is not used, because it also brings macros, server functions and a configuration loader,
+//! none of them optional. Those would double the number of crates to compile.
 
 use std::any::Any;
 
@@ -32,7 +32,7 @@ pub(crate) fn mount(view: impl FnOnce() -> AnyView) -> Box<dyn Any> {
         }
     }
 
-    // This fails from the second view on, when the executor for effects is set already.
+    // Ignore the error that this returns if an earlier view has already set the executor.
     _ = any_spawner::Executor::init_wasm_bindgen();
     let owner = Owner::new();
     let mut shown = Shown(owner.with(|| view().build()));

@@ -7,10 +7,10 @@
 //! Reading order:
 //!
 //! * [`ui`]: the handle through which views read the view model and post inputs.
-//! * [`session`]: connects that to the worker.
+//! * [`session`]: connects the view model to the engine in the worker.
 //! * [`shell`]: the frame, with [`login`], [`sidebar`], [`conversation`], [`panel`] and [`settings`] inside.
-//! * [`question`]: the modal dialog above all of them. [`focus`] decides which of them gets the next key.
-//! * [`widgets`], [`strings`], [`leptos`]: what the views are made of.
+//! * [`question`], [`focus`]: the modal dialog above those views, and the rules for the keyboard focus.
+//! * [`widgets`], [`strings`], [`leptos`]: the building blocks of the views.
 //! * [`browser`]: history, notifications, files, the service worker and the window.
 
 // cargo-machete cannot read the manifest of this crate.
@@ -40,7 +40,7 @@ use crate::leptos::prelude::*;
 /// that worker if it could be started early.
 #[wasm_bindgen]
 pub async fn start_page(worker_url: String, worker: Option<web_sys::SharedWorker>) {
-    // Without this a panic is reported as "unreachable".
+    // Log the message of a panic, which the browser would otherwise report only as "unreachable".
     std::panic::set_hook(Box::new(|panic| web_sys::console::error_1(&panic.to_string().into())));
     let certificate = browser::certificate::at_start().await;
     document().get_element_by_id("splash").inspect(|splash| splash.remove());

@@ -15,7 +15,7 @@ use crate::ui::Ui;
 use crate::widgets::field::{self, Field, Kind};
 use crate::widgets::{self, Icon, Style, avatar, block, icon, icon_button, menu, paragraph, show_some, text};
 
-/// A [`panel::Form`] without the inputs of its rows, so that it can be compared with the one before.
+/// A copy of [`panel::Form`] without the inputs that its rows post, so that it can be compared with the previous copy.
 #[derive(Default, PartialEq)]
 struct Form {
     title: String,
@@ -28,7 +28,8 @@ struct Form {
 
 #[derive(Clone, PartialEq)]
 struct Row {
-    /// A person or a room keeps its key when the list changes, so that focus and clicks cannot pass to somebody else.
+    /// Identifies the row's element. A person or room keeps its key when the list changes, so that the focus or a click
+    /// cannot land on somebody else.
     key: u64,
     kind: RowKind,
     label: String,
@@ -57,7 +58,8 @@ impl Form {
     }
 }
 
-/// The key of each row. Entries are told apart by their names. The label of any other row may change, so its place counts.
+/// Returns a key for each row. People and rooms are identified by their names. Other rows are identified by their
+/// position, because their labels may change.
 fn keys(rows: &[panel::Row]) -> Vec<u64> {
     let mut counts = HashMap::new();
     let mut keys = Vec::new();
@@ -70,7 +72,7 @@ fn keys(rows: &[panel::Row]) -> Vec<u64> {
     keys
 }
 
-/// The screen on top of the panel, or nothing.
+/// The view of the panel's topmost screen, which is empty while the panel is closed.
 pub(crate) fn view(ui: Ui) -> AnyView {
     widgets::keyed(ui.memo(|app| app.form().map(|form| form.id).into_iter().collect()), move |page| screen(ui, page))
 }
@@ -78,17 +80,18 @@ pub(crate) fn view(ui: Ui) -> AnyView {
 /// Focuses the first field of the page on top, or else its first row.
 pub(crate) fn focus(ui: Ui) {
     let is_search = ui.with(|app| matches!(app.panel().screen(), Some(Screen::Search(_))));
-    // On a phone the keyboard would cover the rows, but a search begins with typing.
+    // On a phone, focusing a field would open the keyboard over the rows. A search is the exception, because the user
+    // starts by typing.
     let wants_rows = is_touch() && !is_search && !widgets::is_focus_on(".panel input");
     if wants_rows || !widgets::focus(".panel input, .panel .rows button") {
         widgets::focus(".panel h2");
     }
-    // Typing replaces the previous search.
+    // Select the previous search text, so that typing replaces it.
     let field = document().get_element_by_id(input_of(panel::Field::Filter).0).filter(|_| is_search);
     field.inspect(|field| field.unchecked_ref::<web_sys::HtmlInputElement>().select());
 }
 
-/// The page with the id `page`.
+/// The view of the panel's page with the id `page`.
 fn screen(ui: Ui, page: u64) -> AnyView {
     let shown = ui.memo(Form::of);
     let missing = |app: &App| app.gallery().missing_previews(std::iter::empty(), |id| picture_url(id).is_some());
@@ -96,7 +99,8 @@ fn screen(ui: Ui, page: u64) -> AnyView {
         ui.track();
         ui.with(missing).into_iter().for_each(|input| ui.post(input));
     });
-    // A page may add or remove fields while the user types in another, which must keep its element.
+    // The fields are keyed, so that the field in which the user is typing keeps its element when others are added or
+    // removed.
     let field_keys = Memo::new(move |_| shown.read().fields.iter().map(|shown| shown.field as u64).collect());
     let fields = widgets::keyed(field_keys, move |key| text_field(ui, page, shown, key));
     let row_keys = Memo::new(move |_| shown.read().rows.iter().map(|row| row.key).collect());
@@ -109,7 +113,7 @@ fn screen(ui: Ui, page: u64) -> AnyView {
         let is_of_field = |status: &&Status| form.fields.iter().any(|field| Some(field.field) == status.field);
         form.status.as_ref().filter(|status| !is_of_field(status)).map(feedback)
     });
-    // Enter submits a form of several fields only if it has a submit button.
+    // A hidden submit button is needed, because Enter submits a form with several fields only if it has one.
     let default_button = html::button().attr("hidden", true).into_any();
     let content = vec![
         field::form("stack", move || submit(ui, page), vec![fields, default_button]),
@@ -158,7 +162,7 @@ fn header(ui: Ui, shown: Memo<Form>) -> AnyView {
         .into_any()
 }
 
-/// Id and kind of the element for a field.
+/// Returns the DOM id and the input type of the element for a field.
 fn input_of(field: panel::Field) -> (&'static str, Kind) {
     match field {
         panel::Field::Name => ("panel-name", Kind::Text),

@@ -16,10 +16,10 @@ use crate::strings;
 use crate::ui::Ui;
 use crate::widgets;
 
-/// Key in `sessionStorage` of what a login needs after the visit to the provider.
+/// The `sessionStorage` key of the state that a single sign-on needs when the user returns from the identity provider.
 const SIGN_IN: &str = "sign-in";
 
-/// State of the engine that the view model does not have, because only a browser knows it.
+/// The browser-specific state of the engine, which the shared view model does not have.
 #[derive(Clone, Copy)]
 pub(crate) struct Session {
     pub(crate) certificate: RwSignal<Certificate>,
@@ -99,7 +99,8 @@ impl Session {
                     ui.post(Msg::Answered(request, outcome));
                 }
             }
-            // The worker reports a failed store as a stop.
+            // Neither event needs handling: the view model sees queued writes in the model, and the worker reports a
+            // storage failure as `Update::Stopped`.
             Update::Event(Event::Queued { .. } | Event::Broken(_)) => {}
             Update::Stopped(stop) => self.stop.set(Some(stop)),
             Update::Persisted(is_persistent) => self.is_persistent.set(is_persistent),
@@ -127,8 +128,8 @@ impl Session {
             }
             Cmd::SaveTheme(theme) => preferences::set(preferences::THEME, theme.name()),
             Cmd::SaveNotifications(chosen) => preferences::set(preferences::NOTIFICATION_STYLE, &chosen.to_words()),
-            // The page's address decides the cluster, notifications take the place of the urgency hint, and only the user
-            // closes a tab.
+            // These commands are for the desktop. In a browser, the page's URL determines the cluster, notifications
+            // replace the urgency hint, and only the user can close the tab.
             Cmd::Connect(_) | Cmd::Attention(_) | Cmd::Quit => {}
             Cmd::Write { .. }
             | Cmd::FocusTop
@@ -156,18 +157,21 @@ fn secret() -> Result<Secret, String> {
     filled.map(|_| Secret::from_random(bytes)).map_err(|_| strings::NO_RANDOMNESS.to_owned())
 }
 
-/// Posts the code of an invitation or reset link in the address, once the engine runs.
+/// Passes the code of an invitation or reset link in the address bar to the view model, once the engine is running.
 ///
-/// The address keeps it until the login, so that it survives a reload and "Open in browser".
+/// The code stays in the address bar until the login, so that it survives a reload and "Open in browser".
 fn open_links(ui: Ui, session: Session) {
     let pending = RwSignal::new_local(returned(session).or_else(link));
-    // A link that is opened in a tab that shows the page already does not load it again.
+    // Opening a link in a tab that already shows the page does not reload it, and only fires `hashchange`.
     listen(&window(), "hashchange", move |_| pending.set(link()));
     let page = ui.memo(App::page);
     widgets::effect(move || {
         pending.track();
         if page.get() != Page::Server {
-            pending.write_untracked().take().into_iter().for_each(|msg| ui.post(msg));
+            let msg = pending.write_untracked().take();
+            if let Some(msg) = msg {
+                ui.post(msg);
+            }
         }
         if page.get() == Page::Main && link().is_some() {
             browser::history::set_url(&ui.with(App::route).url());
@@ -175,7 +179,8 @@ fn open_links(ui: Ui, session: Session) {
     });
 }
 
-/// The input for a provider's answer in the address bar, which is cleared.
+/// If the URL holds the response of a single sign-on provider, removes it from the address bar and returns it as an
+/// input for the view model.
 fn returned(session: Session) -> Option<Msg> {
     let query = window().location().search().ok()?;
     let value = |name| {
@@ -196,7 +201,7 @@ fn returned(session: Session) -> Option<Msg> {
     Some(login::Input::Returned { kept: kept.into(), state, code: code.into() }.into())
 }
 
-/// The input for the link in the address bar, if that has a code.
+/// If the URL is a link with an invitation or reset code, returns the input that opens it.
 fn link() -> Option<Msg> {
     let location = window().location();
     location.hash().ok().filter(|hash| !hash.is_empty())?;

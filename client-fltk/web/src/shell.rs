@@ -26,7 +26,8 @@ pub(crate) fn view(ui: Ui, session: Session, installation: Installation, alerts:
         when(move || shown.get() == Some(Page::Login), move || login::view(ui, session)),
         columns(ui, alerts, Memo::new(move |_| shown.get() != Some(Page::Main))),
     ];
-    // `pages.css` shows only the first. A refused certificate explains an outage, and so replaces its banner.
+    // `pages.css` shows only the first of these banners that is present. The certificate's banner comes first, because
+    // it explains the outage that the next one would report.
     let banners = vec![certificate(ui, session), connection(ui, session), update(installation)];
     let banners = html::aside().attr("aria-label", strings::NOTICES).attr("aria-live", "polite").child(banners);
     block("app", vec![banners.into_any(), content.into_any(), question::view(ui)])
@@ -36,7 +37,7 @@ fn reload() {
     _ = window().location().reload();
 }
 
-/// Page that says why the engine has stopped, and offers what may help.
+/// The page that is shown when the engine has stopped. It gives the reason, and a button for the likely remedy.
 fn stopped(session: Session, stop: Stop) -> AnyView {
     let restart = |label| button(Style::Primary, label, move || session.restart());
     let action = match stop {
@@ -54,16 +55,16 @@ fn stopped(session: Session, stop: Stop) -> AnyView {
     login::card(vec![block("stack", vec![why.into_any(), action])])
 }
 
-/// What is beside the list, or covers it on a phone.
+/// What is shown beside the list of conversations, or in its place on a phone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Pane {
     Nothing,
     Conversation,
-    /// A screen about the open conversation, which stays visible if there is space.
+    /// A panel screen about the open conversation. The conversation stays visible beside it if there is space.
     Details,
-    /// A screen that a tab leads to.
+    /// The panel screen that a tab opens: the room directory or the administration.
     Panel,
-    /// A screen on top of another.
+    /// Any other panel screen, which has a way back to what it covers.
     NestedPanel,
     Settings,
 }
@@ -72,13 +73,18 @@ impl Pane {
     fn of(app: &App) -> Self {
         let panel = app.panel();
         let is_first_of_tab = panel.depth() == 1 && matches!(panel.screen(), Some(Screen::Directory | Screen::Admin));
-        match () {
-            () if panel.is_of_chat() => Self::Details,
-            () if is_first_of_tab && app.chat().is_none() => Self::Panel,
-            () if panel.is_open() => Self::NestedPanel,
-            () if app.tab() == Tab::Settings => Self::Settings,
-            () if app.chat().is_some() => Self::Conversation,
-            () => Self::Nothing,
+        if panel.is_of_chat() {
+            Self::Details
+        } else if is_first_of_tab && app.chat().is_none() {
+            Self::Panel
+        } else if panel.is_open() {
+            Self::NestedPanel
+        } else if app.tab() == Tab::Settings {
+            Self::Settings
+        } else if app.chat().is_some() {
+            Self::Conversation
+        } else {
+            Self::Nothing
         }
     }
 
@@ -105,7 +111,8 @@ fn columns(ui: Ui, alerts: Alerts, is_hidden: Memo<bool>) -> AnyView {
         panel::view(ui),
         conversation::files::viewer(ui),
     ];
-    // The conversation shows a notice above its composer, unless something may cover that.
+    // The conversation normally shows notices above its composer. Show a toast when the conversation is absent or may
+    // be covered.
     let notice = ui.memo(|app| app.notice().filter(|_| !conversation::shows_notice(app)).map(str::to_owned));
     let toast = show_some(notice, move |notice| {
         block(
@@ -151,7 +158,7 @@ fn connection(ui: Ui, session: Session) -> AnyView {
     })
 }
 
-/// Warns while messages wait in storage that may not last.
+/// Returns a warning if the connection is down and unsent messages are in storage that may be lost.
 fn eviction(app: &App, session: Session) -> Option<&'static str> {
     strings::connection_warning(&app.model.link, app.now_ms)?;
     app.model.outbox.values().find(|outgoing| outgoing.write.is_send())?;
@@ -162,7 +169,7 @@ fn eviction(app: &App, session: Session) -> Option<&'static str> {
     }
 }
 
-/// Whether an outage has lasted for which the certificate may be the reason.
+/// Whether an outage has lasted beyond the grace period and could be caused by the server's certificate.
 fn is_cut_off(app: &App) -> bool {
     let link = &app.model.link;
     let has_lasted = |since_ms| app.now_ms.saturating_sub(since_ms) >= strings::GRACE_MS;
@@ -186,8 +193,8 @@ fn update(Installation { has_update, .. }: Installation) -> AnyView {
     )
 }
 
-/// Explains a certificate that is not trusted. The cached page hides the browser's own warning, so during an outage this
-/// links to a page that is never cached.
+/// The banner about an untrusted certificate. A page that is loaded from the cache never triggers the browser's own
+/// warning, so during an outage the banner links to a page that is never cached.
 fn certificate(ui: Ui, Session { certificate, is_shared, .. }: Session) -> AnyView {
     let is_cut_off = ui.memo(is_cut_off);
     let is_alone = ui.memo(|app| app.page() != Page::Main || app.banner().is_none());
@@ -202,7 +209,8 @@ fn certificate(ui: Ui, Session { certificate, is_shared, .. }: Session) -> AnyVi
     let state = Memo::new(move |_| (certificate.get(), is_cut_off.get(), is_wanted.get()));
     show(move || match state.get() {
         (Certificate::Refused, true, _) => {
-            // The warning can be accepted only once the cached page is gone. A login in memory would go with its tab.
+            // The user can accept the browser's warning only after the cached page is removed. On a shared computer,
+            // open the link in a new tab, because leaving this tab would end the login.
             let target = is_shared.get().then_some("_blank");
             let check = html::a()
                 .class("button link")
@@ -229,7 +237,8 @@ fn certificate(ui: Ui, Session { certificate, is_shared, .. }: Session) -> AnyVi
     })
 }
 
-/// Offers notifications below the list, once there is something to be notified of.
+/// The banner below the list of conversations that offers to turn on notifications. It appears once the user has a
+/// conversation.
 fn notification_offer(ui: Ui, alerts: Alerts) -> AnyView {
     let has_conversations = ui.memo(|app| !app.sidebar().conversations().is_empty());
     when(

@@ -36,7 +36,8 @@ pub(crate) fn focus_search() {
     SEARCH.focus();
 }
 
-/// Opens the panel beside the conversations, and not beside the list of people.
+/// Opens a screen of the panel. If the People tab is active, first switches to the Chats tab, so that the panel appears
+/// beside the conversations.
 fn show_screen(ui: Ui, screen: Screen) {
     if ui.with(|app| app.tab() == Tab::People && !app.panel().is_open()) {
         ui.post(Destination::Tab(Tab::Chats));
@@ -100,7 +101,9 @@ fn conversations(ui: Ui) -> AnyView {
 
 fn summary(entry: ListEntry) -> AnyView {
     let mut top = vec![widgets::name(&entry.title, entry.avatar.is_bot())];
-    top.extend(matches!(entry.avatar, Avatar::Room { .. }).then(|| text("sr-only", strings::ROOM_LOWER)));
+    if matches!(entry.avatar, Avatar::Room { .. }) {
+        top.push(text("sr-only", strings::ROOM_LOWER));
+    }
     top.extend(entry.time.map(|time| text("time", time)));
     let mut bottom = Vec::from_iter(entry.delivery.map(|delivery| match delivery {
         _ if entry.is_refused => block("refused", vec![icon(Icon::Warning)]),
@@ -140,7 +143,7 @@ fn summary(entry: ListEntry) -> AnyView {
     block("summary", vec![avatar(&entry.avatar), block(class, vec![block("top", top), block("bottom", bottom)])])
 }
 
-/// A row below the conversations.
+/// A row of search results, which are listed below the conversations.
 #[derive(Clone, PartialEq)]
 enum Found {
     Heading(&'static str),
@@ -150,23 +153,25 @@ enum Found {
         name: String,
         detail: String,
     },
-    /// The button for so many more people.
+    /// The button that shows more people, with their number.
     More(u64),
     /// The button that searches the messages for this text.
     Messages(String),
 }
 
-/// A [`Found`] with what choosing it does.
+/// A row of search results, with the input that is posted when the user chooses it.
 #[derive(Clone, PartialEq)]
 struct FoundRow {
-    /// It stays the same while the row stands for the same thing, so that focus and clicks cannot pass to another.
+    /// Identifies the row's element. The key stays the same while the row stands for the same thing, so that the focus
+    /// or a click cannot land on another result.
     key: u64,
     content: Found,
     input: Option<Input>,
 }
 
 impl FoundRow {
-    /// `None` for a conversation.
+    /// Converts an entry of the sidebar's list into a row. Returns `None` for a conversation, which is rendered
+    /// separately.
     fn of(listed: Listed<'_>, app: &App) -> Option<Self> {
         let (key, content) = match listed {
             Listed::Conversation(_) => return None,
@@ -225,7 +230,9 @@ fn empty(ui: Ui) -> AnyView {
             let step = |label, screen: Screen| button(Style::Plain, label, move || show_screen(ui, screen.clone()));
             content.push(button(Style::Primary, strings::FIND_PEOPLE, move || ui.post(Destination::Tab(Tab::People))));
             content.push(step(strings::BROWSE_ROOMS, Screen::Directory));
-            content.extend(may_create.then(|| step(strings::CREATE_A_ROOM, Screen::Create)));
+            if may_create {
+                content.push(step(strings::CREATE_A_ROOM, Screen::Create));
+            }
         }
         block("empty", content)
     })
@@ -253,7 +260,8 @@ impl Place {
     }
 
     fn open(self, ui: Ui) {
-        // A narrow window shows the tabs above the settings too, and a conversation may be open below those.
+        // A narrow window also shows the tabs on the settings page, which may be covering an open conversation. Close
+        // that conversation, or it would hide the chosen tab's list.
         if !is_wide() && ui.with(|app| app.chat().is_some() && !app.panel().is_open()) {
             ui.post(Destination::List);
         }

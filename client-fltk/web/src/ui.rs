@@ -17,7 +17,7 @@ use wasm_bindgen_futures::spawn_local;
 use crate::leptos::prelude::*;
 use crate::media::is_wide;
 
-/// Carries out a command that needs no view, and returns any other.
+/// A function that carries out a command that needs no view, and returns any other command unchanged.
 type Perform = Box<dyn Fn(Ui, Cmd) -> Option<Cmd>>;
 
 type Listener = dyn Fn(&Cmd);
@@ -27,7 +27,7 @@ struct State {
     posted: RefCell<VecDeque<Msg>>,
     is_scheduled: Cell<bool>,
     perform: Perform,
-    /// In the order of their registration.
+    /// The listeners for commands to the views, in the order of their registration.
     listeners: RefCell<Vec<Weak<Listener>>>,
 }
 
@@ -71,13 +71,14 @@ impl Ui {
         }
     }
 
-    /// Goes to a destination in the sidebar. In a narrow window it first closes whatever covers that.
+    /// Navigates to a destination in the sidebar. In a narrow window, first closes whatever covers the sidebar.
     pub(crate) fn go_to_sidebar(self, destination: Destination) {
         if is_wide() {
             return self.post(destination);
         }
         self.post(Destination::List);
-        // This runs after the turn. Going on would dismiss a question about unsaved input that the turn has raised.
+        // This runs after the turn that closes the pane. If that turn has raised a question about unsaved input, stop
+        // here, because navigating would dismiss the question.
         spawn_local(async move { self.post_from(|app| app.question().is_none().then_some(destination)) });
     }
 
@@ -96,7 +97,8 @@ impl Ui {
         self.turn.track();
     }
 
-    /// Value that is derived from the view model after each turn. Its readers run only if it has changed.
+    /// Creates a memo that is recomputed from the view model after each turn. Its subscribers run only if the value has
+    /// changed.
     pub(crate) fn memo<T>(self, read: impl Fn(&App) -> T + Send + Sync + 'static) -> Memo<T>
     where
         T: PartialEq + Send + Sync + 'static,
@@ -112,12 +114,13 @@ impl Ui {
         })
     }
 
-    /// Calls `listener` for each command to the views, once the DOM shows the turn that returned it. So a view also gets
-    /// the commands of the turn that created it. The listener is removed with the current reactive owner.
+    /// Calls `listener` for each command to the views, after the DOM has been updated for the turn that produced the
+    /// command. A view therefore also receives the commands of the turn that created it. The listener is removed when
+    /// the current reactive owner is disposed.
     pub(crate) fn on_command(self, listener: impl Fn(&Cmd) + 'static) {
         let listener: Rc<Listener> = Rc::new(listener);
         self.state.get_value().listeners.borrow_mut().push(Rc::downgrade(&listener));
-        // The owner drops this value.
+        // Store the only strong reference in the current reactive owner, which drops it when the view is removed.
         StoredValue::new_local(listener);
     }
 

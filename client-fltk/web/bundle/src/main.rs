@@ -20,12 +20,13 @@ use anyhow::{Context, Result, bail};
 use sha2::{Digest as _, Sha256};
 use wasm_bindgen_cli_support::Bindgen;
 
-/// Written last and in this order, because a node may be serving the directory, and they refer to the other files.
+/// The files with fixed URLs. They refer to the other files and a node may be serving the directory, so they are
+/// written last, in this order.
 const ENTRY_POINTS: [&str; 3] = ["manifest.webmanifest", "index.html", "sw.js"];
 
 const TEXT_EXTENSIONS: [&str; 5] = [".css", ".html", ".js", ".svg", ".webmanifest"];
 
-/// Contents by relative path.
+/// File contents, keyed by relative path.
 type Files = BTreeMap<String, Vec<u8>>;
 
 fn main() -> Result<()> {
@@ -86,8 +87,11 @@ fn read_tree(directory: &Path, prefix: &str, files: &mut Files) -> Result<()> {
     Ok(())
 }
 
-/// `SOURCE_DATE_EPOCH` if it is set, else the time of the commit. The clock would make the build irreproducible, and let
-/// a new build of an old release replace a newer one in browsers, so it is used only outside a repository.
+/// Returns the build's timestamp in Unix seconds: `SOURCE_DATE_EPOCH` if it is set, and otherwise the time of the
+/// commit.
+///
+/// The current time is used only outside a repository. It would make the build irreproducible, and would let a new
+/// build of an old release replace a newer release in browsers.
 fn build_time(sources: &Path) -> Result<u64> {
     if let Ok(given) = env::var("SOURCE_DATE_EPOCH") {
         return given.parse().context("SOURCE_DATE_EPOCH is not a number");
@@ -103,7 +107,7 @@ fn lay_out(mut files: Files, version: &str, built: u64) -> Result<Vec<(String, V
     let versioned = files.into_iter().map(|(name, content)| Ok((format!("{version}/{name}"), content)));
     let mut placed = versioned.chain(entry_points).collect::<Result<Vec<_>>>()?;
 
-    // The service worker is last, so it gets the hashes of all others.
+    // The service worker is processed last, so its `{{files}}` placeholder gets the hashes of all other files.
     let mut hashes = BTreeMap::<String, String>::new();
     for (path, content) in &mut placed {
         if is_text(path) {
@@ -129,7 +133,7 @@ fn write_with_siblings(out: &Path, path: &str, content: &[u8]) -> Result<usize> 
         let sibling = out.join(path).with_added_extension(extension);
         match compressed {
             Some(compressed) => write_if_changed(&sibling, compressed)?,
-            // A node would serve that of an earlier build.
+            // Delete a compressed file that an earlier build has left, because a node would serve it.
             None if sibling.exists() => fs::remove_file(sibling)?,
             None => {}
         }
@@ -165,7 +169,8 @@ fn gzip(_: &[u8]) -> Option<Vec<u8>> {
     None
 }
 
-/// Replaces a file atomically. An unchanged one is left alone, or a server that embeds it would be rebuilt.
+/// Replaces a file atomically. An unchanged file is not touched, because a new modification time would trigger a
+/// rebuild of a server that embeds it.
 fn write_if_changed(path: &Path, content: &[u8]) -> Result<()> {
     if fs::read(path).is_ok_and(|old| old == content) {
         return Ok(());

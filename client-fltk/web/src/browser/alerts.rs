@@ -1,4 +1,4 @@
-//! System notifications and their sound. The view model decides when.
+//! Shows system notifications and plays their sound. The view model decides which messages cause one.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -20,17 +20,19 @@ use crate::leptos::prelude::*;
 use crate::ui::Ui;
 use crate::widgets;
 
-/// Time from a message to its alert. A burst gives one alert, and a message that another tab has just read gives none.
+/// Delay between a message and its alert. A burst of messages then causes only one alert, and a message that is read
+/// immediately in another tab causes none.
 const DELAY: Duration = Duration::from_millis(400);
 
-/// The same in a tab that the user has not touched. Browsers may mute it, so any other tab gets to raise the alert
-/// first, even one in the background, whose timers are up to a second late.
+/// Delay between a message and its alert in a tab that the user has never interacted with. Browsers may mute such a
+/// tab, so the longer delay lets any other tab raise the alert first, even a background tab whose timers are up to a
+/// second late.
 const UNTOUCHED_DELAY: Duration = Duration::from_secs(2);
 
 /// Whether the browser lets this page show notifications.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Permission {
-    /// The browser has no such API, or not over this connection.
+    /// The browser has no Notification API, or the connection is not secure.
     Unavailable,
     Undecided,
     Granted,
@@ -48,7 +50,8 @@ impl Permission {
     }
 }
 
-/// The user's choices about alerts. The getters are reactive.
+/// The user's notification settings in this browser. The getters read signals, so views update when the settings
+/// change.
 #[derive(Clone, Copy)]
 pub(crate) struct Alerts {
     permission: RwSignal<Permission>,
@@ -65,7 +68,7 @@ impl Alerts {
         preferences::on_change(preferences::NOTIFICATIONS, move || {
             alerts.notifies.set(preferences::is_on(preferences::NOTIFICATIONS));
         });
-        // The user may have changed it in the browser's settings.
+        // Read the permission again on focus, because the user may have changed it in the browser's settings.
         listen(&window(), "focus", move |_| alerts.permission.set(Permission::now()));
         if let Some(workers) = service_workers() {
             listen(&workers, "message", move |event| {
@@ -100,7 +103,8 @@ impl Alerts {
         self.permission.get()
     }
 
-    /// Whether the user has neither been asked for the permission nor declined the offer.
+    /// Whether to offer notifications: the browser's permission is still undecided or needs an installation, and the
+    /// user has not declined the offer.
     pub(crate) fn is_worth_asking(self) -> bool {
         (self.permission() == Permission::Undecided || needs_installation()) && self.notifies.get()
     }
@@ -124,14 +128,14 @@ impl Alerts {
         }
     }
 
-    /// Raises those of the alerts that no other tab has raised.
+    /// Raises each pending alert that no other tab has already claimed.
     async fn raise(self, ui: Ui, connection: Connection, pending: HashMap<u64, app::Notification>) {
-        // Another tab may have asked for it.
+        // Read the permission again, because another tab may have asked for it.
         self.permission.set(Permission::now());
         let claim = |one: app::Notification| {
             (connection.claim(key(one.conversation, one.number, one.is_edit.then_some(&*one.body))), one)
         };
-        // All are claimed before any answer, so that one tab gets the whole burst.
+        // Send all claims before awaiting any answer, so that a single tab wins the whole burst of alerts.
         let claims: Vec<_> = pending.into_values().map(claim).collect();
         let mut has_sound = false;
         for (is_first, one) in claims {
@@ -148,12 +152,14 @@ impl Alerts {
     }
 }
 
-/// Key of an alert, which is the same in all tabs. Each edit of a message has its own.
+/// Returns the key with which a tab claims an alert. All tabs compute the same key, and each edit of a message has a
+/// different one.
 fn key(conversation: u64, number: u64, edited: Option<&str>) -> u64 {
     BuildHasherDefault::<DefaultHasher>::new().hash_one((conversation, number, edited))
 }
 
-/// Keeps other tabs from announcing what the user sees in this one. They learn that it is read only after a commit.
+/// Claims the alert for the newest message on screen, so that other tabs do not announce a message that the user is
+/// already looking at. Those tabs would learn that it was read only after the next commit.
 fn claim_in_view(ui: Ui, connection: Connection) {
     let newest = ui.memo(|app| {
         let id = app.conversation().filter(|&id| app.is_in_view(id))?;
@@ -162,7 +168,7 @@ fn claim_in_view(ui: Ui, connection: Connection) {
     widgets::effect(move || newest.get().into_iter().for_each(|key| drop(connection.claim(key))));
 }
 
-/// Whether the user has interacted with this tab, or the browser does not tell.
+/// Whether the user has interacted with this tab. Returns true if the browser does not provide that information.
 fn was_touched() -> bool {
     let activation = Reflect::get(&window().navigator(), &"userActivation".into());
     !activation.and_then(|it| Reflect::get(&it, &"hasBeenActive".into())).is_ok_and(|was_active| was_active.is_falsy())
@@ -190,7 +196,7 @@ async fn withdraw(conversation: u64) -> Result<(), JsValue> {
 }
 
 fn open(ui: Ui, conversation: u64) {
-    // A notification may outlive its conversation, or the login.
+    // The user may click a notification after its conversation has been removed, or after logging out.
     if ui.with(|app| app.model.conversations.contains_key(&conversation)) {
         ui.post(Destination::Conversation(conversation));
     }
@@ -203,12 +209,13 @@ async fn notify(ui: Ui, one: &app::Notification) -> Result<(), JsValue> {
     options.set_data(&(number as f64).into());
     options.set_body(body);
     options.set_tag(&conversation.to_string());
-    // The sound is the page's own, and has its own switch.
+    // Silence the system's sound, because the page plays its own, which has a separate setting.
     options.set_silent(Some(true));
     if let Some(icon) = asset_url("apple-touch-icon") {
         options.set_icon(&icon);
     }
-    // Phones show notifications only through a service worker, which an untrusted certificate rules out.
+    // Prefer the service worker, because phones show notifications in no other way. There is none if the certificate is
+    // not trusted.
     if let Some(registration) = registration().await {
         return registration.show_notification_with_options(title, &options).map(drop);
     }
@@ -233,7 +240,7 @@ fn chime() -> Result<(), JsValue> {
         tone.connect_with_audio_node(&volume)?.connect_with_audio_node(&audio.destination())?;
         tone.start_with_when(start_s)?;
     }
-    // An open context keeps the audio device awake.
+    // Close the audio context afterwards, because an open one keeps the audio device awake.
     set_timeout(move || _ = audio.close(), Duration::from_secs(1));
     Ok(())
 }

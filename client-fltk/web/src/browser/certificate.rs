@@ -1,7 +1,8 @@
-//! Finds out what the browser thinks of the server's certificate.
+//! Detects whether the browser trusts the server's TLS certificate.
 //!
-//! No API tells. But Chromium refuses a service worker's script with a `SecurityError` unless it trusts the certificate,
-//! even after its warning was accepted. An ordinary request then tells whether it was.
+//! No API reports this directly. But Chromium refuses to load a service worker's script with a `SecurityError` unless
+//! it trusts the certificate, even if the user has accepted its warning. An ordinary request then shows whether the
+//! warning was accepted.
 
 use std::time::Duration;
 
@@ -18,18 +19,21 @@ use crate::ui::Ui;
 /// Interval between checks while no server answers.
 const CHECK_INTERVAL: Duration = Duration::from_secs(3);
 
-/// Interval at which a page that stays connected learns of a renewal.
+/// Interval at which the certificate's expiry time is fetched again, so that a page that stays connected learns of a
+/// renewal.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// A script that cannot run as a service worker, so nothing gets installed. Chromium reports the certificate only for a
-/// new registration, and only if the script exists.
+/// A script that cannot run as a service worker, so registering it tests the certificate without installing anything.
+/// Chromium reports a certificate error only for a new registration, and only if the script exists.
 const PROBE_SCRIPT: &str = "/trust/link.js";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Certificate {
-    /// It is trusted, there is none, the server is down, or the browser does not tell.
+    /// No problem was detected: the certificate is trusted, the connection has no TLS, the server is down, or the
+    /// browser does not reveal the problem.
     Unknown,
-    /// It is not trusted, and the user has accepted the warning. That does not extend to a `SharedWorker`.
+    /// The certificate is not trusted, but the user has accepted the browser's warning. That exception does not apply
+    /// to a `SharedWorker`.
     Accepted,
     /// The server answers, but the browser refuses its certificate.
     Refused,
@@ -39,13 +43,14 @@ pub(crate) fn is_https() -> bool {
     window().location().protocol().is_ok_and(|protocol| protocol == "https:")
 }
 
-/// Checks before the engine starts. A page from the cache does not wait for the network.
+/// Checks the certificate before the engine starts. A page that was loaded from the cache skips the check, so that it
+/// does not wait for the network.
 pub(crate) async fn at_start() -> Certificate {
     let is_cached = service_workers().is_some_and(|workers| workers.controller().is_some());
     if is_cached { Certificate::Unknown } else { check(SCRIPT).await }
 }
 
-/// Checks again during every outage, for the lifetime of the page.
+/// Keeps `certificate` up to date by checking it during every outage, for the lifetime of the page.
 pub(crate) fn watch(ui: Ui, certificate: RwSignal<Certificate>) {
     let at_start = certificate.get_untracked();
     let is_checking = StoredValue::new(false);
@@ -65,7 +70,8 @@ pub(crate) fn watch(ui: Ui, certificate: RwSignal<Certificate>) {
             spawn_local(async move {
                 certificate.set(match check(PROBE_SCRIPT).await {
                     Certificate::Unknown => at_start,
-                    // A warning that was accepted since does not help the shared worker.
+                    // A warning that was accepted after the page started does not apply to the running shared worker,
+                    // so the certificate still counts as refused.
                     found if found != at_start => Certificate::Refused,
                     found => found,
                 });
@@ -76,7 +82,7 @@ pub(crate) fn watch(ui: Ui, certificate: RwSignal<Certificate>) {
     set_interval(poll, CHECK_INTERVAL);
 }
 
-/// The day on which the certificate that this browser saw last has expired, if it has.
+/// If the last certificate that this browser saw has expired, returns its expiry date in the user's locale.
 pub(crate) fn expired_on() -> Option<String> {
     let end_ms = preferences::get(preferences::CERTIFICATE_EXPIRY)?.parse::<u64>().ok()? as f64;
     (end_ms < Date::now())

@@ -1,6 +1,7 @@
-//! Keeps the session history and the address in step with the [`Route`] on the screen.
+//! Keeps the browser's session history and address bar in sync with the [`Route`] on the screen.
 //!
-//! The state of an entry is its index. Routes are kept in memory, because a URL names only a part of one.
+//! Each history entry stores only its index as its state. The routes are kept in memory, because a URL describes only
+//! part of a route.
 
 use std::collections::BTreeMap;
 
@@ -12,34 +13,35 @@ use crate::question;
 use crate::ui::Ui;
 use crate::widgets::{self, menu};
 
-/// Key in `sessionStorage` of the scroll positions with which the page was left.
+/// The `sessionStorage` key under which scroll positions are saved when the page is unloaded.
 const POSITIONS: &str = "positions";
 
-/// The same for the words of a search, which should not be in the address and so in the history.
+/// The `sessionStorage` key for the text of the current search, which is kept out of the URL so that it does not appear
+/// in the browser's history.
 const SEARCH: &str = "search";
 
 #[derive(Default)]
 struct Entries {
     routes: BTreeMap<i32, Route>,
     current: i32,
-    /// Index of the entry from which the browser has last moved.
+    /// Index of the history entry that was current before the browser's last back or forward navigation.
     previous: i32,
-    /// True from our own `go` until its `popstate`.
+    /// Whether this code has called `history.go` and the resulting `popstate` event has not arrived yet.
     is_going: bool,
-    /// True until the view model has followed a move of the browser.
+    /// Whether the user has navigated back or forward and the view model has not caught up yet.
     is_following: bool,
 }
 
 impl Entries {
-    /// Input that shows the current entry.
+    /// Returns the input that makes the view model show the route of the current history entry.
     fn follow(&mut self) -> Msg {
         self.is_following = true;
         let route = self.routes.entry(self.current).or_insert_with(|| Route::parse(&query()));
         Destination::Route(Box::new(route.clone())).into()
     }
 
-    /// Takes back the last move of the browser, because the view model has stayed where it was and asks a question.
-    /// Whatever the answer is, the entries then lead to it as if the user had pressed a button on the page.
+    /// Reverts the browser's last back or forward navigation, because the view model has stayed where it was to ask a
+    /// question. Whatever the user answers, the history then changes as if a button on the page had been pressed.
     fn undo_move(&mut self) {
         self.is_following = false;
         let delta = self.previous - self.current;
@@ -47,7 +49,8 @@ impl Entries {
         self.is_going = delta != 0 && window().history().and_then(|history| history.go_with_delta(delta)).is_ok();
     }
 
-    /// Gives provisional conversations in the other entries their real ids, so that closing something finds its way back.
+    /// Replaces the ids of provisional conversations in the other history entries with their real ids, so that closing
+    /// a screen still finds the entry to go back to.
     fn renumber(&mut self, app: &App) {
         let others = self.routes.iter_mut().filter(|(index, _)| **index != self.current);
         for (conversation, _) in others.filter_map(|(_, route)| route.place.as_mut()) {
@@ -55,12 +58,13 @@ impl Entries {
         }
     }
 
-    /// Makes the current entry that of `route`.
+    /// Updates the history for the view model's new `route`, by going back to an earlier entry, adding an entry, or
+    /// replacing the current one.
     fn record(&mut self, route: Route) {
         let is_following = std::mem::take(&mut self.is_following);
         let before = self.routes.entry(self.current).or_default().clone();
         let Some(history) = window().history().ok().filter(|_| route != before) else { return };
-        // Closing something returns to the entry from before it was opened.
+        // When the user closes a screen, go back to the entry from before it was opened instead of adding a new one.
         let below = self.routes.range(..=self.current).rfind(|(_, earlier)| earlier.depth() <= route.depth());
         if let Some((index, _)) = below.filter(|(_, earlier)| **earlier == route && !is_following) {
             self.is_going = history.go_with_delta(index - self.current).is_ok();
@@ -81,7 +85,8 @@ impl Entries {
         self.routes.insert(self.current, route);
     }
 
-    /// Reads the index of the entry that the browser shows. Returns false if that is new, and had none.
+    /// Reads the index of the browser's current history entry. Returns false if the entry is new and had no index, in
+    /// which case it is given one.
     fn read_index(&mut self) -> bool {
         let Ok(history) = window().history() else { return false };
         let index = history.state().ok().and_then(|state| state.as_f64());
@@ -98,7 +103,7 @@ fn query() -> String {
     window().location().search().unwrap_or_default()
 }
 
-/// Replaces the address, and keeps the entry.
+/// Changes the URL of the current history entry without adding an entry.
 pub(crate) fn set_url(url: &str) {
     _ = window().history().and_then(|history| history.replace_state_with_url(&history.state()?, "", Some(url)));
 }
@@ -112,7 +117,7 @@ pub(crate) fn follow(ui: Ui, is_shared: RwSignal<bool>) {
         let mut entries = entries.write_value();
         ui.with(|app| entries.renumber(app));
         match ui.with(|app| (app.page() == Page::Main).then(|| app.route())) {
-            // A link waits in the address until the login.
+            // Leave the URL alone before the first login, so that a link in it can be opened afterwards.
             None if entries.routes.is_empty() => {}
             None => {
                 entries.routes.clear();
@@ -144,7 +149,7 @@ pub(crate) fn follow(ui: Ui, is_shared: RwSignal<bool>) {
     });
 }
 
-/// The input that restores the scroll positions and the words of a search from before a reload.
+/// Returns the input that restores the scroll positions and the search text from before a reload.
 pub(crate) fn restored() -> Msg {
     let kept = |key| window().session_storage().ok()??.get_item(key).ok()?;
     let positions = kept(POSITIONS).and_then(|json| serde_json::from_str(&json).ok());

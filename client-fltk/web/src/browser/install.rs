@@ -12,7 +12,7 @@ use crate::widgets;
 
 pub(super) const SCRIPT: &str = "/sw.js";
 
-/// What the registration has found out.
+/// The state of the service worker's installation.
 #[derive(Clone, Copy)]
 pub(crate) struct Installation {
     /// True once a reload would start a newer build.
@@ -25,20 +25,22 @@ pub(super) fn service_workers() -> Option<ServiceWorkerContainer> {
     has(&navigator, "serviceWorker").then(|| navigator.service_worker())
 }
 
-/// Removes the cached page until the next start under a trusted certificate. The profile stays.
+/// Unregisters the service worker and deletes the cached page, but not the profile. They are installed again at the
+/// next start with a trusted certificate.
 ///
-/// The service worker then takes this tab to the path `next`. A tab that left at once could come back before the
-/// removal. Returns false if there is no service worker.
+/// Afterwards the service worker navigates this tab to the path `next`. If the tab navigated by itself, it could return
+/// before the removal had finished. Returns false if there is no service worker.
 pub(crate) fn uninstall(next: Option<&str>) -> bool {
     let message = js_sys::Array::of2(&"uninstall".into(), &next.into());
     service_workers().and_then(|workers| workers.controller()).is_some_and(|it| it.post_message(&message).is_ok())
 }
 
-/// Starts the registration.
+/// Registers the service worker, and checks for a new build after each reconnect.
 pub(crate) fn register(ui: Ui) -> Installation {
     let found = Installation { has_update: RwSignal::new(false) };
     let Some(workers) = service_workers() else { return found };
-    // The first controller serves the build that is running already.
+    // The first service worker to take control has the build that is already running, so only a later change is an
+    // update.
     let had_controller = std::cell::Cell::new(workers.controller().is_some());
     listen(&workers, "controllerchange", move |_| found.has_update.set(had_controller.replace(true)));
     let registration = StoredValue::new_local(None::<ServiceWorkerRegistration>);

@@ -1,4 +1,4 @@
-//! What the page needs from the browser around it. Nothing here draws.
+//! The page's use of browser APIs, such as history, notifications and storage. These modules render nothing.
 
 pub(crate) mod alerts;
 pub(crate) mod certificate;
@@ -19,7 +19,8 @@ pub(crate) fn listen(target: &EventTarget, event: &str, listener: impl Fn(Event)
     _ = target.add_event_listener_with_callback(event, listener.unchecked_ref());
 }
 
-/// URL of the `link` element with this `rel`. Only `index.html` knows the directory of the build.
+/// Returns the URL of the `link` element with this `rel`. Assets are found in this way because only `index.html` knows
+/// the directory of the current build.
 pub(crate) fn asset_url(rel: &str) -> Option<String> {
     crate::leptos::prelude::document().query_selector(&format!("link[rel={rel}]")).ok()??.get_attribute("href")
 }

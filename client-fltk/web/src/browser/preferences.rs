@@ -1,10 +1,11 @@
-//! Choices that belong to this browser and not to the account, in `localStorage`. Losing one is no reason for an error.
+//! Settings that belong to this browser and not to the account, stored in `localStorage`. They are not important, so
+//! storage errors are ignored.
 
 use js_sys::Reflect;
 
 use crate::leptos::prelude::window;
 
-/// Read by `main.js` too, before the WebAssembly module has loaded.
+/// The key of the colour theme. `main.js` reads it too, before the WebAssembly module has loaded.
 pub(crate) const THEME: &str = "theme";
 pub(crate) const NOTIFICATIONS: &str = "notifications";
 pub(crate) const NOTIFICATION_STYLE: &str = "notification-style";

@@ -1,4 +1,4 @@
-//! Keeps the browser's push subscription and the badge of the app in step with the view model.
+//! Keeps the browser's Web Push subscription and the app's unread badge in sync with the view model.
 
 use client_core::app::{Msg, Page, PushSubscription};
 use js_sys::Array;
@@ -22,9 +22,10 @@ extern "C" {
     fn show_unread(count: f64, conversations: &str);
 }
 
-/// Starts for the lifetime of the page.
+/// Starts the effects that maintain the push subscription and the badge, for the lifetime of the page.
 pub(crate) fn start(ui: Ui, alerts: Alerts, is_shared: RwSignal<bool>, certificate: RwSignal<Certificate>) {
-    // Each new connection is a chance to repair the subscription.
+    // The key is `None` while the client is offline, so the effect runs again after each reconnect and can repair the
+    // subscription.
     let state = ui.memo(|app| {
         let key =
             app.cx().cache.push.cluster.as_ref().map(|cluster| cluster.vapid.clone()).filter(|key| !key.is_empty());
@@ -41,7 +42,7 @@ pub(crate) fn start(ui: Ui, alerts: Alerts, is_shared: RwSignal<bool>, certifica
         let attempt = attempts.get_value() + 1;
         attempts.set_value(attempt);
         if is_shared.get() {
-            // A subscription here is that of another login.
+            // Do not unsubscribe on a shared computer, because any existing subscription belongs to another login.
             report(PushSubscription::Off(strings::PUSH_SHARED));
         } else if needs_installation() {
             report(PushSubscription::Off(strings::PUSH_INSTALL));

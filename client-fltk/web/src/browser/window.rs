@@ -20,24 +20,25 @@ pub(crate) fn attach(ui: Ui, is_shared: RwSignal<bool>) {
     let theme = ui.memo(|app| app.device.shown_theme());
     widgets::effect(move || _ = apply_theme(theme.get()));
     report_focus(ui);
-    // `style.css` shows the panel beside the conversation from the same width on.
+    // This must be the same breakpoint at which `style.css` shows the panel beside the conversation.
     report_media(ui, "(min-width: 1100px)", Msg::Wide);
     report_media(ui, "(prefers-color-scheme: light)", |is_light| {
         Msg::SystemTheme(if is_light { Theme::Light } else { Theme::Dark })
     });
     tick(ui);
     listen(&window(), "keydown", move |event| {
-        // Autofill fires this event without a key.
+        // Check the event's type, because autofill fires `keydown` events that have no key.
         if let Some(event) = event.dyn_ref::<KeyboardEvent>() {
             key(ui, event);
         }
     });
     fit_visual_viewport();
-    // A shared computer stores nothing, so drafts and the outbox end with the tab.
+    // A shared computer stores nothing, so closing the tab would lose the drafts and the outbox.
     ask_before_unload(move || ui.with(|app| app.would_lose_input() || (is_shared.get_untracked() && app.has_unsent())));
 }
 
-/// Has the browser ask before the page is closed or reloaded, whenever `would_lose_input` returns true.
+/// Makes the browser ask for confirmation before the page is closed or reloaded, whenever `would_lose_input` returns
+/// true.
 pub(crate) fn ask_before_unload(would_lose_input: impl Fn() -> bool + 'static) {
     listen(&window(), "beforeunload", move |event| {
         if would_lose_input() {
@@ -53,7 +54,7 @@ fn root() -> Option<HtmlElement> {
 fn apply_theme(theme: Theme) -> Option<()> {
     let root = root()?;
     root.set_attribute("data-theme", theme.name()).ok()?;
-    // The browser's own bars take this colour.
+    // The browser uses `theme-color` for its own toolbars.
     let colour = window().get_computed_style(&root).ok()??.get_property_value("--surface").ok()?;
     document().query_selector("meta[name=theme-color]").ok()??.set_attribute("content", &colour).ok()
 }
@@ -65,7 +66,7 @@ fn report_media(ui: Ui, query: &str, msg: fn(bool) -> Msg) {
     listen(&query.clone(), "change", move |_| ui.post(msg(query.matches())));
 }
 
-/// Only a tab that is visible and focused marks messages as read.
+/// Tells the view model whether this tab is visible and focused. Only then are messages marked as read.
 fn report_focus(ui: Ui) {
     let report = move || ui.post(Msg::Focus(!document().hidden() && document().has_focus().unwrap_or(false)));
     report();
@@ -80,7 +81,7 @@ fn report_focus(ui: Ui) {
     });
 }
 
-/// After each turn, sets a timer for the next change that happens by itself.
+/// After each turn, sets a timer for the next time that the screen changes without any input.
 fn tick(ui: Ui) {
     Effect::new(move |last: Option<Option<TimeoutHandle>>| {
         ui.track();
@@ -89,7 +90,8 @@ fn tick(ui: Ui) {
     });
 }
 
-/// Keys that work in the whole window. The desktop client's other shortcuts belong to the browser here.
+/// Handles the shortcuts that work anywhere in the window. The desktop client's other shortcuts are left to the
+/// browser.
 fn key(ui: Ui, event: &KeyboardEvent) {
     let has_dialog = || document().query_selector("dialog[open]").is_ok_and(|found| found.is_some());
     if event.default_prevented() || event.is_composing() || ui.with(App::page) != Page::Main {
@@ -103,7 +105,7 @@ fn key(ui: Ui, event: &KeyboardEvent) {
         "Escape" => ui.post(Msg::Escape),
         "ArrowUp" if event.alt_key() => ui.post(Msg::Step(-1)),
         "ArrowDown" if event.alt_key() => ui.post(Msg::Step(1)),
-        // The browser's own search would see only the few messages that are in the page.
+        // Replace the browser's own search, which would find only the few messages that are currently in the DOM.
         "f" | "F" if is_command => {
             match ui.with_chat(|chat| chat.shortcuts().into_iter().find(|item| item.shortcut == Some('f'))) {
                 Some(search_here) if !event.shift_key() => ui.post(search_here.input),
@@ -121,7 +123,7 @@ fn key(ui: Ui, event: &KeyboardEvent) {
 fn fit_visual_viewport() {
     let (Some(viewport), Some(root)) = (window().visual_viewport(), root()) else { return };
     listen(&viewport.clone(), "resize", move |_| {
-        // A pinch zoom shrinks the visual viewport too.
+        // Multiply by the scale, because a pinch zoom shrinks the visual viewport too and must not count as a keyboard.
         let height = viewport.height() * viewport.scale();
         if f64::from(root.client_height()) - height > 1.0 {
             _ = HtmlElement::style(&root).set_property("--height", &format!("{height}px"));
@@ -132,7 +134,7 @@ fn fit_visual_viewport() {
     });
 }
 
-/// Puts text on the clipboard. It must follow a user's gesture.
+/// Copies text to the clipboard. Browsers allow this only in response to a user's gesture.
 pub(crate) fn copy(text: &str) {
     let navigator = window().navigator();
     if has(&navigator, "clipboard") {
@@ -143,7 +145,7 @@ pub(crate) fn copy(text: &str) {
     }
 }
 
-/// Copies with the old API, which is the only one over plain HTTP.
+/// Copies text with `execCommand`, the deprecated API that is the only one available over plain HTTP.
 fn copy_selection(text: &str) -> Result<(), JsValue> {
     let area: HtmlTextAreaElement = document().create_element("textarea")?.unchecked_into();
     area.set_class_name("sr-only");

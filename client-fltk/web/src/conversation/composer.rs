@@ -18,7 +18,8 @@ use crate::widgets::{self, Icon, icon};
 /// `keyCode` of a key that an input method has consumed.
 const KEY_CODE_IME: u32 = 229;
 
-/// Bytes of the text that decide the height of the field. They fill more lines than it ever shows.
+/// Maximum number of bytes of the text that are copied to determine the field's height. That many fill more lines than
+/// the field ever shows.
 const MIRRORED_BYTES_MAX: usize = 4096;
 
 /// CSS selector of the field.
@@ -30,10 +31,11 @@ pub(super) struct Composer {
     ui: Ui,
     log: Log,
     field: NodeRef<html::Textarea>,
-    /// Conversation that the text in the field is for. The view model translates the id if that was provisional.
+    /// Id of the conversation that the text in the field is for. If the id is provisional, the view model translates it
+    /// to the real one.
     recipient: StoredValue<u64>,
-    /// Beginning of the text. An invisible copy of it stretches the field, because only recent browsers have
-    /// `field-sizing`.
+    /// The beginning of the field's text. An invisible copy of it makes the field grow, because only recent browsers
+    /// support `field-sizing`.
     mirror: RwSignal<String>,
 }
 
@@ -64,7 +66,7 @@ impl Composer {
             _ => {}
         });
         listen(&window(), "keydown", move |event| _ = event.dyn_ref().map(|event| self.take_stray_key(event)));
-        // A draft must not stay in the page after a logout.
+        // Clear the field when no conversation is open, so that a draft does not stay in the page after a logout.
         let is_closed = ui.memo(|app| app.chat().is_none());
         widgets::effect(move || {
             if is_closed.get() {
@@ -88,7 +90,7 @@ impl Composer {
             .class("send")
             .attr("aria-label", strings::SEND_MESSAGE)
             .attr("disabled", move || is_disabled.get())
-            // Focus stays in the field, so that a phone's keyboard stays open.
+            // Keep the focus in the field, so that a phone's keyboard stays open.
             .on(ev::mousedown, |event| event.prevent_default())
             .on(ev::click, move |_| self.send())
             .child(icon(Icon::Send));
@@ -123,7 +125,8 @@ impl Composer {
         html::div().class("composer").attr("hidden", move || is_hidden.get()).child(parts).into_any()
     }
 
-    /// Takes focus for text that is typed or pasted elsewhere in the conversation. The browser then inserts it here.
+    /// Focuses the field when the user types or pastes text elsewhere in the conversation. The browser then inserts
+    /// that text into the field.
     fn take_stray_key(self, event: &KeyboardEvent) {
         let is_on = widgets::is_focus_on;
         // Windows reports AltGr as Ctrl and Alt.
@@ -140,7 +143,7 @@ impl Composer {
         }
     }
 
-    /// Takes focus if no visible element has it.
+    /// Focuses the composer if no visible element has the focus.
     pub(super) fn recover_focus(self) {
         let focused = document().active_element();
         if focused.is_none_or(|focused| focused.tag_name() == "BODY" || focused.client_height() == 0) {
@@ -180,7 +183,8 @@ impl Composer {
         if event.shift_key() && event.key() == "Tab" && self.log.focus_visible_message() {
             return event.prevent_default();
         }
-        // Safari ends the composition before it reports the Enter that confirms it, so only the key code tells.
+        // Ignore keys that belong to an input method. Safari ends the composition before it reports the confirming
+        // Enter, so only the key code identifies that one.
         if event.is_composing() || event.key_code() == KEY_CODE_IME || event.alt_key() || event.shift_key() {
             return;
         }
@@ -191,7 +195,7 @@ impl Composer {
             "Enter" if has_selection => self.ui.post(Input::Complete(None)),
             "ArrowUp" if is_completing => self.ui.post(Input::StepCompletion(-1)),
             "ArrowDown" if is_completing => self.ui.post(Input::StepCompletion(1)),
-            // A phone's keyboard has no other way to begin a line.
+            // On a phone, plain Enter inserts a line break, because the keyboard has no other way to do so.
             "Enter" if !is_touch() || event.ctrl_key() || event.meta_key() => self.send(),
             "ArrowUp" if self.text().is_empty() => match self.ui.with_chat(|chat| chat.edit_last()) {
                 Some(edit) => self.ui.post(edit),
@@ -217,9 +221,10 @@ impl Composer {
     }
 }
 
-/// Focuses the field, or the messages if the user cannot write. A phone's keyboard is not opened unasked.
+/// Focuses the composer, or the list of messages if the user cannot write. On a phone the composer is normally skipped,
+/// so that the keyboard does not open unasked.
 pub(crate) fn focus(ui: Ui) {
-    // A reply or an edit is a wish to type, also on a phone.
+    // Starting a reply or an edit shows that the user wants to type, so focus the field even on a phone.
     if !is_touch() || ui.with_chat(|chat| chat.composer_context()).is_some() {
         widgets::focus(FIELD);
     }

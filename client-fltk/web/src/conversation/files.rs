@@ -11,7 +11,7 @@ use crate::strings;
 use crate::ui::Ui;
 use crate::widgets::{self, Icon, Style, action, block, button, icon, icon_button, text};
 
-/// Values of `data-action`, as in the rest of a row.
+/// The `data-action` values of an attachment's buttons, which [`super::log`] handles like those of a row.
 pub(super) const PRESS_FILE: &str = "file";
 pub(super) const VIEW_PICTURE: &str = "picture";
 
@@ -20,7 +20,7 @@ pub(super) fn card(card: &Card, preview: Option<&String>) -> AnyView {
     let mut bar =
         vec![icon(if card.media.is_some() { Icon::Play } else { Icon::Paperclip }), label(&card.name, &card.detail)];
     bar.extend(card.button.map(|label| action(PRESS_FILE, "verb", vec![text("", label)])));
-    // The detail says the same to screen readers.
+    // Hide the progress bar from screen readers, because the detail text gives the same information.
     let progress = |percent: u8| {
         html::progress().attr("max", "100").attr("value", percent.to_string()).attr("aria-hidden", "true")
     };
@@ -29,7 +29,8 @@ pub(super) fn card(card: &Card, preview: Option<&String>) -> AnyView {
         let player = card.media.map(|id| html::custom("samira-player").attr("data-id", id.to_string()).into_any());
         return block("attachment", player.into_iter().chain([block("bar", bar)]).collect());
     };
-    // An empty canvas has the size of its attributes, which no image has before it is loaded.
+    // Reserve the picture's space with an empty canvas, which has the size of its attributes. An image has no size
+    // until it is loaded.
     let space = html::canvas().attr("width", width.to_string()).attr("height", height.to_string()).into_any();
     let shown = preview.map_or_else(|| file_name(&card.name), |url| picture(url, &card.name));
     let mut parts = vec![action(VIEW_PICTURE, "thumbnail", vec![space, shown])];
@@ -44,7 +45,7 @@ pub(super) fn card(card: &Card, preview: Option<&String>) -> AnyView {
     )
 }
 
-/// An attachment in a row of the panel, which is a button as a whole.
+/// The contents of a panel row that lists an attachment. The row itself is the button.
 pub(crate) fn listed(ui: Ui, card: &Card) -> Vec<AnyView> {
     let preview = card.picture.map(|picture| picture.preview);
     let thumbnail = widgets::show_some(ui.memo(move |_| picture_url(preview?)), |url| picture(&url, ""));
@@ -65,7 +66,7 @@ fn label(name: &str, detail: &str) -> AnyView {
     block("file-label", vec![file_name(name), text("detail", detail)])
 }
 
-/// The files that wait above the composer.
+/// The list of attachments above the composer that are waiting to be sent.
 pub(super) fn staged(ui: Ui) -> AnyView {
     let picture_choice = |app: &App| app.chat()?.composer.picture_choice(&app.model);
     let shown = ui.memo(move |app| {

@@ -1,5 +1,5 @@
-//! The bar below the messages. It holds the composer, which a confirmation replaces, and so does the reason why the user
-//! cannot post.
+//! The bar below the messages. It shows the composer, or in its place a confirmation or the reason why the user cannot
+//! post.
 
 use client_core::app::composer::{Candidate, Input, Offer};
 use client_core::app::{Msg, Question, Wording};
@@ -27,11 +27,11 @@ pub(super) fn view(ui: Ui, field: Composer) -> AnyView {
         Some(prompt) => Some(confirmation(ui, &prompt)),
         None => read_only.get().map(|(why, action)| reason(ui, why, action)),
     };
-    // Focus is lost when its element is hidden or removed, as happens at each of these changes.
+    // Each of these changes hides or removes elements, which may drop the focus, so restore it afterwards.
     let is_selecting = ui.memo(super::is_selecting);
     Effect::watch(
         move || (is_replaced.get(), is_selecting.get()),
-        // The task runs after the DOM has changed, and before the next key.
+        // A spawned task runs after the DOM has been updated, and before the next key is delivered.
         move |_, _, _| spawn_local(async move { field.recover_focus() }),
         false,
     );
@@ -48,7 +48,8 @@ pub(super) fn view(ui: Ui, field: Composer) -> AnyView {
     html::div().class("footer").child(parts).into_any()
 }
 
-/// Says why a message has not gone yet. The live region exists while it is empty, or screen readers would miss the change.
+/// The bar that says why a message has not been sent yet. Its live region exists even while it is empty, or screen
+/// readers would miss the change.
 fn offer(ui: Ui) -> AnyView {
     let offer = ui.memo(|app| app.chat()?.composer.offer(app.cx()));
     let bar = show_some(offer, move |Offer { text: sentence, button: action }| {
@@ -56,7 +57,7 @@ fn offer(ui: Ui) -> AnyView {
         if let Some((label, change)) = action {
             content.push(button(Style::Link, label, move || {
                 ui.post(change.clone());
-                // The button is about to disappear.
+                // Move the focus to the composer, because this button is about to disappear.
                 super::focus(ui);
             }));
         }
@@ -65,7 +66,8 @@ fn offer(ui: Ui) -> AnyView {
     html::div().attr("role", "status").child(bar).into_any()
 }
 
-/// The list of people to mention. Focus stays in the composer, so the selected one is announced.
+/// The completion list for mentions and emoji. The focus stays in the composer, so an alert announces the selected
+/// entry to screen readers.
 fn people(ui: Ui) -> AnyView {
     show_some(ui.memo(|app| app.chat()?.composer.completion().cloned()), move |list| {
         let row = |(at, one): (usize, &Candidate)| {
@@ -97,7 +99,7 @@ fn people(ui: Ui) -> AnyView {
     })
 }
 
-/// The message that is answered or edited.
+/// The bar above the composer that shows the message being replied to or edited.
 fn context(ui: Ui) -> AnyView {
     show_some(ui.memo(|app| app.chat()?.composer_context()), move |(title, quoted)| {
         let close = icon_button(Icon::Close, strings::CANCEL, move |_| ui.post(Input::Cancel));

@@ -1,4 +1,4 @@
-//! The rows that are in the DOM.
+//! Keeps the timeline's visible rows in the DOM, reusing the elements of rows that have not changed.
 
 use std::collections::HashMap;
 use std::mem;
@@ -16,13 +16,13 @@ use crate::leptos::prelude::*;
 pub(super) struct Entry {
     row: Row,
     pub(super) element: HtmlElement,
-    /// Whether the row below continues its group.
+    /// Whether the row below belongs to the same group of messages as this row.
     continues: bool,
 }
 
 impl Entry {
     fn build(app: &App, row: Row) -> Option<Self> {
-        // A row is static, so Leptos's state for updating it is not needed.
+        // Keep only the element. A row is never updated in place, so Leptos's state for updates is not needed.
         let element = row.view(app).build().elements().pop()?.unchecked_into();
         Some(Self { row, element, continues: false })
     }
@@ -40,12 +40,14 @@ impl Entry {
 #[derive(Default)]
 pub(super) struct List {
     pub(super) entries: Vec<Entry>,
-    /// The row that had focus when it left the DOM. That of the backlog does so while the next messages are fetched.
+    /// The row that had the focus when it was removed from the DOM, and that gets it back if it returns. This happens
+    /// to the backlog's row while the next messages are fetched.
     lost_focus: Option<RowId>,
 }
 
 impl List {
-    /// Makes the rows with these `ids` the children of `parent`. `has_changed`: those that it has may be outdated.
+    /// Makes the rows with these `ids` the children of `parent`. If `has_changed` is true, the view model has changed,
+    /// so existing rows are compared with it and rebuilt if necessary.
     ///
     /// Unchanged rows keep their elements, and with them any selected text. Focus moves to the new element of a changed
     /// row, or to `fallback` until the row is back.
@@ -74,7 +76,8 @@ impl List {
                 self.entries.push(entry);
             }
         }
-        // With `:has(+ .continued)` instead of an attribute, Chromium restyles all rows whenever one is removed.
+        // Set an attribute instead of using the selector `:has(+ .continued)`, with which Chromium restyles all rows
+        // whenever one is removed.
         let mut continues = false;
         for entry in &mut self.entries {
             if mem::replace(&mut entry.continues, continues) != continues {

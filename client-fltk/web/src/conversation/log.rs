@@ -31,10 +31,10 @@ const PAGE_SHARE: f64 = 0.875;
 #[derive(Clone, Copy)]
 pub(super) struct Log {
     ui: Ui,
-    /// `None` until the elements exist.
+    /// The scroll state, which is `None` until the DOM elements exist.
     scroller: StoredValue<Option<Scroller>, LocalStorage>,
     is_sync_requested: StoredValue<bool>,
-    /// True if a row has focus only because it was clicked. Keys then do not act on it.
+    /// Whether a row has the focus only because it was clicked. Keyboard shortcuts then do not act on that row.
     is_clicked: StoredValue<bool>,
     offers: RwSignal<Offers>,
 }
@@ -82,7 +82,7 @@ impl Log {
         let ui = self.ui;
         let viewport = NodeRef::<html::Div>::new();
         let content = NodeRef::<html::Div>::new();
-        // The effect's value keeps the observer for as long as the view lives.
+        // The effect returns the resize observer, which keeps it alive for as long as the view exists.
         Effect::new(move |_| {
             let viewport: HtmlElement = viewport.get()?.into();
             let content: HtmlElement = content.get()?.into();
@@ -118,7 +118,8 @@ impl Log {
         html::div().class("timeline").child(log).child(self.overlays()).into_any()
     }
 
-    /// What floats over the messages, so that they do not move when it appears.
+    /// The buttons and texts that float over the messages. They are overlays so that the messages do not move when one
+    /// appears.
     fn overlays(self) -> AnyView {
         let ui = self.ui;
         let why_empty = ui.memo(|app| {
@@ -154,7 +155,7 @@ impl Log {
         [show(why_empty), show(typing), show(first_new), show(mention), show(newest)].into_any()
     }
 
-    /// Runs `act` on the scroller. `None`: the view is not mounted.
+    /// Calls `act` with the scroller and the view model. Returns `None` if the view is not mounted.
     fn with<T>(self, act: impl FnOnce(&mut Scroller, &App) -> T) -> Option<T> {
         let act =
             |scroller: &mut Option<Scroller>| scroller.as_mut().map(|scroller| self.ui.with(|app| act(scroller, app)));
@@ -172,8 +173,9 @@ impl Log {
         });
     }
 
-    /// Syncs after the next paint, once however often it is called. Adding rows takes as long as painting them, and
-    /// both in one task would block input for twice as long. While scrolling, the new rows are not yet in view.
+    /// Schedules one update of the rows after the next paint, however often this is called. Adding rows takes as long
+    /// as painting them, and doing both in one task would block input for twice as long. The delay is invisible,
+    /// because rows are added before they scroll into view.
     fn request_sync(self) {
         if self.is_sync_requested.try_update_value(|is_requested| mem::replace(is_requested, true)) == Some(false) {
             let sync = move || {
@@ -215,7 +217,7 @@ impl Log {
         Some((target, id))
     }
 
-    /// Posts the input for an action on a row, if it is possible.
+    /// Posts the input that `input` returns for the open conversation, if any.
     fn post_for(self, input: impl FnOnce(OpenChat<'_>) -> Option<Input>) {
         self.ui.post_from(|app| input(app.chat()?));
     }
@@ -278,13 +280,14 @@ impl Log {
             }
             (_, RowId::Backlog) if closest(&target, "button").is_none() => {}
             _ if let Some(expand) = ui.with_chat(|chat| chat.expand(id)) => {
-                // Enter on the button of the backlog is a click too, and the next Enter must reach the row that replaces it.
+                // A click with `detail() == 0` came from the keyboard. The next Enter must then work on the row that
+                // replaces this button.
                 if event.detail() == 0 {
                     self.is_clicked.set_value(false);
                 }
                 ui.post(expand);
             }
-            // A tap is the one gesture that all phones report: iOS has no event for a long press.
+            // On a phone, a tap opens the menu, because iOS has no event for a long press.
             _ if is_on_bubble && (is_touch() || is_refused) => self.open_menu(id, pointer(event)),
             _ => {}
         }
@@ -297,7 +300,7 @@ impl Log {
             return self.ui.post(Screen::Reactors(number, emoji));
         }
         let has_selected_text = window().get_selection().ok().flatten().is_some_and(|text| !text.is_collapsed());
-        // The browser's own menu is better for links and for parts of a text.
+        // Leave links and selected text to the browser's own context menu.
         if closest(&target, "a").is_none() && !has_selected_text {
             event.prevent_default();
             self.open_menu(id, pointer(event));
@@ -339,7 +342,8 @@ impl Log {
         event.prevent_default();
     }
 
-    /// Input that copies the selected messages or the focused one; `None` if the browser has selected text to copy.
+    /// Returns the input that copies the selected messages, or else the focused message. Returns `None` if text is
+    /// selected, which the browser copies itself.
     fn copy(self, focused: Option<RowId>) -> Option<Msg> {
         self.ui.with(|app| match window().get_selection().ok().flatten() {
             _ if is_selecting(app) => Some(Input::CopySelected.into()),

@@ -1,8 +1,9 @@
 //! The open conversation: header, messages and composer. Its styles are in `conversation.css` and `messages.css`.
 //!
-//! [`header`], [`footer`] and the viewer in [`files`] are ordinary reactive views. The messages are not, because the scroll position has to be
-//! measured right before the DOM changes and restored right after: [`row`] describes and builds one row, [`list`] keeps
-//! rows in the DOM, [`scroller`] decides which ones and where, and [`log`] connects that to the mouse, touch and keys.
+//! [`header`], [`footer`] and the viewer in [`files`] are ordinary reactive views. The messages are not, because the
+//! scroll position has to be measured right before the DOM changes and restored right after. For them, [`row`]
+//! describes and builds one row, [`list`] keeps rows in the DOM, [`scroller`] chooses the rows and the scroll position,
+//! and [`log`] handles the mouse, touch and keys.
 
 mod composer;
 pub(crate) mod files;
@@ -32,7 +33,8 @@ pub(crate) fn view(ui: Ui) -> AnyView {
     html::section().class("conversation").attr("aria-label", strings::OPEN_CONVERSATION).child(parts).into_any()
 }
 
-/// Whether a notice is shown above the composer, which nothing may cover then.
+/// Whether notices are shown above the composer. That is so if a conversation is open, and neither the panel nor the
+/// settings can cover it.
 pub(crate) fn shows_notice(app: &App) -> bool {
     app.chat().is_some() && !app.panel().is_open() && app.settings().is_none()
 }
@@ -42,7 +44,8 @@ fn is_selecting(app: &App) -> bool {
     app.chat().is_some_and(|open| open.chat.selecting)
 }
 
-/// Live region that reads out each message that arrives. The log itself is silent, or it would read out history too.
+/// A live region that reads out each new message to screen readers. The log itself is not live, or loading history
+/// would be read out too.
 fn announcer(ui: Ui) -> AnyView {
     let newest = ui.memo(|app| {
         let id = app.conversation()?;

@@ -19,7 +19,7 @@ use crate::leptos::prelude::*;
 use crate::strings;
 use crate::widgets::{self, Icon, action, icon, text};
 
-/// Values of `data-action`.
+/// The `data-action` value of the button that opens a row's menu. The constants below identify a row's other buttons.
 pub(super) const OPEN_MENU: &str = "menu";
 pub(super) const SHOW_QUOTED: &str = "quoted";
 pub(super) const COPY_CODE: &str = "code";
@@ -30,11 +30,11 @@ pub(super) const SHOW_REPLIES: &str = "replies";
 pub(super) const SHOW_MORE: &str = "more";
 pub(super) const SHOW_SENDER: &str = "sender";
 
-/// Bytes of text that a browser lays out together. Chromium needs quadratic time for combining marks, joined letters and
-/// mixed directions: three seconds for one message.
+/// Maximum number of bytes of text that the browser lays out as one piece. Chromium takes quadratic time for combining
+/// marks, joined letters and mixed directions, which came to three seconds for one message.
 const CHUNK_BYTES_MAX: usize = 4096;
 
-/// Bytes up to which the cell of a table does not wrap, so that a number stays beside its unit.
+/// A table cell of at most this many bytes does not wrap, so that a number stays beside its unit.
 const SHORT_CELL_BYTES: usize = 12;
 
 /// Everything that a row shows.
@@ -43,11 +43,11 @@ pub(super) struct Row {
     pub(super) id: RowId,
     day: Option<String>,
     unread_line: Option<String>,
-    /// Whether it continues the group of the row above.
+    /// Whether this row belongs to the same group of messages as the row above.
     pub(super) is_continued: bool,
-    /// `None` outside selection mode, and for a row that cannot be selected.
+    /// Whether the row is selected. This is `None` outside selection mode, and for a row that cannot be selected.
     is_selected: Option<bool>,
-    /// See [`App::is_marked`].
+    /// Whether the row is highlighted. See [`App::is_marked`].
     is_marked: bool,
     content: Content,
 }
@@ -59,14 +59,15 @@ enum Content {
     /// Message of a blocked person, which a click expands.
     Collapsed(String),
     Gap(&'static str),
-    /// Label of the button for the messages that the view limit holds back.
+    /// The button that shows the unread messages beyond the user's limit, with its label.
     Backlog(String),
 }
 
 #[derive(PartialEq)]
 struct Bubble {
     text: String,
-    /// Ids of those whom it mentions, and their names as far as they are known.
+    /// The ids of the mentioned users, and their known names. The names are included so that the row is rebuilt when
+    /// one changes.
     mentions: (Vec<u64>, String),
     label: Option<&'static str>,
     replies: Option<String>,
@@ -74,7 +75,7 @@ struct Bubble {
     may_react: bool,
     may_reply: bool,
     quote: Option<messages::Quote>,
-    /// With the URL of each preview that is loaded.
+    /// The message's attachments, each with the URL of its preview if that is loaded.
     cards: Vec<(files::Card, Option<String>)>,
     reactions: Vec<Reaction>,
     edit_label: Option<&'static str>,
@@ -164,8 +165,8 @@ pub(super) fn describe(app: &App, id: RowId) -> Option<Row> {
 }
 
 impl Row {
-    /// Copies the progress of transfers from `newer` into this row and its `element`. To rebuild the row several times a
-    /// second would replace Cancel between the press and the release of a click.
+    /// Copies the progress of transfers from `newer` into this row and its `element`. Rebuilding the row several times
+    /// a second could replace the Cancel button between the press and the release of a click.
     pub(super) fn update_progress(&mut self, newer: &Self, element: &web_sys::Element) {
         let (Content::Bubble(old), Content::Bubble(new)) = (&mut self.content, &newer.content) else { return };
         for (index, ((old, _), (new, _))) in old.cards.iter_mut().zip(&new.cards).enumerate() {
@@ -181,15 +182,15 @@ impl Row {
         }
     }
 
-    /// Builds the row as a single element. Whatever depends on the row above is at its top, so its bottom edge is a
-    /// fixed point when history is inserted.
+    /// Builds the row as a single element. Everything that depends on the row above, such as the date, is at its top,
+    /// so that its bottom edge does not move when older history is inserted.
     pub(super) fn view(&self, app: &App) -> AnyView {
         let (kind, mut line) = match &self.content {
             Content::Bubble(bubble) => (bubble.class(), bubble.view(app)),
             Content::Notice(notice) => ("event", vec![text("caption", sanitize::plain(notice))]),
             Content::Collapsed(notice) => ("event collapsed", vec![text("caption", notice)]),
             Content::Gap(why) => ("gap", vec![text("caption", *why)]),
-            // Unlike the buttons of a message, Tab reaches it.
+            // Unlike the buttons of a message, this button can be reached with Tab.
             Content::Backlog(label) => {
                 ("backlog", vec![html::button().class("button").attr("type", "button").child(label.clone()).into_any()])
             }
@@ -255,10 +256,12 @@ impl Bubble {
             action(SHOW_QUOTED, "quoted", lines.into_iter().flatten().collect())
         });
         let body = html::div()
-            .class(match () {
-                () if self.is_shortened => "text shortened",
-                () if emoji::is_lone(&self.text) => "text large",
-                () => "text",
+            .class(if self.is_shortened {
+                "text shortened"
+            } else if emoji::is_lone(&self.text) {
+                "text large"
+            } else {
+                "text"
             })
             .child(formatted(&mentions::formatted(&app.model, &self.text, &self.mentions.0), app.model.me()));
         let meta = html::span().class("meta").attr("dir", "ltr").attr("title", tooltip).child(meta);
@@ -291,7 +294,8 @@ impl Bubble {
         parts
     }
 
-    /// The buttons that appear under the mouse. The keyboard has the row's menu, so that Tab need not pass every message.
+    /// The buttons that appear when the mouse is over a message. Tab skips them so that it need not pass every message;
+    /// keyboard users open the row's menu instead.
     fn buttons(&self) -> AnyView {
         let all = [
             (self.may_react, PICK_EMOJI, Icon::Smile, strings::REACT),
@@ -329,7 +333,7 @@ fn formatted(message: &Formatted, me: u64) -> Vec<AnyView> {
     let block = |block: &Block| {
         let Range { start, end } = block.range;
         match block.kind {
-            // With the line feed after it, or an empty last line would have no height.
+            // Include the following line feed, or an empty last line would have no height.
             BlockKind::Text => parts(start..message.text.len().min(end + 1)).into_any(),
             BlockKind::Item { marker_bytes } => {
                 let marker = &message.text[start..start + marker_bytes];
@@ -362,7 +366,8 @@ fn formatted(message: &Formatted, me: u64) -> Vec<AnyView> {
     message.blocks.iter().map(block).collect()
 }
 
-/// Divides a range into pieces of at most [`CHUNK_BYTES_MAX`], after a line or else after a word if it can.
+/// Splits a range into pieces of at most [`CHUNK_BYTES_MAX`] bytes, if possible at the end of a line, or else of a
+/// word.
 fn chunks(text: &str, mut range: Range<usize>) -> impl Iterator<Item = Range<usize>> {
     std::iter::from_fn(move || {
         let start = range.start;
@@ -374,7 +379,7 @@ fn chunks(text: &str, mut range: Range<usize>) -> impl Iterator<Item = Range<usi
     })
 }
 
-/// Width of a list's marker, in halves of a digit.
+/// Estimates the width of a list marker, in units of half a digit.
 fn marker_width(marker: &str) -> usize {
     let width = |c| match c {
         ' ' | '.' | ')' => 1,
@@ -386,7 +391,7 @@ fn marker_width(marker: &str) -> usize {
 
 /// A part of a message in one style. The attribute `dir` isolates an element from the direction of its paragraph.
 fn styled(text: &str, (part, style, whole): (Range<usize>, Style, Range<usize>), me: u64) -> AnyView {
-    // A paragraph separator would end the isolation.
+    // Replace paragraph separators, which would end the element's bidirectional isolation.
     let shown = sanitize::plain(&text[part]).replace(sanitize::is_separator, " ");
     let mut view = match style.kind {
         SpanKind::Text => shown.into_any(),

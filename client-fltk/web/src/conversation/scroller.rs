@@ -1,11 +1,11 @@
-//! Which rows are in the DOM, and where the viewport is among them.
+//! Virtual scrolling: chooses which rows are in the DOM, and keeps the scroll position stable while they change.
 //!
 //! The scroll position is kept as an [`Anchor`], which is measured before each change of the DOM and restored after it.
 //! Safari before version 27 has no `overflow-anchor`, which would do the same.
 //!
 //! The viewport is a `column-reverse` flex box, so the browser measures its scroll offset from the bottom. Inserting
-//! history above therefore needs no correction at all, which matters because setting the offset ends a fling on iOS.
-//! For the same reason rows are removed rarely, many at a time.
+//! history above therefore needs no correction, which matters because setting the offset stops momentum scrolling on
+//! iOS. For the same reason, rows are removed rarely and many at a time.
 
 use std::ops::Range;
 
@@ -17,20 +17,23 @@ use web_sys::HtmlElement;
 use super::list::{Entry, List};
 use crate::browser::files::picture_url;
 
-/// Rows beyond each edge of the viewport whose previews are loaded.
+/// Number of rows beyond each edge of the viewport whose picture previews are loaded.
 const PREVIEW_MARGIN: usize = 3;
 
-/// Rows in the DOM at which those far from the viewport are removed. Each costs time in every frame that adds one.
+/// Number of rows in the DOM at which those far from the viewport are removed. Every row in the DOM slows each frame
+/// that adds another.
 const ROWS_MAX: usize = 112;
 
-/// Rows that are wanted beyond each edge of the viewport. A gap among them is fetched before it comes into view.
+/// Number of rows to keep in the DOM beyond each edge of the viewport. Missing messages among them are fetched before
+/// they come into view.
 const MARGIN_ROWS: usize = 24;
 
-/// Bytes of text beyond each edge of the viewport after which no further row is wanted. A margin full of the longest
-/// messages would freeze the page for seconds.
+/// Maximum number of bytes of text in the rows beyond each edge of the viewport. Without this limit, a margin full of
+/// very long messages would freeze the page for seconds.
 const MARGIN_BYTES: usize = 48 << 10;
 
-/// Rows that are added to one side in a frame. At 60 frames a second that is faster than any fling.
+/// Number of rows that are added on one side in each frame. At 60 frames a second, this outpaces the fastest scroll
+/// gesture.
 const STEP_ROWS: usize = 8;
 
 /// Distance from the end within which the view follows new messages, in CSS pixels.
@@ -42,11 +45,12 @@ const CONTEXT_PX: f64 = 72.0;
 /// Position of the viewport.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Anchor {
-    /// The last row is visible, whatever comes.
+    /// The viewport stays at the end of the conversation as new messages arrive.
     Newest,
-    /// The bottom of this row is so many CSS pixels above the bottom of the viewport.
+    /// The bottom of this row is the given number of CSS pixels above the bottom of the viewport.
     Row(RowId, f64),
-    /// The message of that number is so far below the top, or whatever is in its place. It may have to be fetched first.
+    /// The message with the given number, or the row in its place, is the given number of CSS pixels below the top of
+    /// the viewport. The message may have to be fetched first.
     Number(Position),
 }
 
@@ -73,14 +77,16 @@ pub(super) struct Scroller {
     pub(super) list: List,
     conversation: Option<u64>,
     anchor: Anchor,
-    /// Size of the viewport when the anchor was last applied; `None` if it has yet to be. While the size is the same,
-    /// only the user can have moved the rows.
+    /// The viewport's size when the anchor was last applied, or `None` if it has not been applied yet. As long as the
+    /// size is unchanged, any movement of the rows was caused by the user.
     applied_at: Option<(i32, i32)>,
-    /// True if the last row in the DOM is the conversation's last, and no placeholder for more messages.
+    /// Whether the last row in the DOM is the last row of the conversation, and is not a placeholder for missing
+    /// messages.
     has_end: bool,
-    /// Number in the last [`Input::Seen`].
+    /// The message number that was last reported with [`Input::Seen`].
     seen: u64,
-    /// Messages in memory at the last [`Msg::Viewing`]. It only evicts messages, so scrolling alone does not repeat it.
+    /// Number of messages in memory when [`Msg::Viewing`] was last sent. That input only serves to evict messages, so
+    /// it is sent again only when this number changes.
     held: usize,
 }
 
@@ -105,8 +111,9 @@ impl Scroller {
         self.applied_at = None;
     }
 
-    /// Updates the rows and keeps the position. `has_changed`: the view model may have changed since the last call.
-    /// Returns whether rows were added or removed, after which more may be due.
+    /// Updates the rows in the DOM while keeping the scroll position. `has_changed` says whether the view model may
+    /// have changed since the last call. Returns whether rows were added or removed, in which case the caller should
+    /// call this again in the next frame.
     pub(super) fn sync(&mut self, app: &App, has_changed: bool) -> bool {
         let conversation = app.conversation();
         if self.conversation != conversation {
@@ -127,7 +134,8 @@ impl Scroller {
             let follows = self.distance_to_end() < END_PX && (self.has_end || self.anchor == Anchor::Newest);
             self.anchor = if follows { Anchor::Newest } else { self.visible_anchor(app) };
         }
-        // A frame can see many changes, so these add only the rows without which the anchor might not be reachable.
+        // The view model may change many times in one frame. So after a change, add only the rows that are needed to
+        // reach the anchor, and leave the full margin to the next frame.
         let ids = self.wanted_rows(app, chat, if has_changed { STEP_ROWS } else { MARGIN_ROWS });
         let has_moved = !self.list.ids().eq(ids.iter().copied());
         if has_changed || has_moved {
@@ -148,7 +156,7 @@ impl Scroller {
         self.list.visible(&self.viewport.get_bounding_client_rect())
     }
 
-    /// Whether the view does not follow new messages.
+    /// Whether the user has scrolled away from the end, so that the view does not follow new messages.
     pub(super) fn is_in_history(&self) -> bool {
         self.anchor != Anchor::Newest
     }
@@ -187,7 +195,7 @@ impl Scroller {
         }
     }
 
-    /// Bound for the fetch of the message that the view jumps to; `None` if there is nothing to wait for.
+    /// If the message that the view is jumping to must be fetched first, returns the `before` bound for that fetch.
     fn missing_target(&self, app: &App, chat: &Chat) -> Option<u64> {
         match self.anchor {
             Anchor::Number((number, _)) if !chat.history_unavailable => chat.needed_for(&app.model, number),
@@ -200,15 +208,15 @@ impl Scroller {
         let row = match self.anchor {
             Anchor::Newest => None,
             Anchor::Row(id, _) if exists(app, id) => Some(id),
-            // It was deleted or stored while the conversation was hidden.
+            // The row is gone: its message was deleted, or left the outbox, while the conversation was hidden.
             Anchor::Row(id, _) => id.number().and_then(|number| chat.at(&app.model, number)),
             Anchor::Number((number, _)) => chat.at(&app.model, number),
         };
         row.or_else(|| chat.last(&app.model))
     }
 
-    /// Rows that belong into the DOM: those that are there, more where the viewport is within `margin` rows of an end,
-    /// and fewer if they have become too many.
+    /// Returns the rows that should be in the DOM. These are the current rows, plus more at an end that is within
+    /// `margin` rows of the viewport, minus distant ones if there are too many.
     fn wanted_rows(&self, app: &App, chat: &Chat, margin: usize) -> Vec<RowId> {
         let Some(middle) = self.anchor_row(app, chat) else { return Vec::new() };
         let visible = self.visible();
@@ -245,10 +253,11 @@ impl Scroller {
             (Anchor::Number((_, top)), Some(rect)) => {
                 let to_row = rect.top() - viewport.top();
                 let to_end = self.distance_to_end();
-                // Reaching the end matters more than the space above the row.
+                // If the row and everything after it fit in the viewport, scroll to the end, even if that leaves less
+                // space above the row.
                 if self.has_end && to_end <= to_row { to_end } else { to_row - f64::from(top) }
             }
-            // The first pixels of a scroll away from the end are not undone.
+            // Do not snap back when the user has only just begun to scroll away from the end.
             (Anchor::Newest, _) if self.applied_at.is_some() => 0.0,
             (Anchor::Newest, _) | (_, None) => self.distance_to_end(),
         };
@@ -262,14 +271,15 @@ impl Scroller {
         }
     }
 
-    /// Returns reports of what is in view, and a request for missing messages near it. None is repeated, because each
-    /// leads to another turn.
+    /// Returns inputs that report what is in view, and that request missing messages and previews near it. The same
+    /// input is never returned twice, because each one causes another turn.
     pub(super) fn poll_inputs(&mut self, app: &App) -> Vec<Msg> {
         let Some(chat) = open_chat(app).filter(|_| self.viewport.client_height() > 0) else { return Vec::new() };
         let Some(found) = app.model.conversations.get(&chat.id) else { return Vec::new() };
         let mut inputs = Vec::new();
         let numbers = || self.list.ids().filter_map(RowId::number);
-        // A page that is evicted between its messages and its answer would count as loaded.
+        // Evict nothing while a page is being fetched. If its messages were evicted before the fetch was answered, the
+        // page would still count as loaded.
         if let (Some(first), Some(last), None) = (numbers().next(), numbers().next_back(), chat.fetching_before())
             && self.held != found.messages.len()
         {
@@ -304,7 +314,8 @@ impl Scroller {
         self.list.entries[self.visible()].iter().rev().filter(is_seen).find_map(|entry| entry.id().number())
     }
 
-    /// Bound for the fetch that fills the side of a gap that faces the viewport; `None` if no gap is in the DOM.
+    /// If a gap of missing messages is in the DOM, returns the `before` bound of the fetch that fills the gap's side
+    /// nearest to the viewport.
     fn gap_bound(&self, app: &App, chat: &Chat) -> Option<u64> {
         self.list.ids().rev().find_map(|id| match (id, self.anchor) {
             (RowId::Gap { after, before }, Anchor::Row(RowId::Message(number), _)) if number <= after => {
@@ -334,7 +345,8 @@ fn is_placeholder(id: RowId) -> bool {
     matches!(id, RowId::Gap { .. })
 }
 
-/// How many of the rows from the viewport `outwards` begin within [`MARGIN_BYTES`].
+/// Counts how many rows begin within [`MARGIN_BYTES`] of text from the viewport. `outwards` yields the rows in order of
+/// their distance from the viewport.
 fn margin_rows<'r>(app: &App, outwards: impl Iterator<Item = &'r RowId>) -> usize {
     let lengths =
         outwards.map(|&id| app.chat().and_then(|chat| chat.shown(id)?.body()).map_or(0, |body| body.text.len()));

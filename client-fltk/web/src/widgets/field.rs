@@ -22,15 +22,16 @@ pub(crate) enum Kind {
     NewPassword,
 }
 
-/// Text below a field, and whether it reports a success.
+/// The result of a field's last submission, if any: whether it succeeded, and the text to show below the field.
 pub(crate) type Feedback = Option<(bool, String)>;
 
-/// Description of a field. The text lives in the DOM alone, so a password is gone with its field.
+/// The description of a text field. Its text is stored only in the DOM, so a password is gone once its field is
+/// removed.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Field {
-    /// Unique in the document.
+    /// The element's id, which must be unique in the document.
     pub(crate) id: &'static str,
-    /// Only screen readers get the label of a search field.
+    /// The field's label. For a search field it is hidden, and only screen readers read it.
     pub(crate) label: &'static str,
     pub(crate) hint: &'static str,
     pub(crate) kind: Kind,
@@ -50,7 +51,8 @@ impl Field {
         self.element().map(|input| input.value()).unwrap_or_default()
     }
 
-    /// Replaces the text. The same text is not set again, which would end an IME composition.
+    /// Replaces the field's text. Nothing is done if the text is unchanged, because setting it would end an input
+    /// method's composition.
     pub(crate) fn set(self, text: &str) {
         self.element().into_iter().filter(|input| input.value() != text).for_each(|input| input.set_value(text));
     }
@@ -67,7 +69,8 @@ impl Field {
         typed: impl Fn(String) + 'static,
     ) -> AnyView {
         super::effect(move || self.set(&value.read()));
-        // The effect runs only after the commands of this turn, which may focus the field and select its text.
+        // Also set the initial text here. The effect runs only after this turn's commands, which may already focus the
+        // field and select its text.
         let field = self.view_with_text(value.get_untracked(), feedback);
         html::div().on(ev::input, move |_| typed(self.value())).child(field).into_any()
     }
@@ -120,7 +123,8 @@ impl Field {
     }
 }
 
-/// Live region for the result of an action. It exists while it is empty, or screen readers would miss the change.
+/// A live region for the result of an action. It exists even while it is empty, or screen readers would miss the
+/// change.
 pub(crate) fn result(id: String, feedback: Memo<Feedback>) -> AnyView {
     html::p()
         .attr("id", id)
@@ -141,7 +145,7 @@ pub(crate) fn form(class: &'static str, submitted: impl Fn() + 'static, content:
 
 /// Button that submits its form. `state` is its label, and whether it can be pressed.
 pub(crate) fn submit(style: super::Style, state: Memo<(&'static str, bool)>) -> AnyView {
-    // A button that is `disabled` would lose focus.
+    // Use `aria-disabled`, because a button with the `disabled` attribute would lose the focus.
     let button = html::button().class(style.class()).attr("aria-disabled", move || super::aria(!state.get().1));
     let guard = move |event: ev::MouseEvent| {
         if !state.get_untracked().1 {

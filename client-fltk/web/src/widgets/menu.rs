@@ -38,7 +38,8 @@ pub(crate) fn open(ui: Ui, at: (f64, f64), items: Vec<(&str, Action)>) {
     );
 }
 
-/// Like [`open`], for groups of items, and with the row of `emoji` that the menu of a message has, even if it is empty.
+/// Like [`open`], but with the items in groups. A message's menu also passes `emoji`, its row of quick reactions, which
+/// is rendered even if it is empty.
 pub(crate) fn open_groups(
     ui: Ui,
     (x, y): (f64, f64),
@@ -77,7 +78,8 @@ fn view(ui: Ui, emoji: Option<Vec<(String, Msg)>>, groups: Vec<Vec<(String, Msg)
     html::dialog()
         .class("menu")
         .attr("aria-label", strings::MENU)
-        // In the capture phase, so that focus has returned before the item's input can move it.
+        // Close the dialog in the capture phase, so that the browser has restored the focus before the chosen item's
+        // input moves it.
         .on(ev::capture(ev::click), close)
         .on(ev::keydown, move |event| step_focus(&event, "[role=menuitem]"))
         .child(html::div().attr("role", "menu").child(items))

@@ -59,7 +59,8 @@ pub(crate) fn icon_button(symbol: Icon, label: &'static str, pressed: impl Fn(Mo
     button.on(ev::click, pressed).child(icon(symbol)).into_any()
 }
 
-/// A button inside a message. Like the menu, Tab skips it: the keyboard has the row's menu.
+/// A button inside a message, which the log handles by its `data-action`. Tab skips it, because keyboard users open the
+/// row's menu instead.
 pub(crate) fn action(name: &'static str, class: &'static str, content: Vec<AnyView>) -> AnyView {
     html::button()
         .class(class)
@@ -133,7 +134,8 @@ where
 /// One view for each key. A view keeps its elements, and so its focus and scroll position, while its key is listed.
 pub(crate) fn keyed(keys: Memo<Vec<u64>>, view: impl Fn(u64) -> AnyView + Send + Sync + 'static) -> AnyView {
     fn erased(keys: Memo<Vec<u64>>, view: Arc<dyn Fn(u64) -> AnyView + Send + Sync>) -> AnyView {
-        // The rows belong to the list. The effect that renders it would dispose of them each time it runs.
+        // Give the rows their own reactive owner. The effect that renders the list would otherwise dispose of them each
+        // time it runs.
         let list = Owner::new();
         let row = move |_, key: u64| {
             let owner = list.child();
@@ -144,7 +146,8 @@ pub(crate) fn keyed(keys: Memo<Vec<u64>>, view: impl Fn(u64) -> AnyView + Send +
     erased(keys, Arc::new(view))
 }
 
-/// A key for [`keyed`] in a list whose rows are of several kinds, with numbers that may collide.
+/// Combines a row's kind and number into a key for [`keyed`], for lists in which rows of different kinds may have the
+/// same number.
 pub(crate) fn key_of(kind: &str, number: u64) -> u64 {
     BuildHasherDefault::<DefaultHasher>::new().hash_one((kind, number))
 }

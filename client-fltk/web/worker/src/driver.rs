@@ -31,7 +31,8 @@ use crate::upload::Uploads;
 /// Name of the profile's database. Browsers keep one for each origin.
 const DATABASE: &str = "samira";
 
-/// Ticket of the driver's own commands. No tab has the number 0, so the answers are dropped.
+/// The ticket for commands that the driver issues itself. It belongs to tab number 0, which does not exist, so the
+/// answers are dropped.
 const OWN: Ticket = Ticket(0);
 
 #[wasm_bindgen]
@@ -46,7 +47,8 @@ extern "C" {
 pub fn start_worker(port: MessagePort) {
     thread_local!(static INBOX: OnceCell<Rc<Inbox>> = const { OnceCell::new() });
     let start = || {
-        // After a panic the loop is gone, but heartbeats would still be answered. Tabs replace a worker that has ended.
+        // Close the worker on a panic. Otherwise it would still answer heartbeats although its loop is gone, and the
+        // tabs would never replace it.
         std::panic::set_hook(Box::new(|panic| {
             console::error_1(&panic.to_string().into());
             close_worker();
@@ -58,14 +60,14 @@ pub fn start_worker(port: MessagePort) {
     INBOX.with(|inbox| inbox.get_or_init(start).push(Input::Attached(port)));
 }
 
-/// Starts an engine whenever a tab attaches and none runs.
+/// The worker's main loop. It waits for a tab to attach, runs an engine until that stops, and repeats.
 async fn serve(inbox: Rc<Inbox>) {
     let mut tabs = Tabs::default();
     loop {
         while tabs.is_empty() {
             inbox.wait(None).await;
             for input in inbox.take() {
-                // Anything else is meant for an engine that has stopped.
+                // Drop all other inputs, which were meant for an engine that has stopped.
                 if let Input::Attached(port) = input {
                     tabs.attach(port, &inbox);
                 }
@@ -84,7 +86,8 @@ struct Driver<'a> {
     is_https: bool,
     sockets: HashMap<Id, Socket>,
     uploads: Uploads,
-    /// Token that probes hold weakly. Once it is gone they report nothing, because the next dialler reuses their ids.
+    /// Running probes hold a weak reference to this value, and report nothing once it is dropped. This is needed
+    /// because the next engine's dialler reuses their ids.
     alive: Rc<()>,
     inbox: &'a Rc<Inbox>,
     tabs: &'a mut Tabs,
@@ -118,14 +121,14 @@ impl<'a> Driver<'a> {
             driver.turn().await?;
             let deadline = Millis::earlier(driver.engine.deadline(), driver.dialler.poll_timeout(&driver.engine));
             let now = driver.clock.now().monotonic;
-            // One more millisecond, so that the deadline has passed when the timer fires.
+            // Wait one extra millisecond, so that the deadline has certainly passed when the timer fires.
             inbox.wait(deadline.map(|at| u32::try_from(at.since(now) + 1).unwrap_or(u32::MAX >> 1))).await;
         }
     }
 
     /// Does everything that is possible without waiting for the network or a tab.
     async fn turn(&mut self) -> Result<(), Stop> {
-        // New tabs come first, so that they learn of a failure in this turn.
+        // Attach new tabs before handling other inputs, so that they are told if this turn fails.
         let (attached, others): (Vec<_>, _) =
             self.inbox.take().into_iter().partition(|input| matches!(input, Input::Attached(_)));
         for input in attached.into_iter().chain(others) {
@@ -139,10 +142,11 @@ impl<'a> Driver<'a> {
         let now = self.clock.now();
         self.engine.tick(now);
         self.finish().await?;
-        // Not the time after the commit, during which the awaited reply may have arrived in the inbox.
+        // Use the time from before the commit. A reply may have arrived in the inbox during the commit, and must not be
+        // treated as late.
         self.dialler.handle_timeout(&mut self.engine, now);
         self.start_actions();
-        // The dialler may have changed the state of the link, or failed commands.
+        // Commit again, because the dialler may have changed the link state or failed some commands.
         self.finish().await
     }
 

@@ -13,7 +13,8 @@ pub(crate) fn scope() -> WorkerGlobalScope {
 /// Monotonic clock that counts time in system suspend, so that a phone detects a dead connection as soon as it wakes.
 #[derive(Debug, Default)]
 pub(crate) struct Clock {
-    /// Largest lead so far of the time of day over `performance.now()`, which stops during suspend on some systems.
+    /// The largest difference seen so far between the wall clock and `performance.now()`. On some systems the latter
+    /// stops during suspend, so adding this difference accounts for the suspended time.
     lead_ms: f64,
 }
 
@@ -39,7 +40,7 @@ pub(crate) fn random() -> u64 {
 
 /// Name for the list of the account's devices, such as "Firefox on Android".
 pub(crate) fn device_name() -> String {
-    // A user agent also names the ones that it imitates, so the order matters.
+    // A user agent string also names the browsers that it imitates, so the more specific names come first.
     const BROWSERS: &[(&str, &str)] = &[
         ("Edg", "Edge"),
         ("Firefox", "Firefox"),

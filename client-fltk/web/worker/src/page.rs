@@ -17,17 +17,18 @@ use web_sys::{EventTarget, MessageChannel, MessagePort, SharedWorker, Window, Wo
 
 use crate::protocol::{self, IN_MEMORY, Stop, ToPage, ToWorker};
 
-/// Interval between heartbeats. Browsers report the death of a worker in no other way.
+/// Interval between heartbeats, which are the only way for a tab to detect that its worker has died.
 const PING_MS: u32 = 2_000;
 
-/// Unanswered heartbeats after which a worker counts as dead. They are counted, not timed, because a frozen tab sends
-/// none.
+/// Number of unanswered heartbeats after which a worker counts as dead. A count is used and not a timeout, because a
+/// frozen tab sends no heartbeats and must not blame the worker.
 const PINGS_MISSED_MAX: u32 = 4;
 
-/// The same for a worker that has yet to answer, which may have to download and compile its module first.
+/// Number of unanswered heartbeats that are tolerated from a worker that has never answered. It may first have to
+/// download and compile its module.
 const PINGS_MISSED_AT_START_MAX: u32 = 30;
 
-/// Commands that may wait for the worker, as in the desktop client's driver.
+/// Maximum number of commands that may be waiting for the worker, as in the desktop client's driver.
 const COMMANDS_MAX: usize = 1024;
 
 /// What a [`Connection`] reports to the page.
@@ -58,9 +59,10 @@ struct Shared {
 
 #[derive(Default)]
 struct State {
-    /// `None` after a stop, and while the page is in the back/forward cache.
+    /// The channel to the worker. It is `None` after the engine has stopped, and while the page is in the back/forward
+    /// cache.
     channel: Option<Channel>,
-    /// Worker for the first connection.
+    /// The worker that `main.js` started early, which is used for the first connection.
     started: Option<SharedWorker>,
     stop: Option<Stop>,
     last_ticket: u64,
@@ -72,7 +74,8 @@ struct State {
     wants_memory: bool,
     /// Whether the present worker keeps everything in memory.
     in_memory: bool,
-    /// Whether the worker was replaced for a login, whose form a new model would reset.
+    /// Whether the worker was just replaced in order to log in. Its first model is then withheld from the page, because
+    /// it would reset the login form.
     is_switching: bool,
     lacks_shared_worker: bool,
     /// True from `pagehide` until `pageshow`.
@@ -115,7 +118,7 @@ impl Connection {
             this.listen(&window, "pageshow", |this, _| this.set_leaving(false)),
             this.listen(&window, "pagehide", |this, _| this.set_leaving(true)),
             this.listen(&document, "resume", |this, _| this.follow_visibility()),
-            // It bubbles to the window after the page's own listeners have saved the drafts.
+            // Listen on the window, so that the page's own listeners on the document save the drafts first.
             this.listen(&window, "visibilitychange", |this, _| this.follow_visibility()),
         ];
         this.connect();
@@ -142,7 +145,8 @@ impl Connection {
         ticket
     }
 
-    /// Resolves to true in the first tab that names this key, for work that only one should do; to false without an engine.
+    /// Claims `key` for this tab, for work that only one tab should do. Resolves to true in the first tab that claims
+    /// the key, and to false in all others or if no engine is running.
     pub fn claim(&self, key: u64) -> impl Future<Output = bool> + use<> {
         let (claim, answer) = oneshot::channel();
         if let Some(channel) = &mut self.0.state.borrow_mut().channel {
@@ -158,13 +162,14 @@ impl Connection {
         self.0.state.borrow_mut().wants_memory = is_shared;
     }
 
-    /// The port to the worker, if that keeps everything in memory and so has to be given the bytes of attachments.
+    /// Returns the port to the worker if the worker keeps everything in memory. The page must then send it the contents
+    /// of attachments, because it has no database to read them from.
     pub fn memory_port(&self) -> Option<MessagePort> {
         let state = self.0.state.borrow();
         state.channel.as_ref().filter(|_| state.in_memory).map(|channel| channel.port.clone())
     }
 
-    /// Starts the engine again after [`Update::Stopped`], which stops any other engine on the profile.
+    /// Starts the engine again after [`Update::Stopped`]. Any other engine on the same profile is stopped as a result.
     pub fn restart(&self) {
         {
             let state = &mut *self.0.state.borrow_mut();
@@ -215,7 +220,8 @@ impl Connection {
         let state = &mut *self.0.state.borrow_mut();
         state.channel = None;
         state.is_switching = false;
-        // The next worker sends these writes from the outbox, but does not know their tickets.
+        // The next worker will send these writes from the outbox, but cannot answer them because it does not know their
+        // tickets.
         for ticket in mem::take(&mut state.queued) {
             self.emit(Update::Event(Event::Answer { ticket, outcome: Err(Failure::Unknown) }));
         }
@@ -233,7 +239,8 @@ impl Connection {
         self.follow_visibility();
     }
 
-    /// Wakes the engine for a visible page, and detaches one that is leaving. Browsers hide it before or after `pagehide`.
+    /// Wakes the engine if the page is visible, and detaches from the worker if the page is hidden and being unloaded.
+    /// Both conditions are checked here because browsers hide a page either before or after `pagehide`.
     fn follow_visibility(&self) {
         let state = self.0.state.borrow();
         if window().document().is_some_and(|document| document.hidden()) {
@@ -263,7 +270,8 @@ impl Connection {
         }
     }
 
-    /// Browsers that deny storage also refuse a `SharedWorker`, so a dedicated one is tried next.
+    /// Handles a worker that failed to start. If it was a `SharedWorker`, a dedicated worker is tried next, because
+    /// browsers that deny storage also refuse shared workers.
     fn handle_start_error(&self) {
         let mut state = self.0.state.borrow_mut();
         let Some(channel) = state.channel.as_ref().filter(|channel| !channel.has_answered) else { return };
@@ -313,21 +321,24 @@ impl Connection {
         self.emit(Update::Event(event));
     }
 
-    /// Fails a command as [`Failure::Busy`], on which the application gives the user's text back.
+    /// Answers a command with [`Failure::Busy`], which makes the application return the user's text to the composer.
     fn fail(&self, ticket: Ticket, stop: Option<Stop>) {
-        // A worker that stops has stored nothing. One that was lost may have.
+        // If the engine has stopped, the command was not stored. If the worker was lost instead, its outcome is
+        // unknown.
         let unknown = || "that was interrupted: check whether it went through before you try again".to_owned();
         let why = stop.map_or_else(unknown, |stop| stop.to_string());
         self.emit(Update::Event(Event::Answer { ticket, outcome: Err(Failure::Busy(why)) }));
     }
 
-    /// Reports from a microtask. Microtasks run in order.
+    /// Passes an update to the page from a microtask, so that the callback never runs inside one of these methods.
+    /// Microtasks run in order, so updates keep theirs.
     fn emit(&self, update: Update) {
         let shared = Rc::clone(&self.0);
         spawn_local(async move { (shared.on_update)(update) });
     }
 
-    /// `may_ask` lets the browser prompt the user. Pages without TLS have no `navigator.storage`.
+    /// Tells the page whether the browser has promised not to evict the profile. With `may_ask`, the browser may prompt
+    /// the user for that. Pages without TLS have no `navigator.storage`, and report false.
     fn report_persistence(&self, may_ask: bool) {
         let this = self.clone();
         let storage = window().navigator().storage();
@@ -368,8 +379,8 @@ fn spawn(url: &str, in_memory: bool, may_share: bool) -> Result<(EventTarget, Me
     let options = WorkerOptions::new();
     options.set_type(WorkerType::Module);
     if in_memory {
-        // No other tab can attach under this name. Where the browser knows the option, the worker outlives the tab
-        // long enough to log out.
+        // A random name prevents other tabs from attaching. In browsers that support `extendedLifetime`, the worker
+        // outlives the tab long enough to log out.
         options.set_name(&format!("{IN_MEMORY}-{}", window().crypto().and_then(crate::env::random_from)?));
         Reflect::set(&options, &"extendedLifetime".into(), &JsValue::TRUE)?;
     }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use wasm_bindgen::JsCast;
 use web_sys::{MessageEvent, MessagePort};
 
-/// Beginning of the name of a worker that keeps everything in memory.
+/// The prefix of a worker's name that tells it to keep everything in memory.
 pub(crate) const IN_MEMORY: &str = "memory";
 
 /// Why the engine has stopped. Nothing is stored or sent until [`Connection::restart`](crate::Connection::restart).
@@ -38,7 +38,7 @@ pub enum Stop {
          try again."
     )]
     StorageFull,
-    /// The profile holds a row that no build writes.
+    /// The profile holds a row that cannot be decoded.
     #[error("The data in this browser is damaged. Clear the site data for this address, and log in again.")]
     StorageDamaged,
     /// The worker cannot be started.
@@ -58,7 +58,7 @@ pub(crate) enum ToWorker {
     },
     /// The user has returned to the tab, or the network is back.
     Wake,
-    /// Asks whether this tab is the first to name this key. Answered with [`ToPage::Claimed`].
+    /// Claims a key, for work that only one tab should do. [`ToPage::Claimed`] says whether this tab was the first.
     Claim(u64),
     /// The tab is closing.
     Detach,
@@ -70,7 +70,7 @@ pub(crate) enum ToPage {
     Event(Event),
     Pong,
     Claimed(bool),
-    /// The last message on this port.
+    /// The engine has stopped. This is the last message on this port.
     Stopped(Stop),
 }
 

@@ -1,10 +1,11 @@
-//! The profile in IndexedDB: one object store with the rows of [`kv`], and two rows of its own.
+//! The profile in IndexedDB: one object store with the rows of [`kv`], and two additional rows, `epoch` and `format`.
 //!
-//! `epoch` fences engines. Each start raises it, and every later transaction fails unless it finds the same number. Two
-//! engines would otherwise assign the same sequence numbers, and present each other's old tokens.
+//! `epoch` is a fencing token. Each engine increments it at startup, and each of its later transactions fails if the
+//! stored number has changed. Two engines could otherwise assign the same sequence numbers, and present each other's
+//! old tokens.
 //!
-//! `format` keeps an older build off a newer build's rows. IndexedDB's own version is not used for this, because an
-//! upgrade waits for every other connection, including that of a frozen tab.
+//! `format` prevents an older build from using the rows of a newer build. IndexedDB's own version is not used for this,
+//! because an upgrade waits for every other connection, including that of a frozen tab.
 
 use std::ops::Range;
 
@@ -41,7 +42,8 @@ impl From<Damaged> for Stop {
 }
 
 impl From<Error> for Stop {
-    /// A transaction that exceeds the quota is reported as aborted, like any other that the browser gives up.
+    /// Maps every error except a decoding error to `StorageFull`. A transaction that exceeds the quota is reported only
+    /// as aborted, so it cannot be told from other failures.
     fn from(error: Error) -> Self {
         if matches!(error, Error::Serialisation(_)) { Self::StorageDamaged } else { Self::StorageFull }
     }
@@ -78,7 +80,8 @@ impl Store {
         (Self::Memory(MemoryStore::default()), Contents { addresses, ..Contents::default() })
     }
 
-    /// Checks that no other engine has taken over. Call it before sending anything, because that may follow no write.
+    /// Checks that no other engine has taken over the profile. Call this before sending anything, because a turn that
+    /// wrote nothing has not checked the epoch.
     pub(crate) async fn check_epoch(&self) -> Result<(), Stop> {
         match self {
             Self::IndexedDb(profile) => profile.begin(TransactionMode::Readonly).await.map(drop),
@@ -136,13 +139,13 @@ impl Drop for IndexedDb {
     }
 }
 
-/// Transaction on the object store. Dropping it aborts it. It must await nothing but its own requests, or the browser
-/// commits it early.
+/// A transaction on the object store, which is aborted when it is dropped. While it is open, the caller must await
+/// nothing but its requests, or the browser commits it early.
 struct Rows<'a>(Transaction<'a>);
 
 impl<'a> Rows<'a> {
     fn begin(database: &'a Database, mode: TransactionMode) -> Result<Self, Stop> {
-        // By default, browsers report a commit before the fsync.
+        // Ask for strict durability, because browsers by default report a commit before the fsync.
         Self::begin_with(database, mode, TransactionDurability::Strict)
     }
 
@@ -171,7 +174,7 @@ impl<'a> Rows<'a> {
     }
 }
 
-/// Writes are not awaited one by one. If one fails, so does the commit.
+/// Writes are not awaited individually. If any write fails, the commit fails.
 impl kv::Transaction for Rows<'_> {
     type Error = Stop;
 

@@ -13,17 +13,17 @@ use web_sys::MessagePort;
 use crate::inbox::{Inbox, Input};
 use crate::protocol::{self, Stop, ToPage, ToWorker};
 
-/// Bytes of changes that a tab may leave unacknowledged. One that is frozen, or has crashed, then gets no more of them,
-/// and a new model if it answers again.
+/// Maximum number of bytes of changes that a tab may leave unacknowledged. Beyond this, a frozen or crashed tab is sent
+/// no more changes, and it gets a whole new model if it responds again.
 const BACKLOG_BYTES_MAX: u64 = 4 << 20;
 
-/// The engine sees a ticket with the tab's number above this many bits.
+/// Number of low bits of an engine's ticket that hold the tab's own ticket. The bits above them hold the tab's number.
 const TICKET_BITS: u32 = 40;
 
-/// Claims that are remembered. A tab that has slept through more may repeat an alert.
+/// Number of claimed keys that are remembered. A tab that was suspended while more were claimed may repeat an alert.
 const CLAIMS_KEPT: usize = 1024;
 
-/// Attached tabs, the one that the user turned to last first.
+/// The attached tabs, starting with the one that the user activated most recently.
 #[derive(Default)]
 pub(crate) struct Tabs {
     tabs: Vec<Tab>,
@@ -42,14 +42,14 @@ struct Tab {
     _listener: EventListener,
 }
 
-/// What a tab gets of the model.
+/// Which updates of the model a tab is currently sent.
 #[derive(Clone, Copy, PartialEq)]
 enum Feed {
-    /// The whole model, at the end of this turn.
+    /// The tab gets the whole model at the end of this turn.
     Model,
-    /// Changes, until `sent_bytes` passes this bound.
+    /// The tab gets each change, until its `sent_bytes` exceeds `bytes_max`.
     Changes { bytes_max: u64 },
-    /// Nothing, until it has handled what it was sent.
+    /// The tab has fallen behind, and gets no changes until it has acknowledged everything that it was sent.
     Paused,
 }
 
@@ -61,7 +61,7 @@ impl Tabs {
         let reply_port = port.clone();
         let listener = EventListener::new(&port, "message", move |event| {
             let Some((message, _)) = protocol::receive(event) else { return };
-            // Not from the loop, where a slow disk would make the worker look dead.
+            // Answer heartbeats here and not in the worker's loop, where a slow disk would make the worker look dead.
             if let ToWorker::Ping { .. } = message {
                 protocol::post(&reply_port, &ToPage::Pong);
             }
@@ -80,7 +80,8 @@ impl Tabs {
         self.tabs.is_empty()
     }
 
-    /// Gives a tab precedence over the others.
+    /// Moves a tab to the front, so that its open conversation and watched users take priority over those of other
+    /// tabs.
     pub(crate) fn activate(&mut self, number: u32) {
         if let Some(at) = self.tabs.iter().position(|tab| tab.number == number) {
             let tab = self.tabs.remove(at);
@@ -129,12 +130,14 @@ impl Tabs {
         Some((Ticket(u64::from(number) << TICKET_BITS | ticket.0), command))
     }
 
-    /// Command for the conversation in view, which is that of the first tab that has one.
+    /// Returns the command that tells the engine which conversation is on screen: that of the most recently activated
+    /// tab that has one open.
     pub(crate) fn view(&self) -> Command {
         Command::View(self.tabs.iter().find_map(|tab| tab.view))
     }
 
-    /// Command for the users whom any tab watches. If they are too many, the engine drops those of the last tabs.
+    /// Returns the command that subscribes to the presence of all users whom any tab watches. If there are too many,
+    /// the engine drops those of the least recently activated tabs.
     pub(crate) fn watch(&self) -> Command {
         let mut seen = BTreeSet::new();
         Command::Watch(
@@ -167,7 +170,8 @@ impl Tabs {
         self.tabs.iter().any(|tab| tab.feed == Feed::Model)
     }
 
-    /// Sends the model to the tabs that wait for it. Call it after the events of a turn, which the model includes.
+    /// Sends the model to the tabs that are waiting for it. Call this after forwarding a turn's events, because the
+    /// model already includes their changes.
     pub(crate) fn send_model(&mut self, model: impl Fn() -> Event) {
         for tab in self.tabs.iter_mut().filter(|tab| tab.feed == Feed::Model) {
             tab.post(&ToPage::Event(model()));
