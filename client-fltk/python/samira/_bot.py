@@ -21,13 +21,13 @@ from ._session import Session, log
 from ._state import Store
 from ._tls import Link
 
-# Without any push, a sync after this time detects a server that is dead or cut off from the others.
+# If no push arrives for this long, the bot syncs anyway, to detect a server that is dead or cut off from the others.
 _SYNC_INTERVAL_S = 30
 
 
 @dataclass(frozen=True)
 class Person:
-    """A sender. Check permissions by `id`, because names can change."""
+    """The sender of a message. Check permissions by `id`, because names can change."""
 
     id: int
     username: str
@@ -144,7 +144,8 @@ class Bot:
         self.close()
 
     def _sync(self) -> None:
-        # Pushes only trigger a sync. The backlog of a slow bot then stays on the servers, and not in a queue here.
+        # Messages are taken only from `sync`, and a push merely triggers one. A slow bot's backlog thus stays on the
+        # servers instead of growing in memory here.
         store, more = self._store, True
         while more:
             self._session.changed.clear()
@@ -181,11 +182,11 @@ class Bot:
         except FatalError:
             raise
         except Exception:
-            # A retry would let anybody block the bot with one bad command.
+            # Skip the message. Retrying it would let anybody block the bot with one command that makes a handler fail.
             log.exception("skipping message %d of conversation %d", message.number, message.conversation)
         finally:
             self._handling.message = None
-        # The message stays unhandled even if the handler has caught a fatal error.
+        # Raise a fatal error again even if the handler has caught it, so that the message is not marked as handled.
         self._session.check()
 
     def _message(self, item: Json, text: str, match: re.Match[str]) -> Message:
@@ -206,7 +207,7 @@ class Bot:
         )
 
     def _write(self, name: str, target: str | int, make_body: Callable[[], Json]) -> None:
-        # The key omits the content, which may differ when a handler is replayed.
+        # The idempotency key omits the content, which may differ when a handler runs again after a crash.
         key = None
         if self._handling.message is not None:
             kind = f"{name} {target!r}"

@@ -19,13 +19,16 @@ Json = dict[str, Any]
 
 REPLY_TIMEOUT_S = 20
 _REQUEST_BYTES_MAX = 512 << 10
-# Far above any frame of a server; it only bounds memory.
+# This limit only bounds memory use. It is far above the size of any frame that a server sends.
 _FRAME_BYTES_MAX = 32 << 20
 _PING_ID, _REQUEST_ID = 1, 2
 
 
 class Connection:
-    """Carries one request at a time. `on_event` gets each event, and `{}` at the end, on the reader thread."""
+    """A connection to one server, which carries one request at a time.
+
+    The reader thread calls `on_event` with each event from the server, and with `{}` when the connection ends.
+    """
 
     def __init__(self, server: Server, on_event: Callable[[Json], None]) -> None:
         self.server = server
@@ -51,7 +54,7 @@ class Connection:
             if isinstance(frame, Exception):
                 raise frame
         except BaseException as error:
-            # A late reply must not be mistaken for that of the next request.
+            # Close the connection, so that a late reply cannot be mistaken for the reply to the next request.
             self.close()
             if isinstance(error, queue.Empty):
                 raise TimeoutError(f"no reply within {timeout_s} seconds") from None
@@ -66,7 +69,8 @@ class Connection:
     def close(self) -> None:
         self.failure = self.failure or ConnectionError("connection closed")
         with self._stream_lock, suppress(OSError):
-            # Wakes the reader, which releases the socket. `SSLSocket.shutdown` would also turn encryption off.
+            # This wakes the reader thread, which then closes the socket. The base class's method is used because
+            # `SSLSocket.shutdown` would also turn encryption off.
             socket.socket.shutdown(self._stream, socket.SHUT_RDWR)
 
     def _send(self, frame: Json) -> None:

@@ -6,9 +6,9 @@ MALFORMED = 200
 NO_SUCH_CONVERSATION = 208
 NUMBER_TAKEN = 219
 NO_SUCH_FILE = 229
-# From this code on, a retry does not help.
+# Errors with this code or a higher one are permanent, so retrying does not help.
 FINAL_MIN = 200
-# These leave open whether the write has consumed its sequence number.
+# After an error with one of these codes, it is unknown whether the write has consumed its sequence number.
 UNRESOLVED = (200, 201, 202, 203, 215)
 
 

@@ -15,9 +15,10 @@ from ._errors import NO_SUCH_FILE, Refused
 from ._session import Session
 
 _PUT_BYTES_MAX = 4 << 20
-# The timeout applies to each write, so a slow link needs small ones.
+# Uploads are written in small pieces, because the socket's timeout applies to each write and the link may be slow.
 _WRITE_BYTES_MAX = 16 << 10
-# A file that no server has, as after a restore without files, must not block the bot forever.
+# A download is given up after this many failures. A file that no server has, for example after a restore without
+# files, would otherwise block the bot forever.
 _UNAVAILABLE_ATTEMPTS_MAX = 10
 
 
@@ -93,7 +94,7 @@ def upload(session: Session, file: File | Path) -> Json:
 
 
 def _http(connection: Connection, method: str, url: str, body: bytes = b"") -> bytes:
-    # Every server accepts this `Host`, under whatever name it was dialled.
+    # Every server accepts `Host: localhost`, regardless of the address at which it was reached.
     with closing(http.client.HTTPConnection("localhost")) as client:
         client.sock = connection.server.connect("http/1.1")
         client.sock.settimeout(REPLY_TIMEOUT_S)

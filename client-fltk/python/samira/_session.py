@@ -23,10 +23,10 @@ _BACKOFF_S_MIN, _BACKOFF_S_MAX = 0.1, 5.0
 
 
 class Session:
-    """A login that outlives its connections. Threads take turns."""
+    """A logged-in session that reconnects as needed. A lock lets only one thread make requests at a time."""
 
     def __init__(self, link: Link, username: str, token: str, store: Store) -> None:
-        # Set by every push, and when the connection ends.
+        # This event signals that a sync is due. It is set by pushes, and when a connection begins or ends.
         self.changed = threading.Event()
         self.closed = threading.Event()
         self._link, self._username, self._store = link, username, store
@@ -80,15 +80,15 @@ class Session:
                 backoff_s = min(2 * backoff_s, _BACKOFF_S_MAX)
 
     def write(self, name: str, make_body: Callable[[], Json], key: str | None) -> None:
-        """Applies a write once. If an outcome is stored under `key`, that is the result and nothing is sent.
+        """Applies a write exactly once. If an outcome is stored under the idempotency `key`, nothing is sent again.
 
-        The write is stored before it is sent. Only recomputing its number after a crash would not do: the handler
-        may then write something else, and a write outside of any handler may have taken the number.
+        The whole write is stored before it is sent. Recomputing only its sequence number after a crash would not be
+        enough: the handler may then write something else, or a write outside of any handler may have used the number.
         """
         with self._lock:
             self.flush()
             outcome = self._store.state.outcomes.get(key) if key else None
-            # An upload can expire while the bot is down.
+            # Also repeat a write that failed because its uploaded file expired while the bot was down.
             if outcome is None or outcome.get("code") == codes.NO_SUCH_FILE:
                 pending = {"name": name, "body": make_body(), "key": key, "device": self._store.state.device}
                 self._store.update(pending=pending)
@@ -99,7 +99,7 @@ class Session:
             raise Refused(**outcome)
 
     def flush(self) -> Json:
-        """Connects, and completes the pending write if there is one. Its outcome is empty for success."""
+        """Connects, completes the pending write if there is one, and returns its outcome (`{}` for success)."""
         rejection: Json = {}
 
         def attempt(connection: Connection) -> Json:
@@ -158,7 +158,8 @@ class Session:
                 errors[address] = error
                 self.closed.wait(error.retry_ms / 1000)
         summary = "; ".join(f"{address}: {error}" for address, error in errors.items())
-        # At the start this is a wrong link. Later it may be an impostor, who must not be able to stop the bot.
+        # If no server was ever reached, untrusted certificates mean that the link is wrong. Later they may come from an
+        # impostor, who must not be able to stop the bot, so the error is then retried.
         if not self._last_address and all(isinstance(errors[address], Untrusted) for address in self._link.addresses):
             raise FatalError(summary)
         raise ConnectionError(summary)
@@ -183,7 +184,7 @@ class Session:
         return connection
 
     def _log_in(self, connection: Connection, cluster: str) -> None:
-        # The bot always has its token, so `resume` would only add a secret to the state file.
+        # Always use `login`. The bot has its token anyway, and `resume` would need another secret in the state file.
         state = self._store.state
         login = {"username": self._username, "password": self._password, "device_name": "Python bot"}
         session = connection.request("login", {**login, "device": state.device or 0})

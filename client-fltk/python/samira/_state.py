@@ -17,7 +17,8 @@ from ._errors import FatalError
 class State:
     cluster: str | None = None
     addresses: list[str] = field(default_factory=list)
-    # The last one is current. The others are kept so that they are never trusted again.
+    # The pins of the cluster's CA. The last is the current one; earlier ones are kept so that they are never trusted
+    # again.
     pins: list[str] = field(default_factory=list)
     user: int | None = None
     device: int | None = None
@@ -27,9 +28,9 @@ class State:
     # Outcomes of the writes of the unfinished handler, by idempotency key.
     outcomes: dict[str, dict[str, Any]] = field(default_factory=dict)
     cursor: int = 0
-    # Time of the newest message seen, which stands in for the cursor after a restore.
+    # Unix time of the newest message seen. It replaces the cursor after a restore, which makes the cursor invalid.
     newest_ms: int = 0
-    # Until a sync from the beginning is complete, messages up to this time are history. At first, all are.
+    # During a sync from the beginning, messages up to this Unix time are skipped as old. A new bot skips all of them.
     history_until_ms: int | None = 1 << 62
 
 

@@ -48,7 +48,7 @@ class Link:
 
 
 class Server:
-    """An address that has presented the pinned CA. `cluster` is the id to expect, if it is known."""
+    """A server that has presented the pinned CA certificate. `cluster` is the cluster id to expect, if it is known."""
 
     def __init__(self, address: str, pin: str, cluster: str | None) -> None:
         self.address = address
@@ -87,7 +87,7 @@ class Server:
             with self._handshake(context) as stream:
                 chain += stream.get_unverified_chain()
         else:
-            # These versions expose the chain only through private hooks, and only this one exists in 3.9.
+            # Before Python 3.13, only private hooks expose the chain, and `_msg_callback` is the only one in 3.9.
             def trace(_stream: object, direction: str, _version: int, record: int, kind: int, data: bytes) -> None:
                 if (direction, record, kind) == ("read", _TLS_HANDSHAKE, _TLS_CERTIFICATE):
                     chain.extend(_certificates(data))
