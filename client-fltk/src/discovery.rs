@@ -1,6 +1,6 @@
-//! Finds clusters on the local network for the first screen.
+//! Finds clusters on the local network, so that the first screen can offer them.
 //!
-//! Anybody can answer, so the user has to compare the pin.
+//! Any host on the network can answer, so the user must verify the pin (the fingerprint of the cluster's CA).
 
 use std::io;
 
@@ -8,18 +8,18 @@ use client_core::link::{Address, Pin};
 use client_core::sanitize;
 use lan_discovery::Server;
 
-/// Clusters that are offered.
+/// Maximum number of discovered clusters that are offered to the user.
 pub(crate) const CLUSTERS_MAX: usize = 4;
 
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Cluster {
     pub(crate) name: String,
     pub(crate) pin: Pin,
-    /// The server that has answered first. It tells the others.
+    /// The address of the first server that answered. The client learns the other servers from it after connecting.
     pub(crate) address: Address,
 }
 
-/// Blocks while it waits for the answers.
+/// Searches the local network for clusters, and blocks until the search ends.
 pub(crate) fn browse() -> io::Result<Vec<Cluster>> {
     let mut found = Vec::from_iter(lan_discovery::browse()?.into_iter().filter_map(cluster_of));
     found.sort_by_key(|cluster| cluster.pin.0);

@@ -1,4 +1,5 @@
-//! One window for each profile. A second start hands its link to the first, which comes to the front.
+//! Ensures that each profile has only one window. A second instance of the program passes its link to the first
+//! instance, whose window comes to the front, and then exits.
 
 use std::fs::{File, TryLockError};
 use std::io::{self, BufReader, Read as _, Write as _};
@@ -14,15 +15,17 @@ use client_native::profile;
 
 use crate::signal::{self, Signal};
 
-/// How often the first window is tried, which may be starting or ending.
+/// Number of attempts to take the window lock or reach its holder. Retries are needed because the first instance may be
+/// just starting or exiting.
 const ATTEMPTS: usize = 50;
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Bounds of a request: the key of the socket, and a link.
+/// Maximum size of a request from a second instance, which consists of the socket's key and a link.
 const REQUEST_BYTES_MAX: u64 = 16 << 10;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Returns a lock to hold while this process has the window, or `None` once another has been given the link.
+/// Makes this process the owner of the profile's window, and returns the lock that it must hold. If another instance
+/// owns the window, passes `link` to that instance and returns `None`.
 pub(crate) fn claim(profile: &Path, link: Option<&Link>) -> io::Result<Option<File>> {
     profile::create_directory(profile)?;
     let lock = File::options().create(true).truncate(false).write(true).open(profile.join("window.lock"))?;
@@ -48,7 +51,7 @@ fn hand_over(socket: &Path, link: Option<&Link>) -> io::Result<()> {
     let mut stream = platform::connect(socket)?;
     stream.write_all(link.map(Link::to_string).unwrap_or_default().as_bytes())?;
     stream.shutdown(Shutdown::Write)?;
-    // Windows discards what a process has sent if it ends first.
+    // Wait until the other instance closes the connection, because Windows discards unread data when its sender exits.
     stream.set_read_timeout(Some(REQUEST_TIMEOUT))?;
     _ = stream.read(&mut [0]);
     Ok(())
@@ -57,10 +60,16 @@ fn hand_over(socket: &Path, link: Option<&Link>) -> io::Result<()> {
 fn receive(stream: &LocalStream, key: &str) -> Option<Signal> {
     stream.set_read_timeout(Some(REQUEST_TIMEOUT)).ok()?;
     let begun = Clock::start();
-    let bytes = BufReader::new(stream.take(REQUEST_BYTES_MAX)).bytes();
-    let request = String::from_utf8(
-        bytes.map(|byte| byte.ok().filter(|_| begun.elapsed() < REQUEST_TIMEOUT)).collect::<Option<_>>()?,
-    )
-    .ok()?;
-    Some(Signal::Raise(request.strip_prefix(key)?.parse().ok()))
+    let mut bytes = Vec::new();
+    for byte in BufReader::new(stream.take(REQUEST_BYTES_MAX)).bytes() {
+        // The socket's timeout applies to each read, so a slow sender needs an overall limit too.
+        if begun.elapsed() >= REQUEST_TIMEOUT {
+            return None;
+        }
+        bytes.push(byte.ok()?);
+    }
+
+    let request = String::from_utf8(bytes).ok()?;
+    let link = request.strip_prefix(key)?;
+    Some(Signal::Raise(link.parse().ok()))
 }

@@ -1,6 +1,7 @@
 //! Desktop notifications.
 //!
-//! Showing one can take seconds, so that runs on a thread that starts with the first notification.
+//! Showing a notification can block for seconds, so it is done on a separate thread, which starts with the first
+//! notification.
 
 use std::collections::BTreeMap;
 use std::sync::mpsc::{self, Receiver, Sender};
@@ -13,23 +14,26 @@ use client_core::sanitize;
 use crate::platform;
 use crate::signal::{self, Signal};
 
-/// Time from a message to its notification. A burst gives one, and a message that another device has just read none.
+/// Delay between a message and its notification. A burst of messages then causes only one notification, and a message
+/// that is read immediately on another device causes none.
 const DELAY: Duration = Duration::from_millis(400);
 
-/// Notifications on the screen, above which the oldest is closed. Each holds a connection and a thread.
+/// Maximum number of notifications on the screen; beyond it, the oldest is closed. On Linux, each notification holds a
+/// D-Bus connection and a thread.
 const SHOWN_MAX: usize = 16;
 
-/// A conversation, and its new notification or none.
+/// A conversation id and its new notification. `None` withdraws the conversation's notification.
 type Request = (u64, Option<Notification>);
 
-/// Handle to the thread.
+/// A handle to the thread that shows notifications.
 #[derive(Default)]
 pub(crate) struct Notifier {
     requests: Option<Sender<Request>>,
 }
 
 impl Notifier {
-    /// Replaces the notification of a conversation. Without a notification service nothing happens.
+    /// Replaces the notification of a conversation, or withdraws it if `notification` is `None`. Does nothing if the
+    /// desktop has no notification service.
     pub(crate) fn set(&mut self, conversation: u64, notification: Option<Notification>) {
         let requests = self.requests.get_or_insert_with(|| {
             let (requests, received) = mpsc::channel();

@@ -1,4 +1,5 @@
-//! Settings of the window, in `window.json` in the profile. If that is damaged, the defaults apply.
+//! The window's settings, which are stored in `window.json` in the profile directory. If that file is damaged, the
+//! defaults apply.
 
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
@@ -10,24 +11,25 @@ use crate::platform;
 
 const FILE: &str = "window.json";
 
-/// Text sizes in percent.
+/// The text sizes that the user can choose, in percent.
 const ZOOMS: [u32; 10] = [70, 80, 90, 100, 110, 125, 150, 175, 200, 250];
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Preferences {
-    /// Left, top, width and height in pixels of the screen, when not maximized.
+    /// The window's left edge, top edge, width and height in physical pixels, when it is not maximized.
     pub(crate) frame: Option<[i16; 4]>,
     pub(crate) is_maximized: bool,
     zoom: Option<u32>,
-    /// The user and the open conversation.
+    /// The id of the logged-in user and of the conversation that was open last.
     pub(crate) open: Option<(u64, u64)>,
     /// Whether closing the window leaves the program in the tray.
     pub(crate) keeps_running: bool,
-    /// The system stores this.
+    /// Whether the program starts at login. This is read from the system's autostart entry, and is not stored in the
+    /// file.
     #[serde(skip)]
     pub(crate) starts_at_login: bool,
-    /// `--scale` in percent, until the user chooses another size.
+    /// The value of `--scale`, in percent. It overrides the stored text size until the user chooses another.
     #[serde(skip)]
     zoom_flag: Option<u32>,
     #[serde(skip)]
@@ -50,12 +52,13 @@ impl Preferences {
         fs::write(self.profile.join(FILE), serde_json::to_vec(self)?)
     }
 
-    /// Text size in percent of the system's.
+    /// The current text size, as a percentage of the system's size.
     pub(crate) fn zoom(&self) -> u32 {
         self.zoom_flag.or(self.zoom.filter(|zoom| ZOOMS.contains(zoom))).unwrap_or(100)
     }
 
-    /// Chooses the next larger or smaller text size, or the system's for 0.
+    /// Selects the next larger text size if `by` is positive, the next smaller one if it is negative, and 100 % if it
+    /// is 0.
     pub(crate) fn step_zoom(&mut self, by: i32) {
         let next = match by {
             0 => Some(100),
@@ -76,7 +79,7 @@ impl Preferences {
     }
 }
 
-/// The system's entry that starts this profile at login.
+/// Returns the system's autostart entry for this profile, which may be enabled or not.
 fn autostart(profile: &Path) -> auto_launch::Result<AutoLaunch> {
     let [program, directory] = [env::current_exe()?, std::path::absolute(profile)?.components().collect()]
         .map(|path| platform::quoted(&path.to_string_lossy()));

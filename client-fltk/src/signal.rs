@@ -1,4 +1,4 @@
-//! What other threads, and the parts outside the view model, tell the event loop.
+//! Signals to the event loop from other threads and from code outside the view model, such as the tray icon.
 
 use std::collections::VecDeque;
 use std::path::PathBuf;
@@ -14,7 +14,7 @@ pub(crate) enum Signal {
     Raise(Option<Link>),
     /// The notification of this conversation was clicked.
     Open(u64),
-    /// Open a download in the system's program, which on Windows needs the main thread.
+    /// Open a downloaded file with the system's default program. On Windows this must be done on the main thread.
     OpenFile(PathBuf),
     Close,
     Quit,

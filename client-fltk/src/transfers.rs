@@ -1,6 +1,6 @@
-//! Carries out the [`Task`]s of the view model on threads of their own.
+//! Carries out the file [`Task`]s of the view model on background threads.
 //!
-//! FLTK's own decoders are written in C, and never see a file.
+//! Pictures are decoded in Rust. FLTK's own decoders are written in C, so they are never given an untrusted file.
 
 use std::collections::HashMap;
 use std::fs::{self, File};
@@ -32,23 +32,27 @@ use crate::signal::{self, Signal};
 /// Interval between two reports of progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Longest wait for the owner of the clipboard. If that is this program, nobody answers meanwhile.
+/// Maximum wait for the clipboard's owner to answer. If this program is the owner, no answer comes, because its main
+/// thread is the one that waits.
 const CLIPBOARD_TIMEOUT: Duration = Duration::from_millis(300);
 
-/// See [`Ended::Interrupted`].
+/// Delay before an interrupted download is reported as [`Ended::Interrupted`], and thus before it is resumed.
 const RESUME_BACKOFF: Duration = Duration::from_secs(1);
 
-/// Pixels on the longer side of a picture in the viewer, and of a preview at 100 % scale.
+/// Maximum length of the longer side of a picture in the viewer, in pixels.
 const VIEWED_SIDE: u32 = 2560;
+/// Maximum length of the longer side of a preview, in pixels at 100 % scale.
 const THUMBNAIL_SIDE: f32 = 320.0;
 
-/// Files that stay in the temporary directory, which is often in memory.
+/// Maximum number of opened attachments that are kept in the temporary directory, which is often in memory.
 const OPENED_MAX: usize = 4;
 
-/// Held while a picture is decoded for the viewer. That cannot be cancelled, and may take hundreds of megabytes.
+/// A lock that allows only one picture at a time to be decoded for the viewer. Decoding cannot be cancelled, and may
+/// need hundreds of megabytes.
 static DECODING: Mutex<()> = Mutex::new(());
 
-/// Decodes all previews and avatars, because malloc keeps the freed buffers of each thread.
+/// The single thread that decodes all previews and avatars. More threads would waste memory, because malloc retains
+/// freed buffers for each thread.
 static THUMBNAILS: LazyLock<Worker> = LazyLock::new(worker);
 
 /// Queue of a thread that runs one task at a time.
@@ -69,18 +73,22 @@ enum Source {
 enum Report {
     Input(Input),
     Offered(String, Source),
-    /// With the bytes, if they are to be cached.
+    /// A picture was decoded. The last field holds its encoded bytes if they should be written to the cache.
     Decoded(Job, RgbImage, Option<Vec<u8>>),
 }
 
 /// Handle through which views and threads reach [`Transfers`].
 #[derive(Clone)]
-pub(crate) struct Reporter(Sender<Report>, fn());
+pub(crate) struct Reporter {
+    reports: Sender<Report>,
+    /// Wakes the event loop.
+    wake: fn(),
+}
 
 impl Reporter {
     fn send(&self, report: Report) {
-        let _ = self.0.send(report);
-        self.1();
+        let _ = self.reports.send(report);
+        (self.wake)();
     }
 
     fn post(&self, input: Input) {
@@ -92,7 +100,8 @@ impl Reporter {
         self.send(Report::Offered(name, Source::Path(path)));
     }
 
-    /// Attaches the files in a text that was dropped, and returns whether it lists any.
+    /// Attaches the files that are listed in drag-and-drop text. Returns false if the text is not a list of existing
+    /// files.
     pub(crate) fn offer_dropped(&self, text: &str) -> bool {
         let paths = listed_paths(text).unwrap_or_default();
         paths.iter().for_each(|path| self.offer(path.clone()));
@@ -105,22 +114,24 @@ impl Reporter {
         let (sender, answer) = channel();
         thread::spawn(move || sender.send(arboard::Clipboard::new().and_then(|mut it| it.get().file_list())));
         let paths = Vec::from_iter(answer.recv_timeout(CLIPBOARD_TIMEOUT).into_iter().flatten().flatten());
-        // arboard leaves the carriage return of a URI list.
+        // arboard does not strip the carriage return from the lines of a URI list.
         paths.iter().for_each(|path| self.offer(path.to_string_lossy().trim_end_matches('\r').into()));
         !paths.is_empty()
     }
 
-    /// Attaches the picture on the clipboard, if that has no text.
+    /// Attaches the picture on the clipboard, unless the clipboard also holds text.
     pub(crate) fn offer_clipboard(&self) {
         let reporter = self.clone();
-        // The owner of the clipboard may be this program, whose main thread has to answer.
+        // Read the clipboard on another thread. This program may itself own the clipboard, and its main thread must
+        // then be free to answer.
         thread::spawn(move || {
-            // On Windows, copied files come without a text, and so cause no paste event.
+            // On Windows, copied files have no text form and cause no paste event, so check for them here.
             if cfg!(windows) && reporter.offer_copied_files() {
                 return None;
             }
             let mut clipboard = arboard::Clipboard::new().ok()?;
-            // The picture first: some programs cannot send a long text to this thread and to FLTK at once.
+            // Ask for the picture before the text, because some programs cannot send a long text to this thread and to
+            // FLTK at the same time.
             let pasted = clipboard.get_image().ok().filter(|_| clipboard.get_text().is_err())?;
             let pixels = image::RgbaImage::from_raw(pasted.width as u32, pasted.height as u32, pasted.bytes.into())?;
             let mut png = Vec::new();
@@ -131,14 +142,15 @@ impl Reporter {
     }
 }
 
-/// The files that a text lists.
+/// Parses a text as a list of files, one on each line. Returns `None` unless every line names an existing absolute
+/// path.
 fn listed_paths(text: &str) -> Option<Vec<PathBuf>> {
     text.lines()
         .map(|line| Some(platform::dropped_path(line)).filter(|path| path.is_absolute() && path.exists()))
         .collect()
 }
 
-/// Destination of a download. It fails once the download is cancelled.
+/// The writer that receives a download. Writing fails once the download is cancelled, which aborts the transfer.
 struct Sink {
     to: Destination,
     is_cancelled: Arc<AtomicBool>,
@@ -163,29 +175,31 @@ impl Write for Sink {
     }
 }
 
-/// What a download keeps between its attempts.
+/// The state of a download that is kept between attempts, so that it can be resumed or cancelled.
 #[derive(Default, Clone)]
 struct Running {
     is_cancelled: Arc<AtomicBool>,
     partial: Arc<Mutex<Option<Download<Sink>>>>,
 }
 
-/// The sources and downloads of the window.
+/// The window's file operations: files that wait to be attached, and running downloads.
 pub(crate) struct Transfers {
     outbox: Outbox,
     previews: Previews,
-    /// A directory for each of the last files that other programs were given, the newest first.
+    /// The temporary directories of the attachments that were last opened in other programs, newest first.
     opened: Vec<TempDir>,
     sources: HashMap<u64, Source>,
     running: HashMap<u64, Running>,
-    /// Queue of the one thread that prepares files, because a decoded photo takes 36 MB or more.
+    /// The queue of the thread that prepares attachments. There is only one such thread, because a decoded photo takes
+    /// 36 MB or more.
     preparations: Worker,
     pub(crate) reporter: Reporter,
     reports: Receiver<Report>,
 }
 
 impl Transfers {
-    /// `wake` makes the main thread call [`Transfers::poll`].
+    /// Creates the state for the profile in the directory `profile`. Background threads call `wake` to make the main
+    /// thread call [`Transfers::poll`].
     pub(crate) fn new(profile: &Path, wake: fn()) -> Self {
         let (sender, reports) = channel();
         let outbox = Outbox::of_profile(profile);
@@ -196,12 +210,13 @@ impl Transfers {
             preparations: worker(),
             sources: HashMap::new(),
             running: HashMap::new(),
-            reporter: Reporter(sender, wake),
+            reporter: Reporter { reports: sender, wake },
             reports,
         }
     }
 
-    /// The next input for the view model. A decoded picture goes into `images` first.
+    /// Returns the next result from a background thread, as an input for the view model. A decoded picture is stored in
+    /// `images` first.
     pub(crate) fn poll(&mut self, images: &mut Images) -> Option<Input> {
         let input = match self.reports.try_recv().ok()? {
             Report::Input(input) => input,
@@ -227,13 +242,13 @@ impl Transfers {
         Some(input)
     }
 
-    /// Drops what belongs to a login.
+    /// Deletes the opened attachments and the cached avatars, which must not outlive the login.
     pub(crate) fn forget(&mut self) {
         self.opened.clear();
         avatars::clear();
     }
 
-    /// Makes an attempt at a download on a thread, and reports how it has ended.
+    /// Runs one attempt at a download on a new thread, and reports its result.
     fn run(&mut self, job: Job, attempt: impl FnOnce(Job, &Running) -> Result<Report, Ended> + Send + 'static) {
         let serial = job.serial;
         let reporter = self.reporter.clone();
@@ -244,7 +259,7 @@ impl Transfers {
         });
     }
 
-    /// Crops a file for the picture of a person or a room.
+    /// Crops the picture at `path` to an avatar for a person or a room, on a background thread.
     pub(crate) fn prepare_avatar(&self, owner: AvatarOwner, path: PathBuf) {
         let reporter = self.reporter.clone();
         let crop = move || {
@@ -254,7 +269,7 @@ impl Transfers {
         _ = self.preparations.send(Box::new(move || reporter.post(Input::AvatarChosen(owner, crop()))));
     }
 
-    /// Carries out a task. `scale` is that of the screen.
+    /// Carries out a task. `scale` is the screen's scale factor, which determines the size of decoded previews.
     pub(crate) fn perform(&mut self, task: Task, scale: f32) {
         let reporter = self.reporter.clone();
         let outbox = self.outbox.clone();
@@ -307,20 +322,24 @@ impl Transfers {
                 });
             }
             Task::Cancel(serial) => {
-                drop(self.running.remove(&serial).inspect(|it| it.is_cancelled.store(true, Relaxed)))
+                if let Some(running) = self.running.remove(&serial) {
+                    running.is_cancelled.store(true, Relaxed);
+                }
             }
-            // Never the file itself, which is untrusted.
+            // Open only the containing folder, never the file itself, which is untrusted.
             Task::ShowFolder(path) => {
-                Path::new(&path).parent().into_iter().for_each(|it| crate::open_url(it.as_os_str()))
+                if let Some(folder) = Path::new(&path).parent() {
+                    crate::open_url(folder.as_os_str());
+                }
             }
         }
     }
 }
 
-/// Copies a source into the outbox, as a file and if possible as a picture.
+/// Copies a file into the outbox. If it is a picture, also stores a version without metadata, and a preview.
 fn prepare(outbox: &Outbox, source: Source, name: &str) -> io::Result<Box<Prepared>> {
     let content = match source {
-        // A pipe or a device might never end.
+        // Accept only regular files, because reading a pipe or a device might never end.
         Source::Path(path) if !fs::metadata(&path)?.is_file() => return Err(io::Error::other("it is not a file")),
         Source::Path(path) => outbox.add(File::open(path)?, drop)?,
         Source::Bytes(bytes) => outbox.add(&bytes[..], drop)?,
@@ -397,7 +416,7 @@ fn receive(
     }
 }
 
-/// Saves, opens or decodes a complete download. `scale` is that of the screen.
+/// Saves, opens or decodes a completed download, according to its purpose. `scale` is the screen's scale factor.
 fn finish(job: Job, received: Destination, scale: f32) -> Result<Report, Ended> {
     let path = match received {
         Destination::Memory(bytes) => {
@@ -416,7 +435,8 @@ fn finish(job: Job, received: Destination, scale: f32) -> Result<Report, Ended> 
     Ok(Report::Input(Input::Ended(job.serial, Ended::Done(saved))))
 }
 
-/// Whether a file begins like audio, video or a PDF. The desktop may choose a program by the content, and not by the name.
+/// Whether the first bytes of a file are those of audio, video or a PDF. Checking the name is not enough, because the
+/// desktop may choose the program by the file's content.
 fn is_openable(start: &[u8]) -> bool {
     [&b"%PDF-"[..], b"\x1a\x45\xdf\xa3", b"OggS", b"ID3", b"RIFF", b"fLaC"].iter().any(|magic| start.starts_with(magic))
         || matches!(start, [0, 0, _, _, b'f', b't', b'y', b'p', ..] | [0xff, 0xe2..=0xfb, ..])

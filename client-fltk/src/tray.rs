@@ -15,7 +15,7 @@ pub(crate) struct Tray {
 }
 
 impl Tray {
-    /// `None` if there is no session bus.
+    /// Adds the icon to the tray. Returns `None` if that fails, for example because there is no D-Bus session bus.
     pub(crate) fn new() -> Option<Self> {
         let [open, quit] =
             [("open", "Open Samira"), ("quit", "Quit")].map(|(id, label)| MenuItem::with_id(id, label, true, None));

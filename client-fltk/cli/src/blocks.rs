@@ -23,7 +23,7 @@ pub(crate) fn block(mut client: Client, name: &str, out: &mut Output) -> Result<
     if person.user == client.model.me() {
         return Err(CliError::Refused("you cannot block yourself".to_owned()));
     }
-    // A block destroys nothing, so scripts need no `--yes`.
+    // Ask only on a terminal. Blocking can be undone, so scripts do not have to pass `--yes`.
     if io::stdin().is_terminal() && !out.json {
         confirm::by_yes(&strings::block_question(&for_line(&person.username)), "block them")?;
     }
@@ -34,7 +34,7 @@ pub(crate) fn block(mut client: Client, name: &str, out: &mut Output) -> Result<
 
 pub(crate) fn unblock(mut client: Client, name: &str, out: &mut Output) -> Result<(), CliError> {
     let name = name.strip_prefix('@').unwrap_or(name);
-    // No search finds a deleted account, which stays in the list until it is unblocked.
+    // Look in the list of blocked users first. A deleted account stays in that list, but a search would not find it.
     let person = match blocked(&mut client)?.into_iter().find(|person| person.username == name) {
         Some(person) => person,
         None => room::person(&mut client, name)?,
@@ -54,7 +54,8 @@ pub(crate) fn list(mut client: Client, out: &mut Output) -> Result<(), CliError>
     Ok(())
 }
 
-/// Reports the message whose number is the first of `words`, or else the room or person. The other words are the reason.
+/// Reports something to the administrators. If the first of `words` is a number, the message with that number is
+/// reported, and otherwise the room or person `who`. The remaining words are the reason.
 pub(crate) fn report(
     mut client: Client,
     who: &str,
@@ -84,7 +85,7 @@ pub(crate) fn report(
     Ok(())
 }
 
-/// The blocked users, by user name.
+/// Fetches the people whom the user has blocked, sorted by user name.
 fn blocked(client: &mut Client) -> Result<Vec<Person>, CliError> {
     let users = Vec::from_iter(client.model.blocked());
     for users in users.chunks(PEOPLE_PER_REPLY_MAX) {

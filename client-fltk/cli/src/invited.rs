@@ -11,7 +11,8 @@ use crate::CliError;
 use crate::client::{Client, unexpected_answer};
 use crate::output::CHAT;
 
-/// Checks that a code is that of an invitation, before the user is asked for a password.
+/// Checks that `code` belongs to an invitation and not to a reset link. This runs before the user is asked for a
+/// password.
 pub(crate) fn check_invitation(client: &mut Client, code: &Secret) -> Result<(), CliError> {
     match look_up(client, code)?.person {
         Some(person) => {
@@ -22,7 +23,8 @@ pub(crate) fn check_invitation(client: &mut Client, code: &Secret) -> Result<(),
     }
 }
 
-/// Asks for a reset link or login link on the terminal. As an argument, it would be in the process list and the shell's history.
+/// Prompts for a reset link or login link on the terminal, without echo. Passed as an argument, the link would be
+/// visible in the process list and the shell's history.
 pub(crate) fn prompt_for_link() -> Result<Link, CliError> {
     let typed = rpassword::prompt_password("Link (not shown): ");
     let typed = typed.map_err(|error| CliError::Usage(format!("cannot ask for the link: {error}")))?;
@@ -35,10 +37,11 @@ pub(crate) fn account_to_reset(client: &mut Client, code: &Secret) -> Result<Str
     look_up(client, code)?.person.map(|person| person.username).ok_or_else(is_invitation)
 }
 
-/// Fewest characters of a new password.
+/// Asks the cluster for the minimum length of a new password, in characters.
 pub(crate) fn password_length(client: &mut Client) -> Result<u64, CliError> {
     let ticket = ask_without_login(client, Command::About)?;
-    // The request with the password waits for a server, and reports if there is none.
+    // Fall back to the default if the server did not say. If no server is reachable, the following request with the
+    // password will report that.
     Ok(if let Ok(Answer::About(about)) = client.answer(ticket) {
         about.password_length
     } else {
@@ -53,7 +56,8 @@ fn ask_without_login(client: &mut Client, command: Command) -> Result<Ticket, Cl
 
 pub(crate) fn look_up(client: &mut Client, code: &Secret) -> Result<Invitation, CliError> {
     let ticket = ask_without_login(client, Command::Invitation(code.clone()))?;
-    // An earlier run may have timed out although the cluster applied it.
+    // The link may be invalid because an earlier run used it up: that run may have timed out although the cluster
+    // applied its request.
     let may_have_applied = client.is_refused_with(ticket, Code::BadInvitation);
     match client.answer(ticket) {
         Ok(Answer::Invitation(invitation)) => Ok(*invitation),

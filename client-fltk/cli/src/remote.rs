@@ -1,4 +1,5 @@
-//! The cluster as the commands of administration reach it: its lists, and [`Remote`] for those that `node` has too.
+//! Access to the cluster for `chat admin`: functions that fetch whole lists, and [`Remote`], which runs the commands
+//! that `chat` shares with the `node` program.
 
 use std::time::Duration;
 
@@ -15,7 +16,8 @@ use crate::client::{Client, unexpected_answer};
 use crate::output::{CHAT, warn};
 use crate::secrets::{new_secret, write_and_print};
 
-/// Reads pages until the list ends or has `count_max` items. `query` gets the items so far.
+/// Fetches pages until the list ends or has `count_max` items. `query` builds the request for the next page from the
+/// items so far, and `page_of` extracts the page from the answer.
 fn paged<'r, T>(
     client: &mut Client,
     count_max: usize,
@@ -66,10 +68,11 @@ pub(crate) fn account(client: &mut Client, name: &str) -> Result<AccountInfo, Cl
     })
 }
 
-/// Runs the commands of [`admin_cli`] as the user.
+/// Runs the shared commands of [`admin_cli`] over a client connection, with the rights of the logged-in user.
 pub(crate) struct Remote<'c> {
     client: &'c mut Client,
-    /// The error with which the command ends, after it has printed a secret whose write may still apply.
+    /// An error to report after the command's output. It is set if a write with a new secret has an unknown outcome:
+    /// the secret must still be printed, because the write may yet be applied.
     pub(crate) outcome: Result<(), CliError>,
 }
 
@@ -78,7 +81,7 @@ impl<'c> Remote<'c> {
         Remote { client, outcome: Ok(()) }
     }
 
-    /// Sends the write that `command` makes for a new secret.
+    /// Generates a secret, sends the write that `command` builds from it, and returns the secret.
     fn write_secret(&mut self, command: impl FnOnce(&Secret) -> Command) -> Result<Secret, CliError> {
         let secret = new_secret()?;
         let mut is_needed = false;
@@ -136,7 +139,7 @@ impl Cluster for Remote<'_> {
             let token = self.write_secret(|token| Command::set_bot_token(user, Some(token)))?;
             return Ok(Credential::Token { token: token.as_str().to_owned() });
         }
-        // The server shortens a longer lifetime.
+        // The server caps the lifetime of a reset link, so apply the same cap to the expiry time that is shown.
         let valid = valid.min(Duration::from_millis(wire::limits::RESET_VALID_MS_MAX));
         self.link(valid, request::Invite { user, uses: 1, ..Default::default() }).map(Credential::Link)
     }

@@ -27,7 +27,8 @@ pub(crate) fn log_in(client: &mut Client, command: Command, out: &mut Output) ->
         }
         _ => unreachable!("no other command logs in"),
     };
-    // A reset link has done its work by now.
+    // If the login has to be repeated with a second factor, do not send the link's code again: the first attempt has
+    // used it up.
     credentials.invitation.clear();
     let is_refused_with = |code| client.is_refused_with(ticket, code);
     if is_refused_with(Code::OtpNeeded) && credentials.otp.is_empty() {
@@ -46,7 +47,7 @@ pub(crate) fn log_in(client: &mut Client, command: Command, out: &mut Output) ->
     }
 }
 
-/// Shows whether the account has a second factor, after turning it on or off if `wanted`.
+/// Turns the second factor on or off if `wanted` is set, and then prints whether the account has one.
 pub(crate) fn two_factor(mut client: Client, wanted: Option<bool>, out: &mut Output) -> Result<(), CliError> {
     let is_on = client.security()?.second_factor;
     if wanted == Some(!is_on) {

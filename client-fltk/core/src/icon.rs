@@ -2,7 +2,7 @@
 
 use crate::model::Delivery;
 
-/// A symbol.
+/// An icon of the user interface. [`Icon::path`] returns its outline.
 #[expect(missing_docs, reason = "named after what they show")]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Icon {
@@ -40,7 +40,7 @@ pub enum Icon {
 }
 
 impl Icon {
-    /// Symbol for the state of a sent message.
+    /// Returns the icon that shows the delivery status of a sent message.
     pub fn of_delivery(delivery: Delivery) -> Self {
         match delivery {
             Delivery::Queued => Self::Clock,
@@ -49,7 +49,7 @@ impl Icon {
         }
     }
 
-    /// SVG path data.
+    /// Returns the icon's outline as the `d` attribute of an SVG path, in a view box of 24 by 24.
     pub fn path(self) -> &'static str {
         match self {
             Self::At => "M12 8.5a3.5 3.5 0 100 7 3.5 3.5 0 000-7zM15.5 8.5V13a2.5 2.5 0 005 0v-1a8.5 8.5 0 10-4 7.2",

@@ -4,7 +4,8 @@
 //! is broken between graphemes. Lines are ranges of the message, so nothing is copied.
 //!
 //! Each paragraph has the direction of its first letter. A line with mixed directions has several runs, in visual order
-//! (UAX 9). Code, links and mentions are isolated: they neither take nor give a direction.
+//! (UAX 9). Code, links and mentions are bidirectional isolates: they do not affect the direction of the text around
+//! them, and are not affected by it.
 
 use std::borrow::Cow;
 use std::iter::once;
@@ -20,27 +21,28 @@ use crate::sanitize::{FSI, LRM, PDI, has_rtl};
 /// Space before the lines of a quote, and on both sides of those of a code block, in pixels.
 const INSET: f64 = 10.0;
 
-/// Width of a line of a code block, at least.
+/// Minimum width of a code block, in pixels.
 const CODE_WIDTH_MIN: f64 = 80.0;
 
-/// Pixels at which code wraps after all. Below that, views scroll it sideways.
+/// Width in pixels at which a line of code wraps. A shorter line that does not fit its bubble is scrolled horizontally
+/// instead.
 const CODE_WIDTH_MAX: f64 = 2000.0;
 
-/// Space between the columns of a table, at most.
+/// Maximum space between the columns of a table, in pixels.
 const COLUMN_GAP: f64 = 20.0;
 
-/// Bytes of a line, and so of any text that is measured or drawn, at most. Shaping takes quadratic time for some texts,
-/// and characters without a width would never fill a line.
+/// Maximum length of a line in bytes, and thus of any text that is measured or drawn. The limit is needed because
+/// shaping takes quadratic time for some texts, and zero-width characters would never fill a line.
 pub const LINE_BYTES_MAX: usize = 512;
 
-/// Part of a line that is drawn at once.
+/// A part of a line that has a single style and direction, and is drawn with one call.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Run {
-    /// Range of the message, in bytes.
+    /// The run's byte range in the text that was laid out.
     pub bytes: Range<usize>,
     /// Range of the whole address, if the run is part of a link.
     pub link: Option<Range<usize>>,
-    /// Style of all its letters.
+    /// The style of the whole run.
     pub style: Style,
     /// True if the letters go from right to left.
     pub is_rtl: bool,
@@ -55,17 +57,17 @@ pub struct Run {
 pub struct TextLine {
     /// Range of the line in the text that was laid out, in bytes. In a table it is that of the whole row.
     pub bytes: Range<usize>,
-    /// Runs from left to right, as they are seen.
+    /// The line's runs in visual order, from left to right.
     pub runs: Vec<Run>,
-    /// Distance from the edge at which the paragraph begins, in pixels.
+    /// Indentation in pixels, measured from the left edge, or from the right edge in a right-to-left paragraph.
     pub inset: f64,
     /// True if the paragraph is read from right to left.
     pub is_rtl: bool,
     /// The block that the line is in.
     pub block: format::Block,
-    /// True for the empty line on top of a code block, which holds its button.
+    /// Whether this is the empty line above a code block, in which the Copy button is drawn.
     pub is_header: bool,
-    /// True if a rule above the line separates two rows of a table.
+    /// Whether a horizontal rule is drawn above this line, to separate two rows of a table.
     pub has_rule: bool,
 }
 
@@ -85,7 +87,8 @@ impl TextLine {
         self.runs.iter().find(|run| (run.left..run.left + run.width).contains(&x))
     }
 
-    /// Finds the position between two letters that is nearest to a distance from the line's left edge.
+    /// Returns the byte offset of the grapheme boundary that is nearest to `x`, which is in pixels from the line's left
+    /// edge.
     pub fn caret(&self, text: &str, x: f64, measure: impl Fn(Style, &str) -> f64) -> usize {
         let Some(run) = self.runs.iter().find(|run| x < run.left + run.width).or(self.runs.last()) else {
             return self.bytes.start;
@@ -101,7 +104,8 @@ impl TextLine {
         run.bytes.start + if is_after { after } else { before }
     }
 
-    /// Left edges and widths of a part of the text on this line. Any range is valid, since a selection outlives an edit.
+    /// Returns the left edge and width, in pixels, of each rectangle that highlights the byte range `part` on this
+    /// line. `part` may be out of bounds, because a selection can outlive an edit of the message.
     pub fn stripes(&self, text: &str, part: &Range<usize>, measure: impl Fn(Style, &str) -> f64) -> Vec<(f64, f64)> {
         let stripe = |run: &Run| {
             let start = part.start.max(run.bytes.start);
@@ -133,11 +137,9 @@ pub fn lay_out(text: &str, max: f64, measure: impl Fn(&str) -> f64) -> Layout {
 /// Like [`lay_out`], for a message with styles. Each byte is measured a bounded number of times.
 pub fn lay_out_formatted(message: &Formatted, max: f64, measure: impl Fn(Style, &str) -> f64) -> Layout {
     let of_block = |block| {
-        Typesetter { message, block, measure: &measure }.lines(if block.kind == BlockKind::Code {
-            max.max(CODE_WIDTH_MAX)
-        } else {
-            max
-        })
+        let typesetter = Typesetter { message, block, measure: &measure };
+        let wrap_at = if block.kind == BlockKind::Code { max.max(CODE_WIDTH_MAX) } else { max };
+        typesetter.lines(wrap_at)
     };
     let lines: Vec<_> = message.blocks.iter().flat_map(of_block).collect();
     let outer_width = |line: &TextLine| match line.block.kind {
@@ -150,7 +152,20 @@ pub fn lay_out_formatted(message: &Formatted, max: f64, measure: impl Fn(Style, 
     Layout { width: widest(false).max(widest(true).min(max)), overflow: (widest(true) - max).max(0.0), lines }
 }
 
-/// Lays out one block of a message. All ranges are bytes of the message.
+/// The indentation of a paragraph, in pixels.
+#[derive(Clone, Copy)]
+struct Insets {
+    first_line: f64,
+    later_lines: f64,
+}
+
+impl Insets {
+    const fn uniform(inset: f64) -> Self {
+        Self { first_line: inset, later_lines: inset }
+    }
+}
+
+/// Lays out one block of a message. All ranges are byte ranges in the message's text.
 struct Typesetter<'m> {
     message: &'m Formatted,
     block: &'m format::Block,
@@ -163,14 +178,15 @@ impl Typesetter<'_> {
         let paragraphs =
             |max, insets| self.message.lines(self.block).flat_map(move |line| self.paragraph(line, max, insets));
         match self.block.kind {
-            BlockKind::Text => paragraphs(max, [0.0; 2]).collect(),
+            BlockKind::Text => paragraphs(max, Insets::uniform(0.0)).collect(),
             BlockKind::Item { marker_bytes } => {
-                paragraphs(max, [0.0, self.width(start..start + marker_bytes).min(max / 2.0)]).collect()
+                let marker_width = self.width(start..start + marker_bytes).min(max / 2.0);
+                paragraphs(max, Insets { first_line: 0.0, later_lines: marker_width }).collect()
             }
-            BlockKind::Quote => paragraphs(max, [INSET; 2]).collect(),
+            BlockKind::Quote => paragraphs(max, Insets::uniform(INSET)).collect(),
             BlockKind::Code => {
                 let header = TextLine { is_header: true, ..TextLine::empty(start..start, self.block) };
-                once(header).chain(paragraphs(max - INSET, [INSET; 2])).collect()
+                once(header).chain(paragraphs(max - INSET, Insets::uniform(INSET))).collect()
             }
             BlockKind::Table => self.table(max),
         }
@@ -196,7 +212,7 @@ impl Typesetter<'_> {
             let top = lines.len();
             let mut left = 0.0;
             for (cell, &width) in self.message.cells(row.clone()).zip(&widths) {
-                for (line, at) in self.paragraph(cell, width, [0.0; 2]).into_iter().zip(top..) {
+                for (line, at) in self.paragraph(cell, width, Insets::uniform(0.0)).into_iter().zip(top..) {
                     lines.resize(lines.len().max(at + 1), TextLine::empty(row.clone(), self.block));
                     lines[at].runs.extend(line.runs.into_iter().map(|run| Run { left: left + run.left, ..run }));
                 }
@@ -207,19 +223,19 @@ impl Typesetter<'_> {
         lines
     }
 
-    /// Lays out a paragraph as one line or more. `insets` are those of the first line and of the others.
-    fn paragraph(&self, range: Range<usize>, max: f64, insets: [f64; 2]) -> Vec<TextLine> {
+    /// Lays out a paragraph as one or more lines that are at most `max` pixels wide, including their indentation.
+    fn paragraph(&self, range: Range<usize>, max: f64, insets: Insets) -> Vec<TextLine> {
         let text = &self.message.text;
         let start = range.start;
         let range = start..start + text[range].trim_end().len();
         let (is_rtl, levels) = self.levels(range.clone());
         let line = |(index, bytes): (usize, Range<usize>)| TextLine {
             runs: self.runs(bytes.start, &levels[bytes.start - start..bytes.end - start]),
-            inset: insets[index.min(1)],
+            inset: if index == 0 { insets.first_line } else { insets.later_lines },
             is_rtl,
             ..TextLine::empty(bytes, self.block)
         };
-        self.wrap(range, insets.map(|inset| max - inset)).into_iter().enumerate().map(line).collect()
+        self.wrap(range, max - insets.first_line, max - insets.later_lines).into_iter().enumerate().map(line).collect()
     }
 
     /// Width of a range in pixels; infinite if it is longer than any line.
@@ -230,8 +246,9 @@ impl Typesetter<'_> {
         self.message.parts(range).map(|(part, style, _)| (self.measure)(style, &self.message.text[part])).sum()
     }
 
-    /// Breaks a paragraph into lines, of which the first is at most `first` pixels wide and the others `later`.
-    fn wrap(&self, paragraph: Range<usize>, [first, later]: [f64; 2]) -> Vec<Range<usize>> {
+    /// Breaks a paragraph into lines, and returns their byte ranges. The first line is at most `first` pixels wide, and
+    /// the others at most `later`.
+    fn wrap(&self, paragraph: Range<usize>, first: f64, later: f64) -> Vec<Range<usize>> {
         if self.width(paragraph.clone()) <= first {
             return vec![paragraph];
         }
@@ -243,7 +260,9 @@ impl Typesetter<'_> {
         let mut place = |piece: Range<usize>, width: f64| {
             space -= self.width(line.end..piece.start) + width;
             if space < 0.0 || piece.end - line.start > LINE_BYTES_MAX {
-                lines.extend((!line.is_empty()).then(|| line.clone()));
+                if !line.is_empty() {
+                    lines.push(line.clone());
+                }
                 line.start = piece.start;
                 space = later - width;
             }
@@ -254,7 +273,8 @@ impl Typesetter<'_> {
             let range = at..at + word.word.len();
             at = range.end + word.whitespace.len();
             match self.width(range.clone()) {
-                // The first word stays behind its indentation, even if it must be broken for that.
+                // An empty word stands for leading spaces. Keep the first real word on the same line as this
+                // indentation, even if the word must be broken to fit.
                 _ if range.is_empty() => indent = self.width(range.start..at),
                 width if std::mem::take(&mut indent) + width <= later => place(range, width),
                 _ => letters(text, range).for_each(|letter| place(letter.clone(), self.width(letter))),
@@ -280,7 +300,7 @@ impl Typesetter<'_> {
             marked.extend(before);
             parts.push(marked.len()..marked.len() + part.len());
             for c in self.message.text[part].chars() {
-                // Only a line feed ends a paragraph.
+                // Replace other paragraph separators with spaces, because only a line feed may end a paragraph.
                 let (c, count) = if bidi_class(c) == BidiClass::B { (' ', c.len_utf8()) } else { (c, 1) };
                 marked.extend(std::iter::repeat_n(c, count));
             }
@@ -290,7 +310,8 @@ impl Typesetter<'_> {
         (info.paragraph_level.is_rtl(), parts.into_iter().flat_map(|part| &info.levels[part]).copied().collect())
     }
 
-    /// The runs, from left to right, of the line that begins at `start` and whose bytes have these `levels`.
+    /// Splits a line into runs in visual order. The line begins at the byte offset `start`, and `levels` has the
+    /// bidirectional embedding level of each of its bytes.
     fn runs(&self, start: usize, levels: &[Level]) -> Vec<Run> {
         let text = &self.message.text;
         let mut logical = Vec::new();
@@ -320,7 +341,7 @@ impl Typesetter<'_> {
     }
 }
 
-/// The graphemes of a word. One with more combining marks than a line holds is divided.
+/// Yields the byte ranges of the graphemes of a word. A grapheme that is longer than [`LINE_BYTES_MAX`] is split.
 fn letters(text: &str, mut word: Range<usize>) -> impl Iterator<Item = Range<usize>> {
     std::iter::from_fn(move || {
         let start = word.start;
@@ -330,7 +351,8 @@ fn letters(text: &str, mut word: Range<usize>) -> impl Iterator<Item = Range<usi
     })
 }
 
-/// The beginning of a text, for measuring it. In an Arabic word, a joiner keeps the last letter in its form.
+/// Returns the first `end` bytes of a text, in order to measure their width. If the cut falls inside an Arabic word, a
+/// zero-width joiner is appended so that the last letter keeps its shape.
 pub fn prefix(text: &str, end: usize) -> Cow<'_, str> {
     let (before, after) = text.split_at(text.floor_char_boundary(end));
     let is_joined =
@@ -355,8 +377,8 @@ pub fn fitted(text: &str, max: f64, measure: impl Fn(&str) -> f64) -> String {
     cut(fits.saturating_sub(1))
 }
 
-/// Shortens a name to `max` pixels. The user name in brackets at its end is left out last, since it distinguishes
-/// people.
+/// Shortens a name like `Ann Berg (@ann)` to `max` pixels. The user name in parentheses is shortened last, because it
+/// distinguishes people with the same display name.
 pub fn fitted_name(name: &str, max: f64, measure: impl Fn(&str) -> f64) -> String {
     let (shown, user) = name.rfind(" (@").map_or((name, ""), |at| name.split_at(at));
     let available = max - measure(user);

@@ -1,4 +1,5 @@
-//! The decoded pictures of people and rooms. Any view may draw one, which is then loaded if it is missing.
+//! A cache of the decoded avatars of people and rooms. When a view draws an avatar that is not in the cache, the event
+//! loop loads it.
 
 use std::cell::RefCell;
 use std::collections::{BTreeSet, VecDeque};
@@ -7,18 +8,19 @@ use fltk::enums::ColorDepth;
 use fltk::image::RgbImage;
 use fltk::prelude::*;
 
-/// Pixels on a side of the largest avatar that is drawn, at 100 % scale.
+/// Side length of the largest avatar that is drawn, in pixels at 100 % scale.
 pub(crate) const SIDE: i32 = 72;
 
-/// Avatars that are kept: more than fit into a window, and 2 MB at 100 % scale.
+/// Maximum number of cached avatars. This is more than fit in a window, and takes 2 MB at 100 % scale.
 const KEPT_MAX: usize = 96;
 
 #[derive(Default)]
 struct Avatars {
-    /// The one that was drawn last comes first.
+    /// The cached avatars with their ids, most recently drawn first.
     kept: VecDeque<(u64, RgbImage)>,
-    /// Ids that were missing and have not arrived since, and those of them that were not yet asked for.
+    /// Ids of the avatars that a view has needed and that have not arrived yet.
     awaited: BTreeSet<u64>,
+    /// The ids in `awaited` that have not been requested yet.
     missing: Vec<u64>,
 }
 
@@ -26,7 +28,7 @@ thread_local! {
     static AVATARS: RefCell<Avatars> = RefCell::default();
 }
 
-/// Keeps a picture, cut to a circle.
+/// Crops a picture to a circle and adds it to the cache, evicting the least recently drawn avatar if the cache is full.
 pub(crate) fn insert(id: u64, pixels: &image::RgbImage) {
     let side = pixels.width().min(pixels.height());
     let round = image::RgbaImage::from_fn(side, side, |x, y| {
@@ -43,7 +45,7 @@ pub(crate) fn insert(id: u64, pixels: &image::RgbImage) {
     });
 }
 
-/// Draws a picture, and returns whether it is loaded.
+/// Draws the avatar with this id and returns true. If it is not cached, schedules it for loading and returns false.
 pub(crate) fn draw(id: u64, (x, y): (i32, i32), side: i32) -> bool {
     AVATARS.with_borrow_mut(|all| {
         let Some((_, image)) = all.kept.iter().position(|(known, _)| *known == id).and_then(|at| all.kept.remove(at))
@@ -54,7 +56,7 @@ pub(crate) fn draw(id: u64, (x, y): (i32, i32), side: i32) -> bool {
             }
             return false;
         };
-        // As in `images::cover`.
+        // Scale a copy and not the cached image, as `images::cover` does.
         let mut drawn = image.copy();
         drawn.scale(side, side, false, true);
         drawn.draw(x, y, side, side);
@@ -63,12 +65,13 @@ pub(crate) fn draw(id: u64, (x, y): (i32, i32), side: i32) -> bool {
     })
 }
 
-/// Drops everything, because the requests were cancelled or the ids are those of another history.
+/// Empties the cache and forgets all pending loads. This is needed when their requests were cancelled, or when a
+/// restore of the cluster has made the ids invalid.
 pub(crate) fn clear() {
     AVATARS.take();
 }
 
-/// Ids of the pictures that views have lacked since the last call.
+/// Returns the ids of the avatars that views have found missing since the last call.
 pub(crate) fn take_missing() -> Vec<u64> {
     AVATARS.with_borrow_mut(|all| std::mem::take(&mut all.missing))
 }

@@ -2,7 +2,7 @@
 
 use fltk::image::SvgImage;
 
-/// Pixels on each side. Desktops scale the icon themselves.
+/// Side length of the icon in pixels. Desktops scale the icon themselves.
 pub(crate) const SIDE: u32 = 64;
 
 /// The icon as RGBA, with a dot if there are unread messages.

@@ -1,4 +1,5 @@
-//! macOS. This is type-checked, and has never run. It lacks the Dock's bounce, VoiceOver, and links, which need a bundle.
+//! Desktop integration for macOS. This code is type-checked but has never been run. It does not bounce the Dock icon,
+//! support VoiceOver, or register `samira://` links, which would need an application bundle.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -33,12 +34,12 @@ pub(crate) fn is_alt_graph() -> bool {
     false
 }
 
-/// With Cmd, every layout is Latin.
+/// Returns `None`, because macOS already reports Latin letters in every layout while Cmd is held.
 pub(crate) fn latin_letter(_: i32) -> Option<char> {
     None
 }
 
-/// A launch agent lists its arguments in XML.
+/// Escapes a command-line argument for a launch agent, which lists its arguments in XML.
 pub(crate) fn quoted(argument: &str) -> String {
     argument.replace('&', "&amp;").replace('<', "&lt;")
 }

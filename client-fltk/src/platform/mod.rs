@@ -1,5 +1,5 @@
-//! What differs between the desktops of Linux, Windows and macOS. Each has the same items, which `linux` documents.
-//! Files, sockets and the clock are in [`client_native::platform`].
+//! The code that differs between the Linux, Windows and macOS desktops. All three modules define the same items, which
+//! are documented in `linux`. Files, sockets and the clock are in [`client_native::platform`].
 
 #[cfg_attr(target_os = "linux", path = "linux/mod.rs")]
 #[cfg_attr(target_os = "macos", path = "macos.rs")]
@@ -11,7 +11,7 @@ use fltk::prelude::*;
 
 pub(crate) use self::system::*;
 
-/// Pixels of the window's screen for one of FLTK's.
+/// The scale factor of the window's screen: physical pixels for each FLTK unit.
 pub(crate) fn scale() -> f32 {
     app::screen_scale(app::first_window().map_or(0, |window| window.screen_num()))
 }

@@ -24,7 +24,8 @@ impl Banner {
         Self { text, button }
     }
 
-    /// Places the banner in a window that is `w` wide. Returns its height, which is 0 if it is hidden.
+    /// Updates the banner for a window that is `w` pixels wide. Returns the banner's height, which is 0 if it is
+    /// hidden.
     pub(super) fn sync(&mut self, app: &App, w: i32, is_allowed: bool) -> i32 {
         let banner = app.banner().filter(|_| is_allowed);
         let label = banner.as_ref().and_then(|banner| banner.button.as_ref()).map(|&(label, _)| label);

@@ -29,7 +29,7 @@ pub(super) enum Style {
     Danger,
     /// Any other action, drawn as a box.
     Plain,
-    /// Text that leads to another page.
+    /// A button that looks like a text link, and leads to another page.
     Link,
     /// A tab. The active one is highlighted.
     Tab(Icon),
@@ -37,7 +37,7 @@ pub(super) enum Style {
     Choice,
     /// An icon. The label is its tooltip.
     Icon(Icon),
-    /// The same in a filled circle.
+    /// An icon in a filled circle. The label is its tooltip.
     Round(Icon),
     /// Row of a card that leads to another page.
     Row,
@@ -109,7 +109,8 @@ impl Button {
                 Event::Leave => draw::set_cursor(Cursor::Default),
                 Event::Released if app::event_inside_widget(button) => button.do_callback(),
                 Event::KeyDown if keys::in_form() == Some(InList::Open) && button.has_focus() => button.do_callback(),
-                // A click leaves the focus where the user types.
+                // Swallow these events, so that a click does not take the focus from the field in which the user is
+                // typing.
                 Event::Push | Event::Drag | Event::Released | Event::Focus | Event::Unfocus => {}
                 _ => return false,
             }
@@ -133,7 +134,7 @@ impl Button {
         }
     }
 
-    /// Sets the count at the corner of the icon.
+    /// Sets the badge at the corner of the icon, which shows a count. `None` hides the badge.
     pub(super) fn set_badge(&self, count: Option<String>) {
         self.badge.replace(count);
     }
@@ -143,7 +144,7 @@ impl Button {
         self.set_value(chosen);
     }
 
-    /// Gives a button with an icon its place in a header.
+    /// Positions an icon button at `x`, centred vertically in the header whose top edge is `top`.
     pub(super) fn place_in_header(&mut self, x: i32, top: i32) {
         self.resize(x, top + (sizes::HEADER - sizes::ICON_BUTTON) / 2, sizes::ICON_BUTTON, sizes::ICON_BUTTON);
     }
@@ -182,9 +183,11 @@ impl Accessible for Button {
             Style::Switch => Role::Switch,
             _ => Role::Button,
         };
-        // Arrows before the text are not read out.
+        // Strip leading arrows from the label, so that screen readers do not read them out.
         let mut label = button.label().trim_start_matches(['↑', '↓', ' ']).to_owned();
-        label.extend(self.badge.borrow().as_ref().map(|count| format!(" ({count})")));
+        if let Some(count) = &*self.badge.borrow() {
+            label.push_str(&format!(" ({count})"));
+        }
         let mut node = node_of(button, role, &label);
         match self.style.get() {
             Style::Tab(_) => node.set_selected(button.value()),
@@ -219,10 +222,12 @@ fn draw(Button { widget: button, style, badge }: &Button, ui: &Ui) {
     let label = button.label();
     let active = button.active_r();
     let chosen = button.value();
-    let tint = match () {
-        () if chosen => palette.accent,
-        () if hover => palette.text,
-        () => palette.text_dim,
+    let tint = if chosen {
+        palette.accent
+    } else if hover {
+        palette.text
+    } else {
+        palette.text_dim
     };
     match style {
         Style::Primary | Style::Danger => {

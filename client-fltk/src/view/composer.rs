@@ -19,7 +19,7 @@ impl Composer {
         Self(Field::new(ui, FieldKind::Message, ""))
     }
 
-    /// Like [`Field::on_event`], for the events that bring no files.
+    /// Like [`Field::on_event`], but drops and pastes are checked for files here and are not passed to `handle`.
     pub(super) fn on_event(&mut self, ui: &Ui, handle: impl Fn(&Field, Event) -> bool + 'static) {
         let ui = ui.clone();
         let is_dropping = Cell::new(false);
@@ -32,16 +32,17 @@ impl Composer {
             Event::Paste if ["/", "file://"].iter().any(|start| app::event_text().starts_with(start)) => {
                 ui.files.offer_copied_files()
             }
-            // Some programs hand out their PNG even when they are asked for text.
+            // Ignore pasted text that has the PNG signature. Some programs return their picture even when they are
+            // asked for text.
             Event::Paste => app::event_text().contains("\n\u{1a}\n"),
             _ => handle(field, event),
         });
     }
 
-    /// Takes the text out of the field to send it. Spaces alone stay in the field, and an empty text is returned.
-    /// `None`: the text is too long for one message, and stays too.
+    /// Empties the field and returns its text for sending. Text that is only whitespace stays in the field, and an
+    /// empty string is returned. Text that is too long for one message also stays, and `None` is returned.
     ///
-    /// This has to happen at the event itself, because whatever is typed next belongs to the next message.
+    /// Call this while handling the key or click itself, because whatever is typed next belongs to the next message.
     pub(super) fn take(&self) -> Option<String> {
         let text = self.value();
         if text.trim().is_empty() {
@@ -54,7 +55,8 @@ impl Composer {
         Some(text)
     }
 
-    /// Takes focus and the current key, which another widget has declined. Returns false if the user cannot write.
+    /// Moves the focus to the composer and passes it the current key event, which another widget has not handled.
+    /// Returns false if the composer cannot take the key.
     pub(super) fn take_key(&self) -> bool {
         !self.has_focus()
             && self.widget.visible_r()

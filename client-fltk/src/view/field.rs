@@ -1,7 +1,7 @@
-//! Fields for text, the composer among them.
+//! Text input fields, including the one that the composer is built on.
 //!
-//! FLTK's own know only left-to-right text. These lay it out as the timeline does, and leave dead keys, input methods
-//! and the clipboard to FLTK (ADR 62).
+//! FLTK's own input widgets support only left-to-right text. These fields lay out text in the same way as the timeline,
+//! and leave dead keys, input methods and the clipboard to FLTK (ADR 62).
 
 mod buffer;
 mod input;
@@ -36,12 +36,12 @@ pub(super) enum FieldKind {
     Line,
     Secret,
     Search,
-    /// Several lines, with space for a button at their right.
+    /// A field of several lines, with space for a button at its right edge.
     Message,
 }
 
 impl FieldKind {
-    /// Pixels to the left and to the right of the text.
+    /// Returns the left and right padding around the text, in pixels.
     fn padding(self) -> (i32, i32) {
         match self {
             Self::Line | Self::Secret => (12, 12),
@@ -51,10 +51,10 @@ impl FieldKind {
     }
 }
 
-/// Bytes in a field of one line.
+/// Maximum length of the text in a single-line field, in bytes.
 const LINE_BYTES_MAX: usize = 1000;
 
-/// Gets the text and the byte of the caret.
+/// A callback that receives the field's new text and the byte offset of the caret.
 type OnChange = Box<dyn Fn(String, usize)>;
 
 #[derive(Clone)]
@@ -70,8 +70,9 @@ pub(super) struct Field {
 struct State {
     buffer: Buffer,
     lines: Lines,
-    /// First line in view, and the pixels by which a single line is scrolled.
+    /// Index of the first visible line.
     top: usize,
+    /// Horizontal scroll offset of a single-line field, in pixels.
     shift: i32,
     hint: String,
     /// Name for screen readers, which do not read the text that is painted beside the field.
@@ -112,7 +113,8 @@ impl Field {
 
     /// Calls `handle` with each event, before the field itself. If it returns true, nothing else is done.
     ///
-    /// A key takes effect before the next one is delivered, because it may empty, remove or leave the field.
+    /// The window is updated after each handled key, before FLTK delivers the next one, because a key may empty the
+    /// field, remove it or move the focus.
     pub(super) fn on_event(&mut self, handle: impl Fn(&Field, Event) -> bool + 'static) {
         let field = self.clone();
         self.widget.handle(move |_, event| {
@@ -136,7 +138,8 @@ impl Field {
         });
     }
 
-    /// Creates a button that posts the message about the field's text. Enter in the field does the same.
+    /// Creates a button that passes the field's text to `msg` and posts the result. Pressing Enter in the field does
+    /// the same.
     pub(super) fn with_button<M: Into<Msg> + 'static>(
         &mut self,
         ui: &Ui,
@@ -150,7 +153,7 @@ impl Field {
         Button::new(ui, style, label, pressed)
     }
 
-    /// Calls `changed` with the text and the byte of the caret after every change by the user.
+    /// Calls `changed` with the text and the byte offset of the caret after every change by the user.
     pub(super) fn on_change(&self, changed: impl Fn(String, usize) + 'static) {
         self.on_change.get_or_init(|| Box::new(changed));
     }
@@ -187,7 +190,8 @@ impl Field {
         self.state.borrow().buffer.text.clone()
     }
 
-    /// Replaces the text. That cannot be undone, so a password or another conversation's draft does not come back.
+    /// Replaces the text and clears the undo history, so that Undo cannot bring back a password or another
+    /// conversation's draft.
     pub(super) fn set_value(&self, value: &str) {
         if value.is_empty() || self.state.borrow().buffer.text != value {
             self.update(|buffer| *buffer = Buffer::new(&sanitize::plain(value)));
@@ -211,7 +215,7 @@ impl Field {
         }
     }
 
-    /// Moves the caret to a byte of the text.
+    /// Moves the caret to the byte offset `at`. If `selects` is true, the selection is extended to it.
     pub(super) fn move_to(&self, at: usize, selects: bool) {
         self.update(|buffer| buffer.move_to(at, selects));
     }
@@ -233,12 +237,12 @@ impl Field {
         show(&mut self.widget.clone(), shown);
     }
 
-    /// Lines in view.
+    /// Number of lines that fit in the field's height.
     fn rows(&self) -> usize {
         ((self.widget.h() - 12) / sizes::LINE).max(1) as usize
     }
 
-    /// Where the text is.
+    /// The rectangle in which the text is drawn, in window coordinates.
     fn area(&self) -> Rect {
         let rect = Rect::of(&self.widget);
         let (left, right) = self.kind.padding();
@@ -246,10 +250,12 @@ impl Field {
         Rect::new(rect.x + left, rect.y + (rect.h - h) / 2, (rect.w - left - right).max(1), h)
     }
 
-    /// Like [`Field::update`], and reports the new text.
+    /// Like [`Field::update`], but also passes the new text to the [`Field::on_change`] callback.
     fn edit(&self, change: impl FnOnce(&mut Buffer)) {
         self.update(change);
-        self.on_change.get().inspect(|changed| changed(self.value(), self.state.borrow().buffer.caret));
+        if let Some(changed) = self.on_change.get() {
+            changed(self.value(), self.state.borrow().buffer.caret);
+        }
     }
 
     /// Changes the buffer, lays it out again, and scrolls the caret into view.
@@ -276,10 +282,12 @@ impl Field {
         let rect = Rect::of(&self.widget);
         let area = self.area();
         let radius = if self.kind == FieldKind::Message { 22 } else { sizes::FIELD_RADIUS };
-        let edge = match () {
-            () if state.is_wrong => palette.danger,
-            () if self.has_focus() => palette.accent,
-            () => palette.line,
+        let edge = if state.is_wrong {
+            palette.danger
+        } else if self.has_focus() {
+            palette.accent
+        } else {
+            palette.line
         };
         paint::boxed(rect, radius, palette.raised, edge);
         if self.kind == FieldKind::Search {
@@ -296,7 +304,7 @@ impl Field {
             let x = area.x + (x - state.shift).clamp(0, area.w);
             let y = area.y + (line as i32 - state.top as i32) * sizes::LINE;
             paint::vertical(x, y + 1, sizes::LINE - 2, palette.text);
-            // An input method shows its candidates there.
+            // Tell the input method where the caret is, so that it shows its candidates there.
             if let Some(window) = self.widget.window().and_then(|it| Window::from_dyn_widget_ptr(it.as_widget_ptr())) {
                 draw::set_spot(PLAIN.font(), PLAIN.size, x, y + sizes::LINE, area.w, area.h, &window);
             }

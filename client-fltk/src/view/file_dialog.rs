@@ -1,4 +1,5 @@
-//! The file dialog: the system's, or else FLTK's own. Neither blocks the event loop.
+//! The dialog for choosing files. The system's dialog is used if there is one, and FLTK's own otherwise. Neither blocks
+//! the event loop.
 
 use std::path::PathBuf;
 use std::sync::mpsc::{Receiver, channel};
@@ -17,7 +18,7 @@ pub(crate) struct FileDialog {
 }
 
 impl FileDialog {
-    /// `parent` is the system's id of the window.
+    /// Opens the dialog. `parent` is the operating system's id of the window that owns it.
     pub(crate) fn open(title: &'static str, is_multiple: bool, parent: usize) -> Self {
         let (ended, system) = channel();
         thread::spawn(move || {
@@ -26,7 +27,8 @@ impl FileDialog {
         Self { title, is_multiple, system, fallback: None }
     }
 
-    /// The chosen files, once the dialog is closed.
+    /// Returns the chosen files once the dialog has closed, and `None` while it is open. The list is empty if the user
+    /// cancelled.
     pub(crate) fn poll(&mut self) -> Option<Vec<PathBuf>> {
         if let Some(chooser) = &mut self.fallback {
             return (!chooser.shown())
@@ -37,7 +39,7 @@ impl FileDialog {
             let kind = if self.is_multiple { FileChooserType::Multi } else { FileChooserType::Single };
             let chooser =
                 self.fallback.insert(FileChooser::new(dirs::home_dir().unwrap_or_default(), "*", kind, self.title));
-            // The preview would decode pictures in C.
+            // Disable the preview, which would decode untrusted pictures with FLTK's C libraries.
             chooser.set_preview(false);
             chooser.preview_button().iter_mut().for_each(WidgetExt::hide);
             chooser.new_button().iter_mut().for_each(WidgetExt::hide);

@@ -1,4 +1,5 @@
-//! The pop-up menu. It is a widget that covers the window, so messages keep arriving and screen readers can read it.
+//! The pop-up menu. It is an ordinary widget that covers the window, so that the event loop keeps running while it is
+//! open and screen readers can read it.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -18,9 +19,11 @@ use crate::look::paint::{self, Face, PLAIN, Rect, SMALL};
 use crate::look::sizes;
 use crate::platform;
 
-/// Height of an item, side of an emoji, and the space around a group.
+/// Height of a menu item, in pixels.
 const ITEM: i32 = 30;
+/// Side length of an emoji's cell, in pixels.
 const CELL: i32 = 40;
+/// Space around a group of items, in pixels.
 const EDGE: i32 = 5;
 
 #[derive(Clone)]
@@ -33,12 +36,12 @@ pub(super) struct Menu {
 #[derive(Default)]
 struct State {
     frame: Rect,
-    /// Place of each item, the emoji first.
+    /// The rectangle of each item. The emoji in the top row come first.
     places: Vec<Rect>,
     cursor: Option<usize>,
-    /// What had focus before.
+    /// The widget that had the focus before the menu opened, and that gets it back afterwards.
     opener: Option<Widget>,
-    /// Page and conversation that the items are for, and the window that they were placed in.
+    /// The page, conversation and window size for which the menu was opened. The menu closes if any of them changes.
     context: Option<(Page, Option<u64>, Rect)>,
 }
 
@@ -66,7 +69,7 @@ impl State {
         Self { frame, places, ..Self::default() }
     }
 
-    /// Scrolls a menu that is higher than the window.
+    /// Scrolls the items by `by` pixels, if the menu is taller than the window.
     fn scroll(&mut self, by: i32) {
         let inner = self.frame.inset(EDGE);
         let first = self.places[0];
@@ -75,8 +78,8 @@ impl State {
         self.places.iter_mut().for_each(|place| place.y -= by);
     }
 
-    /// Moves the cursor to the next or the previous item, and around at the ends. The arrows that go up and down pass
-    /// the emoji at once.
+    /// Moves the cursor to the next or previous item, wrapping around at the ends. With `is_vertical`, the whole row of
+    /// emoji counts as one item.
     fn step(&mut self, is_forward: bool, is_vertical: bool) {
         let count = self.places.len();
         let from = self.cursor.unwrap_or(if is_forward { self.places.len() - 1 } else { 0 });
@@ -122,13 +125,12 @@ impl Menu {
             _ = opener.take_focus();
         }
         self.widget.clone().hide();
-        let mut items = self
-            .ui
-            .menu
-            .take()
-            .into_iter()
-            .flat_map(|menu| menu.emoji.into_iter().chain(menu.groups.into_iter().flatten()));
-        chosen.and_then(|at| items.nth(at)).into_iter().for_each(|item| (item.action)(&self.ui));
+        let menu = self.ui.menu.take();
+        if let (Some(menu), Some(index)) = (menu, chosen)
+            && let Some(item) = menu.emoji.into_iter().chain(menu.groups.into_iter().flatten()).nth(index)
+        {
+            (item.action)(&self.ui);
+        }
         self.ui.post(Msg::Tick);
     }
 

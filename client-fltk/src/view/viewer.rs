@@ -1,4 +1,5 @@
-//! The viewer, which shows one picture in the whole window. The wheel, + and - zoom, a drag pans, and the arrows turn.
+//! The picture viewer, which fills the window. The wheel and the + and - keys zoom, dragging pans, and the arrow keys
+//! go to the previous or next picture.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -23,33 +24,35 @@ use crate::look::{images, sizes};
 /// Width of a button.
 const BUTTON: i32 = 76;
 
-/// Factor of one step of the zoom, and the largest zoom.
+/// The factor by which one step changes the zoom.
 const ZOOM_STEP: f64 = 1.3;
+/// The largest zoom factor.
 const ZOOM_MAX: f64 = 8.0;
 
 pub(super) struct Viewer {
     pub(super) group: Group,
     picture: Widget,
-    /// From right to left: Close, Save and Copy.
+    /// The Close, Save and Copy buttons, which are placed from right to left.
     buttons: [Button; 3],
-    /// To the previous and to the next picture.
+    /// The buttons that go to the previous and to the next picture.
     steps: [Button; 2],
     zoom: Rc<Cell<Zoom>>,
-    /// The picture that the zoom is for.
+    /// Id of the picture that is shown. The zoom is reset when it changes.
     shown: Option<u64>,
 }
 
 #[derive(Clone, Copy)]
 struct Zoom {
     factor: f64,
-    /// Pixels from the middle of the window to that of the picture.
+    /// The offset of the picture's centre from the window's centre, in pixels.
     offset: (i32, i32),
 }
 
 impl Zoom {
     const NONE: Self = Self { factor: 1.0, offset: (0, 0) };
 
-    /// Zooms in by so many steps, around a point that is given like the offset.
+    /// Zooms in by `steps`, or out if that is negative, keeping the point `(x, y)` fixed. The point is relative to the
+    /// window's centre.
     fn by(self, steps: i32, (x, y): (i32, i32)) -> Self {
         let factor = (self.factor * ZOOM_STEP.powi(steps)).clamp(1.0, ZOOM_MAX);
         let moved = |offset: i32, fixed: i32| fixed + (f64::from(offset - fixed) * factor / self.factor) as i32;
@@ -87,7 +90,7 @@ impl Viewer {
         });
         let clipboard = RefCell::new(None);
         let mut copy = Button::with_action(ui, Style::Plain, strings::COPY_TEXT, move |button, ui| {
-            // On X11 the picture is gone with its owner.
+            // Keep the clipboard handle alive. On X11, the copied picture is lost when its owner is dropped.
             if let Some(owner) = copy_picture(ui) {
                 clipboard.replace(Some(owner));
                 button.set_text(strings::CODE_COPIED);
@@ -144,7 +147,8 @@ impl Viewer {
     }
 }
 
-/// Puts the picture on the clipboard, once it has arrived.
+/// Copies the viewed picture to the clipboard, and returns the handle that owns it. Returns `None` if the picture has
+/// not been downloaded yet.
 fn copy_picture(ui: &Ui) -> Option<arboard::Clipboard> {
     let shown = ui.app().gallery().viewed()?.picture?.content;
     let (_, image) = ui.images().viewed.clone().filter(|(id, _)| *id == shown)?;
@@ -168,7 +172,7 @@ fn draw(widget: &Widget, ui: &Ui, zoom: &Cell<Zoom>) {
     paint::line(&card.detail, Rect { y: 30, ..line }, SMALL, palette.text_dim);
     let area = Rect { y: sizes::HEADER, h: rect.h - sizes::HEADER, ..rect }.inset(8);
     let mut all = ui.images();
-    // The preview stands in until the picture has arrived.
+    // Show the preview, enlarged, until the full picture has been downloaded.
     let whole = all.viewed.clone().filter(|(id, _)| *id == picture.content).map(|(_, image)| (image, 1.0));
     if let Some((mut image, scale_max)) = whole.or_else(|| Some((all.preview(picture.preview)?, 4.0))) {
         let (wide, high) = images::scales(&image, area);

@@ -9,8 +9,8 @@ use fltk::window::Window;
 use crate::look::paint::{PLAIN, Rect};
 use crate::preferences::Preferences;
 
-/// Smallest size in which nothing overlaps, in pixels. It is as narrow as a telephone, and lower than the smallest
-/// desktop screens.
+/// Minimum width and height of the window, below which its parts would overlap. It is as narrow as a phone, and fits on
+/// the smallest desktop screens.
 const MIN: (i32, i32) = (360, 400);
 
 /// Initial size in pixels, if it fits on the screen.
@@ -21,22 +21,23 @@ const FRAME: (i32, i32) = (8, 40);
 
 pub(super) struct Placement {
     window: Window,
-    /// Text size in percent that the screens are scaled by.
+    /// The text size, in percent, that is currently applied to the screens' scale factors.
     zoom: u32,
-    /// Where [`Placement::restore`] has put the window. Only what the user makes of that is remembered.
+    /// The window's rectangle as it was last restored or saved. A new position is saved only if it differs from this,
+    /// so that fitting the window to a small screen does not overwrite the user's choice.
     restored: Rect,
 }
 
 impl Placement {
     pub(super) fn new(window: &Window) -> Self {
-        // This opens the display, and so reads the system's scale.
+        // Selecting a font makes FLTK open the display and read the system's scale factor.
         PLAIN.set();
-        // FLTK's own shortcuts would grow the window beyond the screen.
+        // Disable FLTK's own zoom shortcuts, which would grow the window beyond the screen.
         app::keyboard_screen_scaling(false);
         Self { window: window.clone(), zoom: 100, restored: Rect::default() }
     }
 
-    /// Puts the window where it was, or else in the middle, as far as the screen allows.
+    /// Moves the window to its saved position, or else to the centre of the screen, and shrinks it if it does not fit.
     pub(super) fn restore(&mut self, preferences: &Preferences) {
         let factor = preferences.zoom() as f32 / std::mem::replace(&mut self.zoom, preferences.zoom()) as f32;
         let scales =
@@ -69,11 +70,11 @@ impl Placement {
         self.restored = Rect::of(&self.window);
     }
 
-    /// Applies a new text size, or else notes where the window is.
+    /// Applies the text size if the user has changed it. Otherwise records the window's position in the preferences.
     pub(super) fn sync(&mut self, preferences: &RefCell<Preferences>) {
         let wanted = preferences.borrow().clone();
         if self.zoom != wanted.zoom() {
-            // FLTK handles events meanwhile, so nothing may be borrowed.
+            // FLTK handles events during these calls, so the preferences must not be borrowed.
             if wanted.is_maximized {
                 self.window.un_maximize();
             }

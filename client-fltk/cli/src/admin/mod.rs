@@ -62,7 +62,7 @@ pub(crate) fn run(command: AdminCommand, mut client: Client, out: &mut Output) -
     Ok(())
 }
 
-/// Runs a command that `node` has too.
+/// Runs one of the administration commands that `chat` shares with the `node` program, and prints its output.
 fn shared(
     client: &mut Client,
     out: &mut Output,
@@ -114,7 +114,7 @@ fn list_reports(client: &mut Client, out: &mut Output) -> Result<(), CliError> {
 /// Describes a reported message, and quotes it on further lines.
 fn quote(report @ Report { person: sender, name: room, text, .. }: &Report) -> String {
     let place = if room.is_empty() { String::new() } else { format!(" in {}", room_label(room)) };
-    // Every line is marked, so that the text cannot pass for a reason or for another report.
+    // Prefix every quoted line, so that a message cannot imitate the reporter's reason or another report.
     let mut lines: Vec<_> = for_terminal(text).split('\n').map(|line| format!("      > {line}")).collect();
     lines.extend(report_notes(report).iter().map(|note| format!("      {}", for_line(note))));
     lines.extend(report.screenshots.iter().map(|one| format!("      added by the reporter: {}", for_line(&one.name))));
@@ -153,7 +153,9 @@ fn health(client: &mut Client, out: &mut Output) -> Result<(), CliError> {
         let state = if *online { "online" } else { "unreachable" };
         lines.push(format!("{:<16} {:<24} {role:<8} {state}", for_line(name), for_line(address)));
     }
-    lines.extend(health.stale.then(|| "problem: the cluster has no majority, so writes fail".to_owned()));
+    if health.stale {
+        lines.push("problem: the cluster has no majority, so writes fail".to_owned());
+    }
     lines.extend(health.problems.iter().map(|problem| format!("problem: {}", for_line(problem))));
     let value = json!({"type": "health", "nodes": nodes, "problems": health.problems, "stale": health.stale});
     out.either(&value, &lines.join("\n"));

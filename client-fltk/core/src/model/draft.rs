@@ -1,28 +1,28 @@
-//! What stood in a composer and was not sent.
+//! Drafts: the unsent contents of a conversation's composer.
 
 use serde::{Deserialize, Serialize};
 
 use super::{Attachment, Contact, Text};
 
-/// The content of one composer. The default is no draft.
+/// The contents of one composer. The default value stands for "no draft".
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
 pub struct Draft {
     /// Text of the new message.
     pub text: Text,
-    /// Everything else.
+    /// The rest of the draft, such as its attachments and the message that it replies to.
     pub state: DraftState,
 }
 
 /// The parts of a [`Draft`] beside its text.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
 pub struct DraftState {
-    /// A reply or an edit that was begun.
+    /// Whether the draft is a new message, a reply or an edit.
     pub composing: Composing,
-    /// Ids of those who were chosen from the completion list.
+    /// Ids of the users whom the writer chose from the completion list for mentions.
     pub chosen: Vec<u64>,
-    /// Attached files, each with whether its original is to be sent.
+    /// The attached files. The flag is true if the original file is to be sent, and not the picture made from it.
     pub files: Vec<(Prepared, bool)>,
-    /// The other side of the conversation, if that is [provisional](super::provisional).
+    /// The person whom the draft is for, if their conversation is [provisional](super::provisional).
     #[serde(default)]
     pub recipient: Option<Contact>,
 }
@@ -41,21 +41,23 @@ pub enum Composing {
     New,
     /// Sends a reply to the message with this number.
     Reply(u64),
-    /// Edits the message with this number. The text in the composer is kept here, so that the draft stays.
+    /// Edits the message with this number. The edited text is kept here, so that it does not overwrite the draft of a
+    /// new message.
     Edit(u64, Text),
 }
 
-/// A file whose bytes the program has stored.
+/// An attachment whose contents the application has copied into its own storage, ready to be uploaded.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Prepared {
-    /// The file byte for byte.
+    /// The original file, unchanged.
     pub file: Attachment,
-    /// The same as a picture without metadata, if it can be decoded within the limits.
+    /// The file as a picture with its metadata removed, or `None` if it cannot be decoded as a picture within the
+    /// limits.
     pub picture: Option<Attachment>,
 }
 
 impl Prepared {
-    /// Keys of the stored bytes of both forms.
+    /// Yields the keys under which the contents of the picture and of the original file are stored.
     pub fn keys(&self) -> impl Iterator<Item = u64> {
         self.picture.iter().chain([&self.file]).flat_map(Attachment::blobs).map(|blob| blob.key)
     }

@@ -1,4 +1,4 @@
-//! Linux and macOS.
+//! The platform functions for Linux and macOS.
 
 use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
 use std::io::{self, Write as _};
@@ -20,6 +20,7 @@ const MONOTONIC_CLOCK: ClockId = ClockId::Boottime;
 #[cfg(not(target_os = "linux"))]
 const MONOTONIC_CLOCK: ClockId = ClockId::Monotonic;
 
+/// Reads the monotonic clock. Only the difference between two readings has a meaning.
 pub(crate) fn steady() -> Duration {
     let now = clock_gettime(MONOTONIC_CLOCK);
     Duration::new(now.tv_sec.unsigned_abs(), u32::try_from(now.tv_nsec).unwrap_or_default())
@@ -28,18 +29,19 @@ pub(crate) fn steady() -> Duration {
 /// Prevents core dumps, because the memory may hold a password. Every program calls this first.
 pub fn disable_core_dumps() {
     let maximum = getrlimit(Resource::Core).maximum;
-    // A limit of 0 prevents core files, but the kernel still pipes the dump to a handler. A limit of 1 prevents both.
+    // A limit of 0 prevents core files, but the kernel would still pipe the dump to a crash handler. A limit of 1 byte
+    // prevents both.
     let current = Some(maximum.map_or(1, |maximum| maximum.min(1)));
-    // A process may always lower its own limit.
+    // This cannot fail, because a process may always lower its own limit.
     let _ = setrlimit(Resource::Core, Rlimit { current, maximum });
 }
 
-/// Creates a directory for its owner alone, unless it exists.
+/// Creates a directory that only its owner can access, unless it already exists.
 pub(crate) fn create_private_directory(path: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(path)
 }
 
-/// Options with which a new file is for its owner alone.
+/// Returns file options that create a file that only its owner can read and write.
 pub(crate) fn private_file() -> OpenOptions {
     let mut options = File::options();
     options.mode(0o600);
@@ -49,17 +51,19 @@ pub(crate) fn private_file() -> OpenOptions {
 /// Removes the permissions of everybody but the owner.
 ///
 /// # Errors
-/// The path does not exist, or is somebody else's.
+/// Fails if the path does not exist or belongs to another user.
 pub fn make_private(path: &Path) -> io::Result<()> {
     fs::set_permissions(path, Permissions::from_mode(fs::metadata(path)?.permissions().mode() & 0o7700))
 }
 
-/// Makes the names in a directory durable. On macOS, `sync_all` is `F_FULLFSYNC`.
+/// Fsyncs a directory, which makes the creation and renaming of its files durable. On macOS, `sync_all` uses
+/// `F_FULLFSYNC`.
 pub(crate) fn sync_directory(path: &Path) -> io::Result<()> {
     File::open(path)?.sync_all()
 }
 
-/// Marks a file as untrusted, where the system and the file system can: on macOS, for Gatekeeper.
+/// Marks a file as downloaded from an untrusted source. On macOS this sets the quarantine attribute for Gatekeeper, and
+/// on Linux it does nothing.
 pub(crate) fn mark_as_download(path: &Path) {
     if cfg!(target_os = "macos") {
         _ = rustix::fs::setxattr(
@@ -71,11 +75,14 @@ pub(crate) fn mark_as_download(path: &Path) {
     }
 }
 
-/// Listens for programs of the same user at a `path` in a private directory, and replaces what is there. A connection
-/// counts only if its first line is the returned one, which [`connect`] sends.
+/// Listens for other programs of the same user at `path`, which must be in a private directory. Any existing file there
+/// is replaced.
+///
+/// Also returns the line that [`connect`] sends first. The caller must reject a connection that starts with anything
+/// else. On Windows this line holds a secret key, and on Unix it is empty.
 ///
 /// # Errors
-/// Those of the system, for example if the path is longer than about a hundred bytes.
+/// Fails if the socket cannot be created, for example because the path is longer than about a hundred bytes.
 pub fn listen(path: &Path) -> io::Result<(LocalListener, String)> {
     _ = fs::remove_file(path);
     let listener = LocalListener::bind(path)?;
@@ -86,7 +93,7 @@ pub fn listen(path: &Path) -> io::Result<(LocalListener, String)> {
 /// Connects to the program that has called [`listen`].
 ///
 /// # Errors
-/// There is none.
+/// Fails if no program is listening at `path`.
 pub fn connect(path: &Path) -> io::Result<LocalStream> {
     let mut stream = LocalStream::connect(path)?;
     stream.write_all(b"\n").map(|()| stream)
@@ -95,9 +102,9 @@ pub fn connect(path: &Path) -> io::Result<LocalStream> {
 /// Writes to standard output, without a buffer.
 ///
 /// # Errors
-/// Those of the system.
+/// Fails if standard output is closed or cannot be written.
 pub fn write_stdout(text: &str) -> io::Result<()> {
-    // `Stdout` reports success on a descriptor that is not open for writing.
+    // Write through a `File`, because `Stdout` reports success on a descriptor that is not open for writing.
     File::from(io::stdout().as_fd().try_clone_to_owned()?).write_all(text.as_bytes())
 }
 

@@ -1,4 +1,5 @@
-//! Windows. Files are private because they inherit the ACL of the user's profile.
+//! The platform functions for Windows. Files need no permissions set here, because they inherit the ACL of the user's
+//! profile directory.
 #![expect(missing_docs, reason = "unix.rs documents the items")]
 
 use std::fs::{self, File, OpenOptions};
@@ -12,14 +13,14 @@ use std::time::{Duration, Instant};
 use data_encoding::HEXLOWER;
 pub(crate) use mio::net::{TcpListener as PolledListener, TcpStream as PolledStream};
 
-/// `QueryPerformanceCounter` includes the time in standby.
+/// Reads the monotonic clock. `Instant` uses `QueryPerformanceCounter`, which keeps counting during standby.
 #[expect(clippy::disallowed_methods, reason = "the source of `env::Clock`")]
 pub(crate) fn steady() -> Duration {
     static START: LazyLock<Instant> = LazyLock::new(Instant::now);
     START.elapsed()
 }
 
-/// Windows keeps a full dump only if an administrator has turned that on.
+/// Does nothing, because Windows writes a full memory dump only if an administrator has turned that on.
 pub fn disable_core_dumps() {}
 
 pub(crate) fn create_private_directory(path: &Path) -> io::Result<()> {
@@ -34,22 +35,24 @@ pub fn make_private(_: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// On NTFS, flushing a file commits its name too.
+/// Does nothing, because on NTFS flushing a file also commits its directory entry.
 pub(crate) fn sync_directory(_: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// The mark of the web ([MS-FSCC] 5.6.1), with which SmartScreen checks a program and Office disables macros.
+/// Sets the "mark of the web" ([MS-FSCC] 5.6.1), which makes SmartScreen check a downloaded program and Office disable
+/// macros.
 pub(crate) fn mark_as_download(path: &Path) {
     let mut stream = path.as_os_str().to_owned();
     stream.push(":Zone.Identifier");
-    // Wine has no streams, and would create a second file.
+    // Wine does not support alternate data streams, and would create a second file instead.
     if !is_wine() {
         _ = fs::write(stream, "[ZoneTransfer]\r\nZoneId=3\r\n");
     }
 }
 
-/// Other users can reach a loopback port too, so the file has a random key beside it (ADR 62).
+/// Listens on a loopback TCP port. Other users can connect to such a port too, so the file at `path` holds the port and
+/// a random key that clients must send (ADR 62).
 #[expect(clippy::disallowed_methods, reason = "`env` depends on this module")]
 pub fn listen(path: &Path) -> io::Result<(LocalListener, String)> {
     let listener = LocalListener::bind((Ipv4Addr::LOCALHOST, 0))?;
@@ -66,13 +69,14 @@ pub fn connect(path: &Path) -> io::Result<LocalStream> {
     stream.write_all(line.as_bytes()).map(|()| stream)
 }
 
-/// `Stdout` converts to UTF-16 for a console, and anstream enables its escape sequences.
+/// Writes through `Stdout`, which converts to UTF-16 for a console, and through anstream, which enables the console's
+/// escape sequences.
 pub fn write_stdout(text: &str) -> io::Result<()> {
     let mut out = anstream::AutoStream::always(io::stdout());
     out.write_all(text.as_bytes()).and_then(|()| out.flush())
 }
 
-/// Only the next write tells.
+/// Always returns false. On Windows, a closed standard output is detected only when the next write fails.
 pub fn is_stdout_closed() -> bool {
     false
 }

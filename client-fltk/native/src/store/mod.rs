@@ -1,7 +1,7 @@
 //! Database of a profile: one SQLite file, written by one thread.
 //!
-//! It is one table with the rows of [`kv`]. Every commit is fsynced (`synchronous=FULL`), because delivery receipts and
-//! sequence numbers tell others that the data is durable.
+//! The database has one key-value table, whose rows are defined by [`kv`]. Every commit is fsynced
+//! (`synchronous=FULL`), because delivery receipts and sequence numbers tell others that the data is durable.
 
 #[cfg(test)]
 mod tests;
@@ -31,7 +31,7 @@ pub enum StoreError {
          directory away and log in again. Your messages stay on the servers"
     )]
     PreRelease(PathBuf),
-    /// The database holds a value that no program writes.
+    /// The file is not a valid SQLite database, or holds a value that cannot be decoded.
     #[error("the profile's database is damaged. Move it away and log in again. Your messages stay on the servers")]
     Damaged(#[from] Damaged),
     /// SQLite has returned an error.
@@ -70,7 +70,7 @@ impl Store {
             1..kv::FORMAT => StoreError::PreRelease,
             _ => StoreError::Newer,
         };
-        // A checkpoint would change the files.
+        // Leave a database of another version untouched. Closing it would otherwise checkpoint its write-ahead log.
         connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, has_wal)?;
         Err(error(path.parent().unwrap_or(path).to_owned()))
     }
@@ -84,13 +84,14 @@ impl Store {
     }
 
     fn begin(connection: Connection, is_new: bool) -> Result<(Self, Model), StoreError> {
-        // A database in memory keeps the journal mode `memory`, which is as good.
+        // An in-memory database ignores this and keeps the journal mode `memory`, so the result is not checked.
         connection.pragma_update_and_check(None, "journal_mode", "wal", |_| Ok(()))?;
         connection.pragma_update(None, "synchronous", "full")?;
         // On macOS a plain fsync leaves data in the drive's cache.
         connection.pragma_update(None, "fullfsync", 1)?;
         connection.pragma_update(None, "secure_delete", true)?;
-        // In KiB. History is read once into the model, so the default of 2 MB would only hold it twice.
+        // Limit the page cache to 256 KiB. History is read only once, into the model, so the default of 2 MB would just
+        // hold a second copy.
         connection.pragma_update(None, "cache_size", -256)?;
         if is_new {
             let table = "CREATE TABLE rows (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID";
@@ -131,8 +132,8 @@ impl Store {
         Ok((!addresses.is_empty()).then_some(Link { addresses, pin: self.identity.pin, code: None }))
     }
 
-    /// Writes everything that `deltas` have changed, with its value in `model`, which must have applied them. It is on
-    /// disk when this returns.
+    /// Writes the rows that `deltas` have changed, taking their values from `model`, to which the deltas must already
+    /// be applied. The data is durable when this returns.
     ///
     /// # Errors
     /// [`StoreError::Sqlite`] if the disk fails. Then nothing was written, and the model is ahead of the disk.
@@ -175,7 +176,8 @@ impl Storage for Store {
             part.write(&Rows(&transaction)).await?;
             transaction.commit()?;
             if part.wipes() {
-                // Until a checkpoint, both the database and its write-ahead log still hold the deleted text.
+                // Force a checkpoint, because until then the database file and its write-ahead log still contain the
+                // deleted text.
                 self.connection.pragma_update_and_check(None, "wal_checkpoint", "truncate", |_| Ok(()))?;
             }
         }

@@ -1,4 +1,4 @@
-//! X11, and the services of freedesktop.org.
+//! Desktop integration for Linux, through X11 and the freedesktop.org services.
 
 mod portal;
 mod x11;
@@ -20,14 +20,16 @@ use notify_rust::{Hint, NotificationHandle};
 pub(crate) use self::portal::{choose_files, watch_theme};
 pub(crate) use self::x11::{activate, is_active, latin_letter, request_attention, set_dark_frame};
 
-/// Name of the key for shortcuts, and the key with which the arrows move by words.
+/// Name of the modifier key for shortcuts, as it is shown in menus.
 pub(crate) const COMMAND_KEY: &str = "Ctrl";
+/// The modifier key that makes the arrow keys move by words.
 pub(crate) const WORD_MODIFIER: Shortcut = Shortcut::Ctrl;
 
 /// Prepares the process, before the command line is parsed.
 pub(crate) fn init_process() {}
 
-/// Chooses fonts and registers `samira://` links. Here fontconfig and the package do that.
+/// Sets up fonts and registers the handler for `samira://` links. On Linux this does nothing, because fontconfig and
+/// the installed package take care of both.
 pub(crate) fn init_desktop() {}
 
 /// Whether what FLTK reports as Ctrl is really AltGr.
@@ -35,14 +37,14 @@ pub(crate) fn is_alt_graph() -> bool {
     false
 }
 
-/// An argument as an autostart entry needs it (Desktop Entry Specification, "The Exec key").
+/// Quotes a command-line argument for an autostart entry (Desktop Entry Specification, "The Exec key").
 pub(crate) fn quoted(argument: &str) -> String {
     let escaped =
         ['"', '`', '$'].iter().fold(argument.replace('\\', r"\\"), |text, c| text.replace(*c, &format!("\\{c}")));
     format!("\"{}\"", escaped.replace('\\', r"\\").replace('%', "%%"))
 }
 
-/// The file that a line of a drop names, as a URI (RFC 2483) or as a path.
+/// Converts one line of drag-and-drop text into a path. The line is either a `file://` URI (RFC 2483) or a plain path.
 pub(crate) fn dropped_path(line: &str) -> PathBuf {
     line.strip_prefix("file://").map_or_else(
         || line.into(),
@@ -54,14 +56,15 @@ pub(crate) fn dropped_path(line: &str) -> PathBuf {
 pub(crate) struct Notification(Arc<NotificationHandle>);
 
 impl Notification {
-    /// Blocks, perhaps for seconds. `None` if there is no notification service.
+    /// Shows a notification, which may block for seconds. Returns `None` if there is no notification service.
     pub(crate) fn show(
         title: &str,
         body: &str,
         has_sound: bool,
         on_click: impl FnOnce() + Send + 'static,
     ) -> Option<Self> {
-        // A server may read the body as markup, and would then load images.
+        // Escape the body, because a notification server may interpret it as markup and load the images that it refers
+        // to.
         let body = body.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
         let sound = if has_sound { Hint::SoundName("message-new-instant".into()) } else { Hint::SuppressSound(true) };
         let mut notification = notify_rust::Notification::new();
@@ -79,7 +82,7 @@ impl Notification {
     }
 }
 
-/// Connects a window that is shown with screen readers.
+/// The connection between a visible window and screen readers.
 pub(crate) struct ScreenReaders(accesskit_unix::Adapter);
 
 impl ScreenReaders {
@@ -90,7 +93,7 @@ impl ScreenReaders {
         Self(accesskit_unix::Adapter::new(handler.clone(), handler.clone(), handler))
     }
 
-    /// Calls `tree` only if there is a screen reader.
+    /// Sends the window's accessibility tree to screen readers. `tree` is called only if a screen reader is running.
     pub(crate) fn update(&mut self, has_focus: bool, tree: impl FnOnce() -> TreeUpdate) {
         self.0.update_window_focus_state(has_focus);
         self.0.update_if_active(tree);

@@ -7,7 +7,8 @@ use client_core::app::Theme;
 use zbus::blocking::{Connection, MessageIterator, Proxy};
 use zbus::zvariant::{OwnedObjectPath, OwnedValue, Value};
 
-/// Value of `color-scheme` for a dark theme. Desktops report a light one as "no preference" too.
+/// The value of the `color-scheme` setting for a dark theme. Every other value counts as light, because desktops also
+/// report a light theme as "no preference".
 const PREFERS_DARK: u32 = 1;
 
 fn portal(interface: &'static str) -> Option<Proxy<'static>> {
@@ -20,7 +21,7 @@ fn portal(interface: &'static str) -> Option<Proxy<'static>> {
     .ok()
 }
 
-/// Reports the system's theme now and after each change. Returns when that is no longer possible.
+/// Calls `report` with the system's theme now and after each change. Blocks until the portal is no longer available.
 pub(crate) fn watch_theme(report: impl Fn(Theme)) -> Option<()> {
     let portal = portal("org.freedesktop.portal.Settings")?;
     for () in std::iter::once(()).chain(portal.receive_signal("SettingChanged").ok()?.map(drop)) {
@@ -30,7 +31,8 @@ pub(crate) fn watch_theme(report: impl Fn(Theme)) -> Option<()> {
     None
 }
 
-/// Shows the system's file dialog above the window `parent`, and blocks until it ends. `None` if there is none.
+/// Shows the system's file dialog above the window `parent`, and blocks until it closes. Returns no paths if the user
+/// cancels, and `None` if the system has no such dialog.
 pub(crate) fn choose_files(title: &str, is_multiple: bool, parent: usize) -> Option<Vec<PathBuf>> {
     let portal = portal("org.freedesktop.portal.FileChooser")?;
     let responses = MessageIterator::for_match_rule(

@@ -1,4 +1,5 @@
-//! What FLTK has no function for, over a second connection to the display. All of it is optional, so errors are ignored.
+//! X11 features that FLTK does not offer, implemented over a second connection to the display. All of them are
+//! optional, so errors are ignored.
 
 use std::sync::LazyLock;
 
@@ -21,7 +22,7 @@ fn atom(display: &RustConnection, name: &str) -> Result<Atom, ReplyError> {
     Ok(display.intern_atom(false, name.as_bytes())?.reply()?.atom)
 }
 
-/// Highlights a window in the task bar, or ends that (ICCCM 4.1.2.4).
+/// Sets or clears the window's urgency hint, which highlights it in the task bar (ICCCM 4.1.2.4).
 pub(crate) fn request_attention(window: &Window, urgent: bool) {
     let id = window.os_id() as u32;
     with_display(|display| {
@@ -29,15 +30,16 @@ pub(crate) fn request_attention(window: &Window, urgent: bool) {
     });
 }
 
-/// Whether a window has the keyboard. FLTK assumes so as soon as a widget takes focus.
+/// Asks the X server whether the window has the keyboard focus. FLTK cannot tell, because it assumes so as soon as a
+/// widget takes focus.
 pub(crate) fn is_active(window: &Window) -> bool {
     let focus = with_display(|display| Ok(display.get_input_focus()?.reply()?.focus));
     focus.is_none_or(|focus| [window.os_id() as u32, InputFocus::POINTER_ROOT.into()].contains(&focus))
 }
 
-/// Brings a window to the front of the present workspace, and gives it the keyboard (EWMH).
+/// Moves a window to the current workspace, raises it, and gives it the keyboard focus (EWMH).
 pub(crate) fn activate(window: &Window) {
-    /// The source for which window managers do not prevent focus stealing.
+    /// The EWMH source indication for a direct user action, which is exempt from focus-stealing prevention.
     const BY_THE_USER: u32 = 2;
     let id = window.os_id() as u32;
     with_display(|display| {
@@ -74,10 +76,11 @@ pub(crate) fn set_dark_frame(window: &Window, is_dark: bool) {
     });
 }
 
-/// What a US keyboard has in the place of a key, if that is a digit or the key is not Latin. FLTK names keys by the
-/// first layout.
+/// Returns the character that a US keyboard has at the position of `key`, if that character is a digit, or if it is a
+/// letter and `key` is not Latin. This makes shortcuts work in other layouts, because FLTK names keys by the first
+/// layout.
 pub(crate) fn latin_letter(key: i32) -> Option<char> {
-    /// The keys from the evdev keycode 10 on.
+    /// The characters of a US keyboard, in the order of their evdev keycodes starting at 10.
     const US: &[u8] = b"1234567890    qwertyuiop    asdfghjkl     zxcvbnm";
     let map = with_display(|display| display.get_keyboard_mapping(10, US.len() as u8)?.reply())?;
     let at =

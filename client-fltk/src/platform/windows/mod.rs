@@ -1,4 +1,4 @@
-//! Windows 10 and later.
+//! Desktop integration for Windows 10 and later.
 #![expect(unsafe_code, reason = "calls of Win32 that no dependency wraps")]
 
 mod text;
@@ -38,7 +38,8 @@ const APP_ID: &str = "Samira.Desktop";
 
 const THEME_POLL_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Lets `--help` reach a terminal, and lets a window that is running already come to the front.
+/// Attaches to the parent's console, so that `--help` can be printed, and allows an instance that is already running to
+/// bring its window to the front.
 pub(crate) fn init_process() {
     // SAFETY: neither call takes a pointer.
     unsafe {
@@ -48,16 +49,17 @@ pub(crate) fn init_process() {
 }
 
 pub(crate) fn init_desktop() {
-    // SAFETY: the call takes no pointer. Without it, closing the terminal would end this program.
+    // SAFETY: the call takes no pointer. It detaches from the console, or closing the terminal would end this program.
     unsafe { FreeConsole() };
     text::set_fonts();
-    // A policy may forbid this. Links can still be pasted.
+    // Ignore a failure, such as a policy that forbids the registration. The user can still paste links.
     _ = register();
 }
 
-/// There is no installer, and the program may have been moved since its last start.
+/// Registers the handler for `samira://` links and the name for notifications. This runs at every start, because there
+/// is no installer and the program may have been moved.
 fn register() -> io::Result<()> {
-    // After `--`, a quotation mark in a link cannot add options.
+    // The `--` prevents a quotation mark in a link from injecting command-line options.
     let command = format!(r#""{}" -- "%1""#, env::current_exe()?.display());
     for (key, name, value) in [
         ("samira", "URL Protocol", ""),
@@ -92,13 +94,15 @@ pub(crate) fn set_dark_frame(window: &Window, is_dark: bool) {
     };
 }
 
-/// AltGr is Ctrl with Alt, and FLTK leaves out Alt if the key types a character.
+/// Whether what FLTK reports as Ctrl is really AltGr. Windows reports AltGr as Ctrl+Alt, and FLTK drops the Alt if the
+/// key types a character.
 pub(crate) fn is_alt_graph() -> bool {
     // SAFETY: the call takes no pointer.
     unsafe { GetKeyState(VK_MENU.into()) < 0 }
 }
 
-/// FLTK delivers an emoji as two keys, each with a surrogate in three bytes, which `event_text` would replace.
+/// Returns the text of the current key event. FLTK delivers an emoji as two events, each with one UTF-16 surrogate
+/// encoded in three bytes. `event_text` would replace those as invalid UTF-8, so they are joined here.
 pub(crate) fn typed_text() -> String {
     unsafe extern "C" {
         fn Fl_event_text() -> *const c_char;
@@ -112,7 +116,7 @@ pub(crate) fn typed_text() -> String {
     String::from_utf16(&[HIGH.replace(unit), unit]).unwrap_or_default()
 }
 
-/// Virtual-key codes are Latin in every layout.
+/// Returns `None`, because Windows' virtual-key codes are already Latin in every layout.
 pub(crate) fn latin_letter(_: i32) -> Option<char> {
     None
 }
@@ -133,7 +137,7 @@ pub(crate) fn watch_theme(report: impl Fn(Theme)) -> Option<()> {
     }
 }
 
-/// The `HWND` above which a dialog stays.
+/// The `HWND` of the window that owns a file dialog. The dialog stays on top of that window.
 struct Owner(NonZero<isize>);
 
 impl HasWindowHandle for Owner {
@@ -154,7 +158,8 @@ pub(crate) fn choose_files(title: &str, is_multiple: bool, parent: usize) -> Opt
     Some(if is_multiple { dialog.pick_files().unwrap_or_default() } else { Vec::from_iter(dialog.pick_file()) })
 }
 
-/// Only paths with a drive. A web page can offer `\\host\share` as text, and looking there sends the user's NTLM hash.
+/// Converts one line of drag-and-drop text into a path, accepting only paths with a drive letter. A web page can offer
+/// `\\host\share` as dragged text, and accessing that path would send the user's NTLM hash to the host.
 pub(crate) fn dropped_path(line: &str) -> PathBuf {
     if line.get(1..2) == Some(":") { line.into() } else { PathBuf::new() }
 }
@@ -190,7 +195,7 @@ impl ScreenReaders {
         window: &Window,
         handler: impl ActivationHandler + ActionHandler + Clone + Send + 'static,
     ) -> Self {
-        // AccessKit takes only a hidden window, and FLTK creates only visible ones.
+        // AccessKit can attach only to a hidden window, but FLTK creates its windows visible.
         window.platform_hide();
         let adapter = SubclassingAdapter::new(HWND(window.raw_handle()), handler.clone(), handler);
         window.platform_show();

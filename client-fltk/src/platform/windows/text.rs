@@ -1,4 +1,5 @@
-//! Text without Pango. GDI shapes it, but has no colour emoji, and FLTK measures it letter by letter.
+//! Measures and draws text on Windows, which has no Pango. GDI shapes text but cannot draw colour emoji, and FLTK's own
+//! measurement adds up single letters, so both are handled here.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -29,14 +30,15 @@ use windows_sys::Win32::Graphics::Gdi::{
 
 use crate::platform::scale;
 
-/// Families of FLTK's first eight fonts: of each the plain, the bold, the italic and the bold italic.
+/// The proportional and the monospaced font family. Each is assigned to four of FLTK's first eight fonts: plain, bold,
+/// italic and bold italic.
 static FAMILIES: LazyLock<[&str; 2]> =
     LazyLock::new(|| ["Segoe UI", if is_wine() { "DejaVu Sans Mono" } else { "Consolas" }]);
 
-/// Width and height of an emoji, in font sizes.
+/// Side length of an emoji, as a multiple of the font size.
 const EMOJI_SIDE: f32 = 1.35;
 
-/// Emoji that stay rendered.
+/// Maximum number of rendered emoji in the cache.
 const RENDERED_MAX: usize = 512;
 
 /// The emoji font of Windows, or that of the host under Wine.
@@ -70,15 +72,15 @@ impl Piece {
     }
 }
 
-/// Splits a text at its emoji. GDI would draw isolates as boxes.
+/// Splits a text into emoji and pieces of ordinary text. Bidirectional isolate characters are removed, because GDI
+/// would draw them as boxes.
 fn pieces(text: &str) -> Vec<Piece> {
     let mut pieces = Vec::new();
     for grapheme in text.replace([FSI, PDI], "").graphemes(true) {
         // Signs such as © are text unless a variation selector follows.
-        match (
-            (grapheme.len() > 2 && emoji::is_lone(grapheme)).then(|| rendered(grapheme)).flatten(),
-            pieces.last_mut(),
-        ) {
+        let is_emoji = grapheme.len() > 2 && emoji::is_lone(grapheme);
+        let image = if is_emoji { rendered(grapheme) } else { None };
+        match (image, pieces.last_mut()) {
             (Some(image), _) => pieces.push(Piece::Emoji(image)),
             (None, Some(Piece::Text(last))) => last.push_str(grapheme),
             (None, _) => pieces.push(Piece::Text(grapheme.to_owned())),
@@ -101,7 +103,7 @@ pub(crate) fn draw_text(text: &str, x: i32, baseline: i32) {
     }
     for mut piece in pieces {
         match &mut piece {
-            // Marks at both ends, because GDI's paragraphs are left-to-right.
+            // Put right-to-left marks at both ends, because GDI always lays out a paragraph from left to right.
             Piece::Text(text) if is_rtl => {
                 draw::draw_text_n(&format!("\u{200f}{text}\u{200f}"), x.round() as i32, baseline)
             }
@@ -132,7 +134,7 @@ fn shaped_width(text: &str) -> f64 {
         SelectObject(context, font);
         let count = text.len() as i32;
         let mut shaped = null_mut();
-        // Wine's GDI measures joined letters apart.
+        // Measure right-to-left text with Uniscribe, because Wine's GDI measures joined letters as if they stood alone.
         if is_joined
             && ScriptStringAnalyse(
                 context,
@@ -161,7 +163,7 @@ fn shaped_width(text: &str) -> f64 {
     f64::from(size.cx as f32 / scale())
 }
 
-/// An emoji in the present font size; `None` if the font has no coloured one.
+/// Renders an emoji in the current font size, using a cache. Returns `None` if the font has no colour glyph for it.
 fn rendered(emoji: &str) -> Option<RgbImage> {
     thread_local!(static RENDERED: RefCell<HashMap<(String, u32), Option<RgbImage>>> = RefCell::default());
     let size = draw::size() as f32 * scale();
@@ -188,7 +190,7 @@ fn render(emoji: &str, size: f32) -> Option<RgbImage> {
     let side = (size * EMOJI_SIDE) as i32;
     let mut canvas = image::RgbaImage::new(side as u32, side as u32);
     let mut pen = 0.0;
-    // Segoe composes a family of several glyphs.
+    // One emoji may consist of several glyphs. Segoe UI Emoji draws a family in this way.
     for glyph in glyphs {
         if let Some(part) = Render::new(&[Source::ColorOutline(0), Source::ColorBitmap(StrikeWith::BestFit)])
             .render(&mut scaler, glyph.id)

@@ -4,20 +4,20 @@ use std::ops::Range;
 
 use unicode_segmentation::UnicodeSegmentation as _;
 
-/// Edits that can be undone.
+/// Maximum number of edits in the undo history.
 const UNDO_MAX: usize = 200;
 
 #[derive(Default)]
 pub(super) struct Buffer {
     pub(super) text: String,
     pub(super) caret: usize,
-    /// The other end of the selection.
+    /// The end of the selection that is opposite the caret. It equals `caret` if nothing is selected.
     pub(super) anchor: usize,
     undo: Vec<Edit>,
     redo: Vec<Edit>,
 }
 
-/// A range, and the text to put there.
+/// An edit: a byte range of the text, and its replacement.
 type Edit = (Range<usize>, String);
 
 impl Buffer {
@@ -37,7 +37,7 @@ impl Buffer {
         self.select(if selects { self.anchor } else { at }..at);
     }
 
-    /// Position of the next or previous grapheme, or beyond the next or previous word.
+    /// Returns the position one grapheme, or with `by_word` one word, after or before the caret.
     pub(super) fn neighbour(&self, is_forward: bool, by_word: bool) -> usize {
         let (before, after) = self.text.split_at(self.caret);
         let is_word = |(_, part): &(usize, &str)| !part.trim().is_empty();
@@ -52,7 +52,7 @@ impl Buffer {
         }
     }
 
-    /// Replaces the selection. The letters of a word are undone together.
+    /// Replaces the selection with `text`. Letters that are typed in a row are merged into one undo step.
     pub(super) fn insert(&mut self, text: &str) {
         let (range, old) = self.apply((self.selection(), text.to_owned()));
         let is_letter = old.is_empty() && text.parse().is_ok_and(char::is_alphanumeric);
@@ -75,7 +75,7 @@ impl Buffer {
         self.undo.extend(inverse);
     }
 
-    /// Returns the inverse edit.
+    /// Applies an edit, and returns the edit that would undo it.
     fn apply(&mut self, (range, text): Edit) -> Edit {
         let inverse = (range.start..range.start + text.len(), self.text[range.clone()].to_owned());
         self.text.replace_range(range, &text);

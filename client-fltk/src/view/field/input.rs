@@ -14,7 +14,7 @@ use crate::view::ui::{Item, PopUp};
 use crate::view::{repaint, wheel};
 
 impl Field {
-    /// Returns whether the event was for this field.
+    /// Handles an FLTK event, and returns whether the field has consumed it.
     pub(super) fn handle(&self, event: Event) -> bool {
         match event {
             Event::Enter | Event::Move => {
@@ -46,7 +46,7 @@ impl Field {
     fn under_mouse(&self) -> usize {
         let area = self.area();
         let state = self.state.borrow();
-        // The padding belongs to the nearest line.
+        // A click in the padding above or below the text counts as a click on the nearest line.
         let y = if app::event_inside_widget(&self.widget) {
             app::event_y().min(area.y + area.h - 1).max(area.y)
         } else {
@@ -96,11 +96,12 @@ impl Field {
     }
 
     fn key(&self) -> bool {
-        // FLTK takes a shortcut with a letter outside ASCII for text.
+        // Check for the command key explicitly, because FLTK mistakes a shortcut with a non-ASCII letter for typed
+        // text.
         let Some(replaced) = app::compose().filter(|_| !keys::is_command()) else {
             return keys::in_field().is_some_and(|action| self.perform(action));
         };
-        // An input method replaces the bytes that it has shown so far.
+        // An input method replaces the provisional text that it has inserted so far, which is `replaced` bytes long.
         if replaced > 0 {
             self.update(|buffer| buffer.select(buffer.caret.saturating_sub(replaced as usize)..buffer.caret));
         }
@@ -111,7 +112,7 @@ impl Field {
         true
     }
 
-    /// Returns false if the action means nothing in this field.
+    /// Carries out an editing action. Returns false if the action does not apply to this kind of field.
     fn perform(&self, action: InField) -> bool {
         let selects = app::is_event_shift();
         let state = self.state.borrow();
@@ -154,7 +155,8 @@ impl Field {
                 }
             }
             InField::Paste => {
-                // The text first: on Windows, FLTK gives up if another thread has the clipboard open.
+                // Paste the text before looking for a picture. On Windows, FLTK gives up if another thread has the
+                // clipboard open.
                 app::paste_text(&self.widget);
                 if self.kind == FieldKind::Message {
                     self.ui.files.offer_clipboard();

@@ -1,4 +1,5 @@
-//! Where the text of a field is drawn. Positions are bytes of the text, and pixels count from its left edge.
+//! The layout of a field's text. Positions are byte offsets in the text, and pixels are measured from the text's left
+//! edge.
 
 use std::ops::Range;
 
@@ -7,18 +8,20 @@ use client_core::layout::{TextLine, lay_out, prefix};
 use crate::look::paint::{self, PLAIN, Rect, run_width};
 use crate::look::{Palette, sizes};
 
-/// A draft may have a megabyte, so only the block with the caret and its two neighbours are laid out.
+/// Size of the blocks into which a long text is divided. A draft may be a megabyte long, so only the block with the
+/// caret and its two neighbours are laid out.
 const BLOCK_BYTES: usize = 2048;
 
-/// Stands for each character of a password.
+/// The symbol that is shown in place of each character of a password.
 const BULLET: &str = "•";
 
 #[derive(Default)]
 pub(super) struct Lines {
-    /// The part that is laid out, and the position at which it begins.
+    /// The part of the text that is laid out, or the bullets that stand for a password.
     shown: String,
+    /// The byte offset in the whole text at which `shown` begins.
     start: usize,
-    /// For a password, the position of each bullet and of the end.
+    /// For a password, the byte offset in the real text of each character, followed by the text's length.
     bullets: Option<Vec<usize>>,
     lines: Vec<TextLine>,
     width: f64,
@@ -79,7 +82,8 @@ impl Lines {
         (self.to_text(self.lines[index].bytes.start), self.to_text(end))
     }
 
-    /// Line and pixel of a caret. Where the direction changes, it stays with the letter before it.
+    /// Returns the line index and x coordinate of a caret at the byte offset `at`. Where the text changes direction,
+    /// the caret is placed next to the preceding letter.
     pub(super) fn locate(&self, at: usize) -> (usize, i32) {
         let at = self.to_shown(at);
         let index = self.lines.partition_point(|line| line.bytes.start <= at).saturating_sub(1);
@@ -89,14 +93,15 @@ impl Lines {
         let x = match runs.min_by_key(|run| run.bytes.start) {
             Some(run) if run.is_rtl => run.left + run.width - upto(run.bytes.start),
             Some(run) => run.left + upto(run.bytes.start),
-            // In the spaces at the end of the line.
+            // The caret is in the trailing spaces of the line, which belong to no run.
             None if line.is_rtl => -upto(line.bytes.end),
             None => line.width() + upto(line.bytes.end),
         };
         (index, (self.left(line) + x).round() as i32)
     }
 
-    /// Position that is nearest to a pixel of a line, which may be above or below the text.
+    /// Returns the byte offset that is nearest to the pixel `x` on the line `index`. An index above or below the text
+    /// yields its start or end.
     pub(super) fn position(&self, index: i32, x: i32) -> usize {
         let Ok(index) = usize::try_from(index) else { return self.start };
         let Some(line) = self.lines.get(index) else { return self.to_text(self.shown.len()) };

@@ -10,7 +10,7 @@ use crate::view::field::Field;
 /// Space around the parts of a card.
 const EDGE: i32 = 4;
 
-/// Places widgets, and keeps what is painted around them.
+/// Positions widgets one below the other, and records the cards and texts to paint around them.
 pub(super) struct Column {
     top: i32,
     /// The space below what was added so far.
@@ -25,7 +25,7 @@ impl Column {
         Self { top: rest.y, rest, palette, cards: Vec::new(), texts: Vec::new() }
     }
 
-    /// Adds a card with what `fill` adds.
+    /// Adds a card with a heading. `fill` adds the card's contents.
     pub(super) fn card(&mut self, heading: &str, fill: impl FnOnce(&mut Self)) {
         self.put(heading, Rect { y: self.rest.y + 20, ..self.rest }, SMALL_BOLD, self.palette.text_dim);
         let card = Rect { y: self.rest.y + 46, ..self.rest };
@@ -35,13 +35,13 @@ impl Column {
         self.cards.push(Rect { h: self.rest.y - card.y, ..card });
     }
 
-    /// Takes a line of this height.
+    /// Reserves the next line, `h` pixels high, and returns its rectangle.
     pub(super) fn take(&mut self, h: i32) -> Rect {
         self.rest.y += h + 2 * EDGE;
         Rect::new(self.rest.x + sizes::PAD, self.rest.y - h - EDGE, self.rest.w - 2 * sizes::PAD, h)
     }
 
-    /// Paints a text from the top of a place on.
+    /// Records a text to be painted at the top of `place`, without reserving space for it.
     pub(super) fn put(&mut self, text: &str, place: Rect, face: Face, rgb: Rgb) {
         self.texts.push((text.to_owned(), place, face, rgb));
     }
@@ -55,20 +55,20 @@ impl Column {
         self.text(text, SMALL, self.palette.text_dim);
     }
 
-    /// Adds the result of a change, if there is one.
+    /// Adds the feedback for a change, if there is any. The flag is true for a success and false for an error.
     pub(super) fn result(&mut self, result: Option<(bool, &str)>) {
         if let Some((is_done, text)) = result {
             self.text(text, SMALL, if is_done { self.palette.good_text } else { self.palette.danger_text });
         }
     }
 
-    /// Adds a button across the card.
+    /// Adds a button that spans the full width of the card.
     pub(super) fn row(&mut self, button: &mut Button) {
         button.resize(self.rest.x + EDGE, self.rest.y, self.rest.w - 2 * EDGE, sizes::FIELD);
         self.rest.y += sizes::FIELD;
     }
 
-    /// Adds buttons at the right of a line, and returns the rest of it.
+    /// Adds a line with right-aligned buttons, and returns the free rectangle to their left.
     pub(super) fn buttons(&mut self, buttons: &mut [&mut Button]) -> Rect {
         let mut line = self.take(sizes::FIELD);
         for button in buttons.iter_mut().rev() {

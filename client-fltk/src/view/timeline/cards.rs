@@ -15,13 +15,14 @@ const FILE: (i32, i32) = (320, 52);
 /// Height of the bar that shows the status of a picture.
 const STATUS: i32 = 28;
 
-/// Width at the right end of a card or a status in which a click presses its button.
+/// Width of the area at the right end of a card or status bar in which a click presses its button, in pixels.
 const BUTTON: i32 = 60;
 
 /// Space below each card.
 const GAP: i32 = 6;
 
-/// Places of the cards from the upper left corner of the first, within `width`.
+/// Lays out the attachment cards within `width` pixels. The rectangles are relative to the top left corner of the first
+/// card.
 fn places(cards: &[Card], width: i32) -> impl Iterator<Item = Rect> {
     cards.iter().scan((0, 0), move |(column, y), card| {
         let (w, h) = card.picture.map_or(FILE, |picture| (picture.size.0 as i32, picture.size.1 as i32));
@@ -40,7 +41,7 @@ pub(in crate::view) fn size(cards: &[Card], width: i32) -> (i32, i32) {
     places(cards, width).fold((0, 0), |(w, _), place| (w.max(place.x + place.w), place.y + place.h + GAP))
 }
 
-/// The cards of a row, with their places directly above its `text`.
+/// Returns the attachment cards of a row, each with its rectangle. They are placed directly above the rectangle `text`.
 fn placed(chat: OpenChat<'_>, row_id: RowId, text: Rect) -> Vec<(Card, Rect)> {
     let cards = chat.cards(row_id);
     let width = text.w;
@@ -51,7 +52,8 @@ fn placed(chat: OpenChat<'_>, row_id: RowId, text: Rect) -> Vec<(Card, Rect)> {
     cards.into_iter().zip(places).collect()
 }
 
-/// Place of the detail, the button and the progress of a card, if it shows them.
+/// Returns the rectangle in which a card shows its details, button and progress, or `None` for a picture that has no
+/// status to show.
 fn bar(card: &Card, place: Rect) -> Option<Rect> {
     match card.picture {
         Some(_) => card.has_status.then_some(Rect { y: place.y + place.h - STATUS, h: STATUS, ..place }),
