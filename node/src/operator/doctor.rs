@@ -1,11 +1,12 @@
 //! `node doctor`: health checks of a server, its machine and its cluster, each with a remedy.
 
 use std::collections::BTreeMap;
+use std::error::Error;
 use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::net::{TcpStream, ToSocketAddrs};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc;
 use std::thread;
 use std::time::Duration;
@@ -20,12 +21,12 @@ use node_storage::free_space;
 use serde::{Deserialize, Serialize};
 use wire::replication::command::CLUSTER_VERSION;
 
-use super::admin::{self, Examined, MemberStatus, Members, Request, Status, WriteChecked};
+use super::admin::{self, AskError, Examined, MemberStatus, Members, Request, Status, WriteChecked};
 use super::banner::no_administrator;
 use super::remote::{self, RemoteError};
 use super::web;
-use crate::backup::archive;
 use crate::backup::schedule::BackupStatus;
+use crate::backup::{BackupError, archive};
 use crate::push::PushStatus;
 use crate::service::admin::protocol::{Action, SignIn, Steps};
 use crate::web_identity::WebStatus;
@@ -66,57 +67,96 @@ impl Examination {
     }
 }
 
+/// Why `node doctor` finds the disk of a data directory unfit.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum DiskFault {
+    #[error(
+        "{free_mib} of {total_mib} MiB are free: free some space, because a server with a nearly full disk stores no \
+         messages"
+    )]
+    NearlyFull { free_mib: u64, total_mib: u64 },
+    #[error("fsync takes {:.0} ms, which delays every write. Check for other I/O on this disk", milliseconds(*.latency))]
+    Slow { latency: Duration },
+    #[error("cannot write in {directory}: {error}")]
+    NotWritable { directory: PathBuf, error: io::Error },
+}
+
+/// Why the failure of a single machine would stop the cluster.
+#[derive(Debug, thiserror::Error)]
+enum RedundancyFault {
+    #[error(
+        "only one voter is left, so the loss of its disk loses all messages. Add two servers with `{NODE} join-code`"
+    )]
+    OneVoterLeft,
+    #[error(
+        "{} run on one machine ({machine}), so its failure stops all writes. Give each voter its own machine",
+        .voters.join(" and ")
+    )]
+    SharedMachine { machine: String, voters: Vec<String> },
+}
+
+/// Why the newest scheduled backup cannot be relied on.
+#[derive(Debug, thiserror::Error)]
+enum BackupFault {
+    #[error("there is none yet")]
+    Missing,
+    #[error("{file} is dated in the future, so its age is unknown. Check the clock")]
+    FromTheFuture { file: PathBuf },
+    #[error("{}. Check that the backup disk is mounted", causes(.0))]
+    Unreadable(BackupError),
+    #[error(transparent)]
+    Damaged(BackupError),
+    #[error("reading {file} hangs. Check the backup disk or its file server")]
+    Hangs { file: PathBuf },
+}
+
+/// Why another member cannot be reached, or does not keep up.
+#[derive(Debug, thiserror::Error)]
+enum MemberFault {
+    #[error(
+        "a server of another cluster answers there, with the id {cluster_id}. If its data directory was lost, it has \
+         bootstrapped that one by itself: stop it, move the new directory away, and start it with the command that \
+         `{NODE} join-code` prints here"
+    )]
+    OtherCluster { cluster_id: String },
+    #[error(
+        "nothing listens there: start that server. If its address has changed, this server learns it once a majority \
+         is reachable"
+    )]
+    NotListening,
+    #[error("{0}")]
+    Busy(RemoteError),
+    #[error("it serves clients, but this server has no link to it: open UDP port {port} on both machines")]
+    NoLink { port: String },
+    #[error(
+        "it did not store a test write within {} s. It may be frozen, have a full or hung disk, or still be catching \
+         up. Run `{NODE} doctor` there",
+        WRITE_CHECK_TIMEOUT.as_secs()
+    )]
+    Behind,
+    #[error("{}. Start it, or open port {port} there for TCP and UDP", causes(.error))]
+    Unreachable { port: String, error: RemoteError },
+}
+
 /// Checks the server in a data directory, its machine, and its connectivity to the other servers.
 pub fn examine(directory: &Path) -> Examination {
     let mut findings = Findings(Vec::new());
-    let status = admin::ask(directory, &Request::Examine).and_then(|Examined { faults }| {
-        let status: Status = admin::ask(directory, &Request::Status)?;
-        let new = faults.into_iter().filter(|fault| !status.warnings.contains(fault));
-        new.for_each(|fault| findings.add("warning", Err(fault)));
-        Ok(status)
-    });
-    let status = status.inspect_err(|error| findings.add("server", Err(causes(error)))).ok();
+    let status = findings.of_server(directory).inspect_err(|error| findings.fail("server", causes(error))).ok();
     if let Some(status) = &status {
         findings.of_cluster(status);
-        let members = admin::ask::<Members>(directory, &Request::Members).map_err(|error| causes(&error));
-        findings.add("redundancy", members.and_then(|members| redundancy(&members)));
+        findings.of_redundancy(directory);
         // Without a majority the test write could only time out.
         let behind = if status.waiting_for.is_none() { findings.of_test_write(directory) } else { Vec::new() };
-        status.members.iter().for_each(|member| findings.of_member(status, member, behind.contains(&member.id)));
+        for member in &status.members {
+            findings.of_member(status, member, &behind);
+        }
         findings.of_backups(status);
-        match admin::ask::<PushStatus>(directory, &Request::Push { change: None }) {
-            Ok(push) if push.settings.is_on() => {
-                let faults = admin::ask(directory, &Request::CheckPush)
-                    .map_or_else(|error| vec![causes(&error)], |it: Examined| it.faults);
-                let reached = faults.is_empty().then(|| "this server reaches the services".into());
-                findings.add("push", reached.ok_or_else(|| faults.join("; ")));
-            }
-            Ok(_) => {}
-            Err(error) => findings.add("push", Err(causes(&error))),
-        }
-        match admin::ask(directory, &Request::Manage(Action::SignIn { request: SignIn::TestAll.into() })) {
-            Ok(Steps { steps, error: None, .. }) if steps.is_empty() => {}
-            Ok(Steps { error, .. }) => {
-                findings.add("sign-in", error.map_or(Ok("this server can log people in".into()), Err))
-            }
-            // The lack of a majority is reported above.
-            Err(_) if status.waiting_for.is_some() => {}
-            Err(error) => findings.add("sign-in", Err(causes(&error))),
-        }
-        // Its warnings, such as a clock outside of the certificate's validity, are among those of the status.
-        match admin::ask::<WebStatus>(directory, &Request::Web) {
-            Ok(web) if !web.warnings.is_empty() => {}
-            Ok(WebStatus { url, .. }) if is_closed(&url) => {
-                findings
-                    .add("browsers", Err(format!("nothing listens at {url}. Start the proxy, or correct --web-url")));
-            }
-            web => findings.add("web certificate", web.map(|it| web::certificate(&it)).map_err(|error| causes(&error))),
-        }
+        findings.of_push(directory);
+        findings.of_sign_in(directory, status);
+        findings.of_web(directory);
     }
     findings.of_disk(directory);
-    let clock = Clock::system();
-    let time = || Ok(format!("it is {} here", day(clock.unix_ms())));
-    findings.add("clock", clock.warning().map_or_else(time, Err));
+    findings.of_clock();
     Examination { version: env!("CARGO_PKG_VERSION").to_owned(), findings: findings.0, status }
 }
 
@@ -137,35 +177,60 @@ fn is_closed(url: &str) -> bool {
 struct Findings(Vec<Finding>);
 
 impl Findings {
-    fn add(&mut self, what: impl Into<String>, found: Result<String, String>) {
-        let fine = found.is_ok();
-        let (Ok(text) | Err(text)) = found;
-        self.0.push(Finding { what: what.into(), fine, text });
+    fn pass(&mut self, what: &str, text: impl Into<String>) {
+        self.0.push(Finding { what: what.into(), fine: true, text: text.into() });
+    }
+
+    fn fail(&mut self, what: &str, text: impl Into<String>) {
+        self.0.push(Finding { what: what.into(), fine: false, text: text.into() });
+    }
+
+    /// Adds the result of a check that returns a description when it passes.
+    fn add(&mut self, what: &str, result: Result<String, impl Error>) {
+        match result {
+            Ok(description) => self.pass(what, description),
+            Err(error) => self.fail(what, causes(&error)),
+        }
+    }
+
+    /// Has the server examine itself, and returns its status. Faults that the status repeats are left to
+    /// [`Findings::of_cluster`].
+    fn of_server(&mut self, directory: &Path) -> Result<Status, AskError> {
+        let Examined { faults } = admin::ask(directory, &Request::Examine)?;
+        let status: Status = admin::ask(directory, &Request::Status)?;
+        for fault in faults.into_iter().filter(|fault| !status.warnings.contains(fault)) {
+            self.fail("warning", fault);
+        }
+        Ok(status)
     }
 
     fn of_cluster(&mut self, status: &Status) {
-        let majority = match (&status.waiting_for, &status.quorum.warning) {
-            (Some(waits), _) => Err(waits.clone()),
-            (None, Some(warning)) => Err(warning.clone()),
-            (None, None) => Ok(format!("{} of {} voters are reached", status.quorum.reached, status.quorum.voters)),
-        };
-        self.add("majority", majority);
-        self.add(
-            "release",
-            match status.cluster_version {
-                CLUSTER_VERSION => Ok("all voters support the newest cluster version".into()),
-                _ => Err("a server runs an older release, so new features are disabled: upgrade it".into()),
-            },
-        );
+        let quorum = &status.quorum;
+        match status.waiting_for.as_ref().or(quorum.warning.as_ref()) {
+            Some(warning) => self.fail("majority", warning),
+            None => self.pass("majority", format!("{} of {} voters are reached", quorum.reached, quorum.voters)),
+        }
+        if status.cluster_version == CLUSTER_VERSION {
+            self.pass("release", "all voters support the newest cluster version");
+        } else {
+            self.fail("release", "a server runs an older release, so new features are disabled: upgrade it");
+        }
         // No fault, because an operator can do everything that an administrator can.
         if status.needs_administrator {
-            self.add("administrator", Ok(no_administrator(&NODE.to_string(), &status.data_dir)));
+            self.pass("administrator", no_administrator(&NODE.to_string(), &status.data_dir));
         }
         // Member and backup warnings are reported by their own checks.
         let mut beside: Vec<String> = status.members.iter().filter_map(MemberStatus::warning).collect();
         beside.extend(status.backups.as_ref().and_then(BackupStatus::warning));
         for warning in status.warnings.iter().filter(|warning| !beside.contains(warning)) {
-            self.add("warning", Err(warning.clone()));
+            self.fail("warning", warning);
+        }
+    }
+
+    fn of_redundancy(&mut self, directory: &Path) {
+        match admin::ask::<Members>(directory, &Request::Members) {
+            Ok(members) => self.add("redundancy", redundancy(&members)),
+            Err(error) => self.fail("redundancy", causes(&error)),
         }
     }
 
@@ -173,100 +238,139 @@ impl Findings {
     fn of_test_write(&mut self, directory: &Path) -> Vec<String> {
         let checked = admin::ask::<WriteChecked>(directory, &Request::CheckWrite);
         let found = checked.as_ref().map(|_| "a majority has stored a test write".to_owned());
-        self.add("writes", found.map_err(|error| causes(error)));
+        self.add("writes", found);
         checked.map(|checked| checked.behind).unwrap_or_default()
     }
 
-    /// Checks connectivity to a member: UDP by the server's own link, and TCP by a hello. `is_behind` says that the
-    /// member did not apply the test write.
-    fn of_member(&mut self, status: &Status, member: &MemberStatus, is_behind: bool) {
-        // A fork has its own warning. The advice below would blame the firewall.
+    /// Reports the state of a member. `behind` holds the ids of the members that did not apply the test write.
+    fn of_member(&mut self, status: &Status, member: &MemberStatus, behind: &[String]) {
+        // A fork has its own warning. The advice of `check_member` would blame the firewall.
         if !member.connected && status.forks.iter().any(|fork| fork.id == member.id) {
             return;
         }
-        let MemberStatus { name, address, .. } = member;
-        let port = address.rsplit(':').next().unwrap_or_default();
-        let fault = member.fault.clone().or_else(|| member.note.clone());
-        let found = match (remote::ask(address), fault) {
-            (_, Some(fault)) => Err(fault),
-            (Ok(other), None) if other.cluster_id != status.cluster_id => Err(format!(
-                "a server of another cluster answers there, with the id {}. If its data directory was lost, it has \
-                 bootstrapped that one by itself: stop it, move the new directory away, and start it with the command \
-                 that `{NODE} join-code` prints here",
-                other.cluster_id
-            )),
-            (Err(RemoteError::Unreached { is_closed: true, .. }), None) => Err(
-                "nothing listens there: start that server. If its address has changed, this server learns it once a \
-                 majority is reachable"
-                    .to_owned(),
-            ),
-            (Err(busy @ RemoteError::Busy(_)), None) => Err(busy.to_string()),
-            (Ok(_), None) if !member.connected => Err(format!(
-                "it serves clients, but this server has no link to it: open UDP port {port} on both machines"
-            )),
-            (_, None) if is_behind => Err(format!(
-                "it did not store a test write within {} s. It may be frozen, have a full or hung disk, or still be \
-                 catching up. Run `{NODE} doctor` there",
-                WRITE_CHECK_TIMEOUT.as_secs()
-            )),
-            (Err(error), None) => {
-                Err(format!("{}. Start it, or open port {port} there for TCP and UDP", causes(&error)))
-            }
-            (Ok(_), None) => Ok(match member.clock_ahead_ms {
-                Some(ms) => format!("reached over UDP and TCP, and the clocks differ by {} ms", ms.unsigned_abs()),
-                None => "reached over UDP and TCP".into(),
-            }),
-        };
-        self.add(format!("{name} at {address}"), found);
+        let what = format!("{} at {}", member.name, member.address);
+        match member.fault.as_ref().or(member.note.as_ref()) {
+            Some(fault) => self.fail(&what, fault),
+            None => self.add(&what, check_member(status, member, behind)),
+        }
     }
 
     fn of_backups(&mut self, status: &Status) {
-        let found = match &status.backups {
-            None => Ok("not scheduled on this server. Set --backup-dir on at least one server".into()),
-            Some(backups) => backup_health(backups, Clock::system().unix_ms()),
+        let Some(backups) = &status.backups else {
+            return self.pass("backup", "not scheduled on this server. Set --backup-dir on at least one server");
         };
-        self.add("backup", found);
+        let now_ms = Clock::system().unix_ms();
+        match backups.problem(now_ms).or_else(|| backups.warning()) {
+            Some(warning) => self.fail("backup", warning),
+            None => self.add("backup", check_newest_backup(backups, now_ms)),
+        }
+    }
+
+    fn of_push(&mut self, directory: &Path) {
+        match admin::ask::<PushStatus>(directory, &Request::Push { change: None }) {
+            Ok(push) if push.settings.is_on() => {}
+            Ok(_) => return,
+            Err(error) => return self.fail("push", causes(&error)),
+        }
+        match admin::ask(directory, &Request::CheckPush) {
+            Ok(Examined { faults }) if faults.is_empty() => self.pass("push", "this server reaches the services"),
+            Ok(Examined { faults }) => self.fail("push", faults.join("; ")),
+            Err(error) => self.fail("push", causes(&error)),
+        }
+    }
+
+    fn of_sign_in(&mut self, directory: &Path, status: &Status) {
+        match admin::ask(directory, &Request::Manage(Action::SignIn { request: SignIn::TestAll.into() })) {
+            Ok(Steps { error: Some(error), .. }) => self.fail("sign-in", error),
+            Ok(Steps { steps, .. }) if steps.is_empty() => {}
+            Ok(_) => self.pass("sign-in", "this server can log people in"),
+            // `of_cluster` has reported the lack of a majority.
+            Err(_) if status.waiting_for.is_some() => {}
+            Err(error) => self.fail("sign-in", causes(&error)),
+        }
+    }
+
+    fn of_web(&mut self, directory: &Path) {
+        match admin::ask::<WebStatus>(directory, &Request::Web) {
+            // `of_cluster` has reported these warnings, because the server's status has them too.
+            Ok(web) if !web.warnings.is_empty() => {}
+            Ok(WebStatus { url, .. }) if is_closed(&url) => {
+                self.fail("browsers", format!("nothing listens at {url}. Start the proxy, or correct --web-url"));
+            }
+            web => self.add("web certificate", web.map(|web| web::certificate(&web))),
+        }
     }
 
     fn of_disk(&mut self, directory: &Path) {
-        free_space(directory).into_iter().for_each(|found| self.add("space", found));
+        if let Some(result) = free_space(directory) {
+            self.add("space", result);
+        }
         self.add("fsync", fsync(directory, DOCTOR_FSYNC_SLOW));
+    }
+
+    fn of_clock(&mut self) {
+        let clock = Clock::system();
+        match clock.warning() {
+            Some(warning) => self.fail("clock", warning),
+            None => self.pass("clock", format!("it is {} here", day(clock.unix_ms()))),
+        }
     }
 }
 
-/// Checks the free space on the disk of `directory`, if the system reports it.
-pub(super) fn free_space(directory: &Path) -> Option<Result<String, String>> {
+/// Checks connectivity to a member: UDP by the server's own link, and TCP by a hello. `behind` holds the ids of the
+/// members that did not apply the test write.
+fn check_member(status: &Status, member: &MemberStatus, behind: &[String]) -> Result<String, MemberFault> {
+    let port = member.address.rsplit(':').next().unwrap_or_default().to_owned();
+    match remote::ask(&member.address) {
+        Ok(other) if other.cluster_id != status.cluster_id => {
+            Err(MemberFault::OtherCluster { cluster_id: other.cluster_id })
+        }
+        Err(RemoteError::Unreached { is_closed: true, .. }) => Err(MemberFault::NotListening),
+        Err(busy @ RemoteError::Busy(_)) => Err(MemberFault::Busy(busy)),
+        Ok(_) if !member.connected => Err(MemberFault::NoLink { port }),
+        _ if behind.contains(&member.id) => Err(MemberFault::Behind),
+        Err(error) => Err(MemberFault::Unreachable { port, error }),
+        Ok(_) => Ok(match member.clock_ahead_ms {
+            Some(ms) => format!("reached over UDP and TCP, and the clocks differ by {} ms", ms.unsigned_abs()),
+            None => "reached over UDP and TCP".into(),
+        }),
+    }
+}
+
+/// Checks the free space on the disk of `directory`; `None` if the system does not report it.
+pub(super) fn free_space(directory: &Path) -> Option<Result<String, DiskFault>> {
     let disk = free_space::disk(directory)?;
-    let text = format!("{} of {} MiB are free", disk.free >> 20, disk.bytes >> 20);
-    let advice = "free some space, because a server with a nearly full disk stores no messages";
-    Some(if disk.free > 2 * disk.default_reserve() { Ok(text) } else { Err(format!("{text}: {advice}")) })
+    let free_mib = disk.free >> 20;
+    let total_mib = disk.bytes >> 20;
+    if disk.free <= 2 * disk.default_reserve() {
+        return Some(Err(DiskFault::NearlyFull { free_mib, total_mib }));
+    }
+    Some(Ok(format!("{free_mib} of {total_mib} MiB are free")))
 }
 
 /// Checks that an fsync in `directory` takes less than `limit`.
-pub(super) fn fsync(directory: &Path, limit: Duration) -> Result<String, String> {
-    let ms = |time: Duration| time.as_secs_f64() * 1e3;
+pub(super) fn fsync(directory: &Path, limit: Duration) -> Result<String, DiskFault> {
     match fsync_latency(directory) {
-        Ok(time) if time < limit => Ok(format!("fsync takes {:.1} ms", ms(time))),
-        Ok(time) => {
-            Err(format!("fsync takes {:.0} ms, which delays every write. Check for other I/O on this disk", ms(time)))
-        }
-        Err(error) => Err(format!("cannot write in {}: {error}", directory.display())),
+        Ok(latency) if latency < limit => Ok(format!("fsync takes {:.1} ms", milliseconds(latency))),
+        Ok(latency) => Err(DiskFault::Slow { latency }),
+        Err(error) => Err(DiskFault::NotWritable { directory: directory.to_owned(), error }),
     }
+}
+
+fn milliseconds(time: Duration) -> f64 {
+    time.as_secs_f64() * 1e3
 }
 
 /// Checks that the voters are spread so that the failure of one machine leaves a majority.
 ///
 /// A cluster that never had a second server passes: its operator has chosen that.
-fn redundancy(cluster: &Members) -> Result<String, String> {
+fn redundancy(cluster: &Members) -> Result<String, RedundancyFault> {
     let voters: Vec<&MemberStatus> = cluster.members.iter().filter(|member| member.voter).collect();
     if let [only] = voters[..] {
         // A restored or rejoined server is listed as removed under its former id.
         let had_others = cluster.members.len() > 1 || cluster.removed.iter().any(|former| former.name != only.name);
         return match had_others {
-            true => Err(format!(
-                "only one voter is left, so the loss of its disk loses all messages. Add two servers with \
-                         `{NODE} join-code`"
-            )),
+            true => Err(RedundancyFault::OneVoterLeft),
             false => Ok("this is a single server. Three would survive the failure of one".to_owned()),
         };
     }
@@ -276,10 +380,10 @@ fn redundancy(cluster: &Members) -> Result<String, String> {
     }
     let is_critical = |names: &[&str]| names.len() > 1 && voters.len() - names.len() < cluster.quorum.needed;
     match machines.iter().find(|(_, names)| is_critical(names)) {
-        Some((machine, names)) => Err(format!(
-            "{} run on one machine ({machine}), so its failure stops all writes. Give each voter its own machine",
-            names.join(" and ")
-        )),
+        Some((machine, names)) => Err(RedundancyFault::SharedMachine {
+            machine: machine.clone(),
+            voters: names.iter().map(|&name| name.to_owned()).collect(),
+        }),
         None => Ok(format!(
             "{} voters at {} addresses. Containers and virtual machines on one host still fail together",
             voters.len(),
@@ -297,15 +401,11 @@ fn machine(address: &str) -> String {
     }
 }
 
-/// Describes the scheduled backups at the time `now_ms`. They are healthy if the newest is recent and intact.
-fn backup_health(backups: &BackupStatus, now_ms: u64) -> Result<String, String> {
-    if let Some(warning) = backups.problem(now_ms).or_else(|| backups.warning()) {
-        return Err(warning);
-    }
-    let newest = backups.newest.as_ref().ok_or("there is none yet")?;
-    let file = newest.file.display();
+/// Verifies the newest scheduled backup, and describes its age at the time `now_ms`.
+fn check_newest_backup(backups: &BackupStatus, now_ms: u64) -> Result<String, BackupFault> {
+    let newest = backups.newest.as_ref().ok_or(BackupFault::Missing)?;
     if newest.time_ms > now_ms {
-        return Err(format!("{file} is dated in the future, so its age is unknown. Check the clock"));
+        return Err(BackupFault::FromTheFuture { file: newest.file.clone() });
     }
     let age_s = (now_ms - newest.time_ms) / 1000;
     let unit = [3600, 60, 1].into_iter().find(|unit| age_s >= 2 * unit).unwrap_or(1);
@@ -320,11 +420,11 @@ fn backup_health(backups: &BackupStatus, now_ms: u64) -> Result<String, String> 
     // A network share that is gone blocks its reader for ever.
     let (done, read) = mpsc::sync_channel(1);
     let path = newest.file.clone();
-    thread::spawn(move || done.send(archive::manifest(&path).map_err(|error| causes(&error))).is_ok());
+    thread::spawn(move || done.send(archive::manifest(&path)).is_ok());
     match read.recv_timeout(REMOTE_TIMEOUT) {
-        Ok(Ok(_)) => archive::verify(&newest.file).map(|_| text).map_err(|error| causes(&error)),
-        Ok(Err(error)) => Err(format!("{error}. Check that the backup disk is mounted")),
-        Err(_) => Err(format!("reading {file} hangs. Check the backup disk or its file server")),
+        Ok(Ok(_)) => archive::verify(&newest.file).map(|_| text).map_err(BackupFault::Damaged),
+        Ok(Err(error)) => Err(BackupFault::Unreadable(error)),
+        Err(_) => Err(BackupFault::Hangs { file: newest.file.clone() }),
     }
 }
 
