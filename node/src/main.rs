@@ -17,13 +17,15 @@ use node::backup::archive::Options;
 use node::backup::input::Input;
 use node::backup::restore::CaChoice;
 use node::backup::{BackupError, Takeover, archive, recover, restore, schedule, sealed};
-use node::config::args::{AdminCommand, CaCommand, Cli, FilesCommand, MembersCommand, RunArgs, RunningNode};
+use node::config::args::{
+    AdminCommand, CaCommand, Cli, FilesCommand, MembersCommand, RecordsCommand, RunArgs, RunningNode,
+};
 use node::config::resolved::{Config, data_dir};
 use node::config::web_command::WebCommand;
 use node::import_export::report::Imported;
 use node::operator::admin::{self, AskError, Barrier, Readiness, Request, Rotated, Status};
 use node::operator::manage::Manager;
-use node::operator::{commands, confirm, doctor, files, logging, manual, push, remote, report, setup, web};
+use node::operator::{commands, confirm, doctor, files, logging, manual, push, records, remote, report, setup, web};
 use node::os::{arguments, service, terminal};
 use node::{import_export, run};
 use node_base::env::Clock;
@@ -219,13 +221,16 @@ fn administer(command: AdminCommand) -> Outcome {
             remove_member(&node, member, (wait, now), yes)
         }
         AdminCommand::Files { command } => manage_files(command),
+        AdminCommand::Records { command: RecordsCommand::Discard { record, yes, node } } => {
+            show(node.json, &records::discard(&data_dir(node.data_dir), record, yes)?, records::discarded)
+        }
         AdminCommand::Account { command, node } => print(&Manager::from(node).run(Manager::accounts_command, command)?),
         AdminCommand::Invite { command, node } => print(&Manager::from(node).run(invitations::run, command)?),
         AdminCommand::Policy { command, node } => print(&Manager::from(node).run(policy::run, command)?),
         AdminCommand::Audit { args, node } => print(&Manager::from(node).run(audit::run, args)?),
         AdminCommand::SignIn { command, node } => print(&Manager::from(node).run(Manager::sign_in_command, command)?),
         AdminCommand::Push { command, node } => {
-            let status = push::run(&data_dir(node.data_dir), command).map_err(|error| Failure::new(&*error, FAILED))?;
+            let status = push::run(&data_dir(node.data_dir), command)?;
             show_sanitized(node.json, &status, push::report)
         }
         AdminCommand::Web { command, yes, node } => {

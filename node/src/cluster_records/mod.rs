@@ -1,7 +1,21 @@
-//! Cluster records: settings and keys that all nodes share, and that apply does not interpret (ADR 64).
+//! Cluster records: settings and keys that all nodes share, and that the state machine stores as opaque bytes (ADR 64).
 //!
-//! A record is replaced as a whole, by compare-and-set. Its secret part is encrypted with the key of the cluster CA, so
-//! exactly the voters can read it, and logs, snapshots and backups hold no usable key.
+//! A record is replaced as a whole, by compare-and-set on its revision. It has a public part and may have a secret. The
+//! secret is *sealed*, that is, encrypted with a key derived from the private key of the cluster CA. Only voters hold
+//! that key, so the Raft log, snapshots and backups contain no usable secret.
+//!
+//! A record that does not decode is reported, and is never taken for an absent one. It stays as it is until an operator
+//! discards it.
+//!
+//! * [`record`]: the list of records, and the trait that defines one.
+//! * [`layout`]: the stored bytes, and how a later release can change them.
+//! * [`state`]: decoding, encryption and decryption, without I/O.
+//! * [`error`]: the errors of reads and writes.
+
+mod error;
+mod layout;
+mod record;
+mod state;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,121 +24,21 @@ use node_base::limits::CALL_TIMEOUT;
 use node_consensus::cluster::ca_rotation::{active_pin, pin_of};
 use node_consensus::cluster::identity::DataDir;
 use node_consensus::raft::Consensus;
-use node_consensus::trust::ca::Ca;
 use node_consensus::trust::fingerprint::Pin;
 use node_storage::fault::FaultLatch;
-use node_storage::tables::roster::Roster;
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use wire::limits::CLUSTER_RECORD_BYTES_MAX;
 use wire::replication::command::{Command, Outcome};
-use wire::replication::{decode, encode};
-use zeroize::Zeroizing;
 
-/// Delay before a failed write is retried, and between checks whether the key of a cluster CA has arrived.
+pub use self::error::{Defect, RecordError, UnreadableRecord};
+pub use self::layout::LayoutError;
+pub use self::record::{Record, RecordId, Stored};
+use self::state::{State, Write};
+
+/// Delay before a background task retries a failed write, or looks again for a missing private key of a cluster CA.
 pub const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Ids of the records in the log.
-#[derive(Debug, Clone, Copy)]
-pub enum RecordId {
-    /// The web CA and its leaf.
-    WebCa = 0,
-    /// The members' `--web-url`.
-    WebUrls = 1,
-    /// The certificate from a public CA, and the ACME account.
-    PublicCertificate = 2,
-    /// Settings and keys for push notifications.
-    Push = 3,
-    /// The change up to which they were sent.
-    PushCursor = 4,
-    /// The LDAP directory.
-    Directory = 5,
-    /// The OpenID Connect provider.
-    Provider = 6,
-    /// The key for the users' TOTP secrets.
-    FactorKey = 7,
-}
-
-/// The public part of a record. After a release, another layout needs another cluster version.
-pub trait Record: Serialize + DeserializeOwned {
-    /// Where it is stored.
-    const ID: RecordId;
-    /// The part that is encrypted. With `()`, learners can write the record too.
-    type Secret: Serialize + DeserializeOwned;
-}
-
-/// A record as this node has applied it. Any member may have written it, so what is malformed counts as absent.
-pub struct Stored<R: Record> {
-    /// Number of writes so far.
-    pub revision: u64,
-    /// The public part; `None` if there is no record.
-    pub value: Option<R>,
-    /// `None` also if this node cannot decrypt it.
-    pub secret: Option<R::Secret>,
-    /// Whether nobody can decrypt it any more, as after a restore without the key of the cluster CA.
-    pub is_secret_lost: bool,
-}
-
-impl<R: Record> Default for Stored<R> {
-    fn default() -> Self {
-        Stored { revision: 0, value: None, secret: None, is_secret_lost: false }
-    }
-}
-
-/// Value of [`Command::SetClusterRecord`].
-#[derive(Serialize, Deserialize)]
-struct Envelope {
-    public: Vec<u8>,
-    /// Pin of a cluster CA, and the secret that it has sealed.
-    sealed: Option<([u8; 16], Vec<u8>)>,
-}
-
-/// The applied records, and the keys for them.
-#[derive(Debug, Default)]
-struct State {
-    roster: Roster,
-    /// Pin of the newest active cluster CA.
-    active: Option<Pin>,
-    /// Every cluster CA whose key this process has had. One may be retired before its records are sealed again.
-    cas: Vec<(Pin, Ca)>,
-}
-
-impl State {
-    fn ca(&self, pin: Pin) -> Option<&Ca> {
-        self.cas.iter().find(|known| known.0 == pin).map(|known| &known.1)
-    }
-
-    fn open(&self, envelope: &Envelope) -> Option<Zeroizing<Vec<u8>>> {
-        envelope.sealed.as_ref().and_then(|(pin, sealed)| self.ca(Pin(*pin))?.open(sealed))
-    }
-
-    fn seal(&self, public: Vec<u8>, secret: &[u8]) -> Option<Vec<u8>> {
-        let sealed = match secret {
-            [] => None,
-            _ => Some((self.active?.0, self.ca(self.active?)?.seal(secret).ok()?)),
-        };
-        Some(encode(&Envelope { public, sealed }))
-    }
-
-    /// The records that an older CA has sealed and that are not lost, each with its id and revision.
-    fn outdated(&self) -> impl Iterator<Item = (u8, u64, Envelope)> {
-        self.roster.cluster_records.iter().filter_map(|(&id, (revision, value))| {
-            let envelope: Envelope = decode(value).ok()?;
-            let is_outdated = envelope.sealed.as_ref()?.0 != self.active?.0 && !self.is_lost(&envelope);
-            is_outdated.then_some((id, *revision, envelope))
-        })
-    }
-
-    fn is_lost(&self, envelope: &Envelope) -> bool {
-        let Some(pin) = envelope.sealed.as_ref().map(|sealed| Pin(sealed.0)) else { return false };
-        let known = &self.roster.known_cas;
-        let is_retired = !known.is_empty() && known.iter().all(|ca| pin_of(ca) != Some(pin));
-        self.open(envelope).is_none() && (is_retired || self.ca(pin).is_some())
-    }
-}
-
-/// Reads and writes the records. Reads come from memory, so they work while the disk hangs.
+/// Reads and writes the cluster records. Reads are served from memory, so they work even while the disk hangs.
 #[derive(Debug)]
 pub struct Records {
     consensus: Arc<Consensus>,
@@ -132,12 +46,12 @@ pub struct Records {
     state: watch::Sender<State>,
 }
 
-/// Signals that a record, the membership or this node's keys may have changed.
+/// A subscription to changes of the records, of the membership, and of the cluster CA keys that this node has.
 #[derive(Debug)]
 pub struct Changes(watch::Receiver<State>);
 
 impl Changes {
-    /// Returns after the next change.
+    /// Waits for the next change. If the [`Records`] have been dropped, it waits forever.
     pub async fn changed(&mut self) {
         if self.0.changed().await.is_err() {
             std::future::pending().await
@@ -146,7 +60,8 @@ impl Changes {
 }
 
 impl Records {
-    /// Loads the records, and spawns the tasks that follow them and seal them again for a new cluster CA.
+    /// Loads the records and spawns two tasks. One reloads the records whenever a log entry changes them. The other
+    /// re-encrypts the secrets after a rotation of the cluster CA.
     pub fn start(consensus: Arc<Consensus>, data: Arc<DataDir>, fault_latch: &FaultLatch) -> Arc<Records> {
         let records = Arc::new(Records { consensus, data, state: watch::Sender::default() });
         records.load();
@@ -155,115 +70,172 @@ impl Records {
         records
     }
 
-    /// Subscribes to the changes from now on.
+    /// Has the record of type `R` checked now and after every change, so that the log and [`Records::unreadable`]
+    /// report a defect even before anybody reads the record. A feature calls this at startup for each of its records.
+    pub fn register<R: Record>(&self) {
+        self.state.send_modify(|state| {
+            state.register::<R>();
+            log_newly_unreadable(state);
+        });
+    }
+
+    /// Subscribes to all changes after this call.
     pub fn changes(&self) -> Changes {
         Changes(self.state.subscribe())
     }
 
-    /// Pin of the cluster CA that seals new secrets; `None` while this node lacks its key.
+    /// Pin of the cluster CA for which new secrets are encrypted; `None` while this node lacks its private key.
     pub fn sealing_ca(&self) -> Option<Pin> {
         let state = self.state.borrow();
-        state.active.filter(|&pin| state.ca(pin).is_some())
+        state.active_pin.filter(|&pin| state.ca(pin).is_some())
     }
 
-    /// The record as of the last entry that this node has applied.
-    pub fn read<R: Record>(&self) -> Stored<R> {
-        let state = self.state.borrow();
-        let Some(&(revision, ref value)) = state.roster.cluster_records.get(&(R::ID as u8)) else {
-            return Stored::default();
-        };
-        let Ok(envelope) = decode::<Envelope>(value) else { return Stored { revision, ..Stored::default() } };
-        Stored {
-            revision,
-            value: decode(&envelope.public).ok(),
-            secret: state.open(&envelope).and_then(|secret| decode(&secret).ok()),
-            is_secret_lost: state.is_lost(&envelope),
-        }
-    }
-
-    /// Waits until [`Records::read`] sees every acknowledged write.
+    /// Reads a record as of the last log entry that this node has applied. For a linearizable read, call
+    /// [`Records::barrier`] first.
     ///
     /// # Errors
-    /// A text for the operator, if there is no majority.
-    pub async fn barrier(&self) -> Result<(), String> {
+    /// The record exists, but does not decode.
+    pub fn read<R: Record>(&self) -> Result<Stored<R>, UnreadableRecord> {
+        self.state.borrow().read()
+    }
+
+    /// The number of writes to a record that this node has applied, whether or not the record is readable.
+    pub fn revision(&self, id: RecordId) -> u64 {
+        self.state.borrow().revision(id as u8)
+    }
+
+    /// The registered records that this node cannot read, in the order of their ids.
+    pub fn unreadable(&self) -> Vec<UnreadableRecord> {
+        self.state.borrow().unreadable().to_vec()
+    }
+
+    /// Waits until [`Records::read`] reflects every write that was acknowledged before this call.
+    ///
+    /// # Errors
+    /// [`RecordError::NoMajority`].
+    pub async fn barrier(&self) -> Result<(), RecordError> {
         if !self.consensus.is_current().await {
-            return Err(format!("nothing was changed: {}", self.consensus.leadership.missing()));
+            return Err(RecordError::NoMajority { missing: self.consensus.leadership.missing() });
         }
         self.load();
         Ok(())
     }
 
-    /// Replaces the revision `replaces` of a record, and waits until the result is applied here.
+    /// Replaces a record if it still has the revision `replaces`, and waits until this node has applied the write.
     ///
     /// # Errors
-    /// A text for the operator: this node is no voter, the record has changed, or there is no majority.
-    pub async fn write<R: Record>(&self, replaces: u64, public: &R, secret: &R::Secret) -> Result<(), String> {
-        let secret = Zeroizing::new(if size_of_val(secret) == 0 { Vec::new() } else { encode(secret) });
-        let value = self.state.borrow().seal(encode(public), &secret);
-        self.set(R::ID as u8, replaces, &value.ok_or("nothing was changed: run this command on a voter")?).await
+    /// The stored record is unreadable or has another revision, the new record is too large, this node has no key to
+    /// encrypt the secret with, or there is no majority.
+    pub async fn write<R: Record>(&self, replaces: u64, public: &R, secret: &R::Secret) -> Result<(), RecordError> {
+        let write = self.state.borrow().write(replaces, public, secret)?;
+        self.commit(write).await
     }
 
-    /// Deletes the revision `replaces` of a record.
+    /// Deletes a record if it still has the revision `replaces`, and waits until this node has applied the deletion.
     ///
     /// # Errors
-    /// As for [`Records::write`].
-    pub async fn delete<R: Record>(&self, replaces: u64) -> Result<(), String> {
-        self.set(R::ID as u8, replaces, &[]).await
+    /// The stored record is unreadable or has another revision, or there is no majority.
+    pub async fn delete<R: Record>(&self, replaces: u64) -> Result<(), RecordError> {
+        let write = self.state.borrow().delete::<R>(replaces)?;
+        self.commit(write).await
     }
 
-    /// Waits until all secrets are encrypted for the newest cluster CA, so that the old one can be retired.
+    /// Deletes an unreadable record, after an operator has confirmed the loss of this `revision` of it.
     ///
     /// # Errors
-    /// A text for the operator, if that takes longer than [`CALL_TIMEOUT`].
-    pub async fn wait_until_resealed(&self) -> Result<(), String> {
-        self.load();
-        let is_done = self.wait_for(|state| state.outdated().next().is_none()).await;
-        is_done.then_some(()).ok_or_else(|| "the cluster's other keys still depend on the old CA. Try again".into())
-    }
-
-    async fn set(&self, id: u8, replaces: u64, value: &[u8]) -> Result<(), String> {
-        const CONFLICT: &str = "nothing was changed: another server was changing the same setting. Try again";
-        let revision = |state: &State| state.roster.cluster_records.get(&id).map_or(0, |record| record.0);
-        if value.len() > CLUSTER_RECORD_BYTES_MAX {
-            return Err(format!("nothing was changed: this needs more than {CLUSTER_RECORD_BYTES_MAX} bytes"));
-        }
-        // A replica that is behind would only add an entry that is refused.
+    /// The record is readable or has another revision by now, or there is no majority.
+    pub async fn discard(&self, id: RecordId, revision: u64) -> Result<(), RecordError> {
         self.barrier().await?;
-        if revision(&self.state.borrow()) != replaces {
-            return Err(CONFLICT.into());
+        if !self.unreadable().iter().any(|record| record.id == id) {
+            return Err(RecordError::NotUnreadable(id));
         }
-        match self.consensus.proposer.propose(&Command::SetClusterRecord { id, replaces, value }).await {
-            Ok(Outcome::Done) => {}
-            Ok(_) => return Err(CONFLICT.into()),
-            Err(error) => return Err(error.to_string()),
-        }
-        // The write is committed either way.
-        self.wait_for(|state| revision(state) > replaces).await;
+        self.commit(Write { id: id as u8, replaces: revision, value: Vec::new() }).await?;
+        tracing::warn!(record = %id, revision, "an operator has discarded an unreadable cluster record");
         Ok(())
     }
 
+    /// Deletes a record whether or not it is readable, because an operator has revoked the key in it. It does nothing if
+    /// the record was never written.
+    ///
+    /// # Errors
+    /// Another node has written the record at the same moment, or there is no majority.
+    pub async fn revoke(&self, id: RecordId) -> Result<(), RecordError> {
+        self.barrier().await?;
+        let revision = self.revision(id);
+        if revision == 0 {
+            return Ok(());
+        }
+        self.commit(Write { id: id as u8, replaces: revision, value: Vec::new() }).await
+    }
+
+    /// Waits until all secrets are encrypted for the newest cluster CA, so that retiring the old CA loses none.
+    ///
+    /// # Errors
+    /// The wait has exceeded [`CALL_TIMEOUT`], or a record is unreadable and may therefore still need the old CA's key.
+    pub async fn wait_until_resealed(&self) -> Result<(), RecordError> {
+        self.load();
+        if let Some(&record) = self.unreadable().first() {
+            return Err(record.into());
+        }
+        if self.wait_for(|state| !state.needs_resealing()).await { Ok(()) } else { Err(RecordError::NotResealed) }
+    }
+
+    /// Proposes a write to Raft, and waits until this node has applied it.
+    async fn commit(&self, Write { id, replaces, value }: Write) -> Result<(), RecordError> {
+        if value.len() > CLUSTER_RECORD_BYTES_MAX {
+            return Err(RecordError::TooLarge);
+        }
+
+        // The state machine compares the revisions too. Comparing them here first keeps a node that lags behind from
+        // adding log entries that can only be refused.
+        self.barrier().await?;
+        if self.state.borrow().revision(id) != replaces {
+            return Err(RecordError::Conflict);
+        }
+
+        let command = Command::SetClusterRecord { id, replaces, value: &value };
+        if self.consensus.proposer.propose(&command).await? != Outcome::Done {
+            return Err(RecordError::Conflict);
+        }
+        // A timeout here is not an error, because the write is already committed.
+        self.wait_for(|state| state.revision(id) > replaces).await;
+        Ok(())
+    }
+
+    /// Waits until `condition` holds. Returns false if that takes longer than [`CALL_TIMEOUT`].
     async fn wait_for(&self, condition: impl Fn(&State) -> bool) -> bool {
         tokio::time::timeout(CALL_TIMEOUT, self.state.subscribe().wait_for(condition)).await.is_ok()
     }
 
-    /// Takes the applied records, and the keys that have arrived. Returns whether a key is still missing.
+    /// Copies the applied records into memory, and reads any new cluster CA keys from the data directory. Returns
+    /// whether this node still lacks the key of a valid cluster CA.
     fn load(&self) -> bool {
         let roster = self.consensus.roster();
         let mut lacks_key = false;
         self.state.send_if_modified(|state| {
-            let keys_before = state.cas.len();
-            state.active = active_pin(&roster.known_cas).or(state.active).or_else(|| self.data.pin().ok());
-            for pin in roster.known_cas.iter().filter_map(pin_of).chain(state.active) {
-                if state.ca(pin).is_none() {
-                    state.cas.extend(self.data.ca_with_pin(pin).ok().flatten().map(|ca| (pin, ca)));
+            let mut has_changed = state.roster != roster;
+            state.active_pin = active_pin(&roster.known_cas).or(state.active_pin).or_else(|| self.data.pin().ok());
+            for pin in roster.known_cas.iter().filter_map(pin_of).chain(state.active_pin) {
+                if state.ca(pin).is_some() {
+                    continue;
                 }
-                lacks_key |= state.ca(pin).is_none();
+                if let Ok(Some(ca)) = self.data.ca_with_pin(pin) {
+                    state.cas.push((pin, ca));
+                    has_changed = true;
+                } else {
+                    lacks_key = true;
+                }
             }
-            std::mem::replace(&mut state.roster, roster) != state.roster || state.cas.len() > keys_before
+            state.roster = roster;
+            if has_changed {
+                log_newly_unreadable(state);
+            }
+            has_changed
         });
         lacks_key
     }
 
+    /// Reloads the records after each change. While a CA key is missing, it also polls the data directory for the key.
     async fn follow(self: Arc<Self>) {
         let mut roster = self.consensus.watch_roster();
         loop {
@@ -276,36 +248,26 @@ impl Records {
         }
     }
 
+    /// Re-encrypts, one record at a time, the secrets that are encrypted for an older cluster CA. The task runs on
+    /// every node, but only the leader writes.
     async fn reseal(self: Arc<Self>) {
         let leadership = &self.consensus.leadership;
         let mut states = self.state.subscribe();
-        let resealed = |state: watch::Ref<'_, State>| {
-            let (id, revision, envelope) = state.outdated().next()?;
-            Some((id, revision, state.open(&envelope).and_then(|secret| state.seal(envelope.public, &secret))?))
-        };
-        while let Ok(next) = states.wait_for(|state| state.outdated().next().is_some()).await.map(resealed) {
-            match next.filter(|_| leadership.leader() == Some(leadership.node())) {
-                Some((id, revision, value)) if self.set(id, revision, &value).await.is_ok() => {}
-                _ => tokio::time::sleep(RETRY_INTERVAL).await,
+        while let Ok(next) = states.wait_for(State::needs_resealing).await.map(|state| state.reseal_next()) {
+            let is_leader = leadership.leader() == Some(leadership.node());
+            let has_resealed = match next {
+                Some(write) if is_leader => self.commit(write).await.is_ok(),
+                _ => false,
+            };
+            if !has_resealed {
+                tokio::time::sleep(RETRY_INTERVAL).await;
             }
         }
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeMap;
-
-    use node_consensus::trust::web_ca::{Constraints, WebCa};
-    use node_storage::old_backup;
-
-    use super::*;
-
-    #[test]
-    fn web_ca_of_a_pre_release_backup_becomes_a_record() {
-        let (ca, _) = WebCa::generate("lab", Constraints::new("samira-0123.local", &[], &[]), &[].into(), 0).unwrap();
-        let (sealed, urls) = (([7; 16], vec![1, 2, 3]), BTreeMap::from([(1_u64, "https://n1.example")]));
-        let converted = old_backup::web_ca(encode(&(Some((&ca, &sealed)), urls)));
-        assert_eq!(converted, Some(encode(&Envelope { public: encode(&ca), sealed: Some(sealed) })));
+fn log_newly_unreadable(state: &mut State) {
+    for record in state.recheck() {
+        tracing::error!(revision = record.revision, "{record}");
     }
 }

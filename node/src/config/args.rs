@@ -116,6 +116,12 @@ pub enum AdminCommand {
         #[command(subcommand)]
         command: FilesCommand,
     },
+    /// Repair the settings and keys that all servers share
+    Records {
+        /// Command for the cluster records.
+        #[command(subcommand)]
+        command: RecordsCommand,
+    },
     /// List, add, promote, suspend, reset or delete accounts
     Account {
         /// Command for the account.
@@ -348,6 +354,23 @@ pub enum FilesCommand {
     },
     /// Give up the files that no server has any more. Their messages stay
     Forget {
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+        /// Data directory of the node to ask.
+        #[command(flatten)]
+        node: RunningNode,
+    },
+}
+
+/// Commands for the cluster records, which hold the settings and keys that all servers share.
+#[derive(Debug, Subcommand)]
+pub enum RecordsCommand {
+    /// Delete a record that `node status` reports as unreadable, on all servers
+    Discard {
+        /// Name of the record, as in the warning
+        #[arg(value_name = "NAME")]
+        record: crate::cluster_records::RecordId,
         /// Do not ask for confirmation
         #[arg(long)]
         yes: bool,

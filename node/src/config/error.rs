@@ -205,5 +205,5 @@ pub enum ConfigError {
     },
     /// An `--outbound-*` setting is wrong.
     #[error("{0}")]
-    Outbound(String),
+    Outbound(crate::network::outbound::SettingsError),
 }

@@ -16,6 +16,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use node_base::causes::causes;
 use node_base::limits::{ADMIN_TIMEOUT, GONE_AFTER};
 use node_base::program::NODE;
 use node_base::task;
@@ -30,9 +31,11 @@ use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader as AsyncBufReader};
 use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::Semaphore;
+use tower::BoxError;
 use wire::replication::entry::Member;
 
 use crate::backup::schedule::BackupStatus;
+use crate::cluster_records::{RecordId, UnreadableRecord};
 use crate::config::listed::Setting;
 use crate::service::LoginFailureCounts;
 use crate::service::admin::import::BATCH_BYTES_MAX;
@@ -146,6 +149,32 @@ pub enum Request {
         /// Ids from [`Census::unavailable_file_ids`].
         files: Vec<u64>,
     },
+    /// The cluster records that the node cannot read. The answer is a list of [`Unreadable`].
+    UnreadableRecords,
+    /// Deletes a cluster record on all nodes, provided that this node cannot read it. The answer is `null`.
+    DiscardRecord {
+        /// Name of the record.
+        record: RecordId,
+        /// The [`Unreadable::revision`] whose deletion the operator has confirmed.
+        revision: u64,
+    },
+}
+
+/// A cluster record that the answering node cannot read.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Unreadable {
+    /// Name of the record.
+    pub record: RecordId,
+    /// Number of writes to the record so far.
+    pub revision: u64,
+    /// The defect and its remedy, as in [`Status::warnings`].
+    pub warning: String,
+}
+
+impl From<UnreadableRecord> for Unreadable {
+    fn from(error: UnreadableRecord) -> Self {
+        Unreadable { record: error.id, revision: error.revision, warning: error.to_string() }
+    }
 }
 
 /// State of a node and its cluster.
@@ -423,15 +452,43 @@ pub struct NewCode {
     pub peers: String,
 }
 
+/// The answer to a request that has failed.
 #[derive(Debug, Serialize, Deserialize)]
 struct Problem {
     error: String,
 }
 
+/// An answer as it is sent over the socket: one line of JSON, with its line feed.
+pub struct Answer(String);
+
+impl Answer {
+    /// Encodes a value of the type that the [`Request`] names as its answer.
+    pub(super) fn new(value: impl Serialize) -> Answer {
+        Answer(serde_json::to_string(&value).expect("plain structs have a JSON form") + "\n")
+    }
+
+    /// Encodes the error of a request. This is the only place where such an error becomes text.
+    fn from_error(error: &dyn std::error::Error) -> Answer {
+        Answer::new(Problem { error: causes(error) })
+    }
+}
+
+/// A line on the socket is not a [`Request`].
+#[derive(Debug, thiserror::Error)]
+enum InvalidRequest {
+    #[error("a request has at most {ADMIN_REQUEST_BYTES_MAX} bytes")]
+    TooLong,
+    #[error("not a request: {0}")]
+    Malformed(serde_json::Error),
+}
+
 /// The running node behind the socket.
 pub trait Administration: Send + Sync + 'static {
-    /// Carries out a request, and returns its answer as [`to_line`] encodes it.
-    fn handle(&self, request: Request) -> impl Future<Output = String> + Send;
+    /// Carries out a request.
+    ///
+    /// # Errors
+    /// The error of the layer that has refused the request or failed. Its text is shown to the operator.
+    fn handle(&self, request: Request) -> impl Future<Output = Result<Answer, BoxError>> + Send;
 }
 
 /// A socket that is being served.
@@ -493,11 +550,12 @@ async fn answer<A: Administration>(stream: UnixStream, administration: &A) -> io
             return Ok(());
         }
         let too_long = !line.ends_with(b"\n") && lines.get_ref().limit() == 0;
-        let reply = match serde_json::from_slice(&line) {
-            _ if too_long => to_line::<()>(Err(format!("a request has at most {ADMIN_REQUEST_BYTES_MAX} bytes"))),
+        let result = match serde_json::from_slice(&line) {
+            _ if too_long => Err(InvalidRequest::TooLong.into()),
             Ok(request) => administration.handle(request).await,
-            Err(error) => to_line::<()>(Err(format!("not a request: {error}"))),
+            Err(error) => Err(InvalidRequest::Malformed(error).into()),
         };
+        let Answer(reply) = result.unwrap_or_else(|error| Answer::from_error(&*error));
         tokio::time::timeout(ADMIN_IDLE_TIMEOUT, write.write_all(reply.as_bytes())).await??;
         if too_long {
             // The rest of the long line is still to come, so the beginning of the next request is unknown.
@@ -506,15 +564,6 @@ async fn answer<A: Administration>(stream: UnixStream, administration: &A) -> io
         line.clear();
         lines.get_mut().set_limit(ADMIN_REQUEST_BYTES_MAX);
     }
-}
-
-/// Encodes an answer, or an error that is a sentence for the operator.
-pub(super) fn to_line<T: Serialize>(reply: Result<T, String>) -> String {
-    let text = match reply {
-        Ok(reply) => serde_json::to_string(&reply),
-        Err(error) => serde_json::to_string(&Problem { error }),
-    };
-    text.expect("plain structs have a JSON form") + "\n"
 }
 
 /// Warning for a commit of the state that does not end.

@@ -54,20 +54,39 @@ where
     layer
 }
 
-/// Replaces the filter of the logs.
+/// Why the log filter was not replaced.
+#[derive(Debug, thiserror::Error)]
+pub enum FilterError {
+    /// A part of the filter that names no module is not a level.
+    #[error("{word:?} is not a log level: choose error, warn, info, debug, trace, off or default")]
+    UnknownLevel {
+        /// The part of the filter that should be a level.
+        word: String,
+    },
+    /// The filter does not have the syntax of [`Targets`].
+    #[error("{0}; write it like info,node_consensus::quic=debug")]
+    Syntax(ParseError),
+    /// [`start`] has not been called in this process.
+    #[error("logging is not initialized")]
+    NotStarted,
+    /// The `tracing` subscriber did not accept the new filter.
+    #[error(transparent)]
+    Reload(#[from] reload::Error),
+}
+
+/// Replaces the filter of the logs. The word `default` restores [`DEFAULT_FILTER`].
 ///
 /// # Errors
-/// The text explains to an operator how a filter is written.
-pub fn choose(filter: &str) -> Result<(), String> {
+/// See [`FilterError`]. The previous filter stays in force.
+pub fn choose(filter: &str) -> Result<(), FilterError> {
     let filter = if filter == "default" { DEFAULT_FILTER } else { filter };
-    // A word that is not a level would name a module, and hide all others.
+    // `Targets` would take a misspelt level for the name of a module, and hide the logs of all other modules.
     if let Some(word) = filter.split(',').find(|part| !part.contains('=') && part.parse::<LevelFilter>().is_err()) {
-        return Err(format!("{word:?} is not a log level: choose error, warn, info, debug, trace, off or default"));
+        return Err(FilterError::UnknownLevel { word: word.to_owned() });
     }
-    let filter =
-        filter.parse::<Targets>().map_err(|error| format!("{error}; write it like info,node_consensus::quic=debug"))?;
-    let change = CHANGE.get().ok_or("logging is not initialized")?;
-    change(filter).map_err(|error| error.to_string())
+    let filter = filter.parse::<Targets>().map_err(FilterError::Syntax)?;
+    let change = CHANGE.get().ok_or(FilterError::NotStarted)?;
+    Ok(change(filter)?)
 }
 
 /// Parses the `chosen` filter. If it is invalid, returns the default and the error.

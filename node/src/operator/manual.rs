@@ -20,7 +20,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
     ("People and policy", &["account", "invite", "policy", "sign-in", "push", "audit"]),
     ("Monitor", &["status", "ready", "doctor", "log-level"]),
     ("Servers and certificates", &["join-code", "members", "reload", "ca", "web"]),
-    ("Data", &["backup", "restore", "recover", "files", "export", "import"]),
+    ("Data", &["backup", "restore", "recover", "files", "records", "export", "import"]),
 ];
 
 const EXAMPLES: &str = "\

@@ -6,6 +6,7 @@
 //! * [`manage`]: the commands for accounts, invitations, policy and the audit log.
 //! * [`files`]: the commands for attached files.
 //! * [`web`]: the commands for the web certificate.
+//! * [`records`]: the command that discards an unreadable cluster record.
 //! * [`running`]: a running node's implementation of the admin and monitoring interfaces.
 //! * [`remote`]: public status of a remote server.
 //! * [`confirm`]: checks, warnings and the prompt before a destructive command.
@@ -31,6 +32,7 @@ mod metrics;
 pub mod monitoring;
 pub mod notice;
 pub mod push;
+pub mod records;
 pub mod remote;
 pub mod report;
 pub mod running;

@@ -55,13 +55,16 @@ pub struct Condition {
 
 /// Facts that monitoring asks a node for.
 pub trait Monitored: Send + Sync + 'static {
+    /// Why the node has no metrics. Its text is the body of the error response.
+    type Error: std::error::Error;
+
     /// All conditions for the node to be ready.
     fn readiness(&self) -> impl Future<Output = Vec<Condition>> + Send;
     /// Measurements in the text format of OpenMetrics.
     ///
     /// # Errors
-    /// A sentence for the operator.
-    fn metrics(&self) -> impl Future<Output = Result<String, String>> + Send;
+    /// The node has not joined its cluster yet, or cannot read its own state.
+    fn metrics(&self) -> impl Future<Output = Result<String, Self::Error>> + Send;
 }
 
 /// Opens the socket for monitoring.
@@ -78,13 +81,20 @@ pub fn bind(address: SocketAddr) -> io::Result<TcpListener> {
 #[derive(Debug)]
 pub struct Joining;
 
+/// The reason why a [`Joining`] node is not ready and has no metrics.
+#[derive(Debug, thiserror::Error)]
+#[error("this server has not joined its cluster yet")]
+pub struct NotJoined;
+
 impl Monitored for Joining {
+    type Error = NotJoined;
+
     async fn readiness(&self) -> Vec<Condition> {
-        vec![Condition { name: "vote", failure: Some("this server has not joined its cluster yet".into()) }]
+        vec![Condition { name: "vote", failure: Some(NotJoined.to_string()) }]
     }
 
-    async fn metrics(&self) -> Result<String, String> {
-        Err("this server has not joined its cluster yet".into())
+    async fn metrics(&self) -> Result<String, Self::Error> {
+        Err(NotJoined)
     }
 }
 
@@ -153,7 +163,7 @@ async fn answer(
         }
         "/metrics" => match node.metrics().await {
             Ok(text) => page(StatusCode::OK, OPEN_METRICS, text),
-            Err(error) => page(StatusCode::INTERNAL_SERVER_ERROR, PLAIN, error + "\n"),
+            Err(error) => page(StatusCode::INTERNAL_SERVER_ERROR, PLAIN, format!("{error}\n")),
         },
         "/" => page(StatusCode::OK, PLAIN, "/livez\n/readyz?verbose\n/metrics\n".into()),
         _ => page(StatusCode::NOT_FOUND, PLAIN, "not found; see /livez, /readyz and /metrics\n".into()),

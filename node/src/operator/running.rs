@@ -26,16 +26,18 @@ use node_consensus::raft::membership::removal::{Removal, RemovedMember};
 use node_consensus::raft::monitor::forks::Fork;
 use node_consensus::trust::chains::Chains;
 use node_consensus::trust::fingerprint::Pin;
+use node_storage::query::QueryError;
 use node_storage::query_pool::Queries;
 use node_storage::{OpenFiles, free_space};
+use tower::BoxError;
 use wire::limits::LINK_ADDRESSES_MAX;
 use wire::replication::command::CaStage;
 use wire::replication::entry::Member;
 use wire::replication::op::Auth;
 
 use super::admin::{
-    Administration, Barrier, DISK_HANGS, Examined, FormerMember, Logged, LoggedOut, MemberRemoved, MemberStatus,
-    Members, NewCode, Readiness, Reloaded, Request, Rotated, Status, WriteChecked, to_line,
+    Administration, Answer, Barrier, DISK_HANGS, Examined, FormerMember, Logged, LoggedOut, MemberRemoved,
+    MemberStatus, Members, NewCode, Readiness, Reloaded, Request, Rotated, Status, Unreadable, WriteChecked,
 };
 use super::banner::{Banner, client_link};
 use super::metrics::{self, Measured};
@@ -47,14 +49,14 @@ use crate::config::args::LogFormat;
 use crate::config::listed::{self, changed};
 use crate::config::resolved::Config;
 use crate::network::listen;
-use crate::operator::logging;
+use crate::operator::logging::{self, FilterError};
 use crate::os::{systemd, terminal};
 use crate::push::Push;
 use crate::service::AdminHandle;
 use crate::service::admin::Operator;
 use crate::service::admin::protocol::Action;
 use crate::transport::Stats;
-use crate::web_identity::Web;
+use crate::web_identity::{self, CertificateError, LeafFault, Web};
 
 /// Time after the start for links to all members, before a node prints how many servers the cluster can lose.
 const STARTUP_LINKS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -85,60 +87,100 @@ pub struct RunningNode {
     pub(crate) leaving: AtomicBool,
 }
 
+/// Why a node cannot report its [`Status`].
+#[derive(Debug, thiserror::Error)]
+pub enum StatusError {
+    /// The node has no certificate chain from which to take the pin of the cluster CA.
+    #[error("this server has no certificate")]
+    NoCertificate,
+    /// The state database cannot be read.
+    #[error(transparent)]
+    Query(#[from] QueryError),
+}
+
+/// Reasons for which this file refuses a request. The errors of lower layers are passed on unchanged.
+#[derive(Debug, thiserror::Error)]
+enum RequestError {
+    #[error("{NOT_COUNTED}")]
+    FilesNotCounted,
+    #[error("nothing was changed: a server does not answer, and may have the files. Start or remove it")]
+    FilesMayExist,
+    #[error("a join code can be valid from 1s to {}", Time(JOIN_CODE_LIFETIME_MAX))]
+    JoinCodeLifetime,
+    #[error("invalid pin")]
+    InvalidPin,
+}
+
+/// Why a reload of the configuration was refused as a whole.
+#[derive(Debug, thiserror::Error)]
+enum ReloadError {
+    #[error("no setting was changed: {0}")]
+    Config(#[source] BoxError),
+    #[error("no setting was changed: {0}")]
+    CertificateFiles(CertificateError),
+    #[error("no setting was changed: {0}")]
+    CertificateRefused(LeafFault),
+}
+
 impl Administration for RunningNode {
-    async fn handle(&self, request: Request) -> String {
+    async fn handle(&self, request: Request) -> Result<Answer, BoxError> {
         let accounts = &self.managed.0;
-        match request {
-            Request::Status => to_line(self.status().await),
+        Ok(match request {
+            Request::Status => Answer::new(self.status().await?),
             Request::Readiness => {
                 let failures = self.readiness().await.into_iter().filter_map(|condition| condition.failure);
-                to_line(Ok(Readiness { failures: failures.collect() }))
+                Answer::new(Readiness { failures: failures.collect() })
             }
-            Request::JoinCode { valid_s } => to_line(self.new_code(valid_s.map(Duration::from_secs)).await),
-            Request::Members => to_line(Ok(self.members())),
-            Request::Examine => to_line(Ok(self.examine().await)),
-            Request::CheckWrite => to_line(self.check_write().await),
-            Request::RotateCa { finish, replaces } => to_line(self.rotate_ca(finish, replaces).await),
-            Request::Web => to_line(Ok(self.web.status())),
-            Request::Push { change } => to_line(self.push.manage(change).await),
-            Request::CheckPush => to_line(Ok(Examined { faults: self.push.check_access().await })),
-            Request::RotateWeb => to_line(self.web.rotate().await),
-            Request::ChangeWeb { change, confirm } => to_line(self.web.change(change, confirm).await),
-            Request::Log { filter } => to_line(set_log_filter(filter)),
-            Request::Reload => to_line(self.reload().await),
-            Request::Barrier => to_line(Ok(Barrier { is_current: self.consensus.is_current().await })),
-            Request::DiskReserve => to_line(Ok(self.consensus.space.disk().reserve())),
-            Request::PassphraseFile => to_line(Ok(self.schedule.as_ref().and_then(Schedule::passphrase_file))),
-            Request::Manage(action) => to_line(self.manage(action).await),
-            Request::Import { batch } => to_line(accounts.import(&batch.0).await.map_err(|error| error.to_string())),
-            Request::LogoutAll { confirm } => {
-                let devices = accounts.log_out_all(confirm).await.map_err(|error| error.to_string());
-                to_line(devices.map(|devices| LoggedOut { devices }))
-            }
+            Request::JoinCode { valid_s } => Answer::new(self.new_code(valid_s.map(Duration::from_secs)).await?),
+            Request::Members => Answer::new(self.members()),
+            Request::Examine => Answer::new(self.examine().await),
+            Request::CheckWrite => Answer::new(self.check_write().await?),
+            Request::RotateCa { finish, replaces } => Answer::new(self.rotate_ca(finish, replaces).await?),
+            Request::Web => Answer::new(self.web.status()),
+            Request::Push { change } => Answer::new(self.push.manage(change).await?),
+            Request::CheckPush => Answer::new(Examined { faults: self.push.check_access().await }),
+            Request::RotateWeb => Answer::new(self.web.rotate().await?),
+            Request::ChangeWeb { change, confirm } => Answer::new(self.web.change(change, confirm).await?),
+            Request::Log { filter } => Answer::new(set_log_filter(filter)?),
+            Request::Reload => Answer::new(self.reload().await?),
+            Request::Barrier => Answer::new(Barrier { is_current: self.consensus.is_current().await }),
+            Request::DiskReserve => Answer::new(self.consensus.space.disk().reserve()),
+            Request::PassphraseFile => Answer::new(self.schedule.as_ref().and_then(Schedule::passphrase_file)),
+            Request::Manage(action) => Answer::new(self.manage(action).await?),
+            Request::Import { batch } => Answer::new(accounts.import(&batch.0).await?),
+            Request::LogoutAll { confirm } => Answer::new(LoggedOut { devices: accounts.log_out_all(confirm).await? }),
             Request::RemoveMember { member, now } => {
-                to_line(self.remove(&member, if now { Removal::Now } else { Removal::Safe }).await)
+                let removal = if now { Removal::Now } else { Removal::Safe };
+                Answer::new(self.remove(&member, removal).await?)
             }
-            Request::FilesWithout { member } => to_line(match self.consensus.find_member(&member) {
-                Ok(member) => self.census(Some(member.id)).await,
-                Err(error) => Err(error),
-            }),
+            Request::FilesWithout { member } => {
+                let member = self.consensus.find_member(&member)?;
+                Answer::new(self.census(Some(member.id)).await?)
+            }
             Request::RescanFiles => {
                 self.consensus.files.rescan();
-                to_line(self.census(None).await)
+                Answer::new(self.census(None).await?)
             }
-            Request::ForgetFiles { files } => to_line(self.forget_files(files).await),
-        }
+            Request::ForgetFiles { files } => Answer::new(self.forget_files(files).await?),
+            Request::UnreadableRecords => {
+                Answer::new(self.records.unreadable().into_iter().map(Unreadable::from).collect::<Vec<_>>())
+            }
+            Request::DiscardRecord { record, revision } => {
+                self.records.discard(record, revision).await?;
+                Answer::new(())
+            }
+        })
     }
 }
 
-fn set_log_filter(filter: String) -> Result<Logged, String> {
+fn set_log_filter(filter: String) -> Result<Logged, FilterError> {
     logging::choose(&filter)?;
     tracing::warn!(filter, "log filter changed until the next restart");
     Ok(Logged { filter })
 }
 
 impl RunningNode {
-    async fn status(&self) -> Result<Status, String> {
+    async fn status(&self) -> Result<Status, StatusError> {
         let leadership = &self.consensus.leadership;
         let (role, term) = leadership.role();
         let leader = leadership.leader();
@@ -149,12 +191,12 @@ impl RunningNode {
         let is_published = self.consensus.apply.publish().await;
         let disk = if is_published { self.open_files.warnings(self.data.path()) } else { vec![DISK_HANGS.to_owned()] };
         let state = self.queries.without_commit_wait().run(|reader| reader.state_hash()).await;
-        let (hash_at, hash) = state.map_err(|error| error.to_string())?;
+        let (hash_at, hash) = state?;
         let needs_administrator = self.needs_administrator().await;
         let settings_warnings = self.settings_warnings().await;
         let faults = members.iter().filter_map(MemberStatus::warning).collect::<Vec<_>>();
         let census = self.census(None).await;
-        let mut file_warnings = census.as_ref().map_or_else(|error| vec![error.clone()], Census::warnings);
+        let mut file_warnings = census.as_ref().map_or_else(|error| vec![error.to_string()], Census::warnings);
         file_warnings
             .extend(census.iter().filter(|_| !self.consensus.files.has_caught_up()).find_map(Census::missing_here));
         // The log is read after the state, which is therefore never shown ahead of the log.
@@ -209,6 +251,7 @@ impl RunningNode {
                 .chain(self.consensus.space.warnings(leadership))
                 .chain(self.consensus.rollback_guard.older_releases())
                 .chain(self.ca_rotation_warning())
+                .chain(self.records.unreadable().iter().map(ToString::to_string))
                 .chain(self.web.warnings())
                 .chain(self.push.warnings())
                 .chain(self.managed.source_warnings())
@@ -221,24 +264,22 @@ impl RunningNode {
         })
     }
 
-    async fn census(&self, leaving: Option<u64>) -> Result<Census, String> {
-        self.consensus.files.census(leaving).await.ok_or_else(|| NOT_COUNTED.to_owned())
+    async fn census(&self, leaving: Option<u64>) -> Result<Census, RequestError> {
+        self.consensus.files.census(leaving).await.ok_or(RequestError::FilesNotCounted)
     }
 
-    async fn forget_files(&self, mut files: Vec<u64>) -> Result<Census, String> {
+    async fn forget_files(&self, mut files: Vec<u64>) -> Result<Census, BoxError> {
         let census = self.census(None).await?;
         if census.members_unknown > 0 {
-            return Err(
-                "nothing was changed: a server does not answer, and may have the files. Start or remove it".into()
-            );
+            return Err(RequestError::FilesMayExist.into());
         }
         files.retain(|file| census.unavailable_file_ids.contains(file));
         let count = files.len();
         let op = EncodedOp::new(&ForgetFiles { files });
-        self.consensus.proposer.propose(&op.command(Auth::Operator)).await.map_err(|error| error.to_string())?;
+        self.consensus.proposer.propose(&op.command(Auth::Operator)).await?;
         tracing::warn!(count, "an operator has given up files that no server has");
         self.consensus.is_current().await;
-        self.census(None).await
+        Ok(self.census(None).await?)
     }
 
     /// Whether the cluster has no administrator. It answers without a majority and while the disk hangs.
@@ -266,7 +307,7 @@ impl RunningNode {
         warnings
     }
 
-    fn operator(&self) -> Result<Operator<'_>, String> {
+    fn operator(&self) -> Result<Operator<'_>, StatusError> {
         let own = self.consensus.address();
         let members = self.consensus.leadership.members();
         let site = self.web.site().borrow().clone();
@@ -282,8 +323,8 @@ impl RunningNode {
         Ok(self.managed.operator(format!("{page}{query}#{}", self.pin()?)))
     }
 
-    async fn manage(&self, action: Action) -> Result<serde_json::Value, String> {
-        self.operator()?.handle(action).await.map_err(|error| error.to_string())
+    async fn manage(&self, action: Action) -> Result<serde_json::Value, BoxError> {
+        Ok(self.operator()?.handle(action).await?)
     }
 
     /// Sets up a cluster that this node has bootstrapped and that has never had an account. The state decides, so a
@@ -299,7 +340,7 @@ impl RunningNode {
         for _ in 0..3 {
             match self.operator().ok()?.first_run(admin_password_file.as_deref()).await {
                 Ok(link) => return link,
-                Err(error) => tracing::warn!(error = error.to_string(), "cannot prepare the first administrator"),
+                Err(error) => tracing::warn!(%error, "cannot prepare the first administrator"),
             }
             self.consensus.is_current().await;
         }
@@ -307,10 +348,10 @@ impl RunningNode {
     }
 
     /// Commits a new join code. `valid` is its lifetime, if that is not the default.
-    async fn new_code(&self, valid: Option<Duration>) -> Result<NewCode, String> {
+    async fn new_code(&self, valid: Option<Duration>) -> Result<NewCode, BoxError> {
         let valid = valid.unwrap_or(JOIN_CODE_LIFETIME);
         if !(Duration::from_secs(1)..=JOIN_CODE_LIFETIME_MAX).contains(&valid) {
-            return Err(format!("a join code can be valid from 1s to {}", Time(JOIN_CODE_LIFETIME_MAX)));
+            return Err(RequestError::JoinCodeLifetime.into());
         }
         let code = self.consensus.join_codes.issue(valid).await?;
         Ok(NewCode { code, expires_in_s: valid.as_secs(), peers: self.consensus.address() })
@@ -334,13 +375,13 @@ impl RunningNode {
         }
     }
 
-    async fn check_write(&self) -> Result<WriteChecked, String> {
+    async fn check_write(&self) -> Result<WriteChecked, BoxError> {
         let behind = self.consensus.check_write().await?;
         Ok(WriteChecked { behind: behind.iter().map(|id| format!("{id:016x}")).collect() })
     }
 
-    async fn rotate_ca(&self, finish: bool, replaces: Option<String>) -> Result<Rotated, String> {
-        let replaces = replaces.map(|pin| pin.parse::<Pin>().map_err(|_| "invalid pin")).transpose()?;
+    async fn rotate_ca(&self, finish: bool, replaces: Option<String>) -> Result<Rotated, BoxError> {
+        let replaces = replaces.map(|pin| pin.parse::<Pin>().map_err(|_| RequestError::InvalidPin)).transpose()?;
         let rotation = match finish {
             true => {
                 self.records.wait_until_resealed().await?;
@@ -356,12 +397,11 @@ impl RunningNode {
         Ok(Rotated { pin: pin.to_string(), client_link, finished: finish, waits_for })
     }
 
-    async fn reload(&self) -> Result<Reloaded, String> {
-        let unchanged = |error: &dyn std::fmt::Display| format!("no setting was changed: {error}");
-        let new = Config::read_again().map_err(|error| unchanged(&node_base::causes::causes(&error)))?;
+    async fn reload(&self) -> Result<Reloaded, ReloadError> {
+        let new = Config::read_again().map_err(|error| ReloadError::Config(error.into()))?;
         let taken = self.config.lock().unwrap_or_else(PoisonError::into_inner).with_reloadable(&new);
-        let web = crate::web_identity::Settings::load(&taken.web).map_err(|error| unchanged(&error))?;
-        self.web.check(&web).map_err(|error| unchanged(&error))?;
+        let web = web_identity::Settings::load(&taken.web).map_err(ReloadError::CertificateFiles)?;
+        self.web.check(&web).map_err(ReloadError::CertificateRefused)?;
         let reloaded = {
             let mut config = self.config.lock().unwrap_or_else(PoisonError::into_inner);
             let mut taken_over = changed(&config, &taken);
@@ -378,7 +418,7 @@ impl RunningNode {
         Ok(Reloaded { warnings: [self.settings_warnings().await, self.web.warnings()].concat(), ..reloaded })
     }
 
-    async fn remove(&self, member: &str, how: Removal) -> Result<MemberRemoved, String> {
+    async fn remove(&self, member: &str, how: Removal) -> Result<MemberRemoved, BoxError> {
         let RemovedMember { member, voters } = self.consensus.remove(member, &self.identity.name, how).await?;
         let itself = member.id == self.identity.node;
         Ok(MemberRemoved { name: member.name, id: format!("{:016x}", member.id), voters, itself })
@@ -386,6 +426,8 @@ impl RunningNode {
 }
 
 impl Monitored for RunningNode {
+    type Error = StatusError;
+
     async fn readiness(&self) -> Vec<Condition> {
         let leadership = &self.consensus.leadership;
         let condition = |name, failure| Condition { name, failure };
@@ -399,13 +441,13 @@ impl Monitored for RunningNode {
         vec![
             condition("majority", no_leader),
             condition("vote", waits),
-            condition("files", files),
+            condition("files", files.map(|error| error.to_string())),
             condition("disk", full),
             condition("stay", leaving),
         ]
     }
 
-    async fn metrics(&self) -> Result<String, String> {
+    async fn metrics(&self) -> Result<String, StatusError> {
         let measured = Measured {
             push: self.push.counts(),
             writes: self.consensus.proposer.times().clone(),
@@ -417,6 +459,7 @@ impl Monitored for RunningNode {
         Ok(metrics::text(&self.status().await?, &measured))
     }
 }
+
 impl RunningNode {
     fn member_list(&self) -> Vec<MemberStatus> {
         let leadership = &self.consensus.leadership;
@@ -513,8 +556,8 @@ impl RunningNode {
     }
 
     /// The pin that new clients and servers need.
-    fn pin(&self) -> Result<Pin, String> {
-        self.chains.pin().ok_or_else(|| "this server has no certificate".into())
+    fn pin(&self) -> Result<Pin, StatusError> {
+        self.chains.pin().ok_or(StatusError::NoCertificate)
     }
 
     /// A warning while a CA rotation is in progress.

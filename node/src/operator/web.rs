@@ -9,9 +9,10 @@ use admin_cli::qr;
 use node_base::env::day;
 use node_base::program::NODE;
 
-use super::admin::{self, Request};
+use super::admin::{self, Request, Unreadable};
 use super::banner::trust_facts;
 use super::confirm::{self, Declined};
+use crate::cluster_records::RecordId;
 use crate::config::web_command::{AcmeCommand, WebCommand};
 use crate::os::terminal;
 use crate::web_identity::{Certificate, Change, Changed, Source, WebStatus};
@@ -81,6 +82,10 @@ fn wait_for_order(directory: &Path) -> Result<WebStatus, Failure> {
 fn rotate(directory: &Path, yes: bool) -> Result<WebStatus, Failure> {
     let before: WebStatus = terminal::sanitize_fields(&admin::ask(directory, &Request::Web)?);
     if before.root_sha256.is_none() {
+        let unreadable: Vec<Unreadable> = admin::ask(directory, &Request::UnreadableRecords)?;
+        if let Some(web_ca) = unreadable.iter().find(|found| found.record == RecordId::WebCa) {
+            return Err(Declined(format!("nothing was changed: {}", web_ca.warning)).into());
+        }
         return Err(
             Declined(format!("nothing was changed: this server uses no web root. See `{NODE} web show`")).into()
         );

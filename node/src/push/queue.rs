@@ -1,4 +1,7 @@
-//! The pushes that wait: at most one for each device and conversation. It holds ids and no text, and does no I/O.
+//! The queue of pushes that wait to be sent, with at most one push for each pair of device and conversation.
+//!
+//! The queue decides when each push is sent: it merges messages that follow each other closely, orders pushes by
+//! priority, limits concurrent requests, and backs off after failures. It stores no message text, and does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -9,230 +12,378 @@ use node_base::tunables::tunables;
 use node_storage::query::push::Mention;
 use tokio::time::Instant;
 
-/// Entries, which take about 30 MB. The last half is kept for direct messages and mentions.
+/// Most pushes in the queue, which then takes about 30 MB. Once the queue is half full, it accepts only direct messages
+/// and mentions.
 const ENTRIES_MAX: usize = 100_000;
 
-/// Requests in flight to one service, and to all. The latter must stay below the file descriptors that clients leave.
+/// Most requests in flight to one push service.
 const REQUESTS_PER_SERVICE_MAX: usize = 8;
+
+/// Most requests in flight to all push services together. Each needs a socket, so this number must stay below the
+/// number of file descriptors that client connections leave free.
 const REQUESTS_MAX: usize = 64;
 
-/// Requests in flight for one user, so that nobody's backlog takes all those of a service.
+/// Most requests in flight for one user, so that one user's backlog cannot occupy all request slots of a push service.
 const REQUESTS_PER_USER_MAX: usize = 2;
 
-/// Mentions that an entry remembers, in case the last ones are deleted or from a blocked sender.
+/// Most mentions that a queued push remembers. Only one is announced, but the latest may turn out to be deleted or to
+/// come from a blocked sender.
 pub(super) const MENTIONS_MAX: usize = 8;
 
-/// Users whose pushes must fail in a row before their service is backed off, so that one cannot delay the others.
+/// A push service counts as down, and is paused, when pushes to this many different users have failed in a row. A single
+/// user with a broken subscription therefore cannot delay everybody else.
 const FAILING_USERS_MIN: usize = 3;
 
-/// Seconds after a push in which further messages are merged, and the same in a large room.
+/// Shortest interval between two pushes to a device about the same conversation, in seconds. Messages that arrive during
+/// the interval are merged into one push at its end.
 const MERGE_S: u32 = 30;
+
+/// The value that replaces [`MERGE_S`] for messages in a large room that do not mention the user.
 const LARGE_ROOM_MERGE_S: u32 = 600;
 
-/// Longest backoff, and the time after its first failure at which a push is given up.
+/// Upper limit of the exponential backoff after a failed push, in seconds.
 const BACKOFF_S_MAX: u32 = 60;
+
+/// A push is given up this many seconds after its first failure, or after it became due without being sent.
 const RETRY_S_MAX: u32 = 3600;
 
-/// So many seconds, unless a test shortens the times of push.
+/// Converts seconds to a duration. All delays of push notifications pass through this function, so that tests can
+/// shorten them together by lowering the tunable `push_delay_ms`, whose normal value is 3000.
 pub(super) fn seconds(count: u32) -> Duration {
     Duration::from_millis(tunables().push_delay_ms) * count / 3
 }
 
-/// Ids of a device and a conversation.
-pub(super) type Key = (u64, u64);
+/// Identifies a queued push by the ids of the device that receives it and of the conversation that it is about.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Key {
+    pub(super) device: u64,
+    pub(super) conversation: u64,
+}
 
-/// The most urgent comes first.
+/// The urgency of a push. A smaller value is more urgent, and is sent first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Priority {
-    /// A direct message or a mention.
+    /// The push is for a direct message, or for a message that mentions the user.
     Personal,
     Room,
     LargeRoom,
 }
 
-/// What a device has not been told about a conversation.
+impl Priority {
+    /// The shortest interval between a push and the next one to the same device about the same conversation.
+    fn merge_interval(self) -> Duration {
+        match self {
+            Priority::Personal | Priority::Room => seconds(MERGE_S),
+            Priority::LargeRoom => seconds(LARGE_ROOM_MERGE_S),
+        }
+    }
+
+    /// The length of the queue at which new pushes of this priority are dropped.
+    fn queue_len_max(self) -> usize {
+        match self {
+            Priority::Personal => ENTRIES_MAX,
+            Priority::Room | Priority::LargeRoom => ENTRIES_MAX / 2,
+        }
+    }
+}
+
+/// The messages in one conversation about which a device has not been notified yet.
 #[derive(Debug, Clone)]
 pub(super) struct Pending {
+    /// Id of the user who owns the device.
     pub(super) user: u64,
     pub(super) priority: Priority,
+    /// Numbers of the new messages within the conversation; `None` if the push is only for mentions that edits added.
     pub(super) numbers: Option<RangeInclusive<u64>>,
+    /// The latest messages that mention the user.
     pub(super) mentions: Vec<Mention>,
-    /// The cursor from which a new leader would find it again. `None` after the first attempt, or if it is merged.
+    /// The change number after which a new leader has to scan to find these messages again. It is `None` if the push may
+    /// be lost in a failover, because it has been attempted once or is being held back for merging.
     pub(super) cursor: Option<u64>,
-    /// Time of the first failure.
+    /// When the first attempt to send this push failed; `None` if none has failed.
     pub(super) failed_at: Option<Instant>,
 }
 
 impl Pending {
+    /// Extends this push to cover the messages of a `later` one. The more urgent of the two priorities applies.
     fn merge(&mut self, later: Pending) {
-        let ends = self.numbers.take().into_iter().chain(later.numbers);
-        self.numbers = ends.reduce(|first, last| *first.start().min(last.start())..=*first.end().max(last.end()));
+        self.numbers = match (self.numbers.take(), later.numbers) {
+            (Some(own), Some(other)) => Some(*own.start().min(other.start())..=*own.end().max(other.end())),
+            (own, other) => own.or(other),
+        };
         self.mentions.extend(later.mentions);
-        self.mentions.drain(..self.mentions.len().saturating_sub(MENTIONS_MAX));
+        let excess = self.mentions.len().saturating_sub(MENTIONS_MAX);
+        self.mentions.drain(..excess);
         self.priority = self.priority.min(later.priority);
     }
 }
 
-/// A push, with the origin of its service.
+/// A push in the queue, or one that has been taken from the queue to be sent.
 pub(super) struct Entry {
     pub(super) key: Key,
+    /// Origin of the push service that serves the device, such as `https://web.push.apple.com`.
     pub(super) service: Arc<str>,
     pub(super) pending: Pending,
+    /// The earliest time at which the push may be sent.
     due: Instant,
 }
 
+/// A reference to a queued push. References sort by the time at which their pushes may be sent.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Scheduled {
+    due: Instant,
+    key: Key,
+}
+
+/// The queue's state for one push service.
 #[derive(Default)]
 struct Service {
-    /// The entries by priority.
-    waiting: [BTreeSet<(Instant, Key)>; 3],
-    requests: usize,
-    /// Users whose pushes have failed since the last success, and when the first did.
-    failing: Option<(Instant, BTreeSet<u64>)>,
+    /// The queued pushes to this service, in one set for each [`Priority`].
+    waiting: [BTreeSet<Scheduled>; 3],
+    requests_in_flight: usize,
+    /// The temporary failures since the service last gave a final answer; `None` if there were none.
+    failures: Option<FailureStreak>,
+    /// No request to this service starts before this time, because the service seems to be down.
     paused_until: Option<Instant>,
 }
 
+/// Consecutive temporary failures of pushes to one service.
+struct FailureStreak {
+    /// When the first of the failures happened.
+    since: Instant,
+    /// Ids of the users whose pushes have failed.
+    users: BTreeSet<u64>,
+}
+
 impl Service {
-    /// The next entry of each priority, with the time from which it may be sent.
-    fn next(&self) -> impl Iterator<Item = (Instant, Key)> {
-        let firsts =
-            self.waiting.iter().filter(|_| self.requests < REQUESTS_PER_SERVICE_MAX).filter_map(BTreeSet::first);
-        firsts.map(|&(due, key)| (self.paused_until.map_or(due, |until| until.max(due)), key))
+    /// The earliest push of each priority, with a due time that respects a pause of the service. There are none while
+    /// the service has [`REQUESTS_PER_SERVICE_MAX`] requests in flight.
+    fn candidates(&self) -> impl Iterator<Item = Scheduled> {
+        let has_free_slot = self.requests_in_flight < REQUESTS_PER_SERVICE_MAX;
+        let waiting = if has_free_slot { &self.waiting[..] } else { &[] };
+        waiting.iter().filter_map(BTreeSet::first).map(|&Scheduled { due, key }| Scheduled {
+            due: self.paused_until.map_or(due, |until| until.max(due)),
+            key,
+        })
+    }
+
+    fn is_down(&self) -> bool {
+        self.failures.as_ref().is_some_and(|streak| streak.users.len() >= FAILING_USERS_MIN)
+    }
+
+    /// Records a temporary failure of a push to `user`, and pauses the service if it now counts as down.
+    fn handle_failure(&mut self, user: u64, retry_after: Option<Duration>, now: Instant) {
+        let streak = self.failures.get_or_insert(FailureStreak { since: now, users: BTreeSet::new() });
+        streak.users.insert(user);
+        let pause = backoff(now - streak.since, retry_after).min(seconds(BACKOFF_S_MAX));
+        if self.is_down() {
+            self.paused_until = Some(now + pause);
+        }
     }
 }
 
+/// The delay before the next attempt, after attempts have been failing for the time `failing_for`.
+///
+/// Waiting for as long as the failures have lasted doubles the delay with each attempt, up to [`BACKOFF_S_MAX`]. A longer
+/// `retry_after` from the push service takes precedence, up to [`RETRY_S_MAX`].
+fn backoff(failing_for: Duration, retry_after: Option<Duration>) -> Duration {
+    let exponential = failing_for.clamp(seconds(1), seconds(BACKOFF_S_MAX));
+    let requested = retry_after.unwrap_or_default().min(seconds(RETRY_S_MAX));
+    exponential.max(requested)
+}
+
+/// What the queue remembers of a push while its HTTP request is in flight.
+#[derive(PartialEq, Eq)]
+struct InFlight {
+    user: u64,
+    /// The push's [`Pending::cursor`].
+    cursor: Option<u64>,
+}
+
+impl InFlight {
+    fn of(entry: &Entry) -> InFlight {
+        InFlight { user: entry.pending.user, cursor: entry.pending.cursor }
+    }
+}
+
+/// The pushes that wait to be sent. The caller takes one with [`Queue::pop`], and may drop it. If the caller sends it, it
+/// calls [`Queue::handle_started`], and later either [`Queue::handle_finished`] or [`Queue::handle_failed`].
 #[derive(Default)]
 pub(super) struct Queue {
     entries: BTreeMap<Key, Entry>,
+    /// The state of each push service, by its origin.
     services: BTreeMap<Arc<str>, Service>,
-    /// The user and the cursor of each request in flight.
-    in_flight: Vec<(u64, Option<u64>)>,
-    /// Time of the last attempt, while it delays the next push.
-    attempted: BTreeMap<Key, Instant>,
-    /// Pushes that were given up. The caller resets it.
-    pub(super) dropped: u64,
+    in_flight: Vec<InFlight>,
+    /// When the last request for each key was started. The merge interval of the next push counts from this time.
+    last_attempts: BTreeMap<Key, Instant>,
+    /// Number of pushes that were given up since the last call of [`Queue::take_dropped`].
+    dropped: u64,
 }
 
 impl Queue {
+    /// Number of waiting pushes, not counting those in flight.
     pub(super) fn len(&self) -> usize {
         self.entries.len()
     }
 
-    /// Adds a push, or merges it into the one that waits. Only a new one needs its `service`, and is ignored without one.
+    /// Returns the number of pushes that were given up since the last call.
+    pub(super) fn take_dropped(&mut self) -> u64 {
+        std::mem::take(&mut self.dropped)
+    }
+
+    /// Adds a push, or merges it into the waiting push with the same key.
+    ///
+    /// `find_service` looks up the origin of the device's push service. It is called only for a new entry, and if it
+    /// returns `None`, the push is ignored.
     pub(super) fn add(
         &mut self,
         key: Key,
         mut pending: Pending,
         now: Instant,
-        service: impl FnOnce() -> Option<String>,
+        find_service: impl FnOnce() -> Option<String>,
     ) {
-        if let Some(entry) = self.entries.get_mut(&key).filter(|entry| entry.pending.priority <= pending.priority) {
-            return entry.pending.merge(pending);
+        if let Some(waiting) = self.entries.get_mut(&key)
+            && waiting.pending.priority <= pending.priority
+        {
+            return waiting.pending.merge(pending);
         }
-        let interval = seconds(if pending.priority == Priority::LargeRoom { LARGE_ROOM_MERGE_S } else { MERGE_S });
-        let due = self.attempted.get(&key).map_or(now, |&last| now.max(last + interval));
-        pending.cursor.take_if(|_| due > now);
-        if let Some(mut entry) = self.remove(key) {
-            entry.pending.cursor = entry.pending.cursor.or(pending.cursor);
-            entry.pending.merge(pending);
-            self.insert(Entry { due: if entry.pending.failed_at.is_some() { entry.due } else { due }, ..entry });
-        } else if self.len() >= if pending.priority == Priority::Personal { ENTRIES_MAX } else { ENTRIES_MAX / 2 } {
+
+        let due = match self.last_attempts.get(&key) {
+            Some(&last_attempt) => now.max(last_attempt + pending.priority.merge_interval()),
+            None => now,
+        };
+        if due > now {
+            // A push that is held back for merging must not hold back the replicated cursor.
+            pending.cursor = None;
+        }
+
+        if let Some(mut waiting) = self.remove(key) {
+            // The new push is more urgent than the waiting one, which is rescheduled unless it is backing off.
+            waiting.pending.cursor = waiting.pending.cursor.or(pending.cursor);
+            waiting.pending.merge(pending);
+            if waiting.pending.failed_at.is_none() {
+                waiting.due = due;
+            }
+            self.insert(waiting);
+        } else if self.len() >= pending.priority.queue_len_max() {
             self.dropped += 1;
-        } else if let Some(service) = service() {
+        } else if let Some(service) = find_service() {
             self.insert(Entry { key, service: service.into(), pending, due });
         }
     }
 
-    /// Time at which [`Queue::pop`] has an entry, unless a request has to end first.
+    /// When to call [`Queue::pop`] next. Returns `None` if the queue is empty, or if no push can start until a request in
+    /// flight has ended.
     pub(super) fn next_due(&self) -> Option<Instant> {
-        self.next().map(|(due, _)| due).min()
+        self.candidates().map(|candidate| candidate.due).min()
     }
 
-    /// Takes the most urgent entry that may be sent now.
+    /// Removes and returns the most urgent push that may be sent now. A push whose user already has
+    /// [`REQUESTS_PER_USER_MAX`] requests in flight is postponed by a second instead.
     pub(super) fn pop(&mut self, now: Instant) -> Option<Entry> {
         loop {
-            let (_, key) = self
-                .next()
-                .filter(|&(due, _)| due <= now)
-                .min_by_key(|(due, key)| (self.entries[key].pending.priority, *due))?;
-            let entry = self.remove(key)?;
-            if self.in_flight.iter().filter(|request| request.0 == entry.pending.user).count() < REQUESTS_PER_USER_MAX {
+            let most_urgent = self
+                .candidates()
+                .filter(|candidate| candidate.due <= now)
+                .min_by_key(|candidate| (self.entries[&candidate.key].pending.priority, candidate.due))?;
+            let entry = self.remove(most_urgent.key)?;
+            let requests_of_user = self.in_flight.iter().filter(|request| request.user == entry.pending.user).count();
+            if requests_of_user < REQUESTS_PER_USER_MAX {
                 return Some(entry);
             }
             self.insert(Entry { due: now + seconds(1), ..entry });
         }
     }
 
-    /// Records that the request for an entry has begun.
+    /// Records that the HTTP request for a push has started.
     pub(super) fn handle_started(&mut self, entry: &Entry, now: Instant) {
-        self.services.entry(entry.service.clone()).or_default().requests += 1;
-        self.in_flight.push((entry.pending.user, entry.pending.cursor));
-        self.attempted.insert(entry.key, now);
+        self.service_mut(entry).requests_in_flight += 1;
+        self.in_flight.push(InFlight::of(entry));
+        self.last_attempts.insert(entry.key, now);
     }
 
-    /// Records that it has ended. With `retry_after`, it has failed, and is repeated after at least that time.
-    pub(super) fn handle_ended(&mut self, mut entry: Entry, retry_after: Option<Duration>, now: Instant) {
-        let service = self.services.entry(entry.service.clone()).or_default();
-        let cursor = entry.pending.cursor.take();
-        service.requests -= 1;
-        self.in_flight.extract_if(.., |other| *other == (entry.pending.user, cursor)).next();
-        let Some(asked) = retry_after else { return (service.failing, service.paused_until) = (None, None) };
-        // Waiting for as long as it has failed doubles the interval.
-        let backoff = |since: Instant| {
-            (now - since).clamp(seconds(1), seconds(BACKOFF_S_MAX)).max(asked.min(seconds(RETRY_S_MAX)))
-        };
-        let (since, users) = service.failing.get_or_insert((now, BTreeSet::new()));
-        users.insert(entry.pending.user);
-        if users.len() >= FAILING_USERS_MIN {
-            service.paused_until = Some(now + backoff(*since).min(seconds(BACKOFF_S_MAX)));
-        }
-        let failed_at = *entry.pending.failed_at.get_or_insert(now);
-        if now - failed_at >= seconds(RETRY_S_MAX) {
+    /// Records that the push service has given a final answer to a request, whether it accepted or refused the push.
+    /// Either answer shows that the service is up.
+    pub(super) fn handle_finished(&mut self, entry: Entry) {
+        self.end_request(&entry);
+        let service = self.service_mut(&entry);
+        service.failures = None;
+        service.paused_until = None;
+    }
+
+    /// Records that a request has failed temporarily, and queues the push again unless it has been failing for
+    /// [`RETRY_S_MAX`]. `retry_after` is the delay that the push service has asked for.
+    pub(super) fn handle_failed(&mut self, mut entry: Entry, retry_after: Option<Duration>, now: Instant) {
+        self.end_request(&entry);
+        self.service_mut(&entry).handle_failure(entry.pending.user, retry_after, now);
+
+        entry.pending.cursor = None;
+        let failing_for = now - *entry.pending.failed_at.get_or_insert(now);
+        if failing_for >= seconds(RETRY_S_MAX) {
             self.dropped += 1;
             return;
         }
+        // More messages may have been queued under the same key while the request was in flight.
         if let Some(later) = self.remove(entry.key) {
             entry.pending.merge(later.pending);
         }
-        self.insert(Entry { due: now + backoff(failed_at), ..entry });
+        self.insert(Entry { due: now + backoff(failing_for, retry_after), ..entry });
     }
 
-    /// The lowest cursor of the pushes without a first attempt. One to a service that is down counts as attempted.
+    /// The change number from which a new leader would find all pushes whose first attempt has not ended; `None` if there
+    /// are no such pushes. Pushes that wait for a service that is down are left out, so that an outage does not hold the
+    /// cursor back.
     pub(super) fn cursor(&self) -> Option<u64> {
-        let is_up = |entry: &&Entry| {
-            self.services[&entry.service].failing.as_ref().is_none_or(|(_, users)| users.len() < FAILING_USERS_MIN)
-        };
-        let first_attempts = self.entries.values().filter(|entry| entry.pending.cursor.is_some());
-        first_attempts
-            .filter(is_up)
-            .map(|entry| entry.pending.cursor)
-            .chain(self.in_flight.iter().map(|request| request.1))
-            .flatten()
-            .min()
+        let waiting = self.entries.values().filter_map(|entry| {
+            let cursor = entry.pending.cursor?;
+            (!self.services[&entry.service].is_down()).then_some(cursor)
+        });
+        let in_flight = self.in_flight.iter().filter_map(|request| request.cursor);
+        waiting.chain(in_flight).min()
     }
 
-    /// Forgets what no longer matters, and gives up the entries that have been due for an hour.
+    /// Gives up the pushes that have been due for more than [`RETRY_S_MAX`]. It also frees the memory of idle services,
+    /// and of attempts that are too old to delay another push.
     pub(super) fn prune(&mut self, now: Instant) {
-        let overdue = Vec::from_iter(
-            self.entries.values().filter(|entry| entry.due + seconds(RETRY_S_MAX) < now).map(|entry| entry.key),
-        );
-        self.dropped += overdue.into_iter().filter_map(|key| self.remove(key)).count() as u64;
-        self.attempted.retain(|_, last| now - *last < seconds(LARGE_ROOM_MERGE_S));
-        self.services.retain(|_, service| service.requests > 0 || service.next().next().is_some());
+        let is_overdue = |entry: &&Entry| entry.due + seconds(RETRY_S_MAX) < now;
+        let overdue: Vec<Key> = self.entries.values().filter(is_overdue).map(|entry| entry.key).collect();
+        for key in overdue {
+            self.remove(key);
+            self.dropped += 1;
+        }
+        self.last_attempts.retain(|_, last_attempt| now - *last_attempt < seconds(LARGE_ROOM_MERGE_S));
+        self.services.retain(|_, service| service.requests_in_flight > 0 || service.candidates().next().is_some());
     }
 
-    fn next(&self) -> impl Iterator<Item = (Instant, Key)> {
-        self.services.values().filter(|_| self.in_flight.len() < REQUESTS_MAX).flat_map(Service::next)
+    /// The pushes that could be sent next, from all services. There are none while [`REQUESTS_MAX`] requests are in
+    /// flight.
+    fn candidates(&self) -> impl Iterator<Item = Scheduled> {
+        let has_free_slot = self.in_flight.len() < REQUESTS_MAX;
+        self.services.values().filter(move |_| has_free_slot).flat_map(Service::candidates)
+    }
+
+    fn end_request(&mut self, entry: &Entry) {
+        self.service_mut(entry).requests_in_flight -= 1;
+        let ended = InFlight::of(entry);
+        if let Some(index) = self.in_flight.iter().position(|request| *request == ended) {
+            self.in_flight.swap_remove(index);
+        }
+    }
+
+    fn service_mut(&mut self, entry: &Entry) -> &mut Service {
+        self.services.entry(entry.service.clone()).or_default()
     }
 
     fn insert(&mut self, entry: Entry) {
-        self.services.entry(entry.service.clone()).or_default().waiting[entry.pending.priority as usize]
-            .insert((entry.due, entry.key));
+        let scheduled = Scheduled { due: entry.due, key: entry.key };
+        self.service_mut(&entry).waiting[entry.pending.priority as usize].insert(scheduled);
         self.entries.insert(entry.key, entry);
     }
 
     fn remove(&mut self, key: Key) -> Option<Entry> {
         let entry = self.entries.remove(&key)?;
-        self.services.get_mut(&entry.service)?.waiting[entry.pending.priority as usize].remove(&(entry.due, key));
+        let service = self.services.get_mut(&entry.service)?;
+        service.waiting[entry.pending.priority as usize].remove(&Scheduled { due: entry.due, key });
         Some(entry)
     }
 }
@@ -244,7 +395,7 @@ mod tests {
     use super::Priority::{LargeRoom, Personal, Room};
     use super::*;
 
-    /// A queue with its own time. Each user has one device and one conversation.
+    /// A queue and a simulated current time. Each user has one device, and all pushes are about one conversation.
     struct Fixture(Queue, Instant);
 
     impl Fixture {
@@ -261,7 +412,7 @@ mod tests {
                 cursor: Some(number),
                 failed_at: None,
             };
-            self.0.add((user, 1), pending, self.1, || Some(service.into()));
+            self.0.add(Key { device: user, conversation: 1 }, pending, self.1, || Some(service.into()));
         }
 
         fn start(&mut self) -> Vec<Entry> {
@@ -270,13 +421,17 @@ mod tests {
             }))
         }
 
-        /// Answers all requests alike for some time. Returns the second, the user and the messages of each.
+        /// Simulates `time_s` seconds in which every request succeeds, or else fails with a `Retry-After` of `retry_s`.
+        /// Returns for each request the second in which it was sent, its user, and its message numbers.
         fn run(&mut self, time_s: u32, retry_s: Option<u32>) -> Vec<(u32, u64, RangeInclusive<u64>)> {
             let mut requests = Vec::new();
             for second in 0..time_s {
                 for entry in self.start() {
                     requests.push((second, entry.pending.user, entry.pending.numbers.clone().unwrap()));
-                    self.0.handle_ended(entry, retry_s.map(seconds), self.1);
+                    match retry_s {
+                        Some(retry_s) => self.0.handle_failed(entry, Some(seconds(retry_s)), self.1),
+                        None => self.0.handle_finished(entry),
+                    }
                 }
                 self.1 += seconds(1);
                 self.0.prune(self.1);
@@ -296,7 +451,7 @@ mod tests {
             queue.add(1, first, 2, "a");
             queue.add(1, later, 3, "a");
             assert_eq!((queue.0.cursor(), queue.run(2000, None)), (None, vec![(second, 1, 2..=3)]));
-            assert!(queue.0.attempted.is_empty() && queue.0.services.is_empty());
+            assert!(queue.0.last_attempts.is_empty() && queue.0.services.is_empty());
         }
     }
 

@@ -1,12 +1,14 @@
-//! A notification as an HTTP request: encrypted for Web Push (RFC 8291) and signed (RFC 8292), or as JSON for ntfy.
+//! Turns a notification into an HTTP request, and sends it. For Web Push the request is encrypted for the browser
+//! (RFC 8291) and signed with the cluster's VAPID key (RFC 8292). For ntfy it is plain JSON.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chat_state::push::Subscription;
+use chat_state::state::Person;
 use data_encoding::BASE64URL_NOPAD;
-use http::Request;
 use http::header::{AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE};
+use http::{Request, StatusCode};
 use hyper::body::Bytes;
 use node_storage::query::push::Announcement;
 use ring::rand::SystemRandom;
@@ -17,141 +19,233 @@ use wire::v2::item::is_mentioned;
 
 use super::settings::Settings;
 use crate::cluster_records::Stored;
-use crate::network::outbound::{Outbound, retry_after};
+use crate::network::outbound::{Outbound, Unreachable, retry_after};
 
-/// Bytes of the title, and of the text.
+/// Longest title of a notification, and longest text, in bytes of UTF-8.
 const LINE_BYTES_MAX: usize = 256;
 
-/// Bytes of every payload, so that its size tells the service nothing. JSON may double both lines.
+/// Every Web Push payload is padded to this size, so that the push service cannot infer the length of a message. The
+/// size leaves room for JSON escapes to double both the title and the text.
 const PAYLOAD_BYTES: usize = 4 * LINE_BYTES_MAX + 256;
 
-/// Seconds for which a service keeps a push for a phone that is off.
+/// Size of a browser's public key for Web Push, which is an uncompressed P-256 point (RFC 8291).
+const PUBLIC_KEY_BYTES: usize = 65;
+
+/// Size of a browser's authentication secret for Web Push (RFC 8291).
+const AUTH_SECRET_BYTES: usize = 16;
+
+/// Seconds for which a push service should keep a notification while the phone is offline.
 const TTL_S: u32 = 24 * 60 * 60;
 
-/// Lifetime of a signature, which is reused for half of it. RFC 8292 allows 24 hours, by the service's clock.
+/// Lifetime of a VAPID token, in seconds. RFC 8292 allows 24 hours by the push service's clock, so this value leaves a
+/// margin for clock skew. A token is reused during the first half of its lifetime.
 const JWT_LIFETIME_S: u64 = 12 * 60 * 60;
 
-/// Origins with a cached signature.
+/// Most push services for which a VAPID token is cached.
 const JWTS_MAX: usize = 256;
 
-/// Title of a notification that names nobody.
+/// Title of a notification that does not name the sender or the room.
 const APP_NAME: &str = "Samira";
 
-/// What a notification says.
+/// ntfy's message priority for notifications without sound or vibration, on its scale from 1 to 5.
+const NTFY_PRIORITY_LOW: u8 = 2;
+
+/// ntfy's message priority for notifications that pop up with a sound, on its scale from 1 to 5.
+const NTFY_PRIORITY_HIGH: u8 = 4;
+
+/// The words of a notification, and the message that it refers to.
 pub(super) struct Content {
-    /// Id of the conversation and number of the message; `None` for a test.
-    message: Option<(u64, u64)>,
+    /// The chat message that the notification announces; `None` for a test notification.
+    message: Option<MessagePosition>,
     title: String,
     text: String,
-    /// Stands in for the text.
+    /// A neutral phrase such as "New message", which replaces `text` if the user or the operator hides message texts.
     summary: &'static str,
 }
 
+#[derive(Clone, Copy)]
+struct MessagePosition {
+    conversation: u64,
+    number: u64,
+}
+
 impl Content {
+    /// The notification that a user gets after asking for a test.
     pub(super) fn test() -> Content {
         let summary = "Notifications work on this device.";
         Content { message: None, title: APP_NAME.into(), text: summary.into(), summary }
     }
 
+    /// The notification for a chat message. Its title is the room, or the sender in a direct conversation.
     pub(super) fn of(Announcement { user, message, sender, room }: &Announcement) -> Content {
-        // A display name can imitate another, but then it does not begin with the sender's unique name.
-        let name = match sender.nickname.split(' ').next() {
-            _ if sender.bot => format!("{} (bot)", sender.nickname),
-            Some(first) if first.to_lowercase() == sender.username.to_lowercase() => sender.nickname.clone(),
-            _ => format!("{} (@{})", sender.nickname, sender.username),
-        };
-        let name = line(&name);
-        let text = line(&message.text);
+        let sender_name = one_line(&display_name(sender));
+        let message_text = one_line(&message.text);
         let (title, text) = match room {
-            Some(room) => (line(&format!("#{room}")), line(&format!("{name}: {text}"))),
-            None => (name, text),
+            Some(room) => (one_line(&format!("#{room}")), one_line(&format!("{sender_name}: {message_text}"))),
+            None => (sender_name, message_text),
         };
-        let summary = if is_mentioned(&message.details.references.mentions, *user) {
-            "You were mentioned"
-        } else {
-            "New message"
-        };
-        Content { message: Some((message.conversation, message.number)), title, text, summary }
+        let mentions_user = is_mentioned(&message.details.references.mentions, *user);
+        let summary = if mentions_user { "You were mentioned" } else { "New message" };
+        let position = MessagePosition { conversation: message.conversation, number: message.number };
+        Content { message: Some(position), title, text, summary }
+    }
+
+    /// The text to show on a device: the summary if the subscription hides message texts, and otherwise the full text.
+    fn text_for(&self, subscription: &Subscription) -> &str {
+        if subscription.hides_text { self.summary } else { &self.text }
     }
 }
 
-/// The beginning of a text as one line, without control characters or changes of direction.
-fn line(text: &str) -> String {
-    let is_space =
+/// The name under which a sender appears in a notification. Anybody can copy another person's nickname, so the unique
+/// user name is appended, unless it is already the nickname's first word.
+fn display_name(Person { nickname, username, bot, .. }: &Person) -> String {
+    if *bot {
+        return format!("{nickname} (bot)");
+    }
+    let first_word = nickname.split(' ').next().unwrap_or_default();
+    if first_word.to_lowercase() == username.to_lowercase() {
+        nickname.clone()
+    } else {
+        format!("{nickname} (@{username})")
+    }
+}
+
+/// Shortens a text to a single line of at most [`LINE_BYTES_MAX`] bytes. Each run of white space, control characters and
+/// Unicode controls of the writing direction becomes one space.
+fn one_line(text: &str) -> String {
+    let is_separator =
         |c: char| c.is_whitespace() || c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    let mut line = Vec::from_iter(text.split(is_space).filter(|word| !word.is_empty()).take(LINE_BYTES_MAX)).join(" ");
+    let words: Vec<&str> = text.split(is_separator).filter(|word| !word.is_empty()).take(LINE_BYTES_MAX).collect();
+    let mut line = words.join(" ");
     if line.len() > LINE_BYTES_MAX {
-        line.replace_range(line.floor_char_boundary(LINE_BYTES_MAX - '…'.len_utf8()).., "…");
+        line.truncate(line.floor_char_boundary(LINE_BYTES_MAX - '…'.len_utf8()));
+        line.push('…');
     }
     line
 }
 
-/// Decodes a browser's keys for [`Subscription::keys`].
+/// One of the two keys in a browser's Web Push subscription is malformed.
+#[derive(Debug, thiserror::Error)]
+pub enum KeysError {
+    /// The browser's public key is malformed.
+    #[error("p256dh must be an uncompressed P-256 point in base64url")]
+    PublicKey,
+    /// The browser's authentication secret is malformed.
+    #[error("auth must be {AUTH_SECRET_BYTES} bytes in base64url")]
+    AuthSecret,
+}
+
+/// Decodes the two base64url keys of a browser's Web Push subscription. Returns them in the form of
+/// [`Subscription::keys`]: 65 bytes of the public key `p256dh`, followed by 16 bytes of the secret `auth`.
 ///
 /// # Errors
-/// The text names the wrong one.
-pub fn keys(p256dh: &str, auth: &str) -> Result<Vec<u8>, &'static str> {
-    let decode = |text: &str, len| {
-        BASE64URL_NOPAD.decode(text.trim_end_matches('=').as_bytes()).ok().filter(|bytes| bytes.len() == len)
-    };
-    let point = decode(p256dh, 65).filter(|point| PublicKey::from_sec1_bytes(point).is_ok());
-    let point = point.ok_or("p256dh must be an uncompressed P-256 point in base64url")?;
-    Ok([point, decode(auth, 16).ok_or("auth must be 16 bytes in base64url")?].concat())
+/// [`KeysError`] names the key that is malformed.
+pub fn decode_keys(p256dh: &str, auth: &str) -> Result<Vec<u8>, KeysError> {
+    let decode = |text: &str| BASE64URL_NOPAD.decode(text.trim_end_matches('=').as_bytes()).ok();
+    let public_key = decode(p256dh)
+        .filter(|point| point.len() == PUBLIC_KEY_BYTES && PublicKey::from_sec1_bytes(point).is_ok())
+        .ok_or(KeysError::PublicKey)?;
+    let auth_secret = decode(auth).filter(|secret| secret.len() == AUTH_SECRET_BYTES).ok_or(KeysError::AuthSecret)?;
+    Ok([public_key, auth_secret].concat())
 }
 
-/// Builds requests under one revision of the settings.
-pub(super) struct Requests {
+/// Builds the HTTP requests for pushes, with the settings and keys of one revision of the settings record.
+pub(super) struct RequestBuilder {
     pub(super) settings: Settings,
-    key: EcdsaKeyPair,
+    vapid_key: EcdsaKeyPair,
     ntfy_token: Option<String>,
-    /// Signatures by origin, with the second in which they were made.
-    jwts: BTreeMap<String, (u64, String)>,
+    /// The VAPID tokens that can be reused, by the origin of their push service.
+    jwts: BTreeMap<String, CachedJwt>,
 }
 
-impl Requests {
-    /// `None` without settings, or while this node cannot decrypt them.
-    pub(super) fn new(stored: Stored<Settings>) -> Option<Requests> {
-        let (settings, secrets) = stored.value.zip(stored.secret)?;
-        let key =
+struct CachedJwt {
+    /// When the token was signed, in seconds since 1970.
+    signed_s: u64,
+    token: String,
+}
+
+impl RequestBuilder {
+    /// Returns `None` if push was never set up, or if this node has no usable keys for it.
+    pub(super) fn new(stored: Stored<Settings>) -> Option<RequestBuilder> {
+        let settings = stored.value?;
+        let secrets = stored.secret?;
+        let vapid_key =
             EcdsaKeyPair::from_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, &secrets.vapid, &SystemRandom::new()).ok()?;
-        Some(Requests { settings, key, ntfy_token: secrets.ntfy_token, jwts: BTreeMap::new() })
+        Some(RequestBuilder { settings, vapid_key, ntfy_token: secrets.ntfy_token, jwts: BTreeMap::new() })
     }
 
-    /// `None` if the settings do not permit the subscription. `page` is the URL of the browser client.
+    /// Builds the request that delivers `content` to a subscription. `page_url` is the URL of the browser client, which
+    /// an ntfy notification opens. Returns `None` if the settings do not permit the subscription's push service, or if
+    /// the subscription is malformed.
     pub(super) fn build(
         &mut self,
-        to: &Subscription,
+        subscription: &Subscription,
         content: Content,
-        page: &str,
+        page_url: &str,
         now_ms: u64,
     ) -> Option<Request<Bytes>> {
-        let origin = self.settings.service(to).ok()?;
-        let Content { message, title, text, summary } = content;
-        let text = if to.hides_text { summary } else { &text };
-        let (conversation, number) = message.unzip();
-        let Some(keys) = &to.keys else {
-            let (title, text) =
-                if self.settings.ntfy.as_ref()?.with_text { (&*title, text) } else { (APP_NAME, summary) };
-            let body = json!({
-                "topic": to.endpoint, "title": title, "message": text, "priority": if to.is_silent { 2 } else { 4 },
-                "click": conversation.map_or_else(|| page.to_owned(), |id| format!("{page}/?c={id}")),
-                "sequence_id": conversation.map(|id| id.to_string()),
-            });
-            let request = Request::post(origin).header(CONTENT_TYPE, "application/json");
-            let request = self
-                .ntfy_token
-                .iter()
-                .fold(request, |request, token| request.header(AUTHORIZATION, format!("Bearer {token}")));
-            return request.body(body.to_string().into()).ok();
+        let origin = self.settings.service(subscription).ok()?;
+        match &subscription.keys {
+            Some(keys) => self.web_push_request(origin, subscription, keys, &content, now_ms),
+            None => self.ntfy_request(origin, subscription, &content, page_url),
+        }
+    }
+
+    fn ntfy_request(
+        &self,
+        origin: String,
+        subscription: &Subscription,
+        content: &Content,
+        page_url: &str,
+    ) -> Option<Request<Bytes>> {
+        let with_text = self.settings.ntfy.as_ref()?.with_text;
+        let conversation = content.message.map(|message| message.conversation);
+        let click_url = match conversation {
+            Some(id) => format!("{page_url}/?c={id}"),
+            None => page_url.to_owned(),
         };
-        let payload = json!({ "conversation": conversation, "number": number, "title": title, "body": text, "silent": to.is_silent });
+        let body = json!({
+            "topic": subscription.endpoint,
+            "title": if with_text { content.title.as_str() } else { APP_NAME },
+            "message": if with_text { content.text_for(subscription) } else { content.summary },
+            "priority": if subscription.is_silent { NTFY_PRIORITY_LOW } else { NTFY_PRIORITY_HIGH },
+            "click": click_url,
+            "sequence_id": conversation.map(|id| id.to_string()),
+        });
+
+        let mut request = Request::post(origin).header(CONTENT_TYPE, "application/json");
+        if let Some(token) = &self.ntfy_token {
+            request = request.header(AUTHORIZATION, format!("Bearer {token}"));
+        }
+        request.body(body.to_string().into()).ok()
+    }
+
+    fn web_push_request(
+        &mut self,
+        origin: String,
+        subscription: &Subscription,
+        keys: &[u8],
+        content: &Content,
+        now_ms: u64,
+    ) -> Option<Request<Bytes>> {
+        let payload = json!({
+            "conversation": content.message.map(|message| message.conversation),
+            "number": content.message.map(|message| message.number),
+            "title": content.title,
+            "body": content.text_for(subscription),
+            "silent": subscription.is_silent,
+        });
         let mut payload = payload.to_string().into_bytes();
         payload.resize(PAYLOAD_BYTES, b' ');
-        let (point, auth) = keys.split_last_chunk::<16>()?;
-        let body = web_push_native::encrypt(payload, &PublicKey::from_sec1_bytes(point).ok()?, auth.into()).ok()?;
-        // There is no `Topic`, which Apple often rejects.
-        Request::post(&to.endpoint)
-            .header(AUTHORIZATION, format!("vapid t={}, k={}", self.jwt(origin, now_ms / 1000)?, self.settings.vapid))
+
+        let (public_key, auth_secret) = keys.split_last_chunk::<AUTH_SECRET_BYTES>()?;
+        let public_key = PublicKey::from_sec1_bytes(public_key).ok()?;
+        let body = web_push_native::encrypt(payload, &public_key, auth_secret.into()).ok()?;
+
+        // The optional `Topic` header is left out, because Apple's push service often rejects requests that have it.
+        let jwt = self.jwt(origin, now_ms / 1000)?;
+        Request::post(&subscription.endpoint)
+            .header(AUTHORIZATION, format!("vapid t={jwt}, k={}", self.settings.vapid))
             .header(CONTENT_ENCODING, "aes128gcm")
             .header(CONTENT_TYPE, "application/octet-stream")
             .header("ttl", TTL_S)
@@ -160,58 +254,91 @@ impl Requests {
             .ok()
     }
 
+    /// A VAPID token (RFC 8292) for the push service at `origin`, either from the cache or newly signed.
     fn jwt(&mut self, origin: String, now_s: u64) -> Option<String> {
-        self.jwts.retain(|_, (made_s, _)| now_s.abs_diff(*made_s) < JWT_LIFETIME_S / 2);
-        if let Some((_, jwt)) = self.jwts.get(&origin) {
-            return Some(jwt.clone());
+        self.jwts.retain(|_, cached| now_s.abs_diff(cached.signed_s) < JWT_LIFETIME_S / 2);
+        if let Some(cached) = self.jwts.get(&origin) {
+            return Some(cached.token.clone());
         }
-        let claims =
-            json!({ "aud": origin, "exp": now_s + JWT_LIFETIME_S, "sub": self.settings.web.as_ref()?.contact });
-        let signed = [json!({ "typ": "JWT", "alg": "ES256" }), claims]
-            .map(|part| BASE64URL_NOPAD.encode(part.to_string().as_bytes()))
-            .join(".");
-        let signature = self.key.sign(&SystemRandom::new(), signed.as_bytes()).ok()?;
-        let jwt = format!("{signed}.{}", BASE64URL_NOPAD.encode(signature.as_ref()));
+
+        let contact = &self.settings.web.as_ref()?.contact;
+        let header = json!({ "typ": "JWT", "alg": "ES256" });
+        let claims = json!({ "aud": origin, "exp": now_s + JWT_LIFETIME_S, "sub": contact });
+        let signing_input = [header, claims].map(|part| BASE64URL_NOPAD.encode(part.to_string().as_bytes())).join(".");
+        let signature = self.vapid_key.sign(&SystemRandom::new(), signing_input.as_bytes()).ok()?;
+        let token = format!("{signing_input}.{}", BASE64URL_NOPAD.encode(signature.as_ref()));
+
         if self.jwts.len() < JWTS_MAX {
-            self.jwts.insert(origin, (now_s, jwt.clone()));
+            self.jwts.insert(origin, CachedJwt { signed_s: now_s, token: token.clone() });
         }
-        Some(jwt)
+        Some(token)
     }
 }
 
-/// What a service has made of a request. A reason names only its host.
+/// Why a push service has not accepted a push. The text names only the service's host, because the rest of a
+/// subscription's URL is a secret.
+#[derive(Debug, thiserror::Error)]
+pub enum DeliveryError {
+    /// No complete HTTP response has arrived.
+    #[error(transparent)]
+    Unreachable(Unreachable),
+    /// The push service has answered with a status code other than 2xx.
+    #[error("{host} has answered {status}{}", .reason.as_ref().map(|word| format!(" ({word})")).unwrap_or_default())]
+    Status {
+        /// Host name of the push service.
+        host: String,
+        /// The status code of the response.
+        status: StatusCode,
+        /// The service's one-word explanation, such as `BadJwtToken`, if the response has one.
+        reason: Option<String>,
+    },
+}
+
+/// The result of one attempt to send a push.
 pub(super) enum Outcome {
+    /// The push service has accepted the push.
     Sent,
-    /// It no longer knows the subscription.
+    /// The push service no longer knows the subscription, which should therefore be deleted.
     Expired,
-    Refused(String),
+    /// The push has failed, and sending it again would not help.
+    Refused(DeliveryError),
+    /// The push has failed for a reason that may be temporary.
     Retry {
-        reason: String,
+        error: DeliveryError,
+        /// The delay that the push service has asked for in a `Retry-After` header.
         after: Option<Duration>,
     },
 }
 
+/// Sends a request that [`RequestBuilder::build`] has made, and classifies the response. `now_ms` is the current time in
+/// milliseconds since 1970.
 pub(super) async fn send(outbound: &Outbound, request: Request<Bytes>, now_ms: u64) -> Outcome {
     let host = request.uri().host().unwrap_or_default().to_owned();
     let is_web_push = request.headers().contains_key(CONTENT_ENCODING);
     let response = match outbound.send(request).await {
-        Ok(response) if response.status().is_success() => return Outcome::Sent,
         Ok(response) => response,
-        Err(reason) => return Outcome::Retry { reason, after: None },
+        Err(error) => return Outcome::Retry { error: DeliveryError::Unreachable(error), after: None },
     };
-    // Apple explains itself in one word, such as `BadJwtToken`. Any other text might quote the endpoint.
-    let body: Value = serde_json::from_slice(response.body()).unwrap_or_default();
-    let word =
-        body["reason"].as_str().filter(|word| word.len() < 32 && word.bytes().all(|byte| byte.is_ascii_alphabetic()));
-    let reason = format!(
-        "{host} has answered {}{}",
-        response.status(),
-        word.map(|word| format!(" ({word})")).unwrap_or_default()
-    );
-    match response.status().as_u16() {
-        // From ntfy that would mean a wrong URL, which must not cost everybody their topic.
-        404 | 410 if is_web_push => Outcome::Expired,
-        429 | 500.. => Outcome::Retry { reason, after: retry_after(response.headers(), now_ms) },
-        _ => Outcome::Refused(reason),
+    let status = response.status();
+    if status.is_success() {
+        return Outcome::Sent;
     }
+
+    let error = DeliveryError::Status { host, status, reason: one_word_reason(response.body()) };
+    match status.as_u16() {
+        // From an ntfy server these codes mean that the operator's URL is wrong. That mistake must not delete the
+        // subscriptions of all users.
+        404 | 410 if is_web_push => Outcome::Expired,
+        429 | 500.. => Outcome::Retry { error, after: retry_after(response.headers(), now_ms) },
+        _ => Outcome::Refused(error),
+    }
+}
+
+/// The field `reason` of a JSON error response, if it is a single word like Apple's `BadJwtToken`. Longer texts are
+/// ignored, because they might quote the subscription's secret URL.
+fn one_word_reason(body: &[u8]) -> Option<String> {
+    let body: Value = serde_json::from_slice(body).ok()?;
+    let reason = body["reason"].as_str()?;
+    let is_one_word = reason.len() < 32 && reason.bytes().all(|byte| byte.is_ascii_alphabetic());
+    is_one_word.then(|| reason.to_owned())
 }

@@ -1,12 +1,20 @@
-//! The leader's thread for push. It follows the committed state by change number, with its own database connection.
+//! The thread that sends push notifications. It runs on the leader only, and has its own database connection.
+//!
+//! Every change to the chat, such as a new message or an edit, has a *change number* that grows in commit order. The
+//! thread runs two loops that share a [`Queue`]:
+//!
+//! * [`Sender::follow`] reads the committed changes in that order, and queues a push for each device to be notified.
+//! * [`Sender::dispatch`] takes the pushes that are due, checks that the user still needs them, and sends them.
+//!
+//! The queue is in memory only. To let the next leader continue, `follow` replicates its progress as the [`Cursor`].
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
 use std::convert::Infallible;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::thread;
 use std::time::Duration;
+use std::{io, thread};
 
 use chat_state::features::SetPush;
 use chat_state::op::EncodedOp;
@@ -20,76 +28,93 @@ use node_base::env::Clock;
 use node_base::trace_hooks::{self, Step};
 use node_consensus::raft::Consensus;
 use node_storage::lower_thread_priority;
-use node_storage::query::push::{Activity, Subscriber};
+use node_storage::query::push::{Activity, Mention, Subscriber};
 use node_storage::query::{QueryError, StateReader};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Notify, oneshot, watch};
-use tokio::time::{sleep, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until};
 use tower::BoxError;
 use wire::replication::op::Auth;
 use wire::v2::item::MENTION_ALL;
 
-use super::queue::{Entry, MENTIONS_MAX, Pending, Priority, Queue, seconds};
-use super::request::{self, Content, Outcome, Requests};
+use super::queue::{Entry, Key, MENTIONS_MAX, Pending, Priority, Queue, seconds};
+use super::request::{self, Content, DeliveryError, Outcome, RequestBuilder};
 use crate::cluster_records::{Record, RecordId, Records};
 use crate::network::outbound::{self, Outbound};
 use crate::web_identity::Site;
 
-/// Seconds from a commit to its push, in which the message may be read on another device.
+/// Seconds between the commit of a message and its push. If the user reads the message on another device during this
+/// time, no push is sent.
 const DELAY_S: u32 = 3;
 
-/// Shortest interval between writes of the cursor, in seconds.
+/// Shortest interval between two writes of the [`Cursor`] to the Raft log, in seconds.
 const CURSOR_INTERVAL_S: u32 = 5;
 
-/// Age of a message that is no longer pushed.
+/// Seconds after which the sender starts again if it could not read the database.
+const RESTART_DELAY_S: u32 = 5;
+
+/// Messages that are older than this, in milliseconds, are not pushed.
 const AGE_MS_MAX: u64 = 24 * 60 * 60 * 1000;
 
-/// Members above which a room is large.
+/// A room with more members than this counts as large, and its messages get [`Priority::LargeRoom`].
 const ROOM_MEMBERS_MAX: u64 = 50;
 
-/// Time for which one read barrier serves. One for each push would force a commit of `state.db` for each.
+/// How long the sender keeps sending after a read barrier before it needs another. Every barrier forces a commit of
+/// `state.db`, so a barrier for each push would be too expensive.
 const BARRIER_LIFETIME: Duration = Duration::from_millis(100);
 
-/// As low as the queries of clients.
+/// Nice value of the sender's thread. It has the same low CPU priority as the threads that run clients' queries.
 const NICE: i32 = 7;
 
-/// Services whose last failure is kept.
+/// Most push services for which the last failure is remembered.
 const FAILURES_MAX: usize = 8;
 
 /// Dependencies of [`super::Push`].
 #[derive(Debug, Clone)]
 pub struct Parts {
-    /// Clock for the delays.
+    /// The clock that times delays and retries.
     pub clock: Clock,
-    /// Source of the leadership and of the committed state.
+    /// This node's Raft instance, which tells who the leader is and when new entries have been applied.
     pub consensus: Arc<Consensus>,
-    /// The settings and the cursor.
+    /// The cluster records, two of which hold the push settings and the sender's cursor.
     pub records: Arc<Records>,
-    /// Roots and proxy.
+    /// Extra root certificates and the proxy for requests to the push services.
     pub outbound: outbound::Settings,
-    /// Source of the URL that a notification opens.
+    /// The cluster's addresses for browsers. Tapping an ntfy notification opens [`Site::url`].
     pub site: watch::Receiver<Arc<Site>>,
-    /// Path of `state.db`.
+    /// Path of `state.db`, to which the sender opens its own connection.
     pub state: PathBuf,
 }
 
-/// What this process has done as the leader.
+/// Statistics of the pushes that this process has handled while it was the leader.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counts {
-    /// Pushes that a service has accepted.
+    /// Number of pushes that a push service has accepted.
     pub sent: u64,
-    /// Attempts that have failed.
+    /// Number of failed attempts. A push that is retried can count several times.
     pub failed: u64,
-    /// Pushes that were given up after an hour, or because the queue was full.
+    /// Number of pushes that were given up, either after an hour or because the queue was full.
     pub dropped: u64,
-    /// Pushes that wait now.
+    /// Number of pushes that are in the queue now.
     pub queued: usize,
-    /// Time and reason of the last attempt at each service, if it has failed.
+    /// The last failure of each push service, by the service's origin. A successful push removes the entry.
     #[serde(skip)]
-    pub(super) failures: BTreeMap<String, (u64, String)>,
+    pub(super) failures: BTreeMap<String, Failure>,
 }
 
-/// The change up to which every push has had its first attempt or was merged. A new leader continues there.
+/// A failed attempt to send a push, which is kept to be shown in `node status`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Failure {
+    /// Time of the failure, in milliseconds since 1970.
+    pub(super) time_ms: u64,
+    /// The text of the [`DeliveryError`].
+    pub(super) reason: String,
+}
+
+/// The change number after which a new leader starts to look for messages to push.
+///
+/// Every push for an earlier change has been attempted once, or is a follow-up that was held back for merging, or goes
+/// to a service that is down. After a failover, pushes for later changes may be sent twice.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Cursor(pub(super) u64);
 
@@ -98,219 +123,370 @@ impl Record for Cursor {
     type Secret = ();
 }
 
-/// Starts the thread, which ends when the result is dropped.
-pub(super) fn spawn(
-    parts: Parts,
-    counts: watch::Sender<Counts>,
-    requests: Requests,
-) -> Option<oneshot::Sender<Infallible>> {
-    let (guard, dropped) = oneshot::channel();
-    let failed = |error: &std::io::Error| tracing::error!(%error, "cannot start sending push notifications");
-    let thread = move || {
-        lower_thread_priority(NICE);
-        let Ok(runtime) = tokio::runtime::Builder::new_current_thread().enable_all().build().inspect_err(failed) else {
-            return;
-        };
-        let requests = RefCell::new(requests);
-        let run = async {
-            loop {
-                let Err(error) = Sender::run(&parts, &counts, &requests).await;
-                tracing::warn!(error = causes(&*error), "push notifications are interrupted");
-                sleep(seconds(CURSOR_INTERVAL_S)).await;
-            }
-        };
-        runtime.block_on(futures_util::future::select(dropped, Box::pin(run)));
-    };
-    thread::Builder::new().name("push".into()).spawn(thread).inspect_err(failed).ok().map(|_| guard)
+/// A handle that stops the sender's thread when it is dropped.
+pub(super) struct SenderThread {
+    _stop: oneshot::Sender<Infallible>,
 }
 
+impl SenderThread {
+    /// Starts the thread, which publishes its statistics to `counts`. If the system cannot start a thread, this logs
+    /// the error and returns `None`.
+    pub(super) fn spawn(parts: Parts, counts: watch::Sender<Counts>, builder: RequestBuilder) -> Option<SenderThread> {
+        let (stop, stopped) = oneshot::channel();
+        let log_error = |error: &io::Error| tracing::error!(%error, "cannot start sending push notifications");
+        let body = move || {
+            lower_thread_priority(NICE);
+            match tokio::runtime::Builder::new_current_thread().enable_all().build() {
+                Ok(runtime) => {
+                    let sending = Box::pin(run_forever(parts, counts, builder));
+                    runtime.block_on(futures_util::future::select(stopped, sending));
+                }
+                Err(error) => log_error(&error),
+            }
+        };
+        thread::Builder::new().name("push".into()).spawn(body).inspect_err(log_error).ok()?;
+        Some(SenderThread { _stop: stop })
+    }
+}
+
+/// Runs a [`Sender`], and replaces it by a new one with an empty queue after each database error.
+async fn run_forever(parts: Parts, counts: watch::Sender<Counts>, builder: RequestBuilder) {
+    let builder = RefCell::new(builder);
+    loop {
+        let Err(error) = Sender::run(&parts, &counts, &builder).await;
+        tracing::warn!(error = causes(&*error), "push notifications are interrupted");
+        sleep(seconds(RESTART_DELAY_S)).await;
+    }
+}
+
+/// Holds change numbers back for [`DELAY_S`].
+#[derive(Default)]
+struct DelayedChanges(VecDeque<DelayedChange>);
+
+struct DelayedChange {
+    number: u64,
+    due: Instant,
+}
+
+impl DelayedChanges {
+    /// Records that all changes up to `number` were committed by the time `now`.
+    fn push(&mut self, number: u64, now: Instant) {
+        self.0.push_back(DelayedChange { number, due: now + seconds(DELAY_S) });
+    }
+
+    /// Removes the changes whose delay has passed, and returns the highest number among them.
+    fn pop_due(&mut self, now: Instant) -> Option<u64> {
+        let mut highest = None;
+        while let Some(change) = self.0.pop_front_if(|change| change.due <= now) {
+            highest = Some(change.number);
+        }
+        highest
+    }
+}
+
+/// A push that has left the queue and is ready to be sent.
+struct Attempt {
+    entry: Entry,
+    subscription: Subscription,
+    request: Request<Bytes>,
+}
+
+/// The state that the two loops of the thread share. No `RefCell` is borrowed across an `await`.
 struct Sender<'a> {
     parts: &'a Parts,
     counts: &'a watch::Sender<Counts>,
-    requests: &'a RefCell<Requests>,
+    builder: &'a RefCell<RequestBuilder>,
     reader: StateReader,
     outbound: Arc<Outbound>,
     queue: RefCell<Queue>,
-    /// Notified when the queue has new entries.
-    added: Notify,
+    /// Wakes [`Sender::dispatch`] when [`Sender::follow`] has added pushes to the queue.
+    pushes_added: Notify,
 }
 
 impl Sender<'_> {
+    /// Runs both loops until the database cannot be opened or read.
     async fn run(
         parts: &Parts,
         counts: &watch::Sender<Counts>,
-        requests: &RefCell<Requests>,
+        builder: &RefCell<RequestBuilder>,
     ) -> Result<Infallible, BoxError> {
+        // A newly elected leader may not yet have applied the last cursor that the previous leader wrote.
         while parts.records.barrier().await.is_err() {
             sleep(seconds(1)).await;
         }
-        let reader = StateReader::open(&parts.state)?;
-        let outbound = Outbound::new(parts.outbound.clone());
-        let sender =
-            Sender { parts, counts, requests, reader, outbound, queue: RefCell::default(), added: Notify::new() };
+        let sender = Sender {
+            parts,
+            counts,
+            builder,
+            reader: StateReader::open(&parts.state)?,
+            outbound: Outbound::new(parts.outbound.clone()),
+            queue: RefCell::default(),
+            pushes_added: Notify::new(),
+        };
         Ok(tokio::try_join!(sender.follow(), sender.dispatch())?.0)
     }
 
-    /// Queues what was committed [`DELAY_S`] ago, and replicates the cursor. It sleeps while nothing changes.
+    /// Queues the pushes for each change [`DELAY_S`] after its commit, and saves the [`Cursor`]. The loop polls twice a
+    /// second while it has work, and otherwise sleeps until the next log entry is applied.
     async fn follow(&self) -> Result<Infallible, QueryError> {
-        let Parts { clock, consensus, records, .. } = self.parts;
-        let saved = || records.read::<Cursor>();
-        let mut scanned = saved().value.map_or(u64::MAX, |cursor| cursor.0).min(self.reader.last_change()?);
-        // The last change at each tick.
-        let mut recent = VecDeque::new();
+        let Parts { clock, consensus, .. } = self.parts;
+        let mut scanned = self.starting_point()?;
+        let mut delayed = DelayedChanges::default();
         let mut applied = consensus.applied.clone();
-        let mut save_at = clock.now();
+        let mut next_save = clock.now();
         loop {
             applied.mark_unchanged();
+            // This thread's database connection sees applied entries only after they have been committed to SQLite.
             consensus.apply.publish().await;
-            let last = self.reader.last_change()?;
+            let last_change = self.reader.last_change()?;
             let now = clock.now();
             let has_subscriptions = self.reader.subscription_count()? > 0;
-            recent.push_back((now + seconds(DELAY_S), last));
-            let upto =
-                std::iter::from_fn(|| recent.pop_front_if(|(due, _)| *due <= now)).last().map_or(0, |(_, last)| last);
-            while has_subscriptions && scanned < upto {
-                scanned = self.scan(scanned, upto).await?;
-            }
-            if !has_subscriptions {
-                scanned = last;
-            } else if now >= save_at {
-                save_at = now + seconds(CURSOR_INTERVAL_S);
-                self.queue.borrow_mut().prune(now);
-                let cursor = self.queue.borrow().cursor().unwrap_or(scanned);
-                if saved().value.is_none_or(|saved| saved.0 != cursor) {
-                    // A failure is made up for by the next write.
-                    _ = records.write(saved().revision, &Cursor(cursor), &()).await;
+            delayed.push(last_change, now);
+            let due_change = delayed.pop_due(now);
+
+            if has_subscriptions {
+                while let Some(upto) = due_change.filter(|&upto| scanned < upto) {
+                    scanned = self.scan(scanned, upto).await?;
                 }
+                if now >= next_save {
+                    next_save = now + seconds(CURSOR_INTERVAL_S);
+                    self.queue.borrow_mut().prune(now);
+                    self.save_cursor(scanned).await;
+                }
+            } else {
+                scanned = last_change;
             }
+
             sleep_until(now + seconds(1) / 2).await;
-            if !has_subscriptions
-                || (self.queue.borrow().len() == 0 && saved().value.is_some_and(|saved| saved.0 == last))
-            {
+            if !has_subscriptions || self.is_idle(scanned, last_change) {
                 _ = applied.changed().await;
             }
         }
     }
 
-    /// Queues one batch of changes, and returns its end.
-    async fn scan(&self, after: u64, upto: u64) -> Result<u64, QueryError> {
-        let now_ms = self.parts.consensus.clocks.now_ms();
-        let (found, end) = self.reader.activity(after, upto, now_ms.saturating_sub(AGE_MS_MAX))?;
-        for (conversation, Activity { numbers, mentions }) in found {
-            let now = self.parts.clock.now();
-            let priority = match self.reader.room_name_and_size(conversation)? {
-                None => Priority::Personal,
-                Some((_, ..=ROOM_MEMBERS_MAX)) => Priority::Room,
-                Some(_) => Priority::LargeRoom,
-            };
-            for Subscriber { device, user, read, level, .. } in self.reader.subscribers(conversation, None, now_ms)? {
-                let lists =
-                    [MENTION_ALL, user].into_iter().filter_map(|who| mentions.get(&who)?.rchunks(MENTIONS_MAX).next());
-                let mut mentions = Vec::from_iter(lists.flatten().copied().filter(|it| it.is_edit || it.number > read));
-                mentions.sort_unstable_by_key(|it| (it.is_edit, it.number));
-                let numbers = numbers.clone().filter(|numbers| *numbers.end() > read);
-                let is_mention = !mentions.is_empty();
-                if level.admits(is_mention) && (is_mention || numbers.is_some()) {
-                    let priority = if is_mention { Priority::Personal } else { priority };
-                    let pending = Pending { user, priority, numbers, mentions, cursor: Some(after), failed_at: None };
-                    let service =
-                        || self.requests.borrow().settings.service(&self.reader.subscription(device).ok()??).ok();
-                    self.queue.borrow_mut().add((device, conversation), pending, now, service);
-                }
-            }
-            self.added.notify_one();
-            tokio::task::coop::consume_budget().await;
+    /// The change number after which to start scanning. Without a readable cursor, only future changes are pushed.
+    fn starting_point(&self) -> Result<u64, QueryError> {
+        let last_change = self.reader.last_change()?;
+        match self.parts.records.read::<Cursor>().map(|stored| stored.value) {
+            Ok(Some(Cursor(saved))) => Ok(saved.min(last_change)),
+            Ok(None) | Err(_) => Ok(last_change),
         }
-        Ok(end)
     }
 
-    /// Sends the entries that are due, if they still are wanted in the current state.
+    /// Replicates the [`Cursor`] if it has moved. `scanned` is the last change whose pushes have been queued.
+    async fn save_cursor(&self, scanned: u64) {
+        let records = &self.parts.records;
+        // An unreadable cursor is reported by `Records`, and must stay as it is until an operator discards it.
+        let Ok(stored) = records.read::<Cursor>() else { return };
+        let cursor = self.queue.borrow().cursor().unwrap_or(scanned);
+        if stored.value.is_none_or(|Cursor(saved)| saved != cursor) {
+            // If this write fails, the next call tries again.
+            _ = records.write(stored.revision, &Cursor(cursor), &()).await;
+        }
+    }
+
+    /// Whether nothing is left to scan, to send or to save for the changes up to `last_change`.
+    fn is_idle(&self, scanned: u64, last_change: u64) -> bool {
+        if self.queue.borrow().len() > 0 {
+            return false;
+        }
+        match self.parts.records.read::<Cursor>() {
+            Ok(stored) => stored.value.is_some_and(|Cursor(saved)| saved == last_change),
+            // An unreadable cursor is never overwritten, so there is no save to wait for.
+            Err(_) => scanned >= last_change,
+        }
+    }
+
+    /// Queues the pushes for one batch of the changes with numbers in `after + 1..=upto`. Returns the number of the last
+    /// change in the batch, which is less than `upto` if more batches are needed.
+    async fn scan(&self, after: u64, upto: u64) -> Result<u64, QueryError> {
+        let now_ms = self.parts.consensus.clocks.now_ms();
+        let (activities, batch_end) = self.reader.activity(after, upto, now_ms.saturating_sub(AGE_MS_MAX))?;
+        for (conversation, activity) in activities {
+            let now = self.parts.clock.now();
+            let priority = self.priority_of(conversation)?;
+            for subscriber in self.reader.subscribers(conversation, None, now_ms)? {
+                let Some(pending) = pending_push(&activity, &subscriber, priority, after) else { continue };
+                let key = Key { device: subscriber.device, conversation };
+                self.queue.borrow_mut().add(key, pending, now, || self.service_of(key.device));
+            }
+            self.pushes_added.notify_one();
+            // Yielding now and then lets `dispatch` send while a large batch is being scanned.
+            tokio::task::coop::consume_budget().await;
+        }
+        Ok(batch_end)
+    }
+
+    /// The priority of a conversation's messages that do not mention the user.
+    fn priority_of(&self, conversation: u64) -> Result<Priority, QueryError> {
+        Ok(match self.reader.room_name_and_size(conversation)? {
+            None => Priority::Personal,
+            Some((_, members)) if members <= ROOM_MEMBERS_MAX => Priority::Room,
+            Some(_) => Priority::LargeRoom,
+        })
+    }
+
+    /// The origin of a device's push service; `None` if the device has no subscription that the settings permit.
+    fn service_of(&self, device: u64) -> Option<String> {
+        let subscription = self.reader.subscription(device).ok().flatten()?;
+        self.builder.borrow().settings.service(&subscription).ok()
+    }
+
+    /// Starts the request for each queued push when it becomes due, and drives the requests that are in flight.
     async fn dispatch(&self) -> Result<Infallible, QueryError> {
         let Parts { clock, consensus, .. } = self.parts;
         let mut in_flight = FuturesUnordered::new();
-        let mut current_until = clock.now();
+        let mut barrier_expires = clock.now();
         loop {
-            let due = self.queue.borrow().next_due();
+            let next_due = self.queue.borrow().next_due();
             self.publish_counts();
-            if due.is_none_or(|due| due > clock.now()) {
+
+            if next_due.is_none_or(|due| due > clock.now()) {
                 tokio::select! {
                     biased;
                     Some(()) = in_flight.next() => {}
-                    () = self.added.notified() => {}
-                    () = sleep_until(due.unwrap_or(current_until)), if due.is_some() => {}
+                    () = self.pushes_added.notified() => {}
+                    () = sleep_until_or_forever(next_due) => {}
                 }
-            } else if clock.now() >= current_until {
-                // A deposed leader would not know of a deletion or a logout.
-                trace_hooks::emit(Step::PushBarrier);
-                match consensus.is_current().await {
-                    true => current_until = clock.now() + BARRIER_LIFETIME,
-                    false => sleep(seconds(1)).await,
-                }
-            } else {
-                in_flight.extend(self.start_next()?.map(|(entry, to, request)| self.deliver(entry, to, request)));
-                // Starts it, even if many entries that turn out to be read come next.
-                _ = in_flight.next().now_or_never();
-                tokio::task::yield_now().await;
+                continue;
             }
+
+            if clock.now() >= barrier_expires {
+                // This node may have lost its leadership without noticing. Without a read barrier it could then push
+                // a message that was deleted, or push to a device that has logged out.
+                trace_hooks::emit(Step::PushBarrier);
+                if consensus.is_current().await {
+                    barrier_expires = clock.now() + BARRIER_LIFETIME;
+                } else {
+                    sleep(seconds(1)).await;
+                }
+                continue;
+            }
+
+            if let Some(attempt) = self.next_attempt()? {
+                in_flight.push(self.deliver(attempt));
+            }
+            // A request starts only when it is polled. Poll now, because the `select!` above is not reached as long as
+            // more pushes are due, even if all of them turn out to be for messages that were already read.
+            _ = in_flight.next().now_or_never();
+            tokio::task::yield_now().await;
         }
     }
 
-    fn start_next(&self) -> Result<Option<(Entry, Subscription, Request<Bytes>)>, QueryError> {
+    /// Takes the most urgent due push from the queue, and builds its request from the current state of the chat.
+    ///
+    /// Returns `None` if no push is due, or if the push is no longer needed. That is the case, for example, when the
+    /// user has read the message, the message was deleted, or the device has unsubscribed.
+    fn next_attempt(&self) -> Result<Option<Attempt>, QueryError> {
         let Parts { clock, consensus, site, .. } = self.parts;
-        let mut queue = self.queue.borrow_mut();
         let now = clock.now();
         let now_ms = consensus.clocks.now_ms();
-        let Some(entry) = queue.pop(now) else { return Ok(None) };
-        let (device, conversation) = entry.key;
+        let Some(entry) = self.queue.borrow_mut().pop(now) else { return Ok(None) };
+
+        let Key { device, conversation } = entry.key;
         let Pending { numbers, mentions, .. } = &entry.pending;
         let found = self.reader.snapshot(|reader| {
-            Ok(reader.announcement(entry.key, numbers.as_ref(), mentions, now_ms)?.zip(reader.subscription(device)?))
+            let announcement = reader.announcement((device, conversation), numbers.as_ref(), mentions, now_ms)?;
+            Ok(announcement.zip(reader.subscription(device)?))
         })?;
-        let (Some((news, to)), site) = (found, site.borrow().clone()) else { return Ok(None) };
-        let Some(request) = self.requests.borrow_mut().build(&to, Content::of(&news), &site.url, now_ms) else {
-            return Ok(None);
-        };
-        trace_hooks::emit(Step::Pushed { device, user: news.user, message: (conversation, news.message.number) });
-        queue.handle_started(&entry, now);
-        Ok(Some((entry, to, request)))
+        let Some((announcement, subscription)) = found else { return Ok(None) };
+
+        let site = site.borrow().clone();
+        let request = self.builder.borrow_mut().build(&subscription, Content::of(&announcement), &site.url, now_ms);
+        let Some(request) = request else { return Ok(None) };
+
+        let message = (conversation, announcement.message.number);
+        trace_hooks::emit(Step::Pushed { device, user: announcement.user, message });
+        self.queue.borrow_mut().handle_started(&entry, now);
+        Ok(Some(Attempt { entry, subscription, request }))
     }
 
-    async fn deliver(&self, entry: Entry, to: Subscription, request: Request<Bytes>) {
+    /// Sends one request, and reports its outcome to the queue and to the statistics.
+    async fn deliver(&self, Attempt { entry, subscription, request }: Attempt) {
         let Parts { clock, consensus, .. } = self.parts;
-        let (failure, retry_after) = match request::send(&self.outbound, request, consensus.clocks.now_ms()).await {
-            Outcome::Sent => {
-                self.counts.send_modify(|counts| {
-                    counts.sent += 1;
-                    counts.failures.remove(&*entry.service);
-                });
-                (None, None)
-            }
+        match request::send(&self.outbound, request, consensus.clocks.now_ms()).await {
+            Outcome::Sent => self.count_success(&entry.service),
             Outcome::Expired => {
-                // If this fails, the next push finds out again.
-                _ = consensus.proposer.propose(&EncodedOp::new(&SetPush::Expired(to)).command(Auth::Operator)).await;
-                (None, None)
+                // If the deletion fails, the next push to this device gets the same answer and deletes it again.
+                let delete_subscription = EncodedOp::new(&SetPush::Expired(subscription));
+                _ = consensus.proposer.propose(&delete_subscription.command(Auth::Operator)).await;
             }
-            Outcome::Refused(reason) => (Some(reason), None),
-            Outcome::Retry { reason, after } => (Some(reason), Some(after.unwrap_or_default())),
-        };
-        if let Some(reason) = failure {
-            tracing::debug!(reason, "a push has failed");
-            self.counts.send_modify(|counts| {
-                counts.failed += 1;
-                counts.failures.insert(entry.service.to_string(), (clock.unix_ms(), reason));
-                if counts.failures.len() > FAILURES_MAX {
-                    counts.failures.pop_last();
-                }
-            });
+            Outcome::Refused(error) => self.count_failure(&entry.service, &error),
+            Outcome::Retry { error, after } => {
+                self.count_failure(&entry.service, &error);
+                return self.queue.borrow_mut().handle_failed(entry, after, clock.now());
+            }
         }
-        self.queue.borrow_mut().handle_ended(entry, retry_after, clock.now());
+        self.queue.borrow_mut().handle_finished(entry);
     }
 
+    fn count_success(&self, service: &str) {
+        self.counts.send_modify(|counts| {
+            counts.sent += 1;
+            counts.failures.remove(service);
+        });
+    }
+
+    fn count_failure(&self, service: &str, error: &DeliveryError) {
+        let failure = Failure { time_ms: self.parts.clock.unix_ms(), reason: error.to_string() };
+        tracing::debug!(reason = failure.reason, "a push has failed");
+        self.counts.send_modify(|counts| {
+            counts.failed += 1;
+            counts.failures.insert(service.to_owned(), failure);
+            if counts.failures.len() > FAILURES_MAX {
+                counts.failures.pop_last();
+            }
+        });
+    }
+
+    /// Updates the statistics with the length of the queue and the number of pushes that it has dropped.
     fn publish_counts(&self) {
         let mut queue = self.queue.borrow_mut();
         self.counts.send_modify(|counts| {
             counts.queued = queue.len();
-            counts.dropped += std::mem::take(&mut queue.dropped);
+            counts.dropped += queue.take_dropped();
         });
+    }
+}
+
+/// The push that a subscribed device needs for the new `activity` in a conversation. Returns `None` if the user has read
+/// all of it, or if the user's notification level excludes it.
+///
+/// `priority` applies unless the user is mentioned. `cursor` is the change number after which the scan began.
+fn pending_push(activity: &Activity, subscriber: &Subscriber, priority: Priority, cursor: u64) -> Option<Pending> {
+    let mentions = new_mentions(activity, subscriber);
+    let is_mentioned = !mentions.is_empty();
+    let unread_numbers = activity.numbers.clone().filter(|numbers| *numbers.end() > subscriber.read);
+    let has_news = is_mentioned || unread_numbers.is_some();
+    if !has_news || !subscriber.level.admits(is_mentioned) {
+        return None;
+    }
+    Some(Pending {
+        user: subscriber.user,
+        priority: if is_mentioned { Priority::Personal } else { priority },
+        numbers: unread_numbers,
+        mentions,
+        cursor: Some(cursor),
+        failed_at: None,
+    })
+}
+
+/// The latest mentions of the subscriber, or of everybody, that the subscriber has not seen. A mention that an edit has
+/// added counts even if the message was read before. Mentions in new messages come first, then those from edits.
+fn new_mentions(activity: &Activity, subscriber: &Subscriber) -> Vec<Mention> {
+    let mut unseen = Vec::new();
+    for mentioned in [MENTION_ALL, subscriber.user] {
+        let Some(all) = activity.mentions.get(&mentioned) else { continue };
+        let latest = &all[all.len().saturating_sub(MENTIONS_MAX)..];
+        unseen.extend(latest.iter().copied().filter(|mention| mention.is_edit || mention.number > subscriber.read));
+    }
+    unseen.sort_unstable_by_key(|mention| (mention.is_edit, mention.number));
+    unseen
+}
+
+async fn sleep_until_or_forever(deadline: Option<Instant>) {
+    match deadline {
+        Some(deadline) => sleep_until(deadline).await,
+        None => std::future::pending().await,
     }
 }

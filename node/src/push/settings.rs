@@ -1,4 +1,4 @@
-//! The replicated settings of push, and the endpoints that they permit.
+//! The cluster record with the push settings, and the check of which push services those settings permit.
 
 use std::fmt;
 
@@ -6,54 +6,58 @@ use chat_state::push::{ENDPOINT_BYTES_MAX, Subscription};
 use data_encoding::BASE64URL_NOPAD;
 use http::Uri;
 use node_base::host::{dns_name, url_host};
-use node_consensus::trust::ca::new_key;
+use node_consensus::trust::ca::{CaError, new_key};
+use node_storage::query::QueryError;
 use serde::{Deserialize, Serialize};
 
-use crate::cluster_records::{Record, RecordId, Records, Stored};
+use crate::cluster_records::{Record, RecordError, RecordId, Records, UnreadableRecord};
 
-/// Hosts of the browser vendors' push services. A leading dot stands for any subdomain.
+/// Host names of the push services that browser vendors run. A name with a leading dot matches all of its subdomains.
 const VENDORS: [&str; 5] =
     ["fcm.googleapis.com", "jmt17.google.com", ".push.apple.com", ".push.services.mozilla.com", ".notify.windows.com"];
 
-/// The services of Android phones and iPhones, which `node doctor` contacts.
+/// The push services for Android phones and for iPhones. `node doctor` checks that the server can reach them.
 const PHONE_SERVICES: [&str; 2] = ["https://fcm.googleapis.com", "https://web.push.apple.com"];
 
-/// What an operator has turned on.
+/// The kinds of push notification that an operator has turned on. This is the public part of a cluster record.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Settings {
-    /// Web Push (RFC 8030).
+    /// The settings of Web Push (RFC 8030); `None` if Web Push is off.
     pub web: Option<WebPush>,
-    /// An ntfy server.
+    /// The settings of the ntfy server; `None` if ntfy is off.
     pub ntfy: Option<Ntfy>,
-    /// The cluster's public key for Web Push (RFC 8292), in base64url. It stays while that is off, and so do the subscriptions.
+    /// The public VAPID key (RFC 8292) that identifies the cluster to push services, in base64url. Browsers subscribe
+    /// with this key, so it is kept while Web Push is off, and their subscriptions stay valid.
     pub vapid: String,
 }
 
-/// Settings of Web Push.
+/// The settings for notifying browsers through their vendors' push services.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct WebPush {
-    /// A `mailto:` or `https:` URL at which a service can reach the operator.
+    /// A `mailto:` or `https:` URL at which the people who run a push service can reach the operator.
     pub contact: String,
-    /// Origins of further services, in the form of [`origin_of`].
+    /// Push services that are permitted in addition to those of the browser vendors, as returned by [`origin_of`].
     pub allowed: Vec<String>,
 }
 
-/// Settings of ntfy.
+/// The settings for notifying phones through a self-hosted ntfy server.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Ntfy {
-    /// Origin of the server, in the form of [`origin_of`].
+    /// Origin of the ntfy server, as returned by [`origin_of`].
     pub url: String,
-    /// Whether notifications have names and text, which that server can read.
+    /// Whether notifications contain names and message texts. The ntfy server can read whatever they contain.
     pub with_text: bool,
-    /// Whether the token was lost. That also keeps a restore drill from notifying real phones.
+    /// Whether sending is stopped until the operator sets ntfy up again, because a restore has lost the record's secret
+    /// with any access token. The suspension also keeps a restore drill from notifying real phones.
     pub is_suspended: bool,
 }
 
-/// The sealed part of the settings.
+/// The encrypted part of the cluster record with the push settings.
 #[derive(Serialize, Deserialize)]
 pub struct Secrets {
-    /// PKCS #8.
+    /// The private VAPID key, as PKCS #8 in DER.
     pub(super) vapid: Vec<u8>,
+    /// The bearer token for publishing to the ntfy server, if that server needs one.
     pub(super) ntfy_token: Option<String>,
 }
 
@@ -62,35 +66,82 @@ impl Record for Settings {
     type Secret = Secrets;
 }
 
-/// An operator's change. `None` turns that kind off.
+/// An operator's change to the push settings.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Change {
-    /// Of Web Push.
+    /// Replaces the settings of Web Push. `None` turns Web Push off.
     Web(Option<WebPush>),
-    /// Of ntfy, with its access token.
+    /// Replaces the settings of ntfy and its access token. Settings of `None` turn ntfy off.
     Ntfy(Option<Ntfy>, Option<String>),
 }
 
+// The fields are left out, because one of them is the access token for ntfy.
 impl fmt::Debug for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("Change").finish_non_exhaustive()
     }
 }
 
-/// Writes the settings with a change, and with new secrets if there are none.
-pub(super) async fn update(records: &Records, change: Option<Change>) -> Result<(), String> {
-    let Stored::<Settings> { revision, value, secret, .. } = records.read();
-    let mut settings = value.unwrap_or_default();
-    let mut secrets = match secret {
+/// Why the push settings could not be shown or changed.
+#[derive(Debug, thiserror::Error)]
+pub enum ManageError {
+    /// The settings cannot be shown, because their cluster record does not decode.
+    #[error(transparent)]
+    Unreadable(#[from] UnreadableRecord),
+    /// The settings or the sender's cursor could not be written.
+    #[error(transparent)]
+    Record(#[from] RecordError),
+    /// The state database could not be read.
+    #[error(transparent)]
+    Query(#[from] QueryError),
+    /// No VAPID key could be generated, because the random source has failed.
+    #[error(transparent)]
+    NewKey(#[from] CaError),
+}
+
+/// Why the settings do not permit a subscription. The text is shown to the user who tries to subscribe.
+#[derive(Debug, thiserror::Error)]
+pub enum ServiceError {
+    /// The subscription is for ntfy, which is off or suspended.
+    #[error("this chat has no ntfy server")]
+    NtfyOff,
+    /// The subscription is for Web Push, which is off.
+    #[error("Web Push is turned off for this chat")]
+    WebPushOff,
+    /// [`origin_of`] does not accept the subscription's endpoint.
+    #[error("the endpoint is not a valid URL")]
+    InvalidEndpoint,
+    /// The push service belongs to no known browser vendor, and the operator has not allowed it.
+    #[error("this chat does not push to {origin}: ask whoever runs it to allow that")]
+    NotAllowed {
+        /// Origin of the push service.
+        origin: String,
+    },
+}
+
+/// Applies `change`, if there is one, to the stored settings. If the record has no keys yet or they were lost, it also
+/// generates a new VAPID key and suspends ntfy until the operator sets that up again.
+pub(super) async fn update(records: &Records, change: Option<Change>) -> Result<(), ManageError> {
+    let stored = records.read::<Settings>().map_err(RecordError::from)?;
+    // A node that can encrypt nothing, such as a learner, gets better advice from `Records::write`.
+    if stored.awaits_key() && records.sealing_ca().is_some() {
+        return Err(RecordError::AwaitsKey.into());
+    }
+
+    let mut settings = stored.value.unwrap_or_default();
+    let mut secrets = match stored.secret {
         Some(secrets) => secrets,
         None => {
-            let key = new_key().map_err(|error| error.to_string())?;
+            let key = new_key()?;
             settings.vapid = BASE64URL_NOPAD.encode(key.public_key_raw());
-            settings.ntfy.iter_mut().for_each(|ntfy| ntfy.is_suspended = true);
+            if let Some(ntfy) = &mut settings.ntfy {
+                ntfy.is_suspended = true;
+            }
             Secrets { vapid: key.serialize_der(), ntfy_token: None }
         }
     };
+
     match change {
         Some(Change::Web(web)) => settings.web = web,
         Some(Change::Ntfy(ntfy, token)) => {
@@ -99,53 +150,87 @@ pub(super) async fn update(records: &Records, change: Option<Change>) -> Result<
         }
         None => {}
     }
-    records.write(revision, &settings, &secrets).await
+    Ok(records.write(stored.revision, &settings, &secrets).await?)
 }
 
 impl Settings {
-    /// Whether any kind of push is turned on.
+    /// Whether Web Push or ntfy is turned on.
     pub fn is_on(&self) -> bool {
         self.web.is_some() || self.ntfy.is_some()
     }
 
-    /// The origins that every voter must reach.
-    pub(super) fn services(self) -> impl Iterator<Item = String> {
-        let web = self.web.into_iter().flat_map(|web| PHONE_SERVICES.map(String::from).into_iter().chain(web.allowed));
-        web.chain(self.ntfy.map(|ntfy| ntfy.url))
+    /// Origins of the push services that every voter must be able to reach, because any voter may become the leader.
+    pub(super) fn services(self) -> Vec<String> {
+        let mut origins = Vec::new();
+        if let Some(web) = self.web {
+            origins.extend(PHONE_SERVICES.map(String::from));
+            origins.extend(web.allowed);
+        }
+        if let Some(ntfy) = self.ntfy {
+            origins.push(ntfy.url);
+        }
+        origins
     }
 
-    /// The origin to which a subscription's pushes go.
+    /// The origin of the push service that delivers the notifications for a subscription.
+    ///
+    /// Users choose the endpoints of their subscriptions. Only known origins are permitted, because users could otherwise
+    /// make the servers send requests into their own network (server-side request forgery).
     ///
     /// # Errors
-    /// Why they may not. Users choose endpoints, so anything else would let them send requests into the servers' network.
-    pub fn service(&self, Subscription { endpoint, keys, .. }: &Subscription) -> Result<String, String> {
-        if keys.is_none() {
-            let ntfy = self.ntfy.as_ref().filter(|ntfy| !ntfy.is_suspended);
-            return Ok(ntfy.ok_or("this chat has no ntfy server")?.url.clone());
+    /// That kind of push is turned off, or the push service is not permitted.
+    pub fn service(&self, subscription: &Subscription) -> Result<String, ServiceError> {
+        let is_for_ntfy = subscription.keys.is_none();
+        if is_for_ntfy {
+            let ntfy = self.ntfy.as_ref().filter(|ntfy| !ntfy.is_suspended).ok_or(ServiceError::NtfyOff)?;
+            return Ok(ntfy.url.clone());
         }
-        let web = self.web.as_ref().ok_or("Web Push is turned off for this chat")?;
-        let origin = origin_of(endpoint).ok_or("the endpoint is not a valid URL")?;
-        let is_vendor = origin.strip_prefix("https://").filter(|host| dns_name(host).is_ok()).is_some_and(|host| {
-            VENDORS.iter().any(|&vendor| if vendor.starts_with('.') { host.ends_with(vendor) } else { host == vendor })
-        });
-        match is_vendor || web.allowed.contains(&origin) {
-            true => Ok(origin),
-            false => Err(format!("this chat does not push to {origin}: ask whoever runs it to allow that")),
+
+        let web = self.web.as_ref().ok_or(ServiceError::WebPushOff)?;
+        let origin = origin_of(&subscription.endpoint).ok_or(ServiceError::InvalidEndpoint)?;
+        if !is_vendor(&origin) && !web.allowed.contains(&origin) {
+            return Err(ServiceError::NotAllowed { origin });
         }
+        Ok(origin)
     }
 }
 
-/// The origin of an HTTP or HTTPS URL without credentials: in lower case, and without the default port (RFC 6454).
+/// Whether `origin` is one of the push services in [`VENDORS`], with HTTPS on the default port.
+fn is_vendor(origin: &str) -> bool {
+    let Some(host) = origin.strip_prefix("https://") else { return false };
+    let matches = |&vendor: &&str| if vendor.starts_with('.') { host.ends_with(vendor) } else { host == vendor };
+    dns_name(host).is_ok() && VENDORS.iter().any(matches)
+}
+
+/// The origin of a URL (RFC 6454): its scheme, host and port, in lower case and without a default port. Returns `None`
+/// if the URL is not HTTP or HTTPS, contains credentials, or is longer than [`ENDPOINT_BYTES_MAX`].
 pub fn origin_of(url: &str) -> Option<String> {
-    let uri: Uri = url.parse().ok().filter(|_| url.len() <= ENDPOINT_BYTES_MAX)?;
+    if url.len() > ENDPOINT_BYTES_MAX {
+        return None;
+    }
+    let uri: Uri = url.parse().ok()?;
     let origin = format!("{}://{}", uri.scheme()?, uri.authority()?).to_ascii_lowercase();
+    // `url_host` refuses other schemes, and credentials before the host.
+    url_host(&origin)?;
     let default_port = if origin.starts_with("https:") { ":443" } else { ":80" };
-    url_host(&origin).map(|_| origin.strip_suffix(default_port).unwrap_or(&origin).to_owned())
+    Some(origin.strip_suffix(default_port).unwrap_or(&origin).to_owned())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn record_keeps_the_bytes_of_release_0_1_0() {
+        let settings = Settings {
+            web: Some(WebPush { contact: "c".into(), allowed: vec!["a".into()] }),
+            ntfy: Some(Ntfy { url: "u".into(), with_text: true, is_suspended: false }),
+            vapid: "v".into(),
+        };
+        assert_eq!(wire::replication::encode(&settings), b"\x01\x01\x01c\x01\x01a\x01\x01u\x01\x00\x01v");
+        let secrets = Secrets { vapid: vec![7], ntfy_token: Some("t".into()) };
+        assert_eq!(wire::replication::encode(&secrets), b"\x01\x01\x07\x01\x01t");
+    }
 
     #[test]
     fn only_the_vendors_and_allowed_origins_get_pushes() {

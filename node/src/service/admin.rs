@@ -28,10 +28,10 @@ use wire::v2::request;
 
 use self::error::OperatorError;
 use self::protocol::{Action, Secret};
-use super::auth::sources::FactorKey;
 use super::backend::{Backend, Cluster};
 use super::v2::render;
 use super::{LoginFailureCounts, RealCluster};
+use crate::cluster_records::RecordId;
 use crate::service::auth::codes::random_code;
 
 /// Maximum number of rows in one page of a list. It keeps an answer far below the admin socket's size limit.
@@ -149,7 +149,7 @@ impl Operator<'_> {
     async fn revoke_all(&self, keep_passwords: bool) -> Result<(), OperatorError> {
         self.backend.manage(&Command::RevokeAll { keep_passwords }).await?;
         // A thief may have the key that encrypts TOTP secrets. The next enrolment generates a new key.
-        self.delete_record::<FactorKey>().await?;
+        self.sources().records.revoke(RecordId::FactorKey).await?;
         tracing::warn!(keep_passwords, "an operator has revoked all credentials");
         Ok(())
     }

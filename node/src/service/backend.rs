@@ -81,10 +81,10 @@ pub(crate) trait Cluster: Clone + Send + Sync + 'static {
     fn file_url(&self, grant: Grant) -> String;
 
     /// See [`push::Push::settings`].
-    fn push_settings(&self) -> push::Settings;
+    fn push_settings(&self) -> Result<push::Settings, crate::cluster_records::UnreadableRecord>;
 
     /// See [`push::Push::send_test`].
-    fn send_test_push(&self, to: &Subscription) -> impl Future<Output = Result<(), String>> + Send;
+    fn send_test_push(&self, to: &Subscription) -> impl Future<Output = Result<(), push::TestError>> + Send;
 
     /// Access to the LDAP directory and the OpenID Connect provider. It is `None` only in the fake cluster of the unit tests.
     fn sources(&self) -> Option<&Sources> {

@@ -81,7 +81,7 @@ use self::legacy::Legacy;
 use self::sessions::{Session, Sessions};
 use self::v2::V2;
 use self::work::{Client, SessionTicket};
-use crate::cluster_records::Records;
+use crate::cluster_records::{Records, UnreadableRecord};
 use crate::connection::bridge::{Answers, CallReplies, ConnId, Event, InputBatch, Origin, Outgoing, Replies, Security};
 use crate::network::outbound::Outbound;
 use crate::push;
@@ -316,11 +316,11 @@ impl Cluster for RealCluster {
         Some(&self.sources)
     }
 
-    fn push_settings(&self) -> push::Settings {
+    fn push_settings(&self) -> Result<push::Settings, UnreadableRecord> {
         self.push.settings()
     }
 
-    async fn send_test_push(&self, to: &Subscription) -> Result<(), String> {
+    async fn send_test_push(&self, to: &Subscription) -> Result<(), push::TestError> {
         self.push.send_test(to).await
     }
 

@@ -1,14 +1,23 @@
-//! Names and certificates for browsers (ADR 51, 65).
+//! The host names, URLs and TLS certificates under which the cluster serves browsers (ADR 51, 65).
 //!
-//! A node presents its `--web-cert`, or else the cluster's public certificate if that has the name that a browser asks
-//! for, or else a leaf of the [web CA](node_consensus::trust::web_ca). The last two are [cluster records](crate::cluster_records).
+//! A node presents the first of these certificates that applies:
 //!
-//! * [`site`]: the result, which the HTTP server uses.
-//! * [`record`]: those records.
-//! * [`view`]: when to create and to renew, and which URLs and names are the cluster's.
-//! * [`provided`]: the certificate in files.
-//! * [`change`], [`acme`]: the public certificate, from an operator or from a CA.
-//! * [`mdns`]: the `.local` name that all nodes share.
+//! 1. The operator's own certificate from `--web-cert`.
+//! 2. The cluster's *public certificate*, which a public CA has issued, if it is valid for the name that the browser
+//!    asks for.
+//! 3. A certificate from the [*web CA*](node_consensus::trust::web_ca), which is the cluster's private CA for browsers.
+//!    Devices must install its root certificate first.
+//!
+//! All nodes share the last two as [cluster records](crate::cluster_records).
+//!
+//! * [`view`]: the rules that choose URLs and certificates, and that decide when to create or renew one.
+//! * [`site`]: the resulting URLs and certificates, which the TLS and HTTP servers use.
+//! * [`status`]: their description for operators.
+//! * [`record`]: the types of the cluster records.
+//! * [`provided`]: reading the files of `--web-cert` and `--web-key`.
+//! * [`change`]: the operator's commands that change the public certificate.
+//! * [`acme`]: ordering the public certificate automatically.
+//! * [`mdns`]: announcing the `.local` name that all nodes share.
 
 mod acme;
 mod change;
@@ -16,19 +25,20 @@ mod mdns;
 mod provided;
 mod record;
 mod site;
+mod status;
 mod view;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use node_base::env::{Clock, utc};
-use node_base::host::url_host;
+use node_base::env::Clock;
 use node_base::limits::CALL_TIMEOUT;
 use node_base::program::NODE;
 use node_consensus::cluster::identity::Identity;
 use node_consensus::raft::Consensus;
-use node_consensus::trust::web_ca::{WebCa, covers, sha256, validity_ms};
+use node_consensus::trust::ca::CaError;
+use node_consensus::trust::web_ca::{WebCa, validity_ms};
 use node_storage::fault::FaultLatch;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -36,36 +46,39 @@ use tokio::task::JoinSet;
 
 use self::acme::Attempt;
 use self::change::Plan;
-use self::record::{Acme, PublicCertificate};
+pub use self::change::{Certificate, Change, ChangeRefusal};
+use self::mdns::Announcement;
+pub use self::provided::{CertificateError, Settings};
+use self::record::{PublicCertificate, Urls};
+pub use self::site::Site;
+pub use self::status::{AcmeStatus, WebStatus};
 use self::view::View;
-use crate::cluster_records::{RETRY_INTERVAL, Records};
+pub use self::view::{LeafFault, Source};
+use crate::cluster_records::{RETRY_INTERVAL, Record, RecordError, RecordId, Records, Stored, UnreadableRecord};
 use crate::network::outbound::Outbound;
-pub use change::{Certificate, Change};
-pub use provided::{CertificateError, Settings};
-pub use site::Site;
-pub use view::Source;
 
-/// Interval between checks of the certificates' age and files, and of this node's address.
+/// Interval at which a node checks whether a certificate needs renewal, whether the files of `--web-cert` have changed,
+/// and whether its own address has changed.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Everything that [`Web::start`] is given.
+/// Dependencies of [`Web`].
 #[derive(Debug)]
 pub struct Parts {
-    /// Clock for the timers of mDNS.
+    /// The clock that limits the rate of mDNS answers.
     pub clock: Clock,
-    /// Source of the members and of the cluster time.
+    /// This node's Raft instance, which provides the list of members, the leader and the cluster time.
     pub consensus: Arc<Consensus>,
-    /// The certificates and URLs that all nodes share.
+    /// The cluster records, three of which hold the certificates and URLs that all nodes share.
     pub records: Arc<Records>,
-    /// Client for the ACME server.
+    /// The HTTP client for requests to the ACME server.
     pub outbound: Arc<Outbound>,
-    /// Addresses of the servers that are expected to join.
+    /// The `HOST:PORT` addresses from `--peers`. A new web CA permits their host names even before they have joined.
     pub peers: Vec<String>,
-    /// Identity of this node.
+    /// This node's id, and the name and id of its cluster.
     pub identity: Arc<Identity>,
 }
 
-/// Keeps this node's [`Site`] and the replicated record up to date.
+/// Keeps this node's [`Site`] up to date, and creates and renews the certificates in the cluster records.
 #[derive(Debug)]
 pub struct Web {
     parts: Parts,
@@ -73,225 +86,198 @@ pub struct Web {
     site: watch::Sender<Arc<Site>>,
 }
 
-/// Answer to `node web show`. Times are milliseconds since 1970, UTC.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct WebStatus {
-    /// See [`Site::url`].
-    pub url: String,
-    /// See [`Site::urls`].
-    pub urls: Vec<String>,
-    /// Those of `url` and `urls` with HTTPS whose host is not in this node's certificate.
-    pub uncovered: Vec<String>,
-    /// End of the validity of the certificate that this node presents; `None` without one.
-    pub expires_ms: Option<u64>,
-    /// Where that certificate comes from.
-    pub source: Option<Source>,
-    /// State of the built-in ACME client, if that is on.
-    pub acme: Option<AcmeStatus>,
-    /// Whether this node leads, and the operator's ACME client should get a certificate.
-    pub due: bool,
-    /// Fingerprint of the web CA's root; `None` if this node does not use the web CA.
-    pub root_sha256: Option<String>,
-    /// Plain HTTP URL of the page from which devices install that root.
-    pub trust_url: Option<String>,
-    /// Names and networks for which that root may vouch.
-    pub permitted: Vec<String>,
-    /// The same for a root that this node would make now.
-    pub configured: Vec<String>,
-    /// Faults that an operator has to fix, each with its remedy.
-    pub warnings: Vec<String>,
-}
-
-/// State of the built-in ACME client.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AcmeStatus {
-    /// URL of the CA's directory.
-    pub directory: String,
-    /// The names of the certificate that is needed; empty if the present one will do.
-    pub ordering: Vec<String>,
-    /// Why the last attempt to get it has failed.
-    pub error: Option<String>,
-    /// Earliest time of the next attempt.
-    pub next_attempt_ms: u64,
-}
-
-/// Answer to a [`Change`].
+/// The answer to an operator's [`Change`] of the public certificate.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Changed {
-    /// It is made.
+    /// The change has been committed, and this is the resulting status.
     Done(Box<WebStatus>),
-    /// It has these consequences, and is not made without confirmation.
+    /// Nothing was changed, because the operator must first confirm the consequences that this text describes.
     Unconfirmed(String),
 }
 
+/// Why one of the cluster records for browsers could not be changed.
+#[derive(Debug, thiserror::Error)]
+pub enum WebError {
+    /// The operator's change is not valid for the cluster's present certificate.
+    #[error("nothing was changed: {0}")]
+    Refused(#[from] ChangeRefusal),
+    /// The record could not be read or written.
+    #[error(transparent)]
+    Record(#[from] RecordError),
+    /// Generating a key or signing a certificate has failed.
+    #[error(transparent)]
+    Ca(#[from] CaError),
+    /// The voters' clocks have not been compared yet, so the validity of a new certificate could be wrong.
+    #[error("the cluster time is not known")]
+    TimeUnknown,
+}
+
 impl Web {
-    /// Computes the first [`Site`], and spawns the task that maintains it.
+    /// Computes the first [`Site`], and spawns the tasks that maintain the web CA, order public certificates, and watch
+    /// the files of `--web-cert`.
     pub fn start(parts: Parts, settings: Settings, fault_latch: &FaultLatch) -> Arc<Web> {
-        let settings = watch::Sender::new(settings);
-        let site = watch::Sender::default();
-        let web = Arc::new(Web { parts, settings, site });
-        web.refresh();
+        parts.records.register::<WebCa>();
+        parts.records.register::<Urls>();
+        parts.records.register::<PublicCertificate>();
+        let web = Arc::new(Web { parts, settings: watch::Sender::new(settings), site: watch::Sender::default() });
+        web.publish_site();
         fault_latch.guard("maintaining the web certificate", web.clone().maintain());
-        fault_latch.guard("ordering certificates", web.clone().order());
+        fault_latch.guard("ordering certificates", web.clone().order_certificates());
         fault_latch.guard("watching --web-cert", web.clone().watch_files());
         web
     }
 
-    /// The site, now and after each change.
+    /// Subscribes to the current [`Site`]. The receiver is notified after every change, and also every
+    /// [`CHECK_INTERVAL`] without a change.
     pub fn site(&self) -> watch::Receiver<Arc<Site>> {
         self.site.subscribe()
     }
 
-    /// Checks that new settings do not replace a certificate that works by one of the operator's that does not.
+    /// Checks that new settings would not replace a working certificate by a `--web-cert` that browsers refuse. If the
+    /// present certificate is already faulty, any replacement is accepted.
     ///
     /// # Errors
-    /// Why browsers would refuse it.
-    pub fn check(&self, Settings { config, provided }: &Settings) -> Result<(), String> {
-        let old = self.view();
-        if provided.is_none() || old.leaf_fault(false).is_some() {
+    /// The reason for which browsers would refuse the new certificate.
+    pub fn check(&self, new: &Settings) -> Result<(), LeafFault> {
+        let present = self.view();
+        if new.provided.is_none() || present.leaf_fault().is_some() {
             return Ok(());
         }
-        View { config: config.clone(), provided: provided.clone(), ..old }.leaf_fault(false).map_or(Ok(()), Err)
+        let proposed = View { config: new.config.clone(), provided: new.provided.clone(), ..present };
+        proposed.leaf_fault().map_or(Ok(()), Err)
     }
 
-    /// Applies new settings. Returns whether the operator's certificate has changed.
+    /// Puts new settings into force. Returns whether their `--web-cert` chain differs from the previous one.
     pub fn reload(&self, settings: Settings) -> bool {
-        let chain = |settings: &Settings| settings.provided.as_ref().map(|provided| provided.cert.clone());
-        let new = chain(&settings);
-        let old = chain(&self.settings.send_replace(settings));
-        self.refresh();
-        old != new
+        let new_chain = settings.provided_chain();
+        let old_chain = self.settings.send_replace(settings).provided_chain();
+        self.publish_site();
+        old_chain != new_chain
     }
 
-    /// Waits for the web CA of a new cluster, at most [`CALL_TIMEOUT`], so that the first links have the shared name.
+    /// Waits until the web CA exists, if this node needs one, for at most [`CALL_TIMEOUT`]. A new cluster waits for this
+    /// before it prints its first links, so that they contain the host name that all nodes share.
     pub async fn wait_for_ca(&self) {
-        if self.view().wants_ca() {
+        let view = self.view();
+        if view.wants_ca() && !view.is_unreadable(RecordId::WebCa) {
             let mut site = self.site();
-            // Without the CA, links have this node's address, which works too.
+            // After a timeout the links contain this node's own address, which works too.
             let _ = tokio::time::timeout(CALL_TIMEOUT, site.wait_for(|site| site.root.is_some())).await;
         }
     }
 
-    /// Describes the site for an operator.
+    /// Describes this node's URLs and certificates for an operator.
     pub fn status(&self) -> WebStatus {
-        let view = self.refresh();
-        let site = view.site();
-        let leaf = url_host(&site.url).and_then(|host| site.certificate_for(host).and(view.leaf(host)));
-        let Site { url, urls, root, .. } = site;
-        let source = leaf.map(|leaf| leaf.0);
-        let is_covered = |url: &String| leaf.zip(url_host(url)).is_some_and(|((_, leaf), host)| covers(leaf, host));
-        let all = urls.iter().filter(|other| **other != url).chain([&url]);
-        WebStatus {
-            uncovered: all.filter(|url| url.starts_with("https:") && !is_covered(url)).cloned().collect(),
-            expires_ms: leaf.and_then(|(_, leaf)| validity_ms(leaf)).map(|valid| valid.end),
-            source,
-            acme: acme_status(&view),
-            due: view.is_leader && view.acme().is_none() && view.is_due(),
-            root_sha256: root.as_deref().map(sha256),
-            trust_url: root.filter(|_| view.public.value.is_none()).map(|_| view.trust_url()),
-            permitted: view.ca().map(|ca| ca.constraints.list()).unwrap_or_default(),
-            configured: view.new_constraints().list(),
-            warnings: self.warnings(),
-            url,
-            urls,
-        }
+        WebStatus::of(&self.publish_site())
     }
 
-    /// See [`WebStatus::warnings`]. It reads no file, so it answers while the disk hangs.
+    /// Descriptions of the faults of the certificates, each with its remedy. This reads no file, so it works even while
+    /// the disk hangs. Unreadable records are not included, because `node status` lists those for all features together.
     pub fn warnings(&self) -> Vec<String> {
-        let view = self.view();
-        let failure = acme_status(&view).and_then(|AcmeStatus { error, next_attempt_ms, .. }| {
-            let at = utc(next_attempt_ms).format("%F %R UTC");
-            Some(format!(
-                "cannot get a certificate: {}. The next attempt is at {at}, or with `{NODE} web acme enable`",
-                error?
-            ))
-        });
-        view.warnings().into_iter().chain(failure).collect()
+        status::warnings(&self.view())
     }
 
-    /// Replaces the web CA by one made from this node's settings.
+    /// Replaces the web CA on all nodes by a new one, whose name constraints come from this node's settings.
     ///
     /// # Errors
-    /// The text explains to an operator why the root is not replaced, or why that is unknown.
-    pub async fn rotate(&self) -> Result<WebStatus, String> {
-        self.parts.records.barrier().await?;
-        let view = self.view();
-        let (ca, keys) = view.generate().map_err(|error| error.to_string())?;
-        self.parts.records.write(view.web_ca.revision, &ca, &keys).await?;
-        Ok(self.status())
-    }
-
-    /// Changes the public certificate on all nodes.
-    ///
-    /// # Errors
-    /// The text explains to an operator why it is not changed, or why that is unknown.
-    pub async fn change(&self, change: Change, is_confirmed: bool) -> Result<Changed, String> {
+    /// The new CA cannot be generated, or its cluster record cannot be written.
+    pub async fn rotate(&self) -> Result<WebStatus, WebError> {
         let records = &self.parts.records;
         records.barrier().await?;
         let view = self.view();
-        let Plan { record, consequences } = change.plan(&view).map_err(|why| format!("nothing was changed: {why}"))?;
+        let (ca, keys) = view.generate_ca()?;
+        records.write(view.web_ca.revision, &ca, &keys).await?;
+        Ok(self.status())
+    }
+
+    /// Changes the public certificate on all nodes. A change that has consequences for users is made only if the operator
+    /// has confirmed it. Otherwise the answer describes those consequences.
+    ///
+    /// # Errors
+    /// The change is not valid, or the certificate's cluster record cannot be read or written.
+    pub async fn change(&self, change: Change, is_confirmed: bool) -> Result<Changed, WebError> {
+        let records = &self.parts.records;
+        records.barrier().await?;
+        records.read::<PublicCertificate>().map_err(RecordError::from)?;
+
+        let view = self.view();
+        let Plan { record, consequences } = change.plan(&view)?;
+        if !is_confirmed && !consequences.is_empty() {
+            return Ok(Changed::Unconfirmed(consequences.join("\n")));
+        }
         match record {
-            _ if !is_confirmed && !consequences.is_empty() => return Ok(Changed::Unconfirmed(consequences.join("\n"))),
             Some((public, keys)) => records.write(view.public.revision, &public, &keys).await?,
             None => records.delete::<PublicCertificate>(view.public.revision).await?,
         }
         Ok(Changed::Done(Box::new(self.status())))
     }
 
-    async fn order(self: Arc<Self>) {
+    /// Orders a public certificate by ACME whenever this node is the leader and a new certificate is needed.
+    async fn order_certificates(self: Arc<Self>) {
         let Parts { consensus, records, outbound, .. } = &self.parts;
+        // This loop needs no timer, because `maintain` publishes the site after every change and at every periodic check.
         let mut site = self.site();
-        // The site is published after every change and at every check.
         while site.changed().await.is_ok() {
             let Some(attempt) = Attempt::due(&self.view(), records, outbound) else { continue };
-            if consensus.clocks.known().is_some()
-                && let Err(reason) = attempt.run().await
-            {
-                tracing::warn!(reason, "the order of a certificate was interrupted");
+            let is_time_known = consensus.clocks.known().is_some();
+            if is_time_known && let Err(reason) = attempt.run().await {
+                tracing::warn!(%reason, "the order of a certificate was interrupted");
             }
         }
     }
 
-    /// Takes up a renewed `--web-cert`. Unusable files are ignored, because chain and key are not replaced at once.
+    /// Reads the files of `--web-cert` periodically, and starts to use the certificate in them once it has been renewed.
     async fn watch_files(self: Arc<Self>) {
         let mut settings = self.settings.subscribe();
-        while let Ok(config) = settings.wait_for(|it| it.provided.is_some()).await.map(|it| it.config.clone()) {
+        loop {
+            let config = match settings.wait_for(|settings| settings.provided.is_some()).await {
+                Ok(settings) => settings.config.clone(),
+                Err(_) => return,
+            };
             tokio::time::sleep(CHECK_INTERVAL).await;
-            if let Ok(Ok(new)) = tokio::task::spawn_blocking(move || Settings::load(&config)).await
-                && new.config == settings.borrow().config
-                && self.check(&new).is_ok()
-                && self.reload(new)
-            {
+
+            // Unusable files are ignored without a warning. A renewal replaces the chain and the key one after the
+            // other, so they can briefly fail to match.
+            let Ok(Ok(loaded)) = tokio::task::spawn_blocking(move || Settings::load(&config)).await else { continue };
+            let was_reconfigured_meanwhile = loaded.config != settings.borrow().config;
+            if was_reconfigured_meanwhile || self.check(&loaded).is_err() {
+                continue;
+            }
+            let is_new_certificate = self.reload(loaded);
+            if is_new_certificate {
                 tracing::info!("loaded the new certificate in --web-cert");
             }
         }
     }
 
+    /// Keeps the [`Site`], the mDNS announcement and the cluster records up to date. The loop runs after every change of
+    /// the records, the settings or the leadership, and at least every [`CHECK_INTERVAL`].
     async fn maintain(self: Arc<Self>) {
-        let consensus = &self.parts.consensus;
-        let mut leadership = consensus.leadership.clone();
-        let mut records = self.parts.records.changes();
+        let mut leadership = self.parts.consensus.leadership.clone();
+        let mut record_changes = self.parts.records.changes();
         let mut settings = self.settings.subscribe();
         let mut announced = None;
-        let mut tasks = JoinSet::new();
+        let mut mdns_tasks = JoinSet::new();
         loop {
-            let view = self.refresh();
-            if announced != view.announcement() {
-                announced = view.announcement();
-                tasks.shutdown().await;
-                if let Some(new) = &announced {
-                    tasks.spawn(new.clone().serve(self.parts.clock));
-                    tasks.spawn(mdns::find_members(new.clone(), leadership.clone()));
-                }
+            let view = self.publish_site();
+
+            let announcement = view.announcement();
+            if announcement != announced {
+                self.restart_mdns(&mut mdns_tasks, announcement.clone()).await;
+                announced = announcement;
             }
-            let updated =
-                self.update(&view).await.inspect_err(|reason| tracing::debug!(reason, "web record not updated"));
-            let interval = if updated.is_err() { RETRY_INTERVAL } else { CHECK_INTERVAL };
+
+            let interval = match self.update_records(&view).await {
+                Ok(()) => CHECK_INTERVAL,
+                Err(reason) => {
+                    tracing::debug!(%reason, "web record not updated");
+                    RETRY_INTERVAL
+                }
+            };
             tokio::select! {
                 biased;
-                () = records.changed() => {}
+                () = record_changes.changed() => {}
                 _ = settings.changed() => {}
                 () = leadership.changed() => {}
                 () = tokio::time::sleep(interval) => {}
@@ -299,17 +285,30 @@ impl Web {
         }
     }
 
-    /// Writes the records that this node wants changed.
-    async fn update(&self, view: &View) -> Result<(), String> {
-        if self.parts.consensus.leadership.leader().is_none() {
+    /// Stops the running mDNS tasks, and starts new ones if there is anything to announce.
+    async fn restart_mdns(&self, tasks: &mut JoinSet<()>, announcement: Option<Announcement>) {
+        tasks.shutdown().await;
+        if let Some(announcement) = announcement {
+            tasks.spawn(announcement.clone().serve(self.parts.clock));
+            tasks.spawn(mdns::find_members(announcement, self.parts.consensus.leadership.clone()));
+        }
+    }
+
+    /// Replicates this node's `--web-url` if it has changed, and creates or renews the web CA if that is needed.
+    async fn update_records(&self, view: &View) -> Result<(), WebError> {
+        let Parts { consensus, records, .. } = &self.parts;
+        if consensus.leadership.leader().is_none() {
             return Ok(());
         }
         if let Some(urls) = view.next_urls() {
-            self.parts.records.write(view.urls.revision, &urls, &()).await?;
+            records.write(view.urls.revision, &urls, &()).await?;
         }
-        self.parts.consensus.clocks.known().ok_or("the cluster time is not known")?;
-        let Some((ca, keys)) = view.next_ca().transpose().map_err(|error| error.to_string())? else { return Ok(()) };
-        self.parts.records.write(view.web_ca.revision, &ca, &keys).await?;
+
+        if consensus.clocks.known().is_none() {
+            return Err(WebError::TimeUnknown);
+        }
+        let Some((ca, keys)) = view.next_ca()? else { return Ok(()) };
+        records.write(view.web_ca.revision, &ca, &keys).await?;
         if view.web_ca.is_secret_lost {
             tracing::warn!(
                 "the keys of the web CA were lost with the old cluster CA. Every device needs the new root: see `{NODE} web show`"
@@ -318,49 +317,65 @@ impl Web {
         Ok(())
     }
 
-    /// Publishes the site of a new view, and returns that view.
-    fn refresh(&self) -> View {
+    /// Computes the [`Site`] from a fresh [`View`] and sends it to all subscribers. Returns that view.
+    fn publish_site(&self) -> View {
         let view = self.view();
         self.site.send_replace(Arc::new(view.site()));
         view
     }
 
+    /// Collects this node's current settings, members and cluster records.
     fn view(&self) -> View {
-        let Parts { consensus, identity, records, .. } = &self.parts;
-        let web_ca = records.read();
+        let Parts { consensus, identity, records, peers, .. } = &self.parts;
         let Settings { config, provided } = self.settings.borrow().clone();
-        let members = consensus.leadership.members().into_iter();
-        let mut addresses: BTreeMap<_, _> = members.map(|(member, _)| (member.id, member.address)).collect();
+
+        let mut unreadable = Vec::new();
+        let web_ca = read_or_note::<WebCa>(records, &mut unreadable);
+        let urls = read_or_note(records, &mut unreadable);
+        let public = read_or_note(records, &mut unreadable);
+
+        let members = consensus.leadership.members();
+        let mut addresses: BTreeMap<_, _> =
+            members.into_iter().map(|(member, _)| (member.id, member.address)).collect();
         addresses.insert(identity.node, consensus.address());
+        let reachable = addresses.keys().copied().filter(|&node| consensus.leadership.reaches(node)).collect();
+
         View {
             node: identity.node,
             cluster_name: identity.cluster_name.clone(),
             local_name: mdns::local_name(&identity.cluster_id),
             is_leader: consensus.leadership.leader() == Some(identity.node),
-            now_ms: now_ms(consensus, web_ca.value.as_ref()),
-            reachable: addresses.keys().copied().filter(|&node| consensus.leadership.reaches(node)).collect(),
+            now_ms: certificate_time_ms(consensus, web_ca.value.as_ref()),
             addresses,
-            peers: self.parts.peers.clone(),
+            reachable,
+            peers: peers.clone(),
             config,
             provided,
             web_ca,
-            public: records.read(),
-            urls: records.read(),
+            public,
+            urls,
+            unreadable,
             cluster_ca: records.sealing_ca(),
         }
     }
 }
 
-fn acme_status(view: &View) -> Option<AcmeStatus> {
-    let Acme { directory, error, next_attempt_ms, .. } = view.acme()?.clone();
-    let names = acme::names_to_order(view);
-    let error = error.filter(|_| names.is_some());
-    Some(AcmeStatus { directory, ordering: names.into_iter().flatten().collect(), error, next_attempt_ms })
+/// Reads a record. If it does not decode, this adds the error to `unreadable` and returns an empty record, so that the
+/// node can go on serving browsers with the certificates that remain.
+fn read_or_note<R: Record>(records: &Records, unreadable: &mut Vec<UnreadableRecord>) -> Stored<R> {
+    records.read().unwrap_or_else(|error| {
+        unreadable.push(error);
+        Stored::default()
+    })
 }
 
-/// The time for certificates. While the voters' clocks are tied, it is the one that suits the present leaf best.
-fn now_ms(consensus: &Consensus, ca: Option<&WebCa>) -> u64 {
-    let issued_ms = ca.and_then(|ca| validity_ms(&ca.leaf)).map_or(0, |valid| valid.start);
-    let known = consensus.clocks.known().map(|bounds| issued_ms.max(bounds.earliest_ms).min(bounds.latest_ms));
-    known.unwrap_or_else(|| consensus.clocks.now_ms())
+/// The current time for issuing and checking certificates, in milliseconds since 1970.
+///
+/// If the voters' clocks disagree and no majority decides between them, the cluster time is known only as a range. This
+/// function then picks the time in that range which is closest to the issue of the web CA's present leaf, so that one
+/// wrong clock does not cause a valid certificate to be replaced.
+fn certificate_time_ms(consensus: &Consensus, ca: Option<&WebCa>) -> u64 {
+    let Some(bounds) = consensus.clocks.known() else { return consensus.clocks.now_ms() };
+    let issued_ms = ca.and_then(|ca| validity_ms(&ca.leaf)).map(|validity| validity.start);
+    issued_ms.unwrap_or(bounds.earliest_ms).max(bounds.earliest_ms).min(bounds.latest_ms)
 }

@@ -1,4 +1,4 @@
-//! The cluster as browsers see it.
+//! The URLs, host names and certificates that the TLS and HTTP servers use for browsers.
 
 use std::sync::Arc;
 
@@ -6,40 +6,44 @@ use node_consensus::trust::web_ca::covers;
 use rustls::pki_types::CertificateDer;
 use rustls::sign::CertifiedKey;
 
-/// URLs, host names and certificates under which this node serves browsers. It changes with the members, a renewal and
-/// a reload.
+/// The URLs, host names and certificates under which this node serves browsers. A new value is computed when the members
+/// change, a certificate is renewed, or the configuration is reloaded.
 #[derive(Debug, Clone, Default)]
 pub struct Site {
-    /// Base URL to print and to put in links, without a trailing slash: `https://samira-1a2b.local:5555`.
+    /// The main base URL, which is printed and put into links. It has no trailing slash: `https://samira-1a2b.local:5555`.
     pub url: String,
-    /// Plain HTTP URL of the trust page, at which links start. `None` unless a browser needs the web root for `url`.
+    /// Plain HTTP URL of the page from which devices install the web CA's root certificate. If it is set, links lead there
+    /// first. It is `None` unless browsers need that root to open `url`.
     pub trust_url: Option<String>,
-    /// `HOST:PORT` of `url`, if all clients can use it in place of the members' addresses.
+    /// The `HOST:PORT` of `url`, if clients of every kind can connect there instead of to the members' own addresses.
     pub shared_address: Option<String>,
-    /// Base URL of each member, in the same form: its `--web-url`, or else one made from its address.
+    /// The base URLs of all members, without duplicates. A member's URL is its `--web-url`, or is made from its address.
     pub urls: Vec<String>,
-    /// Every name and IP address that is the cluster's own, for the Host and Origin checks. They are in lower case,
-    /// without a port, and without brackets.
+    /// All host names and IP addresses of the cluster, against which the `Host` and `Origin` headers of requests are
+    /// checked. They are in lower case, and have neither a port nor the brackets of an IPv6 address.
     pub hosts: Vec<String>,
-    /// Those of `hosts` that exist for browsers, unlike the members' addresses, which other clients use too.
+    /// The entries of `hosts` that were set up for browsers. This leaves out hosts that are only a member's address, because
+    /// other kinds of client connect to those too.
     pub names: Vec<String>,
-    /// The cluster's certificate from a public CA, unless this node has `--web-cert`.
+    /// The cluster's certificate from a public CA, with its key. It is `None` on a node that has `--web-cert`.
     pub public: Option<Arc<CertifiedKey>>,
-    /// Thumbprint of the ACME account, with which this node answers challenges.
+    /// The key thumbprint of the cluster's ACME account, which this node needs to answer HTTP-01 challenges.
     pub acme_thumbprint: Option<String>,
-    /// Chain and key for other names. `None` on a loopback cluster, and until a new node has the cluster CA's key.
+    /// The chain and key for all names that `public` does not cover, either from `--web-cert` or from the web CA. It is
+    /// `None` if the cluster has no web CA, as on loopback, or while a new node cannot decrypt the web CA's keys yet.
     pub certificate: Option<Arc<CertifiedKey>>,
-    /// Root of the web CA, which devices install. `None` with an operator's certificate, and on a loopback cluster.
+    /// The web CA's root certificate, which devices install. It is `None` if the cluster has no web CA, or if this node has
+    /// `--web-cert`.
     pub root: Option<CertificateDer<'static>>,
 }
 
 impl Site {
-    /// The public certificate, if it is valid for `host`.
+    /// The cluster's certificate from a public CA, provided that it is valid for `host`.
     pub fn public_for(&self, host: &str) -> Option<&Arc<CertifiedKey>> {
         self.public.as_ref().filter(|public| public.cert.first().is_some_and(|leaf| covers(leaf, host)))
     }
 
-    /// The certificate for a browser that asks for `host`.
+    /// The certificate to present to a browser that asks for `host`; `None` if this node has no certificate for browsers.
     pub fn certificate_for(&self, host: &str) -> Option<&Arc<CertifiedKey>> {
         self.public_for(host).or(self.certificate.as_ref())
     }

@@ -1,4 +1,5 @@
-//! Decides which URLs, names and certificates are the cluster's, and when to renew the web CA's leaf.
+//! The rules that derive the cluster's URLs, host names and certificates from a node's settings and the cluster records,
+//! and that decide when a record must change. This module does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
@@ -17,102 +18,198 @@ use serde::{Deserialize, Serialize};
 use super::mdns::Announcement;
 use super::record::{Acme, PublicCertificate, Urls};
 use super::site::Site;
-use crate::cluster_records::Stored;
+use crate::cluster_records::{RecordId, Stored, UnreadableRecord};
 use crate::config::web::WebConfig;
 
-/// Whether less than a third of a certificate's lifetime is left, as Let's Encrypt recommends for a renewal.
-pub(super) fn is_due(valid: &Range<u64>, now_ms: u64) -> bool {
-    valid.end.saturating_sub(now_ms) <= valid.end.saturating_sub(valid.start) / 3
+/// Whether a certificate with this validity period (in milliseconds since 1970) should be renewed. As Let's Encrypt
+/// recommends, that is the case once only a third of its lifetime is left.
+pub(super) fn is_renewal_due(validity: &Range<u64>, now_ms: u64) -> bool {
+    validity.end.saturating_sub(now_ms) <= lifetime_ms(validity) / 3
 }
 
-/// Where a certificate comes from.
+fn lifetime_ms(validity: &Range<u64>) -> u64 {
+    validity.end.saturating_sub(validity.start)
+}
+
+/// Where the certificate that a node presents to browsers comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Source {
-    /// `--web-cert`.
+    /// The node has read the certificate from the file of `--web-cert`.
     File,
-    /// `node web install`.
+    /// An operator has given the certificate to the cluster with `node web install`.
     Installed,
-    /// The built-in ACME client.
+    /// The built-in ACME client has ordered the certificate from a public CA.
     Acme,
-    /// The cluster's web CA.
+    /// The cluster's own web CA has issued the certificate.
     WebCa,
 }
 
-/// What one node knows at one moment.
+/// The leaf (end-entity) certificate that a node presents to browsers.
+#[derive(Clone, Copy)]
+pub(super) struct Leaf<'a> {
+    pub(super) source: Source,
+    pub(super) der: &'a [u8],
+}
+
+/// Why browsers refuse the certificate that a node presents for its main URL, or will soon refuse it.
+#[derive(Debug, thiserror::Error)]
+pub enum LeafFault {
+    /// The built-in ACME client is turned on, but has not obtained a certificate for the host yet.
+    #[error("there is no certificate for {host} yet")]
+    NotIssuedYet {
+        /// The host name in the node's main URL.
+        host: String,
+    },
+    /// An operator has installed a public certificate, but this node cannot present it for the host.
+    #[error("this server lacks the key of the certificate for {host}. If it votes, run `{NODE} web install`")]
+    KeyMissing {
+        /// The host name in the node's main URL.
+        host: String,
+    },
+    /// The certificate is not valid yet, has expired, or is about to expire.
+    #[error(
+        "browsers accept the web certificate only from {} until {}, and it is {} here. {}",
+        day(.validity.start), day(.validity.end), day(*.now_ms), validity_remedy(*.origin)
+    )]
+    Validity {
+        /// Where the certificate comes from, which determines the remedy.
+        origin: Source,
+        /// The certificate's validity period, in milliseconds since 1970.
+        validity: Range<u64>,
+        /// The current cluster time, in milliseconds since 1970.
+        now_ms: u64,
+    },
+    /// The certificate is valid for none of the names under which this node is reached.
+    #[error("the web certificate is not valid for {}. Check {}", .hosts.join(" or "), name_remedy(*.origin))]
+    WrongName {
+        /// Where the certificate comes from, which determines the remedy.
+        origin: Source,
+        /// The host names, of which the certificate would have to cover at least one.
+        hosts: Vec<String>,
+    },
+}
+
+fn validity_remedy(source: Source) -> String {
+    match source {
+        Source::File => "Check the clock. If it is right, renew --web-cert".into(),
+        Source::Installed => format!("Check the clock. If it is right, renew it and run `{NODE} web install`"),
+        Source::Acme => "Check the clock, and that the servers and the CA can reach each other".into(),
+        Source::WebCa => "Set the clocks of all servers; the leader then renews it".into(),
+    }
+}
+
+fn name_remedy(source: Source) -> &'static str {
+    match source {
+        Source::File => "--web-cert and --web-url",
+        Source::Installed | Source::Acme | Source::WebCa => "--web-name and --web-network, then run `web rotate`",
+    }
+}
+
+/// A snapshot of everything that determines one node's URLs and certificates.
 pub(super) struct View {
+    /// Id of this node.
     pub(super) node: u64,
     pub(super) cluster_name: String,
-    /// The cluster's mDNS name.
+    /// The mDNS host name that all nodes of the cluster share, such as `samira-1a2b.local`.
     pub(super) local_name: String,
     pub(super) is_leader: bool,
+    /// The cluster time, in milliseconds since 1970.
     pub(super) now_ms: u64,
-    /// `HOST:PORT` of the members by id, this node included.
+    /// The `HOST:PORT` address of each member by its id, including this node.
     pub(super) addresses: BTreeMap<u64, String>,
-    /// The members to which this node has a link, and itself.
+    /// Ids of this node and of the members to which it is connected.
     pub(super) reachable: BTreeSet<u64>,
-    /// `--peers`, which may not have joined yet.
+    /// The `HOST:PORT` addresses from `--peers`. These servers may not have joined the cluster yet.
     pub(super) peers: Vec<String>,
     pub(super) config: WebConfig,
-    /// The operator's certificate.
+    /// The certificate and key from `--web-cert` and `--web-key`.
     pub(super) provided: Option<Arc<CertifiedKey>>,
     pub(super) web_ca: Stored<WebCa>,
     pub(super) public: Stored<PublicCertificate>,
     pub(super) urls: Stored<Urls>,
-    /// Pin of the newest active cluster CA, if this node has its key.
+    /// The errors for those of `web_ca`, `public` and `urls` that do not decode. Such a record is empty in this view, but
+    /// must not be replaced.
+    pub(super) unreadable: Vec<UnreadableRecord>,
+    /// Pin of the newest active cluster CA. It is `None` if this node lacks that CA's private key, and therefore cannot
+    /// write records that have a secret.
     pub(super) cluster_ca: Option<Pin>,
 }
 
 impl View {
-    /// Whether this node needs the web CA. One on loopback does not, because browsers trust `http://127.0.0.1`.
-    pub(super) fn wants_ca(&self) -> bool {
-        let is_configured = !self.config.names.is_empty() || !self.config.networks.is_empty();
-        self.provided.is_none() && (is_configured || !is_loopback(host_of(self.address())))
+    pub(super) fn is_unreadable(&self, id: RecordId) -> bool {
+        self.unreadable.iter().any(|record| record.id == id)
     }
 
-    /// The members' URLs, if this node wants them changed.
+    /// Whether this node needs a certificate from the web CA. A node on a loopback address needs none by default, because
+    /// browsers treat `http://127.0.0.1` as secure.
+    pub(super) fn wants_ca(&self) -> bool {
+        let is_configured = !self.config.names.is_empty() || !self.config.networks.is_empty();
+        self.provided.is_none() && (is_configured || !is_loopback(host_of(self.own_address())))
+    }
+
+    /// The new value for the record of the members' URLs; `None` if this node has nothing to change. Each node maintains
+    /// its own entry, and the leader also removes the entries of former members.
     pub(super) fn next_urls(&self) -> Option<Urls> {
+        if self.is_unreadable(RecordId::WebUrls) {
+            return None;
+        }
         let Urls(old) = self.urls.value.clone().unwrap_or_default();
         let mut new = old.clone();
-        new.retain(|&node, _| node != self.node && (!self.is_leader || self.addresses.contains_key(&node)));
-        new.extend(self.config.url.clone().map(|url| (self.node, url)));
+        if self.is_leader {
+            new.retain(|node, _| self.addresses.contains_key(node));
+        }
+        match &self.config.url {
+            Some(url) => new.insert(self.node, url.clone()),
+            None => new.remove(&self.node),
+        };
         (new != old).then_some(Urls(new))
     }
 
-    /// The web CA, if this node wants it changed. Only the leader renews, so that there is one new leaf.
-    pub(super) fn next_ca(&self) -> Option<Result<(WebCa, WebKeys), CaError>> {
+    /// The new value for the record of the web CA; `None` if this node has nothing to change.
+    ///
+    /// Any voter that needs the web CA may create it. Only the leader renews the leaf or replaces a CA whose keys were
+    /// lost, so that the nodes do not compete to do so.
+    pub(super) fn next_ca(&self) -> Result<Option<(WebCa, WebKeys)>, CaError> {
+        if self.cluster_ca.is_none() || self.is_unreadable(RecordId::WebCa) {
+            return Ok(None);
+        }
+        if self.web_ca.value.is_none() && self.wants_ca() {
+            return self.generate_ca().map(Some);
+        }
+        if !self.is_leader {
+            return Ok(None);
+        }
+        if self.web_ca.is_secret_lost {
+            return self.generate_ca().map(Some);
+        }
         let hosts = self.member_hosts();
         match (&self.web_ca.value, &self.web_ca.secret) {
-            _ if self.cluster_ca.is_none() => None,
-            (None, _) if self.wants_ca() => Some(self.generate()),
-            _ if !self.is_leader => None,
             (Some(ca), Some(keys)) if ca.needs_renewal(&hosts, self.now_ms) => {
-                Some(ca.renew(keys, &hosts, self.now_ms))
+                ca.renew(keys, &hosts, self.now_ms).map(Some)
             }
-            _ => self.web_ca.is_secret_lost.then(|| self.generate()),
+            _ => Ok(None),
         }
     }
 
-    /// Generates a web CA from this node's settings.
-    pub(super) fn generate(&self) -> Result<(WebCa, WebKeys), CaError> {
+    /// Generates a new web CA, with a new root, from this node's settings.
+    pub(super) fn generate_ca(&self) -> Result<(WebCa, WebKeys), CaError> {
         WebCa::generate(&self.cluster_name, self.new_constraints(), &self.member_hosts(), self.now_ms)
     }
 
-    /// The configured constraints, and the DNS names of the servers.
+    /// The name constraints for a new web CA. They permit the configured names and networks and, unless a proxy
+    /// terminates TLS, the host names of the servers.
     pub(super) fn new_constraints(&self) -> Constraints {
         let mut constraints = self.configured_constraints();
-        let own = self.member_url(self.node);
-        let members = self.addresses.values().chain(&self.peers).map(|address| host_of(address));
-        let hosts = url_host(&own)
-            .into_iter()
-            .chain(members.filter(|_| self.config.url.is_none()))
-            .filter(|_| self.is_direct());
-        // A single label could be a top-level domain, unless it ends in a digit.
-        let is_machine = |host: &str| {
-            host == "localhost"
-                || (host.ends_with(char::is_numeric) && !host.contains(['.', ':']) && !host.starts_with("xn--"))
-        };
-        for host in hosts.filter(|host| host.is_ascii() && (is_machine(host) || dns_name(host).is_ok())) {
+        if !self.terminates_tls() {
+            return constraints;
+        }
+        let own_url = self.member_url(self.node);
+        let mut hosts: Vec<&str> = url_host(&own_url).into_iter().collect();
+        if self.config.url.is_none() {
+            hosts.extend(self.addresses.values().chain(&self.peers).map(|address| host_of(address)));
+        }
+        for host in hosts.into_iter().filter(|host| is_safe_to_permit(host)) {
             constraints.permit(&host.to_ascii_lowercase());
         }
         constraints
@@ -122,167 +219,213 @@ impl View {
         Constraints::new(&self.local_name, &self.config.names, &self.config.networks)
     }
 
-    /// The web CA, unless this node presents the operator's certificate.
+    /// The cluster's web CA; `None` if there is none, or if this node uses `--web-cert` instead.
     pub(super) fn ca(&self) -> Option<&WebCa> {
-        self.web_ca.value.as_ref().filter(|_| self.provided.is_none())
+        if self.provided.is_some() { None } else { self.web_ca.value.as_ref() }
     }
 
-    /// The leaf of the cluster's public certificate, if its key exists.
+    /// The leaf of the cluster's public certificate in DER; `None` unless this node has its private key too.
     pub(super) fn public_leaf(&self) -> Option<&[u8]> {
-        self.public.secret.as_ref().filter(|keys| !keys.leaf.is_empty())?;
+        let keys = self.public.secret.as_ref()?;
+        if keys.leaf.is_empty() {
+            return None;
+        }
         self.public.value.as_ref()?.chain.first().map(Vec::as_slice)
     }
 
-    /// Whether the public certificate is missing, or should be renewed.
-    pub(super) fn is_due(&self) -> bool {
-        let is_outdated = |public: &PublicCertificate| public.issued_under != self.cluster_ca.map(|pin| pin.0);
-        self.public.value.as_ref().is_some_and(is_outdated)
-            || self.public_leaf().and_then(validity_ms).is_none_or(|valid| is_due(&valid, self.now_ms))
+    /// Whether the cluster needs a new public certificate: it has none, the present one is due for renewal, or the cluster
+    /// CA has been rotated since the present one was stored.
+    pub(super) fn is_public_certificate_due(&self) -> bool {
+        let cluster_ca = self.cluster_ca.map(|pin| pin.0);
+        if self.public.value.as_ref().is_some_and(|public| public.issued_under != cluster_ca) {
+            return true;
+        }
+        self.public_leaf().and_then(validity_ms).is_none_or(|validity| is_renewal_due(&validity, self.now_ms))
     }
 
+    /// The state of the built-in ACME client; `None` if that client is turned off.
     pub(super) fn acme(&self) -> Option<&Acme> {
         self.public.value.as_ref()?.acme.as_ref()
     }
 
-    /// Thumbprint of the ACME account, unless the cluster CA was replaced since.
+    /// The key thumbprint of the ACME account. It is `None` if there is no account, or if the account must be replaced
+    /// because the cluster CA has been rotated since its creation.
     pub(super) fn acme_thumbprint(&self) -> Option<&String> {
-        self.acme().filter(|acme| self.cluster_ca.is_none_or(|pin| pin.0 == acme.cluster_ca))?.thumbprint.as_ref()
+        let acme = self.acme()?;
+        let is_outdated = self.cluster_ca.is_some_and(|pin| pin.0 != acme.cluster_ca);
+        if is_outdated { None } else { acme.thumbprint.as_ref() }
     }
 
-    /// The DNS name that all nodes share.
-    pub(super) fn dns_name(&self) -> Option<&String> {
+    /// The DNS name that leads to all nodes: the name of the public certificate, or else the first `--web-name`, with the
+    /// names stored in the web CA taking precedence over this node's settings. The mDNS name does not count.
+    pub(super) fn shared_dns_name(&self) -> Option<&String> {
+        if let Some(public) = &self.public.value
+            && dns_name(&public.name).is_ok()
+        {
+            return Some(&public.name);
+        }
         let names = self.ca().map_or(&self.config.names[..], |ca| ca.constraints.names());
-        let public = self.public.value.as_ref().map(|public| &public.name).filter(|name| dns_name(name).is_ok());
-        public.or(names.first().filter(|name| **name != self.local_name))
+        names.first().filter(|name| **name != self.local_name)
     }
 
+    /// The URLs, host names and certificates with which this node serves browsers.
     pub(super) fn site(&self) -> Site {
-        let mut names = BTreeSet::from_iter(self.config.names.iter().cloned());
-        names.extend(self.web_ca.value.iter().flat_map(|ca| ca.constraints.names()).cloned());
-        names.extend(self.config.url.as_deref().and_then(url_host).map(str::to_ascii_lowercase));
-        names.extend(self.dns_name().cloned());
-        let public = || self.public.value.as_ref()?.certified_key(self.public.secret.as_ref()?).map(Arc::new);
-        let urls = BTreeSet::from_iter(self.addresses.keys().map(|&node| self.member_url(node)));
-        let is_balanced = urls.len() == 1 && self.addresses.len() > 1;
-        let issued = || self.ca()?.certified_key(self.web_ca.secret.as_ref()?).map(Arc::new);
+        let url = self.main_url();
+        let names = self.browser_names();
+        let member_urls: BTreeSet<String> = self.addresses.keys().map(|&node| self.member_url(node)).collect();
+        let is_behind_load_balancer = member_urls.len() == 1 && self.addresses.len() > 1;
+        let has_shared_address = self.terminates_tls() && (is_behind_load_balancer || self.public.value.is_some());
         Site {
-            url: self.url(),
             trust_url: self.needs_root().then(|| self.trust_url()),
-            shared_address: (self.is_direct() && (is_balanced || self.public.value.is_some()))
-                .then(|| address_of(&self.url())),
-            urls: urls.into_iter().collect(),
-            public: public().filter(|_| self.provided.is_none()),
+            shared_address: has_shared_address.then(|| address_of(&url)),
+            url,
+            urls: member_urls.into_iter().collect(),
+            public: if self.provided.is_some() { None } else { self.public_certified_key() },
             acme_thumbprint: self.acme_thumbprint().cloned(),
             hosts: self.member_hosts().union(&names).cloned().collect(),
             names: names.into_iter().collect(),
-            certificate: self.provided.clone().or_else(issued),
+            certificate: self.provided.clone().or_else(|| self.web_ca_certified_key()),
             root: self.ca().map(|ca| ca.root.clone().into()),
         }
     }
 
-    /// The addresses of `members` that the mDNS name can have; empty if this node announces nothing.
-    fn announced<'a>(&self, members: impl Iterator<Item = &'a u64>) -> Vec<IpAddr> {
+    /// The host names that were set up for browsers; see [`Site::names`].
+    fn browser_names(&self) -> BTreeSet<String> {
+        let mut names: BTreeSet<String> = self.config.names.iter().cloned().collect();
+        if let Some(ca) = &self.web_ca.value {
+            names.extend(ca.constraints.names().iter().cloned());
+        }
+        if let Some(host) = self.config.url.as_deref().and_then(url_host) {
+            names.insert(host.to_ascii_lowercase());
+        }
+        if let Some(name) = self.shared_dns_name() {
+            names.insert(name.clone());
+        }
+        names
+    }
+
+    fn public_certified_key(&self) -> Option<Arc<CertifiedKey>> {
+        let keys = self.public.secret.as_ref()?;
+        self.public.value.as_ref()?.certified_key(keys).map(Arc::new)
+    }
+
+    fn web_ca_certified_key(&self) -> Option<Arc<CertifiedKey>> {
+        let keys = self.web_ca.secret.as_ref()?;
+        self.ca()?.certified_key(keys).map(Arc::new)
+    }
+
+    /// The IP addresses of `members` that can be announced under the mDNS name, sorted and without duplicates. Loopback
+    /// addresses and members whose address is a host name are left out. The list is empty if mDNS is turned off.
+    fn mdns_addresses<'a>(&self, members: impl Iterator<Item = &'a u64>) -> Vec<IpAddr> {
         if !self.config.mdns {
             return Vec::new();
         }
         let ips = members.filter_map(|node| literal(&self.addresses[node])).map(|address| address.ip());
-        ips.filter(|ip| !ip.is_loopback()).collect::<BTreeSet<_>>().into_iter().collect()
+        let unique: BTreeSet<IpAddr> = ips.filter(|ip| !ip.is_loopback()).collect();
+        unique.into_iter().collect()
     }
 
-    /// `None` if nothing is announced, or if this node's own address is a name.
+    /// What this node announces by mDNS; `None` if mDNS is off, or the node's address is a host name or on loopback.
     pub(super) fn announcement(&self) -> Option<Announcement> {
-        let addresses = self.announced(self.reachable.iter());
-        let own = literal(self.address())?.ip();
-        let attributes = self
-            .cluster_ca
-            .iter()
-            .flat_map(|pin| [format!("name={}", self.cluster_name), format!("pin={pin}")])
-            .collect();
-        addresses.contains(&own).then(|| Announcement {
-            name: self.local_name.clone(),
-            addresses,
-            own,
-            port: self.port(),
-            attributes,
+        let addresses = self.mdns_addresses(self.reachable.iter());
+        let own = literal(self.own_address())?.ip();
+        if !addresses.contains(&own) {
+            return None;
+        }
+        let attributes = match self.cluster_ca {
+            Some(pin) => vec![format!("name={}", self.cluster_name), format!("pin={pin}")],
+            None => Vec::new(),
+        };
+        Some(Announcement { name: self.local_name.clone(), addresses, own, port: self.own_port(), attributes })
+    }
+
+    /// Whether browsers make their TLS connections to this node, as opposed to using plain HTTP or a reverse proxy.
+    fn terminates_tls(&self) -> bool {
+        let is_behind_proxy = !self.config.proxies.is_empty() && self.config.url.is_some();
+        self.main_url().starts_with("https:") && !is_behind_proxy
+    }
+
+    /// Whether browsers get a certificate from the web CA at the main URL, so that devices must install its root.
+    fn needs_root(&self) -> bool {
+        self.ca().is_some() && self.terminates_tls() && self.public.value.is_none()
+    }
+
+    /// The plain HTTP URL of the page from which devices install the web CA's root.
+    ///
+    /// It has this node's own address if the main URL is unsuitable: not every device can resolve an mDNS name, and a
+    /// reverse proxy serves only HTTPS.
+    pub(super) fn trust_url(&self) -> String {
+        let main_address = address_of(&self.main_url());
+        let is_suitable = self.needs_root() && !host_of(&main_address).ends_with(".local");
+        format!("http://{}/trust", if is_suitable { main_address.as_str() } else { self.own_address() })
+    }
+
+    /// The certificate for a browser that asks for `host`, in the order of preference that the parent module describes.
+    pub(super) fn leaf(&self, host: &str) -> Option<Leaf<'_>> {
+        if let Some(der) = self.provided.as_ref().and_then(|provided| provided.cert.first()) {
+            return Some(Leaf { source: Source::File, der });
+        }
+        if let Some(der) = self.public_leaf().filter(|der| covers(der, host)) {
+            let source = if self.acme().is_some() { Source::Acme } else { Source::Installed };
+            return Some(Leaf { source, der });
+        }
+        Some(Leaf { source: Source::WebCa, der: &self.ca()?.leaf })
+    }
+
+    /// Why browsers refuse the certificate for the main URL right now; `None` if they accept it, or if there is none.
+    pub(super) fn leaf_fault(&self) -> Option<LeafFault> {
+        self.find_leaf_fault(|validity| validity.contains(&self.now_ms))
+    }
+
+    /// Like [`View::leaf_fault`], but it also reports a certificate that is in the last quarter of its lifetime.
+    fn leaf_warning(&self) -> Option<LeafFault> {
+        self.find_leaf_fault(|validity| {
+            let warn_from_ms = validity.end - lifetime_ms(validity) / 4;
+            (validity.start..warn_from_ms).contains(&self.now_ms)
         })
     }
 
-    /// Whether browsers get this node's certificate, and not that of a proxy.
-    fn is_direct(&self) -> bool {
-        self.url().starts_with("https:") && (self.config.proxies.is_empty() || self.config.url.is_none())
-    }
-
-    /// Whether browsers get the web CA's certificate.
-    fn needs_root(&self) -> bool {
-        self.ca().is_some() && self.is_direct() && self.public.value.is_none()
-    }
-
-    /// Plain HTTP URL of the trust page. It avoids the mDNS name, which not every device resolves, and a proxy, which
-    /// serves only HTTPS.
-    pub(super) fn trust_url(&self) -> String {
-        let shared = Some(address_of(&self.url())).filter(|it| self.needs_root() && !host_of(it).ends_with(".local"));
-        format!("http://{}/trust", shared.as_deref().unwrap_or(self.address()))
-    }
-
-    /// Port at which others reach this node.
-    fn port(&self) -> u16 {
-        port_of(self.address())
-    }
-
-    /// The leaf that this node presents for `host`, DER.
-    pub(super) fn leaf(&self, host: &str) -> Option<(Source, &[u8])> {
-        let provided = self.provided.as_ref().and_then(|provided| Some((Source::File, &**provided.cert.first()?)));
-        let source = if self.acme().is_some() { Source::Acme } else { Source::Installed };
-        let public = || self.public_leaf().filter(|leaf| covers(leaf, host)).map(|leaf| (source, leaf));
-        provided.or_else(public).or_else(|| Some((Source::WebCa, self.ca()?.leaf.as_slice())))
-    }
-
-    /// Why browsers refuse the leaf. With `soon`, also in the last quarter of its lifetime.
-    pub(super) fn leaf_fault(&self, soon: bool) -> Option<String> {
-        let url = self.url();
+    /// Checks the certificate for the main URL. `is_current` decides whether its validity period is acceptable.
+    fn find_leaf_fault(&self, is_current: impl Fn(&Range<u64>) -> bool) -> Option<LeafFault> {
+        let url = self.main_url();
         let host = url_host(&url)?;
         let leaf = self.leaf(host);
-        if self.public.value.is_some() && leaf.is_none_or(|(source, _)| source == Source::WebCa) {
+
+        let is_public_certificate_unusable =
+            self.public.value.is_some() && leaf.is_none_or(|leaf| leaf.source == Source::WebCa);
+        if is_public_certificate_unusable {
+            let host = host.to_owned();
             return Some(match self.acme() {
-                Some(_) => format!("there is no certificate for {host} yet"),
-                None => format!(
-                    "this server lacks the key of the certificate for {host}. If it votes, run `{NODE} web install`"
-                ),
+                Some(_) => LeafFault::NotIssuedYet { host },
+                None => LeafFault::KeyMissing { host },
             });
         }
-        let (source, leaf) = leaf?;
-        let valid = validity_ms(leaf)?;
-        let margin_ms = if soon { valid.end.saturating_sub(valid.start) / 4 } else { 0 };
-        if !(valid.start..valid.end - margin_ms).contains(&self.now_ms) {
-            let remedy = match source {
-                Source::File => "Check the clock. If it is right, renew --web-cert".into(),
-                Source::Installed => format!("Check the clock. If it is right, renew it and run `{NODE} web install`"),
-                Source::Acme => "Check the clock, and that the servers and the CA can reach each other".into(),
-                Source::WebCa => "Set the clocks of all servers; the leader then renews it".into(),
-            };
-            let [from, until, now] = [valid.start, valid.end, self.now_ms].map(day);
-            return Some(format!(
-                "browsers accept the web certificate only from {from} until {until}, and it is {now} here. {remedy}"
-            ));
+
+        let leaf = leaf?;
+        let validity = validity_ms(leaf.der)?;
+        if !is_current(&validity) {
+            return Some(LeafFault::Validity { origin: leaf.source, validity, now_ms: self.now_ms });
         }
-        // A proxy may know this node by any of its names.
-        let hosts =
-            if self.is_direct() { vec![host.to_owned()] } else { self.provided.as_ref().map(|_| self.site().hosts)? };
-        let remedy = if self.provided.is_some() {
-            "--web-cert and --web-url"
+
+        let hosts = if self.terminates_tls() {
+            vec![host.to_owned()]
+        } else if self.provided.is_some() {
+            // A reverse proxy may connect to this node under any of the cluster's names.
+            self.site().hosts
         } else {
-            "--web-name and --web-network, then run `web rotate`"
+            return None;
         };
-        (!hosts.iter().any(|host| covers(leaf, host)))
-            .then(|| format!("the web certificate is not valid for {}. Check {remedy}", hosts.join(" or ")))
+        let is_covered = hosts.iter().any(|host| covers(leaf.der, host));
+        (!is_covered).then_some(LeafFault::WrongName { origin: leaf.source, hosts })
     }
 
-    /// Faults that an operator has to fix, each with its remedy.
+    /// Describes a faulty certificate, and configured names that the web CA cannot certify, each with its remedy.
     pub(super) fn warnings(&self) -> Vec<String> {
-        let mut warnings = Vec::from_iter(self.leaf_fault(true));
-        let permitted = self.ca().filter(|_| self.public.value.is_none()).map(|ca| ca.constraints.list());
-        let mut missing = self.configured_constraints().list();
-        missing.retain(|wanted| permitted.as_ref().is_some_and(|permitted| !permitted.contains(wanted)));
+        let mut warnings = Vec::new();
+        if let Some(fault) = self.leaf_warning() {
+            warnings.push(fault.to_string());
+        }
+        let missing = self.missing_constraints();
         if !missing.is_empty() {
             warnings.push(format!(
                 "the web root was made without {}. Run `{NODE} web rotate` on this server; every device then needs the new root",
@@ -292,48 +435,81 @@ impl View {
         warnings
     }
 
-    fn address(&self) -> &str {
+    /// The configured names and networks that the web CA's root does not permit. The list is empty if this node does not
+    /// use the web CA, or the cluster has a public certificate.
+    fn missing_constraints(&self) -> Vec<String> {
+        let (Some(ca), None) = (self.ca(), &self.public.value) else { return Vec::new() };
+        let permitted = ca.constraints.list();
+        self.configured_constraints().list().into_iter().filter(|wanted| !permitted.contains(wanted)).collect()
+    }
+
+    fn own_address(&self) -> &str {
         &self.addresses[&self.node]
     }
 
+    fn own_port(&self) -> u16 {
+        port_of(self.own_address())
+    }
+
+    /// The `--web-url` of a member. This node's comes from its settings, and those of others from the cluster record.
     pub(super) fn configured_url(&self, node: u64) -> Option<&String> {
-        let replicated = || self.urls.value.as_ref()?.0.get(&node).filter(|url| url_host(url).is_some());
-        if node == self.node { self.config.url.as_ref() } else { replicated() }
+        if node == self.node {
+            return self.config.url.as_ref();
+        }
+        let Urls(urls) = self.urls.value.as_ref()?;
+        urls.get(&node).filter(|url| url_host(url).is_some())
     }
 
-    /// Hosts of the members' addresses and URLs.
+    /// The host names and IP addresses in all members' addresses and `--web-url` settings, in lower case.
     fn member_hosts(&self) -> BTreeSet<String> {
-        let of_urls = self.addresses.keys().filter_map(|&node| url_host(self.configured_url(node)?));
-        self.addresses.values().map(|address| host_of(address)).chain(of_urls).map(str::to_ascii_lowercase).collect()
+        let address_hosts = self.addresses.values().map(|address| host_of(address));
+        let url_hosts = self.addresses.keys().filter_map(|&node| url_host(self.configured_url(node)?));
+        address_hosts.chain(url_hosts).map(str::to_ascii_lowercase).collect()
     }
 
+    /// The base URL of one member: its `--web-url`, or else a URL with its address. The latter uses HTTPS, except for a
+    /// loopback address that no certificate covers.
     pub(super) fn member_url(&self, node: u64) -> String {
+        if let Some(url) = self.configured_url(node) {
+            return url.clone();
+        }
         let address = &self.addresses[&node];
-        let host = host_of(&self.addresses[&node]);
-        let is_plain = is_loopback(host) && !self.leaf(host).is_some_and(|(_, leaf)| covers(leaf, host));
-        let from_address = || format!("{}://{}", if is_plain { "http" } else { "https" }, address.to_ascii_lowercase());
-        self.configured_url(node).cloned().unwrap_or_else(from_address)
+        let host = host_of(address);
+        let is_plain_http = is_loopback(host) && !self.leaf(host).is_some_and(|leaf| covers(leaf.der, host));
+        let scheme = if is_plain_http { "http" } else { "https" };
+        format!("{scheme}://{}", address.to_ascii_lowercase())
     }
 
-    /// The URL to print. A shared name comes before an address, because a browser keeps its data per origin.
-    fn url(&self) -> String {
-        let is_announced =
-            self.config.url.is_none() && self.ca().is_some() && !self.announced(self.addresses.keys()).is_empty();
-        let name = self.dns_name().or(is_announced.then_some(&self.local_name));
+    /// The base URL that this node prints and puts into links. A name that all nodes share is preferred to this node's
+    /// address, because a browser stores its login and data per origin and would lose them when it changes nodes.
+    fn main_url(&self) -> String {
         let port = match &self.config.url {
             Some(url) if url.starts_with("http:") || !self.config.proxies.is_empty() => return url.clone(),
             Some(url) => port_of(&address_of(url)),
-            None => self.config.listen.iter().map(SocketAddr::port).find(|&port| port != 80).unwrap_or(self.port()),
+            None => self.config.listen.iter().map(SocketAddr::port).find(|&port| port != 80).unwrap_or(self.own_port()),
         };
-        match (name, port) {
-            (Some(name), 443) => format!("https://{name}"),
-            (Some(name), port) => format!("https://{name}:{port}"),
-            (None, _) => self.member_url(self.node),
-        }
+        let uses_mdns_name =
+            self.config.url.is_none() && self.ca().is_some() && !self.mdns_addresses(self.addresses.keys()).is_empty();
+        let name = match self.shared_dns_name() {
+            Some(name) => name,
+            None if uses_mdns_name => &self.local_name,
+            None => return self.member_url(self.node),
+        };
+        if port == 443 { format!("https://{name}") } else { format!("https://{name}:{port}") }
     }
 }
 
-/// `HOST:PORT` of an HTTPS URL.
+/// Whether a server's host name may be added to the web CA's name constraints.
+///
+/// A constraint also permits all subdomains, so a name without a dot is refused in case it is a top-level domain. The
+/// exceptions are `localhost` and names that end in a digit, which no top-level domain does unless it is in Punycode.
+fn is_safe_to_permit(host: &str) -> bool {
+    let is_numbered_machine =
+        host.ends_with(char::is_numeric) && !host.contains(['.', ':']) && !host.starts_with("xn--");
+    host.is_ascii() && (host == "localhost" || is_numbered_machine || dns_name(host).is_ok())
+}
+
+/// The `HOST:PORT` address of an HTTPS base URL, with port 443 if the URL has none.
 fn address_of(url: &str) -> String {
     let authority = url.trim_start_matches("https://");
     if is_host_port(authority) { authority.to_owned() } else { format!("{authority}:443") }
@@ -345,14 +521,14 @@ fn port_of(address: &str) -> u16 {
 
 #[cfg(test)]
 mod tests {
-
     use node_base::env::WRITTEN_MS;
 
     use super::*;
+    use crate::cluster_records::Defect;
 
     const YEAR_MS: u64 = 365 * 24 * 60 * 60 * 1000;
 
-    /// The view of node 1, which leads.
+    /// The view of node 1, which is the leader of a cluster with these members and has no records yet.
     fn view(addresses: &[&str]) -> View {
         View {
             node: 1,
@@ -366,16 +542,18 @@ mod tests {
             web_ca: Stored::default(),
             urls: Stored::default(),
             public: Stored::default(),
+            unreadable: Vec::new(),
             reachable: [1].into(),
             peers: Vec::new(),
             cluster_ca: Some(Pin([1; 16])),
         }
     }
 
-    /// Commits the records that the node wants, and returns the root. One change must be enough.
+    /// Applies the changes that the node would write, asserts that it then wants no further change, and returns the web
+    /// CA's root certificate.
     fn commit(view: &mut View) -> Vec<u8> {
         view.urls.value = view.next_urls().or(view.urls.value.take());
-        if let Some((ca, keys)) = view.next_ca().transpose().unwrap() {
+        if let Some((ca, keys)) = view.next_ca().unwrap() {
             view.web_ca = Stored { value: Some(ca), secret: Some(keys), ..Stored::default() };
         }
         assert!(is_settled(view) && view.site().certificate.is_some());
@@ -383,7 +561,7 @@ mod tests {
     }
 
     fn is_settled(view: &View) -> bool {
-        view.next_urls().is_none() && view.next_ca().is_none()
+        view.next_urls().is_none() && view.next_ca().unwrap().is_none()
     }
 
     #[test]
@@ -459,6 +637,17 @@ mod tests {
         assert!(is_settled(&view), "the key of the cluster CA may still arrive");
         view.web_ca.is_secret_lost = true;
         assert_ne!(commit(&mut view), root);
+    }
+
+    #[test]
+    fn unreadable_records_are_not_replaced() {
+        let mut view = view(&["10.0.0.1:5555"]);
+        view.config.url = Some("https://chat.example".into());
+        assert!(view.next_urls().is_some() && view.next_ca().unwrap().is_some());
+        for id in [RecordId::WebCa, RecordId::WebUrls] {
+            view.unreadable.push(UnreadableRecord { id, revision: 1, defect: Defect::SecretDamaged });
+        }
+        assert!(is_settled(&view));
     }
 
     #[test]

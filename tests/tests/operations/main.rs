@@ -6,6 +6,7 @@ mod accounts;
 mod administration;
 mod bad_start;
 mod banner;
+mod cluster_records;
 mod commands;
 mod health;
 mod import;

@@ -10,6 +10,7 @@ use wire::limits::INVITATIONS_MAX;
 use wire::names::NameError;
 use wire::replication::command::{AdminRefusal, Refusal, RoomRefusal};
 
+use crate::cluster_records::{RecordError, UnreadableRecord};
 use crate::config::error::ConfigError;
 use crate::service::auth::passwords::{NO_DIGEST, PasswordError};
 use crate::service::auth::sources::SourceError;
@@ -29,9 +30,10 @@ pub(crate) enum OperatorError {
     /// The write timed out or the node is stopping, so the write may or may not have been committed.
     #[error("{0}; `{NODE} audit` on a running server shows whether the change was made")]
     OutcomeUnknown(ProposeError),
-    /// A cluster record could not be read or written.
-    #[error("{0}")]
-    Records(String),
+    #[error(transparent)]
+    Records(#[from] RecordError),
+    #[error(transparent)]
+    UnreadableRecord(#[from] UnreadableRecord),
     #[error(transparent)]
     Query(#[from] QueryError),
     #[error("{0}")]

@@ -39,7 +39,7 @@ impl Operator<'_> {
 
     async fn run_steps(&self, request: SignIn, steps: &mut Steps) -> Result<(), OperatorError> {
         let sources = self.sources();
-        sources.records.barrier().await.map_err(OperatorError::Records)?;
+        sources.records.barrier().await?;
 
         match request {
             SignIn::Show => self.show_sources(steps).await,
@@ -79,9 +79,9 @@ impl Operator<'_> {
         let records = &self.sources().records;
         let count_accounts = |method| self.query(move |reader| Ok(reader.linked(method)?.len()));
 
-        steps.add("LDAP", describe_directory(records.read().value));
+        steps.add("LDAP", describe_directory(records.read()?.value));
         steps.add("LDAP accounts", count_accounts(Method::Directory).await?.to_string());
-        steps.add("OIDC", describe_provider(records.read().value));
+        steps.add("OIDC", describe_provider(records.read()?.value));
         steps.add("OIDC accounts", count_accounts(Method::Provider).await?.to_string());
         for uri in self.sources().redirect_uris() {
             steps.add("redirect URI", uri);
@@ -98,6 +98,10 @@ impl Operator<'_> {
         secret: &R::Secret,
         steps: &mut Steps,
     ) -> Result<(), OperatorError> {
+        // An unreadable record cannot be replaced, so read it before anything else is changed.
+        let records = &self.sources().records;
+        let revision = records.read::<R>()?.revision;
+
         // With open sign-up, anybody could create a local account under the name of a colleague who has not logged in yet.
         if self.query(|reader| reader.setting(Setting::Signup)).await? == SignupMode::Open.number() {
             let op = SetPolicy { setting: Setting::Signup, value: SignupMode::Invitation.number(), room: 0 };
@@ -106,16 +110,19 @@ impl Operator<'_> {
         }
 
         self.begin_source_change(source).await?;
-        let records = &self.sources().records;
-        let revision = records.read::<R>().revision;
-        records.write(revision, settings, secret).await.map_err(OperatorError::Records)?;
+        records.write(revision, settings, secret).await?;
         steps.add("saved", "people can log in");
         Ok(())
     }
 
     async fn disable_source<R: Record>(&self, source: Source, steps: &mut Steps) -> Result<(), OperatorError> {
+        let records = &self.sources().records;
+        let revision = records.read::<R>()?.revision;
         self.begin_source_change(source).await?;
-        self.delete_record::<R>().await?;
+        // A record that has never been written has revision 0, and nothing to delete.
+        if revision > 0 {
+            records.delete::<R>(revision).await?;
+        }
         steps.add("saved", "turned off; devices stay logged in");
         Ok(())
     }
@@ -125,15 +132,6 @@ impl Operator<'_> {
         self.write(EncodedOp::new(&External::Configure)).await?;
         self.sources().clear_warning(source);
         Ok(())
-    }
-
-    /// Deletes the cluster record `R`. Does nothing if that record has never been written.
-    pub(super) async fn delete_record<R: Record>(&self) -> Result<(), OperatorError> {
-        let records = &self.sources().records;
-        match records.read::<R>().revision {
-            0 => Ok(()),
-            revision => records.delete::<R>(revision).await.map_err(OperatorError::Records),
-        }
     }
 
     async fn test_configured_sources(&self, steps: &mut Steps) -> Result<(), OperatorError> {

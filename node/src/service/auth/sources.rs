@@ -19,7 +19,7 @@ use wire::replication::rpc::GossipEvent;
 use zeroize::Zeroizing;
 
 use super::bind_throttle::{BindThrottle, CounterId, Throttled};
-use crate::cluster_records::{Record, RecordId, Records};
+use crate::cluster_records::{Record, RecordId, Records, UnreadableRecord};
 use crate::network::outbound::{Outbound, printable};
 use crate::web_identity::Site;
 
@@ -69,6 +69,8 @@ pub(crate) enum SourceError {
     NotConfigured,
     #[error("this server cannot decrypt its secret. After a restore without the keys, set it again")]
     SecretUnavailable,
+    #[error(transparent)]
+    Unreadable(#[from] UnreadableRecord),
     #[error("timed out")]
     Timeout,
     #[error(transparent)]
@@ -114,6 +116,9 @@ impl Sources {
         outbound: Arc<Outbound>,
         site: watch::Receiver<Arc<Site>>,
     ) -> Sources {
+        records.register::<Directory>();
+        records.register::<Provider>();
+        records.register::<FactorKey>();
         let state = State {
             login_rate: TokenBuckets::new(LOGIN_RATE),
             bind_throttle: BindThrottle::new(),
@@ -123,16 +128,18 @@ impl Sources {
     }
 
     /// Whether an operator has configured `source`, according to the log entries that this node has applied.
+    ///
+    /// A source whose settings cannot be read counts as configured. Creating its client then reports the defect.
     pub(crate) fn is_configured(&self, source: Source) -> bool {
         match source {
-            Source::Directory => self.records.read::<Directory>().value.is_some(),
-            Source::Provider => self.records.read::<Provider>().value.is_some(),
+            Source::Directory => self.records.read::<Directory>().map_or(true, |stored| stored.value.is_some()),
+            Source::Provider => self.records.read::<Provider>().map_or(true, |stored| stored.value.is_some()),
         }
     }
 
     /// A number that increases whenever the settings of the directory or of the provider change.
     pub(crate) fn revision(&self) -> u64 {
-        self.records.read::<Directory>().revision + self.records.read::<Provider>().revision
+        self.records.revision(RecordId::Directory) + self.records.revision(RecordId::Provider)
     }
 
     /// Creates an LDAP client with the stored settings.
@@ -140,7 +147,7 @@ impl Sources {
     /// # Errors
     /// No directory is configured, or this node cannot decrypt the service account's password.
     pub(crate) fn ldap_client(&self) -> Result<ldap::Client, SourceError> {
-        let stored = self.records.read::<Directory>();
+        let stored = self.records.read::<Directory>()?;
         let directory = stored.value.ok_or(SourceError::NotConfigured)?;
         let password = stored.secret.ok_or(SourceError::SecretUnavailable)?;
         Ok(self.ldap_client_with(directory, password))
@@ -156,7 +163,7 @@ impl Sources {
     /// # Errors
     /// No provider is configured, or this node cannot decrypt the client secret.
     pub(crate) fn oidc_client(&self) -> Result<oidc::Client, SourceError> {
-        let stored = self.records.read::<Provider>();
+        let stored = self.records.read::<Provider>()?;
         let provider = stored.value.ok_or(SourceError::NotConfigured)?;
         let secret = stored.secret.ok_or(SourceError::SecretUnavailable)?;
         Ok(self.oidc_client_with(provider, secret))

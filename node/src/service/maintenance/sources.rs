@@ -19,6 +19,7 @@ use wire::limits::DEVICES_PER_COMMAND_MAX;
 use wire::replication::op::Auth;
 use wire::v2::request::Method;
 
+use crate::cluster_records::RecordError;
 use crate::service::auth::sources::{Source, SourceError, Sources};
 use crate::service::backend::{Backend, Cluster};
 
@@ -36,8 +37,8 @@ const SUSPENSIONS_MAX: usize = 5;
 /// Reasons why the accounts could not be brought up to date with the directory or the provider.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SyncError {
-    #[error("{0}")]
-    Records(String),
+    #[error(transparent)]
+    Records(#[from] RecordError),
     #[error(transparent)]
     Source(#[from] SourceError),
     #[error("the directory's settings have changed during the sync")]
@@ -110,7 +111,7 @@ pub(in crate::service) async fn sync_directory<C: Cluster>(
     sources: &Sources,
     confirmed: &[String],
 ) -> Result<SyncOutcome, SyncError> {
-    sources.records.barrier().await.map_err(SyncError::Records)?;
+    sources.records.barrier().await?;
     let revision = sources.revision();
     let client = sources.ldap_client()?;
     let accounts = backend.queries.run(|reader| reader.linked(Method::Directory)).await?;

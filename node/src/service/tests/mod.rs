@@ -96,11 +96,11 @@ impl Cluster for FakeCluster {
         node_consensus::files::replicate::Progress::Bytes(0)
     }
 
-    fn push_settings(&self) -> push::Settings {
-        push::Settings::default()
+    fn push_settings(&self) -> Result<push::Settings, crate::cluster_records::UnreadableRecord> {
+        Ok(push::Settings::default())
     }
 
-    async fn send_test_push(&self, _: &Subscription) -> Result<(), String> {
+    async fn send_test_push(&self, _: &Subscription) -> Result<(), push::TestError> {
         unreachable!("push is off")
     }
 

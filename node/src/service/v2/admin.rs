@@ -163,8 +163,11 @@ fn retention_refusal(reader: &StateReader, user: u64, room: u64, stale: bool) ->
 /// [`Rejection`] when the read fails.
 pub(super) async fn about<C: Cluster>(backend: &Backend<C>, requester: Requester) -> Result<Done, Rejection> {
     let sources = backend.cluster.sources();
-    let directory = sources.and_then(|it| it.records.read::<Directory>().value).map(|it| it.name).unwrap_or_default();
-    let provider = sources.and_then(|it| it.records.read::<Provider>().value).map(|it| it.name).unwrap_or_default();
+    // A source whose record is unreadable is not offered, because a login with it would fail.
+    let directory =
+        sources.and_then(|it| it.records.read::<Directory>().ok()?.value).map(|it| it.name).unwrap_or_default();
+    let provider =
+        sources.and_then(|it| it.records.read::<Provider>().ok()?.value).map(|it| it.name).unwrap_or_default();
     let read = backend.queries.run(move |reader| {
         let signup = reader.setting(Setting::Signup)?;
         let password_length = reader.setting(Setting::PasswordLength)?;

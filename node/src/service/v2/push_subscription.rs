@@ -53,7 +53,7 @@ fn web_push_keys(endpoint: &str, p256dh: &str, auth: &str) -> Result<Vec<u8>, Re
     if push::origin_of(endpoint).is_none() {
         return Err(Rejection::new(Code::Malformed, "the endpoint must be a URL of at most 2048 bytes"));
     }
-    push::keys(p256dh, auth).map_err(|error| Rejection::new(Code::Malformed, error.to_string()))
+    push::decode_keys(p256dh, auth).map_err(|error| Rejection::new(Code::Malformed, error.to_string()))
 }
 
 pub(super) async fn run<C: Cluster>(
@@ -67,7 +67,7 @@ pub(super) async fn run<C: Cluster>(
         return Err(Rejection::unconfirmed("this device has a subscription"));
     }
 
-    let settings = backend.cluster.push_settings();
+    let settings = backend.cluster.push_settings().map_err(|unreadable| push_failed(unreadable.into()))?;
     let subscription = match job {
         PushJob::Show { sends_test } => {
             if sends_test {
@@ -101,8 +101,11 @@ async fn send_test<C: Cluster>(
         return Err(Rejection::new(Code::PushRefused, "this device has no subscription"));
     };
     backend.rate_limits.request(user, TEST_UNITS)?;
-    let sent = backend.cluster.send_test_push(subscription).await;
-    sent.map_err(|error| Rejection::new(Code::PushFailed, error.to_string()))
+    backend.cluster.send_test_push(subscription).await.map_err(push_failed)
+}
+
+fn push_failed(error: push::TestError) -> Rejection {
+    Rejection::new(Code::PushFailed, error.to_string())
 }
 
 fn is_ntfy(subscription: &Subscription) -> bool {

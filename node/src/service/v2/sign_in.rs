@@ -30,6 +30,7 @@ use super::external::{self, CREDENTIALS_BYTES_MAX, sources};
 use super::rejection::Rejection;
 use super::requester::{Done, Requester};
 use super::{answer, checks};
+use crate::cluster_records::UnreadableRecord;
 use crate::service::auth::bearer::new_device_id;
 use crate::service::auth::codes::random_code;
 use crate::service::auth::sources::FactorKey;
@@ -152,7 +153,7 @@ async fn report_security<C: Cluster>(backend: &Backend<C>, requester: Requester)
 
 /// How long a login at the provider lasts, or `None` if no provider is configured or its logins never expire.
 fn provider_login_lifetime_ms<C: Cluster>(backend: &Backend<C>) -> Option<u64> {
-    let provider = backend.cluster.sources()?.records.read::<Provider>().value?;
+    let provider = backend.cluster.sources()?.records.read::<Provider>().ok()?.value?;
     provider.lifetime_ms()
 }
 
@@ -437,14 +438,14 @@ fn check_code(typed: &str, factor: &SecondFactor, user: u64, key: &[u8; 32], now
 /// can no longer be decrypted, as after a restore without the key of the cluster CA.
 async fn factor_key<C: Cluster>(backend: &Backend<C>) -> Result<[u8; 32], Rejection> {
     let records = &sources(backend)?.records;
-    let stored = records.read::<FactorKey>();
+    let stored = records.read::<FactorKey>().map_err(unreadable)?;
     if stored.value.is_none() || stored.is_secret_lost {
         let new_key = backend.entropy.bytes().map_err(no_randomness)?;
         // The write fails if another node has just stored a key. The error is ignored, because the read below or the
         // client's next attempt finds that node's key.
         _ = records.write(stored.revision, &FactorKey, &new_key).await;
     }
-    records.read::<FactorKey>().secret.ok_or_else(unconfirmed)
+    records.read::<FactorKey>().map_err(unreadable)?.secret.ok_or_else(unconfirmed)
 }
 
 /// Waits until this node has applied every acknowledged write. Fails if the node cannot reach a majority.
@@ -454,6 +455,11 @@ async fn read_barrier<C: Cluster>(backend: &Backend<C>) -> Result<(), Rejection>
 
 fn new_code<C: Cluster>(backend: &Backend<C>) -> Result<String, Rejection> {
     random_code(backend.entropy).map_err(no_randomness)
+}
+
+/// The refusal of a login that needs an unreadable cluster record. Operators find the details in `node status`.
+fn unreadable(_: UnreadableRecord) -> Rejection {
+    Rejection::new(Code::SourceFailed, "this way to log in is not working: tell whoever runs the chat")
 }
 
 fn unconfirmed() -> Rejection {

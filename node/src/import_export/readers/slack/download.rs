@@ -65,8 +65,10 @@ impl Downloads {
         let partial = self.directory.join("partial");
         let failed = |error: io::Error| Failure::Transient(error.to_string());
         let mut file = File::create(&partial).map_err(failed)?;
-        let head =
-            self.runtime.block_on(self.client.download(url, FILE_BYTES_MAX, &mut file)).map_err(Failure::Transient)?;
+        let head = self
+            .runtime
+            .block_on(self.client.download(url, FILE_BYTES_MAX, &mut file))
+            .map_err(|error| Failure::Transient(error.to_string()))?;
         let is_page = head.headers.get(CONTENT_TYPE).is_some_and(|it| it.as_bytes().starts_with(b"text/html"));
         if head.status.is_redirection() || head.status == StatusCode::OK && is_page && media_type != "text/html" {
             return Err(Failure::Permanent("Slack asks for a login; make a new export, which has new tokens".into()));
