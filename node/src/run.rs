@@ -10,7 +10,6 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use chat_state::state::Lookup as _;
-use node_base::causes::causes;
 use node_base::env::{Clock, Entropy};
 use node_base::limits::{
     DRAIN_TIMEOUT, GOSSIP_BATCHES_MAX, GRPC_CALLS_MAX, GRPC_HANDED_OVER_MAX, HTTP_CONNECTIONS_MAX,
@@ -26,7 +25,7 @@ use node_consensus::raft::{self, Consensus, Failure};
 use node_consensus::trust::chains::{Chains, TlsError};
 use node_consensus::trust::setup;
 use node_storage::OpenFiles;
-use node_storage::fault::{Cause, DAMAGED, Fault, FaultLatch};
+use node_storage::fault::{Cause, Damage, Fault, FaultLatch};
 use node_storage::machine::state::OpenError;
 use node_storage::query::StateReader;
 use node_storage::raft_log::log_store;
@@ -159,7 +158,7 @@ pub enum RunError {
     #[error("{damage}; automatic rejoin failed: {source}")]
     RejoinFailed {
         /// Description of the damage.
-        damage: String,
+        damage: Damage,
         /// Reason that the node did not join.
         source: Box<BootstrapError>,
     },
@@ -170,7 +169,7 @@ pub enum RunError {
     )]
     RejoinDisabled {
         /// Description of the damage.
-        damage: String,
+        damage: Damage,
     },
     /// The node stopped to compact its database, and could not re-execute itself.
     #[error("this server stopped cleanly but could not restart itself ({0}); start it manually")]
@@ -179,13 +178,8 @@ pub enum RunError {
     #[error("forced shutdown after a second signal ({0}); nothing acknowledged is lost")]
     SecondSignal(&'static str),
     /// Storage failed. A replica that is unsure of its state must stop.
-    #[error("storage failure, shutting down; no acknowledged write is lost: {reason}")]
-    Failed {
-        /// Description of the failure, with the next step.
-        reason: String,
-        /// Whether the data is damaged, so that the node can rejoin automatically.
-        is_damage: bool,
-    },
+    #[error("storage failure, shutting down; no acknowledged write is lost: {0}")]
+    Failed(Fault),
 }
 
 impl RunError {
@@ -233,21 +227,21 @@ impl RunError {
         }
     }
 
-    /// Whether the databases were found missing or damaged at the start.
-    fn is_loss(&self) -> bool {
+    /// The damage, if the node did not start because a database is missing or corrupt.
+    fn lost_database(&self) -> Option<Damage> {
         match self {
-            RunError::Bootstrap(BootstrapError::Identity(error)) => error.is_lost_database(),
-            RunError::Consensus(error) => error.is_damage(),
-            _ => false,
+            RunError::Bootstrap(BootstrapError::Identity(error)) => error.lost_database(),
+            RunError::Consensus(error) => error.damage(),
+            _ => None,
         }
     }
 }
 
 impl From<Fault> for RunError {
-    fn from(Fault { reason, cause }: Fault) -> Self {
-        match cause {
-            Cause::Defect => RunError::Internal(reason.to_string()),
-            cause => RunError::Failed { reason: reason.to_string(), is_damage: cause == Cause::Damage },
+    fn from(fault: Fault) -> Self {
+        match fault.cause {
+            Cause::Defect => RunError::Internal(fault.to_string()),
+            Cause::Damage | Cause::Storage => RunError::Failed(fault),
         }
     }
 }
@@ -291,8 +285,6 @@ pub async fn run(config: Config) -> Result<(), RunError> {
 /// # Errors
 /// [`RunError`] when the node does not start, or cannot go on.
 pub async fn run_until(config: Config, mut signals: Signals) -> Result<(), RunError> {
-    // Strip the advice for the operator, because this function carries it out.
-    let without_advice = |text: String| text.replace(&format!("; {DAMAGED}"), "");
     let mut bound = None;
     loop {
         let ended = match run_once(config.clone(), &mut signals, bound.take()).await {
@@ -300,21 +292,19 @@ pub async fn run_until(config: Config, mut signals: Signals) -> Result<(), RunEr
             Ok(Next::StartAgain) => return Err(RunError::RestartFailed(arguments::start_again())),
             Err(error) => error,
         };
-        if let RunError::Failed { reason, is_damage: true } = &ended
+        if let RunError::Failed(Fault { problem, cause: Cause::Damage, .. }) = &ended
             && config.auto_rejoin
         {
             // Parts of this process still use the databases and the ports, so a new process has to rejoin.
-            let noted = rejoin::note_damage(&config.data_dir, &without_advice(reason.clone()));
+            let noted = rejoin::note_damage(&config.data_dir, problem);
             let error = noted.err().unwrap_or_else(arguments::start_again);
             tracing::error!(%error, "automatic restart failed");
         }
-        if !ended.is_loss() {
-            return Err(ended);
-        }
-        let why = without_advice(causes(&ended));
+        let Some(damage) = ended.lost_database() else { return Err(ended) };
         if !config.auto_rejoin {
-            return Err(RunError::RejoinDisabled { damage: why });
+            return Err(RunError::RejoinDisabled { damage });
         }
+        let why = damage.to_string();
         let report = |progress: Progress| say(config.log, &Notice::Progress(progress));
         let rejoined = tokio::select! {
             rejoined = rejoin(&config, Entropy::system(), &why, report) => rejoined,
@@ -330,7 +320,7 @@ pub async fn run_until(config: Config, mut signals: Signals) -> Result<(), RunEr
         // The next start opens the databases as they are.
         rejoin::forget_damage(&config.data_dir);
         return Err(match rejoined {
-            Err(source) => RunError::RejoinFailed { damage: why, source: Box::new(source) },
+            Err(source) => RunError::RejoinFailed { damage, source: Box::new(source) },
             Ok(_) => ended,
         });
     }
@@ -685,7 +675,9 @@ async fn wait_for_end(
             Err(match (consensus.rollback_guard.self_fence().reason(), fault_latch.first(), failure) {
                 (Some(reason), ..) => RunError::Fenced(reason),
                 (_, Some(raised), _) => raised.into(),
-                (_, _, Failure::Storage(reason)) => RunError::Failed { reason, is_damage: false },
+                (_, _, Failure::Storage(reason)) => {
+                    RunError::Failed(Fault { problem: reason.into(), advice: None, cause: Cause::Storage })
+                }
                 (_, _, Failure::Defect(reason)) => RunError::Internal(reason),
             })
         }

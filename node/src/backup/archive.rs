@@ -287,8 +287,7 @@ fn write(
         error if matches!(error, StateFileError::Unusable(_)) || fault::remedy(&error) == Some(DAMAGED) => error.into(),
         error => BackupError::write(directory)(error),
     })?;
-    let unreadable =
-        |error: OpenError| BackupError::Write { path: directory.to_owned(), cause: without_advice(&error) };
+    let unreadable = |error: OpenError| BackupError::Write { path: directory.to_owned(), cause: describe(&error) };
     let snapshot = Inspector::of_snapshot(&part.path).map_err(unreadable)?;
     let progress = snapshot.progress().map_err(unreadable)?;
     let applied = progress.applied().ok_or(BackupError::Empty { path: state.clone() })?;
@@ -537,7 +536,7 @@ fn check_state(file: &Path, manifest: &Manifest, sha256: &str, state: &Path) -> 
         return Err(unusable(CHANGED));
     }
     let snapshot = Inspector::of_snapshot(state).and_then(|snapshot| snapshot.check());
-    let snapshot = snapshot.map_err(|error| unusable(&without_advice(&error)))?;
+    let snapshot = snapshot.map_err(|error| unusable(&describe(&error)))?;
     let place = snapshot.applied().map(|applied| (applied.term, applied.index));
     if place != Some((manifest.term, manifest.index)) || HEXLOWER.encode(&snapshot.state_hash()) != manifest.state_hash
     {
@@ -546,9 +545,13 @@ fn check_state(file: &Path, manifest: &Manifest, sha256: &str, state: &Path) -> 
     Ok(())
 }
 
-/// Text of an error in a backup's database, without the advice for a server whose own database is damaged.
-fn without_advice(error: &OpenError) -> String {
-    causes(error).replace(&format!("; {DAMAGED}"), "")
+/// Describes an error in the database of a backup. The error's own text would advise restarting the server, which helps
+/// only if the server's own database is damaged.
+fn describe(error: &OpenError) -> String {
+    match error.damage() {
+        Some(damage) => damage.to_string(),
+        None => causes(error),
+    }
 }
 
 /// Passes at most `bytes` of a file to `take`. Returns their number and their SHA-256, hexadecimal.

@@ -5,6 +5,7 @@
 //! the reason.
 
 use std::error::Error;
+use std::fmt;
 use std::future::Future;
 use std::io;
 use std::path::Path;
@@ -117,9 +118,10 @@ pub fn remedy(error: &(dyn Error + 'static)) -> Option<&'static str> {
     FaultKind::in_chain(error).map(FaultKind::remedy)
 }
 
-/// Error for a corrupt file.
+/// Error for a corrupt file. Its text has no advice, because a server may repair the damage automatically. [`remedy`]
+/// returns the advice for an operator.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{path} is damaged: {detail}; {DAMAGED}")]
+#[error("{path} is damaged: {detail}")]
 pub struct Damage {
     /// Path of the file.
     pub path: String,
@@ -147,10 +149,21 @@ pub struct FaultLatch {
 /// A fatal error, after which the node must stop.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Fault {
-    /// Description for an operator, with the next step.
-    pub reason: Arc<str>,
+    /// The operation that failed, followed by the error and its causes.
+    pub problem: Arc<str>,
+    /// What the operator should do about the problem, if that is known.
+    pub advice: Option<&'static str>,
     /// Cause of the failure.
     pub cause: Cause,
+}
+
+impl fmt::Display for Fault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.advice {
+            Some(advice) => write!(f, "{}; {advice}", self.problem),
+            None => f.write_str(&self.problem),
+        }
+    }
 }
 
 /// Cause of a fault, which decides what the node does next.
@@ -179,16 +192,15 @@ impl FaultLatch {
     }
 
     fn raise_as(&self, cause: Cause, what: &str, error: &(dyn Error + 'static)) {
-        let mut reason = format!("{what}: {}", node_base::causes::causes(error));
-        if let Some(remedy) = remedy(error).filter(|remedy| !reason.contains(remedy)) {
-            reason.push_str("; ");
-            reason.push_str(remedy);
-        }
+        let problem = format!("{what}: {}", node_base::causes::causes(error));
+        // The errors for a database that cannot be opened give the advice themselves.
+        let advice = remedy(error).filter(|advice| !problem.contains(advice));
+        let fault = Fault { problem: problem.into(), advice, cause };
         self.first.send_if_modified(|first| {
             let is_first = first.is_none();
             if is_first {
-                tracing::error!(reason, "fatal error; shutting down");
-                *first = Some(Fault { reason: reason.as_str().into(), cause });
+                tracing::error!(reason = fault.to_string(), "fatal error; shutting down");
+                *first = Some(fault);
             }
             is_first
         });
@@ -234,9 +246,9 @@ impl FaultLatch {
         self.disk_low.load(Ordering::Relaxed)
     }
 
-    /// Description of the latched fault, if any.
+    /// The problem and the advice of the latched fault as one text, if a fault was raised.
     pub fn reason(&self) -> Option<Arc<str>> {
-        self.first.borrow().as_ref().map(|raised| raised.reason.clone())
+        self.first.borrow().as_ref().map(|raised| raised.to_string().into())
     }
 
     /// The latched fault, if any.
@@ -289,6 +301,14 @@ mod tests {
         fault_latch.raise("cannot write state.db", &sqlite(rusqlite::ffi::SQLITE_IOERR));
         let reason = fault_latch.reason().unwrap();
         assert!(reason.starts_with("cannot write log.db: ") && reason.ends_with(FULL), "{reason}");
-        assert_eq!(fault_latch.raised().await, Fault { reason, cause: Cause::Storage });
+        assert_eq!(fault_latch.raised().await.cause, Cause::Storage);
+    }
+
+    #[test]
+    fn fault_keeps_the_problem_and_the_advice_apart() {
+        let fault_latch = FaultLatch::default();
+        fault_latch.raise("cannot read", &io::Error::other(Damage::new(Path::new("log.db"), "bad checksum")));
+        let problem = "cannot read: log.db is damaged: bad checksum".into();
+        assert_eq!(fault_latch.first(), Some(Fault { problem, advice: Some(DAMAGED), cause: Cause::Damage }));
     }
 }

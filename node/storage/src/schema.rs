@@ -9,7 +9,7 @@ use node_base::program::NODE;
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode, OpenFlags};
 
-use super::fault::{DAMAGED, is_invalid_value, is_schema_mismatch};
+use super::fault::{DAMAGED, Damage, is_invalid_value, is_schema_mismatch};
 use super::sqlite::pages::Pages;
 
 /// Size of `state.db` up to which its whole structure is checked at each start, which takes a tenth of a second.
@@ -112,6 +112,19 @@ pub enum OpenError {
 }
 
 impl OpenError {
+    /// What is wrong with the content of the file, without advice. `None` if the error is not about its content.
+    pub fn damage(&self) -> Option<Damage> {
+        match self {
+            OpenError::Damaged { path, detail } => Some(Damage::new(path, detail)),
+            OpenError::Foreign { path } => Some(Damage::new(path, "it is not a Samira state database")),
+            OpenError::Io { .. }
+            | OpenError::Sqlite { .. }
+            | OpenError::ClusterVersion { .. }
+            | OpenError::PreRelease { .. }
+            | OpenError::Newer { .. } => None,
+        }
+    }
+
     /// Converts an error of SQLite about `path`. Damage has a variant of its own.
     pub(super) fn from_sqlite(path: &Path, source: rusqlite::Error) -> OpenError {
         let path = path.to_owned();

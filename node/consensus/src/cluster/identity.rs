@@ -33,7 +33,7 @@ use std::sync::{Mutex, PoisonError};
 
 use node_base::env::Entropy;
 use node_base::program::NODE;
-use node_storage::fault::DAMAGED;
+use node_storage::fault::{DAMAGED, Damage};
 use rcgen::{KeyPair, PublicKeyData};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -147,9 +147,13 @@ pub enum IdentityError {
 }
 
 impl IdentityError {
-    /// Whether a database is missing or cut off. The identity beside it is intact.
-    pub fn is_lost_database(&self) -> bool {
-        matches!(self, IdentityError::Damaged { path, .. } if is_database(path))
+    /// Describes the missing or truncated database, without advice, if that is the error. The node's keys and
+    /// `node.json` are intact in that case.
+    pub fn lost_database(&self) -> Option<Damage> {
+        match self {
+            IdentityError::Damaged { path, reason } if is_database(path) => Some(Damage::new(path, reason)),
+            _ => None,
+        }
     }
 }
 

@@ -74,7 +74,7 @@ use node_base::task;
 use node_base::trace_hooks::{self, Step};
 use node_base::tunables::tunables;
 use node_storage;
-use node_storage::fault::{Damage, FaultLatch};
+use node_storage::fault::{DAMAGED, Damage, FaultLatch};
 use node_storage::files::Directory;
 use node_storage::free_space::DataDisk;
 use node_storage::machine::apply::ApplyThread;
@@ -120,7 +120,7 @@ pub enum StartError {
     #[error("cannot install the received snapshot")]
     Received(#[from] state::StateFileError),
     /// `log.db` and `state.db` do not fit together.
-    #[error(transparent)]
+    #[error("{0}; {DAMAGED}")]
     Damaged(#[from] Damage),
     /// The UDP socket or TLS does not work.
     #[error(transparent)]
@@ -134,14 +134,16 @@ pub enum StartError {
 }
 
 impl StartError {
-    /// Whether a database is damaged. The identity beside it may be intact.
-    pub fn is_damage(&self) -> bool {
-        matches!(
-            self,
-            StartError::Log(log_store::OpenError::Damaged(_))
-                | StartError::State(state::OpenError::Damaged { .. })
-                | StartError::Damaged(_)
-        )
+    /// The damage in `log.db` or `state.db`, without advice, if damage prevented the start. The node's keys and
+    /// `node.json` may still be intact.
+    pub fn damage(&self) -> Option<Damage> {
+        match self {
+            StartError::Log(log_store::OpenError::Damaged(damage)) | StartError::Damaged(damage) => {
+                Some(damage.clone())
+            }
+            StartError::State(error @ state::OpenError::Damaged { .. }) => error.damage(),
+            _ => None,
+        }
     }
 }
 

@@ -113,7 +113,7 @@ pub enum OpenError {
         source: io::Error,
     },
     /// The content of the file is damaged.
-    #[error(transparent)]
+    #[error("{0}; {DAMAGED}")]
     Damaged(#[from] Damage),
     /// The file is a database of another program.
     #[error("{path} is not a Samira log; {DAMAGED}")]
