@@ -115,8 +115,8 @@ fn act_as_service(args: &RunArgs) -> io::Result<()> {
     if service::runs_in(&data_dir(args.data_dir.clone())) { service::become_its_user() } else { Ok(()) }
 }
 
-/// The data directory for a command that opens it. One that a pre-release build wrote is refused and stays untouched,
-/// so that the old build can still make a backup.
+/// The data directory for a command that opens it. A directory of a pre-release build is refused before anything in it
+/// is changed, so that the old build can still use it.
 fn usable_data_dir(given: Option<PathBuf>) -> Result<PathBuf, Failure> {
     let directory = data_dir(given);
     node_storage::refuse_pre_release(&directory.join("state.db")).map_err(Failure::usage)?;

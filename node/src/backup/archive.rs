@@ -36,7 +36,6 @@ use node_storage::files::{Directory, Writer};
 use node_storage::free_space::{self, DataDisk};
 use node_storage::inspect::{Inspector, MessageStamp};
 use node_storage::machine::state::{OpenError, StateFileError, write_snapshot_throttled};
-use node_storage::old_backup;
 use rcgen::{KeyPair, PublicKeyData};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -496,16 +495,11 @@ fn without_checksum(bytes: &[u8]) -> Option<&[u8]> {
     (Sha256::digest(content)[..] == checksum[..]).then_some(content)
 }
 
-/// Writes the state in a backup to the empty or new file `state`, and checks all of it. A pre-release state is
-/// converted.
+/// Writes the state in a backup to the empty or new file `state`, and checks all of it.
 ///
 /// # Errors
 /// [`BackupError`] if the backup is damaged, or if the file cannot be written.
 pub(super) fn extract(file: &Path, manifest: &Manifest, state: &Path) -> Result<(), BackupError> {
-    if old_backup::is_old(file) {
-        verify(file)?;
-        return Ok(old_backup::convert(file, state)?);
-    }
     let mut options = OpenOptions::new();
     let opened = options.write(true).create(true).truncate(true).mode(0o600).open(state);
     let mut to = opened.map_err(BackupError::file(state))?;

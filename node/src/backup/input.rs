@@ -39,6 +39,7 @@ impl Input {
         }
         let mut temporary = spool(given)?;
         let path = |temporary: &Option<Temporary>| temporary.as_ref().map_or(given, |it| &it.path).to_owned();
+        node_storage::refuse_pre_release(&path(&temporary))?;
         let manifest = archive::manifest(&path(&temporary))?;
         let mut files_key = None;
         if let Some(envelope) = &manifest.envelope {

@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 
 use super::machine::progress::Progress;
 use super::machine::state_snapshot;
-use super::old_backup;
 use super::schema::{self, OpenError};
 use super::tables::{files, roster};
 
@@ -37,14 +36,9 @@ impl Inspector {
     }
 
     /// Opens an immutable backup or snapshot. This takes no locks and writes nothing, so it works on read-only media
-    /// and on network file systems without locking. A pre-release state is accepted if it can be converted.
+    /// and on network file systems without locking.
     pub fn of_snapshot(path: &Path) -> Result<Inspector, OpenError> {
-        let connection = schema::open_any_version(path, Path::new(&schema::uri(path, "immutable=1")))?;
-        match schema::check_version(path, &connection) {
-            Err(OpenError::PreRelease { found, .. }) if old_backup::FORMATS.contains(&found) => {}
-            Err(error) => return Err(error),
-            Ok(_) => {}
-        }
+        let connection = schema::open_reader_as(path, Path::new(&schema::uri(path, "immutable=1")))?;
         Ok(Inspector { connection, path: path.to_owned() })
     }
 

@@ -5,7 +5,6 @@ use std::io;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
-use node_base::program::NODE;
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode, OpenFlags};
 
@@ -89,11 +88,10 @@ pub enum OpenError {
         /// Highest cluster version that this process supports.
         known: u16,
     },
-    /// A pre-release build wrote the file.
+    /// A build from before release 0.1.0 wrote the file.
     #[error(
-        "{path} has format {found} of a pre-release build, and was not changed. Make a backup with the build that \
-         wrote it (`{NODE} backup`), then run `{NODE} restore` of this release into an empty directory. See \
-         docs/operations/upgrade.md"
+        "{path} was written by a pre-release build (format {found}), and this release cannot read it. Nothing was \
+         changed. Use the build that wrote it"
     )]
     PreRelease {
         /// Path of the file.
@@ -191,14 +189,11 @@ pub(super) fn prepare_writer(path: &Path, connection: &mut Connection) -> Result
 /// # Errors
 /// [`OpenError`] if the file is damaged, newer or foreign, or cannot be accessed.
 pub(super) fn open_reader(path: &Path) -> Result<Connection, OpenError> {
-    let connection = open_any_version(path, path)?;
-    check_version(path, &connection)?;
-    Ok(connection)
+    open_reader_as(path, path)
 }
 
-/// As [`open_reader`], but leaves [`check_version`] to the caller. SQLite knows the file at `path` as `name`, which may
-/// be a [`uri`].
-pub(super) fn open_any_version(path: &Path, name: &Path) -> Result<Connection, OpenError> {
+/// As [`open_reader`], but SQLite opens the file under `name`, which may be a [`uri`]. Errors show `path`.
+pub(super) fn open_reader_as(path: &Path, name: &Path) -> Result<Connection, OpenError> {
     let sqlite = |error| OpenError::from_sqlite(path, error);
     let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_URI | no_mutex();
     let connection = Connection::open_with_flags(name, flags).map_err(sqlite)?;
@@ -210,6 +205,7 @@ pub(super) fn open_any_version(path: &Path, name: &Path) -> Result<Connection, O
         ))
         .map_err(sqlite)?;
     cache_statements(&connection).map_err(sqlite)?;
+    check_version(path, &connection)?;
     Ok(connection)
 }
 
@@ -256,7 +252,7 @@ pub(super) fn check_version(path: &Path, connection: &Connection) -> Result<u32,
 ///
 /// SQLite is not involved, because even a reader writes files beside the database. The calling process must not have
 /// the database open: closing the file would drop its locks.
-pub(super) fn version_in_header(path: &Path) -> Option<u32> {
+fn version_in_header(path: &Path) -> Option<u32> {
     let file = File::open(path).ok()?;
     let field = |offset| {
         let mut bytes = [0; 4];
@@ -265,8 +261,8 @@ pub(super) fn version_in_header(path: &Path) -> Option<u32> {
     field(60).map(u32::from_be_bytes).filter(|_| field(68) == Some(APPLICATION_ID.to_be_bytes()))
 }
 
-/// Refuses the `state.db` of a pre-release build without writing anything. It must be called before the data directory
-/// is opened, which already changes files, and never while this process has the database open.
+/// Refuses the `state.db` or the unencrypted backup of a pre-release build, without writing anything. Call this before
+/// the data directory is opened, which already changes files, and never while this process has the database open.
 ///
 /// # Errors
 /// [`OpenError::PreRelease`]. Any other problem is left to the code that opens the database.
@@ -444,6 +440,7 @@ mod tests {
         drop(open_writer(&path("older")).unwrap());
         Connection::open(path("older")).unwrap().pragma_update(None, "user_version", 13).unwrap();
         assert!(matches!(open_writer(&path("older")), Err(OpenError::PreRelease { found: 13, .. })));
+        assert!(matches!(open_reader(&path("older")), Err(OpenError::PreRelease { found: 13, .. })));
 
         drop(open_writer(&path("newer")).unwrap());
         Connection::open(path("newer")).unwrap().pragma_update(None, "user_version", VERSION + 1).unwrap();

@@ -18,9 +18,6 @@ const ELSEWHERE: &[&str] = &[
     "sudo ",
     "cargo ",
     "SAMIRA_WEB_FILES=",
-    // The first runs on a pre-release build. `storage/pre_release.rs` restores such a backup.
-    "node backup samira.backup --passphrase-file FILE --data-dir OLD",
-    "node restore samira.backup",
     // These need three machines, which `cluster/joining.rs` has.
     "(umask 077; openssl ",
     "node --data-dir samira-data --peers a.lab",

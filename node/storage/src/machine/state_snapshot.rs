@@ -204,10 +204,7 @@ pub fn check(snapshot: &Path) -> Result<Progress, OpenError> {
 /// As [`check`], over an open connection.
 pub(crate) fn check_open(snapshot: &Path, source: &Connection) -> Result<Progress, OpenError> {
     let progress = read_progress(snapshot, source)?;
-    // Pre-release builds had other cluster versions.
-    if schema::check_version(snapshot, source).is_ok() {
-        progress.check_cluster_version(snapshot)?;
-    }
+    progress.check_cluster_version(snapshot)?;
     // The state hash does not cover triggers and views, and they would run with every write.
     let foreign = "SELECT count(*) FROM sqlite_schema WHERE type IN ('trigger', 'view')";
     let foreign: u32 =

@@ -12,7 +12,8 @@ pub(crate) fn select(connection: &Connection, condition: &str, params: impl Para
     connection.find_all(&query, params, file_at)
 }
 
-/// The files that a majority has had, all as [`Stage::Stored`]. It reads only columns that pre-release backups have too.
+/// The files that a majority of the voters has stored, by ascending id. Each has [`Stage::Stored`], even if it was
+/// sent.
 pub(crate) fn stored(connection: &Connection) -> rusqlite::Result<Vec<File>> {
     connection.find_all("SELECT id, owner, size, sha256, 1, 0 FROM files WHERE stored ORDER BY id", [], file_at)
 }
