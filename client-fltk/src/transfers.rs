@@ -15,14 +15,15 @@ use std::time::Duration;
 
 use client_core::app::files::Input;
 use client_core::app::{AvatarOwner, Ended, Job, Task, Use, strings};
-use client_core::files::{Location, PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX};
+use client_core::files::Location;
 use client_core::model::{Attachment, Prepared};
-use client_core::picture::Picture;
 use client_native::env::{Clock, random};
 use client_native::net::files::{self, Download, DownloadError, Outbox};
 use client_native::previews::Previews;
 use image::RgbImage;
+use pictures::Picture;
 use tempfile::{NamedTempFile, TempDir};
+use wire::v2::file::{PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX};
 
 use crate::look::avatars;
 use crate::look::images::Images;

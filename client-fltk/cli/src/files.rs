@@ -7,15 +7,15 @@ use std::thread;
 use std::time::Duration;
 
 use client_core::command::{Answer, Command, Ticket};
-use client_core::files::{PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX, media_type, name_to_send};
+use client_core::files::{media_type, name_to_send};
 use client_core::model::Attachment;
-use client_core::picture::Picture;
 use client_core::sanitize::for_line;
 use client_native::env::Clock;
 use client_native::net::files::{self, Download, DownloadError, Outbox};
+use pictures::Picture;
 use serde_json::json;
 use wire::v2::Code;
-use wire::v2::file::Size;
+use wire::v2::file::{PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX, Size};
 
 use crate::CliError;
 use crate::client::{Client, unexpected_answer};

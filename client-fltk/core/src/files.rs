@@ -11,22 +11,6 @@ use wire::v2::file::is_name_char;
 use crate::link::Pin;
 use crate::model::{Delta, Summary};
 
-/// Pixels of the largest picture that is decoded, enough for a camera with "50 megapixels". A larger one is only a file,
-/// because 49 kB of PNG can take 1.6 GB.
-pub const PICTURE_PIXELS_MAX: u64 = 51_000_000;
-
-/// Bytes of the largest file that is treated as a picture.
-pub const PICTURE_BYTES_MAX: u64 = 64 << 20;
-
-/// Pixels on the longer side of a preview that this client makes.
-pub const PREVIEW_SIDE: u32 = 640;
-
-/// Pixels of the largest preview that is decoded. Previews are shown without being asked for.
-pub const PREVIEW_PIXELS_MAX: u64 = 1 << 20;
-
-/// Pixels to which a larger photo is scaled down, unless its original is sent.
-pub const PHOTO_PIXELS_MAX: u64 = 2560 * 1920;
-
 /// Previews and avatars that a profile keeps for use without a connection.
 pub const CACHED_MAX: usize = 1000;
 

@@ -13,7 +13,7 @@
 //! * [`app`]: the view model of a graphical client, a pure function from inputs to actions.
 //! * [`secret`], [`qr`]: codes of invitations, tokens of bots, and QR codes of links.
 //! * [`mod@format`], [`layout`]: the styles of a message, and its lines for a client that draws text itself.
-//! * [`files`]: transfers of attachments, and their file names. `picture` prepares and decodes pictures.
+//! * [`files`]: transfers of attachments, and their file names.
 //! * [`sanitize`]: sanitizes untrusted text for display.
 //! * [`limits`]: limits and timeouts.
 #![forbid(unsafe_code)]
@@ -33,8 +33,6 @@ pub mod limits;
 pub mod link;
 pub mod mentions;
 pub mod model;
-#[cfg(feature = "pictures")]
-pub mod picture;
 pub mod qr;
 pub mod sanitize;
 pub mod secret;

@@ -5,6 +5,13 @@ use core::fmt;
 use super::content::messages;
 use crate::limits::{FILE_NAME_BYTES_MAX, MEDIA_TYPE_BYTES_MAX};
 
+/// Pixels of the largest picture that is decoded, which is enough for a camera with "50 megapixels". A larger picture is
+/// treated as an ordinary file, because a PNG of 49 kB can decode to 1.6 GB.
+pub const PICTURE_PIXELS_MAX: u64 = 51_000_000;
+
+/// Bytes of the largest file that is treated as a picture.
+pub const PICTURE_BYTES_MAX: u64 = 64 << 20;
+
 messages! {
     /// The bytes of a file. Its sender names it by `key`, and everybody else by `file`.
     #[derive(Copy, Eq)]

@@ -3,11 +3,11 @@
 
 use std::fmt;
 
+use wire::v2::file::{PICTURE_PIXELS_MAX};
 use client_core::app::files::Input;
 use client_core::app::{Ended, Job, Task, Use};
-use client_core::files::{Location, PICTURE_PIXELS_MAX, media_type, name_to_save};
+use client_core::files::{Location, media_type, name_to_save};
 use client_core::model::Prepared;
-use client_core::picture;
 use js_sys::{Array, Error, Promise, Uint8Array};
 use sha2::Digest as _;
 use wasm_bindgen::prelude::*;
@@ -79,17 +79,17 @@ impl Sha256 {
     }
 }
 
-/// [`picture::Picture`] for `files.js`.
+/// [`pictures::Picture`] for `files.js`.
 #[wasm_bindgen]
-pub(crate) struct Picture(picture::Picture);
+pub(crate) struct Picture(pictures::Picture);
 
 #[wasm_bindgen]
 #[expect(unreachable_pub, reason = "only public methods are exported")]
 impl Picture {
     pub fn parse(source: &[u8], is_preview: bool) -> Option<Picture> {
         match is_preview {
-            true => picture::Picture::parse_preview(source).map(Self),
-            false => picture::Picture::parse(source, PICTURE_PIXELS_MAX).map(Self),
+            true => pictures::Picture::parse_preview(source).map(Self),
+            false => pictures::Picture::parse(source, PICTURE_PIXELS_MAX).map(Self),
         }
     }
 

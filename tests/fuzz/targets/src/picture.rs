@@ -1,12 +1,12 @@
 //! Pictures from other people: removing metadata never enlarges one and leaves nothing more to remove, and decoding keeps
 //! to its limits.
 
-use client_core::picture::Picture;
 use image::codecs::gif::GifEncoder;
 use image::codecs::jpeg::JpegEncoder;
 use image::codecs::png::PngEncoder;
 use image::codecs::webp::WebPEncoder;
 use image::{DynamicImage, Frame, ImageEncoder, ImageFormat, RgbImage};
+use pictures::Picture;
 
 /// Far below the limits of the clients, so that a frame which escapes the check exceeds libFuzzer's allocation limit.
 const PIXELS_MAX: u64 = 1 << 13;

@@ -1,9 +1,9 @@
 //! Properties of well-formed pictures. `seeds.rs` has the truncated ones.
 
-use client_core::picture::Picture;
 use fuzz_targets::picture::{FORMATS, LOCATION, display_p3, photo, run, seeds};
 use image::metadata::Orientation;
 use image::{ImageFormat, RgbImage, load_from_memory};
+use pictures::Picture;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
 

@@ -45,9 +45,9 @@ impl AvatarOwner {
 /// What a file is downloaded for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Use {
-    /// The program decodes it, if it has at most [`crate::files::PREVIEW_PIXELS_MAX`] pixels, and caches it.
+    /// The program decodes it, if it has at most `pictures::PREVIEW_PIXELS_MAX` pixels, and caches it.
     Preview,
-    /// The same for the viewer, up to [`crate::files::PICTURE_PIXELS_MAX`] pixels.
+    /// The same for the viewer, up to [`wire::v2::file::PICTURE_PIXELS_MAX`] pixels.
     View,
     /// The program saves it.
     Save,

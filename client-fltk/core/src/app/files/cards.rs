@@ -1,12 +1,12 @@
 //! What a message shows of its attachments.
 
 use wire::limits::FILE_PREVIEW_BYTES_MAX;
-use wire::v2::file::Size;
+use wire::v2::file::{PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX, Size};
 
 use super::downloads::{Download, Downloads, State, id_of};
 use crate::app::base::{Action, Compose, FileAction, Use};
 use crate::app::strings;
-use crate::files::{PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX, media_type};
+use crate::files::media_type;
 use crate::model::{Attachment, Blob, Model, WriteState};
 
 /// Largest and smallest box of a picture in the timeline, in pixels.

@@ -1,4 +1,4 @@
-//! Pictures: removal of metadata, previews, and decoding within limits. Needs the feature `pictures`.
+//! Pictures: removal of metadata, previews, and decoding within limits.
 
 mod metadata;
 
@@ -10,7 +10,14 @@ use image::{DynamicImage, ImageDecoder as _, ImageEncoder as _, ImageFormat, Ima
 use moxcms::{ColorProfile, Layout, TransformOptions};
 use wire::limits::{AVATAR_BYTES_MAX, FILE_PREVIEW_BYTES_MAX};
 
-use crate::files::{PHOTO_PIXELS_MAX, PREVIEW_PIXELS_MAX, PREVIEW_SIDE};
+/// Pixels on the longer side of a preview that [`Picture::preview`] makes.
+const PREVIEW_SIDE: u32 = 640;
+
+/// Pixels of the largest preview that is decoded. The limit is low, because previews are shown without a click.
+pub const PREVIEW_PIXELS_MAX: u64 = 1 << 20;
+
+/// Pixels to which a larger photo is scaled down, unless the user chooses to send the original.
+pub const PHOTO_PIXELS_MAX: u64 = 2560 * 1920;
 
 /// Pixels on a side of the picture of a person or a room.
 const AVATAR_SIDE: u32 = 160;
