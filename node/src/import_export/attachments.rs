@@ -1,5 +1,7 @@
-//! The bytes of the files that imported messages have. They are read twice, and never kept in memory: first for their
-//! hashes, which the messages hold, and then into the node.
+//! Reads the files that are attached to imported messages.
+//!
+//! Each file is read twice, so that the files need not stay in memory. The first pass computes the SHA-256 that the
+//! message stores. The second pass copies the bytes into the data directory.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -7,26 +9,21 @@ use std::io::{self, BufRead, BufReader, Cursor, Read};
 use std::path::PathBuf;
 
 use chat_state::file::{Attachment, Blob};
-use image::codecs::jpeg::JpegEncoder;
-use image::{DynamicImage, ImageDecoder as _, ImageReader, Rgba, RgbaImage, imageops};
+use pictures::{Picture, has_picture_signature};
 use sha2::{Digest as _, Sha256};
-use wire::limits::FILE_PREVIEW_BYTES_MAX;
+use wire::v2::file::{PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX};
 
 use super::archive::Archive;
 use crate::backup::files::FileSource;
 
-/// Largest picture that gets a preview. Clients show no larger one.
-const PICTURE_BYTES_MAX: u64 = 64 << 20;
-
-/// Pixels on the longer side of a preview, as clients make them.
-const PREVIEW_SIDE: u32 = 640;
-
+/// Where the bytes of an attached file come from.
 #[derive(Clone)]
 pub(super) enum Source {
     /// Name of a file of the archive.
     Entry(String),
+    /// Path of a file that was downloaded from Slack.
     Download(PathBuf),
-    /// A small JPEG of a picture. Encoding it again gives the same bytes.
+    /// The preview of a picture. It is not stored, because making it again gives the same bytes.
     Preview(Box<Source>),
 }
 
@@ -42,7 +39,7 @@ impl Source {
 
 pub(super) struct Attachments {
     archive: Archive,
-    /// By SHA-256.
+    /// The source of each attached file and preview, by the SHA-256 of its bytes.
     sources: BTreeMap<[u8; 32], Source>,
     /// Names of the files of the archive that have been read.
     pub(super) used: BTreeSet<String>,
@@ -53,23 +50,31 @@ impl Attachments {
         Attachments { archive, sources: BTreeMap::new(), used: BTreeSet::new() }
     }
 
-    /// Reads a file, and appends the SHA-256 of its blobs to `hashes`. `None` if it is empty, which no attachment may be.
+    /// Reads a file and describes it as an attachment. Appends the file's SHA-256 to `hashes`, followed by the SHA-256
+    /// of the preview if the file is a picture. Returns `None` for an empty file, which cannot be attached.
     pub(super) fn add(
         &mut self,
         source: Source,
-        (name, media_type): (&str, &str),
+        name: &str,
+        media_type: &str,
         hashes: &mut Vec<[u8; 32]>,
     ) -> io::Result<Option<Attachment>> {
         if let Source::Entry(name) = &source {
             self.used.insert(name.clone());
         }
         let (sha256, size @ 1..) = hash(BufReader::new(self.open(&source)?))? else { return Ok(None) };
-        let name = name.to_owned();
-        let media_type = media_type.to_owned();
-        let content = Blob { file: 0, size };
-        let mut file = Attachment { name, media_type, content, preview: None, width: 0, height: 0 };
+        let mut file = Attachment {
+            name: name.to_owned(),
+            media_type: media_type.to_owned(),
+            content: Blob { file: 0, size },
+            preview: None,
+            width: 0,
+            height: 0,
+        };
         hashes.push(sha256);
-        if let Some(preview) = (size <= PICTURE_BYTES_MAX).then(|| self.preview(&source)).flatten() {
+        if size <= PICTURE_BYTES_MAX
+            && let Some(preview) = self.preview(&source)
+        {
             let (sha256, size) = hash(&preview.jpeg[..])?;
             file.preview = Some(Blob { file: 0, size });
             file.media_type = preview.media_type.to_owned();
@@ -90,13 +95,18 @@ impl Attachments {
         })
     }
 
+    /// Makes a preview exactly as the clients do. Returns `None` if the file is not a picture, or exceeds the decoder limits.
     fn preview(&mut self, source: &Source) -> Option<Preview> {
         let mut input = BufReader::new(self.open(source).ok()?);
+        if !has_picture_signature(input.fill_buf().ok()?) {
+            return None;
+        }
         let mut bytes = Vec::new();
-        image::guess_format(input.fill_buf().ok()?).ok()?;
         input.take(PICTURE_BYTES_MAX).read_to_end(&mut bytes).ok()?;
-        // A bug in a decoder costs only the preview.
-        std::panic::catch_unwind(|| Preview::of(&bytes)).ok()?
+
+        let picture = Picture::parse(&bytes, PICTURE_PIXELS_MAX)?;
+        let (jpeg, (width, height)) = picture.preview()?;
+        Some(Preview { jpeg, media_type: picture.media_type(), width, height })
     }
 }
 
@@ -107,7 +117,7 @@ impl FileSource for Attachments {
     }
 }
 
-/// SHA-256 and length of all that is left to read.
+/// Reads `input` to its end, and returns the SHA-256 and the number of the bytes.
 pub(super) fn hash(mut input: impl BufRead) -> io::Result<([u8; 32], u64)> {
     let mut hasher = Sha256::new();
     let mut size = 0;
@@ -120,7 +130,7 @@ pub(super) fn hash(mut input: impl BufRead) -> io::Result<([u8; 32], u64)> {
     Ok((hasher.finalize().into(), size))
 }
 
-/// A small JPEG, with the type and the upright size of the whole picture.
+/// The preview of a picture, with the media type of the original and its size in pixels after rotation.
 struct Preview {
     jpeg: Vec<u8>,
     media_type: &'static str,
@@ -128,24 +138,36 @@ struct Preview {
     height: u32,
 }
 
-impl Preview {
-    fn of(bytes: &[u8]) -> Option<Preview> {
-        let reader = ImageReader::new(Cursor::new(bytes)).with_guessed_format().ok()?;
-        let media_type = reader.format()?.to_mime_type();
-        let mut decoder = reader.into_decoder().ok()?;
-        image::Limits::default().reserve(decoder.total_bytes()).ok()?;
-        let orientation = decoder.orientation().ok()?;
-        let mut picture = DynamicImage::from_decoder(decoder).ok()?;
-        picture.apply_orientation(orientation);
-        let width = picture.width();
-        let height = picture.height();
-        let small = picture.thumbnail(width.min(PREVIEW_SIDE), height.min(PREVIEW_SIDE)).into_rgba8();
-        let mut opaque = RgbaImage::from_pixel(small.width(), small.height(), Rgba([255; 4]));
-        imageops::overlay(&mut opaque, &small, 0, 0);
-        [80, 50, 10].into_iter().find_map(|quality| {
-            let mut jpeg = Vec::new();
-            JpegEncoder::new_with_quality(&mut jpeg, quality).encode_image(&opaque).ok()?;
-            (jpeg.len() as u64 <= FILE_PREVIEW_BYTES_MAX).then_some(Preview { jpeg, media_type, width, height })
-        })
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Imports a valid GIF of 35 bytes whose square canvas has `side` pixels on each side.
+    fn import_gif(side: u16) -> (Attachments, Attachment, Vec<[u8; 32]>, tempfile::TempDir) {
+        let side = side.to_le_bytes();
+        let one_pixel = b"\x80\0\0\0\0\0\xff\xff\xff,\0\0\0\0\x01\0\x01\0\0\x02\x02D\x01\0;";
+        let directory = tempfile::tempdir().unwrap();
+        std::fs::write(directory.path().join("a.gif"), [&b"GIF89a"[..], &side, &side, one_pixel].concat()).unwrap();
+
+        let mut attachments = Attachments::new(Archive::open(directory.path(), "a.gif").unwrap());
+        let mut hashes = Vec::new();
+        let file = attachments.add(Source::Entry("a.gif".into()), "a.gif", "", &mut hashes).unwrap().unwrap();
+        (attachments, file, hashes, directory)
+    }
+
+    #[test]
+    fn preview_has_the_same_bytes_in_the_second_pass() {
+        let (mut attachments, file, hashes, _directory) = import_gif(3);
+        assert_eq!((&*file.media_type, file.width, file.height), ("image/gif", 3, 3));
+        let (_, jpeg) = attachments.read(&hashes[1]).unwrap();
+        assert_eq!(hash(BufReader::new(jpeg.unwrap())).unwrap(), (hashes[1], file.preview.unwrap().size));
+    }
+
+    #[test]
+    fn decompression_bomb_is_attached_without_a_preview() {
+        // These 64 million pixels would decode to 256 MB, which the default limit of the `image` crate allows.
+        let (_, file, hashes, _directory) = import_gif(8000);
+        assert!(file.preview.is_none());
+        assert_eq!((file.content.size, file.width, hashes.len()), (35, 0, 1));
     }
 }

@@ -6,28 +6,32 @@
 use image::ImageFormat;
 use image::metadata::Orientation;
 
+/// Types of the PNG chunks that are kept: pixels, colours and animation.
 const PNG_CHUNKS: [&[u8]; 18] = [
     b"IHDR", b"PLTE", b"IDAT", b"IEND", b"tRNS", b"bKGD", b"pHYs", b"sBIT", b"gAMA", b"cHRM", b"sRGB", b"iCCP",
     b"cICP", b"mDCV", b"cLLI", b"acTL", b"fcTL", b"fdAT",
 ];
 
-/// The application extensions for looping and for a colour profile.
+/// Names of the GIF application extensions that are kept: two for looping an animation, and one for a colour profile.
 const GIF_APPLICATIONS: [&[u8]; 3] = [b"\x0bNETSCAPE2.0", b"\x0bANIMEXTS1.0", b"\x0bICCRGBG1012"];
 
-/// Flags of a `VP8X` chunk, and their offset in the file.
+/// Bits in the `VP8X` chunk of a WebP file that announce Exif and XMP metadata, and the file offset of their byte.
 const WEBP_HAS_EXIF: u8 = 0x08;
 const WEBP_HAS_XMP: u8 = 0x04;
 const WEBP_FLAGS_AT: usize = 20;
 
-/// Each scan of a JPEG costs a pass over all pixels, however short it is. Encoders write up to 18.
+/// Most scans that a JPEG may have. Each scan costs the decoder a pass over all pixels, however few bytes it has. Real
+/// encoders write up to 18.
 const JPEG_SCANS_MAX: usize = 24;
 
-/// The limit of JPEG and GIF. Decoders spend time and memory on each row and column.
+/// Largest width or height in pixels. JPEG and GIF allow no more. The limit applies to PNG and WebP too, because
+/// decoders spend time and memory on each row and column.
 const SIDE_MAX: usize = 65_535;
 
 const EXIF_PREFIX: &[u8] = b"Exif\0\0";
 
-/// Copies a file without its metadata, in linear time. `None` if it is malformed, or a frame has more than `pixels_max`.
+/// Copies a picture file without its metadata, in linear time. Returns `None` if the file is malformed, or if a frame
+/// has more than `pixels_max` pixels.
 pub(super) fn strip(source: &[u8], format: ImageFormat, pixels_max: u64) -> Option<Vec<u8>> {
     let mut stripper = Stripper { out: Vec::with_capacity(source.len()), pixels_max, size: None, has_exif: false };
     match format {
@@ -43,18 +47,18 @@ pub(super) fn strip(source: &[u8], format: ImageFormat, pixels_max: u64) -> Opti
 struct Stripper {
     out: Vec<u8>,
     pixels_max: u64,
-    /// Width and height in the last header.
+    /// Width and height in the header that was read last. `None` before the first header.
     size: Option<(usize, usize)>,
     has_exif: bool,
 }
 
 /// Reads a big-endian number of at most 4 bytes.
-fn big(bytes: &[u8], at: usize, length: usize) -> Option<usize> {
+fn big_endian(bytes: &[u8], at: usize, length: usize) -> Option<usize> {
     Some(bytes.get(at..at + length)?.iter().fold(0, |number, &byte| number << 8 | usize::from(byte)))
 }
 
 /// Reads a little-endian number of at most 4 bytes.
-fn little(bytes: &[u8], at: usize, length: usize) -> Option<usize> {
+fn little_endian(bytes: &[u8], at: usize, length: usize) -> Option<usize> {
     Some(bytes.get(at..at + length)?.iter().rfold(0, |number, &byte| number << 8 | usize::from(byte)))
 }
 
@@ -68,7 +72,8 @@ impl Stripper {
         (width.max(height) <= SIDE_MAX && (1..=self.pixels_max).contains(&(width as u64 * height as u64))).then_some(())
     }
 
-    /// Exif data with nothing but the orientation of `exif`. `None` if it is upright, or not the first in the file.
+    /// Builds an Exif block that holds only the orientation from `exif`. Returns `None` if no block is needed: the
+    /// picture is upright, or `exif` is not the first Exif block in the file.
     fn orientation_only(&mut self, exif: &[u8]) -> Option<[u8; 26]> {
         let mut tiff = *b"II*\0\x08\0\0\0\x01\0\x12\x01\x03\0\x01\0\0\0?\0\0\0\0\0\0\0";
         let exif = exif.strip_prefix(EXIF_PREFIX).unwrap_or(exif);
@@ -78,37 +83,39 @@ impl Stripper {
         (orientation != Orientation::NoTransforms && tiff.len() <= exif.len()).then_some(tiff)
     }
 
-    /// ITU-T T.81, annex B.
+    /// Copies the allowed segments of a JPEG file (ITU-T T.81, annex B).
     fn jpeg(&mut self, mut rest: &[u8]) -> Option<()> {
         self.write(&[rest.split_off(..2)?]);
         let mut is_in_scan = false;
         let mut scans_left = JPEG_SCANS_MAX;
         loop {
-            // Stuffed zeros, restart markers and fill bytes end no scan.
+            // A 0xff byte does not end the compressed data if a stuffed zero, a restart marker or another 0xff follows.
             let is_marker = |pair: &[u8]| pair[0] == 0xff && !matches!(pair[1], 0 | 0xd0..=0xd7 | 0xff);
             let before = rest.split_off(..rest.windows(2).position(is_marker).unwrap_or(rest.len()))?;
             if is_in_scan {
                 self.write(&[before]);
             }
-            // Viewers show a file that lacks its end marker.
+            // A file without an end marker is accepted, because picture viewers show such files too.
             let Some(&marker) = rest.get(1) else { return Some(()) };
             if marker == 0xd9 {
                 self.write(&[&rest[..2]]);
                 return Some(());
             }
-            let segment = rest.split_off(..2 + big(rest, 2, 2)?)?;
+            let segment = rest.split_off(..2 + big_endian(rest, 2, 2)?)?;
             let data = segment.get(4..)?;
             is_in_scan = marker == 0xda;
             scans_left = scans_left.checked_sub(is_in_scan.into())?;
             match marker {
-                // Baseline, extended and progressive frames.
+                // These markers begin a baseline, extended or progressive frame, whose header has the size.
                 0xc0..=0xc2 => {
-                    self.check_size(big(data, 3, 2)?, big(data, 1, 2)?)?;
+                    self.check_size(big_endian(data, 3, 2)?, big_endian(data, 1, 2)?)?;
                     self.write(&[segment]);
                 }
-                // Tables, the start of a scan, and the restart interval.
+                // Huffman tables, quantization tables, the start of a scan and the restart interval are needed for
+                // decoding.
                 0xc4 | 0xdb | 0xda | 0xdd => self.write(&[segment]),
-                // Without the thumbnail, which may show what was cropped.
+                // The JFIF header is kept without its thumbnail, which may show a part that was cropped from the
+                // picture.
                 0xe0 if data.starts_with(b"JFIF\0") && data.len() >= 14 => {
                     self.write(&[b"\xff\xe0\0\x10", &data[..12], &[0, 0]])
                 }
@@ -118,7 +125,7 @@ impl Stripper {
                     }
                 }
                 0xe2 if data.starts_with(b"ICC_PROFILE\0") => self.write(&[segment]),
-                // It names the colour transform.
+                // Adobe's segment tells the decoder which colour transform to use.
                 0xee if data.starts_with(b"Adobe") => self.write(&[segment]),
                 0xe0..=0xef | 0xfe => {}
                 _ => return None,
@@ -126,17 +133,17 @@ impl Stripper {
         }
     }
 
-    /// The PNG specification, third edition, section 5.
+    /// Copies the allowed chunks of a PNG file (PNG specification, third edition, section 5).
     fn png(&mut self, mut rest: &[u8]) -> Option<()> {
         self.write(&[rest.split_off(..8)?]);
         while !rest.is_empty() {
-            let chunk = rest.split_off(..big(rest, 0, 4)?.checked_add(12)?)?;
+            let chunk = rest.split_off(..big_endian(rest, 0, 4)?.checked_add(12)?)?;
             let (name, data) = chunk[4..chunk.len() - 4].split_at(4);
             if PNG_CHUNKS.contains(&name) {
                 self.write(&[chunk]);
             }
             match name {
-                b"IHDR" => self.check_size(big(data, 0, 4)?, big(data, 4, 4)?)?,
+                b"IHDR" => self.check_size(big_endian(data, 0, 4)?, big_endian(data, 4, 4)?)?,
                 b"eXIf" => {
                     if let Some(tiff) = self.orientation_only(data) {
                         let body = [name, &tiff].concat();
@@ -150,22 +157,22 @@ impl Stripper {
         Some(())
     }
 
-    /// GIF89a, sections 17 to 27.
+    /// Copies the allowed blocks of a GIF file (GIF89a specification, sections 17 to 27).
     fn gif(&mut self, mut rest: &[u8]) -> Option<()> {
         let palette_bytes = |flags: &u8| if flags & 0x80 == 0 { 0 } else { 6_usize << (flags & 7) };
-        let width = little(rest, 6, 2)?;
-        let height = little(rest, 8, 2)?;
+        let width = little_endian(rest, 6, 2)?;
+        let height = little_endian(rest, 8, 2)?;
         self.write(&[rest.split_off(..13 + palette_bytes(rest.get(10)?))?]);
         loop {
             let (mut end, is_kept) = match rest {
                 [b',', ..] => {
                     // Browsers enlarge the picture for a frame that does not fit.
-                    let edge = |at| Some(little(rest, at, 2)? + little(rest, at + 4, 2)?);
+                    let edge = |at| Some(little_endian(rest, at, 2)? + little_endian(rest, at + 4, 2)?);
                     self.check_size(width.max(edge(1)?), height.max(edge(3)?))?;
                     (11 + palette_bytes(rest.get(9)?), true)
                 }
                 [b'!', 0xff, data @ ..] => (2, GIF_APPLICATIONS.iter().any(|name| data.starts_with(name))),
-                // Only the graphic control extension.
+                // Of the other extensions, only graphic control is kept. It holds a frame's delay and transparency.
                 [b'!', label, ..] => (2, *label == 0xf9),
                 [] => return Some(()),
                 _ => {
@@ -183,9 +190,9 @@ impl Stripper {
         }
     }
 
-    /// RFC 9649, section 2.
+    /// Copies the allowed chunks of a WebP file (RFC 9649, section 2).
     fn webp(&mut self, source: &[u8]) -> Option<()> {
-        let mut rest = source.get(12..little(source, 4, 4)?.checked_add(8)?)?;
+        let mut rest = source.get(12..little_endian(source, 4, 4)?.checked_add(8)?)?;
         self.write(&[&source[..12]]);
         let mut dropped_flags = WEBP_HAS_EXIF | WEBP_HAS_XMP;
         while !rest.is_empty() {
@@ -194,7 +201,7 @@ impl Stripper {
                 b"VP8X" | b"VP8 " | b"VP8L" | b"ALPH" | b"ICCP" | b"ANIM" => self.write(&[chunk]),
                 b"ANMF" => {
                     let mut frame = chunk.get(24..)?;
-                    let size = Some((little(chunk, 14, 3)? + 1, little(chunk, 17, 3)? + 1));
+                    let size = Some((little_endian(chunk, 14, 3)? + 1, little_endian(chunk, 17, 3)? + 1));
                     while !frame.is_empty() {
                         match &self.webp_chunk(&mut frame)?[..4] {
                             b"ALPH" => {}
@@ -222,16 +229,17 @@ impl Stripper {
         Some(())
     }
 
-    /// Takes a chunk with its header and padding. The decoder allocates a frame before it compares it with the canvas, so
-    /// every size is checked here.
+    /// Splits the next WebP chunk off `rest`, with its header and padding, and checks any size that the chunk declares.
+    /// Checking only the canvas is not enough, because the decoder allocates a frame before it compares the two.
     fn webp_chunk<'a>(&mut self, rest: &mut &'a [u8]) -> Option<&'a [u8]> {
-        let chunk = rest.split_off(..little(rest, 4, 4)?.checked_add(9)? & !1)?;
-        let side = |at, shift: u8| Some(little(chunk, at, 3)? >> shift & 0x3fff);
+        let chunk = rest.split_off(..little_endian(rest, 4, 4)?.checked_add(9)? & !1)?;
+        let side = |at, shift: u8| Some(little_endian(chunk, at, 3)? >> shift & 0x3fff);
         match &chunk[..4] {
-            b"VP8X" => self.check_size(little(chunk, 12, 3)? + 1, little(chunk, 15, 3)? + 1)?,
+            b"VP8X" => self.check_size(little_endian(chunk, 12, 3)? + 1, little_endian(chunk, 15, 3)? + 1)?,
             b"VP8 " => self.check_size(side(14, 0)?, side(16, 0)?)?,
             b"VP8L" => self.check_size(side(9, 0)? + 1, side(10, 6)? + 1)?,
-            // The decoder takes whatever follows for a lossy frame.
+            // The decoder treats any chunk after an alpha chunk as a lossy frame, so another chunk would escape the
+            // size check.
             b"ALPH" if !rest.starts_with(b"VP8 ") => return None,
             _ => {}
         }

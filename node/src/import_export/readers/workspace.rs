@@ -267,7 +267,7 @@ impl Workspace {
                 Ok(_) if attached.len() == ATTACHMENTS_MAX => {
                     "Files kept only by name, because the message has too many"
                 }
-                Ok(source) => match self.attachments.add(source, (name, media_type), hashes) {
+                Ok(source) => match self.attachments.add(source, name, media_type, hashes) {
                     Ok(Some(file)) => {
                         attached.push(file);
                         continue;
