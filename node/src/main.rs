@@ -302,8 +302,9 @@ fn examine(node: RunningNode, bundle: Option<PathBuf>) -> Outcome {
 }
 
 /// Approves a recovery or a restore if the old cluster does not answer and the operator confirms.
-fn approve(takeover: &Takeover, yes: bool) -> Result<(), String> {
-    confirm::takeover(takeover).and_then(|consequences| confirm::ask(&consequences, yes)).map_err(|declined| declined.0)
+fn approve(takeover: &Takeover, yes: bool) -> Result<(), confirm::Declined> {
+    let consequences = confirm::takeover(takeover)?;
+    confirm::ask(&consequences, yes)
 }
 
 fn ask<T: DeserializeOwned>(node: &RunningNode, request: &Request) -> Result<T, AskError> {

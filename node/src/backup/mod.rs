@@ -20,6 +20,7 @@ use std::{fs, io};
 use node_base::causes::causes;
 use node_base::program::NODE;
 use node_consensus::cluster::identity::IdentityError;
+use node_consensus::files::census::CatchUpError;
 use node_consensus::trust::ca::CaError;
 use node_storage::free_space::NoSpace;
 use node_storage::machine::state;
@@ -142,8 +143,8 @@ pub enum BackupError {
     #[error(transparent)]
     NoSpace(#[from] NoSpace),
     /// A new server does not have all files yet.
-    #[error("{0}")]
-    Copying(String),
+    #[error(transparent)]
+    Copying(CatchUpError),
     /// The target directory is in use.
     #[error("{path} is not empty: nothing was changed. Choose an empty directory with --data-dir")]
     NotEmpty {
@@ -159,9 +160,9 @@ pub enum BackupError {
     /// The passphrase is missing or wrong.
     #[error("{0}")]
     Passphrase(&'static str),
-    /// The takeover was refused or not confirmed, for this reason.
-    #[error("{0}")]
-    Declined(String),
+    /// The caller did not approve the [`Takeover`], and returned this error.
+    #[error(transparent)]
+    Declined(Box<dyn std::error::Error + Send + Sync>),
     /// The rules refused an entry that makes this server the only member.
     #[error("the state machine refused the recovery entries ({0}). This is a bug; please report it")]
     Refused(String),

@@ -152,10 +152,10 @@ pub fn plan(directory: &Path) -> Result<RecoveryPlan, BackupError> {
 ///
 /// # Errors
 /// [`BackupError`] if there is no server, if it runs, if its data is damaged or stale, or with the error of `approve`.
-pub fn recover(
+pub fn recover<E: std::error::Error + Send + Sync + 'static>(
     directory: &Path,
     trust_data: bool,
-    approve: impl FnOnce(&Takeover) -> Result<(), String>,
+    approve: impl FnOnce(&Takeover) -> Result<(), E>,
 ) -> Result<Recovered, BackupError> {
     // Opening a trusted log resets its end marker. A declined recovery must leave that rollback guard in place.
     let mark_path = directory.join("log.mark");
@@ -175,7 +175,7 @@ pub fn recover(
     };
     if let Err(reason) = approve(&takeover) {
         mark.map(|mark| std::fs::write(&mark_path, mark)).transpose().map_err(BackupError::file(&mark_path))?;
-        return Err(BackupError::Declined(reason));
+        return Err(BackupError::Declined(reason.into()));
     }
     let Survivor { data, mut identity, log, mut state } = survivor;
     // Stored first: after a crash in between, the former members would be refused as if a majority had removed them.

@@ -69,13 +69,13 @@ pub enum CaChoice {
 /// # Errors
 /// [`BackupError`] if the backup cannot be used, the passphrase is wrong, the directory is not empty, or with the error of
 /// `approve`. The directory is empty again then.
-pub fn restore(
+pub fn restore<E: std::error::Error + Send + Sync + 'static>(
     input: Input,
     directory: &Path,
     name: Option<String>,
     ca_choice: CaChoice,
     with_files: bool,
-    approve: impl FnOnce(&Takeover) -> Result<(), String>,
+    approve: impl FnOnce(&Takeover) -> Result<(), E>,
 ) -> Result<Restored, BackupError> {
     let Input { path: ref file, temporary, manifest, passphrase, files: (from, files_key) } = input;
     let name = name.or_else(|| manifest.name.clone()).unwrap_or_else(|| default_name(PORT_DEFAULT));
@@ -121,7 +121,7 @@ pub fn restore(
     let cluster_id = if drill {
         HEXLOWER.encode(&Entropy::system().bytes::<8>().map_err(IdentityError::from)?)
     } else {
-        approve(&takeover).map_err(BackupError::Declined)?;
+        approve(&takeover).map_err(|error| BackupError::Declined(error.into()))?;
         manifest.cluster_id.clone()
     };
     let attachments = Directory::of_node(data.path(), &cluster_id);

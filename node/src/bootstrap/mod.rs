@@ -147,10 +147,6 @@ pub enum BootstrapError {
     Join(#[from] JoinError),
 }
 
-/// Explanation for a machine that has only link-local addresses.
-const NO_ADDRESS: &str = "this machine has only link-local addresses, which other servers may not reach; add another address, or set \
-     --advertise HOST:PORT. The join code is still valid";
-
 /// This node was removed from its cluster.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
@@ -369,8 +365,8 @@ pub(super) async fn join(
     let request = |local: IpAddr| {
         // The cluster can reach this node at the address from which the connection to it leaves. An operator's
         // `--advertise` and a single listening address go first.
-        let address = advertise.cloned().or_else(|| joiner_address(listen, local)).ok_or(NO_ADDRESS)?;
-        Ok(JoinRequest {
+        let address = advertise.cloned().or_else(|| joiner_address(listen, local))?;
+        Some(JoinRequest {
             secret: code.secret.clone(),
             csr: csr.clone(),
             member: Member { id: node, address, name: name.to_owned() },
@@ -412,7 +408,7 @@ pub(super) async fn join(
 /// Asks the peers round-robin until one admits or refuses this node.
 async fn ask_all(
     joiner: &JoiningNode<'_>,
-    request: &impl Fn(IpAddr) -> Result<JoinRequest, String>,
+    request: &impl Fn(IpAddr) -> Option<JoinRequest>,
     report: &impl Fn(Progress),
 ) -> Result<(JoinReply, CertificateDer<'static>, KnownPeers), BootstrapError> {
     let mut reported = String::new();

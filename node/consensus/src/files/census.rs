@@ -1,6 +1,9 @@
-//! Counts the copies of all stored files. A member that does not answer counts as having none.
+//! Counts the copies of all stored files in the cluster, which is called a census. A member that does not answer counts
+//! as having no files.
 
 use std::collections::BTreeMap;
+use std::io;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,19 +19,48 @@ use wire::v2::file::Size;
 use super::Files;
 use crate::quic::peer::{Lane, Peer};
 
-/// How long a member may take to report its files, beside two round trips.
+/// How long a member may take to report its files, in addition to two network round trips.
 const INVENTORY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Ids in one inventory. A node that lacks more says nothing about the newer files.
+/// Most ids of missing files that a node lists in its inventory. If it lacks more, its inventory ends before the first
+/// file that is not listed.
 const MISSING_MAX: usize = 1 << 16;
 
-/// Rows that one query reads.
+/// Number of files that one query of `state.db` returns during a census.
 const PAGE_FILES: u32 = 4096;
 
-/// Reason why there is no census.
+/// Explanation for the operator when [`Files::census`] returns `None`.
 pub const NOT_COUNTED: &str = "counting the replicas of the files timed out, because the disk is slow";
 
-/// The replication of the stored files.
+/// Reasons why this server is not known to have all attached files.
+#[derive(Debug, thiserror::Error)]
+pub enum CatchUpError {
+    /// This server could not read its list of files in time.
+    #[error("{NOT_COUNTED}")]
+    NotCounted,
+    /// This server still has to copy files from the other members.
+    #[error(
+        "this server still has to copy {} ({}), so do not replace another server yet. If that does not go down, start \
+         or remove the servers that are down, or free space here",
+        counted(*.files), Size(*.bytes)
+    )]
+    Missing {
+        /// Number of the files that are missing here.
+        files: u64,
+        /// Total size of the missing files.
+        bytes: u64,
+    },
+}
+
+/// A test write to the directory for attached files failed or timed out.
+#[derive(Debug, thiserror::Error)]
+#[error("uploads fail, because {directory} cannot be written: {source}")]
+pub struct NotWritable {
+    directory: PathBuf,
+    source: io::Error,
+}
+
+/// How well the stored files are replicated.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Census {
@@ -38,7 +70,7 @@ pub struct Census {
     pub file_bytes: u64,
     /// Files that are not known to be on a majority of the voters.
     pub files_below_majority: u64,
-    /// Those of them that no answering member has.
+    /// Files below a majority that no answering member has at all.
     pub files_unavailable: u64,
     /// Bytes that the answering members still have to copy, in all.
     pub file_bytes_to_copy: u64,
@@ -83,19 +115,20 @@ impl Census {
         warnings
     }
 
-    /// What this server still has to copy, if anything.
+    /// A warning for the operator if this server still has to copy files from the other members.
     pub fn missing_here(&self) -> Option<String> {
-        (self.files_missing_here > 0).then(|| {
-            format!(
-                "this server still has to copy {} ({}), so do not replace another server yet. If that does not go down, start \
-                 or remove the servers that are down, or free space here",
-                counted(self.files_missing_here),
-                Size(self.file_bytes_missing_here)
-            )
-        })
+        self.check_complete_here().err().map(|error| error.to_string())
     }
 
-    /// Reason against the removal of the member `name`, if this census was taken without it.
+    fn check_complete_here(&self) -> Result<(), CatchUpError> {
+        match self.files_missing_here {
+            0 => Ok(()),
+            files => Err(CatchUpError::Missing { files, bytes: self.file_bytes_missing_here }),
+        }
+    }
+
+    /// Explains which files would be at risk if the member `name` were removed, or returns `None` if none would. The
+    /// census must have been taken with that member as `leaving`.
     pub fn objection(&self, name: &str) -> Option<String> {
         (self.files_below_majority > 0).then(|| {
             format!(
@@ -117,13 +150,14 @@ pub fn counted(files: u64) -> String {
 impl Files {
     /// Checks that this node has had all files at some time since its start. The state must be up to date.
     ///
-    /// Later uploads do not count, because each is on a majority, and readiness would flap.
+    /// Files that are uploaded after the first success are ignored. Each is already on a majority, and counting them
+    /// would make the server's readiness flap.
     ///
     /// # Errors
-    /// A message for the operator that says what is missing.
-    pub async fn check_caught_up(self: &Arc<Self>) -> Result<(), String> {
+    /// [`CatchUpError`] if files are missing here, or could not be counted.
+    pub async fn check_caught_up(self: &Arc<Self>) -> Result<(), CatchUpError> {
         if !self.has_caught_up() {
-            self.census(None).await.ok_or(NOT_COUNTED)?.missing_here().map_or(Ok(()), Err)?;
+            self.census(None).await.ok_or(CatchUpError::NotCounted)?.check_complete_here()?;
             self.lock().has_caught_up = true;
         }
         Ok(())
@@ -132,13 +166,12 @@ impl Files {
     /// Checks that this node can store files.
     ///
     /// # Errors
-    /// A message for the operator with the reason.
-    pub async fn check_writable(&self) -> Result<(), String> {
+    /// [`NotWritable`] if a test write fails or times out.
+    pub async fn check_writable(&self) -> Result<(), NotWritable> {
         let probed = tokio::time::timeout(INVENTORY_TIMEOUT, self.reader.run(|directory| directory.probe())).await;
-        let path = self.parts.directory.path().display();
         probed
             .unwrap_or_else(|late| Err(late.into()))
-            .map_err(|error| format!("uploads fail, because {path} cannot be written: {error}"))
+            .map_err(|source| NotWritable { directory: self.parts.directory.path().to_owned(), source })
     }
 
     /// Whether [`Files::check_caught_up`] has succeeded.
@@ -146,13 +179,14 @@ impl Files {
         self.lock().has_caught_up
     }
 
-    /// The files of this node. `None` if its state cannot be read.
+    /// Lists which of the stored files this node lacks. Returns `None` if its state cannot be read.
     pub async fn inventory(self: &Arc<Self>) -> Option<Inventory> {
         let applied = self.parts.queries.run(|reader| reader.last_change()).await.ok()?;
         if !self.reader.run(|directory| directory.path().is_dir()).await {
             self.rescan();
         }
-        // A task, because changes that were taken would be lost if the caller's timeout cancelled the work.
+        // This runs as a task, so that the caller's timeout cannot cancel it. Changes to the files that it has already
+        // taken from their queue would otherwise be lost.
         let files = self.clone();
         task::spawn(async move { files.reconcile().await }).await.ok()??;
         let mut missing: Vec<u64> = self.lock().missing.keys().copied().take(MISSING_MAX + 1).collect();
@@ -160,8 +194,9 @@ impl Files {
         Some(Inventory { upto, missing })
     }
 
-    /// Takes a census. With `leaving` it is that of the cluster without this member, and the files that the member is
-    /// known to lack are no concern. `None` if this node's state cannot be read in time.
+    /// Counts the copies of all files. With `leaving`, the count is for the cluster without that member, and files that
+    /// the member is known to lack are not reported as at risk. Returns `None` if this node's state cannot be read in
+    /// time.
     pub async fn census(self: &Arc<Self>, leaving: Option<u64>) -> Option<Census> {
         // The status must not wait for a disk that hangs, but a removal must see every file.
         let queries =
@@ -183,7 +218,7 @@ impl Files {
             let page = queries.run(move |reader| reader.stored_files(after, PAGE_FILES)).await.ok()?;
             let Some(last) = page.last() else { return Some(census) };
             after = last.id;
-            // Files from after the inventories are missing in all of them.
+            // Files that were stored after the inventories were taken are skipped, because no inventory has them.
             for file in page.iter().filter(|file| file.id <= upto) {
                 let lacking = inventories.values().filter(|inventory| !inventory.has(file.id)).count();
                 census.files += 1;

@@ -113,8 +113,11 @@ pub trait Handler: Send + Sync + 'static {
     /// The file with the cluster secret, if there is one.
     fn secret_file(&self) -> Option<&Path>;
 
-    /// Issues a join code to a node that has proven that secret, or explains why it cannot.
-    fn join_code(&self, to: SocketAddr) -> impl Future<Output = Result<String, String>> + Send;
+    /// Reason why no join code was issued. Its text is sent to the node that asked.
+    type JoinCodeError: std::error::Error;
+
+    /// Issues a join code to the node at `to`, which has proven that it knows the cluster secret.
+    fn join_code(&self, to: SocketAddr) -> impl Future<Output = Result<String, Self::JoinCodeError>> + Send;
 
     /// Answers a joining node that asks to be admitted.
     fn join(&self, from: SocketAddr, request: JoinRequest) -> impl Future<Output = JoinReply> + Send;
@@ -417,7 +420,7 @@ async fn serve<H: Handler>(
         let code = handler.join_code(unmapped(connection.remote_address()));
         let state = |wants_code| async move {
             if wants_code {
-                PeerState::Code(code.await)
+                PeerState::Code(code.await.map_err(|error| error.to_string()))
             } else {
                 PeerState::Member { cluster_id: us.cluster_id.clone() }
             }

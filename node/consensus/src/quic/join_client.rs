@@ -70,7 +70,8 @@ pub(super) async fn connect(
 
 /// Sends one join request to the node at `address`.
 ///
-/// `request` receives the local address of the connection, and returns the request or the reason why there can be none.
+/// `request` receives the local address of the connection, and returns the request or `None` if this machine has no
+/// address to advertise.
 /// If `expected` names a cluster, nothing is sent to a server of another one.
 ///
 /// Returns the reply, the certificate of the CA, and the keys of the members if the joining node was admitted. The CA
@@ -82,7 +83,7 @@ pub async fn ask_to_join(
     address: &str,
     pin: Pin,
     expected: Option<&str>,
-    request: impl FnOnce(IpAddr) -> Result<JoinRequest, String>,
+    request: impl FnOnce(IpAddr) -> Option<JoinRequest>,
 ) -> Result<(JoinReply, CertificateDer<'static>, KnownPeers), JoinError> {
     let Reached { endpoint, connection, local } = reach(address, pin).await?;
     let ca = connection
@@ -99,7 +100,7 @@ pub async fn ask_to_join(
         .into_iter()
         .find(|certificate| Pin::of_certificate(certificate) == Some(pin))
         .ok_or_else(|| JoinError::WrongCluster("the pinned key is not in its chain".into()))?;
-    let request = request(local).map_err(JoinError::NoAddress)?;
+    let request = request(local).ok_or(JoinError::NoAddress)?;
     let exchange = async {
         let (mut send, mut recv) = connection.open_bi().await?;
         write_frame(&mut send, &encode_frame(&request)).await?;
@@ -203,8 +204,11 @@ pub enum JoinError {
         found: String,
     },
     /// This machine has no address that the cluster could use. Nothing was sent.
-    #[error("{0}")]
-    NoAddress(String),
+    #[error(
+        "this machine has only link-local addresses, which other servers may not reach; add another address, or set \
+         --advertise HOST:PORT. The join code is still valid"
+    )]
+    NoAddress,
     /// TLS could not be set up.
     #[error(transparent)]
     Tls(#[from] TlsError),

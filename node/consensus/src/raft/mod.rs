@@ -57,10 +57,10 @@ use io::gossip::Gossip;
 use io::propose::{Completion, Proposer, ProposerTask};
 use io::read::{Freshness, Reads};
 use io::sequencer::Sequencer;
-use membership::ca_rotation::{Rotation, Rotator};
+use membership::ca_rotation::{Rotation, RotationError, Rotator};
 use membership::changes::MemberAdmission;
 use membership::keys::Keys;
-use membership::removal::{Removal, RemovedMember, Remover};
+use membership::removal::{FindError, Removal, RemoveError, RemovedMember, Remover};
 use monitor::alerts::Alerts;
 use monitor::clocks::Clocks;
 use monitor::disk_space::Space;
@@ -577,16 +577,16 @@ impl Consensus {
     /// Removes a member permanently. `who` is its name, or its id in hexadecimal. `by` is the name of this server.
     ///
     /// # Errors
-    /// The text explains to an operator why the member was not removed.
-    pub async fn remove(&self, who: &str, by: &str, how: Removal) -> Result<RemovedMember, String> {
+    /// See [`RemoveError`]. After a timeout the removal may still complete.
+    pub async fn remove(&self, who: &str, by: &str, how: Removal) -> Result<RemovedMember, RemoveError> {
         self.remover.remove(who, by, how).await
     }
 
     /// The member with this name, or this id in hexadecimal.
     ///
     /// # Errors
-    /// The text tells an operator which members there are.
-    pub fn find_member(&self, who: &str) -> Result<Member, String> {
+    /// [`FindError`] if no member or several members match.
+    pub fn find_member(&self, who: &str) -> Result<Member, FindError> {
         self.remover.find(who)
     }
 
@@ -594,16 +594,16 @@ impl Consensus {
     /// earlier call.
     ///
     /// # Errors
-    /// The text explains to an operator why this is not done.
-    pub async fn rotate_ca(&self, replaces: Option<Pin>) -> Result<Rotation, String> {
+    /// See [`RotationError`].
+    pub async fn rotate_ca(&self, replaces: Option<Pin>) -> Result<Rotation, RotationError> {
         self.rotator.begin(replaces).await
     }
 
     /// Retires the older of two CAs. Returns the pin of the remaining one.
     ///
     /// # Errors
-    /// The text explains to an operator why this is not done.
-    pub async fn retire_ca(&self) -> Result<Pin, String> {
+    /// See [`RotationError`].
+    pub async fn retire_ca(&self) -> Result<Pin, RotationError> {
         self.rotator.finish().await
     }
 

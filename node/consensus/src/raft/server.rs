@@ -27,9 +27,9 @@ use super::io::authorization::authorize;
 use super::io::sequencer::{Sequencer, SequencerError};
 use super::io::{gossip, read};
 use super::membership::changes::{self, MemberAdmission};
-use super::membership::join_codes::JoinCodes;
+use super::membership::join_codes::{IssueError, JoinCodes};
 use super::membership::key_distribution;
-use super::membership::removal::{Removal, Remover};
+use super::membership::removal::{Attempt, Removal, Remover};
 use super::monitor::disk_space::Space;
 use super::monitor::divergence::ReceivedHashes;
 use super::monitor::forks::ForkDetector;
@@ -84,6 +84,8 @@ impl PeerServer {
 }
 
 impl Handler for PeerServer {
+    type JoinCodeError = IssueError;
+
     /// Admits a node by its key; a certificate is not enough ([`super::membership::keys`]).
     async fn admits(
         &self,
@@ -191,8 +193,8 @@ impl Handler for PeerServer {
         self.secret_file.as_deref()
     }
 
-    async fn join_code(&self, to: SocketAddr) -> Result<String, String> {
-        let code = self.parts.get().ok_or("the server is starting")?.join_codes.issue(JOIN_CODE_LIFETIME).await?;
+    async fn join_code(&self, to: SocketAddr) -> Result<String, IssueError> {
+        let code = self.parts.get().ok_or(IssueError::Starting)?.join_codes.issue(JOIN_CODE_LIFETIME).await?;
         tracing::info!(to = %to.ip(), "issued a join code to a server with the cluster secret");
         Ok(code)
     }
@@ -381,9 +383,9 @@ impl AnswerParts {
 
     async fn answer_remove(&self, node: u64, by: &str, how: Removal) -> PeerReply {
         match self.remover.remove_as_leader(node, by, how).await {
-            Some(Ok(voters)) => PeerReply::Removed { voters },
-            Some(Err(reason)) => PeerReply::Failed { reason },
-            None => self.not_leader(),
+            Ok(Attempt::Removed { voters }) => PeerReply::Removed { voters },
+            Ok(Attempt::Retry) => self.not_leader(),
+            Err(error) => PeerReply::Failed { reason: error.to_string() },
         }
     }
 
@@ -399,7 +401,7 @@ impl AnswerParts {
         }
         match changes::update_member(&self.raft, member).await {
             Ok(()) => PeerReply::Done,
-            Err(reason) => PeerReply::Failed { reason },
+            Err(error) => PeerReply::Failed { reason: error.to_string() },
         }
     }
 

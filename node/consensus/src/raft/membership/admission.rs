@@ -103,11 +103,11 @@ impl MemberAdmission {
         }
         let path = self.data.file("state.db");
         let hash = JoinCode::hash(&request.secret);
-        let code = tokio::task::spawn_blocking(move || {
-            let reader = StateReader::open(&path).map_err(|error| error.to_string())?;
-            reader.join_code(&hash).map_err(|error| error.to_string())
-        });
-        let code = code.await.map_err(|error| busy(error.to_string()))?.map_err(busy)?;
+        let read_code = move || {
+            let reader = StateReader::open(&path).map_err(|error| busy(error.to_string()))?;
+            reader.join_code(&hash).map_err(|error| busy(error.to_string()))
+        };
+        let code = tokio::task::spawn_blocking(read_code).await.map_err(|error| busy(error.to_string()))??;
         let Some(code) = code else {
             if !is_former {
                 return Err(JoinRefusal::CodeUnknown);

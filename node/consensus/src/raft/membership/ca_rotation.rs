@@ -22,12 +22,12 @@ use wire::replication::command::{CaStage, Command, Outcome};
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
 use crate::cluster::ca_rotation::{active_pin, pin_of};
-use crate::cluster::identity::{DataDir, Identity};
+use crate::cluster::identity::{DataDir, Identity, IdentityError};
 use crate::quic::peer::Lane;
 use crate::raft::election::leader::Leadership;
-use crate::raft::io::propose::Proposer;
+use crate::raft::io::propose::{ProposeError, Proposer};
 use crate::trust::ca::Ca;
-use crate::trust::chains::Chains;
+use crate::trust::chains::{Chains, TlsError};
 use crate::trust::fingerprint::Pin;
 
 /// Time after which a leader generates another CA because no voter has the key of the offered one. Enough for a few
@@ -63,26 +63,55 @@ pub enum Rotation {
     },
 }
 
+/// Reasons why a step of a CA rotation failed.
+#[derive(Debug, thiserror::Error)]
+pub enum RotationError {
+    /// A new rotation was requested while two CAs are valid.
+    #[error(
+        "the cluster has a new CA already, and the old one is still valid: finish that rotation first, with `{NODE} ca \
+         rotate --finish`"
+    )]
+    Unfinished,
+    /// The old CA cannot be retired, because the new CA is only offered.
+    #[error("the new CA is not active yet: `{NODE} status` says when it is")]
+    NotAdopted,
+    /// No CA can be retired, because no rotation has begun.
+    #[error("there is only one CA: begin with `{NODE} ca rotate`")]
+    NotBegun,
+    /// The certificate of the new CA in the replicated state cannot be parsed.
+    #[error("the certificate of the new CA is damaged")]
+    DamagedCertificate,
+    /// The state machine refused the step, because the rotation is at another stage by now.
+    #[error("another CA rotation is in progress: see `{NODE} status`")]
+    Conflict,
+    /// A key or certificate in the data directory cannot be read or written.
+    #[error(transparent)]
+    Identity(#[from] IdentityError),
+    /// The new certificates cannot be used for TLS.
+    #[error(transparent)]
+    Tls(#[from] TlsError),
+    /// The log entry for the step was not committed.
+    #[error(transparent)]
+    Propose(#[from] ProposeError),
+}
+
 impl Rotator {
-    /// Makes a new CA, on any node, and waits up to [`CA_ROTATION_POLL_TIMEOUT`] until it is active. With the pin that
-    /// it `replaces`, this only waits, because an earlier call has made the CA.
-    pub(in crate::raft) async fn begin(&self, replaces: Option<Pin>) -> Result<Rotation, String> {
+    /// Generates a new CA, and waits up to [`CA_ROTATION_POLL_TIMEOUT`] for it to become active. Works on any node. A
+    /// caller that polls passes the old CA's pin as `replaces`; no further CA is generated then.
+    pub(in crate::raft) async fn begin(&self, replaces: Option<Pin>) -> Result<Rotation, RotationError> {
         let known = self.known();
-        let active = || active_pin(&known).map_or_else(|| self.data.pin().map_err(|error| error.to_string()), Ok);
-        let old = replaces.map_or_else(active, Ok)?;
+        let old = match replaces.or_else(|| active_pin(&known)) {
+            Some(pin) => pin,
+            None => self.data.pin()?,
+        };
         match known.last().map(|newest| newest.stage) {
             _ if replaces.is_some() => {}
-            Some(CaStage::Adopted) => {
-                return Err(format!(
-                    "the cluster has a new CA already, and the old one is still valid: finish that rotation first, \
-                            with `{NODE} ca rotate --finish`"
-                ));
-            }
+            Some(CaStage::Adopted) => return Err(RotationError::Unfinished),
             // Another call has made a CA, and its rotation continues by itself.
             Some(CaStage::Offered) => {}
             Some(CaStage::Sole) => self.offer().await?,
             None => {
-                let first = self.data.credentials(&self.identity).map_err(|error| error.to_string())?.ca;
+                let first = self.data.credentials(&self.identity)?.ca;
                 self.set(&first, CaStage::Sole).await?;
                 self.offer().await?;
             }
@@ -94,18 +123,19 @@ impl Rotator {
     }
 
     /// Withdraws the old CA, on any node. Returns the pin of the new one.
-    pub(in crate::raft) async fn finish(&self) -> Result<Pin, String> {
+    pub(in crate::raft) async fn finish(&self) -> Result<Pin, RotationError> {
         let known = self.known();
         let newest = match known.last() {
             Some(newest) if newest.stage == CaStage::Adopted => newest,
             Some(newest) if newest.stage == CaStage::Offered => {
-                return Err(format!("the new CA is not active yet: `{NODE} status` says when it is"));
+                return Err(RotationError::NotAdopted);
             }
-            _ => return Err(format!("there is only one CA: begin with `{NODE} ca rotate`")),
+            _ => return Err(RotationError::NotBegun),
         };
-        let pin = pin_of(newest).ok_or("the certificate of the new CA is damaged")?;
+        let pin = pin_of(newest).ok_or(RotationError::DamagedCertificate)?;
         self.set(&newest.certificate, CaStage::Sole).await?;
-        // The status on this node should show the result at once. The CA is withdrawn either way.
+        // Wait for this node to apply the entry, so that `status` shows the result at once. The old CA is withdrawn
+        // even if the wait times out.
         let mut roster = self.roster.clone();
         let _ = tokio::time::timeout(CALL_TIMEOUT, roster.wait_for(|roster| roster.known_cas.len() == 1)).await;
         Ok(pin)
@@ -150,16 +180,15 @@ impl Rotator {
         }
     }
 
-    async fn offer(&self) -> Result<(), String> {
-        let made = self.data.generate_next_ca(&self.identity.cluster_id).map_err(|error| error.to_string())?;
+    async fn offer(&self) -> Result<(), RotationError> {
+        let made = self.data.generate_next_ca(&self.identity.cluster_id)?;
         self.set(&made, CaStage::Offered).await
     }
 
-    async fn set(&self, certificate: &[u8], stage: CaStage) -> Result<(), String> {
-        match self.proposer.propose(&Command::SetCaStage { certificate, stage }).await {
-            Ok(Outcome::Done) => Ok(()),
-            Ok(_) => Err(format!("another CA rotation is in progress: see `{NODE} status`")),
-            Err(error) => Err(error.to_string()),
+    async fn set(&self, certificate: &[u8], stage: CaStage) -> Result<(), RotationError> {
+        match self.proposer.propose(&Command::SetCaStage { certificate, stage }).await? {
+            Outcome::Done => Ok(()),
+            _ => Err(RotationError::Conflict),
         }
     }
 
@@ -197,7 +226,7 @@ impl Rotator {
                 _ => Ok(()),
             };
             if let Err(reason) = done {
-                tracing::debug!(reason, "the CA rotation is waiting");
+                tracing::debug!(%reason, "the CA rotation is waiting");
             }
             leadership.changed_within(MEMBERSHIP_CHECK_INTERVAL).await;
         }
@@ -243,7 +272,8 @@ async fn key_from(leadership: &Leadership, node: u64, pin: Option<Pin>) -> Optio
     }
 }
 
-/// Keeps the keys and certificates of this node in step with the log, and shows clients the active certificates.
+/// Updates this node's CA keys and certificates whenever the rotation advances in the log, and presents the active
+/// certificates to clients.
 pub(in crate::raft) async fn follow(rotator: Rotator) {
     let Rotator { leadership, data, identity, mut roster, chains, .. } = rotator;
     loop {
@@ -252,10 +282,8 @@ pub(in crate::raft) async fn follow(rotator: Rotator) {
             tracing::warn!(%error, "cannot update the CA files");
             Vec::new()
         });
-        let shown = data.all_credentials(&identity, &known).map_err(|error| error.to_string());
-        if let Err(error) = shown.and_then(|all| chains.set(&all, !known.is_empty()).map_err(|error| error.to_string()))
-        {
-            tracing::warn!(error, "cannot load the new certificates; still serving the previous ones");
+        if let Err(error) = serve_certificates(&data, &identity, &known, &chains) {
+            tracing::warn!(%error, "cannot load the new certificates; still serving the previous ones");
         }
         if receive(&leadership, &data, &missing).await {
             continue;
@@ -271,6 +299,17 @@ pub(in crate::raft) async fn follow(rotator: Rotator) {
             changed = roster.changed() => if changed.is_err() { return },
         }
     }
+}
+
+/// Makes new TLS connections use this node's certificates from the `known` CAs.
+fn serve_certificates(
+    data: &DataDir,
+    identity: &Identity,
+    known: &[KnownCa],
+    chains: &Chains,
+) -> Result<(), RotationError> {
+    let credentials = data.all_credentials(identity, known)?;
+    Ok(chains.set(&credentials, !known.is_empty())?)
 }
 
 /// Fetches missing keys from the other voters. Returns true if one was received.

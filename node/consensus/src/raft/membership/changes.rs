@@ -13,6 +13,7 @@ use node_storage::machine::apply::ApplyThread;
 use node_storage::tables::roster::Roster;
 use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver as _;
+use openraft::errors::{ClientWriteError, RaftError};
 use tokio::sync::watch;
 use wire::replication::command::{CaStage, Command, Outcome, Refusal};
 use wire::replication::entry::Member;
@@ -26,7 +27,7 @@ use crate::cluster::identity::{DataDir, Identity, IdentityError};
 use crate::cluster::takes_place_of;
 use crate::quic::peer::Lane;
 use crate::raft::adapter::Raft;
-use crate::raft::adapter::types::Peer;
+use crate::raft::adapter::types::{Peer, TypeConfig};
 use crate::raft::election::failover::{FailureDetector, transfer_leadership};
 use crate::raft::election::leader::{Leadership, members};
 use crate::raft::election::timer::Candidate;
@@ -48,6 +49,20 @@ const LEADER_TRANSFERS_MAX: u32 = 3;
 
 /// Entries that a learner may lack and still count as caught up: a fraction of a second under load.
 const CATCH_UP_ENTRIES: u64 = 128;
+
+/// Reasons why the leader did not change the membership.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::raft) enum ChangeError {
+    #[error("invalid server name or address")]
+    InvalidMember,
+    #[error("not a member of this cluster")]
+    NotAMember,
+    /// The outcome is unknown: the change may still be committed.
+    #[error("timed out waiting for a majority")]
+    TimedOut,
+    #[error(transparent)]
+    Raft(Box<RaftError<TypeConfig, ClientWriteError<TypeConfig>>>),
+}
 
 /// Admits joining nodes on the leader, and gives CA keys to voters.
 #[derive(Debug, Clone)]
@@ -118,7 +133,7 @@ impl MemberAdmission {
         let known = |raft: &Raft| members(&raft.server_metrics().borrow_watched().membership_config);
         if !known(raft).iter().any(|(other, _)| other.id == member.id) {
             let learner = BTreeMap::from([(member.id, Peer::from_member(&member))]);
-            change_members(raft, ChangeMembers::AddNodes(learner)).await.map_err(busy)?;
+            change_members(raft, ChangeMembers::AddNodes(learner)).await.map_err(|error| busy(error.to_string()))?;
         }
         tracing::info!(node = format_args!("{:016x}", member.id), member.name, member.address, "a node joins");
         for old in &replaced {
@@ -270,7 +285,7 @@ pub(in crate::raft) async fn reconcile(
                 {
                     match change_members(&raft, change.clone()).await {
                         Ok(()) => tracing::info!(?change, "the members have changed"),
-                        Err(reason) => tracing::debug!(reason, ?change, "the membership change is not committed yet"),
+                        Err(reason) => tracing::debug!(%reason, ?change, "the membership change is not committed yet"),
                     }
                 }
                 let _ = tokio::time::timeout(MEMBERSHIP_CHECK_INTERVAL, leadership.changed()).await;
@@ -375,12 +390,17 @@ async fn new_voters_answer(
     true
 }
 
-/// After an error, the change may still be made.
-async fn change_members(raft: &Raft, change: ChangeMembers<u64, Peer>) -> Result<(), String> {
+/// Commits a membership change on the leader. After an error the outcome is unknown, and the change may still be
+/// committed.
+async fn change_members(raft: &Raft, change: ChangeMembers<u64, Peer>) -> Result<(), ChangeError> {
     // A voter that loses its vote here leaves the cluster altogether. Other changes drop no member.
     let retain = !matches!(change, ChangeMembers::RemoveVoters(_) | ChangeMembers::ReplaceAllVoters(_));
     let changed = tokio::time::timeout(MEMBERSHIP_CHANGE_TIMEOUT, raft.change_membership(change, retain)).await;
-    changed.map_err(|_| "timed out waiting for a majority")?.map(drop).map_err(|error| error.to_string())
+    match changed {
+        Ok(Ok(_)) => Ok(()),
+        Ok(Err(error)) => Err(ChangeError::Raft(Box::new(error))),
+        Err(_) => Err(ChangeError::TimedOut),
+    }
 }
 
 fn caught_up(raft: &Raft, learner: u64) -> bool {
@@ -398,13 +418,13 @@ fn is_plausible(member: &Member) -> bool {
 }
 
 /// On the leader, lists a member under a new address or name.
-pub(in crate::raft) async fn update_member(raft: &Raft, member: Member) -> Result<(), String> {
+pub(in crate::raft) async fn update_member(raft: &Raft, member: Member) -> Result<(), ChangeError> {
     if !is_plausible(&member) {
-        return Err("invalid server name or address".into());
+        return Err(ChangeError::InvalidMember);
     }
     let current = members(&raft.server_metrics().borrow_watched().membership_config);
     match current.into_iter().find(|(other, _)| other.id == member.id) {
-        None => return Err("not a member of this cluster".into()),
+        None => return Err(ChangeError::NotAMember),
         Some((known, _)) if known == member => return Ok(()),
         Some(_) => {}
     }

@@ -16,13 +16,21 @@ pub const WRITE_CHECK_TIMEOUT: Duration = Duration::from_secs(8);
 /// Interval at which the members' reports are read.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
+/// This node did not apply the test write within [`WRITE_CHECK_TIMEOUT`].
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "a test write did not complete within {} s. Check the disks and the links of all servers",
+    WRITE_CHECK_TIMEOUT.as_secs()
+)]
+pub struct WriteCheckError;
+
 impl Consensus {
     /// Commits a no-op, and returns the ids of the connected members that have not applied it within
     /// [`WRITE_CHECK_TIMEOUT`].
     ///
     /// # Errors
-    /// A message for the operator if this node has not applied the write in that time.
-    pub async fn check_write(&self) -> Result<Vec<u64>, String> {
+    /// [`WriteCheckError`] if this node has not applied the write in that time.
+    pub async fn check_write(&self) -> Result<Vec<u64>, WriteCheckError> {
         let deadline = self.leadership.clock().now() + WRITE_CHECK_TIMEOUT;
         let write = async {
             self.proposer.propose(&Command::Void).await.ok()?;
@@ -30,10 +38,7 @@ impl Consensus {
             self.hashes.recent().last().map(|&(index, _)| index).filter(|_| is_applied)
         };
         let Ok(Some(index)) = tokio::time::timeout_at(deadline, write).await else {
-            return Err(format!(
-                "a test write did not complete within {} s. Check the disks and the links of all servers",
-                WRITE_CHECK_TIMEOUT.as_secs()
-            ));
+            return Err(WriteCheckError);
         };
         let mut behind: Vec<u64> = self.leadership.members().iter().map(|(member, _)| member.id).collect();
         behind.retain(|&id| id != self.leadership.node() && self.leadership.reaches(id));
