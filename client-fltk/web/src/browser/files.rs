@@ -3,7 +3,6 @@
 
 use std::fmt;
 
-use wire::v2::file::{PICTURE_PIXELS_MAX};
 use client_core::app::files::Input;
 use client_core::app::{Ended, Job, Task, Use};
 use client_core::files::{Location, media_type, name_to_save};
@@ -13,6 +12,7 @@ use sha2::Digest as _;
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::{JsFuture, spawn_local};
 use web_sys::MessagePort;
+use wire::v2::file::PICTURE_PIXELS_MAX;
 
 use crate::leptos::prelude::window;
 use crate::ui::Ui;
