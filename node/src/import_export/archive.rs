@@ -1,5 +1,5 @@
-//! The files of an export from an untrusted source: a zip archive, a directory, or one file and those beside it. Nothing
-//! is extracted to disk.
+//! Read access to the files of an export, which is untrusted input. The export is a zip archive, a directory, or a
+//! single JSON Lines file with a `data` directory beside it. Nothing is extracted to disk.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -8,32 +8,34 @@ use std::path::{Path, PathBuf};
 
 use zip::ZipArchive;
 
-use super::dataset::Malformed;
+use super::malformed::{ArchiveError, Malformed};
 
-/// Most bytes that one byte of the archive may expand to, over all entries. Exports reach about 20, and deflate 1,000.
+/// Highest ratio between the unpacked size of all entries and the size of the zip archive. Real exports reach about 20,
+/// and a zip bomb made with deflate about 1,000.
 const EXPANSION_MAX: u64 = 100;
 
-/// Bytes that an archive may expand to, however small it is.
+/// Unpacked size in bytes that is allowed for any zip archive, even if that exceeds [`EXPANSION_MAX`].
 const EXPANDED_BYTES_MIN: u64 = 4 << 20;
 
 enum Entry {
-    /// Index in the zip archive.
+    /// A file in the zip archive, with its index there.
     Zipped(usize),
     Unpacked(PathBuf),
 }
 
 pub(super) struct Archive {
     zip: Option<ZipArchive<BufReader<File>>>,
-    /// The files, by their paths below the folder of the main file.
+    /// The files of the export, by their paths relative to the folder of the main file.
     entries: BTreeMap<String, Entry>,
-    /// Name of the file by which the export was recognised.
+    /// Name of the main file, such as `users.json`, by which the export was recognised.
     pub(super) main: String,
-    /// Paths of the files outside its folder.
+    /// Paths of the files that are outside the folder of the main file, and are therefore not imported.
     pub(super) outside: Vec<String>,
 }
 
 impl Archive {
-    /// Opens the export at `path`. It begins at the topmost file whose name ends with `main`.
+    /// Opens the export at `path`. `main` is the name of its main file, such as `users.json`, or an extension such as
+    /// `.jsonl`. The folder of the least deeply nested match is the root of the export.
     pub(super) fn open(path: &Path, main: &str) -> Result<Archive, Malformed> {
         let mut zip = None;
         let mut entries = BTreeMap::new();
@@ -48,24 +50,11 @@ impl Archive {
         } else {
             zip = Some(list_zip(path, &mut entries)?);
         }
+        // macOS adds these metadata files to directories and to zip archives.
         entries.retain(|name, _| !name.split('/').any(|part| part.starts_with("._") || part == ".DS_Store"));
 
-        let is_main = |name: &&String| {
-            name.strip_suffix(main).is_some_and(|it| main.starts_with('.') || it.is_empty() || it.ends_with('/'))
-        };
-        let mut found = Vec::from_iter(entries.keys().filter(is_main).map(|it| (it.matches('/').count(), it.clone())));
-        found.sort();
-        let (folder, main) = match &found[..] {
-            [] => {
-                return Err(Malformed(format!(
-                    "it has no {main} file. Check --from, and unpack any archive within it"
-                )));
-            }
-            [first, second, ..] if first.0 == second.0 => {
-                return Err(Malformed(format!("it has both {} and {}. Import one at a time", first.1, second.1)));
-            }
-            [(_, first), ..] => first.split_at(first.rfind('/').map_or(0, |at| at + 1)),
-        };
+        let main_path = find_main(&entries, main)?;
+        let (folder, main) = main_path.split_at(main_path.rfind('/').map_or(0, |slash| slash + 1));
         let outside = entries.keys().filter(|name| !name.starts_with(folder)).cloned().collect();
         let inside = entries.into_iter().filter_map(|(name, entry)| Some((name.strip_prefix(folder)?.into(), entry)));
         Ok(Archive { zip, entries: inside.collect(), main: main.to_owned(), outside })
@@ -79,7 +68,7 @@ impl Archive {
         self.entries.contains_key(name)
     }
 
-    /// Opens a file. Reading fails if it is damaged, or longer than the archive declares.
+    /// Opens a file of the export. Reading a zip entry fails if it is damaged, or longer than the archive declares.
     pub(super) fn read(&mut self, name: &str) -> io::Result<Box<dyn Read + '_>> {
         match self.entries.get(name).ok_or(io::ErrorKind::NotFound)? {
             Entry::Unpacked(path) => Ok(Box::new(File::open(path)?)),
@@ -91,6 +80,26 @@ impl Archive {
     }
 }
 
+/// Returns the path of the least deeply nested file that `main` matches. See [`Archive::open`].
+fn find_main(entries: &BTreeMap<String, Entry>, main: &str) -> Result<String, ArchiveError> {
+    let is_extension = main.starts_with('.');
+    let is_main = |path: &&String| {
+        path.strip_suffix(main).is_some_and(|before| is_extension || before.is_empty() || before.ends_with('/'))
+    };
+    let depth = |path: &str| path.matches('/').count();
+
+    let mut found: Vec<&String> = entries.keys().filter(is_main).collect();
+    found.sort_by_key(|path| depth(path));
+    match found[..] {
+        [] => Err(ArchiveError::NoMainFile { main: main.to_owned() }),
+        [first, second, ..] if depth(first) == depth(second) => {
+            Err(ArchiveError::TwoExports { first: first.clone(), second: second.clone() })
+        }
+        [first, ..] => Ok(first.clone()),
+    }
+}
+
+/// Reads a zip entry, and fails if the entry yields more bytes than the archive declares.
 struct Bounded<R> {
     entry: R,
     left: u64,
@@ -105,9 +114,10 @@ impl<R: Read> Read for Bounded<R> {
     }
 }
 
-/// Lists regular files. A symbolic link could make a file of this machine an attachment.
+/// Adds the regular files below `path` to `entries`. Symbolic links are refused, because one could turn any file on
+/// this machine into an attachment.
 fn list_directory(path: &Path, prefix: &str, entries: &mut BTreeMap<String, Entry>) -> Result<(), Malformed> {
-    let failed = |error| Malformed::at(path.display(), error);
+    let failed = |error: io::Error| Malformed::at(path.display(), error);
     for entry in fs::read_dir(path).map_err(failed)? {
         let entry = entry.map_err(failed)?;
         let name = format!("{prefix}{}", entry.file_name().display());
@@ -115,7 +125,7 @@ fn list_directory(path: &Path, prefix: &str, entries: &mut BTreeMap<String, Entr
             _ if entry.file_name() == ".git" => {}
             kind if kind.is_dir() => list_directory(&entry.path(), &format!("{name}/"), entries)?,
             kind if kind.is_file() => drop(entries.insert(name, Entry::Unpacked(entry.path()))),
-            _ => return Err(Malformed::at(name, "it is a link or a special file")),
+            _ => return Err(Malformed::at(name, ArchiveError::SpecialFile)),
         }
     }
     Ok(())
@@ -123,20 +133,19 @@ fn list_directory(path: &Path, prefix: &str, entries: &mut BTreeMap<String, Entr
 
 /// Opens a zip archive, and checks the names and declared sizes of all entries.
 fn list_zip(path: &Path, entries: &mut BTreeMap<String, Entry>) -> Result<ZipArchive<BufReader<File>>, Malformed> {
-    let opened = File::open(path).and_then(|file| Ok((file.metadata()?.len(), file)));
-    let (length, file) = opened.map_err(|error| Malformed(error.to_string()))?;
-    let unreadable = |error| Malformed(format!("it is truncated, or not a zip archive: {error}"));
-    let mut zip = ZipArchive::new(BufReader::new(file)).map_err(unreadable)?;
+    let file = File::open(path)?;
+    let length = file.metadata()?.len();
+    let mut zip = ZipArchive::new(BufReader::new(file)).map_err(ArchiveError::NotZip)?;
     let mut budget = length.saturating_mul(EXPANSION_MAX).max(EXPANDED_BYTES_MIN);
     for index in 0..zip.len() {
-        let entry = zip.by_index_raw(index).map_err(unreadable)?;
-        // Exports have UTF-8 names without the flag that says so, and PowerShell writes backslashes.
+        let entry = zip.by_index_raw(index).map_err(ArchiveError::NotZip)?;
+        // Names are read as UTF-8, because exports use it without setting the zip flag for it. Archives made with
+        // PowerShell have backslashes in their paths.
         let name = String::from_utf8_lossy(entry.name_raw()).replace('\\', "/");
         if name.starts_with('/') || name.split('/').any(|part| part == "..") || entry.is_symlink() {
-            return Err(Malformed::at(name, "the path escapes the archive"));
+            return Err(Malformed::at(name, ArchiveError::PathEscapes));
         }
-        let reason = "it expands to far more than an export does, like a zip bomb. If you trust it, unpack it first";
-        budget = budget.checked_sub(entry.size()).ok_or_else(|| Malformed::at(&name, reason))?;
+        budget = budget.checked_sub(entry.size()).ok_or_else(|| Malformed::at(&name, ArchiveError::ZipBomb))?;
         if !entry.is_dir() {
             entries.insert(name, Entry::Zipped(index));
         }

@@ -1,4 +1,5 @@
-//! Compares a dataset with what earlier imports of the same source have created, for the report.
+//! Compares a dataset with what earlier imports from the same workspace have created, so that the report shows only
+//! what is new.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,6 +7,7 @@ use chat_state::admin::{ImportKey, ImportProgress};
 use chat_state::features::import::Item;
 use chat_state::room::RoomState;
 use chat_state::state::Lookup as _;
+use node_storage::query::export::RoomLine;
 use node_storage::query::{QueryError, StateReader};
 
 use super::dataset::{Conversation, Dataset};
@@ -24,94 +26,154 @@ pub(super) fn user_id(
     }
 }
 
-/// Moves what exists already out of the counts of `report`, and notes who has more access here than in the source.
+/// Moves the people, conversations and messages that already exist from `report.counts` to `report.already_imported`. Also
+/// reports who has more access on this cluster than in the export.
 pub(super) fn subtract_known(data: &Dataset, state: &StateReader, report: &mut Imported) -> Result<(), QueryError> {
-    let mut users = BTreeMap::new();
-    let mut deleted = BTreeSet::new();
-    let known = &mut report.already_imported;
-    for (number, person) in (1..).zip(&data.people) {
-        let Some(id) = user_id(data, number, state, None)? else { continue };
-        let Some(user) = state.user(id)? else { continue };
-        users.insert(number, id);
-        known.people += 1;
-        report.administrators.retain(|name| *name != person.name);
-        if !user.live {
-            deleted.insert(number);
-            report.changes.note("Accounts deleted here, whose new messages are omitted", &person.name);
-        } else if person.suspended && !user.flags.suspended {
-            report
-                .changes
-                .note("Guests and deactivated people who stay active here until you suspend them", &user.name);
-        }
-    }
-
-    let members =
-        BTreeSet::from_iter(data.members.iter().filter_map(|it| Some((it.conversation, *users.get(&it.person)?))));
-    let mut conversations = BTreeMap::new();
-    let mut gone = BTreeSet::new();
-    for (number, conversation) in (1..).zip(&data.conversations) {
-        match conversation {
-            Conversation::Direct { people, .. } => {
-                let [Some(&one), Some(&other)] = people.map(|person| users.get(&person)) else { continue };
-                let Some(id) = state.direct(one, other)? else { continue };
-                conversations.insert(number, id);
-                known.direct_conversations += 1;
-            }
-            Conversation::Room(source) => {
-                let Some(&key) = data.room_keys.get(&number) else { continue };
-                let Some((id, room)) = state.imported_room(key)? else { continue };
-                conversations.insert(number, id);
-                known.rooms += 1;
-                let exposed = "Not in a private channel of the export, but will see its new messages";
-                if room.state == RoomState::Gone {
-                    gone.insert(number);
-                    report.changes.note("Rooms deleted here, whose new messages are omitted", &source.name);
-                } else if !source.public && room.public {
-                    report.changes.note(exposed, format_args!("everybody in {}", room.name));
-                } else if source.public && !room.public {
-                    report.changes.note("Rooms made private here, which get no new members", &room.name);
-                } else if !source.public {
-                    let here = BTreeMap::from_iter(state.member_names(id)?);
-                    let is_new = |person| {
-                        users.get(&person).is_none_or(|user| !here.contains_key(user)) && !deleted.contains(&person)
-                    };
-                    for new in data.members.iter().filter(|it| it.conversation == number && is_new(it.person)) {
-                        let place = format_args!("{} in {}", data.people[new.person as usize - 1].name, room.name);
-                        report.changes.note(
-                            "Will join a private room and see what was written here, unless they have left it",
-                            place,
-                        );
-                    }
-                    for (_, name) in here.iter().filter(|it| !members.contains(&(number, *it.0))) {
-                        report.changes.note(exposed, format_args!("{name} in {}", room.name));
-                    }
-                }
-            }
-        }
-    }
-
-    if *known == Counts::default() {
-        return Ok(());
-    }
-    let Counts { people, rooms, direct_conversations, messages } = &mut report.counts;
-    *people -= known.people;
-    *rooms -= known.rooms;
-    *direct_conversations -= known.direct_conversations;
-    report.kept = Default::default();
-    for item in data.timeline(0) {
-        let Item::Post(post) = &item else { continue };
-        let key = conversations
-            .get(&post.message.conversation)
-            .map(|&conversation| ImportKey::Message { conversation, key: post.key });
-        let is_known = key.map_or(Ok(None), |key| state.imported(key))?.is_some();
-        known.messages += u64::from(is_known);
-        if is_known || deleted.contains(&post.message.sender) || gone.contains(&post.message.conversation) {
-            *messages -= 1;
-        } else {
-            report.kept.add(&item);
-        }
+    let mut comparison = Comparison {
+        data,
+        state,
+        report,
+        user_ids: BTreeMap::new(),
+        deleted_people: BTreeSet::new(),
+        conversation_ids: BTreeMap::new(),
+        deleted_rooms: BTreeSet::new(),
+    };
+    comparison.match_people()?;
+    comparison.match_conversations()?;
+    if comparison.report.already_imported != Counts::default() {
+        comparison.subtract()?;
     }
     Ok(())
+}
+
+/// Heading in the report for people who can read a room here, although they are not in its private channel in the export.
+const EXPOSED: &str = "Not in a private channel of the export, but will see its new messages";
+
+/// Matches the people and conversations of a dataset with those that exist on the cluster.
+struct Comparison<'a> {
+    data: &'a Dataset,
+    state: &'a StateReader,
+    report: &'a mut Imported,
+    /// The account id of each person who was imported before, by the person's number in the dataset.
+    user_ids: BTreeMap<u64, u64>,
+    /// Numbers of the people whose accounts were deleted on the cluster after an earlier import.
+    deleted_people: BTreeSet<u64>,
+    /// The id of each conversation that already exists, by its number in the dataset.
+    conversation_ids: BTreeMap<u64, u64>,
+    /// Numbers of the rooms that were deleted on the cluster after an earlier import.
+    deleted_rooms: BTreeSet<u64>,
+}
+
+impl Comparison<'_> {
+    fn match_people(&mut self) -> Result<(), QueryError> {
+        for (number, person) in (1..).zip(&self.data.people) {
+            let Some(id) = user_id(self.data, number, self.state, None)? else { continue };
+            let Some(user) = self.state.user(id)? else { continue };
+            self.user_ids.insert(number, id);
+            self.report.already_imported.people += 1;
+            self.report.administrators.retain(|name| *name != person.name);
+
+            let changes = &mut self.report.changes;
+            if !user.live {
+                self.deleted_people.insert(number);
+                changes.note("Accounts deleted here, whose new messages are omitted", &person.name);
+            } else if person.suspended && !user.flags.suspended {
+                changes.note("Guests and deactivated people who stay active here until you suspend them", &user.name);
+            }
+        }
+        Ok(())
+    }
+
+    fn match_conversations(&mut self) -> Result<(), QueryError> {
+        for (number, conversation) in (1..).zip(&self.data.conversations) {
+            match conversation {
+                Conversation::Direct { people, .. } => {
+                    let [Some(&one), Some(&other)] = people.map(|person| self.user_ids.get(&person)) else { continue };
+                    let Some(id) = self.state.direct(one, other)? else { continue };
+                    self.conversation_ids.insert(number, id);
+                    self.report.already_imported.direct_conversations += 1;
+                }
+                Conversation::Room(exported) => self.match_room(number, exported)?,
+            }
+        }
+        Ok(())
+    }
+
+    fn match_room(&mut self, number: u64, exported: &RoomLine) -> Result<(), QueryError> {
+        let Some(&key) = self.data.room_keys.get(&number) else { return Ok(()) };
+        let Some((id, room)) = self.state.imported_room(key)? else { return Ok(()) };
+        self.conversation_ids.insert(number, id);
+        self.report.already_imported.rooms += 1;
+
+        let changes = &mut self.report.changes;
+        if room.state == RoomState::Gone {
+            self.deleted_rooms.insert(number);
+            changes.note("Rooms deleted here, whose new messages are omitted", &exported.name);
+        } else if !exported.public && room.public {
+            changes.note(EXPOSED, format_args!("everybody in {}", room.name));
+        } else if exported.public && !room.public {
+            changes.note("Rooms made private here, which get no new members", &room.name);
+        } else if !exported.public {
+            self.compare_members(number, id, &room.name)?;
+        }
+        Ok(())
+    }
+
+    /// Reports the people who are members of a private room only in the export, or only on the cluster. The room has
+    /// `number` in the dataset, and `id` on the cluster.
+    fn compare_members(&mut self, number: u64, id: u64, room_name: &str) -> Result<(), QueryError> {
+        let members_here = BTreeMap::from_iter(self.state.member_names(id)?);
+        let mut ids_in_export = BTreeSet::new();
+        for member in self.data.members.iter().filter(|member| member.conversation == number) {
+            let user_id = self.user_ids.get(&member.person).copied();
+            ids_in_export.extend(user_id);
+            let is_member_here = user_id.is_some_and(|user| members_here.contains_key(&user));
+            if !is_member_here && !self.deleted_people.contains(&member.person) {
+                let name = &self.data.people[member.person as usize - 1].name;
+                let heading = "Will join a private room and see what was written here, unless they have left it";
+                self.report.changes.note(heading, format_args!("{name} in {room_name}"));
+            }
+        }
+
+        for (user, name) in &members_here {
+            if !ids_in_export.contains(user) {
+                self.report.changes.note(EXPOSED, format_args!("{name} in {room_name}"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Reduces the counts of the report to what this import will really add.
+    fn subtract(&mut self) -> Result<(), QueryError> {
+        let Imported { counts, already_imported, kept, .. } = &mut *self.report;
+        counts.people -= already_imported.people;
+        counts.rooms -= already_imported.rooms;
+        counts.direct_conversations -= already_imported.direct_conversations;
+
+        *kept = Default::default();
+        for item in self.data.timeline(0) {
+            let Item::Post(post) = &item else { continue };
+            let message = &post.message;
+            let exists = match self.conversation_ids.get(&message.conversation) {
+                Some(&conversation) => {
+                    self.state.imported(ImportKey::Message { conversation, key: post.key })?.is_some()
+                }
+                None => false,
+            };
+            if exists {
+                already_imported.messages += 1;
+            }
+            if exists
+                || self.deleted_people.contains(&message.sender)
+                || self.deleted_rooms.contains(&message.conversation)
+            {
+                counts.messages -= 1;
+            } else {
+                kept.add(&item);
+            }
+        }
+        Ok(())
+    }
 }
 
 #[cfg(test)]

@@ -1,7 +1,9 @@
-//! The content of an import file in memory, whatever its format. A message takes its text and about 60 bytes.
+//! The content of an import file in memory, independent of the file's format. Each message needs its text and about 60
+//! more bytes.
 //!
-//! People and conversations are referred to by their numbers, from 1. The `add_*` methods repair what a cluster would
-//! not accept, and record each repair with its `place` in the file.
+//! People and conversations are identified by their position in the dataset, counted from 1, which is called their
+//! number. The `add_*` methods repair values that a cluster would refuse, and record each repair for the operator's
+//! report.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -19,19 +21,9 @@ use zeroize::Zeroizing;
 use super::report::{Changes, Counts, Kept};
 use crate::slack::markup::replace_mentions;
 
-/// How far the clock that wrote a file may have been ahead. A later message would hold up retention until its time.
+/// How far in the future a message's time may be, to allow for a wrong clock in the source. A later message gets the
+/// time of the import, because it would otherwise delay the deletion of expired messages.
 const CLOCK_AHEAD_MS_MAX: u64 = 24 * 60 * 60 * 1000;
-
-/// Reason why a file is rejected. It begins with the line or entry, if there is one, and is not sanitized.
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub(super) struct Malformed(pub(super) String);
-
-impl Malformed {
-    pub(super) fn at(place: impl Display, reason: impl Display) -> Malformed {
-        Malformed(format!("{place}: {reason}"))
-    }
-}
 
 pub(super) enum Conversation {
     Room(RoomLine),
@@ -43,24 +35,27 @@ pub(super) struct Dataset {
     /// Time of the import in milliseconds since 1970.
     pub(super) now_ms: u64,
     pub(super) people: Vec<PersonLine>,
-    /// Passwords as clients send them, by person. They are hashed only once the import is confirmed.
+    /// Unhashed passwords in the form that clients send, by the person's number. Hashing is slow, so it is done only
+    /// after the operator has confirmed the import.
     pub(super) passwords: BTreeMap<u64, Zeroizing<String>>,
     pub(super) conversations: Vec<Conversation>,
-    /// Keys by which later exports find people and rooms, by number. Only Slack and Mattermost have them.
+    /// Stable keys of people and rooms, by their number. The import of a later export uses them to find what already
+    /// exists. Only exports of Slack and Mattermost have such keys.
     pub(super) person_keys: BTreeMap<u64, u64>,
     pub(super) room_keys: BTreeMap<u64, u64>,
-    /// The items of webhooks, messages and reactions, in postcard. Decoded, each is larger than most texts.
+    /// The import items for webhooks, messages and reactions, in order. They are stored encoded with postcard, because
+    /// a decoded item is larger than most message texts.
     timeline: Vec<Box<[u8]>>,
-    /// Number of the messages among them that somebody has written.
+    /// Number of messages in the timeline that have a sender, which excludes notices and deleted messages.
     written: u64,
     kept: Kept,
     pub(super) members: Vec<Member>,
-    /// Each is a person, and the person whom they have blocked.
+    /// Pairs of numbers: a person, and the person whom they have blocked.
     pub(super) blocks: Vec<(u64, u64)>,
     pub(super) policy: BTreeMap<Setting, u64>,
     pub(super) organisation: Option<String>,
     pub(super) changes: Changes,
-    /// Numbers of the direct conversations, by their people in ascending order.
+    /// The number of each direct conversation, by the numbers of its two people in ascending order.
     directs: BTreeMap<[u64; 2], u64>,
     room_sizes: BTreeMap<u64, u64>,
     rooms_per_person: BTreeMap<u64, u64>,
@@ -79,7 +74,8 @@ impl Dataset {
         self.conversations.get(usize::try_from(number.checked_sub(1)?).ok()?)
     }
 
-    /// Whether the conversation is a room, or a direct conversation of this person.
+    /// Whether this person may appear in the conversation: any known person in a room, and only its two people in a
+    /// direct conversation.
     pub(super) fn admits(&self, conversation: u64, person: u64) -> bool {
         match self.conversation(conversation) {
             Some(Conversation::Room(_)) => self.person(person).is_some(),
@@ -101,8 +97,8 @@ impl Dataset {
         self.kept
     }
 
-    /// Adds a person, and returns their number. A name that only breaks the rules for new names is kept, because its
-    /// owner logs in with it (docs/adr/0023).
+    /// Adds a person, and returns their number. A printable name is kept even if a sign-up would refuse it, because its
+    /// owner logs in with that name (ADR 23).
     pub(super) fn add_person(&mut self, mut person: PersonLine) -> u64 {
         if person.nickname.is_empty() {
             person.nickname.clone_from(&person.name);
@@ -114,11 +110,11 @@ impl Dataset {
     }
 
     /// Gives a person a user name and a nickname, if they are still called `placeholder`.
-    pub(super) fn rename_person(&mut self, number: u64, placeholder: &str, [name, nickname]: [&str; 2]) {
+    pub(super) fn rename_person(&mut self, number: u64, placeholder: &str, name: &str, nickname: &str) {
         let person = &mut self.people[number as usize - 1];
         if person.name == placeholder {
-            [person.name, person.nickname] =
-                [name, if nickname.is_empty() { name } else { nickname }].map(|it| printable(it, NAME_CHARS_MAX));
+            person.name = printable(name, NAME_CHARS_MAX);
+            person.nickname = printable(if nickname.is_empty() { name } else { nickname }, NAME_CHARS_MAX);
         }
     }
 
@@ -142,7 +138,7 @@ impl Dataset {
         self.conversations.len() as u64
     }
 
-    /// Number of the direct conversation of two people. It is added if there is none.
+    /// Returns the number of the direct conversation of two people, and adds the conversation if it does not exist.
     pub(super) fn direct(&mut self, mut people: [u64; 2], created_ms: u64) -> u64 {
         people.sort_unstable();
         *self.directs.entry(people).or_insert_with(|| {
@@ -160,7 +156,8 @@ impl Dataset {
         is_kept
     }
 
-    /// Makes a message valid, and counts it. Returns `false` if it must be omitted.
+    /// Repairs the text and time of a message so that a cluster accepts it, and counts the message. Returns `false` if
+    /// it is empty and must be omitted.
     pub(super) fn repair(&mut self, message: &mut Message, place: impl Display) -> bool {
         let mut text = text::with_line_feeds(&message.text);
         if message.sender != 0 && text.trim().is_empty() {
@@ -184,7 +181,7 @@ impl Dataset {
         true
     }
 
-    /// Appends to the timeline.
+    /// Appends an item to the timeline, and adds its replies, reactions and files to the counts of the report.
     pub(super) fn push(&mut self, item: &Item<'_>) {
         self.kept.add(item);
         self.timeline.push(encode(item));
@@ -195,7 +192,8 @@ impl Dataset {
         self.timeline.iter().skip(index).map(|bytes| decode(bytes))
     }
 
-    /// Sorts a timeline of posts by time. A reply follows its original even if the source's clocks disagreed.
+    /// Sorts the imported posts by time. A reply is placed after the message that it answers, even if the source gave
+    /// it an earlier time.
     pub(super) fn sort_posts(&mut self) {
         self.timeline.sort_by_cached_key(|bytes| match decode(bytes) {
             Item::Post(post) => (post.key.max(post.thread.unwrap_or(0)), post.thread.is_some()),
@@ -203,7 +201,8 @@ impl Dataset {
         });
     }
 
-    /// Replaces the former user names of these people where texts mention them. Those names are other people's here.
+    /// Updates the `@name` mentions of people who were renamed because their name is taken on this cluster. `former`
+    /// has their old names by number.
     pub(super) fn rename_mentions(&mut self, former: &BTreeMap<u64, String>) {
         for bytes in self.timeline.iter_mut().take_while(|_| !former.is_empty()) {
             let mut item = decode(bytes);
@@ -221,7 +220,8 @@ impl Dataset {
         }
     }
 
-    /// Adds a member, unless the room or the person's list of rooms is full. Returns `false` then.
+    /// Adds a member to a conversation. Returns `false` and adds nothing if the room is full, or if the person is in
+    /// too many rooms.
     pub(super) fn add_member(&mut self, member: Member, place: impl Display) -> bool {
         if member.role.is_member() && matches!(self.conversation(member.conversation), Some(Conversation::Room(_))) {
             let size = self.room_sizes.entry(member.conversation).or_default();
@@ -261,7 +261,8 @@ fn message_of<'i>(item: &'i mut Item<'_>) -> Option<&'i mut Message> {
     if let Item::Message { message, .. } | Item::Post(Post { message, .. }) = item { Some(message) } else { None }
 }
 
-/// A name of 1 to `chars_max` characters, without control characters or white space at its ends.
+/// Makes a name printable: trims it, replaces control characters by `_`, and cuts it to `chars_max` characters. An
+/// empty name becomes `_`.
 pub(super) fn printable(name: &str, chars_max: usize) -> String {
     let is_hidden = |c: char| c.is_control() || text::is_direction(c) || text::is_separator(c);
     let name: String = name.trim().chars().map(|c| if is_hidden(c) { '_' } else { c }).take(chars_max).collect();
@@ -280,7 +281,7 @@ impl Dataset {
         self.timeline(0).filter_map(|mut item| message_of(&mut item).cloned()).collect()
     }
 
-    /// The places of the one kind of change that contains `words`.
+    /// The places of all reported changes whose description contains `words`.
     pub(super) fn changed(&self, words: &str) -> Vec<&str> {
         let kinds = self.changes.0.iter().filter(|(kind, _)| kind.contains(words));
         kinds.flat_map(|(_, places)| places).map(String::as_str).collect()

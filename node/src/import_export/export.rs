@@ -16,13 +16,13 @@ use super::report::Counts;
 /// Bytes of an attached file that are copied at a time.
 const COPY_BYTES: usize = 1 << 20;
 
-/// Lines between two checks of the free space. They take at most a few megabytes.
+/// The free disk space is checked once per this many lines, which take at most a few megabytes.
 const LINES_PER_CHECK: u64 = 32;
 
-/// The attached files that an export names.
+/// The attached files to which the messages in an export refer.
 pub type Attached = Vec<chat_state::file::File>;
 
-/// Writes an export of `state` to `output`, as long as `check_space` succeeds.
+/// Writes an export of `state` to `output`. `check_space` is called regularly, and its error stops the export.
 ///
 /// # Errors
 /// See [`ExportError`].
@@ -73,7 +73,7 @@ pub fn write_file(state: &StateReader, path: &Path, disk: &DataDisk) -> Result<(
         Ok((counts, attached))
     });
     if written.is_err() {
-        // A file that stays lacks its last line, so an import rejects it.
+        // If the removal fails, the incomplete file normally lacks its last line, so an import rejects it.
         let _ = fs::remove_file(path);
     }
     written

@@ -20,8 +20,9 @@ use wire::v2::admin::{Setting, SignupMode};
 
 use super::attachments::{self, Attachments};
 use super::compare;
-use super::dataset::{Conversation, Dataset, Malformed};
+use super::dataset::{Conversation, Dataset};
 use super::export::files_beside;
+use super::malformed::{Malformed, Problem};
 use super::plan::{DatasetKeys, Plan, assign_names};
 use super::readers::workspace::Export;
 use super::readers::{mattermost, original, samira, slack};
@@ -37,13 +38,15 @@ use crate::service::admin::import::BatchAnswer;
 use crate::service::admin::protocol::{Action, Secret};
 use crate::service::{hash_password, parse_hash};
 
-/// How long a request is retried. It covers a failover, and the restart of a server that a majority needs.
+/// How long a request to the node is retried. This is enough for a failover, or for the restart of a server without
+/// which there is no majority.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Backoff before a retry.
+/// Time to wait before a failed request to the node is repeated.
 const RETRY_BACKOFF: Duration = Duration::from_millis(250);
 
-/// Validity of a reset link in seconds. People need longer to learn of a migration than of a reset that they asked for.
+/// How long the password reset link of an imported person is valid, in seconds. It is 30 days, because people have not
+/// asked for the link and may learn of the migration late.
 const RESET_VALID_S: u64 = 30 * 24 * 60 * 60;
 
 /// Reasons why an import has failed.
@@ -52,7 +55,7 @@ pub enum ImportError {
     /// The file is unreadable or malformed.
     #[error("nothing was imported from {}: {reason}", file.display())]
     Rejected {
-        /// The file that was given.
+        /// Path of the import file, as the operator gave it.
         file: PathBuf,
         /// The reason, with the line or entry. It is sanitized for a terminal.
         reason: String,
@@ -60,7 +63,7 @@ pub enum ImportError {
     /// The node did not answer before anything was written.
     #[error(transparent)]
     Ask(#[from] AskError),
-    /// The operator did not confirm.
+    /// The operator did not confirm the preview of the import.
     #[error(transparent)]
     Declined(#[from] Declined),
     /// The state cannot be read.
@@ -68,17 +71,41 @@ pub enum ImportError {
     Query(#[from] QueryError),
     /// The import has stopped, perhaps after some writes.
     #[error("the import has stopped: {0}. Run the same command again, on any server, to resume it")]
-    Stopped(String),
+    Stopped(#[from] Interruption),
 }
 
-/// Imports a file through the node that runs on `directory`, whose database is `state`.
+/// Reasons why an import stopped after the operator had confirmed it. Running it again resumes it.
+#[derive(Debug, thiserror::Error)]
+pub enum Interruption {
+    /// The node stopped answering, or refused a request.
+    #[error("{0}")]
+    Ask(AskError),
+    /// The attached files cannot be copied into the data directory.
+    #[error("{0}")]
+    Files(Box<backup::BackupError>),
+    /// Argon2 failed for a password of the original system.
+    #[error("a password cannot be hashed")]
+    Hashing,
+    /// The cluster refused a batch.
+    #[error("{reason}")]
+    Refused {
+        /// The text in the node's reply.
+        reason: String,
+    },
+    /// The cluster accepted the batches, but the position of the import did not advance.
+    #[error("it makes no progress")]
+    NoProgress,
+}
+
+/// Imports a file into the cluster, through the node that is running on the data `directory`. `state` reads that node's
+/// database.
 ///
 /// # Errors
 /// See [`ImportError`].
 pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<Imported, ImportError> {
-    let rejected = |Malformed(reason)| ImportError::Rejected {
+    let rejected = |malformed: Malformed| ImportError::Rejected {
         file: args.file.clone(),
-        reason: terminal::sanitize_fields(&reason),
+        reason: terminal::sanitize_fields(&malformed.to_string()),
     };
     let Export { digest, mut data, attachments } = read(args).map_err(rejected)?;
     let target = Target { directory, state, digest };
@@ -103,7 +130,7 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
         hash_passwords(&mut data)?;
     }
     let stopped = |error| match error {
-        ImportError::Ask(error) => ImportError::Stopped(error.to_string()),
+        ImportError::Ask(error) => ImportError::Stopped(Interruption::Ask(error)),
         other => other,
     };
     let finished = target.send(&Plan::new(&data, &keys)).map_err(stopped)?;
@@ -114,7 +141,8 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
     Ok(report)
 }
 
-/// Gives the node in `directory` the `attachments`, or else the files in `from`, and waits until a majority has them.
+/// Copies the attached files into the data `directory`, and waits until a majority has them. The files come from
+/// `attachments` for an export of Slack or Mattermost, and otherwise from the directory `from`.
 fn copy_files(directory: &Path, attachments: Option<Attachments>, from: &Path) -> Result<(), ImportError> {
     let is_archive = attachments.is_some();
     let copied = match attachments {
@@ -122,7 +150,7 @@ fn copy_files(directory: &Path, attachments: Option<Attachments>, from: &Path) -
         None if from.is_dir() => files::import(directory, from, None).map(|_| Vec::new()),
         None => Ok(Vec::new()),
     };
-    for warning in copied.map_err(|error| ImportError::Stopped(error.to_string()))? {
+    for warning in copied.map_err(|error| Interruption::Files(Box::new(error)))? {
         terminal::print_error(format_args!("{NODE}: warning: {}", terminal::sanitize(&warning)));
     }
     match files::wait_for_majority(directory)?.files_unavailable {
@@ -143,22 +171,21 @@ fn copy_files(directory: &Path, attachments: Option<Attachments>, from: &Path) -
 fn read(args: &ImportArgs) -> Result<Export, Malformed> {
     let path = &args.file;
     let now_ms = Clock::system().unix_ms();
-    let opened = || open(path).map_err(|error| Malformed(error.to_string()));
-    let (digest, data) = match (args.from, args.zone.as_deref(), args.download_to.as_deref()) {
+    let (digest, mut data) = match (args.from, args.zone.as_deref(), args.download_to.as_deref()) {
         (ImportFormat::Slack, None, downloads) => return slack::read(path, downloads, now_ms),
         (ImportFormat::Mattermost, None, None) => return mattermost::read(path, now_ms),
-        (ImportFormat::Samira, None, None) => opened().map(|(digest, input)| (digest, samira::read(input, now_ms)))?,
+        (ImportFormat::Samira, None, None) => {
+            let (digest, input) = open(path)?;
+            (digest, samira::read(input, now_ms)?)
+        }
         (ImportFormat::Original, zone, None) => {
-            let wrong = || Malformed("--zone must be UTC, an offset like +02:00, or a zone like Europe/Berlin".into());
-            (opened()?.0, original::read(path, &zone.and_then(original::parse_zone).ok_or_else(wrong)?, now_ms))
+            let (digest, _) = open(path)?;
+            let zone = zone.and_then(original::parse_zone).ok_or(Problem::InvalidZone)?;
+            (digest, original::read(path, &zone, now_ms)?)
         }
-        _ => {
-            return Err(Malformed(
-                "--zone is only for --from original, and --download-to only for --from slack".into(),
-            ));
-        }
+        _ => return Err(Problem::FlagOfOtherFormat.into()),
     };
-    let mut data = data?;
+
     for person in &mut data.people {
         if person.password_hash.take_if(|hash| hash.starts_with("$argon2id$") && parse_hash(hash).is_none()).is_some() {
             data.changes.note("Passwords omitted, because their hashes are damaged", &person.name);
@@ -178,18 +205,19 @@ fn open(path: &Path) -> io::Result<([u8; 32], BufReader<File>)> {
     Ok((digest, input))
 }
 
-/// Checks all items as the op will, and returns their number.
+/// Validates every item as the state machine will, so that no batch is refused halfway through. Returns the number of
+/// items.
 fn check(plan: &Plan<'_>, earlier: Option<ImportProgress>) -> Result<u64, Malformed> {
     if let Some(position) = plan.items(0).position(|item| !item.validate()) {
-        return Err(Malformed::at(format_args!("record {position}"), "it exceeds a limit"));
+        return Err(Malformed::at(format_args!("record {position}"), Problem::ExceedsLimit));
     }
     if earlier.is_some_and(|earlier| earlier.items != plan.len()) {
-        return Err(Malformed("its import was begun by another release; use that release to resume it".into()));
+        return Err(Problem::BegunByOtherRelease.into());
     }
     Ok(plan.len())
 }
 
-/// The part of the report that depends on the file. It takes the changes out of `data`.
+/// Builds the part of the report that describes the file's content. This moves the list of changes out of `data`.
 fn describe(data: &mut Dataset, had_accounts: bool) -> Imported {
     let mut changes = std::mem::take(&mut data.changes);
     let mut policy = Vec::new();
@@ -210,15 +238,15 @@ fn describe(data: &mut Dataset, had_accounts: bool) -> Imported {
     Imported { counts: data.counts(), kept: data.kept(), administrators, policy, changes, ..Imported::default() }
 }
 
-/// Hashes in this process, so that the node's password thread stays free for logins.
+/// Hashes the imported passwords. This is done in the command's process, so that the node's password thread stays free
+/// for logins.
 fn hash_passwords(data: &mut Dataset) -> Result<(), ImportError> {
     let total = data.passwords.len() as u64;
     let bar = ProgressBar::new("Hashing passwords", total);
     for (number, person) in (1..).zip(&mut data.people) {
         if let Some(password) = data.passwords.remove(&number) {
             let hash = hash_password(Entropy::system(), &password);
-            person.password_hash =
-                Some(hash.ok_or_else(|| ImportError::Stopped("a password cannot be hashed".into()))?);
+            person.password_hash = Some(hash.ok_or(Interruption::Hashing)?);
             bar.set(total - data.passwords.len() as u64);
         }
     }
@@ -251,7 +279,7 @@ impl Target<'_> {
         retry(|| admin::ask(self.directory, request))
     }
 
-    /// The progress of the import after a read barrier.
+    /// Reads how far the import of this file has come, after a read barrier. Returns `None` if it has not begun.
     fn progress(&self) -> Result<Option<ImportProgress>, ImportError> {
         retry(|| match admin::ask(self.directory, &Request::Barrier)? {
             Barrier { is_current: true } => Ok(()),
@@ -262,20 +290,21 @@ impl Target<'_> {
         Ok(self.state.import(&self.digest)?)
     }
 
-    /// Sends all items that the state lacks, and returns the finished import.
+    /// Sends the items that the cluster does not have yet, and returns the final progress of the import.
     fn send(&self, plan: &Plan<'_>) -> Result<ImportProgress, ImportError> {
         let bar = ProgressBar::new("Importing", plan.len());
         let mut began_at = None;
         let mut refused = None;
-        // A batch that stops at a conflict succeeds. Only the state tells how far it got, and only a batch that begins
-        // there is refused for the true reason.
+        // A batch that stops at a conflicting item still succeeds, so only the replicated state shows how far the
+        // import has come. Each round therefore resumes at the stored position. If a round makes no progress, its first
+        // batch began with the conflicting item, and the refusal of that batch gives the real reason.
         loop {
             let mut position = match self.progress()? {
                 Some(progress) if progress.position == progress.items => return Ok(progress),
                 progress => progress.map_or(0, |progress| progress.position),
             };
             if began_at.replace(position) == Some(position) {
-                return Err(ImportError::Stopped(refused.unwrap_or_else(|| "it makes no progress".into())));
+                return Err(refused.map_or(Interruption::NoProgress, |reason| Interruption::Refused { reason }).into());
             }
             refused = None;
             while position < plan.len() && refused.is_none() {

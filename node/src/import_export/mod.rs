@@ -1,15 +1,16 @@
 //! `node export` and `node import` (docs/operations/import-export.md).
 //!
-//! Both run in the process of the command, and read `state.db` beside the running node. An import reads and validates
-//! its whole file first, and then sends batches of the op [`chat_state::features::import`] through the admin socket.
+//! Both commands run in their own process, and read `state.db` while the node keeps running. An import first reads and
+//! validates its whole file. It then sends the content to the node through the admin socket, in batches of the replicated
+//! operation [`chat_state::features::import`].
 //!
-//! * [`export`]: writes the lines that storage defines.
-//! * [`readers`]: one reader for each format, which fills a [`dataset`].
-//! * [`archive`], [`attachments`]: the files of an export of Slack or Mattermost.
-//! * [`compare`]: what earlier imports have brought already.
-//! * [`plan`]: from a dataset to the items of the op, and their batches.
-//! * [`import`]: the command, with its preview, retries and reset links.
-//! * [`report`]: what the operator sees.
+//! * [`export`]: writes the state as JSON Lines.
+//! * [`readers`]: one reader for each input format. Each fills a [`dataset`], or fails with an error from [`malformed`].
+//! * [`archive`], [`attachments`]: access to the files in an export of Slack or Mattermost.
+//! * [`compare`]: finds the people, rooms and messages that earlier imports have already added.
+//! * [`plan`]: turns a dataset into the items of the import operation, and splits them into batches.
+//! * [`import`]: the import command, with its preview, its retries and the password reset links.
+//! * [`report`]: the output that the operator sees.
 
 mod archive;
 mod attachments;
@@ -17,6 +18,7 @@ mod compare;
 mod dataset;
 pub mod export;
 pub mod import;
+mod malformed;
 mod plan;
 mod readers;
 pub mod report;

@@ -1,5 +1,5 @@
-//! Turns a dataset into the items of the import op. Their order and number depend only on the file, so a position
-//! means the same to every run.
+//! Turns a dataset into the items of the replicated import operation. The order and number of the items depend only on
+//! the file, so an interrupted import can resume at the stored position.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,13 +17,15 @@ use wire::names::{Keys, found_by, search_key};
 use super::compare::user_id;
 use super::dataset::{Conversation, Dataset, printable};
 
-/// Encoded size at which a batch ends. With one more message it is still well below [`wire::limits::RUN_BYTES_MAX`].
+/// A batch ends once its encoded items reach this many bytes. Its last item may exceed the limit, but the batch stays
+/// well below [`wire::limits::RUN_BYTES_MAX`].
 const BATCH_BYTES: usize = 192 << 10;
 
-/// Renames the people whose names are taken. An import never merges accounts: whoever had signed up under a name would
-/// get the private messages of its owner in the file.
+/// Renames the people whose user names are already taken on the cluster, by adding a suffix such as `-2`. An import
+/// never merges accounts by name, because whoever had signed up under that name would get another person's private
+/// messages.
 ///
-/// People whom an earlier run or import has created keep the names that they have here.
+/// A person whom an earlier import has already created keeps the name that their account has now.
 pub(super) fn assign_names(
     data: &mut Dataset,
     state: &StateReader,
@@ -66,7 +68,8 @@ pub(super) fn assign_names(
     Ok(())
 }
 
-/// The search and lookup keys of a dataset's names, which its items borrow.
+/// The normalized forms of a dataset's names, which are used for lookups and search. They are stored here, because the
+/// import items only borrow them.
 pub(super) struct DatasetKeys {
     /// Keys of each person's name, and the search key of the nickname.
     people: Vec<(Keys, String)>,
@@ -85,10 +88,12 @@ impl DatasetKeys {
     }
 }
 
-/// All items of an import.
+/// All items of one import, in the order in which they are sent.
 pub(super) struct Plan<'d> {
     data: &'d Dataset,
+    /// The items that precede the messages. They create the people and the conversations.
     before: Vec<Item<'d>>,
+    /// The items that follow the messages. They add members and settings, publish the rooms, and activate the accounts.
     after: Vec<Item<'d>>,
 }
 
@@ -102,27 +107,23 @@ impl<'d> Plan<'d> {
             let names =
                 Signup { username: &line.name, keys, nickname: &line.nickname, nickname_search, password_hash: "" };
             let view_limit = line.view_limit.unwrap_or(VIEW_LIMIT_DEFAULT);
-            let created_ms = line.created_ms;
             before.extend(data.person_keys.get(&person).map(|&key| Item::PersonKey { person, key }));
             before.push(Item::Person {
                 person,
                 names,
                 view_limit,
                 bot: line.bot,
-                created_ms,
+                created_ms: line.created_ms,
                 deleted_ms: line.deleted_ms,
             });
             if line.deleted_ms.is_none() {
                 let password_hash = line.password_hash.as_deref().unwrap_or(TOKEN_PREFIX);
-                let admin = line.admin;
-                let suspended = line.suspended;
-                let reset_ms = line.reset_ms;
                 activations.push(Item::Activate {
                     person,
                     password_hash,
-                    admin,
-                    suspended,
-                    reset_ms,
+                    admin: line.admin,
+                    suspended: line.suspended,
+                    reset_ms: line.reset_ms,
                     promoted_ms: line.promoted_ms,
                 });
             }
@@ -147,8 +148,7 @@ impl<'d> Plan<'d> {
                     before.extend(data.room_keys.get(&conversation).map(|&key| Item::RoomKey { conversation, key }));
                     before.push(Item::Room { conversation, settings });
                     let history_from = room.history_from.unwrap_or(0);
-                    let days = room.days;
-                    after.push(Item::Publish { conversation, settings, history_from, days });
+                    after.push(Item::Publish { conversation, settings, history_from, days: room.days });
                 }
             }
         }
@@ -162,12 +162,12 @@ impl<'d> Plan<'d> {
         Plan { data, before, after }
     }
 
-    /// Number of items.
+    /// Total number of items in the import.
     pub(super) fn len(&self) -> u64 {
         (self.before.len() + self.data.timeline(0).len() + self.after.len()) as u64
     }
 
-    /// The items from this position on.
+    /// Iterates over the items, beginning with the item at `position`, which is counted from 0.
     pub(super) fn items(&self, position: u64) -> impl Iterator<Item = Item<'d>> {
         let in_timeline = (position as usize).saturating_sub(self.before.len());
         let after = self.after.iter().skip(in_timeline.saturating_sub(self.data.timeline(0).len()));

@@ -6,20 +6,20 @@ use std::fmt::{self, Display, Write as _};
 use chat_state::features::import::Item;
 use serde::{Deserialize, Serialize};
 
-/// Places that the text lists for each kind of change. JSON has all of them.
+/// Most names, and most places of messages, that the text report lists for each kind of change. `--json` lists all.
 const NAMES_SHOWN_MAX: usize = 20;
 const MESSAGES_SHOWN_MAX: usize = 3;
 
-/// Size of an export or import.
+/// Numbers of the accounts, conversations and messages in an export or import.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counts {
-    /// Accounts, deleted ones too.
+    /// Number of accounts, including deleted accounts.
     pub people: u64,
-    /// Rooms.
+    /// Number of public and private rooms.
     pub rooms: u64,
-    /// Direct conversations.
+    /// Number of direct conversations, including notes to oneself.
     pub direct_conversations: u64,
-    /// Messages, without notices.
+    /// Number of messages that have a sender. Notices, such as a member joining, are not counted.
     pub messages: u64,
 }
 
@@ -36,7 +36,7 @@ fn counted(count: u64, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
-/// What imported messages keep beside their texts.
+/// Counts of the replies, reactions and other details that are imported together with the message texts.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 pub struct Kept {
     /// Messages that reply to another.
@@ -49,7 +49,7 @@ pub struct Kept {
     pub edits: u64,
     /// Pinned messages.
     pub pins: u64,
-    /// Attachments with their bytes.
+    /// Attached files whose content is imported, and not only their name.
     pub files: u64,
 }
 
@@ -62,7 +62,11 @@ impl Kept {
                 self.reactions += post.reactions.iter().map(|(_, people)| people.len() as u64).sum::<u64>();
                 &post.message.details
             }
-            other => return self.reactions += u64::from(matches!(other, Item::Reaction { .. })),
+            Item::Reaction { .. } => {
+                self.reactions += 1;
+                return;
+            }
+            _ => return,
         };
         self.replies += u64::from(details.references.reply_to != 0);
         self.mentions += details.references.mentions.len() as u64;
@@ -89,7 +93,8 @@ impl Display for Kept {
 pub struct Changes(pub BTreeMap<String, Vec<String>>);
 
 impl Changes {
-    /// Adds a change. `place` must not hold the text of a message.
+    /// Records that something at `place` in the file was changed or omitted. `kind` is its heading in the report.
+    /// `place` is printed, so it must not contain the text of a message.
     pub(super) fn note(&mut self, kind: &str, place: impl Display) {
         self.0.entry(kind.to_owned()).or_default().push(place.to_string());
     }
@@ -100,23 +105,23 @@ impl Changes {
 pub struct ResetLink {
     /// User name of the account.
     pub username: String,
-    /// The link. It is a secret until it is used.
+    /// The link that sets the password. It must be kept secret until it has been used.
     pub link: String,
 }
 
 /// Result of `node import`. Its strings come from the file, so they must be sanitized for a terminal.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Imported {
-    /// What the import adds.
+    /// Numbers of the accounts, conversations and messages that the import adds.
     #[serde(flatten)]
     pub counts: Counts,
-    /// What its messages keep.
+    /// Counts of the replies, reactions and other details of the added messages.
     pub kept: Kept,
-    /// What the file also holds, but the import of an earlier export has added.
+    /// The part of the file that is skipped, because the import of an earlier export has already added it.
     pub already_imported: Counts,
-    /// Whether nothing was written.
+    /// Whether `--dry-run` was given, so that nothing was written.
     pub dry_run: bool,
-    /// Percentage that earlier runs have imported; `None` if there were none.
+    /// Percentage of this file that earlier runs have imported. `None` if this is the first run.
     pub resumed_at_percent: Option<u64>,
     /// User names of the imported administrators.
     pub administrators: Vec<String>,
@@ -124,14 +129,14 @@ pub struct Imported {
     pub policy: Vec<String>,
     /// Whether there are public rooms, and anybody may sign up.
     pub is_open_to_all: bool,
-    /// What was changed or omitted.
+    /// Everything in the file that the import had to change or omit.
     pub changes: Changes,
-    /// Links for the people without a password.
+    /// Password reset links for the imported people who have no password.
     pub reset_links: Vec<ResetLink>,
 }
 
 impl Imported {
-    /// What the import will do.
+    /// Describes what the import will do. The operator sees this text before confirming.
     pub fn preview(&self) -> String {
         let mut text = match self.resumed_at_percent {
             None => format!("This imports {}. It cannot be undone.", self.counts),
@@ -152,7 +157,7 @@ impl Imported {
         }
         for (kind, places) in &self.changes.0 {
             write!(text, "\n{kind} ({}):", places.len()).expect("text grows");
-            // A name calls for a decision more often than the place of a message does.
+            // More names than places of messages are shown, because the operator more often has to act on a name.
             let shown = if places[0].contains(" at ") || places[0].contains("line ") {
                 MESSAGES_SHOWN_MAX
             } else {
@@ -169,7 +174,8 @@ impl Imported {
         text
     }
 
-    /// The answer of the command. Except in a dry run, the preview was shown before.
+    /// The final output of the command. It repeats the preview only in a dry run, which has not shown the preview
+    /// before.
     pub fn text(&self) -> String {
         if self.dry_run {
             return format!("{}\nNothing was changed, because of --dry-run.", self.preview());

@@ -1,7 +1,7 @@
 //! Reads Mattermost's bulk export: JSON Lines with teams, channels, users and posts, and attachments below `data/`.
 //!
-//! It has no ids. A later export recognises a person by user name and mail address, a channel by its team and the name
-//! in its URL, and a post by its time and author.
+//! The export has no ids. When a later export is imported, a person is recognised by user name and mail address, a
+//! channel by its team and the name in its URL, and a post by its time and author.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -15,15 +15,16 @@ use wire::v2::admin::Setting;
 use wire::v2::room::Role;
 
 use super::workspace::{
-    Draft, DraftFile, EVENTS_OMITTED, Export, JSON_BYTES_MAX, NOT_IN_ARCHIVE, Workspace, first_text,
+    Draft, DraftFile, EVENTS_OMITTED, Export, FileOmission, JSON_BYTES_MAX, Unlisted, Workspace, first_text,
 };
 use crate::import_export::archive::Archive;
 use crate::import_export::attachments::Source;
-use crate::import_export::dataset::Malformed;
+use crate::import_export::malformed::{Malformed, Problem, RecordError};
 use crate::slack::emoji::replace_names;
 use crate::slack::payload::{Message, items, text_of};
 
-/// Media types of the files that clients play or open. The export has none, and pictures are recognised by their bytes.
+/// Media types by file extension, for the files that clients can play or open. The export does not state media types.
+/// Pictures are not listed, because they are recognised by their content.
 const MEDIA_TYPES: [(&str, &str); 8] = [
     (".pdf", "application/pdf"),
     (".mp4", "video/mp4"),
@@ -35,7 +36,7 @@ const MEDIA_TYPES: [(&str, &str); 8] = [
     (".wav", "audio/wav"),
 ];
 
-/// Reads an export.
+/// Reads and validates the Mattermost export at `path`. `now_ms` is the time of the import, in milliseconds since 1970.
 pub(in crate::import_export) fn read(path: &Path, now_ms: u64) -> Result<Export, Malformed> {
     let mut archive = Archive::open(path, ".jsonl")?;
     let main = archive.main.clone();
@@ -46,19 +47,19 @@ pub(in crate::import_export) fn read(path: &Path, now_ms: u64) -> Result<Export,
     for number in 1.. {
         let place = format!("line {number}");
         let mut line = Vec::new();
-        let malformed = |reason: &dyn Display| Malformed::at(format_args!("{main}, {place}"), reason);
-        (&mut input).take(JSON_BYTES_MAX).read_until(b'\n', &mut line).map_err(|error| malformed(&error))?;
+        let malformed = |problem: Problem| Malformed::at(format_args!("{main}, {place}"), problem);
+        (&mut input).take(JSON_BYTES_MAX).read_until(b'\n', &mut line).map_err(|error| malformed(error.into()))?;
         reader.workspace.digest.update(&line);
         match line.trim_ascii() {
             [] if number > 1 && line.is_empty() => break,
             [] if number > 1 => continue,
             _ => {}
         }
-        let line: Value = serde_json::from_slice(&line).map_err(|error| malformed(&error))?;
+        let line: Value = serde_json::from_slice(&line).map_err(|error| malformed(error.into()))?;
         if number == 1 && (line["type"] != "version" || line["version"] != 1) {
-            return Err(malformed(&"it is not a Mattermost export of version 1"));
+            return Err(malformed(RecordError::NotMattermost.into()));
         }
-        reader.add_line(&line, &place).map_err(|reason| malformed(&reason))?;
+        reader.add_line(&line, &place).map_err(|error| malformed(error.into()))?;
     }
     drop(input);
     reader.add_rooms();
@@ -77,25 +78,26 @@ fn channel_id(team: &Value, name: &Value) -> String {
 #[derive(Default)]
 struct Team {
     display_name: String,
-    /// Whether every user may join it.
+    /// Whether every user of the Mattermost server may join this team.
     is_open: bool,
     active_users: u64,
 }
 
 struct Reader {
     workspace: Workspace,
-    /// Paths in the archive.
+    /// Paths of all files in the export.
     files: BTreeSet<String>,
     teams: BTreeMap<String, Team>,
-    /// Channels and their members, by id. They become rooms once the users have been read, who name their channels.
+    /// The channels that are not rooms yet, with their members, by [`channel_id`]. A channel becomes a room only after
+    /// the users were read, because the export lists memberships with each user.
     channels: BTreeMap<String, (Value, BTreeMap<u64, Role>)>,
     /// Number of people who will be able to log in.
     active_users: u64,
 }
 
 impl Reader {
-    fn add_line(&mut self, line: &Value, place: &str) -> Result<(), String> {
-        let kind = line["type"].as_str().ok_or("it has no type")?;
+    fn add_line(&mut self, line: &Value, place: &str) -> Result<(), RecordError> {
+        let kind = line["type"].as_str().ok_or(RecordError::NoType)?;
         let content = &line[kind];
         match kind {
             "version" => {}
@@ -108,7 +110,7 @@ impl Reader {
                 let id = channel_id(&content["team"], &content["name"]);
                 let is_known = self.workspace.conversations.contains_key(&id);
                 if is_known || self.channels.insert(id, (content.clone(), BTreeMap::new())).is_some() {
-                    return Err("the channel is listed twice".to_owned());
+                    return Err(RecordError::DuplicateChannel);
                 }
             }
             "user" | "bot" => self.add_user(content, kind == "bot")?,
@@ -136,7 +138,7 @@ impl Reader {
         Ok(())
     }
 
-    fn add_user(&mut self, user: &Value, bot: bool) -> Result<(), String> {
+    fn add_user(&mut self, user: &Value, bot: bool) -> Result<(), RecordError> {
         let name = text_of(&user["username"]);
         let nickname = match [text_of(&user["first_name"]), text_of(&user["last_name"])] {
             ["", ""] => first_text(user, &["/nickname", "/display_name"]).to_owned(),
@@ -172,8 +174,13 @@ impl Reader {
         for (id, (channel, members)) in std::mem::take(&mut self.channels) {
             let team = self.teams.get(text_of(&channel["team"]));
             let mut name = first_text(&channel, &["/display_name", "/name"]).to_owned();
-            name.extend(team.filter(|_| self.teams.len() > 1).map(|team| format!(" ({})", team.display_name)));
-            // There are no teams here, so a public room is open to everybody.
+            if let Some(team) = team
+                && self.teams.len() > 1
+            {
+                name = format!("{name} ({})", team.display_name);
+            }
+            // Samira has no teams, so everybody can join a public room. A public channel therefore stays public only if
+            // everybody could join its team.
             let public = channel["type"] == "O"
                 && team.is_some_and(|team| team.is_open || team.active_users == self.active_users);
             if channel["type"] == "O" && !public {
@@ -194,17 +201,21 @@ impl Reader {
     }
 
     fn person(&mut self, name: &Value) -> u64 {
-        self.workspace.person_or_add("", text_of(name), [text_of(name), ""], false)
+        self.workspace.person_or_add("", text_of(name), Unlisted { name: text_of(name), ..Unlisted::default() })
     }
 
-    /// Number of the direct conversation or group chat of these people, unless there are none.
+    /// Returns the number of the direct conversation or group chat of the people with these `names`, and adds it if
+    /// necessary. Returns `None` if there are no names.
     fn direct<'v>(&mut self, names: impl Iterator<Item = &'v Value>, topic: &str) -> Option<u64> {
         let people = BTreeSet::from_iter(names.map(|name| self.person(name)));
         if people.len() <= 2 {
             return Some(self.workspace.direct([*people.first()?, *people.last()?], 0));
         }
-        let id =
-            format!("{:?}", BTreeSet::from_iter(people.iter().map(|person| self.workspace.data.person_keys[person])));
+
+        // The room's stored key is derived from this text, so its format must never change.
+        let keys: BTreeSet<u64> = people.iter().map(|person| self.workspace.data.person_keys[person]).collect();
+        let keys: Vec<String> = keys.iter().map(u64::to_string).collect();
+        let id = format!("{{{}}}", keys.join(", "));
         if let Some(&room) = self.workspace.conversations.get(&id) {
             return Some(room);
         }
@@ -214,11 +225,12 @@ impl Reader {
         Some(*self.workspace.conversations.entry(id).or_insert(room))
     }
 
-    fn add_thread(&mut self, conversation: u64, post: &Value, place: &str) -> Result<(), String> {
+    fn add_thread(&mut self, conversation: u64, post: &Value, place: &str) -> Result<(), RecordError> {
         let first = self.add_post(conversation, post, None, &place)?;
-        (1..).zip(items(&post["replies"])).try_for_each(|(number, reply)| {
-            self.add_post(conversation, reply, Some(first), &format_args!("{place}, reply {number}")).map(drop)
-        })
+        for (number, reply) in (1..).zip(items(&post["replies"])) {
+            self.add_post(conversation, reply, Some(first), &format_args!("{place}, reply {number}"))?;
+        }
+        Ok(())
     }
 
     /// Adds a post or a reply, and returns its key.
@@ -228,11 +240,12 @@ impl Reader {
         post: &Value,
         thread: Option<u64>,
         place: &dyn Display,
-    ) -> Result<u64, String> {
-        // The microseconds tell authors apart who have posted in the same millisecond, whatever their order in the file.
+    ) -> Result<u64, RecordError> {
+        // Mattermost has only milliseconds. An offset derived from the author's name gives different keys to most posts
+        // of the same millisecond, whatever their order in the file.
         let offset_us = u64::from(Sha256::digest(text_of(&post["user"]))[0]) * 3;
         let time_us = post["create_at"].as_u64().and_then(|ms| ms.checked_mul(1000)?.checked_add(offset_us));
-        let time_us = time_us.ok_or("create_at is not a time")?;
+        let time_us = time_us.ok_or(RecordError::NotATime { field: "create_at" })?;
         if text_of(&post["type"]).starts_with("system_") {
             self.workspace.data.changes.note(EVENTS_OMITTED, place);
             return Ok(time_us);
@@ -244,12 +257,16 @@ impl Reader {
         items(&post["props"]["attachments"]).iter().for_each(|attachment| message.attachment(attachment));
         let text = message.text;
         let mentions = message.converter.mentions;
-        // The post of a webhook is filed under its creator, who has not written it.
+        // Mattermost attributes the post of a webhook to the user who created the webhook. In a room it is imported
+        // under a bot account, because that user did not write it.
         let app = text_of(&post["props"]["override_username"]);
-        let sender = match !app.is_empty() && self.workspace.data.room_keys.contains_key(&conversation) {
-            true => self.workspace.person_or_add("", &format!("app {app}"), [app, ""], true),
-            false => self.person(&post["user"]),
+        let is_in_room = self.workspace.data.room_keys.contains_key(&conversation);
+        let sender = if !app.is_empty() && is_in_room {
+            self.workspace.person_or_add("", &format!("app {app}"), Unlisted { name: app, nickname: "", bot: true })
+        } else {
+            self.person(&post["user"])
         };
+
         let draft = Draft {
             conversation,
             sender,
@@ -272,7 +289,7 @@ impl Reader {
         let name = path.rsplit('/').next().unwrap_or(path);
         let media_type = MEDIA_TYPES.iter().find(|known| name.to_lowercase().ends_with(known.0)).map_or("", |it| it.1);
         let entry = self.files.get(&format!("data/{}", path.trim_start_matches("data/")));
-        DraftFile { name, media_type, source: entry.cloned().map(Source::Entry).ok_or_else(|| NOT_IN_ARCHIVE.into()) }
+        DraftFile { name, media_type, source: entry.cloned().map(Source::Entry).ok_or(FileOmission::NotInExport) }
     }
 }
 
@@ -336,7 +353,7 @@ mod tests {
 
     #[test]
     fn malformed_lines_are_rejected_with_their_number() {
-        let error = |lines| read_lines(lines).err().unwrap().0;
+        let error = |lines| read_lines(lines).err().unwrap().to_string();
         let lines = [("version", json!(1)), ("direct_post", json!({"channel_members": ["a"]}))];
         assert_eq!(error(&lines), "import.jsonl, line 2: create_at is not a time");
         assert!(error(&lines[1..]).contains("line 1: it is not a Mattermost export"));

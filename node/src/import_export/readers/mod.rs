@@ -1,4 +1,4 @@
-//! The readers of import files. Each reads its whole file, and rejects it at the first error.
+//! One reader for each format of import file. A reader reads its whole file, and rejects it at the first error.
 
 pub(super) mod mattermost;
 pub(super) mod original;

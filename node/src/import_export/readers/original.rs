@@ -1,25 +1,20 @@
-//! Reads a database of the original system.
+//! Reads the SQLite database of the original Python chat system, which Samira replaces.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
 use chat_state::features::import::Member;
 use chat_state::message::Message;
-use node_storage::original::{OriginalDb, OriginalError, User};
+use node_storage::original::{OriginalDb, User};
 use node_storage::query::export::PersonLine;
 use tz::{DateTime, TimeZone};
 use wire::limits::VIEW_LIMIT_MAX;
 use wire::v2::room::Role;
 use zeroize::Zeroizing;
 
-use crate::import_export::dataset::{Conversation, Dataset, Malformed};
+use crate::import_export::dataset::{Conversation, Dataset};
+use crate::import_export::malformed::{Malformed, Problem};
 use crate::service::is_digest;
-
-impl From<OriginalError> for Malformed {
-    fn from(error: OriginalError) -> Malformed {
-        Malformed(error.to_string())
-    }
-}
 
 /// Parses `UTC`, an offset such as `+02:00`, or the name of a zone in the system's database.
 pub(in crate::import_export) fn parse_zone(name: &str) -> Option<TimeZone> {
@@ -27,7 +22,8 @@ pub(in crate::import_export) fn parse_zone(name: &str) -> Option<TimeZone> {
         return Some(TimeZone::utc());
     }
     let Some(offset) = name.strip_prefix(['+', '-']) else {
-        // The colon excludes POSIX rules, in which `UTC+2` is two hours behind.
+        // The leading colon makes the parser look for a zone file. It would otherwise accept a POSIX rule, in which
+        // `UTC+2` means two hours behind UTC.
         return TimeZone::from_posix_tz(&format!(":{name}")).ok();
     };
     let (hours, minutes) = offset.split_once(':')?;
@@ -37,7 +33,8 @@ pub(in crate::import_export) fn parse_zone(name: &str) -> Option<TimeZone> {
     TimeZone::fixed(if name.starts_with('-') { -seconds } else { seconds }).ok().filter(|_| hours < 24 && minutes < 60)
 }
 
-/// Converts a local time such as `2026-11-22T12:07:55.726108`. In the hour that autumn repeats, it takes the first.
+/// Converts a local time such as `2026-11-22T12:07:55.726108` to milliseconds since 1970. A time that occurs twice at
+/// the end of daylight saving time is taken as the earlier one.
 fn parse_time_ms(timestamp: &str, zone: &TimeZone) -> Option<u64> {
     let (whole, fraction) = timestamp.split_once('.').unwrap_or((timestamp, "0"));
     let (year, rest) = whole.split_once('-')?;
@@ -57,7 +54,8 @@ pub(in crate::import_export) fn read(path: &Path, zone: &TimeZone, now_ms: u64) 
         let key = user.key.clone();
         let is_exact = user.key == user.name;
         let person = add_user(&mut data, user);
-        // The original shows the messages of `7` to `007` too. They go to the exact name, or else to the older account.
+        // The original system stores numeric names as numbers in its messages, so the users `7` and `007` see the same
+        // messages. The import gives them to the user whose name is exactly that number, or else to the older account.
         let first = by_key.entry(key).or_insert(person);
         if *first != person {
             let other = if is_exact { std::mem::replace(first, person) } else { person };
@@ -67,13 +65,14 @@ pub(in crate::import_export) fn read(path: &Path, zone: &TimeZone, now_ms: u64) 
         }
     }
 
-    // Messages of each conversation so far, and how many of them come before a person's first unread one.
+    // `lengths` counts the messages of each conversation. `read` has, by conversation and person, the number of
+    // messages before that person's first unread message.
     let mut lengths = BTreeMap::<u64, u64>::new();
     let mut read = BTreeMap::new();
     database.messages(|message| {
         let place = format_args!("message {}", message.id);
         let time_ms = parse_time_ms(&message.timestamp, zone);
-        let time_ms = time_ms.ok_or_else(|| Malformed::at(place, "its timestamp is not a local time in ISO 8601"))?;
+        let time_ms = time_ms.ok_or_else(|| Malformed::at(place, Problem::OriginalTimestamp))?;
         let [sender, receiver] = message.people.each_ref().map(|key| match by_key.get(key) {
             Some(&person) => person,
             None => *by_key.entry(key.clone()).or_insert(data.add_former_person(key)),
@@ -91,7 +90,8 @@ pub(in crate::import_export) fn read(path: &Path, zone: &TimeZone, now_ms: u64) 
 
     for (conversation, direct) in (1..).zip(&data.conversations) {
         let &Conversation::Direct { people: [one, other], .. } = direct else { continue };
-        for person in [Some(one), (one != other).then_some(other)].into_iter().flatten() {
+        let people = if one == other { &[one][..] } else { &[one, other] };
+        for &person in people {
             let read = read.get(&(conversation, person)).copied().unwrap_or(u64::MAX);
             data.members.push(Member {
                 read,
@@ -190,7 +190,7 @@ mod tests {
 
     #[test]
     fn damaged_databases_are_rejected() {
-        let error = |statements, damage| read_with(statements, damage).err().expect("it is rejected").0;
+        let error = |statements, damage| read_with(statements, damage).err().expect("it is rejected").to_string();
         let bad_time = "INSERT INTO messages VALUES (9, 'Ann', 'ann', 'hi', '2026-02-30T00:00:00', 0)";
         assert!(error(bad_time, |_| {}).starts_with("message 9: its timestamp"));
         assert!(error("DROP TABLE messages; CREATE VIEW messages AS SELECT 1", |_| {}).contains("no table messages"));

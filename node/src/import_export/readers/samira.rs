@@ -1,7 +1,7 @@
-//! Reads what `node export` has written.
+//! Reads the JSON Lines file that `node export` has written.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{BufRead, Read as _};
+use std::io::{self, BufRead, Read as _};
 
 use chat_state::features::admin::bots::TOKEN_PREFIX;
 use chat_state::features::import::{Item, Member, TIME_MS_MAX};
@@ -21,12 +21,16 @@ use wire::v2::notify::NotifyLevel;
 use wire::v2::request::Notify;
 use wire::v2::room::{Act, Role};
 
-use crate::import_export::dataset::{Conversation, Dataset, Malformed};
+use crate::import_export::dataset::{Conversation, Dataset};
+use crate::import_export::malformed::{LineError, Malformed, Problem};
 
-/// Longest line in bytes. JSON takes up to six for one byte of text.
+/// Longest line in bytes. A line holds at most one message, and JSON escaping can turn one byte of its text into six.
 const LINE_BYTES_MAX: u64 = 7 * MESSAGE_TEXT_BYTES_MAX as u64;
 
-/// Reads an export.
+/// The first bytes of a file that gzip has compressed (RFC 1952).
+const GZIP_MAGIC: &[u8] = b"\x1f\x8b";
+
+/// Reads and validates a whole export. `now_ms` is the time of the import, in milliseconds since 1970.
 pub(in crate::import_export) fn read(mut input: impl BufRead, now_ms: u64) -> Result<Dataset, Malformed> {
     let mut reader = Reader { data: Dataset::new(now_ms), ..Reader::default() };
     let mut bytes = Vec::new();
@@ -35,37 +39,46 @@ pub(in crate::import_export) fn read(mut input: impl BufRead, now_ms: u64) -> Re
         reader.number += 1;
         let result = match input.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut bytes) {
             Ok(0) if reader.has_ended => return Ok(reader.data),
-            Ok(0) => Err("the file is truncated: it lacks the line of type `end`".to_owned()),
-            Ok(length) if length as u64 == LINE_BYTES_MAX => Err("the line is too long".to_owned()),
+            Ok(0) => Err(LineError::Truncated.into()),
+            Ok(length) if length as u64 == LINE_BYTES_MAX => Err(LineError::TooLong.into()),
             Ok(_) if reader.has_ended && bytes.trim_ascii().is_empty() => Ok(()),
-            Ok(_) => parse(&bytes).and_then(|line| reader.add(line)),
-            Err(error) => Err(error.to_string()),
+            Ok(_) => parse(&bytes, reader.number).and_then(|line| Ok(reader.add(line)?)),
+            Err(error) => Err(Problem::Io(error)),
         };
-        result.map_err(|reason| Malformed::at(format_args!("line {}", reader.number), reason))?;
+        result.map_err(|problem| Malformed::at(format_args!("line {}", reader.number), problem))?;
     }
 }
 
-fn parse(line: &[u8]) -> Result<Line, String> {
-    require(!line.starts_with(b"\x1f\x8b"), "the file is compressed: unpack it with gunzip first")?;
+/// Parses one line. `number` is its position in the file, counted from 1.
+fn parse(line: &[u8], number: u64) -> Result<Line, Problem> {
+    require(!line.starts_with(GZIP_MAGIC), LineError::Compressed)?;
     let line = line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(line).trim_ascii_end();
-    require(line.trim_ascii_start().starts_with(b"{"), "this is not a JSON object in UTF-8, as `export` writes it")?;
-    serde_json::from_slice(line).map_err(|error| error.to_string().replace("at line 1 column", "at column"))
+    require(line.trim_ascii_start().starts_with(b"{"), LineError::NotJsonObject)?;
+    if let Ok(parsed) = serde_json::from_slice(line) {
+        return Ok(parsed);
+    }
+
+    // serde_json's error would say "at line 1". Parsing the line again after empty lines gives the true line number.
+    let earlier_lines = io::repeat(b'\n').take(number - 1);
+    Ok(serde_json::from_reader(earlier_lines.chain(line))?)
 }
 
-fn require(condition: bool, otherwise: &str) -> Result<(), String> {
-    if condition { Ok(()) } else { Err(otherwise.to_owned()) }
+fn require(condition: bool, otherwise: LineError) -> Result<(), LineError> {
+    if condition { Ok(()) } else { Err(otherwise) }
 }
 
-fn digest(hex: &str) -> Result<[u8; 32], &'static str> {
-    HEXLOWER.decode(hex.as_bytes()).ok().and_then(|bytes| bytes.try_into().ok()).ok_or("sha256 is malformed")
+fn digest(hex: &str) -> Result<[u8; 32], LineError> {
+    HEXLOWER.decode(hex.as_bytes()).ok().and_then(|bytes| bytes.try_into().ok()).ok_or(LineError::InvalidDigest)
 }
 
-fn picture(base64: &str) -> Result<Vec<u8>, &'static str> {
-    data_encoding::BASE64.decode(base64.as_bytes()).map_err(|_| "jpeg is not base64")
+fn picture(base64: &str) -> Result<Vec<u8>, LineError> {
+    data_encoding::BASE64.decode(base64.as_bytes()).map_err(|_| LineError::InvalidBase64)
 }
 
-fn attachment(FileLine { name, media_type, content, preview, width, height }: FileLine) -> Result<Attachment, String> {
-    require(is_valid_name(&name) && is_valid_media_type(&media_type), "a file has an invalid name or type")?;
+fn attachment(
+    FileLine { name, media_type, content, preview, width, height }: FileLine,
+) -> Result<Attachment, LineError> {
+    require(is_valid_name(&name) && is_valid_media_type(&media_type), LineError::InvalidFile)?;
     let blob = |line: BlobLine| Blob { file: 0, size: line.size };
     Ok(Attachment { name, media_type, content: blob(content), preview: preview.map(blob), width, height })
 }
@@ -76,53 +89,52 @@ struct Reader {
     /// Number of the current line, from 1.
     number: u64,
     has_ended: bool,
-    /// Conversation and person of each member so far.
+    /// The members that were read so far, as the numbers of a conversation and of a person.
     members: BTreeSet<(u64, u64)>,
-    /// Position of the last message of each conversation.
+    /// For each conversation, the number of messages that were read so far. Replies and reactions refer to a message by
+    /// its position in the conversation, counted from 1.
     positions: BTreeMap<u64, u64>,
-    /// Number of blocks of each person.
+    /// For each person, how many other people they have blocked.
     blocks: BTreeMap<u64, u64>,
 }
 
 impl Reader {
-    fn add(&mut self, line: Line) -> Result<(), String> {
-        require(!self.has_ended, "there is data after the line of type `end`")?;
+    fn add(&mut self, line: Line) -> Result<(), LineError> {
+        require(!self.has_ended, LineError::AfterEnd)?;
         let is_header = matches!(line, Line::Samira { .. });
-        require(is_header == (self.number == 1), "an export has a line of type `samira` first, and only there")?;
+        require(is_header == (self.number == 1), LineError::MisplacedHeader)?;
         let next_conversation = self.data.conversations.len() as u64 + 1;
         match line {
-            Line::Samira { version } => {
-                require((1..=FORMAT_VERSION).contains(&version), "this version of the format needs a newer release")
-            }
+            Line::Samira { version } => require((1..=FORMAT_VERSION).contains(&version), LineError::NewerFormat),
             Line::Person(person) => self.add_person(person),
             Line::Block { person, blocked } => {
                 self.require_people([person, blocked])?;
-                require(person != blocked, "nobody can block themselves")?;
+                require(person != blocked, LineError::BlocksSelf)?;
                 let count = self.blocks.entry(person).or_default();
                 *count += 1;
                 self.data.blocks.push((person, blocked));
-                require(*count <= BLOCKS_PER_USER_MAX, "the person has too many blocks")
+                require(*count <= BLOCKS_PER_USER_MAX, LineError::TooManyBlocks)
             }
             Line::Room(room) => {
-                require(room.id == next_conversation, "ids of conversations must count up from 1")?;
-                require(!room.name.is_empty(), "the room has no name")?;
-                require(Setting::MessageDays.accepts(room.days), "days is out of range")?;
+                require(room.id == next_conversation, LineError::IdOutOfSequence { kind: "conversations" })?;
+                require(!room.name.is_empty(), LineError::Unnamed { kind: "room" })?;
+                require(Setting::MessageDays.accepts(room.days), LineError::OutOfRange { field: "days" })?;
                 self.data.add_room(room);
                 Ok(())
             }
             Line::Direct { id, people, created_ms } => {
-                require(id == next_conversation, "ids of conversations must count up from 1")?;
+                require(id == next_conversation, LineError::IdOutOfSequence { kind: "conversations" })?;
                 self.require_people(people)?;
-                require(self.data.direct(people, created_ms) == id, "these people already have a direct conversation")
+                require(self.data.direct(people, created_ms) == id, LineError::DuplicateDirect)
             }
             Line::Webhook { person, conversation, by, sha256 } => {
                 self.require_people([by])?;
                 let bot = self.data.person(person).filter(|bot| bot.bot && bot.password_hash.is_none() && by < person);
-                let name = bot.ok_or("a webhook is a bot without a token, and follows its creator")?.nickname.clone();
+                let name = bot.ok_or(LineError::InvalidWebhook)?.nickname.clone();
                 self.data
                     .changes
                     .note("Webhooks whose URLs will work here, even if they were revoked after the export", name);
-                require(self.is_room(conversation), "unknown room")?;
+                require(self.is_room(conversation), LineError::Unknown { kind: "room" })?;
                 self.data.push(&Item::Webhook {
                     webhook: Webhook { user: person, room: conversation, by },
                     digest: digest(&sha256)?,
@@ -132,7 +144,7 @@ impl Reader {
             Line::RevokedWebhook { person, by } => {
                 self.require_people([by])?;
                 let is_deleted = self.data.person(person).is_some_and(|person| person.deleted_ms.is_some());
-                require(is_deleted && by < person, "a revoked webhook is a deleted account, and follows its creator")?;
+                require(is_deleted && by < person, LineError::InvalidRevokedWebhook)?;
                 self.data.push(&Item::RevokedWebhook { person, by });
                 Ok(())
             }
@@ -141,26 +153,31 @@ impl Reader {
                 self.add_valid(&Item::Profile { person, status, jpeg: &picture(&jpeg)? })
             }
             Line::RoomPicture { conversation, jpeg } => {
-                require(self.is_room(conversation), "unknown room")?;
+                require(self.is_room(conversation), LineError::Unknown { kind: "room" })?;
                 self.add_valid(&Item::RoomPicture { conversation, jpeg: &picture(&jpeg)? })
             }
             Line::Message(message) => self.add_message(message),
             Line::Deleted { conversation, time_ms } => {
-                require(self.data.conversation(conversation).is_some(), "unknown conversation")?;
+                require(self.data.conversation(conversation).is_some(), LineError::Unknown { kind: "conversation" })?;
                 self.append(Message::new(conversation, 0, time_ms, ""), Vec::new())
             }
             Line::Reaction { conversation, message: number, emoji, people } => {
-                require(self.has_message(conversation, number), "unknown message")?;
-                let emoji = qualified_emoji(&emoji).ok_or("unknown emoji")?;
+                require(self.has_message(conversation, number), LineError::Unknown { kind: "message" })?;
+                let emoji = qualified_emoji(&emoji).ok_or(LineError::Unknown { kind: "emoji" })?;
                 people.into_iter().try_for_each(|person| {
                     self.data.push(&Item::Reaction { conversation, number, person, emoji });
-                    require(self.data.admits(conversation, person), "a person is not in the conversation")
+                    require(self.data.admits(conversation, person), LineError::NotInConversation)
                 })
             }
             Line::Notice { conversation, time_ms, act, by, person, count, text } => {
-                require(self.is_room(conversation), "unknown room")?;
+                require(self.is_room(conversation), LineError::Unknown { kind: "room" })?;
                 self.require_people([by, person].into_iter().filter(|person| *person != 0))?;
-                let notice = Notice { act: Act::from_number(act).ok_or("unknown act")?, by, user: person, count };
+                let notice = Notice {
+                    act: Act::from_number(act).ok_or(LineError::Unknown { kind: "act" })?,
+                    by,
+                    user: person,
+                    count,
+                };
                 self.append(
                     Message { conversation, time_ms, text, notice: Some(notice), ..Message::default() },
                     Vec::new(),
@@ -168,52 +185,61 @@ impl Reader {
             }
             Line::Member(member) => self.add_member(member),
             Line::Organisation { name } => {
-                require(wire::names::check_nickname(&name).is_ok(), "invalid name")?;
-                require(self.data.organisation.replace(name).is_none(), "the name is given twice")
+                require(wire::names::check_nickname(&name).is_ok(), LineError::InvalidName)?;
+                require(self.data.organisation.replace(name).is_none(), LineError::Duplicate { kind: "name" })
             }
             Line::Policy { setting, value } => {
-                let setting =
-                    Setting::ALL.into_iter().find(|known| known.name() == setting).ok_or("unknown setting")?;
-                require(setting.accepts(value), "the value is out of range")?;
-                require(setting != Setting::DefaultRoom || value == 0 || self.is_room(value), "unknown room")?;
-                require(self.data.policy.insert(setting, value).is_none(), "the setting is given twice")
+                let setting = Setting::ALL
+                    .into_iter()
+                    .find(|known| known.name() == setting)
+                    .ok_or(LineError::Unknown { kind: "setting" })?;
+                require(setting.accepts(value), LineError::OutOfRange { field: "the value" })?;
+                require(
+                    setting != Setting::DefaultRoom || value == 0 || self.is_room(value),
+                    LineError::Unknown { kind: "room" },
+                )?;
+                require(self.data.policy.insert(setting, value).is_none(), LineError::Duplicate { kind: "setting" })
             }
             Line::End { lines } => {
                 self.has_ended = true;
-                require(lines == self.number - 1, "lines were added or removed before this one")
+                require(lines == self.number - 1, LineError::WrongLineCount)
             }
         }
     }
 
-    fn add_valid(&mut self, item: &Item<'_>) -> Result<(), String> {
-        require(item.validate(), "the picture is too large, or the status is not one short line")
-            .map(|()| self.data.push(item))
+    fn add_valid(&mut self, item: &Item<'_>) -> Result<(), LineError> {
+        require(item.validate(), LineError::InvalidProfile)?;
+        self.data.push(item);
+        Ok(())
     }
 
     fn is_room(&self, conversation: u64) -> bool {
         matches!(self.data.conversation(conversation), Some(Conversation::Room(_)))
     }
 
-    fn require_people(&self, people: impl IntoIterator<Item = u64>) -> Result<(), String> {
-        require(people.into_iter().all(|person| self.data.person(person).is_some()), "unknown person")
+    fn require_people(&self, people: impl IntoIterator<Item = u64>) -> Result<(), LineError> {
+        require(
+            people.into_iter().all(|person| self.data.person(person).is_some()),
+            LineError::Unknown { kind: "person" },
+        )
     }
 
-    fn add_person(&mut self, person: PersonLine) -> Result<(), String> {
-        require(person.id == self.data.people.len() as u64 + 1, "ids of people must count up from 1")?;
-        require(!person.name.is_empty(), "the person has no name")?;
+    fn add_person(&mut self, person: PersonLine) -> Result<(), LineError> {
+        require(person.id == self.data.people.len() as u64 + 1, LineError::IdOutOfSequence { kind: "people" })?;
+        require(!person.name.is_empty(), LineError::Unnamed { kind: "person" })?;
         require(
             person.view_limit.is_none_or(|limit| (1..=VIEW_LIMIT_MAX).contains(&limit)),
-            "view_limit is out of range",
+            LineError::OutOfRange { field: "view_limit" },
         )?;
         let latest_ms =
             person.created_ms.max(person.reset_ms).max(person.promoted_ms).max(person.deleted_ms.unwrap_or(0));
-        require(latest_ms <= TIME_MS_MAX, "a time is out of range")?;
+        require(latest_ms <= TIME_MS_MAX, LineError::OutOfRange { field: "a time" })?;
         let is_hash = |hash: &String| {
             hash.starts_with("$argon2id$")
                 || hash.starts_with(TOKEN_PREFIX)
                 || chat_state::sign_in::external(hash).is_some()
         };
-        require(person.password_hash.as_ref().is_none_or(is_hash), "password_hash is not an Argon2id hash")?;
+        require(person.password_hash.as_ref().is_none_or(is_hash), LineError::InvalidPasswordHash)?;
         self.data.add_person(person);
         Ok(())
     }
@@ -222,7 +248,7 @@ impl Reader {
         self.positions.get(&conversation).is_some_and(|&last| (1..=last).contains(&position))
     }
 
-    fn add_message(&mut self, line: MessageLine) -> Result<(), String> {
+    fn add_message(&mut self, line: MessageLine) -> Result<(), LineError> {
         let MessageLine {
             conversation,
             person: sender,
@@ -235,9 +261,12 @@ impl Reader {
             forwarded,
             pinned,
         } = line;
-        require(self.data.admits(conversation, sender), "unknown conversation, or a person who is not in it")?;
-        require(reply_to == 0 || self.has_message(conversation, reply_to), "unknown message")?;
-        require(mentions.len() <= MENTIONS_MAX && edited_ms <= TIME_MS_MAX, "mentions or edited_ms is out of range")?;
+        require(self.data.admits(conversation, sender), LineError::NotInConversation)?;
+        require(reply_to == 0 || self.has_message(conversation, reply_to), LineError::Unknown { kind: "message" })?;
+        require(
+            mentions.len() <= MENTIONS_MAX && edited_ms <= TIME_MS_MAX,
+            LineError::OutOfRange { field: "mentions or edited_ms" },
+        )?;
         self.require_people(mentions.iter().copied().filter(|&person| person != MENTION_ALL))?;
         let mentions = BTreeSet::from_iter(mentions).into_iter().collect();
         let blobs = files.iter().flat_map(|one| [&one.content].into_iter().chain(&one.preview));
@@ -257,13 +286,14 @@ impl Reader {
         )
     }
 
-    fn append(&mut self, message: Message, hashes: Vec<[u8; 32]>) -> Result<(), String> {
+    fn append(&mut self, message: Message, hashes: Vec<[u8; 32]>) -> Result<(), LineError> {
         *self.positions.entry(message.conversation).or_default() += 1;
-        // An omitted message would shift all later positions.
-        require(self.data.add_message(message, hashes, format_args!("line {}", self.number)), "the message is empty")
+        // An empty message is an error and cannot just be omitted, because later lines refer to messages by their
+        // position.
+        require(self.data.add_message(message, hashes, format_args!("line {}", self.number)), LineError::EmptyMessage)
     }
 
-    fn add_member(&mut self, member: MemberLine) -> Result<(), String> {
+    fn add_member(&mut self, member: MemberLine) -> Result<(), LineError> {
         let MemberLine {
             conversation,
             person,
@@ -279,13 +309,13 @@ impl Reader {
         } = member;
         require(
             NotifyLevel::from_number(notify).is_some() && until_ms <= Notify::UNTIL_MS_MAX,
-            "notify or muted_until_ms is out of range",
+            LineError::OutOfRange { field: "notify or muted_until_ms" },
         )?;
         let notify = Notify { notify, until_ms, ..Notify::default() }.value();
-        require(self.data.admits(conversation, person), "unknown conversation, or a person who is not in it")?;
-        require(self.members.insert((conversation, person)), "the member is given twice")?;
+        require(self.data.admits(conversation, person), LineError::NotInConversation)?;
+        require(self.members.insert((conversation, person)), LineError::Duplicate { kind: "member" })?;
         let role = match role {
-            Some(role) => ROLES.iter().find(|named| named.0 == role).ok_or("unknown role")?.1,
+            Some(role) => ROLES.iter().find(|named| named.0 == role).ok_or(LineError::Unknown { kind: "role" })?.1,
             None => Role::Member,
         };
         let member = Member { conversation, person, role, floor, read, delivered, pinned, notify, marked_by, hidden };
@@ -311,7 +341,7 @@ mod tests {
 {"type":"end","lines":10}"#;
 
     fn error_of(export: &str) -> String {
-        read(export.as_bytes(), 100).err().expect("the export is rejected").0
+        read(export.as_bytes(), 100).err().expect("the export is rejected").to_string()
     }
 
     #[test]
@@ -334,7 +364,7 @@ mod tests {
         for (start, hint) in
             [(&b"\x1f\x8b\x08"[..], "gunzip"), (b"\xff\xfe{\0", "UTF-8"), (b"SQLite format 3", "`export`")]
         {
-            assert!(read(start, 100).err().unwrap().0.contains(hint), "{hint}");
+            assert!(read(start, 100).err().unwrap().to_string().contains(hint), "{hint}");
         }
     }
 
@@ -346,6 +376,12 @@ mod tests {
             let line = line + usize::from(EXPORT.as_bytes()[length] == b'\n');
             assert!(error.starts_with(&format!("line {line}: ")), "{length}: {error}");
         }
+    }
+
+    #[test]
+    fn syntax_error_has_its_position_in_the_file() {
+        let error = error_of(&EXPORT.replacen(r#""blocked":2"#, r#""blocked" 2"#, 1));
+        assert!(error.starts_with("line 4: ") && error.contains("at line 4 column"), "{error}");
     }
 
     #[test]

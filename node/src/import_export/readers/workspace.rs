@@ -1,4 +1,5 @@
-//! What the readers of Slack and Mattermost share: people, rooms and messages, with keys by which a later export finds them.
+//! The code that the readers of Slack and Mattermost share. It adds people, rooms and messages to a dataset, and gives
+//! each a stable key, so that importing a later export adds only what is new.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -8,6 +9,7 @@ use chat_state::features::import::incremental::{POST_REACTIONS_MAX, Post};
 use chat_state::features::import::{Item, Member};
 use chat_state::file::Attachment;
 use chat_state::message::Message;
+use http::StatusCode;
 use node_storage::query::export::{PersonLine, RoomLine};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
@@ -20,43 +22,52 @@ use wire::v2::room::Role;
 use crate::import_export::archive::Archive;
 use crate::import_export::attachments::{Attachments, Source};
 use crate::import_export::dataset::{Conversation, Dataset, printable};
+use crate::import_export::malformed::RecordError;
 use crate::slack::emoji;
 use crate::slack::markup::Directory;
 use crate::slack::payload::text_of;
 
+/// Heading in the report for system messages, such as "Ann has joined the channel", which are not imported.
 pub(super) const EVENTS_OMITTED: &str = "Joins and other events omitted";
-pub(super) const NOT_IN_ARCHIVE: &str = "Files kept only by name, because they are not in the export";
 
-/// Largest JSON document in bytes. The biggest one is Slack's `users.json`, with about 2 KiB per person.
+/// How many consecutive keys are tried for messages of one conversation that have the same time.
+const SAME_TIME_MESSAGES_MAX: u64 = 1000;
+
+/// Largest JSON document in bytes that is read from an export. The largest in practice is Slack's `users.json`, with
+/// about 2 KiB per person.
 pub(super) const JSON_BYTES_MAX: u64 = 128 << 20;
 
-/// The first string at one of these paths, such as `/profile/name`, that is not blank.
+/// Looks up each of the `paths`, such as `/profile/name`, in `value`. Returns the first string that is not blank, or an
+/// empty string.
 pub(super) fn first_text<'v>(value: &'v Value, paths: &[&str]) -> &'v str {
     let mut texts = paths.iter().map(|path| text_of(path.split('/').skip(1).fold(value, |value, key| &value[key])));
     texts.find(|text| !text.is_empty()).unwrap_or_default()
 }
 
-/// An export that has been read.
+/// The content of an import file after it was read and validated.
 pub(in crate::import_export) struct Export {
-    /// Identifies the content, so that its import can be resumed.
+    /// SHA-256 of the file's content. The cluster stores the import's progress under it, so that an interrupted import
+    /// can be resumed.
     pub(in crate::import_export) digest: [u8; 32],
     pub(in crate::import_export) data: Dataset,
     pub(in crate::import_export) attachments: Option<Attachments>,
 }
 
-/// A message whose text is converted. People and conversations are numbers.
+/// A message that is ready to be added, with its text already converted to Samira's formatting. People and
+/// conversations are given by their numbers in the dataset.
 pub(super) struct Draft<'a> {
     pub(super) conversation: u64,
     pub(super) sender: u64,
-    /// Microseconds since 1970. It becomes the key.
+    /// Time of the message in microseconds since 1970. It is also the key by which a later import recognises the
+    /// message.
     pub(super) time_us: u64,
-    /// Key of the message to which it replies.
+    /// Key of the first message of the thread, if this message is a reply.
     pub(super) thread: Option<u64>,
     pub(super) text: String,
     pub(super) mentions: BTreeSet<u64>,
     pub(super) edited_ms: u64,
     pub(super) pinned: bool,
-    /// Each is the name of an emoji, and a person.
+    /// The reactions, each as the name of an emoji and the number of the person who reacted.
     pub(super) reactions: Vec<(&'a str, u64)>,
     pub(super) files: Vec<DraftFile<'a>>,
 }
@@ -64,11 +75,41 @@ pub(super) struct Draft<'a> {
 pub(super) struct DraftFile<'a> {
     pub(super) name: &'a str,
     pub(super) media_type: &'a str,
-    /// Its bytes, or what the report says of their absence.
-    pub(super) source: Result<Source, String>,
+    /// Where the bytes of the file are, or the reason why they cannot be imported.
+    pub(super) source: Result<Source, FileOmission>,
 }
 
-/// A key for the thing that these ids name.
+/// Reasons why only the name of an attached file is imported. The text is the heading in the operator's report.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum FileOmission {
+    #[error("Files kept only by name, because they are not in the export")]
+    NotInExport,
+    #[error("Files kept only by name, because they are not in the export; --download-to fetches them")]
+    NotDownloaded,
+    #[error("Files that Slack has deleted or hidden")]
+    DeletedBySlack,
+    #[error("Files kept only by name, because it is not at files.slack.com")]
+    OtherHost,
+    #[error("Files kept only by name, because Slack asks for a login; make a new export, which has new tokens")]
+    LoginRequired,
+    #[error("Files kept only by name, because Slack answers {0}")]
+    RefusedBySlack(StatusCode),
+    #[error("Files kept only by name, because the message has too many")]
+    TooMany,
+    #[error("Files kept only by name, because they are empty")]
+    Empty,
+}
+
+/// An author who appears in the messages of an export, but may be missing from its list of users.
+#[derive(Default)]
+pub(super) struct Unlisted<'a> {
+    pub(super) name: &'a str,
+    /// The display name. If it is empty, `name` is used.
+    pub(super) nickname: &'a str,
+    pub(super) bot: bool,
+}
+
+/// Derives the stable key of a person or room from the ids that it has in Slack or Mattermost.
 fn key(ids: &[&str]) -> u64 {
     u64::from_be_bytes(*Sha256::digest(ids.join("\0")).first_chunk().expect("a digest has 32 bytes"))
 }
@@ -76,14 +117,16 @@ fn key(ids: &[&str]) -> u64 {
 pub(super) struct Workspace {
     pub(super) data: Dataset,
     pub(super) attachments: Attachments,
-    /// Hashes all JSON that is read.
+    /// SHA-256 over all JSON that was read so far. It becomes [`Export::digest`].
     pub(super) digest: Sha256,
     /// Numbers of people and of conversations, by their ids in the source.
     pub(super) people: BTreeMap<String, u64>,
     pub(super) conversations: BTreeMap<String, u64>,
-    /// A hash of each message's content, by its conversation and key.
+    /// A hash of each message's content, by its conversation and key. It tells a duplicate from a different message
+    /// with the same time.
     contents: BTreeMap<(u64, u64), u64>,
-    /// Places of the replies to messages that had not been read before them.
+    /// Replies that were read before the message that they answer. Each has the conversation and key of that message,
+    /// and the place of the reply in the export.
     early_replies: Vec<((u64, u64), String)>,
 }
 
@@ -94,7 +137,8 @@ impl Directory for Workspace {
 
     fn room(&self, id: &str) -> Option<&str> {
         match self.data.conversation(*self.conversations.get(id)?)? {
-            // The name of a private room is as private as the room.
+            // A link to a private room does not show the room's name, because the readers of the message may not be
+            // members.
             Conversation::Room(room) => room.public.then_some(&*room.name),
             Conversation::Direct { .. } => None,
         }
@@ -103,23 +147,28 @@ impl Directory for Workspace {
 
 impl Workspace {
     pub(super) fn new(archive: Archive, now_ms: u64) -> Workspace {
-        let (digest, people, conversations, contents, early_replies) = Default::default();
-        let data = Dataset::new(now_ms);
-        let attachments = Attachments::new(archive);
-        Workspace { data, attachments, digest, people, conversations, contents, early_replies }
+        Workspace {
+            data: Dataset::new(now_ms),
+            attachments: Attachments::new(archive),
+            digest: Sha256::new(),
+            people: BTreeMap::new(),
+            conversations: BTreeMap::new(),
+            contents: BTreeMap::new(),
+            early_replies: Vec::new(),
+        }
     }
 
-    /// Adds the person `id`, which is unique within `scope`. A guest is suspended, because every account here can join
-    /// all public rooms.
+    /// Adds a user of the export, whose `id` is unique within `scope`. A guest gets a suspended account, because every
+    /// active account in Samira can join all public rooms.
     pub(super) fn add_user(
         &mut self,
         scope: &str,
         id: &str,
         mut person: PersonLine,
         is_guest: bool,
-    ) -> Result<(), String> {
+    ) -> Result<(), RecordError> {
         if id.is_empty() || self.people.contains_key(id) {
-            return Err("a user has no id, or is listed twice".to_owned());
+            return Err(RecordError::InvalidUserId);
         }
         if is_guest {
             self.data
@@ -141,8 +190,10 @@ impl Workspace {
         number
     }
 
-    /// Number of the person `id`. One whom the export does not list gets a suspended account.
-    pub(super) fn person_or_add(&mut self, scope: &str, id: &str, [name, nickname]: [&str; 2], bot: bool) -> u64 {
+    /// Returns the number of the person with this `id`. If the export does not list that person, a suspended account is
+    /// added for them.
+    pub(super) fn person_or_add(&mut self, scope: &str, id: &str, unlisted: Unlisted<'_>) -> u64 {
+        let Unlisted { name, nickname, bot } = unlisted;
         if let Some(&number) = self.people.get(id) {
             return number;
         }
@@ -154,16 +205,23 @@ impl Workspace {
         self.add_person(scope, id, PersonLine { name, nickname, bot, suspended: true, ..PersonLine::default() })
     }
 
+    /// Returns the number of the direct conversation of two people. A new conversation is added with its members.
     pub(super) fn direct(&mut self, people: [u64; 2], created_ms: u64) -> u64 {
-        let known = self.data.conversations.len() as u64;
+        let count_before = self.data.conversations.len() as u64;
         let conversation = self.data.direct(people, created_ms);
-        let members = BTreeSet::from(people).into_iter().filter(|_| conversation > known);
-        self.data.members.extend(members.map(|person| Member::up_to_date(conversation, person, Role::Member)));
+        let is_new = conversation > count_before;
+        if is_new {
+            for person in BTreeSet::from(people) {
+                self.data.members.push(Member::up_to_date(conversation, person, Role::Member));
+            }
+        }
         conversation
     }
 
-    /// Adds a room, which `ids` identify. One without a name is a group chat. Of the members who can log in, the first
-    /// moderator or else the first member becomes its owner.
+    /// Adds a room, and returns its number. Its stable key is derived from `ids`. A room without a name is a group
+    /// chat, and is named after its members.
+    ///
+    /// The first moderator who can log in becomes the owner. If there is none, the first member who can log in does.
     pub(super) fn add_room(
         &mut self,
         ids: &[&str],
@@ -180,7 +238,7 @@ impl Workspace {
             room.name = printable(&Vec::from_iter(members.iter().map(|it| &*it.2)).join(", "), NAME_CHARS_MAX);
             self.data.changes.note("Group chats imported as private rooms", &room.name);
         } else {
-            // As in the source, new members of a channel see its history.
+            // New members of a channel can read its whole history, as they can in Slack and Mattermost.
             room.history_from = Some(0);
             if room.topic.is_empty() {
                 room.topic = purpose;
@@ -203,27 +261,33 @@ impl Workspace {
         conversation
     }
 
-    /// Adds a message unless it must be omitted, and returns its key. Fails if one of its files is damaged.
-    pub(super) fn add_post(&mut self, draft: Draft<'_>, place: &dyn Display) -> Result<u64, String> {
+    /// Adds a message and returns its key. A message that must be omitted is only noted in the report. Fails if an
+    /// attached file cannot be read, or if too many messages have the same time.
+    pub(super) fn add_post(&mut self, draft: Draft<'_>, place: &dyn Display) -> Result<u64, RecordError> {
         let Draft { conversation, sender, time_us, thread, mut text, mentions, edited_ms, pinned, reactions, files } =
             draft;
         if !self.data.admits(conversation, sender) {
             self.data.changes.note("Messages of third parties in direct conversations omitted", place);
             return Ok(time_us);
         }
+
+        // The key of a message is its time. A different message with the same time gets the next free microsecond.
         let mut key = time_us;
         let mut content = DefaultHasher::new();
         (sender, thread, &text, files.first().map(|file| file.name)).hash(&mut content);
-        for (&(_, taken), &other) in self.contents.range((conversation, key)..(conversation, key.saturating_add(1000)))
+        for (&(_, taken), &other) in
+            self.contents.range((conversation, key)..(conversation, key.saturating_add(SAME_TIME_MESSAGES_MAX)))
         {
             if taken == key && other == content.finish() {
                 self.data.changes.note("Messages that are listed twice, imported once", place);
                 return Ok(key);
             }
-            key += u64::from(taken == key);
+            if taken == key {
+                key += 1;
+            }
         }
         if self.contents.contains_key(&(conversation, key)) {
-            return Err("more than 1,000 messages have the same time".to_owned());
+            return Err(RecordError::TooManyAtOneTime);
         }
 
         let mut hashes = Vec::new();
@@ -257,33 +321,32 @@ impl Workspace {
         text: &mut String,
         hashes: &mut Vec<[u8; 32]>,
         place: &dyn Display,
-    ) -> Result<Vec<Attachment>, String> {
+    ) -> Result<Vec<Attachment>, RecordError> {
         let mut attached = Vec::new();
         for DraftFile { name, media_type, source } in files {
             let name = if name.is_empty() { "unnamed" } else { name }.replace(|c| !is_name_char(c), "_");
             let name = &name[..name.floor_char_boundary(FILE_NAME_BYTES_MAX)];
             let media_type = if is_valid_media_type(media_type) { media_type } else { "" };
-            let reason = match source {
-                Ok(_) if attached.len() == ATTACHMENTS_MAX => {
-                    "Files kept only by name, because the message has too many"
-                }
+            let omission = match source {
+                Ok(_) if attached.len() == ATTACHMENTS_MAX => FileOmission::TooMany,
                 Ok(source) => match self.attachments.add(source, name, media_type, hashes) {
                     Ok(Some(file)) => {
                         attached.push(file);
                         continue;
                     }
-                    Ok(None) => "Files kept only by name, because they are empty",
-                    Err(error) => return Err(format!("cannot read the file {name}: {error}")),
+                    Ok(None) => FileOmission::Empty,
+                    Err(source) => return Err(RecordError::UnreadableFile { name: name.to_owned(), source }),
                 },
-                Err(ref reason) => reason,
+                Err(omission) => omission,
             };
-            self.data.changes.note(reason, format_args!("{name} in {place}"));
+            self.data.changes.note(&omission.to_string(), format_args!("{name} in {place}"));
             text.extend(["📎 ", name, " (not imported)\n"]);
         }
         Ok(attached)
     }
 
-    /// Groups reactions by emoji, within the limits of a message.
+    /// Groups the reactions of a message by emoji. Reactions with a custom emoji, and those above the limits for one
+    /// message, are omitted and reported.
     fn reactions(
         &mut self,
         conversation: u64,
@@ -306,12 +369,15 @@ impl Workspace {
                 continue;
             }
             own.push(emoji);
-            groups.resize(groups.len().max(at + 1), (emoji, Vec::new()));
+            if at == groups.len() {
+                groups.push((emoji, Vec::new()));
+            }
             groups[at].1.push(person);
         }
         groups
     }
 
+    /// Reports unused files and replies to missing messages, sorts the messages by time, and returns the finished export.
     pub(super) fn finish(mut self, archive: &Archive) -> Export {
         let unused = archive.names().filter(|&name| !self.attachments.used.contains(name));
         for name in unused.chain(archive.outside.iter().map(String::as_str)) {

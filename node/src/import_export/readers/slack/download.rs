@@ -1,4 +1,5 @@
-//! `--download-to`: fetches the files of an export from Slack. Their URLs hold a token, so no message may quote one.
+//! Implements `--download-to`, which fetches the attached files of an export from Slack. Their URLs contain an access
+//! token, so no error or report may quote a URL.
 
 use std::fs::{self, DirBuilder, File};
 use std::os::unix::fs::DirBuilderExt as _;
@@ -12,22 +13,26 @@ use http::{StatusCode, Uri};
 use sha2::{Digest as _, Sha256};
 use tokio::runtime::{self, Runtime};
 
+use crate::import_export::malformed::DownloadError;
+use crate::import_export::readers::workspace::FileOmission;
 use crate::network::outbound::{Outbound, Settings};
 use crate::os::terminal;
 
-/// Slack accepts files of up to 1 GB.
+/// Largest file that is downloaded. Slack accepts uploads of up to 1 GB.
 const FILE_BYTES_MAX: usize = 1 << 30;
 
-/// Downloads between two lines of progress.
+/// A line of progress is printed once per this many downloads.
 const PROGRESS_FILES: u64 = 20;
 
-pub(super) enum Failure {
-    /// Slack will not hand out this file.
-    Permanent(String),
-    /// Another run may get it.
-    Transient(String),
+/// Result of a download that need not be repeated.
+pub(super) enum Fetched {
+    /// The file is stored at this path.
+    File(PathBuf),
+    /// The file cannot be downloaded, and another attempt would not help.
+    Unavailable(FileOmission),
 }
 
+/// Downloads files into a directory, where a later run of the import finds them again.
 pub(super) struct Downloads {
     directory: PathBuf,
     client: Arc<Outbound>,
@@ -48,36 +53,49 @@ impl Downloads {
         })
     }
 
-    /// Downloads a file, unless an earlier run has.
-    pub(super) fn fetch(&mut self, url: &str, media_type: &str) -> Result<PathBuf, Failure> {
-        // Otherwise an archive could make this machine fetch from its own network, and post the answer.
-        let is_slack =
-            |url: &Uri| url.scheme_str() == Some("https") && url.authority().is_some_and(|it| it == "files.slack.com");
-        let url = url.parse().ok().filter(is_slack).ok_or(Failure::Permanent("it is not at files.slack.com".into()))?;
+    /// Downloads a file, unless an earlier run has already done so. `media_type` is the type that the export states.
+    pub(super) fn fetch(&mut self, url: &str, media_type: &str) -> Result<Fetched, DownloadError> {
+        // Only Slack's host is allowed. A forged export could otherwise make this machine fetch a URL in its own network,
+        // and post the response as an attachment (server-side request forgery).
+        let Some(url) = url.parse().ok().filter(is_at_slack) else {
+            return Ok(Fetched::Unavailable(FileOmission::OtherHost));
+        };
         let path = self.directory.join(HEXLOWER.encode(&Sha256::digest(url.path())));
         if path.is_file() {
-            return Ok(path);
+            return Ok(Fetched::File(path));
         }
+
         if self.count.is_multiple_of(PROGRESS_FILES) {
             terminal::print_error(format_args!("Downloading file {}", self.count + 1));
         }
         self.count += 1;
+
         let partial = self.directory.join("partial");
-        let failed = |error: io::Error| Failure::Transient(error.to_string());
-        let mut file = File::create(&partial).map_err(failed)?;
-        let head = self
-            .runtime
-            .block_on(self.client.download(url, FILE_BYTES_MAX, &mut file))
-            .map_err(|error| Failure::Transient(error.to_string()))?;
-        let is_page = head.headers.get(CONTENT_TYPE).is_some_and(|it| it.as_bytes().starts_with(b"text/html"));
-        if head.status.is_redirection() || head.status == StatusCode::OK && is_page && media_type != "text/html" {
-            return Err(Failure::Permanent("Slack asks for a login; make a new export, which has new tokens".into()));
+        let mut file = File::create(&partial)?;
+        let download = self.client.download(url, FILE_BYTES_MAX, &mut file);
+        let response = self.runtime.block_on(download).map_err(|error| DownloadError::Request(error.into()))?;
+
+        // If the token is no longer valid, Slack redirects to its login page, or sends that page in place of the file.
+        let status = response.status;
+        let is_html =
+            response.headers.get(CONTENT_TYPE).is_some_and(|value| value.as_bytes().starts_with(b"text/html"));
+        let is_login_page = status == StatusCode::OK && is_html && media_type != "text/html";
+        if status.is_redirection() || is_login_page {
+            return Ok(Fetched::Unavailable(FileOmission::LoginRequired));
         }
-        if head.status != StatusCode::OK {
-            let is_transient = head.status.is_server_error() || head.status == StatusCode::TOO_MANY_REQUESTS;
-            let failure = if is_transient { Failure::Transient } else { Failure::Permanent };
-            return Err(failure(format!("Slack answers {}", head.status)));
+        if status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS {
+            return Err(DownloadError::Status(status));
         }
-        file.sync_all().and_then(|()| fs::rename(partial, &path)).map_err(failed).map(|()| path)
+        if status != StatusCode::OK {
+            return Ok(Fetched::Unavailable(FileOmission::RefusedBySlack(status)));
+        }
+
+        file.sync_all()?;
+        fs::rename(partial, &path)?;
+        Ok(Fetched::File(path))
     }
+}
+
+fn is_at_slack(url: &Uri) -> bool {
+    url.scheme_str() == Some("https") && url.authority().is_some_and(|authority| authority == "files.slack.com")
 }

@@ -1,6 +1,8 @@
-//! Reads a Slack export: `users.json`, lists of conversations, and for each conversation a folder with a file per day.
+//! Reads a Slack export. It has `users.json`, several files that list conversations, and a folder for each conversation
+//! with one JSON file of messages per day.
 //!
-//! Exports omit keys, set them to null and change their types from year to year, so only ids and times are required.
+//! Slack has changed the format over the years: keys may be missing, null, or of another type. The reader therefore uses
+//! untyped JSON, and requires only ids and times. It also reads the output of slackdump, a third-party export tool.
 
 mod download;
 #[cfg(test)]
@@ -19,19 +21,23 @@ use wire::names::found_by;
 use wire::v2::admin::Setting;
 use wire::v2::room::Role;
 
-use self::download::{Downloads, Failure};
+use self::download::{Downloads, Fetched};
 use super::workspace::{
-    Draft, DraftFile, EVENTS_OMITTED, Export, JSON_BYTES_MAX, NOT_IN_ARCHIVE, Workspace, first_text,
+    Draft, DraftFile, EVENTS_OMITTED, Export, FileOmission, JSON_BYTES_MAX, Unlisted, Workspace, first_text,
 };
 use crate::import_export::archive::Archive;
 use crate::import_export::attachments::Source;
-use crate::import_export::dataset::Malformed;
+use crate::import_export::malformed::{ArchiveError, DownloadError, Malformed, RecordError};
 use crate::slack::markup::{Converter, link};
 use crate::slack::payload::{Message, items, text_of};
 
+/// The file that lists the users. An export is recognised by this file.
 const USERS: &str = "users.json";
 
-/// The files that list conversations.
+/// The user id of Slack's built-in bot, which is the same in every workspace.
+const SLACKBOT_ID: &str = "USLACKBOT";
+
+/// The files that list conversations, each with the kind of conversation that it lists.
 const LISTS: [(&str, Kind); 4] = [
     ("channels.json", Kind::Public),
     ("groups.json", Kind::Private),
@@ -39,323 +45,519 @@ const LISTS: [(&str, Kind); 4] = [
     ("dms.json", Kind::Direct),
 ];
 
-/// Beginnings of the subtypes of events. An unknown subtype is kept, because somebody may have written it.
-const EVENTS: &str = "channel_ group_ mpdm_ app_conversation_ bot_add bot_remove bot_enable bot_disable pinned_ unpinned_ \
-    message_ tombstone joiner_ reminder_ huddle_ sh_room_ tabbed_canvas_ retention_";
+/// A message whose `subtype` begins with one of these prefixes is a system event, such as a join, and is not imported. A
+/// message with an unknown subtype is imported, because a person may have written it.
+const EVENT_PREFIXES: &[&str] = &[
+    "channel_",
+    "group_",
+    "mpdm_",
+    "app_conversation_",
+    "bot_add",
+    "bot_remove",
+    "bot_enable",
+    "bot_disable",
+    "pinned_",
+    "unpinned_",
+    "message_",
+    "tombstone",
+    "joiner_",
+    "reminder_",
+    "huddle_",
+    "sh_room_",
+    "tabbed_canvas_",
+    "retention_",
+];
 
+/// The kinds of conversation in Slack.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
     Public,
     Private,
+    /// A direct conversation of more than two people. It is imported as a private room.
     GroupChat,
     Direct,
 }
 
-/// Reads an export. Files that it lacks are downloaded into the directory `downloads`, if that is given.
-pub(in crate::import_export) fn read(path: &Path, downloads: Option<&Path>, now_ms: u64) -> Result<Export, Malformed> {
+/// Reads and validates the Slack export at `path`, which is a zip archive or a directory.
+///
+/// With a `download_directory`, attached files that are not in the export are downloaded from Slack into that directory.
+/// `now_ms` is the time of the import, in milliseconds since 1970.
+pub(in crate::import_export) fn read(
+    path: &Path,
+    download_directory: Option<&Path>,
+    now_ms: u64,
+) -> Result<Export, Malformed> {
     let archive = &mut Archive::open(path, USERS)?;
-    let downloads = downloads.map(|path| Downloads::new(path).map_err(|error| Malformed::at(path.display(), error)));
+    let downloads = match download_directory {
+        Some(directory) => Some(Downloads::new(directory).map_err(|error| Malformed::at(directory.display(), error))?),
+        None => None,
+    };
     let mut reader = Reader {
         workspace: Workspace::new(Archive::open(path, USERS)?, now_ms),
         team: String::new(),
         folders: BTreeMap::new(),
         pins: BTreeSet::new(),
         files: archive.names().filter_map(|name| Some((file_id(name)?.to_owned(), name.to_owned()))).collect(),
-        downloads: downloads.transpose()?,
+        downloads,
     };
-    let mut teams = BTreeMap::<_, (bool, u64)>::new();
-    reader.for_each(archive, USERS, |_, user| {
-        let (has_owner, size) = teams.entry(text_of(&user["team_id"]).to_owned()).or_default();
-        *has_owner = *has_owner || user["is_primary_owner"] == true;
-        *size += 1;
-        Ok(())
-    })?;
-    reader.team = teams.into_iter().max_by_key(|team| team.1).unwrap_or_default().0;
+
+    reader.team = reader.find_own_team(archive)?;
     reader.for_each(archive, USERS, Reader::add_user)?;
     for (list, kind) in LISTS {
         reader.for_each(archive, list, |reader, channel| reader.add_channel(channel, kind))?;
     }
-    for name in Vec::from_iter(archive.names().map(str::to_owned)) {
-        let day = name.split_once('/').filter(|(_, file)| is_day(file));
-        if let Some(&conversation) = day.and_then(|(folder, _)| reader.folders.get(&found_by(folder))) {
-            reader.for_each(archive, &name, |reader, post| reader.add_post(conversation, post, &name))?;
+
+    let names: Vec<String> = archive.names().map(str::to_owned).collect();
+    for name in &names {
+        if let Some(conversation) = reader.conversation_of_day_file(name) {
+            reader.for_each(archive, name, |reader, post| reader.add_post(conversation, post, name))?;
         }
     }
     Ok(reader.workspace.finish(archive))
 }
 
-/// Whether a file name is like `2026-01-31.json`.
+/// Whether a file name looks like `2026-01-31.json`, the name of the file with the messages of one day.
 fn is_day(file: &str) -> bool {
     file.strip_suffix(".json").is_some_and(|day| day.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-'))
 }
 
-/// The id in a path under which slackdump stores a file: `__uploads/ID/NAME` or `FOLDER/ID-NAME`.
+/// Extracts Slack's id of an attached file from its path in the export. slackdump stores such a file as
+/// `__uploads/ID/NAME` or as `FOLDER/ID-NAME`, and every file id begins with `F`.
 fn file_id(path: &str) -> Option<&str> {
-    match path.strip_prefix("__uploads/") {
-        Some(rest) => rest.split_once('/'),
-        None => path.rsplit_once('/')?.1.split_once('-'),
-    }
-    .map(|(id, _)| id)
-    .filter(|id| id.starts_with('F'))
+    let (id, _name) = match path.strip_prefix("__uploads/") {
+        Some(rest) => rest.split_once('/')?,
+        None => {
+            let (_folder, file) = path.rsplit_once('/')?;
+            file.split_once('-')?
+        }
+    };
+    id.starts_with('F').then_some(id)
 }
 
-/// Microseconds of a time in seconds since 1970, which is a string or a number.
+/// Converts a Slack timestamp to microseconds since 1970. The timestamp is in seconds with an optional fraction, and may be
+/// a JSON string or a number.
 fn time_us(value: &Value) -> Option<u64> {
-    let text = value.as_number().map_or_else(|| text_of(value).to_owned(), ToString::to_string);
+    let text = match value.as_number() {
+        Some(number) => number.to_string(),
+        None => text_of(value).to_owned(),
+    };
     let (seconds, fraction) = text.split_once('.').unwrap_or((&text, ""));
-    seconds.parse::<u64>().ok()?.checked_mul(1_000_000)?.checked_add(format!("{fraction:0<6.6}").parse().ok()?)
+    let seconds: u64 = seconds.parse().ok()?;
+    // The fraction is padded or cut to exactly six digits.
+    let microseconds: u64 = format!("{fraction:0<6.6}").parse().ok()?;
+    seconds.checked_mul(1_000_000)?.checked_add(microseconds)
+}
+
+/// Whether an element of a message's `attachments` is a preview that Slack generated for a link. A message that somebody
+/// has shared has a URL too, but counts as content.
+fn is_link_preview(attachment: &Value) -> bool {
+    let has_url = !first_text(attachment, &["/from_url", "/original_url"]).is_empty();
+    has_url && attachment["is_share"] != true
+}
+
+/// The file of a message in the format that Slack used before 2018, which allowed only one file per message.
+fn legacy_file(post: &Value) -> Option<&Value> {
+    post.get("file").filter(|file| text_of(&post["subtype"]) == "file_share" && file.is_object())
+}
+
+/// Converts the main text of a Slack message, and appends it to `message`.
+fn append_body(message: &mut Message<'_>, post: &Value) {
+    let text = text_of(&post["text"]);
+
+    // Before 2018, Slack generated the text of a file upload. Only the uploader's comment at its end is imported.
+    if legacy_file(post).is_some()
+        && let Some((_, rest)) = text.split_once("> uploaded a file: ")
+    {
+        let (_, comment) = rest.split_once("> and commented: ").unwrap_or_default();
+        message.markup(&comment.into());
+        return;
+    }
+
+    // Slack stores what a person types twice: in `text`, and in blocks of the type `rich_text`. `text` is preferred,
+    // because the converter ignores the styles in those blocks.
+    let is_typed = items(&post["blocks"]).iter().all(|block| block["type"] == "rich_text");
+    if is_typed && !text.is_empty() {
+        message.markup(&post["text"]);
+    } else {
+        message.content(post);
+    }
+}
+
+/// The evidence that a team is the exported workspace. Teams are compared by these fields, in this order.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct TeamRank {
+    has_primary_owner: bool,
+    users: u64,
+}
+
+/// The text of a message in Samira's formatting.
+struct ConvertedText {
+    text: String,
+    /// Numbers of the people whom the text mentions.
+    mentions: BTreeSet<u64>,
+    /// Whether the message had previews of links that are not in `text`.
+    omits_link_previews: bool,
 }
 
 struct Reader {
     workspace: Workspace,
-    /// Slack's id of the workspace.
+    /// Slack's id of the exported workspace, which the export calls `team_id`.
     team: String,
-    /// Numbers of conversations, by the name of their folder. It is normalized, because macOS decomposes accents.
+    /// The number of each conversation, by the name of its folder. The names are normalized with [`found_by`], because
+    /// macOS stores accented letters in decomposed form.
     folders: BTreeMap<String, u64>,
-    /// Conversations and times of pinned messages.
+    /// The pinned messages, each as the number of its conversation and its time in microseconds.
     pins: BTreeSet<(u64, u64)>,
-    /// Paths of attached files in the archive, by id.
+    /// The path of each attached file in the export, by Slack's id of the file.
     files: BTreeMap<String, String>,
+    /// Present if the operator gave `--download-to`.
     downloads: Option<Downloads>,
 }
 
 impl Reader {
-    /// Passes each element of the list in the file `name` to `visit`. A missing file is an empty list.
+    /// Parses the file `name` as a JSON list, and passes each element to `visit`. A missing file counts as an empty list.
     fn for_each(
         &mut self,
         archive: &mut Archive,
         name: &str,
-        mut visit: impl FnMut(&mut Reader, &Value) -> Result<(), String>,
+        mut visit: impl FnMut(&mut Reader, &Value) -> Result<(), RecordError>,
     ) -> Result<(), Malformed> {
         if !archive.has(name) {
             return Ok(());
         }
         let mut bytes = Vec::new();
-        let read = archive.read(name).and_then(|entry| entry.take(JSON_BYTES_MAX).read_to_end(&mut bytes));
-        if read.map_err(|error| Malformed::at(name, error))? as u64 == JSON_BYTES_MAX {
-            return Err(Malformed::at(name, "it is too large"));
+        let entry = archive.read(name).map_err(|error| Malformed::at(name, error))?;
+        entry.take(JSON_BYTES_MAX).read_to_end(&mut bytes).map_err(|error| Malformed::at(name, error))?;
+        if bytes.len() as u64 == JSON_BYTES_MAX {
+            return Err(Malformed::at(name, ArchiveError::EntryTooLarge));
         }
-        [name.as_bytes(), &bytes].iter().for_each(|part| self.workspace.digest.update(part));
+
+        self.workspace.digest.update(name);
+        self.workspace.digest.update(&bytes);
         self.workspace.attachments.used.insert(name.to_owned());
+
         let text = without_lone_surrogates(&String::from_utf8_lossy(&bytes));
         let mut json = serde_json::Deserializer::from_str(text.trim_start_matches('\u{feff}'));
         let parsed = json.deserialize_any(Elements(|element: &Value| visit(self, element))).and_then(|()| json.end());
         parsed.map_err(|error| Malformed::at(name, error))
     }
 
-    fn add_user(&mut self, user: &Value) -> Result<(), String> {
+    /// Finds the id of the exported workspace. `users.json` also lists people of other workspaces who take part in shared
+    /// channels, so this chooses the team of the primary owner, or else the team with the most users.
+    fn find_own_team(&mut self, archive: &mut Archive) -> Result<String, Malformed> {
+        let mut teams = BTreeMap::<String, TeamRank>::new();
+        self.for_each(archive, USERS, |_, user| {
+            let rank = teams.entry(text_of(&user["team_id"]).to_owned()).or_default();
+            rank.has_primary_owner |= user["is_primary_owner"] == true;
+            rank.users += 1;
+            Ok(())
+        })?;
+        let (team, _) = teams.into_iter().max_by_key(|&(_, rank)| rank).unwrap_or_default();
+        Ok(team)
+    }
+
+    /// The number of the conversation whose messages are in the file at `path`. Returns `None` for any other file.
+    fn conversation_of_day_file(&self, path: &str) -> Option<u64> {
+        let (folder, file) = path.split_once('/')?;
+        if !is_day(file) {
+            return None;
+        }
+        self.folders.get(&found_by(folder)).copied()
+    }
+
+    fn add_user(&mut self, user: &Value) -> Result<(), RecordError> {
         let id = text_of(&user["id"]);
-        let is = |key| user[key] == true;
+        let flag = |key| user[key] == true;
         let person = PersonLine {
             name: first_text(user, &["/name", "/id"]).to_owned(),
             nickname: first_text(user, &["/real_name", "/profile/real_name", "/profile/display_name"]).to_owned(),
-            admin: is("is_admin"),
-            suspended: is("deleted"),
-            bot: is("is_bot") || id == "USLACKBOT",
+            admin: flag("is_admin"),
+            suspended: flag("deleted"),
+            bot: flag("is_bot") || id == SLACKBOT_ID,
             ..PersonLine::default()
         };
-        // People of other workspaces take part in shared channels.
-        let is_external = !["", &self.team].contains(&text_of(&user["team_id"]));
-        self.workspace.add_user(&self.team, id, person, is("is_restricted") || is("is_ultra_restricted") || is_external)
+
+        // People of other workspaces are listed because they take part in shared channels. They are treated as guests.
+        let team = text_of(&user["team_id"]);
+        let is_external = !team.is_empty() && team != self.team;
+        let is_guest = flag("is_restricted") || flag("is_ultra_restricted") || is_external;
+        self.workspace.add_user(&self.team, id, person, is_guest)
     }
 
-    fn person(&mut self, id: &Value) -> u64 {
-        let id = text_of(id);
-        let name = if id == "USLACKBOT" { "slackbot" } else { id };
-        self.workspace.person_or_add(&self.team, id, [name, ""], name != id)
+    /// Returns the number of the person with this Slack id. A person whom `users.json` does not list is added, with the id
+    /// as their name.
+    fn person(&mut self, id: &str) -> u64 {
+        let bot = id == SLACKBOT_ID;
+        let name = if bot { "slackbot" } else { id };
+        self.workspace.person_or_add(&self.team, id, Unlisted { name, nickname: "", bot })
     }
 
-    /// Number of the author of a message. An app without a user gets an account for each name under which it posts.
+    /// Returns the number of the author of a message, and adds an account if `users.json` does not list the author.
     fn author(&mut self, post: &Value) -> u64 {
-        let app = first_text(post, &["/username", "/bot_profile/name", "/bot_id"]);
-        let names = [&["/user_profile/name"], &["/user_profile/real_name"]].map(|path| first_text(post, path));
-        match (first_text(post, &["/user", "/comment/user"]), names) {
-            ("", _) if app.is_empty() => self.person(&"unknown".into()),
-            ("", _) => self.workspace.person_or_add(&self.team, &format!("app {app}"), [app, ""], true),
-            (id, ["", _]) if app.is_empty() => self.person(&id.into()),
-            (id, ["", _]) => self.workspace.person_or_add(&self.team, id, [app, ""], post["bot_id"].is_string()),
-            (id, _) => {
-                let person = self.workspace.person_or_add(&self.team, id, names, false);
-                // Somebody who has reacted before writing was known only by id.
-                self.workspace.data.rename_person(person, id, names);
-                person
+        let user_id = first_text(post, &["/user", "/comment/user"]);
+        let app_name = first_text(post, &["/username", "/bot_profile/name", "/bot_id"]);
+        if user_id.is_empty() {
+            if app_name.is_empty() {
+                return self.person("unknown");
             }
+            // An app that posts without a user id gets one bot account for each name under which it posts.
+            let app = Unlisted { name: app_name, nickname: "", bot: true };
+            return self.workspace.person_or_add(&self.team, &format!("app {app_name}"), app);
         }
+
+        let name = text_of(&post["user_profile"]["name"]);
+        if !name.is_empty() {
+            let nickname = text_of(&post["user_profile"]["real_name"]);
+            let person = self.workspace.person_or_add(&self.team, user_id, Unlisted { name, nickname, bot: false });
+            // An unlisted person who first appeared in a reaction was named after their id. This message has the real name.
+            self.workspace.data.rename_person(person, user_id, name, nickname);
+            return person;
+        }
+
+        if app_name.is_empty() {
+            return self.person(user_id);
+        }
+        let app = Unlisted { name: app_name, nickname: "", bot: post["bot_id"].is_string() };
+        self.workspace.person_or_add(&self.team, user_id, app)
     }
 
-    fn add_channel(&mut self, channel: &Value, kind: Kind) -> Result<(), String> {
-        let id = channel["id"].as_str().ok_or("the conversation has no id")?;
-        let folder = found_by(if kind == Kind::Direct { id } else { first_text(channel, &["/name", "/id"]) });
-        let conversation = match (self.workspace.conversations.get(id), self.folders.get(&folder)) {
-            (None, None) if kind == Kind::Direct => self.add_direct(channel)?,
-            (None, None) => self.add_room(channel, kind),
-            // Otherwise the messages of a private conversation could end up in a public one.
-            (None, Some(_)) if kind != Kind::GroupChat => {
-                return Err(format!("two conversations have the folder {folder}"));
-            }
-            (Some(&first), _) | (_, Some(&first)) => {
-                self.workspace.data.changes.note("Conversations that are listed twice, imported once", &folder);
-                self.folders.entry(folder).or_insert(first);
-                return Ok(());
-            }
-        };
+    /// Adds one element of a list of conversations, and remembers its folder and its pinned messages.
+    fn add_channel(&mut self, channel: &Value, kind: Kind) -> Result<(), RecordError> {
+        let id = channel["id"].as_str().ok_or(RecordError::NoConversationId)?;
+        let folder_name = if kind == Kind::Direct { id } else { first_text(channel, &["/name", "/id"]) };
+        let folder = found_by(folder_name);
+
+        let with_same_id = self.workspace.conversations.get(id).copied();
+        let with_same_folder = self.folders.get(&folder).copied();
+        // Different channels must not share a folder, or the messages of a private channel could be imported into a public
+        // room. Group chats are exempt, because they are private and their folder is named after their members.
+        if with_same_id.is_none() && with_same_folder.is_some() && kind != Kind::GroupChat {
+            return Err(RecordError::SharedFolder { folder });
+        }
+        if let Some(existing) = with_same_id.or(with_same_folder) {
+            self.workspace.data.changes.note("Conversations that are listed twice, imported once", &folder);
+            self.folders.entry(folder).or_insert(existing);
+            return Ok(());
+        }
+
+        let conversation = if kind == Kind::Direct { self.add_direct(channel)? } else { self.add_room(channel, kind) };
         self.folders.insert(folder, conversation);
         self.workspace.conversations.insert(id.to_owned(), conversation);
-        self.pins.extend(items(&channel["pins"]).iter().filter_map(|pin| Some((conversation, time_us(&pin["id"])?))));
+        for pin in items(&channel["pins"]) {
+            // The id of a pin is the timestamp of the pinned message.
+            if let Some(time) = time_us(&pin["id"]) {
+                self.pins.insert((conversation, time));
+            }
+        }
         Ok(())
     }
 
-    fn add_direct(&mut self, channel: &Value) -> Result<u64, String> {
-        let people = match items(&channel["members"]) {
+    /// Adds a direct conversation and returns its number. A conversation with only one member holds notes to oneself.
+    fn add_direct(&mut self, channel: &Value) -> Result<u64, RecordError> {
+        let ids = match items(&channel["members"]) {
             [one] => [one, one],
             [one, other] => [one, other],
-            _ => return Err("a direct conversation must have one or two members".to_owned()),
+            _ => return Err(RecordError::DirectMemberCount),
         };
-        let people = people.map(|id| self.person(id));
-        Ok(self.workspace.direct(people, time_us(&channel["created"]).unwrap_or(u64::MAX) / 1000))
+        let people = ids.map(|id| self.person(text_of(id)));
+        let created_ms = time_us(&channel["created"]).map_or(self.workspace.data.now_ms, |time| time / 1000);
+        Ok(self.workspace.direct(people, created_ms))
     }
 
+    /// Adds a channel or group chat as a room, and returns the room's number.
     fn add_room(&mut self, channel: &Value, kind: Kind) -> u64 {
-        let workspace = &mut self.workspace;
         let name = first_text(channel, &["/name", "/id"]);
-        let mut members = BTreeMap::new();
-        for id in items(&channel["members"]) {
-            let role = if *id == channel["creator"] { Role::Moderator } else { Role::Member };
-            match workspace.people.get(text_of(id)) {
-                Some(&person) => drop(members.insert(person, role)),
-                None => {
-                    workspace.data.changes.note("Unknown members omitted", format_args!("{} in {name}", text_of(id)))
-                }
-            }
-        }
-        // Slack empties a channel when it is archived. With an owner, it can be reopened.
-        if members.is_empty() && kind == Kind::Public {
-            members.extend(workspace.people.get(text_of(&channel["creator"])).map(|&creator| (creator, Role::Member)));
-        }
-        let [topic, purpose] =
-            ["topic", "purpose"].map(|key| Converter::new(workspace).plain(text_of(&channel[key]["value"])));
-        let public = kind == Kind::Public && ["is_private", "is_im", "is_mpim"].iter().all(|key| channel[key] != true);
-        let name = if kind == Kind::GroupChat { "" } else { name }.to_owned();
+        let members = self.members_of(channel, name, kind);
+
+        let plain_text = |key: &str| Converter::new(&self.workspace).plain(text_of(&channel[key]["value"]));
+        let topic = plain_text("topic");
+        let purpose = plain_text("purpose");
+
+        let is_marked_private = ["is_private", "is_im", "is_mpim"].iter().any(|key| channel[key] == true);
+        let public = kind == Kind::Public && !is_marked_private;
+        // A group chat gets an empty name, which makes `Workspace::add_room` name the room after its members.
+        let name = if kind == Kind::GroupChat { String::new() } else { name.to_owned() };
         let room = RoomLine { name, topic, public, archived: channel["is_archived"] == true, ..RoomLine::default() };
-        // A channel that has become private since an earlier export must not continue in the public room.
-        let ids = [&*self.team, text_of(&channel["id"]), if public { "public" } else { "private" }];
-        let conversation = workspace.add_room(&ids, room, purpose, members);
+
+        // The visibility is part of the room's key. If a channel has become private since an earlier import, its new
+        // messages then go to a new private room, and not to the existing public room.
+        let visibility = if public { "public" } else { "private" };
+        let ids = [&*self.team, text_of(&channel["id"]), visibility];
+        let conversation = self.workspace.add_room(&ids, room, purpose, members);
         if public && channel["is_general"] == true {
-            workspace.data.policy.insert(Setting::DefaultRoom, conversation);
+            self.workspace.data.policy.insert(Setting::DefaultRoom, conversation);
         }
         conversation
     }
 
-    fn add_post(&mut self, conversation: u64, post: &Value, day: &str) -> Result<(), String> {
-        let time = time_us(&post["ts"]).ok_or("ts is not a time")?;
-        let place = &format_args!("{day} at {}", text_of(&post["ts"]));
+    /// Returns the role of each member of the channel `name`, by the person's number. Its creator becomes a moderator.
+    fn members_of(&mut self, channel: &Value, name: &str, kind: Kind) -> BTreeMap<u64, Role> {
+        let mut members = BTreeMap::new();
+        for id in items(&channel["members"]) {
+            let Some(&person) = self.workspace.people.get(text_of(id)) else {
+                self.workspace.data.changes.note("Unknown members omitted", format_args!("{} in {name}", text_of(id)));
+                continue;
+            };
+            let role = if *id == channel["creator"] { Role::Moderator } else { Role::Member };
+            members.insert(person, role);
+        }
+
+        // Slack removes all members when a channel is archived. The creator is added back, so that the room has an owner who
+        // can reopen it.
+        if members.is_empty()
+            && kind == Kind::Public
+            && let Some(&creator) = self.workspace.people.get(text_of(&channel["creator"]))
+        {
+            members.insert(creator, Role::Member);
+        }
+        members
+    }
+
+    /// Adds one message to a conversation. `day_file` is the path of the file that holds the message, for the report.
+    fn add_post(&mut self, conversation: u64, post: &Value, day_file: &str) -> Result<(), RecordError> {
+        let time = time_us(&post["ts"]).ok_or(RecordError::NotATime { field: "ts" })?;
+        let place = &format_args!("{day_file} at {}", text_of(&post["ts"]));
         let subtype = text_of(&post["subtype"]);
-        if EVENTS.split(' ').any(|event| subtype.starts_with(event)) {
+        if EVENT_PREFIXES.iter().any(|prefix| subtype.starts_with(prefix)) {
             self.workspace.data.changes.note(EVENTS_OMITTED, place);
             return Ok(());
         }
-        // Before 2018 a message had one file, and a text that Slack had written.
-        let old_file = post.get("file").filter(|file| subtype == "file_share" && file.is_object());
-        let files = items(&post["files"]).iter().chain(old_file);
-        let (links, files): (Vec<_>, Vec<_>) = files.partition(|file| file["is_external"] == true);
-        let is_preview =
-            |it: &&Value| !first_text(it, &["/from_url", "/original_url"]).is_empty() && it["is_share"] != true;
-        let (previews, attachments): (Vec<_>, Vec<_>) = items(&post["attachments"]).iter().partition(is_preview);
+
+        // An external file is only a link to a document in another service.
+        let all_files = items(&post["files"]).iter().chain(legacy_file(post));
+        let (external_files, uploads): (Vec<_>, Vec<_>) = all_files.partition(|file| file["is_external"] == true);
 
         let sender = self.author(post);
-        let mut message = Message::new(&self.workspace);
-        // What people type is both in the text and in blocks of rich text, whose styles are not converted.
-        let is_typed = items(&post["blocks"]).iter().all(|block| block["type"] == "rich_text");
-        match old_file.and_then(|_| text_of(&post["text"]).split_once("> uploaded a file: ")) {
-            Some((_, rest)) => message.markup(&rest.split_once("> and commented: ").unwrap_or_default().1.into()),
-            None if is_typed && !text_of(&post["text"]).is_empty() => message.markup(&post["text"]),
-            None => message.content(post),
-        }
-        attachments.into_iter().for_each(|attachment| message.attachment(attachment));
-        for file in links {
-            message.line(&link(
-                first_text(file, &["/title", "/name"]),
-                first_text(file, &["/external_url", "/url_private"]),
-            ));
-        }
-        let snippets = files.iter().filter(|file| file["mode"] == "snippet" && self.downloads.is_none());
-        for snippet in snippets.filter(|file| !self.files.contains_key(text_of(&file["id"]))) {
-            message.line(&snippet["preview"].as_str().map(|start| format!("```\n{start}\n```")).unwrap_or_default());
-        }
-        let shows_previews = message.text.is_empty();
-        previews.iter().filter(|_| shows_previews).for_each(|preview| message.attachment(preview));
-        let text = message.text;
-        let mentions = message.converter.mentions;
-        if !previews.is_empty() && !shows_previews {
+        let ConvertedText { text, mentions, omits_link_previews } = self.convert_text(post, &external_files, &uploads);
+        if omits_link_previews {
             self.workspace.data.changes.note("Previews of links omitted", place);
         }
+
+        // In the format before 2018, the reactions to an upload may be stored with the file and not with the message.
+        let reacted_to = match legacy_file(post) {
+            Some(file) if post["reactions"].is_null() => file,
+            _ => post,
+        };
         let draft = Draft {
             conversation,
             sender,
             time_us: time,
+            // The first message of a thread has its own time as `thread_ts`, and is not a reply.
             thread: time_us(&post["thread_ts"]).filter(|&first| first != time),
             text,
             mentions,
             edited_ms: time_us(&post["edited"]["ts"]).unwrap_or(0) / 1000,
             pinned: self.pins.contains(&(conversation, time)) || !items(&post["pinned_to"]).is_empty(),
-            reactions: self.reactions(old_file.filter(|_| post["reactions"].is_null()).unwrap_or(post), place),
-            files: files.into_iter().map(|file| self.file(file)).collect::<Result<_, _>>()?,
+            reactions: self.reactions(reacted_to, place),
+            files: uploads.into_iter().map(|file| self.file(file)).collect::<Result<_, _>>()?,
         };
-        self.workspace.add_post(draft, place).map(drop)
+        self.workspace.add_post(draft, place)?;
+        Ok(())
     }
 
-    fn reactions<'v>(&mut self, post: &'v Value, place: &dyn Display) -> Vec<(&'v str, u64)> {
-        let mut all = Vec::new();
-        for reaction in items(&post["reactions"]) {
-            let name = text_of(&reaction["name"]);
+    /// Builds the text of a message from its body, its `attachments`, links to its external files, and its code snippets.
+    fn convert_text(&self, post: &Value, external_files: &[&Value], uploads: &[&Value]) -> ConvertedText {
+        let mut message = Message::new(&self.workspace);
+        append_body(&mut message, post);
+
+        let (link_previews, attachments): (Vec<_>, Vec<_>) =
+            items(&post["attachments"]).iter().partition(|attachment| is_link_preview(attachment));
+        for attachment in attachments {
+            message.attachment(attachment);
+        }
+        for file in external_files {
+            let title = first_text(file, &["/title", "/name"]);
+            let url = first_text(file, &["/external_url", "/url_private"]);
+            message.line(&link(title, url));
+        }
+
+        // If the file of a code snippet will not be imported, the first lines that the export quotes are kept as text.
+        for file in uploads {
+            let is_available = self.downloads.is_some() || self.files.contains_key(text_of(&file["id"]));
+            if file["mode"] == "snippet" && !is_available {
+                let code_block = file["preview"].as_str().map(|start| format!("```\n{start}\n```"));
+                message.line(&code_block.unwrap_or_default());
+            }
+        }
+
+        // Previews of links are imported only if the message would otherwise be empty.
+        let is_empty = message.text.is_empty();
+        if is_empty {
+            for preview in &link_previews {
+                message.attachment(preview);
+            }
+        }
+        let omits_link_previews = !is_empty && !link_previews.is_empty();
+        ConvertedText { text: message.text, mentions: message.converter.mentions, omits_link_previews }
+    }
+
+    /// Lists the reactions to a message or file, each as the name of an emoji and the number of the person who reacted.
+    fn reactions<'v>(&mut self, reacted_to: &'v Value, place: &dyn Display) -> Vec<(&'v str, u64)> {
+        let mut reactions = Vec::new();
+        for reaction in items(&reacted_to["reactions"]) {
+            let emoji_name = text_of(&reaction["name"]);
             let users = items(&reaction["users"]);
-            all.extend(users.iter().map(|id| (name, self.person(id))));
-            if reaction["count"].as_u64() > Some(users.len() as u64) {
+            for id in users {
+                reactions.push((emoji_name, self.person(text_of(id))));
+            }
+            if reaction["count"].as_u64().is_some_and(|count| count > users.len() as u64) {
                 self.workspace.data.changes.note("Reactions omitted whose people the export does not list", place);
             }
         }
-        all
+        reactions
     }
 
-    fn file<'v>(&mut self, file: &'v Value) -> Result<DraftFile<'v>, String> {
+    /// Finds the bytes of an uploaded file in the export, or downloads them if the operator has asked for that.
+    fn file<'v>(&mut self, file: &'v Value) -> Result<DraftFile<'v>, DownloadError> {
         let url = first_text(file, &["/url_private_download", "/url_private"]);
         let media_type = text_of(&file["mimetype"]);
-        let source = match (self.files.get(text_of(&file["id"])), &mut self.downloads) {
-            (Some(path), _) => Ok(Source::Entry(path.clone())),
-            _ if url.is_empty() => Err("Files that Slack has deleted or hidden".to_owned()),
-            (None, None) => Err(format!("{NOT_IN_ARCHIVE}; --download-to fetches them")),
-            (None, Some(downloads)) => match downloads.fetch(url, media_type) {
-                Ok(path) => Ok(Source::Download(path)),
-                Err(Failure::Permanent(why)) => Err(format!("Files kept only by name, because {why}")),
-                Err(Failure::Transient(why)) => {
-                    return Err(format!("{why}. Run the command again to continue downloading"));
-                }
-            },
+        let source = if let Some(path) = self.files.get(text_of(&file["id"])) {
+            Ok(Source::Entry(path.clone()))
+        } else if url.is_empty() {
+            Err(FileOmission::DeletedBySlack)
+        } else if let Some(downloads) = &mut self.downloads {
+            match downloads.fetch(url, media_type)? {
+                Fetched::File(path) => Ok(Source::Download(path)),
+                Fetched::Unavailable(omission) => Err(omission),
+            }
+        } else {
+            Err(FileOmission::NotDownloaded)
         };
         Ok(DraftFile { name: first_text(file, &["/name", "/title"]), media_type, source })
     }
 }
 
-/// Replaces the escapes of half an emoji, which Slack leaves where it has cut a text, and which serde_json rejects.
+/// Replaces each `\uXXXX` escape of an unpaired UTF-16 surrogate by the escape of U+FFFD. Slack leaves such escapes where it
+/// has cut a text in the middle of an emoji, and serde_json would reject the whole file.
 fn without_lone_surrogates(json: &str) -> String {
-    let unit = |text: &str, at: usize| u16::from_str_radix(text.get(at..at + 6)?.strip_prefix("\\u")?, 16).ok();
-    let mut valid = json.to_owned();
-    let mut next = 0;
-    while let Some(at) = json.get(next..).and_then(|rest| Some(next + rest.find('\\')?)) {
-        next = at + 2;
-        match (unit(json, at), unit(json, at + 6)) {
-            (Some(0xd800..0xdc00), Some(0xdc00..0xe000)) => next = at + 12,
-            (Some(0xd800..0xe000), _) => valid.replace_range(at..at + 6, "\\ufffd"),
+    const ESCAPE_BYTES: usize = r"\u0000".len();
+    let code_unit_at = |start: usize| {
+        let digits = json.get(start..start + ESCAPE_BYTES)?.strip_prefix(r"\u")?;
+        u16::from_str_radix(digits, 16).ok()
+    };
+
+    // The replacement has the same length, so offsets into `json` stay valid for `repaired`.
+    let mut repaired = json.to_owned();
+    let mut position = 0;
+    while let Some(offset) = json.get(position..).and_then(|rest| rest.find('\\')) {
+        let backslash = position + offset;
+        // The escaped character is skipped too, because it may be another backslash.
+        position = backslash + 2;
+        match (code_unit_at(backslash), code_unit_at(backslash + ESCAPE_BYTES)) {
+            // A high surrogate that is followed by a low surrogate is a valid pair.
+            (Some(0xd800..0xdc00), Some(0xdc00..0xe000)) => position = backslash + 2 * ESCAPE_BYTES,
+            (Some(0xd800..0xe000), _) => repaired.replace_range(backslash..backslash + ESCAPE_BYTES, r"\ufffd"),
             _ => {}
         }
     }
-    valid
+    repaired
 }
 
-/// Visits a list without collecting it. slackdump writes `null` for an empty one.
+/// A serde visitor that passes each element of a JSON list to a function, so that the whole list is never in memory as
+/// values. It accepts `null` too, which slackdump writes for an empty list.
 struct Elements<F>(F);
 
-impl<'de, F: FnMut(&Value) -> Result<(), String>> Visitor<'de> for Elements<F> {
+impl<'de, F: FnMut(&Value) -> Result<(), RecordError>> Visitor<'de> for Elements<F> {
     type Value = ();
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

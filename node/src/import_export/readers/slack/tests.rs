@@ -64,7 +64,7 @@ fn read_zip(archive: Vec<u8>) -> Result<Export, Malformed> {
 }
 
 fn error_of(archive: Vec<u8>) -> String {
-    read_zip(archive).err().expect("the archive is rejected").0
+    read_zip(archive).err().expect("the archive is rejected").to_string()
 }
 
 /// The error for the export with one more file.
@@ -174,7 +174,7 @@ fn reads_a_directory_and_a_folder_that_was_zipped_again() {
     }
     assert_eq!(read(directory.path(), None, 1 << 40).unwrap().digest, expected.digest);
     std::os::unix::fs::symlink("/etc/passwd", directory.path().join("D1/F2-a")).unwrap();
-    assert!(read(directory.path(), None, 0).is_err_and(|error| error.0.starts_with("D1/F2-a: it is a link")));
+    assert!(read(directory.path(), None, 0).is_err_and(|error| error.to_string().starts_with("D1/F2-a: it is a link")));
 
     let names = Vec::from_iter(export().iter().map(|file| format!("My export\\{}", file.0.replace('é', "e\u{301}"))));
     let mut files =
