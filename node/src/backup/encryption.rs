@@ -1,6 +1,7 @@
 //! Encryption of a whole backup and of its attachments: STREAM (Hoang et al., 2015) with XChaCha20-Poly1305.
 //!
-//! A stream is a random nonce and then chunks with their tags. Only the last chunk is short, and it may be empty.
+//! An encrypted stream consists of a random nonce, followed by chunks that each end with an authentication tag. Only
+//! the last chunk is shorter than [`CHUNK_BYTES`], and it may be empty.
 
 use std::fs::File;
 use std::io::{self, Read, Write as _};
@@ -16,23 +17,26 @@ use super::{CHANGED, sealed};
 const CHUNK_BYTES: usize = 64 << 10;
 const TAG_BYTES: usize = 16;
 
-/// Chunks between two fsyncs. More dirty pages would delay the fsyncs of the Raft log.
+/// The output is fsynced after this many chunks. Writing back more dirty pages at once would delay the fsyncs of the
+/// Raft log.
 const FSYNC_CHUNKS: u32 = 16;
 
-/// The cipher's 24 bytes, without the counter and the flag for the last chunk.
+/// Bytes of the random part of the nonce. XChaCha20 has a nonce of 24 bytes, of which STREAM uses 4 for the chunk
+/// counter and 1 to mark the last chunk.
 const NONCE_BYTES: usize = 19;
 
 /// The key for the backups of one cluster under one passphrase.
 pub(super) struct Key(Zeroizing<[u8; 32]>);
 
 impl Key {
-    /// Runs Argon2id. The salt is the cluster's random id, so that backups can share their attachments.
+    /// Derives the key with Argon2id. The salt is the cluster's random id and not a new value for each backup, so that
+    /// several backups can share their encrypted attachments.
     pub(super) fn derive(passphrase: &str, cluster_id: &str) -> Key {
         let salt = format!("samira backup {cluster_id}");
         Key(sealed::derive(passphrase, salt.as_bytes(), sealed::COST).expect("the cost is valid"))
     }
 
-    /// A public name for the key.
+    /// An identifier of the key that may be stored in clear. It is the first four bytes of the key's SHA-256.
     pub(super) fn id(&self) -> u32 {
         u32::from_be_bytes(*Sha256::digest(self.0.as_slice()).first_chunk().expect("32 bytes"))
     }
@@ -41,7 +45,8 @@ impl Key {
         StreamBE32::new((&*self.0).into(), &nonce.into())
     }
 
-    /// Encrypts `input`. Decryption needs the same associated data, `context`.
+    /// Encrypts `input` into `output`. `context` is authenticated as associated data, so decryption needs the same
+    /// bytes.
     pub(super) fn encrypt(&self, input: &mut dyn Read, context: &[u8], output: &mut File) -> io::Result<()> {
         let nonce = Entropy::system().bytes()?;
         output.write_all(&nonce)?;
@@ -56,7 +61,7 @@ impl Key {
     /// Decrypts `input`, and passes each authentic chunk to `take`.
     ///
     /// # Errors
-    /// The error of `input` or `take`, or the key is wrong, or the stream was changed or cut.
+    /// Fails if `input` or `take` fails, if the key or `context` is wrong, or if the stream was modified or truncated.
     pub(super) fn decrypt(
         &self,
         input: &mut dyn Read,
@@ -74,6 +79,8 @@ impl Key {
     }
 }
 
+/// Splits `input` into chunks of `bytes`, and calls `take` with the index of each chunk, whether it is the last, and its
+/// content. The last chunk is always shorter than `bytes`.
 fn for_each_chunk(
     input: &mut dyn Read,
     bytes: usize,

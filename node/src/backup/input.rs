@@ -14,52 +14,67 @@ use super::destination::{Temporary, remove_leftovers};
 use super::encryption::Key;
 use super::{BackupError, CHANGED};
 
-/// A backup to be read. One that is piped or encrypted is copied to a temporary file, because SQLite needs a plain one.
+/// A backup that is open for reading. A piped or encrypted backup is first copied to a temporary file, because SQLite
+/// needs an unencrypted, regular file.
 pub struct Input {
-    /// Path of the plain backup.
+    /// Path of the unencrypted backup, which is the given file or its temporary copy.
     pub(super) path: PathBuf,
+    /// The temporary copy at `path`, if one was needed. Dropping it deletes the file.
     pub(super) temporary: Option<Temporary>,
     pub(super) manifest: Manifest,
     pub(super) passphrase: Option<Zeroizing<String>>,
-    /// The directory of its attachments, and their key if they are encrypted.
-    pub(super) files: (Directory, Option<Key>),
+    /// The directory beside the backup that holds its attached files.
+    pub(super) files_directory: Directory,
+    /// The key of the attached files, if they are encrypted.
+    pub(super) files_key: Option<Key>,
 }
 
 impl Input {
-    /// Opens the backup at `given`, or on standard input for `-`. Asks at the terminal if it needs a passphrase and has none.
+    /// Opens the backup at the path `given`, or reads it from standard input if the path is `-`. If the backup is
+    /// encrypted and no `passphrase` is given, this prompts for one at the terminal.
     ///
     /// # Errors
-    /// It is no backup or was changed, the passphrase is missing or wrong, or the directory for temporary files (`TMPDIR`)
-    /// cannot be written.
+    /// [`BackupError`] if the file is not a backup, was modified, or is from a pre-release build; if the passphrase is
+    /// missing or wrong; or if the directory for temporary files (`TMPDIR`) cannot be written.
     pub fn open(given: &Path, mut passphrase: Option<Zeroizing<String>>) -> Result<Input, BackupError> {
         if given.is_dir() {
-            let why = newest_in(given)
-                .map_or("it contains no backup".into(), |it| format!("its newest backup is {}", it.display()));
-            return Err(BackupError::unusable(given, &format!("this is a directory, and {why}")));
+            let why = match newest_in(given) {
+                Some(newest) => format!("this is a directory, and its newest backup is {}", newest.display()),
+                None => "this is a directory, and it contains no backup".to_owned(),
+            };
+            return Err(BackupError::unusable(given, &why));
         }
+
         let mut temporary = spool(given)?;
-        let path = |temporary: &Option<Temporary>| temporary.as_ref().map_or(given, |it| &it.path).to_owned();
-        node_storage::refuse_pre_release(&path(&temporary))?;
-        let manifest = archive::manifest(&path(&temporary))?;
+        let mut path = temporary.as_ref().map_or(given, |copy| &copy.path).to_owned();
+        node_storage::refuse_pre_release(&path)?;
+        let manifest = archive::manifest(&path)?;
+
         let mut files_key = None;
         if let Some(envelope) = &manifest.envelope {
-            let typed = passphrase.map_or_else(ask, Ok)?;
-            let key = Key::derive(&typed, &manifest.cluster_id);
-            temporary = Some(decrypt(&path(&temporary), &manifest, envelope, &key)?);
-            passphrase = Some(typed);
-            files_key = manifest.files_key.map(|_| key);
+            let phrase = passphrase.map_or_else(ask_for_passphrase, Ok)?;
+            let key = Key::derive(&phrase, &manifest.cluster_id);
+            let decrypted = decrypt(&path, &manifest, envelope, &key)?;
+            path.clone_from(&decrypted.path);
+            temporary = Some(decrypted);
+            passphrase = Some(phrase);
+            if manifest.files_key.is_some() {
+                files_key = Some(key);
+            }
         }
-        let files = (manifest.files_beside(given), files_key);
-        Ok(Input { path: path(&temporary), temporary, manifest, passphrase, files })
+
+        let files_directory = manifest.files_beside(given);
+        Ok(Input { path, temporary, manifest, passphrase, files_directory, files_key })
     }
 
-    /// Whether the backup has the cluster's keys.
+    /// Whether the backup contains the private key of the cluster's CA.
     pub fn has_keys(&self) -> bool {
         self.manifest.keys.is_some()
     }
 }
 
-/// The most recent backup in `directory`, or in the subdirectory of any server there.
+/// The most recent backup in `directory` or in its direct subdirectories, where each server keeps its scheduled
+/// backups.
 fn newest_in(directory: &Path) -> Option<PathBuf> {
     let list = |directory: PathBuf| fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path());
     let paths = list(directory.to_owned()).flat_map(|path| list(path.clone()).chain([path]));
@@ -67,17 +82,23 @@ fn newest_in(directory: &Path) -> Option<PathBuf> {
     backups.filter_map(|path| Some((archive::manifest(&path).ok()?.time_ms, path))).max().map(|(_, path)| path)
 }
 
-fn ask() -> Result<Zeroizing<String>, BackupError> {
-    let typed = io::stdin().is_terminal().then(|| rpassword::prompt_password("Recovery passphrase: ").ok()).flatten();
-    let missing = "this backup is encrypted: put its passphrase into a file, and give that with --passphrase-file";
-    typed.map(Zeroizing::new).ok_or(BackupError::Passphrase(missing))
+fn ask_for_passphrase() -> Result<Zeroizing<String>, BackupError> {
+    if io::stdin().is_terminal()
+        && let Ok(typed) = rpassword::prompt_password("Recovery passphrase: ")
+    {
+        return Ok(Zeroizing::new(typed));
+    }
+    Err(BackupError::Passphrase(
+        "this backup is encrypted: put its passphrase into a file, and give that with --passphrase-file",
+    ))
 }
 
+/// Decrypts the backup `file` into a temporary file, and checks that the manifest inside matches the unencrypted `manifest`.
 fn decrypt(file: &Path, manifest: &Manifest, envelope: &Envelope, key: &Key) -> Result<Temporary, BackupError> {
     if key.id() != envelope.key {
         return Err(BackupError::Passphrase("the passphrase does not open this backup, or its cluster id was changed"));
     }
-    // This tells damage from the errors of the temporary file.
+    // The checksum is verified first, so that a damaged backup is not reported as a problem with the temporary file.
     archive::verify(file)?;
     let mut stream = File::open(file).map_err(BackupError::file(file))?.take(envelope.stream_bytes);
     let context = archive::context(&archive::file_ids(file, manifest)?);
@@ -89,7 +110,8 @@ fn decrypt(file: &Path, manifest: &Manifest, envelope: &Envelope, key: &Key) -> 
     Ok(plain)
 }
 
-/// Copies a piped backup, whose manifest is at the end.
+/// Copies a backup from standard input or a named pipe to a temporary file, because its manifest is at the end and a
+/// pipe cannot seek. Returns `None` if `path` is not a pipe.
 fn spool(path: &Path) -> Result<Option<Temporary>, BackupError> {
     let mut pipe: Box<dyn Read> = if path == Path::new("-") {
         Box::new(io::stdin())
@@ -101,10 +123,10 @@ fn spool(path: &Path) -> Result<Option<Temporary>, BackupError> {
     temporary(0, |file| io::copy(&mut pipe, file).map(drop)).map(Some)
 }
 
-/// Creates a temporary file for at least `bytes`, and fills it.
+/// Checks that the temporary directory has space for `bytes`, creates a file there, and lets `fill` write it.
 fn temporary(bytes: u64, fill: impl FnOnce(&mut File) -> io::Result<()>) -> Result<Temporary, BackupError> {
     let directory = std::env::temp_dir();
-    // A killed command leaves decrypted messages there.
+    // An earlier command that was killed may have left a decrypted backup in this directory.
     remove_leftovers(&[&directory], &directory, 0);
     let write = || {
         DataDisk::new(&directory, None).check_temporary(bytes).map_err(io::Error::other)?;

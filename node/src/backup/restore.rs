@@ -77,7 +77,7 @@ pub fn restore<E: std::error::Error + Send + Sync + 'static>(
     with_files: bool,
     approve: impl FnOnce(&Takeover) -> Result<(), E>,
 ) -> Result<Restored, BackupError> {
-    let Input { path: ref file, temporary, manifest, passphrase, files: (from, files_key) } = input;
+    let Input { path: ref file, temporary, manifest, passphrase, files_directory: from, files_key } = input;
     let name = name.or_else(|| manifest.name.clone()).unwrap_or_else(|| default_name(PORT_DEFAULT));
     let keys = passphrase.as_ref().map(|passphrase| unseal(file, &manifest, passphrase)).transpose()?;
     if matches!(ca_choice, CaChoice::Old) && manifest.keys.is_some() && keys.is_none() {
@@ -196,7 +196,7 @@ pub fn restore<E: std::error::Error + Send + Sync + 'static>(
 /// # Errors
 /// [`BackupError`] if the backup is damaged, or the passphrase is wrong.
 pub fn check(input: Input, with_files: bool) -> Result<Manifest, BackupError> {
-    let Input { path, manifest, passphrase, files: (directory, key), .. } = &input;
+    let Input { path, manifest, passphrase, files_directory: directory, files_key: key, .. } = &input;
     archive::verify(path)?;
     if with_files {
         let listed = Inspector::of_snapshot(path)?.files()?;

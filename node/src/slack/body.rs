@@ -1,11 +1,11 @@
-//! Finds the JSON in the body of a webhook's request. Scripts build it by pasting text into a template, so this accepts
-//! their usual mistakes.
+//! Extracts the JSON from the body of a webhook request. Many scripts build that JSON by pasting text into a template
+//! without escaping it, so the parser accepts their usual mistakes.
 
 use std::fmt::Write as _;
 
 use serde_json::{Value, json};
 
-/// Reasons why a body is no message.
+/// Reasons why the body of a webhook request cannot be posted as a message.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum BodyError {
     #[error("the body must be a JSON object such as {{\"text\": \"hello\"}}, or a form with it in the field `payload`")]
@@ -16,36 +16,62 @@ pub(crate) enum BodyError {
     Empty,
 }
 
-/// Parses JSON or a form. The content type is not asked, because `curl -d` declares JSON as a form.
+/// Parses a body that is JSON, or a form with JSON in its field `payload`. The `Content-Type` header is ignored,
+/// because `curl -d` labels JSON as a form.
 pub(super) fn parse(body: &[u8]) -> Result<Value, BodyError> {
     let body = String::from_utf8_lossy(body);
     let body = body.trim_start_matches('\u{feff}').trim();
-    let object = |text: &str| whole(text.rfind('}').map_or(text, |end| &text[..=end]));
     if body.starts_with('{') {
-        return Ok(whole(body)?);
+        return Ok(parse_leniently(body)?);
     }
-    if let Some((_, part)) = body.split_once("name=\"payload\"").filter(|_| body.starts_with("--")) {
-        return Ok(object(part.split_once("\r\n\r\n").ok_or(BodyError::Unknown)?.1)?);
+
+    // A `multipart/form-data` body begins with its boundary, and an empty line ends the headers of each part.
+    if body.starts_with("--")
+        && let Some((_, part)) = body.split_once("name=\"payload\"")
+    {
+        let (_headers, content) = part.split_once("\r\n\r\n").ok_or(BodyError::Unknown)?;
+        return Ok(parse_leniently(up_to_last_brace(content))?);
     }
-    let rest = body.strip_prefix("payload=").or_else(|| Some(body.split_once("&payload=")?.1));
-    let rest = rest.ok_or(BodyError::Unknown)?;
-    // `curl -d` does not encode, so that `+`, `%` and `&` stand for themselves.
-    if rest.strip_prefix('{').is_some_and(|inner| inner.trim_start().starts_with(['"', '\''])) {
-        return Ok(object(rest)?);
+
+    let payload = match body.strip_prefix("payload=") {
+        Some(rest) => rest,
+        None => body.split_once("&payload=").ok_or(BodyError::Unknown)?.1,
+    };
+    // `curl -d` sends the JSON without percent-encoding. In such a payload `+`, `%` and `&` are ordinary characters.
+    let is_unencoded = payload.strip_prefix('{').is_some_and(|inner| inner.trim_start().starts_with(['"', '\'']));
+    if is_unencoded {
+        return Ok(parse_leniently(up_to_last_brace(payload))?);
     }
-    let field = rest.split('&').next().unwrap_or_default().replace('+', " ");
-    Ok(whole(&percent_encoding::percent_decode_str(&field).decode_utf8_lossy())?)
+    let field = payload.split('&').next().unwrap_or_default().replace('+', " ");
+    Ok(parse_leniently(&percent_encoding::percent_decode_str(&field).decode_utf8_lossy())?)
 }
 
-/// Parses a document. An error has its position in the original.
-fn whole(json: &str) -> serde_json::Result<Value> {
-    let parsed = serde_json::from_str(json).or_else(|error| serde_json::from_str(&repaired(json)).map_err(|_| error));
-    // With stray quotes, nobody can tell where a text ends. Its readers get the whole object instead of nothing.
-    let has_text = || json.replace(' ', "").replace('\'', "\"").contains("text\":\"") && json.ends_with('}');
-    parsed.or_else(|error| if has_text() { Ok(json!({"text": json, "mrkdwn": false})) } else { Err(error) })
+/// Cuts off whatever follows a JSON object in a form, such as further fields.
+fn up_to_last_brace(text: &str) -> &str {
+    text.rfind('}').map_or(text, |end| &text[..=end])
 }
 
-/// Repairs single quotes and trailing commas; and in strings, control characters and stray backslashes.
+/// Parses JSON, and repairs it if necessary. The position in an error refers to the original text, not to the repaired one.
+fn parse_leniently(json: &str) -> serde_json::Result<Value> {
+    let error = match serde_json::from_str(json) {
+        Ok(value) => return Ok(value),
+        Err(error) => error,
+    };
+    if let Ok(value) = serde_json::from_str(&repaired(json)) {
+        return Ok(value);
+    }
+
+    // If a text contains unescaped quotes, its end cannot be found. The whole JSON source is then posted as the text, so that
+    // the message is not lost.
+    let has_text_field = json.replace(' ', "").replace('\'', "\"").contains("text\":\"");
+    if has_text_field && json.ends_with('}') {
+        return Ok(json!({"text": json, "mrkdwn": false}));
+    }
+    Err(error)
+}
+
+/// Repairs common mistakes in JSON: replaces single quotes around strings, removes trailing commas, and escapes control
+/// characters and stray backslashes inside strings.
 fn repaired(json: &str) -> String {
     let mut valid = String::with_capacity(json.len());
     let mut quote = None;
@@ -72,7 +98,8 @@ fn repaired(json: &str) -> String {
     valid
 }
 
-/// Length of the valid escape sequence with which `text` begins. The longest is a surrogate pair.
+/// Length in bytes of the JSON escape sequence at the start of `text`: 2, 6, or 12 for a surrogate pair. Returns `None`
+/// if `text` does not begin with a valid escape.
 fn escape_bytes(text: &str) -> Option<usize> {
     let is_valid = |escape| serde_json::from_str::<char>(&format!("\"{escape}\"")).is_ok();
     [2, 6, 12].into_iter().find(|&bytes| text.starts_with('\\') && text.get(..bytes).is_some_and(is_valid))

@@ -1,15 +1,17 @@
-//! Emoji by the names that Slack and Mattermost give them.
+//! Looks up emoji by the names that Slack and Mattermost use, such as `:tada:`.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use emojis::{Emoji, SkinTone};
 
-/// Slack's names up to Unicode 16, where they differ from those of GitHub, which the `emojis` crate has.
+/// The emoji up to Unicode 16 whose name in Slack differs from their name on GitHub. The `emojis` crate knows only
+/// GitHub's names.
 static SLACK_NAMES: LazyLock<BTreeMap<&str, &str>> =
     LazyLock::new(|| include_str!("emoji.txt").lines().filter_map(|line| line.split_once(' ')).collect());
 
-/// The endings of a name with a skin tone, in Slack and in Mattermost. None ends with an earlier one.
+/// The suffix that selects each skin tone, first in Slack and then in Mattermost. The order matters:
+/// `_medium_light_skin_tone` must be tried before `_light_skin_tone`, with which it ends.
 const SKIN_TONES: [(&str, &str, SkinTone); 5] = [
     ("::skin-tone-3", "_medium_light_skin_tone", SkinTone::MediumLight),
     ("::skin-tone-5", "_medium_dark_skin_tone", SkinTone::MediumDark),
@@ -36,7 +38,8 @@ fn without_tone(name: &str) -> Option<&'static Emoji> {
     }
 }
 
-/// Replaces names such as `:warning:`, except in URLs and in data such as `fd00:100::1` and `root:x:0`.
+/// Replaces names such as `:warning:` by their emoji. URLs, and technical text such as `fd00:100::1` or `root:x:0`, are
+/// left unchanged.
 pub(crate) fn replace_names(text: &str) -> String {
     let mut replaced = String::with_capacity(text.len());
     for mut word in text.split_inclusive(char::is_whitespace) {
@@ -52,7 +55,8 @@ pub(crate) fn replace_names(text: &str) -> String {
     replaced
 }
 
-/// The emoji whose name begins `text`, which follows `before` and a colon, and the text after it.
+/// Reads an emoji name and its closing colon from the start of `text`, and returns the emoji and the remaining text.
+/// `before` is the text before the opening colon, which helps to tell a name from technical text.
 fn leading_emoji<'t>(before: &str, text: &'t str) -> Option<(&'static str, &'t str)> {
     let end = text.find(':')?;
     let tone = SKIN_TONES.iter().find(|tone| text[end..].starts_with(tone.0));
