@@ -1,4 +1,5 @@
-//! Everything that the servers of a Samira cluster do with each other. It knows no client and no configuration file.
+//! All communication between the servers of a Samira cluster. This crate knows nothing about clients or configuration
+//! files.
 //!
 //! * [`raft`]: consensus with openraft, proposals and reads, membership changes and failure detection.
 //! * [`quic`]: the links between servers.

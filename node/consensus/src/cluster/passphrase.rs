@@ -1,6 +1,7 @@
 //! The recovery passphrase, which encrypts the backups of a cluster that `node setup` has installed.
 //!
-//! Each joining server receives it, so the one that the operator wrote down opens the backups of all later servers.
+//! Every server receives the passphrase when it joins. The operator therefore has to write down only one passphrase,
+//! which opens the backups of all servers.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,10 +10,10 @@ use node_base::env::Entropy;
 
 use super::identity::{DataDir, IdentityError};
 
-/// Name of its file in the data directory.
+/// Name of the file in the data directory that holds the recovery passphrase.
 pub const FILE: &str = "recovery-passphrase";
 
-/// Crockford's base32, which has no letters that look like digits.
+/// The characters of a generated passphrase. This is Crockford's base32, which omits the letters that look like digits.
 const ALPHABET: &[u8; 32] = b"0123456789abcdefghjkmnpqrstvwxyz";
 
 /// The file with the passphrase in the data directory `data`, if there is one.

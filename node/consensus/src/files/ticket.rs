@@ -1,10 +1,12 @@
-//! Tickets: the credential in the URL of an HTTP transfer.
+//! Tickets are the signed credentials in the URLs with which clients upload and download files over HTTP.
 //!
-//! A ticket only names a device. Whether that device may still transfer the file is checked against the state at each
-//! request. The device's token cannot serve here: a retry with one that `resume` has retired would log the device out.
+//! A ticket only identifies a device and a file. At each request the node checks in the replicated state whether the
+//! device may still transfer that file. The device's login token cannot be used in the URL: `resume` replaces the
+//! token, and a retry with the replaced token would log the device out.
 //!
-//! Behind a load balancer, the request reaches any node. So each process signs with a key of its own, and the others ask it
-//! for the public key. Unlike a shared key, that is on no disk, and needs no agreement on the time.
+//! Behind a load balancer, any node may receive the request. Each process signs tickets with its own key, and the other
+//! nodes ask it for the public key. Unlike a shared key, this key is never written to disk. Expiry is measured by the
+//! issuer's uptime, so the nodes' clocks need not agree.
 
 use std::time::{Duration, Instant};
 
@@ -14,34 +16,34 @@ use ring::signature::{ED25519, Ed25519KeyPair, KeyPair as _, UnparsedPublicKey};
 use serde::{Deserialize, Serialize};
 use wire::replication::rpc::TicketKey;
 
-/// How long a ticket can begin a transfer.
+/// How long after it was issued a ticket can be used to begin a transfer.
 const TICKET_LIFETIME: Duration = Duration::from_secs(60 * 60);
 
 /// Bytes of an Ed25519 signature.
 const SIGNATURE_BYTES: usize = 64;
 
-/// What a ticket permits.
+/// The transfer that a ticket permits: one device may upload or download one file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Grant {
-    /// Id of the device that has asked.
+    /// Id of the device that requested the ticket.
     pub device: u64,
-    /// Id of the file.
+    /// Id of the file that may be transferred.
     pub file: u64,
-    /// Whether the file may be written. Otherwise it may be read.
+    /// Whether the ticket permits an upload. Otherwise it permits a download.
     pub is_upload: bool,
 }
 
 /// The signed part of a ticket.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Claims {
-    /// Id of the node that has signed.
+    /// Id of the node that signed the ticket.
     pub(super) issuer: u64,
     grant: Grant,
-    /// The issuer's uptime at which the ticket expires.
+    /// The ticket expires when the process that issued it has been running for this many seconds.
     expires_s: u64,
 }
 
-/// A ticket that is not verified yet.
+/// A ticket that was parsed, but whose signature has not been verified yet.
 pub(super) struct Ticket {
     pub(super) claims: Claims,
     bytes: Vec<u8>,
@@ -53,7 +55,8 @@ impl Ticket {
         Some(Ticket { claims: postcard::from_bytes(bytes.split_last_chunk::<SIGNATURE_BYTES>()?.0).ok()?, bytes })
     }
 
-    /// What it permits, given a key that its issuer has reported `age` ago. `None` if it is forged or has expired.
+    /// Verifies the ticket with its issuer's `key`, which the issuer reported `age` ago. Returns what the ticket
+    /// permits, or `None` if it is forged or has expired.
     pub(super) fn verify(&self, key: TicketKey, age: Duration) -> Option<Grant> {
         let (content, signature) = self.bytes.split_last_chunk::<SIGNATURE_BYTES>()?;
         UnparsedPublicKey::new(&ED25519, key.public).verify(content, signature).ok()?;
@@ -61,7 +64,7 @@ impl Ticket {
     }
 }
 
-/// Issues tickets. Its private key exists only in this process.
+/// Issues the tickets of this node. The private key exists only in this process, so a restart invalidates its tickets.
 #[derive(Debug)]
 pub struct Tickets {
     node: u64,
@@ -76,7 +79,8 @@ impl Tickets {
         Tickets { node, clock, started: clock.monotonic(), key }
     }
 
-    /// Path and query of the transfer that `grant` permits. It is a secret.
+    /// Issues a ticket for `grant`, and returns the path and query of the transfer's URL. The result is a credential,
+    /// and must be kept secret.
     pub fn url(&self, grant: Grant) -> String {
         let claims = Claims { issuer: self.node, grant, expires_s: self.key().uptime_s + TICKET_LIFETIME.as_secs() };
         let mut ticket = postcard::to_allocvec(&claims).expect("numbers always encode");
@@ -84,7 +88,7 @@ impl Tickets {
         format!("/f/{}?t={}", grant.file, BASE64URL_NOPAD.encode(&ticket))
     }
 
-    /// What verifies these tickets.
+    /// The public key and the current uptime of this process, which another node needs to verify its tickets.
     pub fn key(&self) -> TicketKey {
         let public = self.key.public_key().as_ref().try_into().expect("an Ed25519 key has 32 bytes");
         TicketKey { public, uptime_s: (self.clock.monotonic() - self.started).as_secs() }

@@ -1,7 +1,9 @@
-//! Requests between servers that share a cluster secret (ADR 63).
+//! The discovery protocol, with which servers that share a cluster secret ask each other for their state and for join
+//! codes (ADR 63).
 //!
-//! Neither side can check the other's certificate. Each proves the secret with an HMAC of keying material exported from
-//! the connection (RFC 8446, section 7.5). So the secret is never sent, and a proof is useless on any other connection.
+//! Neither side can verify the other's certificate, because one of them may not belong to a cluster yet. Instead each
+//! side proves that it knows the secret, with an HMAC of keying material exported from the TLS connection (RFC 8446,
+//! section 7.5). The secret is never sent, and a proof is useless on any other connection.
 
 use std::io;
 use std::net::UdpSocket;
@@ -20,7 +22,8 @@ use super::responder::{Responder, SelfSigned};
 use crate::trust::cluster_secret;
 use crate::trust::setup::{self, ALPN_DISCOVERY};
 
-/// Exporter labels of the two proofs. They differ, so that a server cannot return the proof that it has received.
+/// TLS exporter labels for the proof in the request and the proof in the reply. They differ, so that a server without
+/// the secret cannot send back the proof that it has received.
 const REQUEST: &[u8] = b"EXPORTER-samira-discovery-request";
 const REPLY: &[u8] = b"EXPORTER-samira-discovery-reply";
 
@@ -43,10 +46,12 @@ async fn read_secret(file: &Path) -> io::Result<hmac::Key> {
     tokio::task::spawn_blocking(move || cluster_secret::read(&file)).await?
 }
 
-/// Asks the server at `address` for its state, and a member for a join code if `wants_code`.
+/// Asks the server at `address` whether it is a member of a cluster. With `wants_code`, a member replies with a new
+/// join code instead.
 ///
 /// # Errors
-/// The secret cannot be read, or the server is unreachable or does not prove it. The text is for the operator.
+/// Fails if the secret cannot be read, if the server is unreachable, or if it does not prove that it knows the same
+/// secret. The error's text is meant for the operator.
 pub async fn ask(address: &str, secret_file: &Path, wants_code: bool) -> io::Result<PeerState> {
     let secret = read_secret(secret_file).await?;
     let client = client_config(setup::unverified_join_client(ALPN_DISCOVERY).map_err(io::Error::other)?);
@@ -69,7 +74,8 @@ pub async fn ask(address: &str, secret_file: &Path, wants_code: bool) -> io::Res
     }
 }
 
-/// Answers one request. `state` is called only if its proof is right, with [`DiscoveryRequest::wants_code`].
+/// Answers one discovery request. `state` is called with [`DiscoveryRequest::wants_code`], and only if the sender has
+/// proven that it knows the cluster secret.
 pub(super) async fn answer<F: Future<Output = PeerState>>(
     connection: &Connection,
     secret_file: Option<&Path>,
@@ -95,10 +101,10 @@ pub(super) async fn answer<F: Future<Output = PeerState>>(
     Ok(())
 }
 
-/// Answers with `state` for a node that is not a member.
+/// Starts an endpoint that answers discovery requests with `state`, for a node that is not a member yet.
 ///
 /// # Errors
-/// The socket or the key does not work.
+/// Fails if the socket cannot be used for QUIC, or the credentials cannot be used for TLS.
 pub fn respond(
     socket: &UdpSocket,
     credentials: SelfSigned,

@@ -1,4 +1,5 @@
-//! The endpoint of a node that is not a member yet. It answers one protocol, on the port that the node will serve.
+//! The temporary QUIC endpoint of a node that is not a member yet. It answers a single protocol, on the UDP port that
+//! the node will later use as a member.
 
 use std::io;
 use std::net::UdpSocket;
@@ -17,13 +18,13 @@ use super::connection::transport;
 use super::handshakes::Handshakes;
 use crate::trust::setup;
 
-/// Connection attempts that may wait to be accepted.
+/// Most incoming connection attempts that may wait to be accepted.
 const INCOMING_MAX: usize = 64;
 
-/// A certificate that the node has signed itself, and its key.
+/// A self-signed certificate and its private key, for a node that has no certificate from a cluster yet.
 pub type SelfSigned = (CertificateDer<'static>, PrivateKeyDer<'static>);
 
-/// A running endpoint.
+/// A QUIC endpoint that answers requests in the background until it is stopped.
 #[derive(Debug)]
 pub struct Responder {
     endpoint: quinn::Endpoint,
@@ -51,8 +52,9 @@ impl Responder {
         let handshakes = Arc::new(Handshakes::default());
         let task = task::spawn(async move {
             while let Some(incoming) = accepting.accept().await {
-                // A forged source address must cost neither a signature nor a slot (RFC 9000, section 8.1). See
-                // `endpoint::accept` for link-local ones.
+                // The sender must first prove its address with a Retry packet (RFC 9000, section 8.1), so that a forged
+                // address costs neither a signature nor a handshake slot. `endpoint::accept` explains why link-local
+                // addresses are exempt.
                 let source = incoming.remote_address().ip().to_canonical();
                 if !incoming.remote_address_validated() && !is_link_local(source) {
                     let _ = incoming.retry();
@@ -72,11 +74,11 @@ impl Responder {
         Ok(Responder { endpoint, task: task.abort_handle() })
     }
 
-    /// Stops answering, so that the port can be served.
+    /// Stops answering and closes the connections, so that another endpoint can use the UDP port.
     pub async fn stop(self) {
         self.endpoint.close(VarInt::from_u32(0), b"starting");
         self.task.abort();
-        // Connections that have not ended by then end with the endpoint.
+        // Connections that are still open after this timeout are dropped together with the endpoint.
         let _ = timeout(PROBE_BACK_TIMEOUT, self.endpoint.wait_idle()).await;
     }
 }

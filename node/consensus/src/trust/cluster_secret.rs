@@ -7,16 +7,19 @@ use std::path::Path;
 
 use ring::hmac;
 
-/// Shortest secret. Whoever answers at a listed address gets a proof, and can test guesses against it offline.
+/// Minimum length of the secret in bytes. Anybody who answers at an address in `--peers` receives an HMAC made with the
+/// secret, and can test guesses against it offline.
 const BYTES_MIN: usize = 32;
 
-/// Fewest different characters. 32 random hexadecimal digits have fewer in less than one case in ten million.
+/// Minimum number of different bytes in the secret, which rejects secrets such as `aaaa…`. A secret of 32 random
+/// hexadecimal digits fails this check in less than one case in ten million.
 const DISTINCT_BYTES_MIN: usize = 8;
 
-/// Bytes that are read, because a device file may have no end.
+/// Most bytes that are read from the secret file. The path could name a device such as `/dev/zero`, which has no end.
 const BYTES_MAX: u64 = 4096;
 
-/// Reads the secret, without the white space around it. Callers read it for each use, so a rotation needs no restart.
+/// Reads the secret, ignoring the white space around it. Callers read the file for each use, so that the secret can be
+/// changed without a restart.
 ///
 /// # Errors
 /// The file is unreadable, or its secret is weak. The text names the flag and says what to do.

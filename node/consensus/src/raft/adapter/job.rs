@@ -1,10 +1,11 @@
-//! Waiting for the storage threads.
+//! Lets async code wait for the result of a job on one of the storage threads.
 
 use std::io;
 
 use tokio::sync::oneshot;
 
-/// Hands a job to the log or apply thread, and waits for its result.
+/// Runs a job on the log thread or the apply thread, and waits for its result. `start` must queue the job, and is given
+/// the callback that delivers the result.
 pub(super) async fn ask<T: Send + 'static>(start: impl FnOnce(Box<dyn FnOnce(T) + Send>)) -> io::Result<T> {
     let (done, result) = oneshot::channel();
     start(Box::new(move |value| drop(done.send(value))));

@@ -1,7 +1,8 @@
-//! Tracks outgoing snapshots, so that the log outlasts them.
+//! Tracks the snapshots that this node is sending, so that log compaction can be deferred until their receivers have
+//! caught up.
 //!
-//! openraft purges the log during a transfer. Under load, a slow receiver would then find the entries after its snapshot
-//! gone, and need one snapshot after another.
+//! Without this, openraft would purge the log during a transfer. Under load, a slow receiver would then find that the
+//! entries after its snapshot are gone, and would need one snapshot after another.
 
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
@@ -10,10 +11,11 @@ use node_base::env::Clock;
 use node_storage::fault::FaultLatch;
 use tokio::time::Instant;
 
-/// Longest deferral of log compaction. The log holds deleted text, which must be erased within a day.
+/// Longest time for which log compaction is deferred. The log still holds the text of deleted messages, which must be
+/// erased within a day.
 const DEFERRAL_MAX: Duration = Duration::from_secs(60 * 60);
 
-/// The snapshots that this node is sending, each until its receiver has installed it.
+/// The snapshot transfers from this node. A transfer counts as running until its receiver has installed the snapshot.
 #[derive(Debug)]
 pub(in crate::raft) struct Transfers {
     clock: Clock,
@@ -24,9 +26,10 @@ pub(in crate::raft) struct Transfers {
 #[derive(Debug)]
 struct State {
     receivers: Vec<u64>,
-    /// Since when the log has been needed without a break.
+    /// Start of the current period in which compaction has been deferred without interruption.
     needed_since: Instant,
-    /// A receiver gets as long to catch up as its transfer took.
+    /// Compaction stays deferred until this time, so that receivers can fetch the entries after their snapshot. Each
+    /// receiver gets as much time for that as its transfer took.
     catch_up_until: Instant,
 }
 
@@ -63,7 +66,7 @@ impl Transfers {
         Transfers { clock, fault_latch, state: Mutex::new(State::new(clock.now())) }
     }
 
-    /// Records a transfer to `peer`, until the result is dropped.
+    /// Records that a snapshot is being sent to `peer`. The transfer ends when the returned guard is dropped.
     pub(super) fn begin(&self, peer: u64) -> Transfer<'_> {
         let began = self.clock.now();
         self.state().begin(peer, began);

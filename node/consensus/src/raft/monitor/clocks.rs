@@ -1,7 +1,7 @@
 //! Cluster time: the median of the voters' clocks (docs/adr/0061).
 //!
-//! Ordering never depends on clocks, but timestamps, expiry and certificates do. Each node asks the others for their time,
-//! and extrapolates the answers by its monotonic clock.
+//! The order of writes never depends on clocks, but timestamps, expiry and certificates do. Each node regularly asks
+//! the others for their time, and advances their answers by its own monotonic clock in between.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -17,24 +17,27 @@ use wire::replication::rpc::{PeerReply, PeerRequest};
 use crate::quic::peer::{Lane, Peer};
 use crate::raft::election::leader::Leadership;
 
-/// Difference up to which two clocks count as equal. An operator is warned of a larger one.
+/// Two clocks count as equal if they differ by at most this much. The operator is warned about a larger difference.
 const CLOCK_SKEW_MAX: Duration = Duration::from_secs(2);
 
 /// Interval at which the other nodes are asked for their time.
 const CLOCK_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Bounds of the true time, in milliseconds since 1970, provided that no majority of the clocks is wrong. Both are the median
-/// if the number of voters is odd and all have answered.
+/// Lower and upper bound of the true time, in milliseconds since 1970, assuming that a majority of the voters' clocks
+/// is right. If the number of voters is odd and all have answered, both bounds are the median.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Bounds {
-    /// The time that a majority of the clocks has reached. Messages and devices expire by it.
+    /// The latest time that a majority of the clocks has reached. The expiry of messages and devices uses this bound,
+    /// so that nothing expires early.
     pub earliest_ms: u64,
-    /// The time that a majority has not passed. Entries are stamped with it, so that nothing seems older than it is.
+    /// The earliest time that a majority of the clocks has not passed. Log entries are stamped with this bound, so that
+    /// nothing appears older than it is.
     pub latest_ms: u64,
 }
 
 impl Bounds {
-    /// Computes the bounds from times, each with the id of its node. `None` if these nodes are no majority.
+    /// Computes the bounds from pairs of a clock reading in milliseconds and the id of its node. Returns `None` if
+    /// these nodes are not a majority.
     fn of(mut times: Vec<(u64, u64)>, is_majority: impl Fn(&BTreeSet<u64>) -> bool) -> Option<Bounds> {
         let completing_majority = |times: &[(u64, u64)]| {
             let mut nodes = BTreeSet::new();
@@ -43,13 +46,14 @@ impl Bounds {
         times.sort_unstable();
         let latest_ms = completing_majority(&times)?;
         times.reverse();
-        // Boards without a battery may be a majority.
+        // A time before this program was written is certainly wrong. A majority can show such a time if its boards have
+        // no battery-backed clock, and the most advanced clock is then used.
         let latest_ms = if latest_ms < WRITTEN_MS { times[0].0 } else { latest_ms };
         Some(Bounds { earliest_ms: completing_majority(&times)?, latest_ms })
     }
 }
 
-/// What this node knows about the members' clocks. Clones share it.
+/// The latest readings of the other members' clocks. All clones share the readings.
 #[derive(Debug, Clone)]
 pub struct Clocks {
     leadership: Leadership,
@@ -57,7 +61,7 @@ pub struct Clocks {
     samples: Arc<Mutex<BTreeMap<u64, Sample>>>,
 }
 
-/// The clocks of another node and of this one at the same instant.
+/// Readings of another node's wall clock and of this node's wall clock, taken at the same instant.
 #[derive(Debug, Clone, Copy)]
 struct Sample {
     at: Instant,
@@ -78,7 +82,8 @@ impl Clocks {
         Clocks { leadership, log_time, samples: Arc::default() }
     }
 
-    /// [`Bounds::latest_ms`] as far as it is known, or else the time of this machine. Nothing may be deleted by it.
+    /// The best available estimate of the time: [`Bounds::latest_ms`], or this machine's clock if no majority has
+    /// answered. The estimate may be wrong, so it must not be used to decide that data has expired and can be deleted.
     pub fn now_ms(&self) -> u64 {
         self.estimate().0.map_or_else(|| self.leadership.clock().unix_ms(), |bounds| bounds.latest_ms)
     }
@@ -100,22 +105,27 @@ impl Clocks {
         }
     }
 
-    /// The bounds, and whether a majority has confirmed them.
+    /// Returns the bounds of the cluster time, and whether a majority has answered since this machine's clock last
+    /// jumped.
     ///
-    /// A clock that was set looks the same as a machine that was suspended, after which all samples are behind.
+    /// Samples from before a jump of the local clock do not count as confirmation. The jump may mean that the machine
+    /// was suspended, and then all extrapolated samples are behind.
     fn estimate(&self) -> (Option<Bounds>, bool) {
         let clock = self.leadership.clock();
         let node = self.leadership.node();
         let now = clock.monotonic();
         let own_ms = clock.unix_ms();
-        let is_own = |ms| !is_skewed(difference(ms, own_ms));
+        let agrees_with_own = |ms| !is_skewed(difference(ms, own_ms));
         let mut times = vec![(own_ms, node)];
         let mut confirmed = BTreeSet::from([node]);
         for (&member, sample) in self.lock().iter() {
             let Sample { theirs_ms, ours_ms, .. } = sample.extrapolated(now);
-            // Otherwise the noise of each measurement would move the time back and forth.
-            times.push((if is_own(theirs_ms) { own_ms } else { theirs_ms }, member));
-            confirmed.extend(is_own(ours_ms).then_some(member));
+            // A clock that nearly agrees with the local clock counts as exactly equal. Measurement noise would
+            // otherwise move the cluster time back and forth.
+            times.push((if agrees_with_own(theirs_ms) { own_ms } else { theirs_ms }, member));
+            if agrees_with_own(ours_ms) {
+                confirmed.insert(member);
+            }
         }
         let bounds = Bounds::of(times, |nodes| self.leadership.is_majority(nodes));
         let bounds = bounds.map(|it| Bounds { latest_ms: self.log_time.correct(it.latest_ms), ..it });
@@ -134,7 +144,7 @@ impl Clocks {
         self.ask_all().count().await;
     }
 
-    /// Keeps the samples up to date.
+    /// Measures the members' clocks every [`CLOCK_CHECK_INTERVAL`], and whenever the set of links changes.
     pub(in crate::raft) async fn monitor(self) {
         let mut links = self.leadership.peers().links();
         loop {
@@ -159,7 +169,8 @@ impl Clocks {
         };
         let at = clock.monotonic();
         let ours_ms = clock.unix_ms();
-        // The answer dates from some time in the round trip, which is long after a stall.
+        // The peer read its clock at an unknown moment during the round trip, which can be long if a process stalled.
+        // Of the times that its clock can show by now, the one closest to the local clock is assumed.
         let theirs_ms = ours_ms.clamp(time_ms, time_ms.saturating_add((at - asked).as_millis() as u64));
         let before = self.lock().insert(member, Sample { at, theirs_ms, ours_ms });
         let ahead_ms = difference(theirs_ms, ours_ms);
@@ -185,7 +196,7 @@ impl Clocks {
     }
 }
 
-/// Whether a difference is so large that an operator has to know it.
+/// Whether a difference between two clocks, in milliseconds, is large enough to warn the operator.
 pub fn is_skewed(ahead_ms: i64) -> bool {
     u128::from(ahead_ms.unsigned_abs()) > CLOCK_SKEW_MAX.as_millis()
 }

@@ -1,5 +1,5 @@
-//! The release of each node, and its flags that should be the same on all nodes. Nodes exchange them when they connect,
-//! and warn while the flags differ.
+//! Tracks the release of each node, and the flags that should have the same value on all nodes. Nodes exchange these
+//! settings when they connect, and warn the operator while the flags differ.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,10 +11,11 @@ use wire::replication::rpc::{NodeSettings, PeerReply, PeerRequest};
 use crate::quic::peer::Lane;
 use crate::raft::election::leader::Leadership;
 
-/// Characters of another node's value that a warning shows. Valid values are single words.
+/// Most characters of another node's flag value or release name that are shown to the operator. Valid values are single
+/// words.
 const VALUE_CHARS_MAX: usize = 32;
 
-/// The settings of this node, and the last known ones of the other members. Clones share them.
+/// The settings of this node, and the settings that each other member has last reported. All clones share this data.
 #[derive(Debug, Clone)]
 pub struct Settings {
     leadership: Leadership,
@@ -43,7 +44,8 @@ impl Settings {
         differences(&self.of_members())
     }
 
-    /// Records the settings of a node.
+    /// Stores the settings that a node has reported. If they are new, logs a warning for each flag that differs between
+    /// members.
     pub(in crate::raft) fn record(&self, node: u64, settings: NodeSettings) {
         let before = self.lock().insert(node, settings.clone());
         if before.as_ref() == Some(&settings) {
@@ -56,7 +58,8 @@ impl Settings {
 
     /// Sends this node's settings to a member and records the answer.
     pub(in crate::raft) fn exchange_in_background(&self, member: u64) {
-        let (settings, Some(peer)) = (self.clone(), self.leadership.peers().find(member)) else { return };
+        let Some(peer) = self.leadership.peers().find(member) else { return };
+        let settings = self.clone();
         task::spawn(async move {
             let reply = peer.call(Lane::Control, &PeerRequest::Settings(settings.own()), CALL_TIMEOUT).await;
             if let Ok(PeerReply::Settings(theirs)) = reply {
