@@ -15,7 +15,6 @@ pub mod external;
 pub mod files;
 pub mod forward;
 pub(crate) mod gaps;
-pub mod hidden;
 pub mod import;
 pub(crate) mod join_codes;
 pub mod messages;
@@ -33,7 +32,6 @@ pub(crate) mod sessions;
 pub mod settings;
 pub mod sign_in;
 pub mod signup;
-pub mod unread;
 pub(crate) mod void;
 pub mod webhooks;
 
@@ -82,10 +80,10 @@ crate::op::ops! {
     post_webhook: webhooks::PostWebhook<'a>,
     accept: admin::AcceptInvitation,
     rename: admin::Rename<'a>,
-    mark_unread: unread::MarkUnread,
+    mark_unread: pins::MarkUnread,
     pin_message: annotations::PinMessage,
     forward: forward::Forward<'a>,
-    hide: hidden::Hide,
+    hide: pins::Hide,
     set_status: profiles::SetStatus<'a>,
     set_picture: profiles::SetPicture,
     quiet_hours: notifications::SetQuietHours,

@@ -1,35 +1,42 @@
-//! Pinned conversations, which a user's clients list first.
+//! Pins, and the two other flags that a user sets on a conversation: hidden, and marked as unread.
+//!
+//! Only the user's own devices see a flag. Each flag has a request, a log tag and a [`Table`] of its own, and all three
+//! share one implementation of [`Op`].
 
 use serde::{Deserialize, Serialize};
 use wire::replication::command::{Outcome, Refusal};
 use wire::replication::op::Auth;
 use wire::v2::request;
 
-use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
+use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, Tagged};
 use crate::records::Table;
 use crate::resolve::is_member;
 use crate::rule::{Context, Rejection, RuleResult, require};
 use crate::state::{Rows, State};
 
-/// Has the value 1 for the id of each conversation that a user has pinned.
+/// Maps the id of each conversation that a user has pinned to 1.
 pub(crate) const PINS: Table = Table::new(request::Pin::TABLE);
 
-/// Pins or unpins one of the user's conversations. The other members do not see it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SetPinned {
-    /// Id of the conversation.
-    pub conversation: u64,
-    /// Whether the conversation is pinned afterwards.
-    pub pinned: bool,
+/// Maps the id of each conversation that a user has hidden to 1.
+pub(crate) const HIDDEN: Table = Table::new(request::Hide::TABLE);
+
+/// Maps the id of each conversation that is marked as unread to the id of the user who caused the mark. That is the
+/// owner of the table, or the user who added the owner to a room.
+pub(crate) const UNREAD: Table = Table::new(request::MarkUnread::TABLE);
+
+/// A write that sets or clears one per-user flag of a conversation.
+trait SetFlag: Tagged + Serialize {
+    /// The table that stores the flag, keyed by conversation id.
+    const TABLE: Table;
+
+    /// Returns the id of the conversation whose flag is written.
+    fn conversation(&self) -> u64;
+
+    /// Returns the value to store when `user` makes this write. The value 0 deletes the row, which clears the flag.
+    fn value(&self, user: u64) -> u64;
 }
 
-impl Prepare for request::Pin {
-    fn prepare(&self) -> Result<EncodedOp, Invalid> {
-        Ok(EncodedOp::new(&SetPinned { conversation: self.conversation, pinned: self.pinned }))
-    }
-}
-
-impl Op for SetPinned {
+impl<F: SetFlag> Op for F {
     fn cost(&self) -> Cost {
         Cost::SMALL
     }
@@ -43,18 +50,102 @@ impl Op for SetPinned {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        check_own_conversation(state, self.conversation, at.user)?;
-        PINS.put(state, at.user, self.conversation, self.pinned.into())?;
+        check_own_conversation(state, self.conversation(), at.user)?;
+        F::TABLE.put(state, at.user, self.conversation(), self.value(at.user))?;
         Ok(Outcome::Done)
     }
 
     fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
-        // The table proves nothing, because another device may have changed the pin since.
+        // The stored flag is not compared, because another device may have changed it since the first attempt.
         Ok(*first == Outcome::Done)
     }
 }
 
-/// Refuses anything but the user's conversations and former rooms. That bounds a table whose keys are conversations.
+/// Refuses the write unless `user` is a member of the conversation `id`, or a former member of that room.
+///
+/// This check bounds the number of rows that a user can create in a table that is keyed by conversation id.
 pub(super) fn check_own_conversation<S: State>(state: &S, id: u64, user: u64) -> Result<(), Rejection<S::Error>> {
     require(is_member(&**state, id, user)? || state.membership(id, user)?.is_some(), Refusal::NoSuchConversation)
+}
+
+/// Pins or unpins one of the user's conversations. Clients list pinned conversations first.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SetPinned {
+    /// Id of the conversation.
+    pub conversation: u64,
+    /// True pins the conversation, and false unpins it.
+    pub pinned: bool,
+}
+
+impl Prepare for request::Pin {
+    fn prepare(&self) -> Result<EncodedOp, Invalid> {
+        Ok(EncodedOp::new(&SetPinned { conversation: self.conversation, pinned: self.pinned }))
+    }
+}
+
+impl SetFlag for SetPinned {
+    const TABLE: Table = PINS;
+
+    fn conversation(&self) -> u64 {
+        self.conversation
+    }
+
+    fn value(&self, _: u64) -> u64 {
+        self.pinned.into()
+    }
+}
+
+/// Hides or shows one of the user's conversations. Clients list a hidden conversation only while it is unread.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Hide {
+    /// Id of the conversation.
+    pub conversation: u64,
+    /// True hides the conversation, and false shows it again.
+    pub on: bool,
+}
+
+impl Prepare for request::Hide {
+    fn prepare(&self) -> Result<EncodedOp, Invalid> {
+        Ok(EncodedOp::new(&Hide { conversation: self.conversation, on: self.on }))
+    }
+}
+
+impl SetFlag for Hide {
+    const TABLE: Table = HIDDEN;
+
+    fn conversation(&self) -> u64 {
+        self.conversation
+    }
+
+    fn value(&self, _: u64) -> u64 {
+        self.on.into()
+    }
+}
+
+/// Marks a conversation as unread although it has no unread message, or removes that mark. Clients remove the mark when
+/// the user opens the conversation.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MarkUnread {
+    /// Id of the conversation.
+    pub conversation: u64,
+    /// True marks the conversation as unread, and false removes the mark.
+    pub on: bool,
+}
+
+impl Prepare for request::MarkUnread {
+    fn prepare(&self) -> Result<EncodedOp, Invalid> {
+        Ok(EncodedOp::new(&MarkUnread { conversation: self.conversation, on: self.on }))
+    }
+}
+
+impl SetFlag for MarkUnread {
+    const TABLE: Table = UNREAD;
+
+    fn conversation(&self) -> u64 {
+        self.conversation
+    }
+
+    fn value(&self, user: u64) -> u64 {
+        if self.on { user } else { 0 }
+    }
 }

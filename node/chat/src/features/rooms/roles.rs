@@ -14,7 +14,7 @@ use crate::admin::Subject;
 use crate::features::accounts;
 use crate::features::audit::{self, is_admin};
 use crate::features::blocks::refuse_if_blocked;
-use crate::features::unread::UNREAD;
+use crate::features::pins::UNREAD;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
 use crate::room::{Membership, Room, RoomState};
 use crate::rule::{Context, Rejection, RuleResult, require};
