@@ -11,6 +11,7 @@
 //!
 //! * [`state`]: the lookups and changes that the rules need. Storage implements them.
 //! * [`message`], [`room`], [`admin`], [`file`](mod@file): the rows of messages, rooms, administration and files.
+//! * [`credential`]: the password hash, token digest or external identity of an account.
 //! * [`apply`]: from an entry to its outcomes, the changed rows and the next hash.
 //! * [`dispatch`]: from a command to its rule, with the authentication of writes.
 //! * [`op`]: the trait that every write implements.
@@ -39,6 +40,7 @@
 
 pub mod admin;
 pub mod apply;
+pub mod credential;
 pub mod dedup;
 mod dispatch;
 pub mod effect;

@@ -1,35 +1,13 @@
-//! External identities and second factors (docs/adr/0067).
-//!
-//! An external account stores its identity in place of a password hash. So it has exactly one method, and
-//! [`Auth::Password`](wire::replication::op::Auth::Password) checks that it is still linked.
+//! The second factor of an account: TOTP (RFC 6238) with recovery codes (docs/adr/0067).
 
 use std::fmt;
 
-use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 use wire::limits::RECENT_PASSWORD_MS;
-use wire::v2::request::Method;
 
 /// Wrong codes in a row after which the next one has to wait, and the first and longest wait. It doubles each time.
 const FAILURES_MAX: u32 = 5;
 const DELAY_MS: [u64; 2] = [30_000, 3_600_000];
-
-/// What is stored for a person in a directory or at a provider.
-pub fn external_hash(method: Method, subject: &[u8]) -> String {
-    format!("$external${}${}", method.number(), HEXLOWER.encode(subject))
-}
-
-/// Reverses [`external_hash`]; `None` for the hash of a password or token.
-pub fn external(hash: &str) -> Option<(Method, Vec<u8>)> {
-    [Method::Directory, Method::Provider].into_iter().find_map(|method| {
-        Some((method, HEXLOWER.decode(hash.strip_prefix(&external_hash(method, &[]))?.as_bytes()).ok()?))
-    })
-}
-
-/// How the account with this hash logs in.
-pub fn method(hash: &str) -> Method {
-    external(hash).map_or(Method::Password, |(method, _)| method)
-}
 
 /// The second factor of an account.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -17,11 +17,11 @@ use wire::v2::request::Method;
 pub use self::change::Change;
 pub use self::rows::*;
 use crate::admin::{ImportKey, ImportProgress, Invitation, Report};
+use crate::credential::StoredCredential;
 use crate::file::File;
 use crate::message::Details;
 use crate::room::{Membership, Room, Webhook, WebhookFilter};
 use crate::sign_in::SecondFactor;
-use crate::sign_in::method;
 
 /// Lookups that both the rules and queries need. They return an error only if storage fails.
 pub trait Lookup {
@@ -34,11 +34,11 @@ pub trait Lookup {
     /// Id of the live account with this name.
     fn user_named(&self, name: &str) -> Result<Option<u64>, Self::Error>;
 
-    /// Password hash of a live account.
-    fn password_hash(&self, user: u64) -> Result<Option<String>, Self::Error>;
+    /// The stored credential of an account; `None` if the account is deleted or unknown.
+    fn password_hash(&self, user: u64) -> Result<Option<StoredCredential>, Self::Error>;
 
-    /// Id of the account with this [`external_hash`](crate::sign_in::external_hash).
-    fn user_linked(&self, hash: &str) -> Result<Option<u64>, Self::Error>;
+    /// Id of the account that is linked to this external identity. A local credential matches no account.
+    fn user_linked(&self, identity: StoredCredential<&str>) -> Result<Option<u64>, Self::Error>;
 
     /// The second factor of an account.
     fn second_factor(&self, user: u64) -> Result<Option<SecondFactor>, Self::Error>;
@@ -47,7 +47,7 @@ pub trait Lookup {
     fn must_have_factor(&self, user: u64) -> Result<bool, Self::Error> {
         let level = self.setting(Setting::TwoFactor)?;
         Ok(self.user(user)?.is_some_and(|it| !it.flags.bot && (level == 2 || (level == 1 && it.flags.admin)))
-            && self.password_hash(user)?.is_some_and(|hash| method(&hash) != Method::Provider))
+            && self.password_hash(user)?.is_some_and(|credential| credential.method() != Method::Provider))
     }
 
     /// Why a password alone does not log an account in, if it does not.

@@ -180,8 +180,8 @@ impl Comparison<'_> {
 mod tests {
     use std::fs;
 
+    use chat_state::credential::StoredCredential;
     use chat_state::features::accounts::password_digest;
-    use chat_state::features::admin::bots::TOKEN_PREFIX;
     use chat_state::features::{Administer, Import};
     use chat_state::op::EncodedOp;
     use chat_state::resolve::Chat;
@@ -218,7 +218,7 @@ mod tests {
         }
 
         fn log_in(&mut self) {
-            let login = Auth::Password { user: 1, digest: password_digest(TOKEN_PREFIX) };
+            let login = Auth::Password { user: 1, digest: password_digest(&StoredCredential::<&str>::Unset) };
             self.machine.apply(command(login, ops::add_device(device_of(1), "desk", None)));
         }
 

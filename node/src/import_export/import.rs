@@ -7,8 +7,8 @@ use std::thread;
 use std::time::Duration;
 
 use chat_state::admin::ImportProgress;
+use chat_state::credential::StoredCredential;
 use chat_state::features::Import;
-use chat_state::features::admin::bots::TOKEN_PREFIX;
 use chat_state::state::Lookup as _;
 use data_encoding::BASE64;
 use node_base::env::{Clock, Entropy};
@@ -187,7 +187,8 @@ fn read(args: &ImportArgs) -> Result<Export, Malformed> {
     };
 
     for person in &mut data.people {
-        if person.password_hash.take_if(|hash| hash.starts_with("$argon2id$") && parse_hash(hash).is_none()).is_some() {
+        if matches!(&person.password_hash, Some(StoredCredential::Argon2(hash)) if parse_hash(hash).is_none()) {
+            person.password_hash = None;
             data.changes.note("Passwords omitted, because their hashes are damaged", &person.name);
         }
     }
@@ -327,7 +328,7 @@ impl Target<'_> {
             let Some(user) = user.filter(|user| user.live && !user.flags.bot && !user.flags.suspended) else {
                 continue;
             };
-            if self.state.account(&user.name)?.is_some_and(|account| account.password_hash == TOKEN_PREFIX) {
+            if self.state.account(&user.name)?.is_some_and(|account| account.password_hash == StoredCredential::Unset) {
                 let reset = Action::Reset { account: user.name.clone(), valid_s: RESET_VALID_S };
                 let admin_cli::Link { link, .. } = self.ask(&Request::Manage(reset))?;
                 links.push(ResetLink { username: user.name.clone(), link });

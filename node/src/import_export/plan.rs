@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chat_state::admin::ImportProgress;
+use chat_state::credential::StoredCredential;
 use chat_state::features::Signup;
-use chat_state::features::admin::bots::TOKEN_PREFIX;
 use chat_state::features::import::{ITEMS_MAX, Item};
 use chat_state::features::rooms::settings::Settings;
 use chat_state::state::{Lookup, NameKeys};
@@ -104,8 +104,13 @@ impl<'d> Plan<'d> {
         let mut activations = Vec::new();
         for ((person, line), (keys, nickname_search)) in (1..).zip(&data.people).zip(&keys.people) {
             let keys = NameKeys { fold: &keys.fold, skeleton: &keys.skeleton, search: &keys.search };
-            let names =
-                Signup { username: &line.name, keys, nickname: &line.nickname, nickname_search, password_hash: "" };
+            let names = Signup {
+                username: &line.name,
+                keys,
+                nickname: &line.nickname,
+                nickname_search,
+                password_hash: StoredCredential::Argon2(""),
+            };
             let view_limit = line.view_limit.unwrap_or(VIEW_LIMIT_DEFAULT);
             before.extend(data.person_keys.get(&person).map(|&key| Item::PersonKey { person, key }));
             before.push(Item::Person {
@@ -117,7 +122,10 @@ impl<'d> Plan<'d> {
                 deleted_ms: line.deleted_ms,
             });
             if line.deleted_ms.is_none() {
-                let password_hash = line.password_hash.as_deref().unwrap_or(TOKEN_PREFIX);
+                let password_hash = line.password_hash.as_ref().map(StoredCredential::as_deref).unwrap_or_default();
+                let admin = line.admin;
+                let suspended = line.suspended;
+                let reset_ms = line.reset_ms;
                 activations.push(Item::Activate {
                     person,
                     password_hash,

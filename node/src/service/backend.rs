@@ -7,7 +7,6 @@ use chat_state::features::accounts::{Rehash, password_digest};
 use chat_state::file::File;
 use chat_state::op::{Cost, EncodedOp};
 use chat_state::push::Subscription;
-use chat_state::sign_in::external;
 use chat_state::state::Lookup;
 use node_base::env::{Clock, Entropy};
 use node_base::task;
@@ -211,8 +210,7 @@ impl<C: Cluster> Backend<C> {
         // Throttling goes by the typed name, so that it does not depend on whether an account exists.
         let mut attempt = self.login_attempt(name, if is_own { device } else { 0 });
         attempt.name = account.as_ref().map(|account| account.name.as_str().into());
-        let hash =
-            account.as_ref().map(|account| account.password_hash.clone()).filter(|hash| external(hash).is_none());
+        let hash = account.as_ref().map(|account| account.password_hash.clone()).filter(|hash| !hash.is_external());
         let needs_rehash =
             !stale && account.as_ref().is_some_and(|it| !it.bot && !it.suspended && is_weak(&it.password_hash));
         let kept = needs_rehash.then(|| Zeroizing::new(password.clone()));
@@ -233,7 +231,7 @@ impl<C: Cluster> Backend<C> {
     ) -> Result<Option<Account>, E> {
         let password_hash = self.passwords.hash(password.to_owned()).await?;
         let auth = Auth::Password { user: old.id, digest: password_digest(&old.password_hash) };
-        match self.write(auth, &EncodedOp::new(&Rehash { password_hash: &password_hash })).await {
+        match self.write(auth, &EncodedOp::new(&Rehash { password_hash: password_hash.as_deref() })).await {
             Ok(Outcome::Done) => return Ok(Some(Account { password_hash, ..old })),
             // Probably another login was faster.
             Ok(_) if self.cluster.barrier().await != Freshness::Stale => {}

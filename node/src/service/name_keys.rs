@@ -1,5 +1,6 @@
 //! Sign-up and login by name, for both dialects.
 
+use chat_state::credential::StoredCredential;
 use chat_state::features::signup::{Register, Signup};
 use chat_state::op::EncodedOp;
 use chat_state::state::Lookup;
@@ -35,7 +36,7 @@ impl<C: Cluster> Backend<C> {
         &self,
         username: &str,
         nickname: &str,
-        password_hash: &str,
+        password_hash: StoredCredential<&str>,
         invitation: Option<[u8; 32]>,
     ) -> Result<Outcome, ProposeError> {
         let name = username.to_owned();

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use chat_state::credential::StoredCredential;
 use chat_state::features::accounts::password_digest;
 use chat_state::features::messages::Recipient;
 use chat_state::features::{AddDevice, SendMessage, Signup};
@@ -67,8 +68,9 @@ fn main() {
     for user in 1..=USERS {
         let (name, device) = (format!("user{user}"), DEVICES + user);
         let add = EncodedOp::new(&AddDevice { device, name: "bench", token_hash: None });
-        let password = Auth::Password { user, digest: password_digest("hash") };
-        bench.apply(&[Signup::with_keys(&name, &name, "hash").command(Auth::Anonymous), add.command(password)]);
+        let credential = StoredCredential::Argon2("hash");
+        let password = Auth::Password { user, digest: password_digest(&credential) };
+        bench.apply(&[Signup::with_keys(&name, &name, credential).command(Auth::Anonymous), add.command(password)]);
     }
     let send = |chat: Chat<'_>| EncodedOp::new(&SendMessage::plain(Recipient::Chat(chat), TEXT));
     // Each user of the first half writes to one of the second half, first as a legacy client and then as a v2 client.

@@ -28,6 +28,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use chat_state::admin::Invitation;
+use chat_state::credential::StoredCredential;
 use chat_state::sign_in::SecondFactor;
 use chat_state::state::{Conversation, Lookup, User};
 use rusqlite::{Connection, params};
@@ -37,7 +38,7 @@ use wire::v2::admin::Setting;
 use super::machine::progress::Progress;
 use super::schema::{self, OpenError};
 use super::sqlite::transaction::Transaction;
-use super::tables::rows::{self, Prepared, sql, u64_at};
+use super::tables::rows::{self, Prepared, credential_at, sql, u64_at};
 use crate::tables::device_rows;
 
 /// Errors of a query.
@@ -60,8 +61,8 @@ pub struct Account {
     pub name: String,
     /// Nickname of the account.
     pub nickname: String,
-    /// Password hash: Argon2id in PHC text form, or the digest of a bot's token.
-    pub password_hash: String,
+    /// The credential against which a login is checked.
+    pub password_hash: StoredCredential,
     /// Number of unread messages that one request returns.
     pub view_limit: u32,
     /// Whether logins are refused.
@@ -195,7 +196,7 @@ impl StateReader {
                     id: u64_at(row, 0)?,
                     name: row.get(1)?,
                     nickname: row.get(2)?,
-                    password_hash: row.get(3)?,
+                    password_hash: credential_at(row, 3)?.unwrap_or_default(),
                     view_limit: row.get(4)?,
                     suspended: row.get(5)?,
                     reset_ms: u64_at(row, 6)?,
@@ -373,12 +374,12 @@ impl Lookup for StateReader {
         Ok(super::tables::admin::admins(&self.connection)?)
     }
 
-    fn password_hash(&self, user: u64) -> Result<Option<String>, QueryError> {
+    fn password_hash(&self, user: u64) -> Result<Option<StoredCredential>, QueryError> {
         Ok(device_rows::password_hash(&self.connection, user)?)
     }
 
-    fn user_linked(&self, hash: &str) -> Result<Option<u64>, QueryError> {
-        Ok(device_rows::user_linked(&self.connection, hash)?)
+    fn user_linked(&self, identity: StoredCredential<&str>) -> Result<Option<u64>, QueryError> {
+        Ok(device_rows::user_linked(&self.connection, identity)?)
     }
 
     fn second_factor(&self, user: u64) -> Result<Option<SecondFactor>, QueryError> {

@@ -1,5 +1,6 @@
 //! Goldens of the messages and log entries of nodes, with every variant.
 
+use chat_state::credential::StoredCredential;
 use chat_state::features::import::Item;
 use chat_state::features::messages::Recipient;
 use chat_state::features::receipts::ReceiptUpdate;
@@ -84,7 +85,7 @@ fn ops_match_the_goldens() {
             covered.push(tag);
         )+};
     }
-    let password_hash = "$argon2id$v=19$m=9216,t=4,p=1$";
+    let password_hash = StoredCredential::Argon2("$argon2id$v=19$m=9216,t=4,p=1$");
     let keys = NameKeys { fold: "łukasz", skeleton: "łukasz", search: "lukasz" };
     let settings = rooms::settings::Settings {
         name: "Lab",
@@ -125,7 +126,7 @@ fn ops_match_the_goldens() {
         sign_in: SignIn { former: 7, new: AddDevice { device: 8, name: "phone", token_hash: None }, proof: sign_in::Proof::Otp(sign_in::Otp::Step(300)) },
         login_link: MakeLoginLink { digest: [7; 32], user: 300, device: 7, valid_ms: 120_000 },
         reset_second_factor: ResetSecondFactor(300),
-        external: External::Link(300, "$external$1$0a0b"),
+        external: External::Link(300, StoredCredential::Directory("0a0b")),
         rename_organisation: Rename::Organisation("Fjord School"),
         rename_account: Rename::Account { user: 300, username: signup.username, keys: signup.keys, nickname: SetNickname { nickname: "Al", search: "al" } },
             delete_account: DeleteAccount,
@@ -171,8 +172,8 @@ fn ops_match_the_goldens() {
             administer_resolve: Administer::Resolve { report: 300, delete: true },
             invite: Invite { digest: HASH, uses: 25, valid_ms: 86_400_000, rooms: vec![9, 300], user: 0, label: String::new() },
             invite_reset: Invite { digest: HASH, uses: 1, valid_ms: 3_600_000, rooms: Vec::new(), user: 300, label: String::new() },
-            bot_add: SetBot::Add(Signup { password_hash: "$sha256$abab", ..signup }),
-            bot_set_token: SetBot::SetToken { user: 300, password_hash: "$sha256$abab" },
+            bot_add: SetBot::Add(Signup { password_hash: StoredCredential::Token("abab"), ..signup }),
+            bot_set_token: SetBot::SetToken { user: 300, password_hash: StoredCredential::Token("abab") },
     send_references: SendMessage { to: Recipient::Chat(Chat::Id(9)), text: "[file: a.jpg, 2.1 MB]", references },
             edit: EditMessage { conversation: 9, number: 300, text: "hello", mentions: vec![0, 2] },
             react: React { conversation: 9, number: 300, emoji: "👍", on: true },
@@ -181,8 +182,8 @@ fn ops_match_the_goldens() {
             upload: BeginFile { key: DEVICE, size: 2_100_000, sha256: HASH },
             discard: DiscardFile { key: DEVICE },
             forget_files: ForgetFiles { files: vec![1, 128] },
-            webhook: AddWebhook { room: 9, digest: HASH, signup: Signup { password_hash: "$sha256$", ..signup } },
-            rehash: Rehash { password_hash: "$argon2id$" },
+            webhook: AddWebhook { room: 9, digest: HASH, signup: Signup { password_hash: StoredCredential::Unset, ..signup } },
+            rehash: Rehash { password_hash: StoredCredential::Argon2("$argon2id$") },
             post_webhook: PostWebhook { digest: HASH, key: Some(HASH), text: "hello", mentions_all: true },
             import_files: Import { digest: HASH, position: 300, items: vec![with_files] },
         }
@@ -223,7 +224,7 @@ fn import_items<'a>(names: Signup<'a>, settings: rooms::settings::Settings<'a>) 
         Item::Policy { setting: Setting::DeviceDays, value: 90 },
         Item::Activate {
             person,
-            password_hash: "$sha256$",
+            password_hash: StoredCredential::Unset,
             admin: true,
             suspended: false,
             reset_ms: time_ms,

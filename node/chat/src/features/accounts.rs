@@ -9,20 +9,18 @@ use wire::v2::room::Act;
 
 use super::{addresses, audit, devices, files, rooms};
 use crate::admin::{Flags, InvitationFilter, Subject};
+use crate::credential::StoredCredential;
 use crate::op::{Cost, Op};
 use crate::room::WebhookFilter;
 use crate::rule::{Context, Rejection, RuleResult, change_number, live, require};
-use crate::sign_in::external;
 use crate::state::{Change, Lookup, Revocation, Rows, State};
-
-/// Largest password hash in bytes. An Argon2id PHC text takes about a hundred.
-pub(crate) const PASSWORD_HASH_BYTES_MAX: usize = 256;
 
 /// Sets the password, and logs the user out everywhere.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetPassword<'a> {
-    /// Password hash: Argon2id in PHC text form.
-    pub password_hash: &'a str,
+    /// The new credential of the account.
+    #[serde(borrow)]
+    pub password_hash: StoredCredential<&'a str>,
 }
 
 impl Op for SetPassword<'_> {
@@ -35,7 +33,7 @@ impl Op for SetPassword<'_> {
     }
 
     fn validate(&self) -> bool {
-        self.password_hash.len() <= PASSWORD_HASH_BYTES_MAX
+        self.password_hash.is_bounded()
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
@@ -53,8 +51,9 @@ impl Op for SetPassword<'_> {
 /// Replaces a weak hash by a strong one of the same password. Nobody is logged out.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rehash<'a> {
-    /// Password hash: Argon2id in PHC text form.
-    pub password_hash: &'a str,
+    /// The new credential of the account.
+    #[serde(borrow)]
+    pub password_hash: StoredCredential<&'a str>,
 }
 
 impl Op for Rehash<'_> {
@@ -67,7 +66,7 @@ impl Op for Rehash<'_> {
     }
 
     fn validate(&self) -> bool {
-        self.password_hash.len() <= PASSWORD_HASH_BYTES_MAX
+        self.password_hash.is_bounded()
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
@@ -117,7 +116,7 @@ pub(crate) fn set_password<S: State>(
     state: &mut S,
     at: Context,
     user: u64,
-    password_hash: &str,
+    password_hash: StoredCredential<&str>,
     why: Revocation,
 ) -> Result<(), Rejection<S::Error>> {
     state.write(&Change::PasswordSet { id: user, password_hash })?;
@@ -183,7 +182,7 @@ pub(crate) fn refuse_webhook<S: State>(state: &S, user: u64) -> Result<(), Rejec
 
 /// Refuses an account of a directory or provider.
 pub(crate) fn require_local<S: State>(state: &S, user: u64) -> Result<(), Rejection<S::Error>> {
-    require(state.password_hash(user)?.and_then(|hash| external(&hash)).is_none(), AdminRefusal::IsExternal)
+    require(state.password_hash(user)?.is_none_or(|credential| !credential.is_external()), AdminRefusal::IsExternal)
 }
 
 /// Refuses to take away the last administrator.
@@ -224,10 +223,10 @@ pub(crate) fn log_out_everywhere<S: State>(
     addresses::free_all(state, user)
 }
 
-/// Digest that names a stored password hash in the log. The hash has a salt, so the same password has another digest
-/// once it is set again.
-pub fn password_digest(hash: &str) -> [u8; 32] {
-    Sha256::digest(hash).into()
+/// Returns the SHA-256 of a stored credential, by which [`Auth::Password`] names it in the log. An Argon2id hash is
+/// salted, so setting the same password again changes the digest.
+pub fn password_digest(credential: &StoredCredential<impl AsRef<str>>) -> [u8; 32] {
+    Sha256::digest(credential.encode()).into()
 }
 
 /// Suspends an account until somebody ends that, or ends its suspension.

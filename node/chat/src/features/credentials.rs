@@ -7,9 +7,9 @@ use wire::replication::command::Outcome;
 use wire::v2::admin::AdminAct;
 
 use super::accounts::{delete, log_out_everywhere, set_password};
-use super::admin::bots::TOKEN_PREFIX;
 use super::audit;
 use crate::admin::{InvitationFilter, Subject};
+use crate::credential::StoredCredential;
 use crate::room::WebhookFilter;
 use crate::rule::{Context, RuleResult, live};
 use crate::state::Lookup;
@@ -26,7 +26,7 @@ pub(crate) fn revoke_all<S: State>(state: &mut S, at: Context, keep_passwords: b
         } else if keep_passwords && !live(state, user)?.flags.bot {
             log_out_everywhere(state, at, user, Revocation::Operator)?;
         } else {
-            set_password(state, at, user, TOKEN_PREFIX, Revocation::Operator)?;
+            set_password(state, at, user, StoredCredential::Unset, Revocation::Operator)?;
         }
     }
     audit::record(state, at, AdminAct::RevokeAll, Subject::default())?;

@@ -7,29 +7,28 @@ use wire::replication::op::Auth;
 use wire::v2::admin::AdminAct;
 use wire::v2::request::Method;
 
-use super::accounts::{PASSWORD_HASH_BYTES_MAX, change_flags, set_password, set_suspended};
-use super::admin::bots::TOKEN_PREFIX;
+use super::accounts::{change_flags, set_password, set_suspended};
 use super::signup::{Signup, join_default_room};
 use super::{audit, devices};
 use crate::admin::{Invitation, Subject};
+use crate::credential::StoredCredential;
 use crate::op::{Cost, Op};
 use crate::rule::{Context, Rejection, RuleResult, change_number, live, refuse, require};
-use crate::sign_in::{external, method};
 use crate::state::{Change, Lookup, Revocation, Rows, State};
 
-/// What a node has learnt from a source or from an operator. Each text is an [`external_hash`](crate::sign_in::external_hash).
+/// What a node has learnt from a source or from an operator.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum External<'a> {
     /// Somebody logs in for the first time, and gets an account whatever the sign-up policy says.
     Provision(#[serde(borrow)] Signup<'a>),
     /// Links the account with this id.
-    Link(u64, &'a str),
+    Link(u64, #[serde(borrow)] StoredCredential<&'a str>),
     /// Links the account of the reset link with this digest.
-    Claim([u8; 32], &'a str),
+    Claim([u8; 32], #[serde(borrow)] StoredCredential<&'a str>),
     /// Makes the account with this id a local one without a password.
     Unlink(u64),
     /// The directory has this person (true), or no longer has them.
-    Listed(&'a str, bool),
+    Listed(#[serde(borrow)] StoredCredential<&'a str>, bool),
     /// Logs out those of the devices whose last login was before this time, in milliseconds since 1970.
     Expire(Vec<u64>, u64),
     /// The settings of a source are about to change. This is only audited.
@@ -47,9 +46,9 @@ impl Op for External<'_> {
 
     fn validate(&self) -> bool {
         match self {
-            External::Provision(signup) => signup.validate() && external(signup.password_hash).is_some(),
+            External::Provision(signup) => signup.validate() && signup.password_hash.is_external(),
             External::Link(_, hash) | External::Claim(_, hash) | External::Listed(hash, _) => {
-                hash.len() <= PASSWORD_HASH_BYTES_MAX && external(hash).is_some()
+                hash.is_bounded() && hash.is_external()
             }
             External::Unlink(_) | External::Configure => true,
             External::Expire(devices, _) => devices.len() <= DEVICES_PER_COMMAND_MAX,
@@ -75,8 +74,8 @@ impl Op for External<'_> {
                 link(state, Context { user: by, ..at }, user, hash)?;
                 audit::record(state, Context { user: by, ..at }, AdminAct::UseResetLink, Subject::user(user))?;
             }
-            External::Unlink(user) if state.password_hash(user)?.and_then(|hash| external(&hash)).is_some() => {
-                set_password(state, at, user, TOKEN_PREFIX, Revocation::MethodChanged)?;
+            External::Unlink(user) if state.password_hash(user)?.is_some_and(|hash| hash.is_external()) => {
+                set_password(state, at, user, StoredCredential::Unset, Revocation::MethodChanged)?;
                 audit::record(state, at, AdminAct::UnlinkAccount, Subject::user(user))?;
             }
             External::Unlink(_) => {}
@@ -111,17 +110,22 @@ impl Op for External<'_> {
     }
 }
 
-fn link<S: State>(state: &mut S, at: Context, user: u64, hash: &str) -> Result<(), Rejection<S::Error>> {
+fn link<S: State>(
+    state: &mut S,
+    at: Context,
+    user: u64,
+    hash: StoredCredential<&str>,
+) -> Result<(), Rejection<S::Error>> {
     if let Some(owner) = state.user_linked(hash)? {
         return require(owner == user, AdminRefusal::IdentityTaken);
     }
     require(!live(state, user)?.flags.bot, AdminRefusal::IsBot)?;
     let mut local_admins = Vec::new();
     for id in state.admins()? {
-        local_admins.extend(state.password_hash(id)?.filter(|hash| external(hash).is_none()).map(|_| id));
+        local_admins.extend(state.password_hash(id)?.filter(|hash| !hash.is_external()).map(|_| id));
     }
     require(local_admins != [user], AdminRefusal::LastLocalAdmin)?;
-    if method(hash) == Method::Provider {
+    if hash.method() == Method::Provider {
         state.write(&Change::SecondFactorSet(user, None))?;
     }
     set_password(state, at, user, hash, Revocation::MethodChanged)?;

@@ -8,10 +8,11 @@ use wire::replication::op::Auth;
 use wire::v2::admin::{AdminAct, Setting, SignupMode};
 use wire::v2::room::Role;
 
-use super::accounts::{PASSWORD_HASH_BYTES_MAX, change_flags};
+use super::accounts::change_flags;
 use super::audit;
 use super::rooms::members::admit;
 use crate::admin::{Invitation, Subject};
+use crate::credential::StoredCredential;
 use crate::op::{Cost, EncodedOp, Op};
 use crate::rule::{Context, Rejection, RuleResult, key_is_bounded, name_is_bounded, refuse, require};
 use crate::state::{Change, Lookup, NameKeys, Rows, State};
@@ -29,13 +30,14 @@ pub struct Signup<'a> {
     pub nickname: &'a str,
     /// Search key of the nickname.
     pub nickname_search: &'a str,
-    /// Password hash: Argon2id in PHC text form.
-    pub password_hash: &'a str,
+    /// The new credential of the account.
+    #[serde(borrow)]
+    pub password_hash: StoredCredential<&'a str>,
 }
 
 impl Signup<'_> {
     /// Encodes a sign-up with the keys of its names. The caller has checked that the names are allowed.
-    pub fn with_keys(username: &str, nickname: &str, password_hash: &str) -> EncodedOp {
+    pub fn with_keys(username: &str, nickname: &str, password_hash: StoredCredential<&str>) -> EncodedOp {
         Signup::with_keys_in(username, nickname, password_hash, |signup| EncodedOp::new(&signup))
     }
 
@@ -43,7 +45,7 @@ impl Signup<'_> {
     pub fn with_keys_in<T>(
         username: &str,
         nickname: &str,
-        password_hash: &str,
+        password_hash: StoredCredential<&str>,
         encode: impl FnOnce(Signup<'_>) -> T,
     ) -> T {
         let Keys { fold, skeleton, search } = &Keys::of(username);
@@ -92,7 +94,7 @@ impl Op for Signup<'_> {
         let NameKeys { fold, skeleton, search } = self.keys;
         [self.username, self.nickname].into_iter().all(name_is_bounded)
             && [fold, skeleton, search, self.nickname_search].into_iter().all(key_is_bounded)
-            && self.password_hash.len() <= PASSWORD_HASH_BYTES_MAX
+            && self.password_hash.is_bounded()
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {

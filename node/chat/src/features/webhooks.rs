@@ -13,7 +13,6 @@ use wire::v2::request;
 use wire::v2::room::{Act, Role};
 
 use super::accounts::change_flags;
-use super::admin::bots::TOKEN_PREFIX;
 use super::admin::invitations::parse_digest;
 use super::messages::{Recipient, SendMessage};
 use super::rooms::members::admit;
@@ -22,6 +21,7 @@ use super::settings::check_nickname;
 use super::signup::Signup;
 use super::{audit, revisions};
 use crate::admin::Subject;
+use crate::credential::StoredCredential;
 use crate::message::References;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::resolve::Chat;
@@ -51,7 +51,7 @@ impl Prepare for request::Webhook<'_> {
         // The owner does not choose the user name, or a closed sign-up would not keep anybody from taking names.
         let username = wire::names::of_webhook(self.digest);
         let encode = |signup: Signup<'_>| EncodedOp::new(&AddWebhook { room: self.conversation, digest, signup });
-        Ok(Signup::with_keys_in(&username, self.nickname, TOKEN_PREFIX, encode))
+        Ok(Signup::with_keys_in(&username, self.nickname, StoredCredential::Unset, encode))
     }
 }
 
@@ -65,7 +65,7 @@ impl Op for AddWebhook<'_> {
     }
 
     fn validate(&self) -> bool {
-        self.signup.validate() && self.signup.password_hash == TOKEN_PREFIX
+        self.signup.validate() && self.signup.password_hash == StoredCredential::Unset
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {

@@ -6,6 +6,7 @@ use wire::v2::admin::Setting;
 
 use super::rows::{NameKeys, NextIds, Revocation, TokenRole};
 use crate::admin::{AuditRow, Flags, ImportKey, ImportProgress, Invitation, InvitationFilter, Report};
+use crate::credential::StoredCredential;
 use crate::message::References;
 use crate::push::Subscription;
 use crate::room::{Membership, Notice, Room, Webhook};
@@ -31,8 +32,8 @@ pub enum Change<'a> {
         nickname: &'a str,
         /// Search key of the nickname.
         nickname_search: &'a str,
-        /// Password hash, Argon2id in PHC text form.
-        password_hash: &'a str,
+        /// The new credential of the account.
+        password_hash: StoredCredential<&'a str>,
         /// View limit of the account.
         view_limit: u32,
         /// Time of the sign-up in milliseconds since 1970.
@@ -181,8 +182,8 @@ pub enum Change<'a> {
     PasswordSet {
         /// Id of the account.
         id: u64,
-        /// Password hash, Argon2id in PHC text form.
-        password_hash: &'a str,
+        /// The new credential of the account.
+        password_hash: StoredCredential<&'a str>,
     },
     /// A new device.
     DeviceAdded {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufRead, Read as _};
 
-use chat_state::features::admin::bots::TOKEN_PREFIX;
+use chat_state::credential::StoredCredential;
 use chat_state::features::import::{Item, Member, TIME_MS_MAX};
 use chat_state::features::revisions::qualified_emoji;
 use chat_state::file::{Attachment, Blob};
@@ -234,12 +234,9 @@ impl Reader {
         let latest_ms =
             person.created_ms.max(person.reset_ms).max(person.promoted_ms).max(person.deleted_ms.unwrap_or(0));
         require(latest_ms <= TIME_MS_MAX, LineError::OutOfRange { field: "a time" })?;
-        let is_hash = |hash: &String| {
-            hash.starts_with("$argon2id$")
-                || hash.starts_with(TOKEN_PREFIX)
-                || chat_state::sign_in::external(hash).is_some()
-        };
-        require(person.password_hash.as_ref().is_none_or(is_hash), LineError::InvalidPasswordHash)?;
+        if let Some(StoredCredential::Argon2(hash)) = &person.password_hash {
+            require(hash.starts_with("$argon2id$"), LineError::InvalidPasswordHash)?;
+        }
         self.data.add_person(person);
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! Handles an operator's requests to list and create accounts, and to reset their passwords.
 
 use admin_cli::Credential;
-use chat_state::features::admin::bots::TOKEN_PREFIX;
+use chat_state::credential::StoredCredential;
 use chat_state::features::admin::invitations::code_digest;
 use chat_state::features::admin::{Administer, ResetPassword, SetBot};
 use chat_state::features::settings::check_nickname;
@@ -60,8 +60,10 @@ impl Operator<'_> {
 
         if bot {
             let (token, hash) = self.new_token()?;
-            self.write(Signup::with_keys_in(&account, nickname, &hash, |signup| EncodedOp::new(&SetBot::Add(signup))))
-                .await?;
+            self.write(Signup::with_keys_in(&account, nickname, hash.as_deref(), |signup| {
+                EncodedOp::new(&SetBot::Add(signup))
+            }))
+            .await?;
             return Ok(Some(Credential::Token { token: token.0 }));
         }
 
@@ -69,10 +71,10 @@ impl Operator<'_> {
         let hash = match password_digest {
             Some(digest) => self.hash(digest).await?,
             // No password matches this value, so the owner has to use the reset link.
-            None => TOKEN_PREFIX.to_owned(),
+            None => StoredCredential::Unset,
         };
         let register = |signup: Signup<'_>| EncodedOp::new(&Register { signup, invitation: None });
-        self.write(Signup::with_keys_in(&account, nickname, &hash, register)).await?;
+        self.write(Signup::with_keys_in(&account, nickname, hash.as_deref(), register)).await?;
 
         let unfinished = |error| OperatorError::AccountIncomplete { account: account.clone(), error: Box::new(error) };
         // The promotion must come first, because promoting an account revokes its password reset link.
@@ -91,7 +93,7 @@ impl Operator<'_> {
         let Person { user, bot, .. } = self.account(name).await?.person;
         if bot {
             let (token, hash) = self.new_token()?;
-            self.write(EncodedOp::new(&SetBot::SetToken { user, password_hash: &hash })).await?;
+            self.write(EncodedOp::new(&SetBot::SetToken { user, password_hash: hash.as_deref() })).await?;
             return Ok(Credential::Token { token: token.0 });
         }
         self.reset_link(&self.new_code()?, user, valid_s).await.map(Credential::Link)
@@ -110,13 +112,13 @@ impl Operator<'_> {
         let hash = self.hash(password.digest()).await?;
 
         self.reset_link(&code, user, HIDDEN_LINK_VALID_S).await?;
-        let reset = EncodedOp::new(&ResetPassword { digest: code_digest(&code.0), password_hash: &hash });
+        let reset = EncodedOp::new(&ResetPassword { digest: code_digest(&code.0), password_hash: hash.as_deref() });
         self.backend.manage(&reset.command(Auth::Anonymous)).await?;
         Ok(Credential::Password { password: password.0 })
     }
 
     /// Computes the Argon2 hash to store for a password, which is given as its hexadecimal SHA-256 digest.
-    pub(super) async fn hash(&self, Secret(digest): Secret) -> Result<String, OperatorError> {
+    pub(super) async fn hash(&self, Secret(digest): Secret) -> Result<StoredCredential, OperatorError> {
         if !passwords::is_digest(&digest) {
             return Err(OperatorError::NotAPasswordDigest);
         }
@@ -124,9 +126,9 @@ impl Operator<'_> {
     }
 
     /// Generates a token for a bot. Returns the token, and the value to store as the bot's password hash.
-    fn new_token(&self) -> Result<(Secret, String), OperatorError> {
+    fn new_token(&self) -> Result<(Secret, StoredCredential), OperatorError> {
         let token = self.new_code()?;
-        let hash = format!("{TOKEN_PREFIX}{}", token.digest().digest().0);
+        let hash = StoredCredential::Token(token.digest().digest().0);
         Ok((token, hash))
     }
 }

@@ -46,7 +46,9 @@ impl Operator<'_> {
         let hash = self.hash(password.digest()).await?;
         let register =
             |signup: Signup<'_>| EncodedOp::new(&Register { signup, invitation: Some(code_digest(&code.0)) });
-        self.backend.manage(&Signup::with_keys_in("admin", "admin", &hash, register).command(Auth::Anonymous)).await?;
+        self.backend
+            .manage(&Signup::with_keys_in("admin", "admin", hash.as_deref(), register).command(Auth::Anonymous))
+            .await?;
         self.backend.require_majority().await?;
         tracing::info!("created the account admin, with the password in --admin-password-file");
         Ok(None)

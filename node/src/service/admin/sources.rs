@@ -1,9 +1,9 @@
 //! Handles an operator's requests about the LDAP directory, the OpenID Connect provider, login links and second factors.
 
+use chat_state::credential::StoredCredential;
 use chat_state::features::admin::invitations::code_digest;
 use chat_state::features::{External, MakeLoginLink, ResetSecondFactor, SetPolicy};
 use chat_state::op::EncodedOp;
-use chat_state::sign_in::external_hash;
 use chat_state::state::Lookup as _;
 use sign_in::ldap::{self, Directory, Entry, Key};
 use sign_in::oidc::{self, Provider, RequiredClaim};
@@ -195,18 +195,18 @@ impl Operator<'_> {
 
     async fn link_to_directory(&self, account: &str, name: String, steps: &mut Steps) -> Result<(), OperatorError> {
         let Entry { dn, identity } = find_entry(&self.sources().ldap_client()?, Key::Name(name)).await?;
-        let hash = external_hash(Method::Directory, &identity.subject);
+        let hash = StoredCredential::directory(&identity.subject);
 
-        self.write(EncodedOp::new(&External::Link(self.user_id(account).await?, &hash))).await?;
+        self.write(EncodedOp::new(&External::Link(self.user_id(account).await?, hash.as_deref()))).await?;
         steps.add(account, format!("linked to {dn}"));
         Ok(())
     }
 
     async fn link_to_provider(&self, account: &str, sub: &str, steps: &mut Steps) -> Result<(), OperatorError> {
         let subject = self.sources().oidc_client()?.provider.subject(sub);
-        let hash = external_hash(Method::Provider, &subject);
+        let hash = StoredCredential::provider(&subject);
 
-        self.write(EncodedOp::new(&External::Link(self.user_id(account).await?, &hash))).await?;
+        self.write(EncodedOp::new(&External::Link(self.user_id(account).await?, hash.as_deref()))).await?;
         steps.add(account, format!("linked to {sub}"));
         Ok(())
     }

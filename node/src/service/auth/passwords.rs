@@ -19,7 +19,7 @@ use std::{fmt, io, thread};
 
 use argon2::password_hash::phc::{Output, ParamsString, PasswordHash, Salt};
 use argon2::{Algorithm, Argon2, Block, Params, Version};
-use chat_state::features::admin::bots::TOKEN_PREFIX;
+use chat_state::credential::StoredCredential;
 use data_encoding::HEXLOWER;
 use node_base::env::{Clock, Entropy};
 use node_base::fairness::fair_queue::{Bounds, FairQueue};
@@ -253,9 +253,11 @@ impl Passwords {
     ///
     /// # Errors
     /// See [`PasswordError`].
-    pub(in crate::service) async fn hash(&self, password: String) -> Result<String, PasswordError> {
+    pub(in crate::service) async fn hash(&self, password: String) -> Result<StoredCredential, PasswordError> {
         let password = Zeroizing::new(password);
-        let work = move |hasher: &mut Hasher| hasher.hash(&password).ok_or(PasswordError::Failed);
+        let work = move |hasher: &mut Hasher| {
+            hasher.hash(&password).map(StoredCredential::Argon2).ok_or(PasswordError::Failed)
+        };
         self.run(&self.requester, self.deadline(), work).await
     }
 
@@ -268,7 +270,7 @@ impl Passwords {
         &self,
         attempt: LoginAttempt,
         password: String,
-        hash: Option<String>,
+        hash: Option<StoredCredential>,
     ) -> Result<bool, PasswordError> {
         let requester = Requester { has_failed: attempt.connection_has_failed(), ..self.requester.clone() };
         let shared = Arc::new((attempt, Zeroizing::new(password), hash));
@@ -278,7 +280,7 @@ impl Passwords {
             let delay = attempt.delay();
             if delay.is_zero() {
                 let shared = Arc::clone(&shared);
-                let work = move |hasher: &mut Hasher| hasher.check(&shared.0, &shared.1, shared.2.as_deref());
+                let work = move |hasher: &mut Hasher| hasher.check(&shared.0, &shared.1, shared.2.as_ref());
                 if let Some(right) = self.run(&requester, deadline, work).await? {
                     return Ok(right);
                 }
@@ -356,14 +358,15 @@ pub(crate) fn parse_hash(hash: &str) -> Option<(Params, Salt, Output)> {
 }
 
 /// Whether a stored hash is cheaper to attack than a new one would be.
-pub(in crate::service) fn is_weak(hash: &str) -> bool {
+pub(in crate::service) fn is_weak(credential: &StoredCredential) -> bool {
+    let StoredCredential::Argon2(hash) = credential else { return true };
     let (memory, passes, _) = tunables().password_cost;
     parse_hash(hash).is_none_or(|(params, ..)| params.m_cost().saturating_mul(params.t_cost()) < memory * passes)
 }
 
 /// Hashes a new password on the calling thread, for a command that runs outside the node. `None` without randomness.
-pub(crate) fn hash_password(entropy: Entropy, password: &str) -> Option<String> {
-    Hasher { entropy, memory: Vec::new() }.hash(password)
+pub(crate) fn hash_password(entropy: Entropy, password: &str) -> Option<StoredCredential> {
+    Hasher { entropy, memory: Vec::new() }.hash(password).map(StoredCredential::Argon2)
 }
 
 /// Argon2id with its working memory, which is kept from one hash to the next while jobs wait.
@@ -397,14 +400,14 @@ impl Hasher {
         &mut self,
         attempt: &LoginAttempt,
         password: &str,
-        hash: Option<&str>,
+        hash: Option<&StoredCredential>,
     ) -> Result<Option<bool>, PasswordError> {
         if !attempt.delay().is_zero() {
             return Ok(None);
         }
         let right = match hash {
-            Some(hash) if !hash.starts_with(TOKEN_PREFIX) => self.verify(password, hash),
-            Some(hash) if is_token(password, &hash[TOKEN_PREFIX.len()..]) => Some(true),
+            Some(StoredCredential::Argon2(hash)) => self.verify(password, hash),
+            Some(StoredCredential::Token(digest)) if is_token(password, digest) => Some(true),
             // The password is hashed anyway, so that the time reveals neither an unknown name nor the kind of account.
             Some(_) | None => {
                 Hasher::params().and_then(|params| self.derive(&params, password, &[0; 16])).map(|_| false)
@@ -495,12 +498,12 @@ mod tests {
     async fn only_the_right_password_verifies() {
         let passwords = start();
         let hash = passwords.hash("secret".into()).await.unwrap();
-        assert!(hash.starts_with("$argon2id$v=19$m=9216,t=4,p=1$"), "{hash}");
+        assert!(hash.encode().starts_with("$argon2id$v=19$m=9216,t=4,p=1$"), "{}", hash.encode());
         assert_ne!(hash, passwords.hash("secret".into()).await.unwrap(), "salts differ");
         assert_eq!(passwords.verify(attempt(), "secret".into(), Some(hash.clone())).await, Ok(true));
         assert_eq!(passwords.verify(attempt(), "Secret".into(), Some(hash)).await, Ok(false));
         assert_eq!(passwords.verify(attempt(), "secret".into(), None).await, Ok(false));
-        let damaged = passwords.verify(attempt(), "secret".into(), Some("damaged".into()));
+        let damaged = passwords.verify(attempt(), "secret".into(), Some(StoredCredential::Argon2("damaged".into())));
         assert_eq!(damaged.await, Err(PasswordError::Failed));
     }
 
@@ -604,17 +607,17 @@ mod tests {
 
     #[test]
     fn wrong_or_revoked_token_costs_as_much_as_a_wrong_password() {
-        let stored = format!("{TOKEN_PREFIX}{}", HEXLOWER.encode(&Sha256::digest("token")));
+        let stored = StoredCredential::Token(HEXLOWER.encode(&Sha256::digest("token")));
         let cases = [
-            ("token", &*stored, true),
+            ("token", &stored, true),
             ("other", &stored, false),
-            ("token", TOKEN_PREFIX, false),
-            ("", TOKEN_PREFIX, false),
+            ("token", &StoredCredential::Unset, false),
+            ("", &StoredCredential::Unset, false),
         ];
         for (password, hash, is_right) in cases {
             let mut hasher = Hasher { entropy: Entropy::system(), memory: Vec::new() };
-            assert_eq!(hasher.check(&attempt(), password, Some(hash)), Ok(Some(is_right)), "{password} for {hash}");
-            assert_eq!(hasher.memory.is_empty(), is_right, "{password} for {hash}");
+            assert_eq!(hasher.check(&attempt(), password, Some(hash)), Ok(Some(is_right)), "{password} for {hash:?}");
+            assert_eq!(hasher.memory.is_empty(), is_right, "{password} for {hash:?}");
         }
     }
 

@@ -215,7 +215,7 @@ impl<C: Cluster> Backend<C> {
         }
         self.may_sign_up(false).map_err(|error| Answer::from(&error))?;
         let hash = self.passwords.hash(password).await?;
-        let result = self.register(&username, &nickname, &hash, None).await;
+        let result = self.register(&username, &nickname, hash.as_deref(), None).await;
         let answer = Answer::of_write(&result);
         let Ok(Outcome::UserCreated { user }) = result else { return Ok(answered(answer)) };
         // A session that gets no device now gets one with its next request.

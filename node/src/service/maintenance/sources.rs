@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use chat_state::features::External;
 use chat_state::op::EncodedOp;
-use chat_state::sign_in::external;
 use node_base::program::NODE;
 use node_base::tunables::test_switch;
 use node_consensus::raft::election::leader::Leadership;
@@ -129,7 +128,9 @@ pub(in crate::service) async fn sync_directory<C: Cluster>(
 
     for AccountLookup { account, is_listed } in changes {
         if is_listed || may_suspend {
-            backend.write(Auth::Operator, &EncodedOp::new(&External::Listed(&account.hash, is_listed))).await?;
+            backend
+                .write(Auth::Operator, &EncodedOp::new(&External::Listed(account.identity.as_deref(), is_listed)))
+                .await?;
         }
     }
     Ok(if may_suspend { SyncOutcome::Done { suspended: missing } } else { SyncOutcome::NeedsConfirmation { missing } })
@@ -146,7 +147,7 @@ struct AccountLookup<'a> {
 async fn look_up<'a>(client: &ldap::Client, accounts: &'a [Linked]) -> Result<Vec<AccountLookup<'a>>, SourceError> {
     let mut lookups = Vec::new();
     for batch in accounts.chunks(KEYS_MAX) {
-        let keys = batch.iter().map(|account| Key::Subject(external(&account.hash).unwrap_or_default().1)).collect();
+        let keys = batch.iter().map(|account| Key::Subject(account.identity.subject().unwrap_or_default())).collect();
         let entries = client.find(keys).await?;
         for (account, entry) in batch.iter().zip(entries) {
             lookups.push(AccountLookup { account, is_listed: entry.is_some() });

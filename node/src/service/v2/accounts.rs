@@ -5,7 +5,6 @@ use chat_state::features::admin::ResetPassword;
 use chat_state::features::settings::check_nickname;
 use chat_state::features::{AddDevice, DeleteAccount, LoginDevice, Reauthenticate, RevokeDevice, SetPassword};
 use chat_state::op::EncodedOp;
-use chat_state::sign_in::external;
 use chat_state::state::{Lookup, Person, Revocation};
 use node_base::env::Entropy;
 use node_consensus::raft::io::read::Freshness;
@@ -179,7 +178,7 @@ async fn sign_up<C: Cluster>(
     check_new_password(backend, &password, [username, nickname]).await?;
     backend.may_sign_up(invitation.is_some())?;
     let hash = backend.passwords.hash(password).await?;
-    match backend.register(username, nickname, &hash, invitation.map(|code| code.0)).await? {
+    match backend.register(username, nickname, hash.as_deref(), invitation.map(|code| code.0)).await? {
         Outcome::UserCreated { user } => Ok((user, Auth::Password { user, digest: password_digest(&hash) })),
         Outcome::Refused(refusal) => Err(Rejection::from(&refusal)),
         _ => Err(Rejection::new(Code::Malformed, "unexpected outcome of a sign-up")),
@@ -191,7 +190,7 @@ async fn reset<C: Cluster>(backend: &Backend<C>, code: CodeDigest, password: Str
     let owner = find_code(backend, code, |found| found.invitation.is_reset()).await?.value.person;
     check_new_password(backend, &password, names(owner.as_ref())).await?;
     let hash = backend.passwords.hash(password).await?;
-    let op = EncodedOp::new(&ResetPassword { digest: code.0, password_hash: &hash });
+    let op = EncodedOp::new(&ResetPassword { digest: code.0, password_hash: hash.as_deref() });
     match backend.write(Auth::Anonymous, &op).await? {
         Outcome::Resumed { user } => Ok((user, Auth::Password { user, digest: password_digest(&hash) })),
         Outcome::Refused(refusal) => Err(Rejection::from(&refusal)),
@@ -356,14 +355,16 @@ pub(super) async fn run<C: Cluster>(
             let hash = backend.passwords.hash(new).await?;
             // This device is logged out too. Whoever has copied its token is the same device to the cluster, and only
             // the new password tells the two apart.
-            written_with(&backend.write(auth, &EncodedOp::new(&SetPassword { password_hash: &hash })).await?)?;
+            written_with(
+                &backend.write(auth, &EncodedOp::new(&SetPassword { password_hash: hash.as_deref() })).await?,
+            )?;
             let update = Update::Revoked(Box::new(Rejection::revoked(Revocation::PasswordChanged)));
             Ok(Done { update, ..requester.reply(answer::done()) })
         }
         AccountJob::Reauthenticate { password } => {
             let hash = backend.read(who, move |reader, _| reader.password_hash(user)).await?.value.unwrap_or_default();
-            let auth = match external(&hash) {
-                Some((Method::Directory, subject)) => {
+            let auth = match hash.subject() {
+                Some(subject) if hash.method() == Method::Directory => {
                     bind(backend, Key::Subject(subject), &password).await?.ok_or_else(wrong_password)?;
                     Auth::Password { user, digest: password_digest(&hash) }
                 }
@@ -410,7 +411,7 @@ async fn prove<C: Cluster>(
     backend.note_reset(&account);
     let attempt = backend.login_attempt(&account.name, who.device);
     let digest = password_digest(&account.password_hash);
-    if external(&account.password_hash).is_some() {
+    if account.password_hash.is_external() {
         return Err(Rejection::from(&AdminRefusal::IsExternal));
     }
     checks::password(&password)?;

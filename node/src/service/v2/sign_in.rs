@@ -7,12 +7,13 @@
 //! 2. The second factor, a one-time code or a recovery code, is checked if the account has one. Login links skip this step.
 //! 3. One replicated write uses up the code or the link, and logs the device in.
 
+use chat_state::credential::StoredCredential;
 use chat_state::features::accounts::password_digest;
 use chat_state::features::settings::check_nickname;
 use chat_state::features::sign_in::{Otp, Proof};
 use chat_state::features::{AddDevice, External, MakeLoginLink, SignIn, Signup};
 use chat_state::op::EncodedOp;
-use chat_state::sign_in::{SecondFactor, external_hash, method};
+use chat_state::sign_in::SecondFactor;
 use chat_state::state::Lookup as _;
 use sign_in::Identity;
 use sign_in::ldap::Key;
@@ -139,7 +140,7 @@ async fn report_security<C: Cluster>(backend: &Backend<C>, requester: Requester)
         Ok((reader.password_hash(who.user)?, reader.second_factor(who.user)?, reader.login_ms(who.device)?))
     });
     let (hash, factor, login_ms) = read.await?.value;
-    let method = method(&hash.unwrap_or_default());
+    let method = hash.unwrap_or_default().method();
 
     let lifetime_ms = if method == Method::Provider { provider_login_lifetime_ms(backend) } else { None };
     let expires_ms = login_ms.zip(lifetime_ms).map(|(login_ms, lifetime_ms)| login_ms + lifetime_ms);
@@ -180,7 +181,7 @@ async fn sign_in<C: Cluster>(
     require_expected_account(request, user)?;
 
     let (auth, proof) = match credential {
-        Credential::StoredHash(hash) => {
+        Credential::Stored(hash) => {
             let auth = Auth::Password { user, digest: password_digest(&hash) };
             (auth, check_second_factor(backend, user, method, request).await?)
         }
@@ -206,7 +207,7 @@ struct FirstFactor {
 enum Credential {
     /// A password or an external identity that matches this value of the account's `password_hash`. The state machine
     /// refuses the login if the stored value has changed in the meantime.
-    StoredHash(String),
+    Stored(StoredCredential),
     /// A valid login link, which needs no second factor.
     LoginLink,
 }
@@ -233,9 +234,13 @@ async fn verify_first_factor<C: Cluster>(
         return Err(unconfirmed());
     }
 
-    let hash = external_hash(method, &identity.subject);
-    let user = find_or_create_account(backend, &hash, identity, request).await?;
-    Ok(FirstFactor { user, credential: Credential::StoredHash(hash) })
+    let hash = if method == Method::Provider {
+        StoredCredential::provider(&identity.subject)
+    } else {
+        StoredCredential::directory(&identity.subject)
+    };
+    let user = find_or_create_account(backend, hash.as_deref(), identity, request).await?;
+    Ok(FirstFactor { user, credential: Credential::Stored(hash) })
 }
 
 async fn verify_login_link<C: Cluster>(backend: &Backend<C>, code: &str) -> Result<FirstFactor, Rejection> {
@@ -252,7 +257,7 @@ async fn verify_local_password<C: Cluster>(
     let login =
         backend.check_login::<Rejection>(&request.username, request.password.to_string(), request.device).await?;
     let account = login.value.ok_or_else(wrong_credentials)?;
-    Ok(FirstFactor { user: account.id, credential: Credential::StoredHash(account.password_hash) })
+    Ok(FirstFactor { user: account.id, credential: Credential::Stored(account.password_hash) })
 }
 
 async fn verify_directory_password<C: Cluster>(
@@ -275,12 +280,12 @@ async fn directory_key<C: Cluster>(backend: &Backend<C>, request: &OwnedSignIn) 
     if let Some((account, hash)) = expected {
         // The password of a local account must not be sent to the directory, unless the user is linking that account with
         // a reset link. The error is the same as for a wrong password, so that it does not reveal which accounts are local.
-        if request.invitation.is_empty() && method(&hash) != Method::Directory {
+        if request.invitation.is_empty() && hash.method() != Method::Directory {
             return Err(wrong_credentials());
         }
         // A client that is already logged in sends the account's user name, which may differ from the name in the directory.
         if account.name == *request.username
-            && let Some((_, subject)) = chat_state::sign_in::external(&hash)
+            && let Some(subject) = hash.subject()
         {
             return Ok(Key::Subject(subject));
         }
@@ -291,20 +296,20 @@ async fn directory_key<C: Cluster>(backend: &Backend<C>, request: &OwnedSignIn) 
     Ok(Key::Name(name.to_owned()))
 }
 
-/// Returns the id of the account that belongs to a person whom the directory or provider has verified. `hash` is the
-/// [`external_hash`] of their identity.
+/// Returns the id of the account that belongs to a person whom the directory or provider has verified. `hash` is their
+/// identity, as an account stores it.
 ///
 /// If the request has a password reset link, the account of that link is linked to the person. Otherwise a person without
 /// an account gets a new one.
 async fn find_or_create_account<C: Cluster>(
     backend: &Backend<C>,
-    hash: &str,
+    hash: StoredCredential<&str>,
     identity: Identity,
     request: &OwnedSignIn,
 ) -> Result<u64, Rejection> {
-    let linked = |hash: String| backend.queries.run(move |reader| reader.user_linked(&hash));
+    let linked = |hash: StoredCredential| backend.queries.run(move |reader| reader.user_linked(hash.as_deref()));
     let has_reset_link = !request.invitation.is_empty();
-    if let Some(user) = linked(hash.into()).await?
+    if let Some(user) = linked(hash.into_owned()).await?
         && (!has_reset_link || user == request.user)
     {
         return Ok(user);
@@ -318,13 +323,13 @@ async fn find_or_create_account<C: Cluster>(
     answer::of_outcome(&backend.write(Auth::Operator, &op).await?)?;
 
     read_barrier(backend).await?;
-    linked(hash.into()).await?.ok_or_else(unconfirmed)
+    linked(hash.into_owned()).await?.ok_or_else(unconfirmed)
 }
 
 /// Builds the op that uses up the request's password reset link, and links the link's account to the identity `hash`.
 async fn link_account_op<C: Cluster>(
     backend: &Backend<C>,
-    hash: &str,
+    hash: StoredCredential<&str>,
     request: &OwnedSignIn,
 ) -> Result<EncodedOp, Rejection> {
     let link = find_code(backend, CodeDigest::of(&request.invitation), |_| true).await?.value.invitation;
@@ -336,7 +341,7 @@ async fn link_account_op<C: Cluster>(
 /// Builds the op that creates an account for a person who logs in through the directory or provider for the first time.
 fn create_account_op<C: Cluster>(
     backend: &Backend<C>,
-    hash: &str,
+    hash: StoredCredential<&str>,
     identity: &Identity,
     request: &OwnedSignIn,
 ) -> Result<EncodedOp, Rejection> {

@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use chat_state::admin::{ImportKey, ImportProgress, Invitation, Report};
+use chat_state::credential::StoredCredential;
 use chat_state::features::revisions::REACTION_QUOTA_BYTES;
 use chat_state::file::File;
 use chat_state::message::Details;
@@ -226,12 +227,12 @@ impl Lookup for Tx<'_> {
         admin::admins(self.connection)
     }
 
-    fn password_hash(&self, user: u64) -> rusqlite::Result<Option<String>> {
+    fn password_hash(&self, user: u64) -> rusqlite::Result<Option<StoredCredential>> {
         device_rows::password_hash(self.connection, user)
     }
 
-    fn user_linked(&self, hash: &str) -> rusqlite::Result<Option<u64>> {
-        device_rows::user_linked(self.connection, hash)
+    fn user_linked(&self, identity: StoredCredential<&str>) -> rusqlite::Result<Option<u64>> {
+        device_rows::user_linked(self.connection, identity)
     }
 
     fn second_factor(&self, user: u64) -> rusqlite::Result<Option<SecondFactor>> {
@@ -510,7 +511,7 @@ impl Rows for Tx<'_> {
                 self.set_nickname(id, nickname, search, changed)?
             }
             Change::PasswordSet { id, password_hash } => {
-                db.write("UPDATE users SET password_hash = ?2 WHERE id = ?1", params![sql(id), password_hash])?
+                db.write("UPDATE users SET password_hash = ?2 WHERE id = ?1", params![sql(id), password_hash.encode()])?
             }
             Change::ConversationAdded { id, legacy_id, members, time_ms, changed } => {
                 self.add_conversation(id, legacy_id, members, time_ms, changed)?

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::io;
 
 use chat_state::admin::{ImportKey, ImportProgress};
-use chat_state::features::admin::bots::TOKEN_PREFIX;
+use chat_state::credential::StoredCredential;
 use chat_state::file::{Attachment, Blob, File};
 use chat_state::message::{Details, Message, Reaction, References};
 use chat_state::room::Room;
@@ -24,7 +24,7 @@ use wire::v2::room::Role;
 use super::timeline::COLUMNS;
 use super::{QueryError, StateReader};
 use crate::tables::rooms::{MEMBERSHIP, ROOM, membership_at, room_at};
-use crate::tables::rows::{FLAGS, Prepared as _, flags_at, sql, u64_at};
+use crate::tables::rows::{FLAGS, Prepared as _, credential_at, flags_at, sql, u64_at};
 use crate::tables::{admin, files, imports, records, rooms};
 
 /// Version of the format. A release reads all versions up to its own.
@@ -171,7 +171,7 @@ pub struct PersonLine {
     pub name: String,
     pub nickname: String,
     #[serde(skip_serializing_if = "is_default")]
-    pub password_hash: Option<String>,
+    pub password_hash: Option<StoredCredential>,
     #[serde(skip_serializing_if = "is_default")]
     pub admin: bool,
     #[serde(skip_serializing_if = "is_default")]
@@ -383,7 +383,7 @@ impl<'c> Export<'c> {
                 id: self.person_at(row, 0)?,
                 name: row.get(1)?,
                 nickname: row.get(2)?,
-                password_hash: row.get::<_, Option<String>>(3)?.filter(|hash| hash != TOKEN_PREFIX),
+                password_hash: credential_at(row, 3)?.filter(|credential| *credential != StoredCredential::Unset),
                 admin: is_live && flags.admin,
                 suspended: is_live && flags.suspended,
                 bot: flags.bot,

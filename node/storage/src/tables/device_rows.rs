@@ -1,12 +1,13 @@
 //! The tables `devices` and `device_tokens`.
 
+use chat_state::credential::StoredCredential;
 use chat_state::sign_in::SecondFactor;
 use chat_state::state::{Device, Token, TokenRole};
 use rusqlite::types::Type;
 use rusqlite::{Connection, params};
 
 use super::rows::postcard_at;
-use super::rows::{Prepared as _, sql, u64_at};
+use super::rows::{Prepared as _, credential_at, sql, u64_at};
 
 /// Encodes a role for the `role` column.
 pub(crate) const fn role_to_sql(role: TokenRole) -> i64 {
@@ -60,10 +61,10 @@ pub(crate) fn legacy_device(connection: &Connection, user: u64, name: &str) -> r
     )
 }
 
-/// Password hash of a live account. The column is NULL once the account is deleted.
-pub(crate) fn password_hash(connection: &Connection, user: u64) -> rusqlite::Result<Option<String>> {
+/// Stored credential of a live account. The column is NULL once the account is deleted.
+pub(crate) fn password_hash(connection: &Connection, user: u64) -> rusqlite::Result<Option<StoredCredential>> {
     connection
-        .find_one("SELECT password_hash FROM users WHERE id = ?1", [sql(user)], |row| row.get(0))
+        .find_one("SELECT password_hash FROM users WHERE id = ?1", [sql(user)], |row| credential_at(row, 0))
         .map(Option::flatten)
 }
 
@@ -131,9 +132,9 @@ pub(crate) fn set_token(
     )
 }
 
-pub(crate) fn user_linked(connection: &Connection, hash: &str) -> rusqlite::Result<Option<u64>> {
+pub(crate) fn user_linked(connection: &Connection, identity: StoredCredential<&str>) -> rusqlite::Result<Option<u64>> {
     let query = "SELECT id FROM users INDEXED BY users_linked WHERE substr(password_hash, 2, 8) = 'external' AND password_hash = ?1";
-    connection.find_one(query, [hash], |row| u64_at(row, 0))
+    connection.find_one(query, [identity.encode()], |row| u64_at(row, 0))
 }
 
 pub(crate) fn second_factor(connection: &Connection, user: u64) -> rusqlite::Result<Option<SecondFactor>> {

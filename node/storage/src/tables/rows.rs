@@ -3,6 +3,7 @@
 use std::sync::LazyLock;
 
 use chat_state::admin::Flags;
+use chat_state::credential::StoredCredential;
 use chat_state::state::{Conversation, JoinCode, MemberReceipts, Person, User};
 use rusqlite::types::Type;
 use rusqlite::{Connection, OptionalExtension, Params, Row, params};
@@ -83,6 +84,12 @@ pub(crate) fn damaged(column: usize, error: impl std::error::Error + Send + Sync
 
 /// Columns of `users` that [`flags_at`] reads.
 pub(crate) const FLAGS: &str = "admin, suspended, bot, erasing, reset_ms, promoted_ms, left_directory";
+
+/// Reads the column `users.password_hash`, which is NULL for a deleted account.
+pub(crate) fn credential_at(row: &Row<'_>, column: usize) -> rusqlite::Result<Option<StoredCredential>> {
+    let text: Option<String> = row.get(column)?;
+    Ok(text.map(|text| StoredCredential::parse(&text).into_owned()))
+}
 
 /// Reads the columns [`FLAGS`], from column `at` on.
 pub(crate) fn flags_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Flags> {

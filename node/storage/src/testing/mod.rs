@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
 
+use chat_state::credential::StoredCredential;
 use chat_state::features::accounts::password_digest;
 use chat_state::op::EncodedOp;
 use node_base::env::{Clock, Entropy};
@@ -33,7 +34,7 @@ pub const WRITER: Writer = Writer { device: 1, epoch: 1 };
 pub const START_MS: u64 = 1_795_000_000_000;
 
 /// Password hash of new accounts.
-pub const PASSWORD_HASH: &str = "$argon2id$hash";
+pub const PASSWORD_HASH: StoredCredential<&str> = StoredCredential::Argon2("$argon2id$hash");
 
 /// Id of the device that [`Machine::signup`] gives a user.
 pub fn device_of(user: u64) -> u64 {
@@ -53,7 +54,7 @@ pub fn as_device(user: u64, op: EncodedOp) -> Command<'static> {
 
 /// A write that the user's first password authorizes.
 pub fn with_password(user: u64, op: EncodedOp) -> Command<'static> {
-    command(Auth::Password { user, digest: password_digest(PASSWORD_HASH) }, op)
+    command(Auth::Password { user, digest: password_digest(&PASSWORD_HASH) }, op)
 }
 
 /// A write of an operator.

@@ -1,6 +1,7 @@
 //! Short constructors for the ops of tests. Except for those of rooms and revisions they check nothing, so that the
 //! rules see invalid values too.
 
+use chat_state::credential::StoredCredential;
 use chat_state::features::messages::Recipient;
 use chat_state::features::receipts::ReceiptUpdate;
 use chat_state::features::*;
@@ -15,7 +16,7 @@ pub fn signup(name: &str) -> EncodedOp {
 }
 
 pub fn set_password(password_hash: &str) -> EncodedOp {
-    EncodedOp::new(&SetPassword { password_hash })
+    EncodedOp::new(&SetPassword { password_hash: StoredCredential::parse(password_hash) })
 }
 
 pub fn delete_account() -> EncodedOp {

@@ -324,7 +324,9 @@ impl Administration {
 
     fn set_password(&mut self, id: u64, hash: &str, group: &Group<'_>) -> Result<()> {
         let commands = group.commands;
-        if let Some((_, reset)) = commands.writes::<ResetPassword<'_>>().find(|(_, op)| op.password_hash == hash) {
+        if let Some((_, reset)) =
+            commands.writes::<ResetPassword<'_>>().find(|(_, op)| op.password_hash.encode() == hash)
+        {
             let link = self.take_use(reset.digest, id, commands.time_ms);
             let link = link.with_context(|| format!("a reset link works once, and only the newest: user {id}"))?;
             ensure!(
@@ -333,7 +335,9 @@ impl Administration {
             );
         } else if group.is_import {
             return Ok(());
-        } else if let Some((auth, _)) = commands.writes::<Rehash<'_>>().find(|(_, op)| op.password_hash == hash) {
+        } else if let Some((auth, _)) =
+            commands.writes::<Rehash<'_>>().find(|(_, op)| op.password_hash.encode() == hash)
+        {
             ensure!(self.is_own(auth, id), "only its owner's login rehashes a password: user {id}");
             return Ok(());
         } else if !commands.writes::<SetPassword<'_>>().any(|(auth, _)| self.is_own(auth, id)) {
@@ -457,6 +461,7 @@ impl Administration {
 #[cfg(test)]
 mod tests {
     use chat_state::admin::Subject;
+    use chat_state::credential::StoredCredential;
     use chat_state::op::EncodedOp;
 
     use super::*;
@@ -527,13 +532,14 @@ mod tests {
     #[test]
     fn detects_links_that_are_used_up_or_replaced() {
         let register = |state: &mut Administration, id| {
-            let op = Signup::with_keys_in("new", "new", "", |signup| {
+            let op = Signup::with_keys_in("new", "new", StoredCredential::Unset, |signup| {
                 EncodedOp::new(&Register { signup, invitation: Some([1; 32]) })
             });
             apply(state, 0, vec![Row::User { id, name: "new".into() }], &[op])
         };
         let reset = |state: &mut Administration| {
-            let op = EncodedOp::new(&ResetPassword { digest: [2; 32], password_hash: "hash" });
+            let op =
+                EncodedOp::new(&ResetPassword { digest: [2; 32], password_hash: StoredCredential::Argon2("hash") });
             apply(
                 state,
                 0,

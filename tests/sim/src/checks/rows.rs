@@ -121,7 +121,7 @@ impl Row {
             Change::UserAdded { id, name, .. } => Row::User { id, name: name.into() },
             Change::UserDeleted { id, .. } => Row::UserDeleted { id },
             Change::FlagsSet { id, flags, .. } => Row::Flags { id, flags },
-            Change::PasswordSet { id, password_hash } => Row::Password { id, hash: password_hash.into() },
+            Change::PasswordSet { id, password_hash } => Row::Password { id, hash: password_hash.encode() },
             Change::DeviceAdded { id, user, .. } | Change::LegacyDeviceAdded { id, user, .. } => {
                 Row::Login { user, login: Login::Device(id), until_ms: u64::MAX }
             }

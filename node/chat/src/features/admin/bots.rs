@@ -1,7 +1,7 @@
 //! Bot accounts. A bot sends its token where a person sends a password, so it can use every dialect and client.
 //!
-//! A token is random, so a plain SHA-256 protects it as well as Argon2id would. It is stored as a password hash that
-//! begins with [`TOKEN_PREFIX`].
+//! A token is random, so a plain SHA-256 protects it as well as Argon2id would. It is stored as
+//! [`StoredCredential::Token`].
 
 use serde::{Deserialize, Serialize};
 use wire::names;
@@ -13,17 +13,14 @@ use wire::v2::{Code, request};
 use super::accounts::account;
 use super::invitations::parse_digest;
 use crate::admin::Subject;
-use crate::features::accounts::{PASSWORD_HASH_BYTES_MAX, change_flags, refuse_webhook, set_password};
+use crate::credential::StoredCredential;
+use crate::features::accounts::{change_flags, refuse_webhook, set_password};
 use crate::features::audit::{self, may_administer, require_admin};
 use crate::features::settings::check_nickname;
 use crate::features::signup::Signup;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::rule::{Context, RuleResult, require};
 use crate::state::{Revocation, Rows, State};
-
-/// Beginning of a password hash that goes on with the SHA-256 of the password, in lowercase hexadecimal form. If nothing
-/// follows, no password matches: the token is revoked, or the account was imported without a password.
-pub const TOKEN_PREFIX: &str = "$sha256$";
 
 /// Creates a bot, or changes its token.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,18 +31,21 @@ pub enum SetBot<'a> {
     SetToken {
         /// Id of the bot.
         user: u64,
-        /// Password hash, which begins with [`TOKEN_PREFIX`].
-        password_hash: &'a str,
+        /// The digest of the new token, or [`StoredCredential::Unset`] to revoke the token.
+        #[serde(borrow)]
+        password_hash: StoredCredential<&'a str>,
     },
 }
 
 impl Prepare for request::Bot<'_> {
     fn prepare(&self) -> Result<EncodedOp, Invalid> {
         let &request::Bot { user, username, nickname, digest, .. } = self;
-        if !digest.is_empty() {
+        let password_hash = if digest.is_empty() {
+            StoredCredential::Unset
+        } else {
             parse_digest(digest)?;
-        }
-        let password_hash = &format!("{TOKEN_PREFIX}{digest}");
+            StoredCredential::Token(digest)
+        };
         if user != 0 {
             return Ok(EncodedOp::new(&SetBot::SetToken { user, password_hash }));
         }
@@ -68,7 +68,7 @@ impl Op for SetBot<'_> {
     fn validate(&self) -> bool {
         match self {
             SetBot::Add(signup) => signup.validate(),
-            SetBot::SetToken { password_hash, .. } => password_hash.len() <= PASSWORD_HASH_BYTES_MAX,
+            SetBot::SetToken { password_hash, .. } => password_hash.is_bounded(),
         }
     }
 
@@ -84,7 +84,8 @@ impl Op for SetBot<'_> {
                 require(account(state, user)?.flags.bot, AdminRefusal::NotBot)?;
                 refuse_webhook(state, user)?;
                 set_password(state, at, user, password_hash, Revocation::BotTokenChanged)?;
-                (if password_hash == TOKEN_PREFIX { AdminAct::RevokeBotToken } else { AdminAct::ReplaceBotToken }, user)
+                let is_revoked = password_hash == StoredCredential::Unset;
+                (if is_revoked { AdminAct::RevokeBotToken } else { AdminAct::ReplaceBotToken }, user)
             }
         };
         audit::record(state, at, act, Subject::user(user))?;

@@ -18,7 +18,8 @@ use wire::v2::{Code, request};
 
 use super::accounts::target;
 use crate::admin::{Invitation, InvitationFilter, Subject};
-use crate::features::accounts::{PASSWORD_HASH_BYTES_MAX, require_local, set_password};
+use crate::credential::StoredCredential;
+use crate::features::accounts::{require_local, set_password};
 use crate::features::audit::{self, may_administer, require_admin};
 use crate::features::reauthentication::require_recent_password;
 use crate::features::rooms::roles;
@@ -223,8 +224,9 @@ impl Op for AcceptInvitation {
 pub struct ResetPassword<'a> {
     /// SHA-256 of the link's code.
     pub digest: [u8; 32],
-    /// Password hash: Argon2id in PHC text form.
-    pub password_hash: &'a str,
+    /// The new credential of the account.
+    #[serde(borrow)]
+    pub password_hash: StoredCredential<&'a str>,
 }
 
 impl Op for ResetPassword<'_> {
@@ -237,7 +239,7 @@ impl Op for ResetPassword<'_> {
     }
 
     fn validate(&self) -> bool {
-        self.password_hash.len() <= PASSWORD_HASH_BYTES_MAX
+        self.password_hash.is_bounded()
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {

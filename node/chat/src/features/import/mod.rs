@@ -24,8 +24,7 @@ use wire::replication::op::Auth;
 use wire::v2::admin::{AdminAct, Setting};
 use wire::v2::room::Role;
 
-use super::accounts::{PASSWORD_HASH_BYTES_MAX, change_flags};
-use super::admin::bots::TOKEN_PREFIX;
+use super::accounts::change_flags;
 use super::annotations::annotate;
 use super::audit;
 use super::blocks::BLOCKS;
@@ -36,6 +35,7 @@ use super::revisions::{React, are_valid_mentions};
 use super::rooms::settings::Settings;
 use super::signup::Signup;
 use crate::admin::{ImportKey, ImportProgress, InvitationFilter, Subject};
+use crate::credential::StoredCredential;
 use crate::file::Attachment;
 use crate::message::{Details, Message, References};
 use crate::op::{Cost, Op};
@@ -175,8 +175,9 @@ pub enum Item<'a> {
     Activate {
         /// Number of the person.
         person: u64,
-        /// Password hash; [`TOKEN_PREFIX`] for none.
-        password_hash: &'a str,
+        /// The new credential of the account.
+        #[serde(borrow)]
+        password_hash: StoredCredential<&'a str>,
         /// Whether the person is an administrator.
         admin: bool,
         /// Whether the account is suspended.
@@ -357,7 +358,7 @@ impl Item<'_> {
             Item::Organisation(name) => name_is_bounded(name),
             Item::Policy { setting, value } => setting.accepts(value),
             Item::Activate { password_hash, reset_ms, promoted_ms, .. } => {
-                password_hash.len() <= PASSWORD_HASH_BYTES_MAX && reset_ms.max(promoted_ms) <= TIME_MS_MAX
+                password_hash.is_bounded() && reset_ms.max(promoted_ms) <= TIME_MS_MAX
             }
         }
     }
@@ -506,7 +507,7 @@ impl<S: State> Importer<'_, S> {
                 let id = self.user(person)?;
                 // An administrator may have deleted the account during the import, or reset its password.
                 if !self.is_first(ImportKey::Activated(id), 1)?
-                    || self.state.password_hash(id)?.as_deref() != Some(TOKEN_PREFIX)
+                    || self.state.password_hash(id)? != Some(StoredCredential::Unset)
                 {
                     return Ok(());
                 }
@@ -561,7 +562,7 @@ impl<S: State> Importer<'_, S> {
         let colliding = self.state.users_colliding(name, (keys.fold, keys.skeleton), since_ms)?;
         let is_free = colliding.into_iter().all(|other| self.progress.has_user(other));
         require(is_free && self.state.user_named(name)?.is_none(), Refusal::NameTaken)?;
-        let password_hash = TOKEN_PREFIX;
+        let password_hash = StoredCredential::Unset;
         self.write(&Change::UserAdded {
             id,
             name,

@@ -3,6 +3,7 @@
 use std::ops::RangeInclusive;
 
 use chat_state::admin::{Flags, ImportProgress};
+use chat_state::credential::StoredCredential;
 use chat_state::features::revisions::REACTION_QUOTA_BYTES;
 use chat_state::room::{Membership, Notice, Room};
 use chat_state::state::NameKeys;
@@ -343,7 +344,7 @@ impl Tx<'_> {
         id: u64,
         (name, keys): (&str, NameKeys<'_>),
         (nickname, nickname_search): (&str, &str),
-        password_hash: &str,
+        password_hash: StoredCredential<&str>,
         view_limit: u32,
         time_ms: u64,
     ) -> rusqlite::Result<()> {
@@ -360,7 +361,7 @@ impl Tx<'_> {
                 search,
                 nickname,
                 nickname_search,
-                password_hash,
+                password_hash.encode(),
                 view_limit,
                 sql(time_ms)
             ],

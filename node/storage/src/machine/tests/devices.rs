@@ -379,7 +379,7 @@ fn devices_are_logged_out_by_their_owner_and_by_a_new_password() {
     assert_eq!(m.apply(with_password(ALICE, ops::set_password(&long))), refused(Refusal::Malformed));
     assert_eq!(live(&reader), [PHONE, 11, 12]);
     assert_eq!(m.apply(set(ALICE, "new")), Outcome::Done);
-    assert_eq!(reader.account("alice").unwrap().unwrap().password_hash, "new");
+    assert_eq!(reader.account("alice").unwrap().unwrap().password_hash.encode(), "new");
     assert!(live(&reader).is_empty());
     assert!(reader.valid_token_hashes(PHONE).unwrap().is_empty());
     assert_eq!(by(&mut m, 11, 1, &to_bob("x")), refused(Refusal::DeviceGone));

@@ -1,5 +1,6 @@
 //! Tests of the import op, and of the export of what it has written.
 
+use chat_state::credential::StoredCredential;
 use chat_state::features::import::Member;
 use chat_state::features::import::{ITEMS_MAX, Import, Item, TIME_MS_MAX};
 use chat_state::features::rooms::settings::Settings;
@@ -29,7 +30,13 @@ fn begin(items: u64) -> Item<'static> {
 /// A person whose name is `fold` in another case.
 fn person(person: u64, username: &'static str, fold: &'static str) -> Item<'static> {
     let keys = NameKeys { fold, skeleton: fold, search: fold };
-    let names = Signup { username, keys, nickname: username, nickname_search: fold, password_hash: "" };
+    let names = Signup {
+        username,
+        keys,
+        nickname: username,
+        nickname_search: fold,
+        password_hash: StoredCredential::Argon2(""),
+    };
     Item::Person { person, names, view_limit: 6, bot: false, created_ms: 1, deleted_ms: None }
 }
 
@@ -74,7 +81,7 @@ fn items() -> Vec<Item<'static>> {
         Item::Policy { setting: Setting::DefaultRoom, value: 1 },
         Item::Activate {
             person: 1,
-            password_hash: "secret",
+            password_hash: StoredCredential::Argon2("secret"),
             admin: true,
             suspended: false,
             reset_ms: 0,
@@ -165,9 +172,9 @@ fn unfinished_import_is_closed_to_users_and_keeps_its_ids() {
     let own_room = m.create_room(ann, Room { name: "own", ..Room::default() }, &[]);
     import(&mut m, 4, &items[4..11]);
     assert_eq!(m.write(ann, ops::set_role(1, &[], Role::Member)), refused(Refusal::NoSuchConversation));
-    assert_eq!(reader.account("Cy").unwrap().unwrap().password_hash, "$sha256$");
+    assert_eq!(reader.account("Cy").unwrap().unwrap().password_hash.encode(), "$sha256$");
     import(&mut m, 11, &items[11..]);
-    assert_eq!(reader.account("Cy").unwrap().unwrap().password_hash, "secret");
+    assert_eq!(reader.account("Cy").unwrap().unwrap().password_hash.encode(), "secret");
     assert_eq!((ann, own_room, m.add_account("bob")), (3, 3, 4));
     assert_eq!(m.create_room(ann, Room { name: "next", ..Room::default() }, &[]), 4);
 }

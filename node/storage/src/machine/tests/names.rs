@@ -1,5 +1,6 @@
 //! Tests of normalized name keys: collisions, reservation and lookup.
 
+use chat_state::credential::StoredCredential;
 use chat_state::features::messages::Recipient;
 use chat_state::features::{SendMessage, SetNickname, Signup};
 use chat_state::op::EncodedOp;
@@ -21,7 +22,7 @@ fn register_with_key(m: &mut Machine, username: &str, key: &str) -> Outcome {
         keys,
         nickname: "x",
         nickname_search: "x",
-        password_hash: "h",
+        password_hash: StoredCredential::Argon2("h"),
     })))
 }
 

@@ -1,5 +1,6 @@
 //! The effect of each command, one behaviour per test.
 
+use chat_state::credential::StoredCredential;
 use chat_state::features::Signup;
 use chat_state::resolve::Chat;
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, NAME_RESERVATION_MS, VIEW_LIMIT_MAX};
@@ -114,7 +115,9 @@ fn reused_name_is_a_different_account() {
 #[test]
 fn bounds_are_checked_again_at_apply() {
     let (mut m, [alice, _]) = Machine::with_users(["alice", "bob"]);
-    let signup = |username: &str, password_hash: &str| anonymous(Signup::with_keys(username, "n", password_hash));
+    let signup = |username: &str, password_hash: &str| {
+        anonymous(Signup::with_keys(username, "n", StoredCredential::parse(password_hash)))
+    };
     assert_eq!(m.apply(signup("", "h")), refused(Refusal::Malformed));
     assert_eq!(m.apply(signup(&"x".repeat(65), "h")), refused(Refusal::Malformed));
     assert_eq!(m.apply(signup("carol", &"h".repeat(257))), refused(Refusal::Malformed));

@@ -1,5 +1,6 @@
 //! Tests of authorization: a session's rights end with its device, and a password's with a password change.
 
+use chat_state::credential::StoredCredential;
 use chat_state::features::accounts::password_digest;
 use chat_state::resolve::Chat;
 use wire::limits::DEVICE_SEEN_MS;
@@ -25,9 +26,10 @@ fn a_session_writes_until_its_device_is_logged_out() {
     let (_directory, mut m, _) = two_accounts();
     let gone = Outcome::Refused(Refusal::DeviceGone);
     assert_eq!(say(&mut m, 7), gone);
-    for end in
-        [command(Auth::Device { device: 7 }, ops::revoke(7)), with_password(ALICE, ops::set_password(PASSWORD_HASH))]
-    {
+    for end in [
+        command(Auth::Device { device: 7 }, ops::revoke(7)),
+        with_password(ALICE, ops::set_password(&PASSWORD_HASH.encode())),
+    ] {
         assert_eq!(enter(&mut m, ALICE, 7, HERE), Outcome::DeviceAdded { device: 7 });
         assert!(matches!(say(&mut m, 7), Outcome::Sent { .. }));
         m.apply(end);
@@ -45,7 +47,7 @@ fn a_session_writes_until_its_device_is_logged_out() {
 fn each_op_accepts_only_its_credentials() {
     let sequenced = Auth::Sequenced { device: 7, seq: 1 };
     let (device, operator) = (Auth::Device { device: 7 }, Auth::Operator);
-    let password = Auth::Password { user: ALICE, digest: password_digest(PASSWORD_HASH) };
+    let password = Auth::Password { user: ALICE, digest: password_digest(&PASSWORD_HASH) };
     let table: [(_, &[Auth]); _] = [
         (ops::signup("carol"), &[Auth::Anonymous]),
         (ops::resume(7, 1, 2, None, 3), &[Auth::Anonymous]),
@@ -78,12 +80,12 @@ fn each_op_accepts_only_its_credentials() {
 #[test]
 fn password_change_invalidates_writes_authorized_by_the_old_one() {
     let (_directory, mut m, _) = two_accounts();
-    let delete = |user, hash| command(Auth::Password { user, digest: password_digest(hash) }, ops::delete_account());
+    let delete = |user, hash| command(Auth::Password { user, digest: password_digest(&hash) }, ops::delete_account());
     m.apply(with_password(ALICE, ops::set_password("new")));
     assert_eq!(m.apply(delete(ALICE, PASSWORD_HASH)), Outcome::Refused(Refusal::PasswordChanged));
-    assert_eq!(m.apply(delete(BOB, "new")), Outcome::Refused(Refusal::PasswordChanged));
-    assert_eq!(m.apply(delete(ALICE, "new")), Outcome::Done);
-    assert_eq!(m.apply(delete(ALICE, "new")), Outcome::Refused(Refusal::NoSuchUser));
+    assert_eq!(m.apply(delete(BOB, StoredCredential::Argon2("new"))), Outcome::Refused(Refusal::PasswordChanged));
+    assert_eq!(m.apply(delete(ALICE, StoredCredential::Argon2("new"))), Outcome::Done);
+    assert_eq!(m.apply(delete(ALICE, StoredCredential::Argon2("new"))), Outcome::Refused(Refusal::NoSuchUser));
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Tests of the rules of webhooks.
 
+use chat_state::credential::StoredCredential;
 use chat_state::features::SetPolicy;
 use chat_state::features::admin::SetBot;
 use chat_state::features::admin::invitations::code_digest;
@@ -65,7 +66,7 @@ fn webhook_gets_no_other_room_and_no_token() {
     let other = m.create_room(ann, PRIVATE, &[]);
     assert!(is_webhook(m.write(ann, ops::set_role(other, &[webhook], Role::Member))));
     assert!(is_webhook(m.write(ann, ops::create(PRIVATE, &[webhook]))));
-    let token = EncodedOp::new(&SetBot::SetToken { user: webhook, password_hash: "$sha256$00" });
+    let token = EncodedOp::new(&SetBot::SetToken { user: webhook, password_hash: StoredCredential::Token("00") });
     assert!(is_webhook(m.apply(as_operator(token))));
 }
 

@@ -7,8 +7,8 @@
 use std::sync::Mutex;
 
 use anyhow::{Result, ensure};
+use chat_state::credential::StoredCredential;
 use chat_state::features::Signup;
-use chat_state::features::admin::bots::TOKEN_PREFIX;
 use chat_state::features::admin::invitations::code_digest;
 use chat_state::features::import::Member;
 use chat_state::features::import::incremental::Post;
@@ -94,7 +94,7 @@ fn new_person() -> (String, String) {
 impl Source {
     /// A file with these user names and passwords. The passwords are hashed like tokens, so the first login rehashes them.
     fn new(people: impl Iterator<Item = (String, String)>) -> Source {
-        let hash = |password: &str| format!("{TOKEN_PREFIX}{}", HEXLOWER.encode(&code_digest(password)));
+        let hash = |password: &str| StoredCredential::Token(HEXLOWER.encode(&code_digest(password))).encode();
         let people = people.map(|(name, password)| (name, hash(&password))).collect();
         let texts = ["a room", PEOPLE[0]].map(|to| YEARS.map(|_| messages().write("import", ["user", to], 0)).to_vec());
         Source { people, texts }
@@ -126,7 +126,13 @@ impl Source {
         let mut items = vec![Item::RoomKey { conversation: room, key: key(&self.people[0].0) }];
         for ((person, (name, _)), Keys { fold, skeleton, search }) in (1..).zip(&self.people).zip(keys) {
             let keys = NameKeys { fold, skeleton, search };
-            let names = Signup { username: name, keys, nickname: name, nickname_search: search, password_hash: "" };
+            let names = Signup {
+                username: name,
+                keys,
+                nickname: name,
+                nickname_search: search,
+                password_hash: StoredCredential::Argon2(""),
+            };
             let view_limit = VIEW_LIMIT_DEFAULT;
             items.push(Item::PersonKey { person, key: key(name) });
             items.push(Item::Person { person, names, view_limit, bot: false, created_ms: 0, deleted_ms: None });
@@ -163,7 +169,7 @@ impl Source {
         for (person, (_, password_hash)) in (1..).zip(&self.people) {
             items.push(Item::Activate {
                 person,
-                password_hash,
+                password_hash: StoredCredential::parse(password_hash),
                 admin: false,
                 suspended: person == 4,
                 reset_ms: 0,

@@ -1,5 +1,6 @@
 //! Administrators, suspension, deletion and bots.
 
+use chat_state::credential::StoredCredential;
 use chat_state::features::{DeleteAccount, Invite, SetPassword};
 use chat_state::op::Prepare;
 use wire::replication::command::Command;
@@ -68,7 +69,10 @@ fn suspension_ends_every_login_and_refuses_new_ones() {
     f.write(ann, op(Administer::SetSuspended { user: bob, suspended: true }));
     assert_eq!(f.write(bob, ops::send_to("ann", "hello")), refused(Refusal::DeviceGone));
     assert_eq!(f.number("SELECT count(*) FROM bound_addresses"), 0);
-    for write in logins().into_iter().chain([op(DeleteAccount), op(SetPassword { password_hash: "new" })]) {
+    for write in logins()
+        .into_iter()
+        .chain([op(DeleteAccount), op(SetPassword { password_hash: StoredCredential::Argon2("new") })])
+    {
         assert_eq!(f.apply(with_password(bob, write)), no(AdminRefusal::Suspended));
     }
     f.write(ann, op(Administer::SetSuspended { user: bob, suspended: false }));
@@ -104,13 +108,16 @@ fn bot_has_no_password_of_its_own_and_no_role() {
 
     let auth = wire::replication::op::Auth::Password {
         user: bot,
-        digest: chat_state::features::accounts::password_digest(&format!("$sha256${digest}")),
+        digest: chat_state::features::accounts::password_digest(&StoredCredential::Token(&digest)),
     };
     assert_eq!(
         f.apply(command(auth, ops::add_device(device_of(bot), "bot", None))),
         Outcome::DeviceAdded { device: device_of(bot) }
     );
-    assert_eq!(f.apply(command(auth, op(SetPassword { password_hash: "own" }))), no(AdminRefusal::IsBot));
+    assert_eq!(
+        f.apply(command(auth, op(SetPassword { password_hash: StoredCredential::Argon2("own") }))),
+        no(AdminRefusal::IsBot)
+    );
     f.write(ann, set(bot, ""));
     assert_eq!(f.last_audited(), (AdminAct::RevokeBotToken, ann, bot));
     assert_eq!(f.write(bot, ops::send_to("ann", "hello")), refused(Refusal::DeviceGone));

@@ -1,5 +1,6 @@
 //! Invitations, reset links, the sign-up policy and the first administrator.
 
+use chat_state::credential::StoredCredential;
 use chat_state::features::rooms::settings::Settings;
 use chat_state::features::{Invite, Register, ResetPassword, SetPassword, SetUp, Signup};
 use wire::limits::{INVITATIONS_MAX, RESET_VALID_MS_MAX};
@@ -143,14 +144,14 @@ fn only_the_newest_reset_link_works_and_only_once() {
     assert_eq!(f.last_audited(), (AdminAct::UseResetLink, ann, bob));
     assert_eq!(f.write(bob, ops::send_to("ann", "hello")), refused(Refusal::DeviceGone));
     assert_ne!(f.number("SELECT max(reset_ms) FROM users"), 0);
-    f.apply(with_password(bob, op(SetPassword { password_hash: "own" })));
+    f.apply(with_password(bob, op(SetPassword { password_hash: StoredCredential::Argon2("own") })));
     assert_eq!(f.number("SELECT max(reset_ms) FROM users"), 0);
 }
 
 #[test]
 fn reset_link_is_void_after_a_new_password_a_promotion_or_four_hours() {
     let events: [fn(&mut Fixture); 3] = [
-        |f| drop(f.apply(with_password(BOB, op(SetPassword { password_hash: "own" })))),
+        |f| drop(f.apply(with_password(BOB, op(SetPassword { password_hash: StoredCredential::Argon2("own") })))),
         |f| drop(f.operate(op(Administer::SetAdmin { user: BOB, admin: true }))),
         |f| {
             let end_ms = f.time_ms() + RESET_VALID_MS_MAX;
