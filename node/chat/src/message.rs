@@ -1,6 +1,7 @@
-//! The record of a message, as effects, queries, export and import pass it on.
+//! The type of a chat message that effects, queries, export and import all share.
 //!
-//! The conversions to the wire and to an export name every field, so a new one does not compile until both have it.
+//! The conversions to the wire format and to the export format name every field. A new field therefore does not compile
+//! until both formats handle it.
 
 use std::fmt;
 
@@ -9,10 +10,15 @@ use serde::{Deserialize, Serialize};
 use crate::file::Attachment;
 use crate::room::Notice;
 
+// Upper bounds on the size of one mention, reaction and attachment in an encoded reply.
+const MENTION_BYTES_MAX: usize = 21;
+const REACTION_BYTES_MAX: usize = 96;
+const ATTACHMENT_BYTES_MAX: usize = 1024;
+
 /// A message that is not deleted.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Message {
-    /// Id of the message, which is also its change number.
+    /// Cluster-wide id of the message. It is also the change number of the message, which orders it for sync.
     pub id: u64,
     /// Id of the conversation.
     pub conversation: u64,
@@ -26,24 +32,27 @@ pub struct Message {
     pub text: String,
     /// Id of the device or node that wrote the message.
     pub device: u64,
-    /// Sequence number of the write.
+    /// Sequence number that `device` gave to the write that sent the message.
     pub seq: u64,
-    /// What the message reports, if it is a notice. Its sender is then 0.
+    /// The room event that this message reports, if the message is a notice. The sender of a notice is 0.
     pub notice: Option<Notice>,
-    /// Reply, mentions, edit and reactions, as the user who has asked sees them.
+    /// The optional parts of the message, such as reactions, as seen by the user for whom the message was read.
     pub details: Details,
 }
 
 impl Message {
-    /// A message that has only a text, and no id or number yet.
+    /// Makes a plain text message. Its id and number are 0 until it is stored.
     pub fn new(conversation: u64, sender: u64, time_ms: u64, text: &str) -> Message {
         Message { conversation, sender, time_ms, text: text.to_owned(), ..Message::default() }
     }
 
-    /// Upper bound of the bytes that the text, the mentions, the reactions and the attachments take in a reply.
+    /// Returns an upper bound on the bytes that the text, mentions, reactions and attachments take in an encoded reply.
     pub fn content_bytes(&self) -> usize {
         let Details { references, reactions, .. } = &self.details;
-        self.text.len() + 21 * references.mentions.len() + 96 * reactions.len() + 1024 * references.files.len()
+        self.text.len()
+            + MENTION_BYTES_MAX * references.mentions.len()
+            + REACTION_BYTES_MAX * reactions.len()
+            + ATTACHMENT_BYTES_MAX * references.files.len()
     }
 }
 
@@ -60,50 +69,50 @@ impl fmt::Debug for Message {
     }
 }
 
-/// What a message refers to beside its text.
+/// The messages, users and files to which a message refers.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct References {
-    /// Number of the message that it replies to; 0 for none.
+    /// Number of the message that this message replies to; 0 if it is not a reply.
     pub reply_to: u64,
-    /// Ids of the users whom it mentions, ascending, and [`wire::v2::item::MENTION_ALL`].
+    /// Ids of the mentioned users, in ascending order. [`wire::v2::item::MENTION_ALL`] stands for `@all`.
     pub mentions: Vec<u64>,
-    /// Attachments.
+    /// The files that are attached to the message.
     pub files: Vec<Attachment>,
-    /// Whether it is a copy of another message.
+    /// Whether the message is a forwarded copy of another message.
     pub forwarded: bool,
 }
 
 impl References {
-    /// Whether the message has none of these.
+    /// Whether the message is neither a reply nor forwarded, and has no mentions and no attachments.
     pub fn is_empty(&self) -> bool {
         *self == References::default()
     }
 }
 
-/// What few messages have: references, an edit or reactions.
+/// The parts of a message that most messages lack, such as references, edits and reactions.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Details {
-    /// Reply, mentions and attachments.
+    /// The message that this message replies to, its mentions and its attachments.
     pub references: References,
-    /// Change number of the latest revision; 0 if there was none.
+    /// Change number of the latest revision of the message, such as an edit or a reaction; 0 if there was none.
     pub changed: u64,
     /// Time of the latest edit in milliseconds since 1970; 0 if there was none.
     pub edited_ms: u64,
     /// Reactions, in the order in which each emoji was first used.
     pub reactions: Vec<Reaction>,
-    /// Whether it is pinned in its conversation.
+    /// Whether the message is pinned in its conversation.
     pub pinned: bool,
-    /// Number of replies to it that are not deleted.
+    /// Number of replies to the message, not counting deleted replies.
     pub replies: u64,
 }
 
 /// The reactions to a message that have the same emoji.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reaction {
-    /// The emoji in its fully qualified form.
+    /// The emoji in its fully qualified form (Unicode Technical Standard #51).
     pub emoji: String,
-    /// Number of users who have reacted with it, at least 1.
+    /// Number of users who have reacted with this emoji, at least 1.
     pub count: u64,
-    /// Whether the user for whom the message was read is one of them.
+    /// Whether the user for whom the message was read has reacted with this emoji.
     pub own: bool,
 }

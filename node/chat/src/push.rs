@@ -4,25 +4,34 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// Bytes of an endpoint. Those of Microsoft, the longest, have about 500.
+/// Maximum length of a push endpoint in bytes. Microsoft's push service has the longest URLs, with about 500 bytes.
 pub const ENDPOINT_BYTES_MAX: usize = 2048;
 
-/// Bytes of an uncompressed P-256 point and of an authentication secret (RFC 8291, section 3).
+/// Length of [`Subscription::keys`]: an uncompressed P-256 public key of 65 bytes, and an authentication secret of 16
+/// bytes (RFC 8291, section 3).
 pub const KEYS_BYTES: usize = 65 + 16;
 
-/// Where a device gets its notifications, and how.
+/// The address to which the push notifications of a device are sent, and the device's preferences for them.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Subscription {
-    /// The URL for Web Push, or else an ntfy topic. No other device has the same.
+    /// The URL of a Web Push subscription, or an ntfy topic. No two devices have the same endpoint.
     pub endpoint: String,
     /// The browser's public key, followed by its authentication secret; `None` for ntfy.
     pub keys: Option<Vec<u8>>,
-    /// Do not disturb.
+    /// Whether the user has paused notifications on this device ("do not disturb").
     pub is_paused: bool,
-    /// Notifications make no sound.
+    /// Whether notifications arrive without a sound.
     pub is_silent: bool,
-    /// Notifications name only the conversation.
+    /// Whether notifications name only the conversation, and leave out the text of the message.
     pub hides_text: bool,
+}
+
+impl Subscription {
+    /// Whether the endpoint and the keys have lengths that may be stored.
+    pub(crate) fn is_bounded(&self) -> bool {
+        (1..=ENDPOINT_BYTES_MAX).contains(&self.endpoint.len())
+            && self.keys.as_ref().is_none_or(|keys| keys.len() == KEYS_BYTES)
+    }
 }
 
 /// Leaves out the endpoint and the keys, which must not be logged.

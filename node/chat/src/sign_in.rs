@@ -5,48 +5,85 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use wire::limits::RECENT_PASSWORD_MS;
 
-/// Wrong codes in a row after which the next one has to wait, and the first and longest wait. It doubles each time.
+/// Number of consecutive wrong codes after which TOTP logins are locked for a while.
 const FAILURES_MAX: u32 = 5;
-const DELAY_MS: [u64; 2] = [30_000, 3_600_000];
 
-/// The second factor of an account.
+/// Duration of the first lockout. Each further wrong code doubles the duration, up to [`LOCKOUT_MS_MAX`].
+const LOCKOUT_MS_MIN: u64 = 30_000;
+
+/// Duration of the longest lockout after wrong codes: one hour.
+const LOCKOUT_MS_MAX: u64 = 3_600_000;
+
+/// Maximum length of an encrypted TOTP secret in bytes.
+const SEALED_BYTES_MAX: usize = 64;
+
+/// Maximum number of recovery codes of one account.
+const RECOVERY_CODES_MAX: usize = 10;
+
+/// The TOTP secret and the recovery codes of an account, with the state that prevents replay and guessing.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SecondFactor {
-    /// The TOTP secret, encrypted with a key that only voters have.
+    /// The TOTP secret, encrypted with a key that only the voters of the cluster have.
     pub sealed: Vec<u8>,
-    /// The last time step that was used.
+    /// The TOTP time step of the last accepted code. Codes of this step and of earlier steps are refused.
     pub step: u64,
-    /// SHA-256 of each unused recovery code.
+    /// The SHA-256 of each unused recovery code.
     pub recovery: Vec<[u8; 32]>,
-    /// Wrong codes since the last right one.
+    /// Number of wrong codes since the last correct code.
     pub failures: u32,
-    /// Time of the last of them, in milliseconds since 1970.
+    /// Time of the last wrong code, in milliseconds since 1970; 0 while `failures` is 0.
     pub failed_ms: u64,
-    /// The device that has given a code in order to replace this factor, and the time of that.
-    pub released: Option<(u64, u64)>,
+    /// The device, if any, that has asked to replace this second factor and has given a correct code.
+    pub released: Option<Release>,
+}
+
+/// Permission for one device to replace a second factor that the policy does not allow to be turned off.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Release {
+    /// Id of the device on which the user has entered a correct code for the old second factor.
+    pub device: u64,
+    /// When the code was entered, in milliseconds since 1970. The permission lasts for [`RECENT_PASSWORD_MS`].
+    pub time_ms: u64,
 }
 
 impl SecondFactor {
-    /// Whether one-time codes are refused at this time. Recovery codes never are, because nobody can guess one.
+    /// Whether TOTP codes are refused at `now_ms` because of too many wrong codes. Recovery codes are never locked,
+    /// because they are too long to guess.
     pub fn is_locked(&self, now_ms: u64) -> bool {
-        let [first, longest] = DELAY_MS;
-        self.failures.checked_sub(FAILURES_MAX).is_some_and(|excess| {
-            now_ms.abs_diff(self.failed_ms) < first.saturating_mul(2_u64.saturating_pow(excess)).min(longest)
-        })
+        let Some(doublings) = self.failures.checked_sub(FAILURES_MAX) else { return false };
+        let lockout_ms = LOCKOUT_MS_MIN.saturating_mul(2_u64.saturating_pow(doublings)).min(LOCKOUT_MS_MAX);
+        now_ms.abs_diff(self.failed_ms) < lockout_ms
     }
 
-    /// Whether this device may enrol another factor now.
+    /// Whether `device` may replace this second factor with a new one at `now_ms`. See [`Release`].
     pub fn is_released_to(&self, device: u64, now_ms: u64) -> bool {
-        self.released
-            .is_some_and(|(to, time_ms)| to == device && to != 0 && now_ms.abs_diff(time_ms) <= RECENT_PASSWORD_MS)
+        let Some(release) = self.released else { return false };
+        device != 0 && release.device == device && now_ms.abs_diff(release.time_ms) <= RECENT_PASSWORD_MS
     }
 
-    /// Whether it is within the bounds of what is stored.
+    /// Whether the encrypted secret and the list of recovery codes are small enough to be stored.
     pub fn is_bounded(&self) -> bool {
-        self.sealed.len() <= 64 && self.recovery.len() <= 10
+        self.sealed.len() <= SEALED_BYTES_MAX && self.recovery.len() <= RECOVERY_CODES_MAX
+    }
+
+    /// Marks a TOTP time step as used. Returns false if this step or a later one was used before.
+    pub(crate) fn consume_step(&mut self, step: u64) -> bool {
+        if step <= self.step {
+            return false;
+        }
+        self.step = step;
+        true
+    }
+
+    /// Removes the recovery code with this SHA-256. Returns false if the account has no such unused code.
+    pub(crate) fn consume_recovery_code(&mut self, digest: [u8; 32]) -> bool {
+        let is_unused = self.recovery.contains(&digest);
+        self.recovery.retain(|unused| *unused != digest);
+        is_unused
     }
 }
 
+/// Leaves out all fields, because the secret and the recovery codes must not be logged.
 impl fmt::Debug for SecondFactor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("SecondFactor").finish_non_exhaustive()

@@ -1,4 +1,6 @@
-//! Pinned messages, and the number of replies to a message. Both are revisions (docs/adr/0053).
+//! Annotations of a message: whether it is pinned, and how many replies it has.
+//!
+//! A change of either is a revision, which clients sync in the same way as an edit (docs/adr/0053).
 
 use serde::{Deserialize, Serialize};
 use wire::replication::command::{Outcome, RoomRefusal};
@@ -13,14 +15,15 @@ use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::rule::{Context, RuleResult, change_number, require};
 use crate::state::{Change, Lookup, Rows, State};
 
-/// Pins or unpins a message for all members. In a large room that needs a moderator.
+/// Pins or unpins a message for all members of its conversation. In a room with more than
+/// [`wire::limits::SMALL_ROOM_MEMBERS_MAX`] members, only moderators and owners may do so.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PinMessage {
     /// Id of the conversation.
     pub conversation: u64,
-    /// Number of the message.
+    /// Number of the message in its conversation.
     pub number: u64,
-    /// Whether it is pinned afterwards.
+    /// True pins the message, and false unpins it.
     pub pinned: bool,
 }
 
@@ -47,11 +50,14 @@ impl Op for PinMessage {
         let &PinMessage { conversation, number, pinned } = self;
         let (sender, outcome) = find_message(state, conversation, number, at.user)?;
         refuse_if_blocked(state, at.user, sender)?;
-        if state.conversation(conversation)?.is_none() {
+
+        let is_room = state.conversation(conversation)?.is_none();
+        if is_room {
             timeline::check_post(state, conversation, at.user)?;
-            let (room, own) = timeline::enter(state, conversation, at.user)?;
-            require(may_mention_all(&room, own), RoomRefusal::NeedsModerator)?;
+            let (room, membership) = timeline::enter(state, conversation, at.user)?;
+            require(may_mention_all(&room, membership), RoomRefusal::NeedsModerator)?;
         }
+
         annotate(state, conversation, number, |details| details.pinned = pinned)?;
         Ok(outcome)
     }
@@ -61,28 +67,38 @@ impl Op for PinMessage {
     }
 }
 
-/// Lets `change` set the pin or the number of replies of a message. Does nothing for number 0, a notice or a tombstone.
+/// Calls `change` on the details of a message, and stores `pinned` and `replies` if either has changed.
+///
+/// Does nothing if the message is deleted or is a notice, or if `number` is 0, which is the `reply_to` of a message
+/// that is not a reply.
 pub(super) fn annotate<S: State>(
     state: &mut S,
     conversation: u64,
     number: u64,
     change: impl FnOnce(&mut Details),
 ) -> Result<(), S::Error> {
-    if number == 0 || state.sender(conversation, number)?.is_none_or(|sender| sender == 0) {
+    if number == 0 {
         return Ok(());
     }
+    let is_user_message = state.sender(conversation, number)?.is_some_and(|sender| sender != 0);
+    if !is_user_message {
+        return Ok(());
+    }
+
     let mut details = state.details(conversation, number, 0)?;
-    let before = (details.pinned, details.replies);
+    let was_pinned = details.pinned;
+    let replies_before = details.replies;
     change(&mut details);
     let Details { pinned, replies, .. } = details;
-    let changed = change_number(state);
-    if (pinned, replies) == before {
+    if pinned == was_pinned && replies == replies_before {
         return Ok(());
     }
+
+    let changed = change_number(state);
     state.write(&Change::MessageAnnotated { conversation, number, pinned, replies, changed })
 }
 
-/// Deletes a message that exists, and takes it out of the count of its original.
+/// Deletes an existing message. If it was a reply, the reply count of the message that it answered is decremented.
 pub(super) fn delete_message<S: State>(state: &mut S, conversation: u64, number: u64) -> Result<(), S::Error> {
     let reply_to = state.details(conversation, number, 0)?.references.reply_to;
     let changed = change_number(state);

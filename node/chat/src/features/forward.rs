@@ -1,4 +1,7 @@
-//! Forwarding. The copy shares the files of its original, but names neither it nor its author, and outlives it.
+//! Forwarding of messages.
+//!
+//! A forwarded copy shares the attachments of the original message. It does not name the original or its author, and it
+//! stays when the original is deleted.
 
 use serde::{Deserialize, Serialize};
 use wire::replication::command::{Outcome, Writer};
@@ -15,18 +18,19 @@ use crate::resolve::{Chat, is_member};
 use crate::rule::{Context, RuleResult};
 use crate::state::{Rows, State};
 
-/// Bytes for which the rate limit charges, because the length of the text is not known before apply.
+/// The text length that the rate limit assumes for a forward. The request does not contain the text, so its real length
+/// is known only when the op is applied.
 const CHARGED_BYTES: usize = wire::limits::MESSAGE_TEXT_BYTES_MAX / 4;
 
 /// Sends a copy of a message that the user may see.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Forward<'a> {
-    /// Destination of the copy.
+    /// The conversation or user that receives the copy.
     #[serde(borrow)]
     pub to: Recipient<'a>,
-    /// Id of the conversation that has the message.
+    /// Id of the conversation that contains the original message.
     pub source: u64,
-    /// Number of the message.
+    /// Number of the original message in its conversation.
     pub number: u64,
 }
 
@@ -56,17 +60,25 @@ impl Op for Forward<'_> {
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         let &Forward { to, source, number } = self;
+        // The user must be a member of the source, a direct conversation or a room, and be allowed to see the message.
         if !is_member(&**state, source, at.user)? {
             timeline::enter(state, source, at.user)?;
         }
         visible_sender(state, source, number, at.user)?;
+
         let text = state.text(source, number)?.unwrap_or_default();
         let files = state.details(source, number, at.user)?.references.files;
         files::check_forward(state, at.user, &files)?;
-        // The device has no copy in its outbox for which this message would be the echo.
-        let at = Context { writer: Writer { device: 0, epoch: 0 }, seq: 0, ..at };
-        let sent = to.post(state, at, &text, &mut References { files, forwarded: true, ..References::default() })?;
-        Ok(if let Outcome::Posted { reach, .. } = sent { Outcome::RoomChanged(reach) } else { Outcome::Done })
+
+        // A client matches its own messages with its outbox by sequence number. The outbox holds no text for a forward,
+        // so the copy is stored without a writer, and the sending device receives it like any other new message.
+        let without_writer = Context { writer: Writer { device: 0, epoch: 0 }, seq: 0, ..at };
+        let mut references = References { files, forwarded: true, ..References::default() };
+        let outcome = to.post(state, without_writer, &text, &mut references)?;
+        if let Outcome::Posted { reach, .. } = outcome {
+            return Ok(Outcome::RoomChanged(reach));
+        }
+        Ok(Outcome::Done)
     }
 
     fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {

@@ -1,4 +1,4 @@
-//! Status lines, and the pictures of people and rooms. Nodes never decode a picture.
+//! Status lines, and the pictures of users and rooms. Nodes store a picture as opaque bytes, and never decode the JPEG.
 
 use serde::{Deserialize, Serialize};
 use wire::limits::{AVATAR_BYTES_MAX, STATUS_BYTES_MAX};
@@ -20,7 +20,7 @@ use crate::state::{Change, Lookup, Rows, State};
 /// Sets the user's status line.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetStatus<'a> {
-    /// The line, at most [`STATUS_BYTES_MAX`] bytes.
+    /// The new status: one line of at most [`STATUS_BYTES_MAX`] bytes. An empty text removes the status.
     pub status: &'a str,
 }
 
@@ -65,14 +65,15 @@ pub(super) fn is_valid_status(status: &str) -> bool {
         && !status.contains(|c: char| c.is_control() || matches!(c, '\u{2028}' | '\u{2029}'))
 }
 
-/// Sets or removes a picture. Its bytes are at most [`AVATAR_BYTES_MAX`], and empty for none.
+/// Sets or removes the picture of a user or a room. A picture is a JPEG of at most [`AVATAR_BYTES_MAX`] bytes, and no
+/// bytes remove the picture.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SetPicture {
-    /// That of the user.
+    /// Sets the user's own picture.
     Own(Vec<u8>),
-    /// That of the room with this id, which needs a moderator.
+    /// `Room(id, jpeg)` sets the picture of a room. The user must be a moderator of the room, or an administrator.
     Room(u64, Vec<u8>),
-    /// Removes the picture and the status of the account with this id, which needs an administrator.
+    /// `Moderate(user)` lets an administrator remove the picture and the status line of the account with the id `user`.
     Moderate(u64),
 }
 
@@ -87,19 +88,25 @@ impl Prepare for request::SetPicture<'_> {
             (0, user) if jpeg.is_empty() => SetPicture::Moderate(user),
             _ => return Err(Invalid::new(Code::Malformed, "the picture of another account can only be removed")),
         };
-        op.validate().then(|| EncodedOp::new(&op)).ok_or_else(invalid)
+        if !op.validate() {
+            return Err(invalid());
+        }
+        Ok(EncodedOp::new(&op))
     }
 }
 
 impl SetPicture {
-    fn bytes(&self) -> usize {
-        if let Self::Own(jpeg) | Self::Room(_, jpeg) = self { jpeg.len() } else { 0 }
+    fn jpeg_len(&self) -> usize {
+        match self {
+            Self::Own(jpeg) | Self::Room(_, jpeg) => jpeg.len(),
+            Self::Moderate(_) => 0,
+        }
     }
 }
 
 impl Op for SetPicture {
     fn cost(&self) -> Cost {
-        let text_bytes = self.bytes();
+        let text_bytes = self.jpeg_len();
         let notifies_everybody = !matches!(self, Self::Room(..));
         Cost { text_bytes, needs_free_space: text_bytes > 0, notifies_everybody, ..Cost::SMALL }
     }
@@ -109,7 +116,7 @@ impl Op for SetPicture {
     }
 
     fn validate(&self) -> bool {
-        self.bytes() <= AVATAR_BYTES_MAX
+        self.jpeg_len() <= AVATAR_BYTES_MAX
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
@@ -121,19 +128,7 @@ impl Op for SetPicture {
                 set_profile(state, user, Some(&[]), Some(""))?;
                 audit::record(state, at, AdminAct::RemovePicture, Subject::user(user))?;
             }
-            Self::Room(id, ref jpeg) => {
-                let (room, own, is_admin) = settings::manage(state, id, at.user)?;
-                require(own >= Role::Moderator || is_admin, RoomRefusal::NeedsModerator)?;
-                require(room.state == RoomState::Live || jpeg.is_empty(), RoomRefusal::Archived)?;
-                if own < Role::Moderator {
-                    audit::record(state, at, AdminAct::ConfigureRoom, Subject { room: id, ..Subject::default() })?;
-                }
-                set_room_picture(state, id, &room, jpeg)?;
-                if room.state == RoomState::Live {
-                    timeline::add_notice(state, at, id, (Act::SetPicture, &[], ""))?;
-                }
-                return Ok(Outcome::RoomChanged(Reach { notified: room.size, added: 0 }));
-            }
+            Self::Room(id, ref jpeg) => return change_room_picture(state, at, id, jpeg),
         }
         Ok(Outcome::Done)
     }
@@ -143,27 +138,63 @@ impl Op for SetPicture {
     }
 }
 
-/// Replaces the parts of a profile that are given, unless the account is deleted.
+/// Sets or removes the picture of the room `id` for a moderator or an administrator, and posts a notice in the room.
+fn change_room_picture<S: State>(state: &mut S, at: Context, id: u64, jpeg: &[u8]) -> RuleResult<S> {
+    let (room, role, is_admin) = settings::manage(state, id, at.user)?;
+    let is_moderator = role >= Role::Moderator;
+    require(is_moderator || is_admin, RoomRefusal::NeedsModerator)?;
+    require(room.state == RoomState::Live || jpeg.is_empty(), RoomRefusal::Archived)?;
+
+    // A user who is not a moderator of the room acts as an administrator, and such actions are audited.
+    if !is_moderator {
+        audit::record(state, at, AdminAct::ConfigureRoom, Subject { room: id, ..Subject::default() })?;
+    }
+    set_room_picture(state, id, &room, jpeg)?;
+    if room.state == RoomState::Live {
+        timeline::add_notice(state, at, id, (Act::SetPicture, &[], ""))?;
+    }
+    Ok(Outcome::RoomChanged(Reach { notified: room.size, added: 0 }))
+}
+
+/// Sets the picture and the status line of the account `id`. `None` keeps the current value, and an empty value removes
+/// it. Does nothing for a deleted account.
 pub(super) fn set_profile<S: State>(
     state: &mut S,
     id: u64,
     jpeg: Option<&[u8]>,
     status: Option<&str>,
 ) -> Result<(), S::Error> {
-    let Some(was) = state.person(id)?.filter(|person| person.live) else { return Ok(()) };
-    let picture = jpeg.map_or(Ok(was.picture), |jpeg| store(state, id, 0, jpeg))?;
+    let Some(before) = state.person(id)?.filter(|person| person.live) else { return Ok(()) };
+    let picture = match jpeg {
+        Some(jpeg) => store_picture(state, Owner::User(id), jpeg)?,
+        None => before.picture,
+    };
+    let status = status.unwrap_or(&before.status);
     let changed = change_number(state);
-    state.write(&Change::ProfileSet { id, picture, status: status.unwrap_or(&was.status), changed })
+    state.write(&Change::ProfileSet { id, picture, status, changed })
 }
 
-pub(super) fn set_room_picture<S: State>(state: &mut S, id: u64, was: &Room, jpeg: &[u8]) -> Result<(), S::Error> {
-    let picture = store(state, 0, id, jpeg)?;
+/// Replaces the picture of the room `id` without checking permissions. `before` is the current row of the room.
+pub(super) fn set_room_picture<S: State>(state: &mut S, id: u64, before: &Room, jpeg: &[u8]) -> Result<(), S::Error> {
+    let picture = store_picture(state, Owner::Room(id), jpeg)?;
     let changed = change_number(state);
-    state.write(&Change::RoomSet { id, room: &Room { picture, changed, ..was.clone() }, touched: Some(changed) })
+    let room = Room { picture, changed, ..before.clone() };
+    state.write(&Change::RoomSet { id, room: &room, touched: Some(changed) })
 }
 
-/// Stores a picture and returns its id, or 0 if it is empty.
-fn store<S: State>(state: &mut S, user: u64, room: u64, jpeg: &[u8]) -> Result<u64, S::Error> {
+/// The account or room to which a picture belongs.
+enum Owner {
+    User(u64),
+    Room(u64),
+}
+
+/// Replaces the stored picture of `owner`, and returns the id of the new picture. An empty `jpeg` removes the picture,
+/// and the id is then 0.
+fn store_picture<S: State>(state: &mut S, owner: Owner, jpeg: &[u8]) -> Result<u64, S::Error> {
     let id = if jpeg.is_empty() { 0 } else { change_number(state) };
-    state.write(&Change::PictureSet { user, room, id, jpeg }).map(|()| id)
+    state.write(&match owner {
+        Owner::User(user) => Change::PictureSet { user, room: 0, id, jpeg },
+        Owner::Room(room) => Change::PictureSet { user: 0, room, id, jpeg },
+    })?;
+    Ok(id)
 }

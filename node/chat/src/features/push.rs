@@ -1,20 +1,21 @@
-//! Push subscriptions. One ends with the login of its device.
+//! Subscriptions to push notifications (docs/adr/0066). A subscription is deleted when its device is logged out.
 
 use serde::{Deserialize, Serialize};
 use wire::replication::command::Outcome;
 use wire::replication::op::Auth;
 
 use crate::op::{Cost, Op};
-use crate::push::{ENDPOINT_BYTES_MAX, KEYS_BYTES, Subscription};
+use crate::push::Subscription;
 use crate::rule::{Context, RuleResult};
 use crate::state::{Change, Rows, State};
 
-/// Changes the subscription of a device. The proposing node has checked the endpoint.
+/// Sets or removes the push subscription of a device. The proposing node has checked that the endpoint is allowed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SetPush {
-    /// The device with this id sets or removes its own.
+    /// `Own(device, subscription)` lets a device replace its own subscription, or remove it with `None`.
     Own(u64, Option<Subscription>),
-    /// The leader removes one that its service no longer knows. The device may have another by now.
+    /// The leader removes a subscription that the push service no longer knows. The subscription is identified by its
+    /// endpoint and not by its device, because the device may have subscribed again since.
     Expired(Subscription),
 }
 
@@ -31,18 +32,20 @@ impl Op for SetPush {
     }
 
     fn validate(&self) -> bool {
-        let (SetPush::Own(_, Some(new)) | SetPush::Expired(new)) = self else { return true };
-        (1..=ENDPOINT_BYTES_MAX).contains(&new.endpoint.len())
-            && new.keys.as_ref().is_none_or(|keys| keys.len() == KEYS_BYTES)
+        match self {
+            SetPush::Own(_, None) => true,
+            SetPush::Own(_, Some(subscription)) | SetPush::Expired(subscription) => subscription.is_bounded(),
+        }
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        state.write(&match self {
+        let change = match self {
             SetPush::Own(device, subscription) => {
                 Change::PushSet { device: *device, user: at.user, subscription: subscription.as_ref() }
             }
             SetPush::Expired(subscription) => Change::PushExpired(subscription),
-        })?;
+        };
+        state.write(&change)?;
         Ok(Outcome::Done)
     }
 

@@ -1,5 +1,5 @@
-//! Actions that take over accounts or destroy data need a recently entered password, because a session may have been left
-//! open (NIST SP 800-63B, section 7.2).
+//! Reauthentication. Actions that take over accounts or destroy data require a recently entered password, because
+//! somebody else may be using a session that was left open (NIST SP 800-63B, section 7.2).
 
 use serde::{Deserialize, Serialize};
 use wire::limits::RECENT_PASSWORD_MS;
@@ -14,7 +14,7 @@ use crate::state::{Change, Rows, State};
 /// Records that the user has entered the password on a device.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reauthenticate {
-    /// Id of the device.
+    /// Id of the device on which the password was entered. The device must belong to the user.
     pub device: u64,
 }
 
@@ -42,9 +42,11 @@ impl Op for Reauthenticate {
     }
 }
 
-/// Refuses a sequenced write unless the password was entered on its device within [`RECENT_PASSWORD_MS`]. Operators pass.
+/// Refuses a write unless the user has entered their password on the writing device within the last
+/// [`RECENT_PASSWORD_MS`]. Writes of an operator are exempt.
 pub(crate) fn require_recent_password<S: State>(state: &S, at: Context) -> Result<(), Rejection<S::Error>> {
-    let entered_ms = state.device(at.writer.device)?.map(|device| device.password_ms);
-    let is_recent = entered_ms.is_some_and(|entered_ms| at.time_ms.abs_diff(entered_ms) <= RECENT_PASSWORD_MS);
-    require(at.user == 0 || is_recent, AdminRefusal::NeedsPassword)
+    let is_operator = at.user == 0;
+    let device = state.device(at.writer.device)?;
+    let is_recent = device.is_some_and(|device| at.time_ms.abs_diff(device.password_ms) <= RECENT_PASSWORD_MS);
+    require(is_operator || is_recent, AdminRefusal::NeedsPassword)
 }

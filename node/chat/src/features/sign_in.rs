@@ -12,42 +12,45 @@ use super::{addresses, audit};
 use crate::admin::{Invitation, InvitationFilter, Subject};
 use crate::op::{Cost, Op};
 use crate::rule::{Context, Rejection, RuleResult, live, refuse, require};
-use crate::sign_in::SecondFactor;
+use crate::sign_in::{Release, SecondFactor};
 use crate::state::{Change, Lookup, Revocation, Rows, State};
 
-/// A one-time code, as the proposing node has judged it.
+/// A second-factor code, after the proposing node has checked or hashed it. The code itself never enters the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Otp {
-    /// The time step for which it is right; 0 if it is wrong.
+    /// The TOTP time step that the entered code matches, or 0 if the code is wrong.
     Step(u64),
-    /// SHA-256 of what may be a recovery code.
+    /// The SHA-256 of an entered recovery code. It is compared with the unused recovery codes when the op is applied.
     Recovery([u8; 32]),
 }
 
-/// What a login presents besides the credential of its write.
+/// The evidence that a login presents in addition to a password, or in place of one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Proof {
-    /// Nothing.
+    /// The password is the only evidence. The login is refused if the account needs a second factor.
     None,
-    /// A code.
+    /// The user has entered a code of their second factor.
     Otp(Otp),
-    /// A code, with which the second factor is turned off.
+    /// The user has entered a code of their second factor, and wants to turn that factor off.
     Remove(Otp),
-    /// A new second factor, whose first code was right. The other devices are logged out.
+    /// The user enrols a new second factor, and the proposing node has verified a code for it. All other devices of the
+    /// user are logged out.
     Enrol(SecondFactor),
-    /// SHA-256 of the code of a login link. Only with this is the write anonymous.
+    /// The SHA-256 of the code in a login link. The link replaces the password, so this write needs no other
+    /// credential.
     Link([u8; 32]),
 }
 
-/// Logs a device in. The proof is used up by the same write, so it works once even if it is sent to several nodes.
+/// Logs a device in. The same write invalidates the code or link, so a code works only once even if a client sends it
+/// to several nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignIn<'a> {
-    /// Id of the device that the client was before; 0 for none.
+    /// The device id from the client's previous login, or 0 if the client has none.
     pub former: u64,
-    /// The device to add, unless the user is still logged in on that one.
+    /// The device to add. If the user is still logged in on `former`, that device gets this name and token instead.
     #[serde(borrow)]
     pub new: AddDevice<'a>,
-    /// The second factor or the link.
+    /// The second-factor code or login link that the user presents.
     pub proof: Proof,
 }
 
@@ -57,34 +60,30 @@ impl Op for SignIn<'_> {
     }
 
     fn authorize(&self, auth: Auth) -> bool {
-        if matches!(self.proof, Proof::Link(_)) {
-            auth == Auth::Anonymous
-        } else {
-            matches!(auth, Auth::Password { .. })
+        match self.proof {
+            Proof::Link(_) => auth == Auth::Anonymous,
+            Proof::None | Proof::Otp(_) | Proof::Remove(_) | Proof::Enrol(_) => matches!(auth, Auth::Password { .. }),
         }
     }
 
     fn validate(&self) -> bool {
-        self.new.validate() && !matches!(&self.proof, Proof::Enrol(new) if !new.is_bounded())
+        if let Proof::Enrol(factor) = &self.proof
+            && !factor.is_bounded()
+        {
+            return false;
+        }
+        self.new.validate()
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        let (user, time_ms) = self.check(state, at)?;
+        let Authenticated { user, time_ms } = self.consume_proof(state, at)?;
         let at = Context { user, ..at };
-        let AddDevice { mut device, name, token_hash } = self.new.clone();
-        if state.device(self.former)?.is_some_and(|it| it.live && it.user == user && !it.legacy) {
-            device = self.former;
-            LoginDevice { device, name, token_hash }.log_in(state, at)?;
-        } else {
-            self.new.log_in(state, at)?;
-        }
+
+        let device = self.log_in_device(state, at)?;
         state.write(&Change::PasswordEntered { device, time_ms })?;
+
         if matches!(self.proof, Proof::Enrol(_)) {
-            for other in state.live_devices(user)?.into_iter().filter(|&other| other != device) {
-                devices::log_out(state, at, user, other, Revocation::MethodChanged)?;
-            }
-            addresses::free_all(state, user)?;
-            state.write(&Change::InvitationsDropped(InvitationFilter::LoginOf(user)))?;
+            log_out_other_devices(state, at, device)?;
         }
         Ok(Outcome::DeviceAdded { device })
     }
@@ -94,67 +93,134 @@ impl Op for SignIn<'_> {
     }
 }
 
+/// The result of a successful [`Proof`].
+struct Authenticated {
+    user: u64,
+    /// When the user last proved their identity, in milliseconds since 1970. For a login link, this is the time of the
+    /// login on the device that created the link.
+    time_ms: u64,
+}
+
 impl SignIn<'_> {
-    /// Uses the proof up. Returns the user, and the time at which they have last proved who they are.
-    fn check<S: State>(&self, state: &mut S, at: Context) -> Result<(u64, u64), Rejection<S::Error>> {
-        match &self.proof {
+    /// Checks the proof, and invalidates its code or link so that it cannot be replayed.
+    fn consume_proof<S: State>(&self, state: &mut S, at: Context) -> Result<Authenticated, Rejection<S::Error>> {
+        match self.proof {
             Proof::None => devices::require_no_factor(state, at.user)?,
-            &Proof::Otp(otp) => use_code(state, at, otp)?,
-            &Proof::Remove(otp) => {
-                use_code(state, at, otp)?;
-                // One that is required stays until another phone has taken its place.
-                let is_required = state.must_have_factor(at.user)?;
-                let kept = state
-                    .second_factor(at.user)?
-                    .filter(|_| is_required)
-                    .map(|old| SecondFactor { released: Some((self.former, at.time_ms)), ..old });
-                state.write(&Change::SecondFactorSet(at.user, kept.as_ref()))?;
-                require(!is_required, AdminRefusal::NeedsEnrolment)?;
+            Proof::Otp(otp) => consume_code(state, at, otp)?,
+            Proof::Remove(otp) => {
+                consume_code(state, at, otp)?;
+                self.remove_factor(state, at)?;
             }
-            Proof::Enrol(new) => {
-                require(!live(state, at.user)?.flags.bot, AdminRefusal::IsBot)?;
-                require(
-                    state.second_factor(at.user)?.is_none_or(|old| old.is_released_to(self.former, at.time_ms)),
-                    AdminRefusal::NeedsOtp,
-                )?;
-                state.write(&Change::SecondFactorSet(at.user, Some(new)))?;
-            }
-            Proof::Link(digest) => {
-                let found = state.invitation(digest)?.filter(|it| it.login_ms != 0 && it.is_valid(at.time_ms));
-                let Some(Invitation { user, login_ms, .. }) = found else { return refuse(AdminRefusal::BadInvitation) };
-                state.write(&Change::InvitationsDropped(InvitationFilter::Digest(digest)))?;
-                return Ok((user, login_ms));
-            }
+            Proof::Enrol(ref factor) => self.enrol_factor(state, at, factor)?,
+            Proof::Link(ref digest) => return consume_login_link(state, at, digest),
         }
-        Ok((at.user, at.time_ms))
+        Ok(Authenticated { user: at.user, time_ms: at.time_ms })
+    }
+
+    /// Turns off the user's second factor.
+    ///
+    /// If the policy requires a second factor, the old factor stays in force and the login is refused. The device is
+    /// then allowed to enrol a replacement, for example on a new phone.
+    fn remove_factor<S: State>(&self, state: &mut S, at: Context) -> Result<(), Rejection<S::Error>> {
+        if !state.must_have_factor(at.user)? {
+            return Ok(state.write(&Change::SecondFactorSet(at.user, None))?);
+        }
+        let released = Some(Release { device: self.former, time_ms: at.time_ms });
+        let factor = state.second_factor(at.user)?.map(|factor| SecondFactor { released, ..factor });
+        state.write(&Change::SecondFactorSet(at.user, factor.as_ref()))?;
+        refuse(AdminRefusal::NeedsEnrolment)
+    }
+
+    /// Stores a new second factor. An existing factor is replaced only if this device has recently given a code for it.
+    fn enrol_factor<S: State>(
+        &self,
+        state: &mut S,
+        at: Context,
+        factor: &SecondFactor,
+    ) -> Result<(), Rejection<S::Error>> {
+        require(!live(state, at.user)?.flags.bot, AdminRefusal::IsBot)?;
+        if let Some(existing) = state.second_factor(at.user)? {
+            require(existing.is_released_to(self.former, at.time_ms), AdminRefusal::NeedsOtp)?;
+        }
+        Ok(state.write(&Change::SecondFactorSet(at.user, Some(factor)))?)
+    }
+
+    /// Logs in on the client's former device if that is still logged in, or else adds a device. Returns the device id.
+    fn log_in_device<S: State>(&self, state: &mut S, at: Context) -> Result<u64, Rejection<S::Error>> {
+        let former = state.device(self.former)?;
+        if former.is_some_and(|device| device.live && device.user == at.user && !device.legacy) {
+            LoginDevice { device: self.former, name: self.new.name, token_hash: self.new.token_hash }
+                .log_in(state, at)?;
+            return Ok(self.former);
+        }
+        self.new.log_in(state, at)?;
+        Ok(self.new.device)
     }
 }
 
-/// A wrong code is counted although the write is refused.
-fn use_code<S: State>(state: &mut S, at: Context, otp: Otp) -> Result<(), Rejection<S::Error>> {
+/// Checks a TOTP code or a recovery code, and marks it as used.
+///
+/// A wrong code is refused, but unlike other refusals it changes the state: the failure counts towards the lockout.
+fn consume_code<S: State>(state: &mut S, at: Context, otp: Otp) -> Result<(), Rejection<S::Error>> {
     let Some(mut factor) = state.second_factor(at.user)? else { return refuse(AdminRefusal::WrongOtp) };
     let is_right = match otp {
         Otp::Step(_) if factor.is_locked(at.time_ms) => return refuse(AdminRefusal::OtpLocked),
-        Otp::Step(step) => (step > factor.step).then(|| factor.step = step).is_some(),
-        Otp::Recovery(digest) => factor.recovery.extract_if(.., |unused| *unused == digest).count() > 0,
+        Otp::Step(step) => factor.consume_step(step),
+        Otp::Recovery(digest) => factor.consume_recovery_code(digest),
     };
-    (factor.failures, factor.failed_ms) =
-        if is_right { (0, 0) } else { (factor.failures.saturating_add(1), at.time_ms) };
+
+    if is_right {
+        factor.failures = 0;
+        factor.failed_ms = 0;
+    } else {
+        factor.failures = factor.failures.saturating_add(1);
+        factor.failed_ms = at.time_ms;
+    }
     state.write(&Change::SecondFactorSet(at.user, Some(&factor)))?;
     require(is_right, AdminRefusal::WrongOtp)
 }
 
-/// Creates a login link, in place of the account's earlier one.
+/// Finds the valid login link whose code has the SHA-256 `digest`, and deletes the link.
+fn consume_login_link<S: State>(
+    state: &mut S,
+    at: Context,
+    digest: &[u8; 32],
+) -> Result<Authenticated, Rejection<S::Error>> {
+    let link = state.invitation(digest)?.filter(|found| found.login_ms != 0 && found.is_valid(at.time_ms));
+    let Some(link) = link else { return refuse(AdminRefusal::BadInvitation) };
+    state.write(&Change::InvitationsDropped(InvitationFilter::Digest(digest)))?;
+    Ok(Authenticated { user: link.user, time_ms: link.login_ms })
+}
+
+/// Ends all logins of the user except the one on `kept_device`, including legacy logins and unused login links.
+fn log_out_other_devices<S: State>(state: &mut S, at: Context, kept_device: u64) -> Result<(), S::Error> {
+    for device in state.live_devices(at.user)? {
+        if device != kept_device {
+            devices::log_out(state, at, at.user, device, Revocation::MethodChanged)?;
+        }
+    }
+    addresses::free_all(state, at.user)?;
+    state.write(&Change::InvitationsDropped(InvitationFilter::LoginOf(at.user)))
+}
+
+/// Creates a single-use link that logs a new device in without a password. It replaces any earlier login link of the
+/// account.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MakeLoginLink {
-    /// SHA-256 of its code.
+    /// The SHA-256 of the secret code in the link.
     pub digest: [u8; 32],
-    /// Id of the account.
+    /// Id of the account to which the link logs in.
     pub user: u64,
-    /// Id of that user's device; 0 for an operator.
+    /// Id of the device on which the user creates the link, or 0 if an operator creates it.
     pub device: u64,
-    /// Validity in milliseconds.
+    /// How long the link stays valid, in milliseconds.
     pub valid_ms: u64,
+}
+
+impl MakeLoginLink {
+    fn is_by_operator(&self) -> bool {
+        self.device == 0
+    }
 }
 
 impl Op for MakeLoginLink {
@@ -163,7 +229,7 @@ impl Op for MakeLoginLink {
     }
 
     fn authorize(&self, auth: Auth) -> bool {
-        auth == if self.device == 0 { Auth::Operator } else { Auth::Device { device: self.device } }
+        if self.is_by_operator() { auth == Auth::Operator } else { auth == Auth::Device { device: self.device } }
     }
 
     fn validate(&self) -> bool {
@@ -176,20 +242,31 @@ impl Op for MakeLoginLink {
         let flags = live(state, user)?.flags;
         require(!flags.suspended, AdminRefusal::Suspended)?;
         require(!flags.bot, AdminRefusal::IsBot)?;
-        // The new device inherits the time, so a chain of links does not keep a login recent.
-        let login_ms = if device == 0 { at.time_ms } else { devices::own_device(state, user, device)?.password_ms };
-        if device == 0 {
+
+        let login_ms = if self.is_by_operator() {
             audit::record(state, at, AdminAct::CreateLoginLink, Subject::user(user))?;
+            at.time_ms
         } else {
-            let may_log_in = state.factor_needed(user)? != Some(AdminRefusal::NeedsEnrolment);
-            require(may_log_in && at.time_ms.abs_diff(login_ms) <= RECENT_PASSWORD_MS, AdminRefusal::NeedsPassword)?;
-        }
+            // The link carries the login time of the creating device. Otherwise a chain of links could keep a login
+            // recent forever, without anybody entering the password.
+            let login_ms = devices::own_device(state, user, device)?.password_ms;
+            let is_recent = at.time_ms.abs_diff(login_ms) <= RECENT_PASSWORD_MS;
+            let must_enrol = state.factor_needed(user)? == Some(AdminRefusal::NeedsEnrolment);
+            require(is_recent && !must_enrol, AdminRefusal::NeedsPassword)?;
+            login_ms
+        };
+
+        let link = Invitation {
+            user,
+            uses: 1,
+            created_ms: at.time_ms,
+            expires_ms: at.time_ms.saturating_add(valid_ms),
+            // A `login_ms` of 0 would make this row a password reset link.
+            login_ms: login_ms.max(1),
+            ..Invitation::default()
+        };
         state.write(&Change::InvitationsDropped(InvitationFilter::LoginOf(user)))?;
-        let created_ms = at.time_ms;
-        let expires_ms = at.time_ms.saturating_add(valid_ms);
-        let invitation =
-            &Invitation { user, uses: 1, created_ms, expires_ms, login_ms: login_ms.max(1), ..Invitation::default() };
-        state.write(&Change::InvitationSet { digest, invitation })?;
+        state.write(&Change::InvitationSet { digest, invitation: &link })?;
         Ok(Outcome::Done)
     }
 
@@ -198,7 +275,7 @@ impl Op for MakeLoginLink {
     }
 }
 
-/// An operator removes the second factor of the user with this id, who is logged out everywhere.
+/// Lets an operator remove the second factor of the user with the given id. All devices of that user are logged out.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ResetSecondFactor(pub u64);
 
@@ -216,10 +293,11 @@ impl Op for ResetSecondFactor {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        if state.second_factor(self.0)?.is_some() {
-            state.write(&Change::SecondFactorSet(self.0, None))?;
-            log_out_everywhere(state, at, self.0, Revocation::MethodChanged)?;
-            audit::record(state, at, AdminAct::ResetSecondFactor, Subject::user(self.0))?;
+        let ResetSecondFactor(user) = *self;
+        if state.second_factor(user)?.is_some() {
+            state.write(&Change::SecondFactorSet(user, None))?;
+            log_out_everywhere(state, at, user, Revocation::MethodChanged)?;
+            audit::record(state, at, AdminAct::ResetSecondFactor, Subject::user(user))?;
         }
         Ok(Outcome::Done)
     }

@@ -1,4 +1,4 @@
-//! The changes that rules may make.
+//! The changes that the rules of the state machine can make to the replicated state.
 
 use serde::Serialize;
 use wire::replication::command::{CaStage, Writer};
@@ -12,29 +12,30 @@ use crate::push::Subscription;
 use crate::room::{Membership, Notice, Room, Webhook};
 use crate::sign_in::SecondFactor;
 
-/// One change of the state, with the row as it is afterwards.
+/// One change to the replicated state. Its fields hold the new values of the changed row.
 ///
-/// Changes are encoded into the chained hash. So variants and fields are only ever appended, and changing an existing
-/// one needs a new cluster version.
+/// Every change is serialized into the state hash that replicas compare. Variants and fields may therefore only be
+/// appended, and altering an existing one needs a new cluster version.
 ///
-/// `changed` is the change number. It is taken from [`NextIds::message`], which is then incremented.
+/// A field named `changed` is the change number, which orders all user-visible changes for sync. It is taken from
+/// [`NextIds::message`], which is then incremented.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub enum Change<'a> {
-    /// A new account.
+    /// An account is created.
     UserAdded {
         /// Id of the account, taken from [`NextIds::user`].
         id: u64,
         /// Name of the account.
         name: &'a str,
-        /// Keys of the name.
+        /// The normalised forms of the user name, for lookup, look-alike detection and search.
         keys: NameKeys<'a>,
         /// Nickname of the account.
         nickname: &'a str,
-        /// Search key of the nickname.
+        /// The normalised form of the nickname that user search matches against.
         nickname_search: &'a str,
         /// The new credential of the account.
         password_hash: StoredCredential<&'a str>,
-        /// View limit of the account.
+        /// Maximum number of unread messages that one request delivers to this user.
         view_limit: u32,
         /// Time of the sign-up in milliseconds since 1970.
         time_ms: u64,
@@ -45,38 +46,38 @@ pub enum Change<'a> {
         id: u64,
         /// Time of the deletion in milliseconds since 1970.
         time_ms: u64,
-        /// Number of this change.
+        /// The change number, which orders this change for sync.
         changed: u64,
     },
-    /// An account has another view limit.
+    /// The view limit of an account changes.
     ViewLimitSet {
         /// Id of the account.
         id: u64,
-        /// The new limit.
+        /// The new maximum number of unread messages that one request delivers.
         limit: u32,
-        /// Number of this change.
+        /// The change number, which orders this change for sync.
         changed: u64,
     },
-    /// A new conversation, with all receipts at 0.
+    /// A direct conversation is created. The read and delivery receipts of its members start at 0.
     ConversationAdded {
         /// Id of the conversation, taken from [`NextIds::conversation`].
         id: u64,
-        /// Text id of the conversation.
+        /// The text by which legacy clients identify the conversation.
         legacy_id: &'a str,
         /// User ids of the members, ascending.
         members: &'a [u64],
         /// Time of the creation in milliseconds since 1970.
         time_ms: u64,
-        /// Number of this change.
+        /// The change number, which orders this change for sync.
         changed: u64,
     },
-    /// A new message.
+    /// A user's message is appended to a conversation or room.
     MessageAdded {
-        /// Id of the message, taken from [`NextIds::message`]. Also the number of this change.
+        /// Id of the message, taken from [`NextIds::message`]. The id is also the change number.
         id: u64,
         /// Id of the conversation.
         conversation: u64,
-        /// Number of the message in its conversation, one above the last.
+        /// Number of the message in its conversation: one more than the number of the previous message.
         number: u64,
         /// User id of the sender.
         sender: u64,
@@ -84,11 +85,11 @@ pub enum Change<'a> {
         time_ms: u64,
         /// Text of the message.
         text: &'a str,
-        /// Writer of the message. It is kept permanently, so that a late retry is recognised.
+        /// The device or node that wrote the message. It is kept permanently, so that a late retry is recognised.
         writer: Writer,
         /// Sequence number of the write.
         seq: u64,
-        /// Reply, mentions and attachments, whose files become sent.
+        /// The reply target, the mentions and the attachments of the message. The attached files are marked as sent.
         references: &'a References,
     },
     /// A message is deleted. Its row stays as a tombstone, without the text, the details and the files.
@@ -97,14 +98,14 @@ pub enum Change<'a> {
         conversation: u64,
         /// Number of the message in its conversation.
         number: u64,
-        /// Number of this change.
+        /// The change number, which orders this change for sync.
         changed: u64,
     },
-    /// A new join code.
+    /// A join code is issued, with which a new node can join the cluster.
     CodeAdded {
         /// SHA-256 of the code's secret.
         hash: &'a [u8; 32],
-        /// End of validity in milliseconds since 1970.
+        /// Time at which the join code expires, in milliseconds since 1970.
         expires_ms: u64,
     },
     /// A node has used a join code.
@@ -114,18 +115,20 @@ pub enum Change<'a> {
         /// Id of the node.
         node: u64,
     },
-    /// Old join codes are forgotten.
+    /// Expired join codes are deleted.
     CodesForgotten {
-        /// Time in milliseconds since 1970. Codes that expired before it are forgotten.
+        /// Join codes that expired before this time, in milliseconds since 1970, are deleted.
         expired_before_ms: u64,
     },
-    /// A writer has a new position. With a higher epoch, all outcomes kept for the device are forgotten.
+    /// The last applied sequence number of a writer (a device or a node) advances. If the writer's epoch has increased,
+    /// the outcomes that were kept for answering its retries are deleted.
     WriterMoved {
-        /// Writer with its epoch.
+        /// The device or node whose writes were applied, with its current epoch.
         writer: Writer,
         /// Last sequence number that was applied.
         last_seq: u64,
-        /// Outcomes to keep, in postcard: `kept_count` of them, from `kept_first` on. Empty if there are none.
+        /// The postcard-encoded outcomes of `kept_count` writes, starting at the sequence number `kept_first`. They are
+        /// kept for answering retries. Empty if there are none.
         kept: &'a [u8],
         /// Sequence number of the first kept outcome.
         kept_first: u64,
@@ -143,17 +146,17 @@ pub enum Change<'a> {
         /// Time of the removal in milliseconds since 1970.
         time_ms: u64,
     },
-    /// A member's receipts have advanced.
+    /// The delivery and read receipts of a member of a direct conversation advance.
     ReceiptsAdvanced {
         /// Id of the conversation.
         conversation: u64,
         /// User id of the member.
         user: u64,
-        /// Messages up to this number are on a device. Never below `read`.
+        /// Messages up to this number were delivered to a device of the member. This is never less than `read`.
         delivered: u64,
         /// Messages up to this number were read.
         read: u64,
-        /// Number of this change.
+        /// The change number, which orders this change for sync.
         changed: u64,
     },
     /// A member has cleared their own view of a conversation.
@@ -162,41 +165,41 @@ pub enum Change<'a> {
         conversation: u64,
         /// User id of the member.
         user: u64,
-        /// Number of the last message that is gone from the view.
+        /// Messages up to this number are no longer shown to the member.
         upto: u64,
-        /// Number of this change.
+        /// The change number, which orders this change for sync.
         changed: u64,
     },
-    /// An account has another nickname.
+    /// The nickname of an account changes.
     NicknameSet {
         /// Id of the account.
         id: u64,
         /// The new nickname.
         nickname: &'a str,
-        /// Search key of the nickname.
+        /// The normalised form of the nickname that user search matches against.
         search: &'a str,
-        /// Number of this change.
+        /// The change number, which orders this change for sync.
         changed: u64,
     },
-    /// An account has another password.
+    /// The stored credential of an account is replaced.
     PasswordSet {
         /// Id of the account.
         id: u64,
         /// The new credential of the account.
         password_hash: StoredCredential<&'a str>,
     },
-    /// A new device.
+    /// A user logs in on a new device.
     DeviceAdded {
         /// Id of the device.
         id: u64,
-        /// User id of the owner.
+        /// Id of the user who owns the device.
         user: u64,
         /// Name that the client gave to the device.
         name: &'a str,
         /// Time of the login in milliseconds since 1970.
         time_ms: u64,
     },
-    /// A device is in use, or has logged in again.
+    /// The time at which a device was last used is updated, for example when it logs in again.
     DeviceSeen {
         /// Id of the device.
         id: u64,
@@ -205,21 +208,23 @@ pub enum Change<'a> {
         /// Time of the use in milliseconds since 1970.
         time_ms: u64,
     },
-    /// A device is logged out for good. Its position as a writer and its kept outcomes are removed. So are its tokens,
-    /// unless the logout [is deliberate](Revocation::is_deliberate): then they identify the client that must be told.
+    /// A device is logged out permanently, and its sequence number and kept outcomes are deleted.
+    ///
+    /// Its tokens are deleted too, unless the logout [is deliberate](Revocation::is_deliberate). In that case the
+    /// tokens stay, so that the cluster can recognise the client and tell it about the logout.
     DeviceRevoked {
         /// Id of the device.
         id: u64,
-        /// User id of the owner.
+        /// Id of the user who owns the device.
         user: u64,
         /// Time of the logout in milliseconds since 1970.
         time_ms: u64,
-        /// Reason for the logout, for a client that is connected as the device. It is not stored, and so no part of the
-        /// hash.
+        /// Reason for the logout, which is sent to a client that is connected as the device. The reason is not stored,
+        /// so it is left out of the state hash.
         #[serde(skip_serializing)]
         why: Revocation,
     },
-    /// A new or known token takes a role.
+    /// A device token is added, or an existing token gets a new role.
     TokenSet {
         /// Id of the device.
         device: u64,
@@ -227,83 +232,84 @@ pub enum Change<'a> {
         hash: &'a [u8; 32],
         /// New role of the token.
         role: TokenRole,
-        /// New rank of the token.
+        /// Orders the tokens of a device: a token that received its role later has a higher rank.
         rank: u64,
     },
-    /// A token is forgotten.
+    /// A device token is deleted.
     TokenDropped {
         /// SHA-256 of the token.
         hash: &'a [u8; 32],
     },
-    /// Clients at an address may act for a user.
+    /// Legacy clients at an IP address are allowed to act for a user without a password.
     AddressBound {
-        /// The address as IPv6. An IPv4 address is mapped.
+        /// The IP address of the clients, as IPv6. An IPv4 address is stored in its IPv4-mapped form.
         address: &'a [u8; 16],
         /// Id of the user.
         user: u64,
-        /// End of the permission in milliseconds since 1970.
+        /// Time at which the login of the address expires, in milliseconds since 1970.
         until_ms: u64,
-        /// The process that accepted the login, as a writer.
+        /// The node that accepted the login, with the epoch that identifies its process.
         by: Writer,
     },
-    /// Clients at an address may no longer act for a user.
+    /// Legacy clients at an IP address are no longer allowed to act for a user without a password.
     AddressFreed {
-        /// The address as IPv6. An IPv4 address is mapped.
+        /// The IP address of the clients, as IPv6. An IPv4 address is stored in its IPv4-mapped form.
         address: &'a [u8; 16],
         /// Id of the user.
         user: u64,
     },
-    /// Permissions of addresses have ended with time.
+    /// Expired logins of legacy clients, which are bound to IP addresses, are deleted.
     AddressesExpired {
-        /// Time in milliseconds since 1970. Permissions that ended before it are removed.
+        /// Logins that expired before this time, in milliseconds since 1970, are deleted.
         before_ms: u64,
     },
     /// The tombstone of a logged-out device is pruned.
     DeviceForgotten {
         /// Id of the device.
         id: u64,
-        /// User id of the owner.
+        /// Id of the user who owns the device.
         user: u64,
     },
-    /// The key of a node is recorded.
+    /// The public key of a node is pinned.
     NodeKeySet {
         /// Id of the node.
         node: u64,
         /// SHA-256 of the node's public key.
         key: &'a [u8; 32],
     },
-    /// A new device that represents the legacy clients at one address.
+    /// A device is created that represents all legacy clients of a user at one IP address.
     LegacyDeviceAdded {
         /// Id of the device.
         id: u64,
-        /// User id of the owner.
+        /// Id of the user who owns the device.
         user: u64,
         /// Name of the device, which holds the address of the clients.
         name: &'a str,
         /// Time of the login in milliseconds since 1970.
         time_ms: u64,
     },
-    /// Ids and change numbers are skipped, because lost entries may have used them.
+    /// A range of ids and change numbers is skipped, because log entries that were lost may have used them.
     NumbersSkipped {
-        /// Id of the process that started from an older data directory.
+        /// Random id of the skipped range, which ensures that each range is skipped only once.
         gap_id: &'a [u8; 16],
         /// Last change number before the gap.
         after: u64,
         /// First ids after the gap.
         next: NextIds,
     },
-    /// A CA has reached a rotation stage. An offered CA replaces an earlier offer, and a sole CA replaces all others.
+    /// A certificate authority (CA) reaches a stage of CA rotation. A newly offered CA replaces any earlier offer, and
+    /// a CA that becomes the only trusted one replaces all others.
     CaSet {
         /// Certificate of the CA, DER.
         certificate: &'a [u8],
         /// Stage that the CA has reached.
         stage: CaStage,
     },
-    /// All join codes are deleted, whenever they expire.
+    /// All join codes are deleted, including those that have not expired.
     JoinCodesCleared,
-    /// The keys of nodes that are neither members nor removed are deleted.
+    /// The pinned keys of nodes that are neither current nor removed members of the cluster are deleted.
     OrphanKeysDropped,
-    /// A row of a small synced table is set, see [`crate::records`].
+    /// A row is set in one of the small tables that are synced between a user's devices; see [`crate::records`].
     RecordSet {
         /// Id of the user whose devices receive the row.
         owner: u64,
@@ -311,29 +317,29 @@ pub enum Change<'a> {
         name: &'a str,
         /// Key of the row.
         key: u64,
-        /// New value; 0 leaves a tombstone.
+        /// The new value. The value 0 deletes the row and leaves a tombstone.
         value: u64,
-        /// Number of this change.
+        /// The change number, which orders this change for sync.
         changed: u64,
     },
-    /// A room is new, or has other settings or another size.
+    /// A room is created, or its settings or its member count change.
     RoomSet {
-        /// Id of the room. That of a new one is taken from [`NextIds::conversation`].
+        /// Id of the room. The id of a new room is taken from [`NextIds::conversation`].
         id: u64,
-        /// The room as it is afterwards.
+        /// The new row of the room.
         room: &'a Room,
-        /// Number of this change; `None` if the members are not notified.
+        /// The change number, or `None` if the members are not notified of this change.
         touched: Option<u64>,
     },
-    /// A user has another role or floor in a room.
+    /// A user's role in a room changes, or the message number up to which the room's history is hidden from the user.
     MembershipSet {
         /// Id of the room.
         room: u64,
         /// Id of the user.
         user: u64,
-        /// The membership as it is afterwards.
+        /// The new row of the user's membership.
         membership: Membership,
-        /// Number of this change.
+        /// The change number, which orders this change for sync.
         changed: u64,
     },
     /// A member's read position in a room has advanced.
@@ -344,97 +350,101 @@ pub enum Change<'a> {
         user: u64,
         /// Messages up to this number were read.
         read: u64,
-        /// Number of this change.
+        /// The change number, which orders this change for sync.
         changed: u64,
     },
-    /// A new notice, which is a message with sender 0.
+    /// A notice is appended to a room. A notice reports an event such as a join, and is stored as a message with sender
+    /// 0.
     NoticeAdded {
-        /// Id of the message, taken from [`NextIds::message`]. Also the number of this change.
+        /// Id of the message, taken from [`NextIds::message`]. The id is also the change number.
         id: u64,
         /// Id of the room.
         room: u64,
-        /// Number of the message in its room, one above the last.
+        /// Number of the notice in its room: one more than the number of the previous message.
         number: u64,
         /// Time of the message in milliseconds since 1970.
         time_ms: u64,
-        /// What the notice reports.
+        /// The event that the notice reports.
         notice: Notice,
-        /// Name or topic, where the notice has one.
+        /// The room name or topic to which the event refers; empty for other events.
         text: &'a str,
     },
-    /// The oldest rows of a deleted room, messages and tombstones, are removed.
+    /// A batch of the oldest messages and tombstones of a deleted room is removed.
     RoomPurged {
         /// Id of the room.
         room: u64,
-        /// Most messages, and most tombstones, that are removed.
+        /// Maximum number of messages to remove. The same maximum applies separately to tombstones.
         count_max: u32,
     },
-    /// An account has other flags.
+    /// The flags of an account change, for example when it is suspended or made an administrator.
     FlagsSet {
         /// Id of the account.
         id: u64,
-        /// The flags as they are afterwards.
+        /// The new flags of the account.
         flags: Flags,
-        /// Number of this change.
+        /// The change number, which orders this change for sync.
         changed: u64,
     },
-    /// A setting of the cluster is set.
+    /// A cluster-wide setting changes.
     PolicySet {
-        /// The setting.
+        /// The setting that changes.
         setting: Setting,
-        /// Its new value.
+        /// The new value of the setting.
         value: u64,
     },
-    /// An invitation or reset link is new.
+    /// An invitation, a password reset link or a login link is created.
     InvitationSet {
-        /// SHA-256 of its code.
+        /// SHA-256 of the secret code in the link.
         digest: &'a [u8; 32],
-        /// The invitation as it is afterwards.
+        /// The new row of the invitation or link.
         invitation: &'a Invitation,
     },
-    /// Invitations and reset links end, if there are any. Those that nobody has used are removed.
+    /// The invitations and links that match the filter become invalid. The row of an invitation is kept only if
+    /// somebody has used it.
     InvitationsDropped(InvitationFilter<'a>),
-    /// A new report, under an id above all earlier ones.
+    /// An abuse report is stored. It gets a higher id than all earlier reports.
     ReportAdded(&'a Report),
-    /// The report with this id is removed.
+    /// The abuse report with this id is removed.
     ReportDropped(u64),
-    /// A new row of the audit log. The oldest of its class is removed beyond [`wire::limits::AUDIT_ROWS_MAX`].
+    /// A row is appended to the audit log. If its class then has more than [`wire::limits::AUDIT_ROWS_MAX`] rows, the
+    /// oldest row of that class is removed.
     Audited(AuditRow<'a>),
-    /// The oldest rows of a conversation or room, messages and tombstones, are removed.
+    /// A batch of the oldest messages and tombstones of a conversation or room is removed, because their retention
+    /// period has ended.
     MessagesExpired {
         /// Id of the conversation or room.
         conversation: u64,
         /// Only rows up to this number are removed.
         upto: u64,
-        /// Most messages, and most tombstones, that are removed.
+        /// Maximum number of messages to remove. The same maximum applies separately to tombstones.
         count_max: u32,
     },
-    /// The floor of a room has risen, because its messages have expired.
+    /// The oldest messages of a room are hidden from all members, because their retention period has ended.
     RoomFloorRaised {
         /// Id of the room.
         room: u64,
         /// New value of [`Retention::floor`](crate::room::Retention::floor).
         floor: u64,
-        /// Number of this change.
+        /// The change number, which orders this change for sync.
         changed: u64,
     },
-    /// An import has begun or advanced. [`NextIds`] rise above the ids that it has reserved.
+    /// An import begins or makes progress. [`NextIds`] is raised above the ids that the import has reserved.
     ImportAdvanced {
-        /// SHA-256 of its file.
+        /// SHA-256 of the imported file.
         digest: &'a [u8; 32],
-        /// The import as it is afterwards.
+        /// The new progress of the import.
         progress: ImportProgress,
     },
-    /// A cluster record is replaced.
+    /// A cluster record is replaced. Cluster records hold settings and keys that all nodes share (docs/adr/0064).
     ClusterRecordSet {
-        /// Which record.
+        /// Id of the cluster record.
         id: u8,
-        /// Number of such changes so far, this one included.
+        /// Number of times that the cluster record has been set, including this time.
         revision: u64,
         /// The encoded record.
         value: &'a [u8],
     },
-    /// A message has another text or other mentions.
+    /// The text or the mentions of a message are edited.
     MessageEdited {
         /// Id of the conversation.
         conversation: u64,
@@ -444,13 +454,13 @@ pub enum Change<'a> {
         sender: u64,
         /// The new text.
         text: &'a str,
-        /// The new mentions.
+        /// Ids of all users whom the edited message mentions.
         mentions: &'a [u64],
-        /// Those of `mentions` that the message did not have before.
+        /// Ids of the users whom the message did not mention before this edit.
         added: &'a [u64],
         /// Time of the edit in milliseconds since 1970.
         time_ms: u64,
-        /// Number of this change.
+        /// The change number, which orders this change for sync.
         changed: u64,
     },
     /// A user has added or removed a reaction.
@@ -461,59 +471,60 @@ pub enum Change<'a> {
         number: u64,
         /// Id of the user.
         user: u64,
-        /// The emoji.
+        /// The emoji of the reaction.
         emoji: &'a str,
-        /// Whether the user has the reaction afterwards.
+        /// True if the reaction is added, and false if it is removed.
         on: bool,
-        /// Number of users who have it afterwards.
+        /// Number of users who have reacted with this emoji, after this change.
         count: u64,
-        /// Number of this change.
+        /// The change number, which orders this change for sync.
         changed: u64,
     },
-    /// An upload has begun.
+    /// The upload of a file begins.
     FileBegun {
         /// Id of the file, taken from [`NextIds::message`].
         id: u64,
-        /// Id of the user who uploads it.
+        /// Id of the user who uploads the file.
         owner: u64,
-        /// Number by which that user names the upload.
+        /// The number that the client has chosen to identify the upload, so that it can retry or resume it.
         key: u64,
         /// Size of the file in bytes.
         size: u64,
         /// SHA-256 of the file.
         sha256: &'a [u8; 32],
-        /// Time of the beginning in milliseconds since 1970.
+        /// Time at which the upload began, in milliseconds since 1970.
         time_ms: u64,
     },
-    /// A majority of the voters has the file with this id.
+    /// A majority of the voting nodes has stored the file with this id.
     FileStored(u64),
-    /// The file with this id is removed, other than with its message.
+    /// The file with this id is removed. Files that are removed because their message is deleted do not use this
+    /// change.
     FileDropped(u64),
-    /// A new webhook.
+    /// An incoming webhook is created.
     WebhookAdded {
-        /// SHA-256 of its code.
+        /// SHA-256 of the secret code in the link.
         digest: &'a [u8; 32],
-        /// The webhook.
+        /// The account, the room and the creator of the webhook.
         webhook: Webhook,
     },
     /// A webhook has posted a message with an idempotency key.
     WebhookKeyUsed {
         /// User id of the webhook.
         user: u64,
-        /// SHA-256 of the key.
+        /// SHA-256 of the idempotency key.
         key: &'a [u8; 32],
         /// Id of the message.
         message: u64,
         /// Time of the message in milliseconds since 1970.
         time_ms: u64,
-        /// Some of the keys from before this time are removed.
+        /// Idempotency keys from before this time have expired. This change also removes some of them.
         since_ms: u64,
     },
     /// The password was entered again on a device.
     PasswordEntered {
         /// Id of the device.
         device: u64,
-        /// Time in milliseconds since 1970.
+        /// Time of this change in milliseconds since 1970.
         time_ms: u64,
     },
     /// A member leaves a room.
@@ -522,91 +533,93 @@ pub enum Change<'a> {
         room: u64,
         /// Id of the user.
         user: u64,
-        /// Number above which the user could see the messages.
+        /// The user could see the room's messages above this number.
         floor: u64,
-        /// Number of the newest message.
+        /// Number of the room's newest message at the time when the user left.
         last: u64,
     },
-    /// Somebody has taken one use of an invitation.
+    /// A user uses an invitation, which reduces its remaining uses by one.
     InvitationUsed {
-        /// SHA-256 of its code.
+        /// SHA-256 of the secret code in the link.
         digest: &'a [u8; 32],
         /// Id of the user.
         user: u64,
     },
-    /// The organisation has another name.
+    /// The organisation is renamed.
     OrganisationNamed(&'a str),
-    /// An account has another user name. The former one stays reserved for a while.
+    /// The user name of an account changes. The former name stays reserved for [`wire::limits::NAME_RESERVATION_MS`].
     UserRenamed {
         /// Id of the account.
         id: u64,
-        /// The new name.
+        /// The new user name.
         name: &'a str,
-        /// Keys of the name.
+        /// The normalised forms of the user name, for lookup, look-alike detection and search.
         keys: NameKeys<'a>,
-        /// Time in milliseconds since 1970.
+        /// Time of this change in milliseconds since 1970.
         time_ms: u64,
     },
-    /// A message is pinned or unpinned, or has another number of replies.
+    /// A message is pinned or unpinned, or its reply count changes.
     MessageAnnotated {
         /// Id of the conversation.
         conversation: u64,
         /// Number of the message in its conversation.
         number: u64,
-        /// Whether it is pinned.
+        /// Whether the message is pinned after this change.
         pinned: bool,
-        /// Number of its replies.
+        /// Number of replies to the message after this change.
         replies: u64,
-        /// Number of this change.
+        /// The change number, which orders this change for sync.
         changed: u64,
     },
-    /// The picture of a room, or else of a user, is replaced. A [`Change::ProfileSet`] or [`Change::RoomSet`] follows.
+    /// The picture of a user or a room is replaced. A [`Change::ProfileSet`] or [`Change::RoomSet`] follows, which
+    /// stores the id of the new picture.
     PictureSet {
-        /// Id of the user, or 0.
+        /// Id of the user who owns the picture, or 0 for the picture of a room.
         user: u64,
-        /// Id of the room, or 0.
+        /// Id of the room that owns the picture, or 0 for the picture of a user.
         room: u64,
-        /// Id of the new picture, which is the number of the change that follows.
+        /// Id of the new picture, which equals the change number of the following change; 0 if the picture is removed.
         id: u64,
-        /// Its bytes; empty for none.
+        /// The JPEG bytes of the picture; empty if the picture is removed.
         jpeg: &'a [u8],
     },
-    /// An account has another picture or status line.
+    /// The picture or the status line of an account changes.
     ProfileSet {
         /// Id of the account.
         id: u64,
-        /// Id of its picture; 0 for none.
+        /// Id of the account's picture; 0 if it has none.
         picture: u64,
-        /// Its status line.
+        /// The status line of the account; empty if it has none.
         status: &'a str,
-        /// Number of this change.
+        /// The change number, which orders this change for sync.
         changed: u64,
     },
-    /// The push subscription of a device is set or removed. Another device with its endpoint loses that.
+    /// The push subscription of a device is set or removed. If another device has the same endpoint, its subscription
+    /// is removed.
     PushSet {
         /// Id of the device.
         device: u64,
-        /// Id of its user.
+        /// Id of the user who owns the device.
         user: u64,
-        /// The new one.
+        /// The new subscription, or `None` to remove the subscription.
         subscription: Option<&'a Subscription>,
     },
-    /// The subscription with this endpoint is removed, if there is one.
+    /// The push subscription with the same endpoint is removed, if there is one.
     PushExpired(&'a Subscription),
     /// The second factor of the user with this id is set or removed.
     SecondFactorSet(u64, Option<&'a SecondFactor>),
-    /// An import remembers a number.
+    /// An import stores a value that later imports of the same source need, such as the id that it gave to a person.
     ImportKeySet {
-        /// What the number is.
+        /// The key, which determines the meaning of `value`.
         key: ImportKey,
-        /// The number.
+        /// The id, message number or flag that is stored under `key`.
         value: u64,
     },
-    /// An imported account was a webhook before it was deleted.
+    /// The creator of an imported webhook account is recorded, although that account is already deleted.
     CreatorSet {
         /// User id of the webhook.
         user: u64,
-        /// User id of its creator.
+        /// Id of the user who created the webhook.
         by: u64,
     },
 }

@@ -1,4 +1,4 @@
-//! Renaming of accounts and of the organisation.
+//! Lets an administrator rename an account or the organisation.
 
 use serde::{Deserialize, Serialize};
 use wire::limits::NAME_RESERVATION_MS;
@@ -15,24 +15,25 @@ use crate::features::audit::{self, may_administer, require_admin};
 use crate::features::reauthentication::require_recent_password;
 use crate::features::settings::SetNickname;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
-use crate::rule::{Context, RuleResult, key_is_bounded, name_is_bounded, require};
+use crate::rule::{Context, Rejection, RuleResult, key_is_bounded, name_is_bounded, require};
 use crate::state::{Change, Lookup, NameKeys, Rows, State};
 
 /// Renames an account or the organisation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Rename<'a> {
-    /// Sets the name that the first page shows.
+    /// Sets the name of the organisation, which clients show before the login.
     Organisation(&'a str),
-    /// Sets both names of an account. Its former user name stays reserved like that of a deleted account.
+    /// Sets the user name and the nickname of an account. The former user name stays reserved for
+    /// [`NAME_RESERVATION_MS`], so that nobody else can take it at once.
     Account {
         /// Id of the account.
         user: u64,
-        /// The user name.
+        /// The new user name.
         username: &'a str,
-        /// Keys of the user name.
+        /// The normalised forms of the new user name, for lookup, look-alike detection and search.
         #[serde(borrow)]
         keys: NameKeys<'a>,
-        /// The nickname.
+        /// The new nickname, with its search key.
         #[serde(borrow)]
         nickname: SetNickname<'a>,
     },
@@ -48,7 +49,8 @@ impl Prepare for request::Rename<'_> {
         names::check(username).map_err(|why| Invalid::new(Code::NameRefused, format!("this user name {why}")))?;
         let Keys { fold, skeleton, search } = &Keys::of(username);
         let nickname = SetNickname { nickname: name, search: &names::search_key(name) };
-        Ok(EncodedOp::new(&Rename::Account { user, username, keys: NameKeys { fold, skeleton, search }, nickname }))
+        let keys = NameKeys { fold, skeleton, search };
+        Ok(EncodedOp::new(&Rename::Account { user, username, keys, nickname }))
     }
 }
 
@@ -79,23 +81,17 @@ impl Op for Rename<'_> {
                 state.write(&Change::OrganisationNamed(name))?;
                 audit::record_named(state, at, AdminAct::Rename, Subject::default(), name)?;
             }
-            Rename::Account { user, username: name, keys, ref nickname } => {
-                let was = account(state, user)?;
-                require(at.user == user || outranks(state, at.user, was.flags)?, AdminRefusal::NeedsOperator)?;
+            Rename::Account { user, username, keys, ref nickname } => {
+                let before = account(state, user)?;
+                require(at.user == user || outranks(state, at.user, before.flags)?, AdminRefusal::NeedsOperator)?;
                 require_recent_password(state, at)?;
-                if was.name != name {
-                    refuse_webhook(state, user)?;
-                    let since_ms = at.time_ms.saturating_sub(NAME_RESERVATION_MS);
-                    let holders = state.users_colliding(name, (keys.fold, keys.skeleton), since_ms)?;
-                    require(
-                        holders.into_iter().chain(state.user_named(name)?).all(|id| id == user),
-                        Refusal::NameTaken,
-                    )?;
-                    state.write(&Change::UserRenamed { id: user, name, keys, time_ms: at.time_ms })?;
+
+                if before.name != username {
+                    set_username(state, at, user, username, keys)?;
                 }
-                // This also tells clients of the user name.
+                // The nickname is set even if it is unchanged, because that change also sends the user name to clients.
                 nickname.apply(state, Context { user, ..at })?;
-                audit::record_named(state, at, AdminAct::Rename, Subject::user(user), &was.name)?;
+                audit::record_named(state, at, AdminAct::Rename, Subject::user(user), &before.name)?;
             }
         }
         Ok(Outcome::Done)
@@ -104,4 +100,22 @@ impl Op for Rename<'_> {
     fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
         Ok(*first == Outcome::Done)
     }
+}
+
+/// Changes the user name of an account, unless another account has or has recently had a colliding name.
+fn set_username<S: State>(
+    state: &mut S,
+    at: Context,
+    user: u64,
+    name: &str,
+    keys: NameKeys<'_>,
+) -> Result<(), Rejection<S::Error>> {
+    refuse_webhook(state, user)?;
+
+    let reserved_since_ms = at.time_ms.saturating_sub(NAME_RESERVATION_MS);
+    let mut holders = state.users_colliding(name, (keys.fold, keys.skeleton), reserved_since_ms)?;
+    holders.extend(state.user_named(name)?);
+    require(holders.iter().all(|&holder| holder == user), Refusal::NameTaken)?;
+
+    Ok(state.write(&Change::UserRenamed { id: user, name, keys, time_ms: at.time_ms })?)
 }

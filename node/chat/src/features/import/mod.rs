@@ -380,6 +380,13 @@ fn is_valid_message(message: &Message, hashes: usize) -> bool {
 
 type Step<S, T = ()> = Result<T, Rejection<<S as State>::Error>>;
 
+/// A member's positions in a direct conversation, as message numbers.
+struct Positions {
+    cleared: u64,
+    read: u64,
+    delivered: u64,
+}
+
 /// Applies single items. Each is either refused before its first change, or applied in full.
 struct Importer<'s, S> {
     state: &'s mut S,
@@ -460,7 +467,7 @@ impl<S: State> Importer<'_, S> {
                 match self.state.conversation(id)? {
                     Some(direct) => {
                         require(direct.members.contains(&user), Refusal::NoSuchConversation)?;
-                        self.set_receipts(id, user, [floor, read, delivered])?;
+                        self.set_receipts(id, user, Positions { cleared: floor, read, delivered })?;
                     }
                     None => self.add_member(id, user, Membership { role, floor, read: read.max(floor), joined: 0 })?,
                 }
@@ -683,7 +690,8 @@ impl<S: State> Importer<'_, S> {
         self.write(&Change::ConversationAdded { id, legacy_id, members, time_ms, changed })
     }
 
-    fn set_receipts(&mut self, conversation: u64, user: u64, [upto, read, delivered]: [u64; 3]) -> Step<S> {
+    fn set_receipts(&mut self, conversation: u64, user: u64, positions: Positions) -> Step<S> {
+        let Positions { cleared: upto, read, delivered } = positions;
         let was = self.state.member_receipts(conversation, user)?;
         let delivered = delivered.max(read).max(was.delivered);
         let read = read.max(was.read);
