@@ -234,7 +234,7 @@ impl StateReader {
                     legacy_id: row.get(1)?,
                     other: row.get(2)?,
                     other_live: row.get(3)?,
-                    unread: self.unread.count(&self.connection, (user, u64_at(row, 0)?), u64_at(row, 4)?, u64_at(row, 5)?)?,
+                    unread: self.unread.count(&self.connection, user, u64_at(row, 0)?, u64_at(row, 4)?, u64_at(row, 5)?)?,
                 })
             },
         )?)

@@ -1,7 +1,8 @@
 //! Thread pool for queries, so that no read blocks the async thread or the apply thread.
 //!
-//! The queue is fair: round-robin over subnets, then over each subnet's accounts and anonymous connections, with one
-//! running query for each. So an account with five hundred expensive queries delays only itself.
+//! The queue is fair. It serves subnets round-robin, and within a subnet it serves accounts and anonymous connections
+//! round-robin, running at most one query for each. An account with five hundred expensive queries therefore delays
+//! only itself.
 
 use std::fmt;
 use std::path::Path;
@@ -18,7 +19,8 @@ use crate::machine::apply::ApplyThread;
 use crate::machine::state::OpenError;
 use crate::query::{QueryError, StateReader};
 
-/// Niceness of the threads that read for clients. Long pages for a few would otherwise hold up the messages of all.
+/// Scheduling niceness of the query threads. At normal priority, large reads by a few clients would delay the delivery
+/// of everybody's messages.
 const QUERY_NICE: i32 = 7;
 
 /// Maximum number of queued queries. At some tens of microseconds each, they take a fraction of a second. Beyond that,
@@ -28,13 +30,13 @@ const QUEUE_MAX: usize = 4096;
 const BOUNDS: Bounds = Bounds {
     waiting_max: QUEUE_MAX,
     waiting_per_key_max: QUEUE_MAX,
-    // The other threads stay free for other connections.
+    // One client occupies at most one thread, so the other threads stay available to other clients.
     in_flight_per_key_max: 1,
 };
 
 type QueryJob = Box<dyn FnOnce(&StateReader) + Send>;
 
-/// Number of a connection within its network.
+/// Identifies a connection, or an account (see [`Queries::for_account`]), within its subnet.
 type ConnNumber = u64;
 
 /// Fair queue key for the node's own queries.
@@ -47,11 +49,17 @@ pub struct Queries {
     fault_latch: FaultLatch,
     writer: Option<ApplyThread>,
     queue_key: (Network, ConnNumber),
-    /// Reader of [`Queries::on_this_thread`], and the number of its queries.
-    reader: Option<Arc<Mutex<(StateReader, usize)>>>,
+    /// Replaces the threads in tests; see [`Queries::on_this_thread`].
+    inline: Option<Arc<Mutex<InlineReader>>>,
 }
 
-/// Owner of the threads, which end when this value is dropped.
+/// A reader that runs queries on the calling thread, and counts them.
+struct InlineReader {
+    reader: StateReader,
+    queries_run: usize,
+}
+
+/// Keeps the query threads running. Dropping this value makes them exit once the queue is empty.
 struct Handle(Arc<Queue>);
 
 impl Drop for Handle {
@@ -100,44 +108,48 @@ impl Queries {
                 .spawn(move || serve(&reader, &queue))
                 .map_err(|source| OpenError::Io { path: path.to_owned(), source })?;
         }
-        Ok(Queries { handle: Arc::new(handle), fault_latch, writer: None, queue_key: INTERNAL_KEY, reader: None })
+        Ok(Queries { handle: Arc::new(handle), fault_latch, writer: None, queue_key: INTERNAL_KEY, inline: None })
     }
 
-    /// Makes each query wait until all entries that `writer` has acknowledged are committed.
+    /// Makes each query wait until the apply thread `writer` has committed to SQLite all writes that it has
+    /// acknowledged. A query then sees every write that was answered before the query began (docs/adr/0039).
     #[must_use]
     pub fn beside(self, writer: ApplyThread) -> Queries {
         Queries { writer: Some(writer), ..self }
     }
 
-    /// A handle to the same threads, whose queries do not wait for the writer. They may miss the newest entries.
+    /// Returns a handle whose queries do not wait for the apply thread to commit. Such queries may miss the newest
+    /// writes.
     pub fn without_commit_wait(&self) -> Queries {
         Queries { writer: None, ..self.clone() }
     }
 
     /// For tests: runs every query synchronously on the calling thread, so that results arrive in a deterministic order.
     pub fn on_this_thread(path: &Path) -> Queries {
-        let reader = Some(Arc::new(Mutex::new((StateReader::open(path).expect("the test has a state"), 0))));
-        Queries { reader, ..Queries::start(path, 0, FaultLatch::default()).expect("no thread is started") }
+        let reader = StateReader::open(path).expect("the test has a state");
+        let inline = Some(Arc::new(Mutex::new(InlineReader { reader, queries_run: 0 })));
+        Queries { inline, ..Queries::start(path, 0, FaultLatch::default()).expect("no thread is started") }
     }
 
-    /// Number of queries that [`Queries::on_this_thread`] has run.
+    /// For tests: returns the number of queries that a handle from [`Queries::on_this_thread`] has run.
     pub fn count(&self) -> usize {
-        self.reader.as_ref().expect("only these queries are counted").lock().expect("no query panics").1
+        let inline = self.inline.as_ref().expect("only the queries of `on_this_thread` are counted");
+        inline.lock().expect("no query panics").queries_run
     }
 
-    /// A handle to the same threads, whose queries are queued under the key of one connection.
+    /// Returns a handle whose queries count towards the fair share of one client connection.
     pub fn for_connection(&self, network: Network, connection: u64) -> Queries {
         Queries { queue_key: (network, connection), ..self.clone() }
     }
 
-    /// A handle to the same threads, whose queries are queued under the key of one account in the same network. So an
-    /// account occupies one thread, however many connections it opens.
+    /// Returns a handle whose queries count towards the fair share of one account, in the subnet of this handle. The
+    /// account then occupies at most one thread from that subnet, however many connections it opens.
     pub fn for_account(&self, user: u64) -> Queries {
-        // Connection numbers never have all their high bits set.
+        // The inverted user id has its high bits set, so it cannot equal a connection number.
         self.for_connection(self.queue_key.0, !user)
     }
 
-    /// Runs `query` on one consistent state.
+    /// Runs `query` on a query thread, against one consistent snapshot of the database.
     ///
     /// # Errors
     /// The error of the query, or [`QueryError::Busy`] when too many queries wait, or the disk hangs.
@@ -150,10 +162,11 @@ impl Queries {
         {
             return Err(QueryError::Busy);
         }
+
         let (answer, answered) = oneshot::channel();
         let fault_latch = self.fault_latch.clone();
         self.push(Box::new(move |reader: &StateReader| {
-            // Nobody needs the answer any more when the asking connection is gone.
+            // The query is skipped if its caller has stopped waiting, for example because the client has disconnected.
             if !answer.is_closed() {
                 let result = reader.snapshot(query);
                 if let Err(error) = &result {
@@ -162,16 +175,17 @@ impl Queries {
                 let _ = answer.send(result);
             }
         }));
-        // A dropped job was rejected by the full queue, or evicted from it.
+        // The channel closes without an answer if the full queue has rejected or evicted the job.
         answered.await.unwrap_or(Err(QueryError::Busy))
     }
 
     fn push(&self, job: QueryJob) {
-        if let Some(reader) = &self.reader {
-            let (reader, count) = &mut *reader.lock().expect("no query panics");
-            *count += 1;
-            return job(reader);
+        if let Some(inline) = &self.inline {
+            let mut inline = inline.lock().expect("no query panics");
+            inline.queries_run += 1;
+            return job(&inline.reader);
         }
+
         let (network, connection) = self.queue_key;
         let displaced = self.handle.0.lock().queue.push(network, connection, job);
         self.handle.0.changed.notify_one();

@@ -347,7 +347,7 @@ impl OpenState<'_, '_> {
             watchers.files.note(tx.files.drain(..));
         }
         watchers.hashes.applied(kept, applied_hash(&tx.progress));
-        if mem::take(&mut tx.nodes) || before != (tx.progress.membership_log_id, tx.progress.cluster_version) {
+        if mem::take(&mut tx.roster_changed) || before != (tx.progress.membership_log_id, tx.progress.cluster_version) {
             watchers.reload_roster(connection, &tx.progress)?;
         }
         if let Some(Listener { audience, notify }) = &watchers.listener {

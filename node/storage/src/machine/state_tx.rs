@@ -25,6 +25,7 @@ use chat_state::state::{
 use rusqlite::{Connection, params};
 use wire::v2::admin::Setting;
 
+use self::devices::DeviceKind;
 use super::progress::Progress;
 use super::room_cache::RoomCache;
 use crate::tables::new_messages::NewMessages;
@@ -80,8 +81,8 @@ impl RowCache {
 pub(crate) struct Tx<'c> {
     connection: &'c Connection,
     pub(crate) progress: Progress,
-    /// Whether the roster has changed: a removed node, a node key, a CA, or the record for browsers.
-    pub(crate) nodes: bool,
+    /// Whether the roster has changed: a removed node, a node key, a CA, or a cluster record.
+    pub(crate) roster_changed: bool,
     /// Whether a text was deleted.
     pub(crate) deleted: bool,
     /// Number of messages that were deleted, edited or have expired.
@@ -102,7 +103,7 @@ impl<'c> Tx<'c> {
         Tx {
             connection,
             progress,
-            nodes: false,
+            roster_changed: false,
             deleted: false,
             removed_texts: 0,
             texts: Changes::new(),
@@ -595,9 +596,8 @@ impl Rows for Tx<'_> {
             }
             Change::PictureSet { user, room, id, jpeg } => self.set_picture([user, room], id, jpeg)?,
             Change::ProfileSet { id, picture, status, changed } => self.set_profile(id, picture, status, changed)?,
-            Change::PushSet { device, user, subscription } => {
-                push::set(db, device, subscription.map(|new| (user, new)))?
-            }
+            Change::PushSet { device, user, subscription: Some(new) } => push::set(db, device, user, new)?,
+            Change::PushSet { device, subscription: None, .. } => push::remove(db, device)?,
             Change::PushExpired(subscription) => push::expire(db, &subscription.endpoint)?,
             Change::SecondFactorSet(user, new) => device_rows::set_second_factor(db, user, new)?,
             Change::ImportKeySet { key, value } => imports::set_key(db, key, value)?,
@@ -622,10 +622,14 @@ impl Rows for Tx<'_> {
                 let kept = KeptOutcomes { first: kept_first, count: kept_count, outcomes: kept };
                 self.cache.writers.moved(db, writer, last_seq, kept)?;
             }
-            Change::DeviceAdded { id, user, name, time_ms } => self.add_device(id, user, name, time_ms, false)?,
-            Change::LegacyDeviceAdded { id, user, name, time_ms } => self.add_device(id, user, name, time_ms, true)?,
+            Change::DeviceAdded { id, user, name, time_ms } => {
+                self.add_device(id, user, name, time_ms, DeviceKind::V2)?
+            }
+            Change::LegacyDeviceAdded { id, user, name, time_ms } => {
+                self.add_device(id, user, name, time_ms, DeviceKind::Legacy)?
+            }
             Change::DeviceSeen { id, name, time_ms } => self.touch_device(id, name, time_ms)?,
-            Change::PasswordEntered { device, time_ms } => self.note_password(device, time_ms)?,
+            Change::PasswordEntered { device, time_ms } => self.set_password_time(device, time_ms)?,
             Change::DeviceRevoked { id, time_ms, why, .. } => self.revoke_device(id, time_ms, why)?,
             Change::DeviceForgotten { id, .. } => self.forget_device(id)?,
             Change::TokenSet { device, hash, role, rank } => device_rows::set_token(db, device, hash, role, rank)?,
@@ -644,7 +648,7 @@ impl Rows for Tx<'_> {
             Change::JoinCodesCleared => db.write("DELETE FROM join_codes", [])?,
             Change::OrphanKeysDropped => {
                 roster::drop_orphan_keys(db, &self.progress.membership)?;
-                self.nodes = true;
+                self.roster_changed = true;
             }
             Change::NodeKeySet { node, key } => self.set_node_key(node, key)?,
         }

@@ -149,7 +149,7 @@ impl StateReader {
 
     /// Number of messages of others above `number`. Deleted ones do not count.
     pub(super) fn unread_above(&self, user: u64, conversation: u64, number: u64) -> Result<u64, QueryError> {
-        Ok(self.unread.count(&self.connection, (user, conversation), number, self.last_number(conversation)?)?)
+        Ok(self.unread.count(&self.connection, user, conversation, number, self.last_number(conversation)?)?)
     }
 
     pub(super) fn last_number(&self, conversation: u64) -> Result<u64, QueryError> {

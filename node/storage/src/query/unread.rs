@@ -1,76 +1,103 @@
-//! Exact numbers of unread direct messages. A bot can leave millions, which take 50 ms each to count.
+//! Counts the unread messages of a direct conversation exactly, with a cache for large counts.
 //!
-//! A counter in the state would cost every message a write. Instead each reader remembers its long counts, and then
-//! counts only the messages by which a range differs from the remembered one.
+//! A bot can leave millions of messages unread, and counting them takes about 50 ms per million. A counter in the state
+//! would add a write to every message. Instead, each reader caches its large counts, and the next query counts only the
+//! messages by which its range differs from the cached range.
 
 use std::cell::RefCell;
+use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use rusqlite::Connection;
 
 use crate::tables::rows::{Prepared as _, sql};
 
-/// Message numbers in a range from which its count is remembered.
-const RANGE_MIN: u64 = 256;
+/// A count is cached only if its range spans at least this many message numbers. Shorter ranges are counted directly.
+const CACHED_RANGE_MIN: u64 = 256;
 
-/// Counts that one reader remembers.
+/// Maximum number of counts that one reader caches. A full cache is emptied.
 const COUNTS_MAX: usize = 4096;
 
-/// By user and conversation.
+/// One reader's cache of unread counts, keyed by user id and conversation id.
 #[derive(Debug, Default)]
-pub(crate) struct UnreadCounts(RefCell<BTreeMap<(u64, u64), Count>>);
+pub(crate) struct UnreadCounts(RefCell<BTreeMap<(u64, u64), CachedCount>>);
 
+/// The number of unread messages whose message numbers are above `above` and at most `upto`.
 #[derive(Debug, Clone, Copy)]
-struct Count {
+struct CachedCount {
     above: u64,
     upto: u64,
-    version: [Option<i64>; 3],
     messages: u64,
+    fingerprint: Fingerprint,
+}
+
+/// Summarises a conversation up to some message number. A cached count is valid while its fingerprint is unchanged.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Fingerprint {
+    /// Change number of the latest deletion, which changes when a message is deleted.
+    last_deletion: Option<i64>,
+    /// Number of the oldest message, which changes when messages expire.
+    oldest_number: Option<i64>,
+    /// Id of the newest message in the range, which changes when a snapshot installs a different history.
+    newest_id: Option<i64>,
+}
+
+impl Fingerprint {
+    fn read(db: &Connection, conversation: u64, upto: u64) -> rusqlite::Result<Fingerprint> {
+        let query = "SELECT (SELECT max(changed) FROM messages WHERE conversation = ?1 AND deleted = 1),
+            (SELECT min(number) FROM messages WHERE conversation = ?1 AND deleted = 0),
+            (SELECT id FROM messages WHERE conversation = ?1 AND deleted = 0 AND number <= ?2
+             ORDER BY number DESC LIMIT 1)";
+        db.prepare_cached(query)?.query_row([conversation, upto].map(sql), |row| {
+            Ok(Fingerprint { last_deletion: row.get(0)?, oldest_number: row.get(1)?, newest_id: row.get(2)? })
+        })
+    }
 }
 
 impl UnreadCounts {
-    /// Number of the undeleted messages of others above a number. `last` is the conversation's last number.
+    /// Counts the messages of `conversation` with a number above `above`, except deleted messages and those that `user`
+    /// has sent. `last` must be the number of the conversation's newest message.
     pub(super) fn count(
         &self,
         db: &Connection,
-        key @ (user, conversation): (u64, u64),
+        user: u64,
+        conversation: u64,
         above: u64,
         last: u64,
     ) -> rusqlite::Result<u64> {
-        let between = |above, upto| {
+        let count_between = |above, upto| {
             let query = "SELECT count(*) FROM messages
                          WHERE conversation = ?1 AND number > ?2 AND number <= ?3 AND sender <> ?4 AND deleted = 0";
             if above < upto { db.count(query, [conversation, above, upto, user].map(sql)) } else { Ok(0) }
         };
-        if last.saturating_sub(above) < RANGE_MIN {
-            return between(above, last);
+        if last.saturating_sub(above) < CACHED_RANGE_MIN {
+            return count_between(above, last);
         }
-        let mut counts = self.0.borrow_mut();
-        let now = version(db, conversation, last)?;
-        let messages = match counts.get(&key) {
-            Some(old)
-                if old.upto <= last
-                    && old.version == if old.upto == last { now } else { version(db, conversation, old.upto)? } =>
-            {
-                old.messages + between(old.upto, last)? + between(above, old.above)? - between(old.above, above)?
-            }
-            _ => between(above, last)?,
+
+        let fingerprint = Fingerprint::read(db, conversation, last)?;
+        let is_valid = |cached: &CachedCount| match cached.upto.cmp(&last) {
+            Ordering::Less => Fingerprint::read(db, conversation, cached.upto).map(|now| now == cached.fingerprint),
+            Ordering::Equal => Ok(fingerprint == cached.fingerprint),
+            Ordering::Greater => Ok(false),
         };
-        if counts.len() == COUNTS_MAX {
-            counts.clear();
+
+        let mut cache = self.0.borrow_mut();
+        let messages = match cache.get(&(user, conversation)) {
+            Some(cached) if is_valid(cached)? => {
+                let added_at_end = count_between(cached.upto, last)?;
+                let added_at_start = count_between(above, cached.above)?;
+                let removed_at_start = count_between(cached.above, above)?;
+                cached.messages + added_at_end + added_at_start - removed_at_start
+            }
+            _ => count_between(above, last)?,
+        };
+
+        if cache.len() == COUNTS_MAX {
+            cache.clear();
         }
-        counts.insert(key, Count { above, upto: last, version: now, messages });
+        cache.insert((user, conversation), CachedCount { above, upto: last, messages, fingerprint });
         Ok(messages)
     }
-}
-
-/// Changes when a message is deleted, when the oldest expire, and when a snapshot brings another history.
-fn version(db: &Connection, conversation: u64, upto: u64) -> rusqlite::Result<[Option<i64>; 3]> {
-    let query = "SELECT (SELECT max(changed) FROM messages WHERE conversation = ?1 AND deleted = 1),
-        (SELECT min(number) FROM messages WHERE conversation = ?1 AND deleted = 0),
-        (SELECT id FROM messages WHERE conversation = ?1 AND deleted = 0 AND number <= ?2 ORDER BY number DESC LIMIT 1)";
-    db.prepare_cached(query)?
-        .query_row([conversation, upto].map(sql), |row| Ok([row.get(0)?, row.get(1)?, row.get(2)?]))
 }
 
 #[cfg(test)]

@@ -1,4 +1,5 @@
-//! Stores changes to the cluster's members, keys and join codes.
+//! Writes cluster-level changes to `state.db`: removed nodes, node keys, CAs, cluster records, join codes and skipped
+//! ids.
 
 use chat_state::state::NextIds;
 use rusqlite::params;
@@ -14,7 +15,7 @@ impl Tx<'_> {
             "INSERT INTO removed_nodes (node, name, by, time_ms) VALUES (?1, ?2, ?3, ?4)",
             params![sql(node), name, by, sql(time_ms)],
         )?;
-        self.nodes = true;
+        self.roster_changed = true;
         Ok(())
     }
 
@@ -30,20 +31,20 @@ impl Tx<'_> {
     pub(super) fn set_cluster_record(&mut self, id: u8, revision: u64, value: &[u8]) -> rusqlite::Result<()> {
         let replace = "REPLACE INTO cluster_records (id, revision, value) VALUES (?1, ?2, ?3)";
         self.connection.write(replace, params![id, sql(revision), value])?;
-        self.nodes = true;
+        self.roster_changed = true;
         Ok(())
     }
 
     pub(super) fn set_ca(&mut self, certificate: &[u8], stage: CaStage) -> rusqlite::Result<()> {
         roster::set_ca_stage(self.connection, certificate, stage)?;
-        self.nodes = true;
+        self.roster_changed = true;
         Ok(())
     }
 
     pub(super) fn set_node_key(&mut self, node: u64, key: &[u8; 32]) -> rusqlite::Result<()> {
         self.connection
             .write("INSERT INTO node_keys (node, key) VALUES (?1, ?2)", params![sql(node), key.as_slice()])?;
-        self.nodes = true;
+        self.roster_changed = true;
         Ok(())
     }
 
@@ -57,6 +58,7 @@ impl Tx<'_> {
     }
 
     pub(super) fn expire_join_codes(&mut self, expired_before_ms: u64) -> rusqlite::Result<()> {
+        // SQLite stores a `u64` above `i64::MAX` as a negative number, and such a time is in the far future.
         self.connection
             .write("DELETE FROM join_codes WHERE expires_ms >= 0 AND expires_ms < ?1", [capped(expired_before_ms)])
     }

@@ -1,4 +1,4 @@
-//! Stores changes to devices and logins.
+//! Writes changes to devices, and to the address-bound logins of legacy clients, to `state.db`.
 
 use chat_state::state::Revocation;
 use rusqlite::params;
@@ -8,6 +8,15 @@ use super::Tx;
 use crate::tables::push;
 use crate::tables::rows::{Prepared as _, capped, sql};
 
+/// Which clients a row of the table `devices` stands for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum DeviceKind {
+    /// One installation of a v2 client.
+    V2,
+    /// All legacy clients of a user at one IP address.
+    Legacy,
+}
+
 impl Tx<'_> {
     pub(super) fn add_device(
         &self,
@@ -15,12 +24,12 @@ impl Tx<'_> {
         user: u64,
         name: &str,
         time_ms: u64,
-        is_legacy: bool,
+        kind: DeviceKind,
     ) -> rusqlite::Result<()> {
         self.connection.write(
             "INSERT INTO devices (id, user, name, created_ms, seen_ms, password_ms, legacy)
              VALUES (?1, ?2, ?3, ?4, ?4, ?4, ?5)",
-            params![sql(id), sql(user), name, sql(time_ms), is_legacy],
+            params![sql(id), sql(user), name, sql(time_ms), kind == DeviceKind::Legacy],
         )
     }
 
@@ -33,18 +42,21 @@ impl Tx<'_> {
         Ok(())
     }
 
-    pub(super) fn note_password(&mut self, id: u64, time_ms: u64) -> rusqlite::Result<()> {
+    pub(super) fn set_password_time(&mut self, id: u64, time_ms: u64) -> rusqlite::Result<()> {
         self.cache.devices.get_mut().remove(&id);
         self.connection.write("UPDATE devices SET password_ms = ?2 WHERE id = ?1", [id, time_ms].map(sql))
     }
 
     pub(super) fn revoke_device(&mut self, id: u64, time_ms: u64, why: Revocation) -> rusqlite::Result<()> {
         self.connection.write("UPDATE devices SET revoked_ms = ?2 WHERE id = ?1", params![sql(id), sql(time_ms)])?;
-        push::set(self.connection, id, None)?;
-        // Whoever had the device may have made one.
-        let login_link =
+        push::remove(self.connection, id)?;
+
+        // Whoever controlled the revoked device may have created a login link, so the user's login links are deleted
+        // too.
+        let delete_login_links =
             "DELETE FROM invitations WHERE login_ms <> 0 AND user = (SELECT user FROM devices WHERE id = ?1)";
-        self.connection.write(login_link, [sql(id)])?;
+        self.connection.write(delete_login_links, [sql(id)])?;
+
         if !why.is_deliberate() {
             self.connection.write("DELETE FROM device_tokens WHERE device = ?1", [sql(id)])?;
         }
