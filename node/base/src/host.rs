@@ -9,64 +9,82 @@ use wire::limits::ADDRESS_BYTES_MAX;
 /// The address is displayed to other users, so only letters, digits and a few punctuation marks are allowed, which
 /// rules out terminal escape sequences. Clients accept no other addresses.
 pub fn is_host_port(value: &str) -> bool {
-    let fits = |c: char| c.is_alphanumeric() || matches!(c, '-' | '.' | '_' | ':' | '%' | '[' | ']');
-    value.len() <= ADDRESS_BYTES_MAX
-        && value.chars().all(fits)
-        && value
-            .rsplit_once(':')
-            .is_some_and(|(host, port)| is_host(host) && port.parse::<u16>().is_ok_and(|port| port != 0))
+    let is_allowed = |c: char| c.is_alphanumeric() || matches!(c, '-' | '.' | '_' | ':' | '%' | '[' | ']');
+    if value.len() > ADDRESS_BYTES_MAX || !value.chars().all(is_allowed) {
+        return false;
+    }
+    let Some((host, port)) = value.rsplit_once(':') else { return false };
+    is_host(host) && port.parse::<u16>().is_ok_and(|port| port != 0)
 }
 
 /// Whether `host` is a name, an IPv4 address or an IPv6 address in brackets. Without brackets the end of an IPv6
 /// address is ambiguous.
 fn is_host(host: &str) -> bool {
-    match host.strip_prefix('[') {
-        Some(rest) => rest
-            .strip_suffix(']')
-            .is_some_and(|ip| ip.split('%').next().is_some_and(|ip| ip.parse::<Ipv6Addr>().is_ok())),
-        None => !host.is_empty() && !host.contains([':', '%', ']']),
-    }
+    let Some(bracketed) = host.strip_prefix('[') else {
+        return !host.is_empty() && !host.contains([':', '%', ']']);
+    };
+    let Some(scoped_ip) = bracketed.strip_suffix(']') else { return false };
+    let ip = scoped_ip.split_once('%').map_or(scoped_ip, |(ip, _zone)| ip);
+    ip.parse::<Ipv6Addr>().is_ok()
 }
 
-/// The host of `HOST:PORT`, without brackets.
+/// Returns the host part of `HOST:PORT`, without the brackets of an IPv6 address.
 pub fn host_of(address: &str) -> &str {
     address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']'])
 }
 
-/// The host of a base URL, without brackets. `None` unless `url` is `http://` or `https://`, an ASCII host, and
-/// perhaps a port.
+/// Returns the host of a base URL, without the brackets of an IPv6 address. Returns `None` unless `url` consists of
+/// `http://` or `https://`, an ASCII host, and an optional port.
 pub fn url_host(url: &str) -> Option<&str> {
-    let authority = url.strip_prefix("https://").or_else(|| url.strip_prefix("http://")).filter(|it| it.is_ascii())?;
+    let authority = url.strip_prefix("https://").or_else(|| url.strip_prefix("http://"))?;
+    if !authority.is_ascii() {
+        return None;
+    }
     if is_host_port(authority) {
         return Some(host_of(authority));
     }
+    // The URL has no port, so any valid port is appended in order to check the host.
     is_host_port(&format!("{authority}:443")).then(|| authority.trim_matches(['[', ']']))
 }
 
-/// Checks a host name (RFC 1123, section 2.1), and returns it in lower case and without a final dot.
+/// Error of [`dns_name`]: the text is not a fully qualified host name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("expected a DNS name like chat.example.org, without a scheme or a port")]
+pub struct InvalidDnsName;
+
+/// Validates a host name (RFC 1123, section 2.1), and returns it in lower case and without a trailing dot.
 ///
 /// # Errors
-/// It is malformed, an IP address, or a single label: a CA that permits `org` could vouch for every site under it.
-pub fn dns_name(text: &str) -> Result<String, &'static str> {
+/// [`InvalidDnsName`] if the text is malformed, is an IP address, or has only one label. A single label is refused
+/// because a CA that is name-constrained to `org` could issue certificates for every site under that domain.
+pub fn dns_name(text: &str) -> Result<String, InvalidDnsName> {
     let name = text.trim_end_matches('.').to_ascii_lowercase();
-    let is_label = |label: &str| {
-        (1..=63).contains(&label.len())
-            && label.trim_matches('-') == label
-            && label.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
-    };
-    let has_domain = name.rsplit_once('.').is_some_and(|(_, last)| !last.bytes().all(|byte| byte.is_ascii_digit()));
-    let is_valid = name.len() <= 253 && has_domain && name.split('.').all(is_label);
-    is_valid.then_some(name).ok_or("expected a DNS name like chat.example.org, without a scheme or a port")
+    let (_, top_level) = name.rsplit_once('.').ok_or(InvalidDnsName)?;
+    let looks_like_ip = top_level.bytes().all(|byte| byte.is_ascii_digit());
+    if name.len() > 253 || looks_like_ip || !name.split('.').all(is_dns_label) {
+        return Err(InvalidDnsName);
+    }
+    Ok(name)
 }
 
-/// Whether a host name or an IP address without brackets means this machine.
+/// Whether `label` consists of 1 to 63 ASCII letters, digits and hyphens, with no hyphen at either end.
+fn is_dns_label(label: &str) -> bool {
+    (1..=63).contains(&label.len())
+        && !label.starts_with('-')
+        && !label.ends_with('-')
+        && label.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
+}
+
+/// Whether `host` is `localhost` or a loopback IP address. An IPv6 address must be given without brackets.
 pub fn is_loopback(host: &str) -> bool {
     host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.to_canonical().is_loopback())
 }
 
-/// Whether `name` can be the name of a server or a cluster: 1 to 64 ASCII letters, digits, dots, hyphens and
-/// underscores, and not dots alone. Status lines of `key=value` show such names, so they have no spaces, and directories are
-/// named after them.
+/// Whether `name` is a valid name for a server or a cluster: 1 to 64 ASCII letters, digits, dots, hyphens and
+/// underscores, but not only dots.
+///
+/// Spaces are excluded because names appear in `key=value` status lines. Names such as `..` are excluded because names
+/// are also used for directories.
 pub fn valid_name(name: &str) -> bool {
     (1..=64).contains(&name.len())
         && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_".contains(&byte))
@@ -81,7 +99,7 @@ pub fn is_link_local(ip: IpAddr) -> bool {
     }
 }
 
-/// The address in `address`, if it is an IP address with a port. A host name gives `None`.
+/// Parses `address` as an IP address with a port. Returns `None` if its host is a name.
 pub fn literal(address: &str) -> Option<SocketAddr> {
     address.parse().ok().map(unmapped)
 }

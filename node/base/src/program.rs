@@ -3,13 +3,14 @@
 use std::fmt;
 use std::path::Path;
 
-/// Name of this program in packages, because Node.js has taken `node`.
+/// Name of the server's executable in distribution packages, where `node` belongs to Node.js.
 pub const PACKAGED: &str = "samira-node";
 
 /// The name of this program, for messages that quote a command: ``format!("see `{NODE} status`")``.
 pub const NODE: Name = Name;
 
-/// Displays as `node`, or as [`PACKAGED`].
+/// The type of [`NODE`]. It displays as [`PACKAGED`] if the program was started under that name, and otherwise as
+/// `node`.
 #[derive(Debug, Clone, Copy)]
 pub struct Name;
 

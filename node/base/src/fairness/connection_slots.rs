@@ -1,8 +1,8 @@
 //! Connection slots: the connection limit, and the eviction policy once it is reached.
 //!
-//! A connection costs an attacker nothing, but a login does. So an unauthenticated connection may take any free slot,
-//! and keeps it until another connection needs it. A separate limit on unauthenticated connections would only refuse
-//! clients while slots are free. Once all slots are taken:
+//! Opening a connection is free for an attacker, whereas logging in is not. An unauthenticated connection may therefore
+//! take any free slot, but keeps it only until another connection needs it. A separate limit on unauthenticated
+//! connections would refuse clients while slots are still free. Once all slots are taken:
 //!
 //! 1. the subnet with the most unauthenticated connections loses the oldest of them;
 //! 2. if there are none, a subnet above its share loses its newest connection to another subnet;
@@ -18,9 +18,9 @@ use super::network::Network;
 /// Limits of one pool of slots.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Bounds {
-    /// Total number of slots.
+    /// Maximum number of connections in the pool.
     pub slots_max: usize,
-    /// Authenticated connections that a subnet may keep when other subnets need slots.
+    /// Number of authenticated connections that a subnet may keep when other subnets need slots.
     pub share: usize,
 }
 
@@ -72,7 +72,8 @@ impl<H> ConnectionSlots<H> {
         self.taken
     }
 
-    /// Gives a slot to a new, unauthenticated connection. If none was free, also returns the evicted holder.
+    /// Gives a slot to a new, unauthenticated connection. If no slot was free, this also returns the handle of the
+    /// connection that was evicted, which the caller must close.
     ///
     /// # Errors
     /// [`Full`] when no connection can be evicted.
@@ -113,14 +114,15 @@ impl<H> ConnectionSlots<H> {
         }
     }
 
-    /// Replaces the holder, when another thread or task serves the connection from now on.
+    /// Replaces the handle that closes the connection in a slot, because another thread or task takes the connection
+    /// over.
     pub fn hand_over(&mut self, SlotId(at): SlotId, holder: H) {
         if let Some(held) = &mut self.slots[at as usize].holder {
             *held = holder;
         }
     }
 
-    /// Releases a slot.
+    /// Releases the slot of a closed connection, so that the slot can be reused.
     pub fn leave(&mut self, SlotId(at): SlotId) {
         if self.slots[at as usize].holder.is_some() {
             self.unlink(at);
@@ -129,7 +131,7 @@ impl<H> ConnectionSlots<H> {
         self.free.push(at);
     }
 
-    /// Appends a slot to its list.
+    /// Appends a slot to the list of its subnet's authenticated or unauthenticated connections.
     fn link(&mut self, at: u32) {
         self.taken += 1;
         let network = self.slots[at as usize].network;
@@ -148,7 +150,7 @@ impl<H> ConnectionSlots<H> {
         });
     }
 
-    /// Removes a slot from its list.
+    /// Removes a slot from the list of its subnet's authenticated or unauthenticated connections.
     fn unlink(&mut self, at: u32) {
         self.taken -= 1;
         let Slot { network, logged_in, prev, next, .. } = self.slots[at as usize];
@@ -172,8 +174,8 @@ impl<H> ConnectionSlots<H> {
 #[derive(Debug, Default)]
 struct SlotLists {
     lists: HashMap<Network, SlotList>,
-    /// Lists by length, the oldest last among equals. Finding the longest list stays fast, however many subnets an
-    /// attacker has.
+    /// The lists ordered by length, so that finding the longest list stays fast however many subnets an attacker uses.
+    /// Among lists of equal length, the oldest sorts last.
     ranks: BTreeSet<(usize, Reverse<u64>, Network)>,
     /// Number of lists created so far.
     begun: u64,
@@ -194,7 +196,7 @@ impl SlotLists {
         self.lists.get(network).map(|list| (*network, *list))
     }
 
-    /// Changes the list of a subnet, and updates its rank.
+    /// Applies `change` to the list of a subnet, and updates the position of the list in `ranks`.
     fn change(&mut self, network: Network, change: impl FnOnce(&mut SlotList)) {
         let list = self.lists.entry(network).or_insert_with(|| {
             self.begun += 1;

@@ -13,12 +13,13 @@ pub struct ExpiringMap<K, V> {
 }
 
 impl<K: Copy + Eq + Hash, V: Default> ExpiringMap<K, V> {
-    /// Creates an empty table for `count_max` values. Each expires `kept_for` after its last [`ExpiringMap::touch`].
+    /// Creates an empty map for at most `count_max` values. A value expires `kept_for` after its last
+    /// [`ExpiringMap::touch`].
     pub fn new(kept_for: Duration, count_max: usize) -> Self {
         ExpiringMap { kept_for, count_max, values: HashMap::new() }
     }
 
-    /// The value of `key` and the time of its last use, unless it has expired.
+    /// Returns the time of the last use of `key`, and its value. Returns `None` if the key is missing or has expired.
     pub fn get(&self, key: &K, now: Instant) -> Option<(Instant, &V)> {
         let (touched, value) = self.values.get(key)?;
         (now < *touched + self.kept_for).then_some((*touched, value))

@@ -6,31 +6,33 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-/// Bounds of a queue.
+/// Capacity limits of a [`FairQueue`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Bounds {
-    /// Items of all keys that may wait.
+    /// Maximum number of waiting items in the whole queue.
     pub waiting_max: usize,
-    /// Items of one key that may wait.
+    /// Maximum number of waiting items of one key.
     pub waiting_per_key_max: usize,
-    /// Items of one key that may be in flight at once. Its others wait, even if nothing else is in flight.
+    /// Maximum number of items of one key that are in flight at once. Further items of that key wait, even if the queue
+    /// is otherwise idle.
     pub in_flight_per_key_max: usize,
 }
 
-/// Items by group and key. A group is usually a [`Network`](super::network::Network), and a key a connection.
+/// A fair queue of items, each of which belongs to a key within a group. A group is usually a
+/// [`Network`](super::network::Network), and a key is usually a connection.
 #[derive(Debug)]
 pub struct FairQueue<G, K, T> {
     bounds: Bounds,
     waiting: usize,
     groups: BTreeMap<G, Group<K, T>>,
-    /// Groups with an item that may begin, each once.
+    /// The round-robin order of the groups that have an item ready to begin. Each group appears at most once.
     next: Order<G>,
 }
 
 #[derive(Debug)]
 struct Group<K, T> {
     queues: BTreeMap<K, KeyQueue<T>>,
-    /// Keys with an item that may begin, each once.
+    /// The round-robin order of the keys that have an item ready to begin. Each key appears at most once.
     next: Order<K>,
 }
 
@@ -40,13 +42,14 @@ struct KeyQueue<T> {
     in_flight: usize,
 }
 
-/// Times in a row that sparse keys may go first. The limit keeps them from starving the others.
+/// Maximum number of consecutive turns for sparse keys, which are keys that were idle before their current item. The
+/// limit keeps them from starving the keys with a backlog.
 const SPARSE_IN_A_ROW_MAX: u8 = 8;
 
 /// Keys in round-robin order.
 #[derive(Debug)]
 struct Order<K> {
-    /// Keys that had nothing waiting or in flight before.
+    /// Keys that had no item waiting or in flight when they were added. They are served first.
     sparse: VecDeque<K>,
     others: VecDeque<K>,
     sparse_in_a_row: u8,
@@ -72,11 +75,16 @@ impl<K: Copy + PartialEq> Order<K> {
         self.len() == 0
     }
 
-    fn push(&mut self, key: K, is_sparse: bool) {
-        if is_sparse { &mut self.sparse } else { &mut self.others }.push_back(key);
+    fn list_mut(&mut self, is_sparse: bool) -> &mut VecDeque<K> {
+        if is_sparse { &mut self.sparse } else { &mut self.others }
     }
 
-    /// Finds the next key for which `choose` returns a value, among the first `count` of each kind.
+    fn push(&mut self, key: K, is_sparse: bool) {
+        self.list_mut(is_sparse).push_back(key);
+    }
+
+    /// Finds the next key in serving order for which `choose` returns a value. Only the first `count` sparse keys and
+    /// the first `count` other keys are examined.
     fn find<T>(&self, count: usize, choose: impl Fn(K) -> Option<T>) -> Option<(Position, T)> {
         let among = |is_sparse: bool| {
             let keys = if is_sparse { &self.sparse } else { &self.others };
@@ -86,17 +94,23 @@ impl<K: Copy + PartialEq> Order<K> {
         among(sparse_first).or_else(|| among(!sparse_first))
     }
 
-    /// Finds a key, which has usually just been pushed.
+    /// Finds the position of `key`. The search runs from the back, because the key has usually just been pushed.
     fn position(&self, key: K) -> Option<Position> {
-        let lists = [(true, &self.sparse), (false, &self.others)];
-        (1..=self.len()).flat_map(|back| lists.map(|list| (back, list))).find_map(|(back, (is_sparse, keys))| {
-            keys.len().checked_sub(back).filter(|&at| keys[at] == key).map(|at| Position { is_sparse, at })
-        })
+        for from_end in 1..=self.len() {
+            for (is_sparse, keys) in [(true, &self.sparse), (false, &self.others)] {
+                if let Some(at) = keys.len().checked_sub(from_end)
+                    && keys[at] == key
+                {
+                    return Some(Position { is_sparse, at });
+                }
+            }
+        }
+        None
     }
 
     fn take(&mut self, Position { is_sparse, at }: Position) -> Option<K> {
         self.sparse_in_a_row = if is_sparse { self.sparse_in_a_row.saturating_add(1) } else { 0 };
-        if is_sparse { &mut self.sparse } else { &mut self.others }.remove(at)
+        self.list_mut(is_sparse).remove(at)
     }
 
     fn remove(&mut self, key: K) {
@@ -117,18 +131,18 @@ impl<G: Copy + Ord, K: Copy + Ord, T> FairQueue<G, K, T> {
         FairQueue { bounds, waiting: 0, groups: BTreeMap::new(), next: Order::new() }
     }
 
-    /// Number of items that wait.
+    /// Returns the number of waiting items, not counting items in flight.
     pub fn len(&self) -> usize {
         self.waiting
     }
 
-    /// Whether no item waits.
+    /// Whether the queue has no waiting items. Items may still be in flight.
     pub fn is_empty(&self) -> bool {
         self.waiting == 0
     }
 
-    /// Adds an item after those of its key. If the queue is full, returns the dropped item: this one, or the newest of
-    /// a key with more items.
+    /// Appends an item to the queue of `key`. If a limit is reached, returns the item that was dropped: either the new
+    /// item, or the newest item of a key that uses more of the queue.
     pub fn push(&mut self, group: G, key: K, item: T) -> Option<T> {
         let held =
             self.groups.get(&group).and_then(|group| group.queues.get(&key)).map_or(0, |queue| queue.items.len());
@@ -142,12 +156,14 @@ impl<G: Copy + Ord, K: Copy + Ord, T> FairQueue<G, K, T> {
                 return Some(item);
             }
         }
+
         let group_is_sparse = !self.groups.contains_key(&group);
         let in_group =
             self.groups.entry(group).or_insert_with(|| Group { queues: BTreeMap::new(), next: Order::new() });
         let queue = in_group.queues.entry(key).or_insert_with(|| KeyQueue { items: VecDeque::new(), in_flight: 0 });
         queue.items.push_back(item);
         self.waiting += 1;
+
         if queue.items.len() == 1 && queue.in_flight < self.bounds.in_flight_per_key_max {
             in_group.next.push(key, queue.in_flight == 0);
             if in_group.next.len() == 1 {
@@ -157,28 +173,38 @@ impl<G: Copy + Ord, K: Copy + Ord, T> FairQueue<G, K, T> {
         evicted
     }
 
-    /// Evicts an item for a key of `group` that has `held` items. The group with the most items loses one if it has at
-    /// least two more than this one. Otherwise a key of this group with at least two more loses one.
+    /// Makes room for a new item of a key in `group` that has `held` waiting items, and returns the evicted item.
+    ///
+    /// If the fullest group has at least two more items than `group`, its longest queue loses its newest item.
+    /// Otherwise the longest queue in `group` does, provided that it has at least two more items than `held`.
     fn evict(&mut self, group: G, held: usize) -> Option<T> {
-        let own = self.groups.get(&group).map_or(0, Group::waiting);
-        let (&fullest, most) =
-            self.groups.iter().map(|(group, it)| (group, it.waiting())).max_by_key(|&(_, most)| most)?;
-        let (from, least) = if most > own + 1 { (fullest, 1) } else { (group, held + 2) };
-        let queues = self.groups.get(&from)?.queues.iter();
-        let (&key, longest) = queues.max_by_key(|(_, queue)| queue.items.len())?;
-        if longest.items.len() < least { None } else { self.remove(from, key, longest.items.len() - 1) }
+        let own_waiting = self.groups.get(&group).map_or(0, Group::waiting);
+        let waiting_by_group = self.groups.iter().map(|(&id, group)| (id, group.waiting()));
+        let (fullest_group, most_waiting) = waiting_by_group.max_by_key(|&(_, waiting)| waiting)?;
+        let victim_group = if most_waiting >= own_waiting + 2 { fullest_group } else { group };
+
+        let queues = &self.groups.get(&victim_group)?.queues;
+        let (&victim_key, longest) = queues.iter().max_by_key(|(_, queue)| queue.items.len())?;
+        let length = longest.items.len();
+        if victim_group == group && length < held + 2 {
+            return None;
+        }
+        self.remove(victim_group, victim_key, length.checked_sub(1)?)
     }
 
-    /// Removes and returns one waiting item that `fits`, if there is any.
+    /// Removes and returns any one waiting item for which `fits` returns true.
     pub fn take_if(&mut self, fits: impl Fn(&T) -> bool) -> Option<T> {
-        let mut queues =
-            self.groups.iter().flat_map(|(group, it)| it.queues.iter().map(move |(key, queue)| (group, key, queue)));
-        let (&group, &key, at) =
-            queues.find_map(|(group, key, queue)| Some((group, key, queue.items.iter().position(&fits)?)))?;
-        self.remove(group, key, at)
+        for (&group, in_group) in &self.groups {
+            for (&key, queue) in &in_group.queues {
+                if let Some(at) = queue.items.iter().position(&fits) {
+                    return self.remove(group, key, at);
+                }
+            }
+        }
+        None
     }
 
-    /// Removes and returns the first waiting item of `key` that `fits`, if there is any.
+    /// Removes and returns the oldest waiting item of `key` for which `fits` returns true.
     pub fn take_of(&mut self, group: G, key: K, fits: impl Fn(&T) -> bool) -> Option<T> {
         let at = self.groups.get(&group)?.queues.get(&key)?.items.iter().position(fits)?;
         self.remove(group, key, at)
@@ -194,12 +220,14 @@ impl<G: Copy + Ord, K: Copy + Ord, T> FairQueue<G, K, T> {
         Some(item)
     }
 
-    /// Begins the next item. The caller must call [`FairQueue::done`] when it has ended.
+    /// Takes the next item in fair order, and counts it as in flight. The caller must call [`FairQueue::done`] when it
+    /// has finished the item.
     pub fn begin(&mut self) -> Option<(G, K, T)> {
         self.begin_where(1, |_, _, _| true)
     }
 
-    /// Begins the next item that `may` begin now, looking at that many `groups`. Skipped items keep their positions.
+    /// Like [`FairQueue::begin`], but takes only an item for which `may` returns true. `groups` limits how many sparse
+    /// groups and how many other groups are examined. Skipped items keep their positions.
     pub fn begin_where(&mut self, groups: usize, may: impl Fn(G, K, &T) -> bool) -> Option<(G, K, T)> {
         let (position, (group, in_group_position)) = self.next.find(groups, |group| {
             let in_group = self.groups.get(&group)?;
@@ -212,7 +240,7 @@ impl<G: Copy + Ord, K: Copy + Ord, T> FairQueue<G, K, T> {
         self.begin_at(group, position, in_group_position)
     }
 
-    /// Begins the next item of a key out of turn, if it `may` begin now.
+    /// Like [`FairQueue::begin`], but takes the next item of `key` out of turn, if `may` returns true for that item.
     pub fn begin_of(&mut self, group: G, key: K, may: impl Fn(G, K, &T) -> bool) -> Option<(G, K, T)> {
         let queue = self.groups.get(&group)?.queues.get(&key)?;
         if queue.in_flight >= self.bounds.in_flight_per_key_max || !may(group, key, queue.items.front()?) {
@@ -238,7 +266,7 @@ impl<G: Copy + Ord, K: Copy + Ord, T> FairQueue<G, K, T> {
         Some((group, key, item))
     }
 
-    /// Notes that an item of `key` has ended.
+    /// Records that an in-flight item of `key` has finished, which may let the key's next item begin.
     pub fn done(&mut self, group: G, key: K) {
         let Some(in_group) = self.groups.get_mut(&group) else { return };
         let Some(queue) = in_group.queues.get_mut(&key) else { return };

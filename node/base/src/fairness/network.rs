@@ -3,7 +3,8 @@
 use std::fmt;
 use std::net::{IpAddr, Ipv6Addr};
 
-/// An IPv4 address, or the first 64 bits of an IPv6 address. A household usually gets one of either.
+/// The subnet of a client: a whole IPv4 address, or the /64 prefix of an IPv6 address. This is what an internet
+/// provider usually assigns to one household.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Network {
     /// One IPv4 address.

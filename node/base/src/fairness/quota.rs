@@ -1,17 +1,19 @@
 //! Per-subnet quotas on shared resources, such as in-flight calls and their bytes.
 //!
-//! The rule is that of [`reservation`](super::reservation), without a queue: a subnet may hold as much as is still
-//! free. One subnet is therefore capped at half, and capacity remains for others.
+//! A subnet may hold at most as many units as are still free. One subnet is therefore capped at half of the total, and
+//! capacity remains for others. [`reservation`](super::reservation) uses the same rule, but queues requests instead of
+//! refusing them.
 
 use std::collections::HashMap;
 use std::hash::Hash;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// A fixed number of units that groups share. Clones share the same units.
+/// A fixed number of units of a resource, shared among groups of clients, usually subnets. Clones of this value share
+/// the same units.
 #[derive(Debug, Clone)]
 pub struct FairQuota<G: Copy + Eq + Hash>(Arc<Mutex<QuotaCounts<G>>>);
 
-/// The accounting of a [`FairQuota`], for an owner that has its own lock.
+/// The counters behind a [`FairQuota`]. Code that already holds a lock of its own can use them directly.
 #[derive(Debug)]
 pub struct QuotaCounts<G> {
     count_max: usize,
@@ -20,13 +22,13 @@ pub struct QuotaCounts<G> {
 }
 
 impl<G: Copy + Eq + Hash> QuotaCounts<G> {
-    /// Creates `count_max` free units.
+    /// Creates a quota of `count_max` units, all of them free.
     pub fn new(count_max: usize) -> QuotaCounts<G> {
         QuotaCounts { count_max, count: 0, by_group: HashMap::new() }
     }
 
-    /// Changes a part of what `group` holds from one number to another. Returns `false` and changes nothing if the
-    /// increase would exceed the quota.
+    /// Resizes one allocation of `group` from `from` units to `to` units. Returns `false` and changes nothing if an
+    /// increase would exceed the group's quota.
     pub fn change(&mut self, group: G, from: usize, to: usize) -> bool {
         let by_group = self.by_group.get(&group).copied().unwrap_or_default();
         let group_after = by_group - from + to;
@@ -35,32 +37,33 @@ impl<G: Copy + Eq + Hash> QuotaCounts<G> {
             return false;
         }
         self.count = all_after;
-        match group_after {
-            0 => drop(self.by_group.remove(&group)),
-            _ => drop(self.by_group.insert(group, group_after)),
+        if group_after == 0 {
+            self.by_group.remove(&group);
+        } else {
+            self.by_group.insert(group, group_after);
         }
         true
     }
 }
 
-/// Units of one group, returned when this value is dropped.
+/// Units of a [`FairQuota`] that one group holds. Dropping the permit returns them to the quota.
 #[derive(Debug)]
 pub struct QuotaPermit<G: Copy + Eq + Hash> {
-    of: FairQuota<G>,
+    quota: FairQuota<G>,
     group: G,
     count: usize,
 }
 
 impl<G: Copy + Eq + Hash> FairQuota<G> {
-    /// Creates `count_max` free units.
+    /// Creates a quota of `count_max` units, all of them free.
     pub fn new(count_max: usize) -> FairQuota<G> {
         FairQuota(Arc::new(Mutex::new(QuotaCounts::new(count_max))))
     }
 
-    /// Takes `count` units for `group`; `None` when it holds too many already.
+    /// Takes `count` units for `group`. Returns `None` if the group would then hold more units than are free now.
     pub fn take(&self, group: G, count: usize) -> Option<QuotaPermit<G>> {
-        let mut share = QuotaPermit { of: self.clone(), group, count: 0 };
-        share.resize(count).then_some(share)
+        let mut permit = QuotaPermit { quota: self.clone(), group, count: 0 };
+        permit.resize(count).then_some(permit)
     }
 
     fn lock(&self) -> MutexGuard<'_, QuotaCounts<G>> {
@@ -69,9 +72,10 @@ impl<G: Copy + Eq + Hash> FairQuota<G> {
 }
 
 impl<G: Copy + Eq + Hash> QuotaPermit<G> {
-    /// Changes the number of units. Returns `false` and changes nothing if the increase would exceed the quota.
+    /// Changes the number of units that this permit holds. Returns `false` and changes nothing if an increase would
+    /// exceed the quota.
     pub fn resize(&mut self, count: usize) -> bool {
-        let fits = self.of.lock().change(self.group, self.count, count);
+        let fits = self.quota.lock().change(self.group, self.count, count);
         if fits {
             self.count = count;
         }

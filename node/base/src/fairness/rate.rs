@@ -6,10 +6,11 @@ use std::hash::Hash;
 use std::str::FromStr;
 use std::time::{Duration, Instant};
 
-/// A burst and a steady rate. As text, `2000,100/s` means two thousand at once, and a hundred a second from then on.
+/// A rate limit, made of a burst size and a steady rate. The text `2000,100/s` allows 2000 units at once, and 100 units
+/// per second from then on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rate {
-    /// Units in a full bucket, at least one.
+    /// Number of units in a full token bucket; at least 1.
     pub burst: u32,
     /// Time to refill one unit; zero for no limit.
     pub every: Duration,
@@ -33,13 +34,13 @@ impl Rate {
 /// Kinds of action that are rate limited.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RateKind {
-    /// New accounts of one network.
+    /// Sign-ups, counted for each subnet.
     Signups,
-    /// New conversations of one account.
+    /// New conversations, counted for each account.
     Conversations,
-    /// Writes of one account.
+    /// Writes, counted for each account.
     Writes,
-    /// Other requests of one account.
+    /// Other requests, counted for each account.
     Requests,
 }
 
@@ -47,7 +48,7 @@ pub enum RateKind {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("rate limit exceeded: {kind:?}")]
 pub struct RateLimited {
-    /// Action whose bucket is empty.
+    /// The kind of action whose limit is exceeded.
     pub kind: RateKind,
     /// Time to wait before a retry.
     pub after: Duration,
@@ -56,18 +57,18 @@ pub struct RateLimited {
 /// Rate limits that an operator can configure, for requests that use shared resources.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rates {
-    /// New accounts from one network.
+    /// Limit on sign-ups from one subnet.
     pub signups: Rate,
-    /// New conversations of one account.
+    /// New conversations, counted for each account.
     pub conversations: Rate,
-    /// Writes of one account. A long text counts as several.
+    /// Limit on the writes of one account. A write with a long text counts as several writes.
     pub writes: Rate,
-    /// Other requests of one account that every node carries out.
+    /// Limit on the other requests of one account that cause work on every node.
     pub requests: Rate,
 }
 
 impl Rates {
-    /// No limits at all.
+    /// Turns all rate limits off.
     pub const OFF: Rates = Rates {
         signups: Rate::UNBOUNDED,
         conversations: Rate::UNBOUNDED,
@@ -76,10 +77,10 @@ impl Rates {
     };
 }
 
-/// Units of time in a written rate, with their seconds.
+/// The time units that may follow the slash in a rate such as `300,10/m`, each with its length in seconds.
 const PERIODS: [(&str, u64); 3] = [("s", 1), ("m", 60), ("h", 3600)];
 
-/// Largest number of units in one period of a written rate.
+/// Largest count that may precede the slash in a rate such as `300,10/m`.
 const PER_SECOND_MAX: u32 = 1_000_000;
 
 /// Error: the text is not a valid rate.
@@ -123,17 +124,17 @@ impl fmt::Display for Rate {
     }
 }
 
-/// One bucket per key. A full bucket is the same as none, so the table only holds keys that were active lately.
+/// One token bucket for each key. A key without an entry has a full bucket, so only recently active keys take memory.
 #[derive(Debug)]
 pub struct TokenBuckets<K> {
     rate: Rate,
     /// Time at which each bucket is full again.
     full_at: HashMap<K, Instant>,
-    /// Size of the table at which full buckets are dropped.
+    /// Number of entries at which the entries of full buckets are next removed.
     prune_at: usize,
 }
 
-/// Size of the table below which full buckets are never dropped.
+/// The entries of full buckets are never removed while there are fewer entries than this.
 const PRUNE_MIN: usize = 256;
 
 impl<K: Eq + Hash> TokenBuckets<K> {
@@ -146,7 +147,7 @@ impl<K: Eq + Hash> TokenBuckets<K> {
     /// leaves the bucket in debt for the rest.
     ///
     /// # Errors
-    /// The time until the bucket has enough units. Nothing is taken then.
+    /// Returns the time until the bucket has enough units. Nothing is taken in that case.
     pub fn take(&mut self, key: K, units: u32, now: Instant) -> Result<(), Duration> {
         let slack = self.rate.every * self.rate.burst.saturating_sub(units);
         let missing = self.full_in(&key, now).saturating_sub(slack);
@@ -157,10 +158,10 @@ impl<K: Eq + Hash> TokenBuckets<K> {
         Ok(())
     }
 
-    /// Checks whether one unit could be taken.
+    /// Checks whether the bucket of `key` has at least one unit, without taking it.
     ///
     /// # Errors
-    /// The time until the bucket has one.
+    /// Returns the time until the bucket has one unit.
     pub fn check(&self, key: &K, now: Instant) -> Result<(), Duration> {
         let missing = self.full_in(key, now).saturating_sub(self.rate.every * (self.rate.burst - 1));
         if missing.is_zero() { Ok(()) } else { Err(missing) }
@@ -179,7 +180,7 @@ impl<K: Eq + Hash> TokenBuckets<K> {
         self.full_at.insert(key, full_at);
     }
 
-    /// Returns `units` that were taken for something that did not happen.
+    /// Puts `units` back into the bucket of `key`, because the action for which they were taken did not happen.
     pub fn refund(&mut self, key: &K, units: u32) {
         if let Some(full_at) = self.full_at.get_mut(key) {
             *full_at = full_at.checked_sub(self.rate.every * units).unwrap_or(*full_at);

@@ -6,12 +6,13 @@ use std::time::Instant;
 
 use crate::limits::REFUSALS_LOG_INTERVAL;
 
-/// Keys whose refusals are counted separately between two log lines.
+/// Maximum number of keys whose refusals are counted separately between two log lines. Further keys count only towards
+/// the total.
 const NOTED_MAX: usize = 256;
-/// Keys that one log line names at most.
+/// Maximum number of keys that one log line names.
 const NAMED_MAX: usize = 5;
 
-/// Refusals since the last log line.
+/// Counts the requests that were refused since the last log line, in total and for each key, such as a subnet.
 #[derive(Debug)]
 pub struct RefusalCounts<K> {
     count: u64,

@@ -7,9 +7,9 @@
 //! still take. One subnet is therefore capped at half of the memory. Shared-memory switches use the same rule
 //! ("dynamic thresholds", Choudhury and Hahne 1998).
 //!
-//! The first reply of a connection has a higher threshold: its subnet may hold [`FIRST_SHARE`] times what is free.
-//! Otherwise clients that never read would lock out everybody behind the same address. Counting these replies, one
-//! subnet is capped at three quarters of the memory, and two at three sevenths each.
+//! A connection that holds no reply yet has a higher threshold: its subnet may hold [`FIRST_SHARE`] times the free
+//! memory. Otherwise clients that never read would lock out everybody behind the same address. With these first
+//! replies, one subnet can hold at most three quarters of the memory, and two subnets three sevenths each.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -19,10 +19,10 @@ use tokio::sync::oneshot;
 
 use super::fair_queue::{self, FairQueue};
 
-/// Bounds of all reservations together.
+/// Limits of a memory budget for replies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Bounds {
-    /// Bytes that may be reserved.
+    /// Maximum number of bytes that all connections together may reserve.
     pub bytes_max: usize,
     /// Limits on waiting requests, and on the replies of one connection that are being built or sent.
     pub queue: fair_queue::Bounds,
@@ -32,16 +32,18 @@ pub struct Bounds {
 /// many connections at three quarters of the memory.
 const FIRST_SHARE: usize = 3;
 
-/// Subnets at the head of the queue that are searched when memory is freed. After a failover thousands wait, and to search
-/// them all for each reply would take the whole thread. If none of these fits, memory is nearly full.
+/// Number of subnets at the head of the queue that are examined when memory is freed. After a failover, thousands of
+/// subnets wait, and examining all of them for each reply would saturate the thread. If no request of these subnets
+/// fits, the memory is nearly used up anyway.
 const SEARCHED_MAX: usize = 32;
 
-/// Error when there is no memory and too many requests wait for it.
+/// Error: the memory budget is used up, and too many requests are already waiting for memory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("too many replies are pending")]
 pub struct Busy;
 
-/// Memory that groups of keys share. A group is a network, and a key one of its connections. Clones share the memory.
+/// A memory budget for replies, shared by keys (connections) that belong to groups (subnets). Clones of this value
+/// share the same budget.
 #[derive(Clone)]
 pub struct Reservations<G: Copy + Ord, K: Copy + Ord>(Arc<Mutex<Ledger<G, K>>>);
 
@@ -62,12 +64,12 @@ struct Waiter<G: Copy + Ord, K: Copy + Ord> {
     granted: oneshot::Sender<Reserved<G, K>>,
 }
 
-/// A reservation with the sender that delivers it.
+/// A granted reservation, and the channel that delivers it to the waiting request.
 type Grant<G, K> = (oneshot::Sender<Reserved<G, K>>, Reserved<G, K>);
 
 /// Reserved memory, and one of the connection's in-flight reply slots. Dropping this value frees both.
 pub struct Reserved<G: Copy + Ord, K: Copy + Ord> {
-    of: Reservations<G, K>,
+    pool: Reservations<G, K>,
     group: G,
     key: K,
     bytes: usize,
@@ -93,28 +95,29 @@ impl<G: Copy + Ord, K: Copy + Ord> Held<G, K> {
 
     fn remove(&mut self, group: G, key: K, bytes: usize) {
         self.bytes -= bytes;
-        lower(&mut self.by_group, group, bytes);
-        lower(&mut self.by_key, (group, key), bytes);
+        subtract(&mut self.by_group, group, bytes);
+        subtract(&mut self.by_key, (group, key), bytes);
     }
 }
 
 /// Subtracts `bytes` from the count of `key`, and removes a count of zero.
-fn lower<K: Ord>(noted: &mut BTreeMap<K, usize>, key: K, bytes: usize) {
-    let Some(held) = noted.get_mut(&key) else { return };
+fn subtract<K: Ord>(counts: &mut BTreeMap<K, usize>, key: K, bytes: usize) {
+    let Some(held) = counts.get_mut(&key) else { return };
     *held -= bytes;
     if *held == 0 {
-        noted.remove(&key);
+        counts.remove(&key);
     }
 }
 
 impl<G: Copy + Ord, K: Copy + Ord> Reservations<G, K> {
-    /// Creates reservations without any memory taken.
+    /// Creates a memory budget in which nothing is reserved yet.
     pub fn new(bounds: Bounds) -> Self {
         let held = Held { bytes_max: bounds.bytes_max, bytes: 0, by_group: BTreeMap::new(), by_key: BTreeMap::new() };
         Reservations(Arc::new(Mutex::new(Ledger { held, waiting: FairQueue::new(bounds.queue) })))
     }
 
-    /// Waits for `bytes`, and for an in-flight reply slot of `key`.
+    /// Reserves `bytes` for one reply of the connection `key`. Waits until enough memory is free and the connection is
+    /// below its limit of replies in flight.
     ///
     /// # Errors
     /// [`Busy`] when too many wait already, or when [`Reservations::forget`] was called for `key`.
@@ -122,7 +125,7 @@ impl<G: Copy + Ord, K: Copy + Ord> Reservations<G, K> {
         let (granted, reserved) = oneshot::channel();
         // Dropping the sender of a displaced request makes its `reserve` return `Busy`.
         drop(self.lock().waiting.push(group, key, Waiter { bytes, granted }));
-        // No memory was freed, so all others still have to wait.
+        // No memory was freed, so only the requests of this connection need to be examined.
         self.grant((group, key), 0);
         reserved.await.map_err(|_| Busy)
     }
@@ -137,10 +140,11 @@ impl<G: Copy + Ord, K: Copy + Ord> Reservations<G, K> {
         self.lock().held.bytes
     }
 
-    /// Grants free memory to the requests of the next `groups` in fair-queue order, and then to those of the key `own`.
+    /// Grants free memory to waiting requests: first to those of the next `groups` subnets in fair-queue order, and
+    /// then to those of the connection `own`.
     fn grant(&self, own: (G, K), groups: usize) {
         while let Some((granted, reserved)) = self.next_grant(own, groups) {
-            // If the request is gone, its reservation is dropped here, which frees the memory again.
+            // If the request was cancelled, its reservation is dropped here, which frees the memory again.
             drop(granted.send(reserved));
         }
     }
@@ -152,7 +156,7 @@ impl<G: Copy + Ord, K: Copy + Ord> Reservations<G, K> {
         let (group, key, Waiter { bytes, granted }) =
             waiting.begin_where(groups, fits).or_else(|| waiting.begin_of(group, key, fits))?;
         held.add(group, key, bytes);
-        Some((granted, Reserved { of: self.clone(), group, key, bytes }))
+        Some((granted, Reserved { pool: self.clone(), group, key, bytes }))
     }
 
     fn lock(&self) -> MutexGuard<'_, Ledger<G, K>> {
@@ -172,12 +176,12 @@ impl<G: Copy + Ord, K: Copy + Ord> Reserved<G, K> {
     pub fn resize(&mut self, bytes: usize) {
         let before = std::mem::replace(&mut self.bytes, bytes);
         {
-            let mut state = self.of.lock();
+            let mut state = self.pool.lock();
             state.held.remove(self.group, self.key, before);
             state.held.add(self.group, self.key, bytes);
         }
         if bytes < before {
-            self.of.grant((self.group, self.key), SEARCHED_MAX);
+            self.pool.grant((self.group, self.key), SEARCHED_MAX);
         }
     }
 }
@@ -185,11 +189,11 @@ impl<G: Copy + Ord, K: Copy + Ord> Reserved<G, K> {
 impl<G: Copy + Ord, K: Copy + Ord> Drop for Reserved<G, K> {
     fn drop(&mut self) {
         {
-            let mut state = self.of.lock();
+            let mut state = self.pool.lock();
             state.held.remove(self.group, self.key, self.bytes);
             state.waiting.done(self.group, self.key);
         }
-        self.of.grant((self.group, self.key), SEARCHED_MAX);
+        self.pool.grant((self.group, self.key), SEARCHED_MAX);
     }
 }
 
