@@ -176,6 +176,8 @@ pub fn check_list<T>(items: &[T], max: usize) -> Result<(), Invalid> {
 }
 
 /// Declares the list of ops. It exports each, gives it the tag of its name, and generates `AnyOp` for dispatch by tag.
+///
+/// It also implements a redacting `Debug` for each op, so an op that derives `Debug` does not compile.
 macro_rules! ops {
     ($($name:ident: $feature:ident::$op:ident $(<$lt:lifetime>)?,)+) => {
         $(
@@ -183,6 +185,13 @@ macro_rules! ops {
 
             impl $(<$lt>)? $crate::op::Tagged for $op $(<$lt>)? {
                 const TAG: u16 = wire::replication::op::tag_of(stringify!($name));
+            }
+
+            /// Prints only the name of the op, because its fields may hold secrets or the text of a message.
+            impl $(<$lt>)? std::fmt::Debug for $op $(<$lt>)? {
+                fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                    f.debug_struct(stringify!($op)).finish_non_exhaustive()
+                }
             }
         )+
 

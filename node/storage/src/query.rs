@@ -109,7 +109,7 @@ pub struct Member {
 }
 
 /// A message that is not deleted.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct PageMessage {
     /// Cluster-wide id of the message, minus the skipped numbers below it. Legacy clients have only 31 bits for it, and
     /// expect it to increase.
@@ -122,6 +122,17 @@ pub struct PageMessage {
     pub time_ms: u64,
     /// Text of the message, cut to [`Page::text_chars_max`].
     pub text: String,
+}
+
+/// Leaves out the text, which must not be logged.
+impl std::fmt::Debug for PageMessage {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("PageMessage")
+            .field("id", &self.id)
+            .field("number", &self.number)
+            .field("sender", &self.sender)
+            .finish_non_exhaustive()
+    }
 }
 
 /// Bounds of a query for messages.

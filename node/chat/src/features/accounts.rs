@@ -16,7 +16,7 @@ use crate::rule::{Context, Rejection, RuleResult, change_number, live, require};
 use crate::state::{Change, Lookup, Revocation, Rows, State};
 
 /// Sets the password, and logs the user out everywhere.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetPassword<'a> {
     /// The new credential of the account.
     #[serde(borrow)]
@@ -49,7 +49,7 @@ impl Op for SetPassword<'_> {
 }
 
 /// Replaces a weak hash by a strong one of the same password. Nobody is logged out.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rehash<'a> {
     /// The new credential of the account.
     #[serde(borrow)]
@@ -82,7 +82,7 @@ impl Op for Rehash<'_> {
 /// Deletes the account. It leaves all rooms, its messages stay, and its name is reserved for `NAME_RESERVATION_MS`.
 ///
 /// A device is enough to authorize it, because the request of a legacy client carries no password.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeleteAccount;
 
 impl Op for DeleteAccount {

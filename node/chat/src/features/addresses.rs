@@ -15,7 +15,7 @@ use crate::state::{Change, Rows, State};
 /// password revokes the binding.
 ///
 /// A login that began without a quorum has no device yet, so its password authorizes the binding.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BindAddress {
     /// IPv6 address; an IPv4 one is mapped into this form.
     pub address: [u8; 16],

@@ -17,7 +17,7 @@ use crate::state::{Change, Lookup, Rows, State};
 
 /// Pins or unpins a message for all members of its conversation. In a room with more than
 /// [`wire::limits::SMALL_ROOM_MEMBERS_MAX`] members, only moderators and owners may do so.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PinMessage {
     /// Id of the conversation.
     pub conversation: u64,

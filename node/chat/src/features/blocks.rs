@@ -15,7 +15,7 @@ use crate::state::{Lookup, Rows, State};
 pub(crate) const BLOCKS: Table = Table::new(request::Block::TABLE);
 
 /// Blocks or unblocks another user.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetBlocked {
     /// Id of the other user.
     pub user: u64,

@@ -14,7 +14,7 @@ use crate::rule::{Context, Rejection, RuleResult, change_number, live, name_is_b
 use crate::state::{Change, Lookup, Rows, State};
 
 /// Creates the direct conversation with somebody, unless it exists.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenConversation<'a> {
     /// Exact user name of the other member. The user's own name selects their notes.
     pub other: &'a str,

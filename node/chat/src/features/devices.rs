@@ -46,7 +46,7 @@ const DEVICES_FORGOTTEN_AT_ONCE: usize = 4;
 const _: () = assert!(DEVICES_FORGOTTEN_AT_ONCE > 1, "each logout adds one");
 
 /// Logs a new device in. If the user has [`DEVICES_PER_USER_MAX`] already, the least recently used one is logged out.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AddDevice<'a> {
     /// Id of the device. It is random, and never used again.
     pub device: u64,
@@ -94,7 +94,7 @@ impl AddDevice<'_> {
 }
 
 /// Logs in with a password as a device that exists already. The device's former tokens are dropped.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LoginDevice<'a> {
     /// Id of the device, which must belong to the user.
     pub device: u64,
@@ -151,7 +151,7 @@ impl LoginDevice<'_> {
 }
 
 /// Logs in with a token, and creates its successor. The token is the credential, so the write itself is anonymous.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ResumeDevice {
     /// Id of the device.
     pub device: u64,
@@ -285,7 +285,7 @@ fn rotate<S: State>(
 }
 
 /// Permanently logs out a device.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RevokeDevice {
     /// Id of the device, which must belong to the user.
     pub device: u64,

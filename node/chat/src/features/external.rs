@@ -22,7 +22,7 @@ use crate::state::{Change, Lookup, Revocation, Rows, State};
 ///
 /// A node proposes this op with the operator's authority, after it has consulted the directory or provider, or when an
 /// operator asks for it. Each credential in the op must be an external identity.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum External<'a> {
     /// Creates an account for an external user who logs in for the first time. The sign-up policy does not apply.
     Provision(#[serde(borrow)] Signup<'a>),

@@ -23,7 +23,7 @@ use crate::state::{Change, Lookup, Rows, State};
 const ABANDONED_DROPPED_MAX: u32 = 16;
 
 /// Begins an upload. It changes nothing if the same upload exists.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BeginFile {
     /// Number by which the user's devices name the upload; not 0.
     pub key: u64,
@@ -107,7 +107,7 @@ pub(crate) fn mark_stored<S: State>(state: &mut S, id: u64, holders: &[u64]) -> 
 }
 
 /// Cancels an upload of the user. It changes nothing if there is none, or if the file was sent.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DiscardFile {
     /// Key of the upload.
     pub key: u64,
@@ -138,7 +138,7 @@ impl Op for DiscardFile {
 }
 
 /// Gives up files of which no copy is left. Their messages stay.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ForgetFiles {
     /// Ids of the files, at most [`ITEMS_PER_REQUEST_MAX`].
     pub files: Vec<u64>,

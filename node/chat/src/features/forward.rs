@@ -23,7 +23,7 @@ use crate::state::{Rows, State};
 const CHARGED_BYTES: usize = wire::limits::MESSAGE_TEXT_BYTES_MAX / 4;
 
 /// Sends a copy of a message that the user may see.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Forward<'a> {
     /// The conversation or user that receives the copy.
     #[serde(borrow)]

@@ -44,7 +44,7 @@ pub enum Recipient<'a> {
 }
 
 /// Stores a message.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SendMessage<'a> {
     /// Destination of the message.
     #[serde(borrow)]
@@ -238,7 +238,7 @@ fn has_deleted_member<R: Rows>(rows: &R, conversation: u64) -> Result<bool, R::E
 }
 
 /// Deletes messages, either all of them or none: those that the user has sent, or moderates in a room.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeleteMessages<'a> {
     /// Conversation of the messages.
     #[serde(borrow)]

@@ -93,3 +93,14 @@ crate::op::ops! {
     reset_second_factor: sign_in::ResetSecondFactor,
     external: external::External<'a>,
 }
+
+#[cfg(test)]
+mod tests {
+    use super::messages::Recipient;
+    use super::*;
+
+    #[test]
+    fn debug_output_of_an_op_shows_no_field() {
+        assert_eq!(format!("{:?}", SendMessage::plain(Recipient::Account(2), "private")), "SendMessage { .. }");
+    }
+}

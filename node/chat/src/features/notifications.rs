@@ -17,7 +17,7 @@ pub(super) const CHOICES: Table = Table::new(Notify::TABLE);
 const QUIET_HOURS: Table = Table::new(QuietHours::TABLE);
 
 /// Sets the notification level and the mute time of one of the user's conversations.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetNotify {
     /// Id of the conversation.
     pub conversation: u64,
@@ -59,7 +59,7 @@ impl Op for SetNotify {
 }
 
 /// Sets the user's quiet hours.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetQuietHours {
     /// Result of [`QuietHours::value`].
     pub value: u64,

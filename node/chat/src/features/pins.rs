@@ -69,7 +69,7 @@ pub(super) fn check_own_conversation<S: State>(state: &S, id: u64, user: u64) ->
 }
 
 /// Pins or unpins one of the user's conversations. Clients list pinned conversations first.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetPinned {
     /// Id of the conversation.
     pub conversation: u64,
@@ -96,7 +96,7 @@ impl SetFlag for SetPinned {
 }
 
 /// Hides or shows one of the user's conversations. Clients list a hidden conversation only while it is unread.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hide {
     /// Id of the conversation.
     pub conversation: u64,
@@ -124,7 +124,7 @@ impl SetFlag for Hide {
 
 /// Marks a conversation as unread although it has no unread message, or removes that mark. Clients remove the mark when
 /// the user opens the conversation.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MarkUnread {
     /// Id of the conversation.
     pub conversation: u64,

@@ -18,7 +18,7 @@ use crate::rule::{Context, RuleResult, change_number, require};
 use crate::state::{Change, Lookup, Rows, State};
 
 /// Sets the user's status line.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetStatus<'a> {
     /// The new status: one line of at most [`STATUS_BYTES_MAX`] bytes. An empty text removes the status.
     pub status: &'a str,
@@ -67,7 +67,7 @@ pub(super) fn is_valid_status(status: &str) -> bool {
 
 /// Sets or removes the picture of a user or a room. A picture is a JPEG of at most [`AVATAR_BYTES_MAX`] bytes, and no
 /// bytes remove the picture.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SetPicture {
     /// Sets the user's own picture.
     Own(Vec<u8>),

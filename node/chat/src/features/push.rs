@@ -10,7 +10,7 @@ use crate::rule::{Context, RuleResult};
 use crate::state::{Change, Rows, State};
 
 /// Sets or removes the push subscription of a device. The proposing node has checked that the endpoint is allowed.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SetPush {
     /// `Own(device, subscription)` lets a device replace its own subscription, or remove it with `None`.
     Own(u64, Option<Subscription>),

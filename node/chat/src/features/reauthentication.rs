@@ -12,7 +12,7 @@ use crate::rule::{Context, Rejection, RuleResult, require};
 use crate::state::{Change, Rows, State};
 
 /// Records that the user has entered the password on a device.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reauthenticate {
     /// Id of the device on which the password was entered. The device must belong to the user.
     pub device: u64,

@@ -25,7 +25,7 @@ pub struct ReceiptUpdate {
 
 /// Advances delivery and read receipts. Updates that would not advance a receipt are ignored, as are those for a
 /// conversation that the user is not in. Rooms have no delivery receipts.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AdvanceReceipts {
     /// New receipts, at most [`ITEMS_PER_REQUEST_MAX`].
     pub updates: Vec<ReceiptUpdate>,
@@ -61,7 +61,7 @@ impl Op for AdvanceReceipts {
 }
 
 /// Empties the user's own view of a conversation. Messages that disappear count as read.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClearView {
     /// Id of the conversation.
     pub conversation: u64,

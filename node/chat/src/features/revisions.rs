@@ -25,7 +25,7 @@ use crate::state::{Change, Lookup, Rows, State};
 pub const REACTION_QUOTA_BYTES: usize = 64;
 
 /// Replaces the text and the mentions of one of the user's own messages.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EditMessage<'a> {
     /// Id of the conversation.
     pub conversation: u64,
@@ -99,7 +99,7 @@ impl Op for EditMessage<'_> {
 }
 
 /// Adds or removes a reaction of the user.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct React<'a> {
     /// Id of the conversation.
     pub conversation: u64,

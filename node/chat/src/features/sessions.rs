@@ -11,7 +11,7 @@ use crate::rule::{Context, Rejection, RuleResult};
 use crate::state::{Change, Revocation, Rows, State};
 
 /// Logs a legacy client in. All legacy clients of a user at one address are one device.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LoginLegacy<'a> {
     /// Random id for the device, used if there is no device of that name yet.
     pub device: u64,

@@ -12,7 +12,7 @@ use crate::rule::{Context, RuleResult, change_number, key_is_bounded, live, name
 use crate::state::{Change, Rows, State};
 
 /// Sets the nickname.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetNickname<'a> {
     /// Name that others see.
     pub nickname: &'a str,
@@ -60,7 +60,7 @@ pub fn check_nickname(name: &str) -> Result<(), Invalid> {
 }
 
 /// Sets how many unread messages one request delivers.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetViewLimit {
     /// New limit, from 1 to [`VIEW_LIMIT_MAX`].
     pub limit: u32,

@@ -16,7 +16,7 @@ use crate::sign_in::{Release, SecondFactor};
 use crate::state::{Change, Lookup, Revocation, Rows, State};
 
 /// A second-factor code, after the proposing node has checked or hashed it. The code itself never enters the log.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Otp {
     /// The TOTP time step that the entered code matches, or 0 if the code is wrong.
     Step(u64),
@@ -25,7 +25,7 @@ pub enum Otp {
 }
 
 /// The evidence that a login presents in addition to a password, or in place of one.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Proof {
     /// The password is the only evidence. The login is refused if the account needs a second factor.
     None,
@@ -43,7 +43,7 @@ pub enum Proof {
 
 /// Logs a device in. The same write invalidates the code or link, so a code works only once even if a client sends it
 /// to several nodes.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignIn<'a> {
     /// The device id from the client's previous login, or 0 if the client has none.
     pub former: u64,
@@ -205,7 +205,7 @@ fn log_out_other_devices<S: State>(state: &mut S, at: Context, kept_device: u64)
 
 /// Creates a single-use link that logs a new device in without a password. It replaces any earlier login link of the
 /// account.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MakeLoginLink {
     /// The SHA-256 of the secret code in the link.
     pub digest: [u8; 32],
@@ -276,7 +276,7 @@ impl Op for MakeLoginLink {
 }
 
 /// Lets an operator remove the second factor of the user with the given id. All devices of that user are logged out.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ResetSecondFactor(pub u64);
 
 impl Op for ResetSecondFactor {

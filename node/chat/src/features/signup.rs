@@ -19,7 +19,7 @@ use crate::state::{Change, Lookup, NameKeys, Rows, State};
 
 /// Creates an account while sign-up is open. It is refused if the name collides with that of another account, or of a
 /// recently deleted one.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Signup<'a> {
     /// User name.
     pub username: &'a str,
@@ -115,7 +115,7 @@ impl Op for Signup<'_> {
 
 /// Creates an account with an invitation, or for an operator. The account, the use of the invitation and its rooms are
 /// one write, so a name that is taken uses nothing up.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Register<'a> {
     /// The new account.
     #[serde(borrow)]

@@ -10,7 +10,7 @@ use crate::state::{Rows, State};
 
 /// Stands in for an idempotent write that the proposing node has refused, because the device has already numbered the
 /// writes after it. Its outcome is [`Refusal::Malformed`], or the first outcome if the number was used before.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Void;
 
 impl Op for Void {

@@ -33,7 +33,7 @@ use crate::state::{Change, Lookup, Rows, State};
 const KEY_LIFETIME_MS: u64 = 24 * 60 * 60 * 1000;
 
 /// Creates a webhook in a room of which the user is an owner.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AddWebhook<'a> {
     /// Id of the room.
     pub room: u64,
@@ -97,7 +97,7 @@ impl Op for AddWebhook<'_> {
 ///
 /// A retry with the same key has the outcome [`Outcome::Done`], or is refused with [`Refusal::NumberTaken`] if its text
 /// differs. An unknown or revoked webhook is refused with [`Refusal::NoSuchUser`].
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PostWebhook<'a> {
     /// SHA-256 of the code in the URL.
     pub digest: [u8; 32],

@@ -19,7 +19,9 @@ use crate::sign_in::SecondFactor;
 ///
 /// A field named `changed` is the change number, which orders all user-visible changes for sync. It is taken from
 /// [`NextIds::message`], which is then incremented.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+///
+/// This type does not implement `Debug`, because changes hold the texts of messages.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize)]
 pub enum Change<'a> {
     /// An account is created.
     UserAdded {

@@ -61,12 +61,22 @@ impl From<io::Error> for WriteError {
 }
 
 /// Bytes from a copy of a file.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub struct Range {
     /// The bytes. They end early at the end of the file or at a bad chunk, and there are none without a copy.
     pub bytes: Vec<u8>,
     /// Whether the complete copy has a bad chunk in the range, so that [`Writer::mark_damaged`] is due.
     pub is_damaged: bool,
+}
+
+/// Leaves out the content of the file, which must not be logged.
+impl std::fmt::Debug for Range {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Range")
+            .field("len", &self.bytes.len())
+            .field("is_damaged", &self.is_damaged)
+            .finish_non_exhaustive()
+    }
 }
 
 /// A directory of files, which need not exist yet.

@@ -20,7 +20,7 @@ pub struct LogEntry {
 }
 
 /// Owned counterpart of [`Payload`].
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub enum LogPayload {
     /// An entry without content, as a new leader appends it.
     Blank,
@@ -28,6 +28,17 @@ pub enum LogPayload {
     Batch(Arc<[u8]>),
     /// The members of the cluster from this entry on.
     Membership(Membership),
+}
+
+/// Leaves out the bytes of a batch, which hold message texts and password hashes.
+impl std::fmt::Debug for LogPayload {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Blank => f.write_str("Blank"),
+            Self::Batch(bytes) => write!(f, "Batch({} bytes)", bytes.len()),
+            Self::Membership(membership) => f.debug_tuple("Membership").field(membership).finish(),
+        }
+    }
 }
 
 impl LogEntry {

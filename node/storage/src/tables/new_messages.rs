@@ -30,11 +30,18 @@ fn insert(rows: usize) -> String {
 }
 
 /// The messages, oldest first.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(crate) struct NewMessages {
     rows: Vec<(Numbers, Range<usize>)>,
     /// All their texts, one after the other.
     texts: String,
+}
+
+/// Leaves out the texts, which must not be logged.
+impl std::fmt::Debug for NewMessages {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("NewMessages").field("count", &self.rows.len()).finish_non_exhaustive()
+    }
 }
 
 impl NewMessages {

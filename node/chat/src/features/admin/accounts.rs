@@ -22,7 +22,7 @@ use crate::rule::{Context, Rejection, RuleResult, refuse, require};
 use crate::state::{Change, Lookup, MessageLocation, Rows, State, User};
 
 /// An action on an account or a report. One that would change nothing succeeds, and is not audited.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Administer {
     /// Makes a user an administrator, or an ordinary user.
     SetAdmin {

@@ -23,7 +23,7 @@ use crate::rule::{Context, RuleResult, require};
 use crate::state::{Revocation, Rows, State};
 
 /// Creates a bot, or changes its token.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SetBot<'a> {
     /// Creates the account, which joins no room.
     Add(#[serde(borrow)] Signup<'a>),

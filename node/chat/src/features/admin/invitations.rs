@@ -42,7 +42,7 @@ pub(crate) fn parse_digest(hex: &str) -> Result<[u8; 32], Invalid> {
 }
 
 /// Creates or revokes an invitation or a password reset link.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Invite {
     /// SHA-256 of the code.
     pub digest: [u8; 32],
@@ -159,7 +159,7 @@ fn one_use(at: Context, valid_ms: u64) -> Invitation {
 }
 
 /// Joins the rooms of an invitation with an existing account. It takes a use only if there is a room to join.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AcceptInvitation {
     /// SHA-256 of the code. The request has the code itself, because digests are no secret.
     pub digest: [u8; 32],
@@ -220,7 +220,7 @@ impl Op for AcceptInvitation {
 
 /// Sets a password with a reset link, and logs the user out everywhere. The link is the credential, so the write itself
 /// is anonymous. Its outcome is [`Outcome::Resumed`].
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ResetPassword<'a> {
     /// SHA-256 of the link's code.
     pub digest: [u8; 32],
@@ -257,7 +257,7 @@ impl Op for ResetPassword<'_> {
 
 /// Prepares a cluster that has no administrator: stores the link that creates the first one, in place of an earlier link.
 /// A cluster without accounts also gets its default room, which has no owner until that link is used.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetUp<'a> {
     /// SHA-256 of the link's code.
     pub digest: [u8; 32],

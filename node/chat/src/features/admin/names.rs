@@ -19,7 +19,7 @@ use crate::rule::{Context, Rejection, RuleResult, key_is_bounded, name_is_bounde
 use crate::state::{Change, Lookup, NameKeys, Rows, State};
 
 /// Renames an account or the organisation.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Rename<'a> {
     /// Sets the name of the organisation, which clients show before the login.
     Organisation(&'a str),

@@ -16,7 +16,7 @@ use crate::rule::{Context, Rejection, RuleResult, require};
 use crate::state::{Change, Lookup, Rows, State};
 
 /// Changes a setting.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetPolicy {
     /// The setting.
     pub setting: Setting,

@@ -17,7 +17,7 @@ use crate::state::{Change, Rows, State};
 
 /// Reports a message that the user was sent, a room or a person. Reporting a message again changes nothing, unless
 /// it adds screenshots.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SubmitReport<'a> {
     /// Id of the conversation or room; 0 for a person.
     pub conversation: u64,

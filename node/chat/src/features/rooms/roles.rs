@@ -21,7 +21,7 @@ use crate::rule::{Context, Rejection, RuleResult, require};
 use crate::state::{Change, Lookup, Rows, State};
 
 /// Gives users a role in a room, either all of them or none. Users who have the role already are skipped.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetRole {
     /// Id of the room.
     pub room: u64,

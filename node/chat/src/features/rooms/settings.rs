@@ -85,7 +85,7 @@ impl Settings<'_> {
 }
 
 /// Creates a room that the user owns.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CreateRoom<'a> {
     /// Settings of the room, which must not be archived.
     #[serde(borrow)]
@@ -151,7 +151,7 @@ impl Op for CreateRoom<'_> {
 }
 
 /// Replaces the settings of a room, or deletes it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConfigureRoom<'a> {
     /// Id of the room.
     pub room: u64,
