@@ -1,5 +1,7 @@
 //! Helpers and cases that the unit tests of all codecs share.
 
+mod redaction;
+
 use std::string::String;
 use std::vec::Vec;
 

@@ -35,7 +35,7 @@ pub struct Writer {
 }
 
 /// Consecutive writes of one writer. Sequence numbers have no gaps, and the first of an epoch is 1.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Run<'a> {
     /// Writer of all commands in the run.
     pub writer: Writer,
@@ -46,6 +46,17 @@ pub struct Run<'a> {
     /// Commands in postcard, one after another. Forwarding and batching never decode them.
     #[serde(borrow, serialize_with = "super::serialize_as_bytes")]
     pub commands: &'a [u8],
+}
+
+/// Leaves out the commands, which may hold password hashes and the texts of messages.
+impl core::fmt::Debug for Run<'_> {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        f.debug_struct("Run")
+            .field("writer", &self.writer)
+            .field("first_seq", &self.first_seq)
+            .field("count", &self.count)
+            .finish_non_exhaustive()
+    }
 }
 
 /// One change to the replicated state: the write of a user, or a command of the cluster itself.

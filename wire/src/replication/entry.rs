@@ -27,7 +27,7 @@ pub struct Entry<'a> {
 }
 
 /// Content of a log entry.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Payload<'a> {
     /// No content. A new leader commits such an entry first.
     Blank,
@@ -35,6 +35,15 @@ pub enum Payload<'a> {
     Batch(#[serde(borrow, serialize_with = "super::serialize_as_bytes")] &'a [u8]),
     /// A change of the cluster's members.
     Membership(Membership),
+}
+
+// The bytes of a batch hold password hashes and the texts of messages, so `Debug` leaves them out.
+super::debug_only! {
+    Payload<'a> {
+        Blank,
+        Batch,
+        Membership(value),
+    }
 }
 
 /// Cluster membership: the nodes, their addresses, and which of them are voters.

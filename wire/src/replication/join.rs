@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::entry::Member;
 
 /// First message of the joining node, after it has checked the pin of the cluster's key.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JoinRequest {
     /// Secret half of the one-time code. Never logged.
     pub secret: Vec<u8>,
@@ -20,6 +20,13 @@ pub struct JoinRequest {
     /// Whether an operator chose the name. Otherwise it is the machine's host name, and several machines may have the
     /// same.
     pub named: bool,
+}
+
+/// Leaves out the secret of the join code.
+impl core::fmt::Debug for JoinRequest {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        f.debug_struct("JoinRequest").field("member", &self.member).field("named", &self.named).finish_non_exhaustive()
+    }
 }
 
 /// Reachability check of the address that a joining node wants to advertise. The leader sends it before the join code
@@ -38,7 +45,7 @@ pub struct ProbeReply {
 }
 
 /// Answer to a [`JoinRequest`].
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum JoinReply {
     /// The joining node may join.
     Admitted {
@@ -57,6 +64,14 @@ pub enum JoinReply {
     },
     /// The joining node may not join.
     Refused(JoinRefusal),
+}
+
+// `Debug` leaves out the backup passphrase.
+super::debug_only! {
+    JoinReply {
+        Admitted { cluster_id, cluster_name, address, members },
+        Refused(value),
+    }
 }
 
 /// Frame after a [`JoinReply::Admitted`]. It names the members that the
@@ -155,7 +170,7 @@ pub enum DiscoveryReply {
 }
 
 /// What a server tells those that have its cluster secret.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PeerState {
     /// It has no data, and no join request under way.
     Empty {
@@ -171,4 +186,13 @@ pub enum PeerState {
     },
     /// A member was asked for a join code: its text, which is never logged, or the reason why there is none.
     Code(Result<String, String>),
+}
+
+// `Debug` leaves out the join code.
+super::debug_only! {
+    PeerState {
+        Empty { instance, expected },
+        Member { cluster_id },
+        Code,
+    }
 }

@@ -26,6 +26,27 @@ use crate::error::{DecodeError, DecodeErrorKind};
 /// Format version before every replication value, stored or sent.
 pub const VERSION: u8 = 1;
 
+/// Implements `Debug` for an enum so that it prints only the listed fields of each variant.
+///
+/// A field that is added later stays hidden until it is listed, and a variant that is not listed is a build error.
+macro_rules! debug_only {
+    ($name:ident $(<$lt:lifetime>)? { $($variant:ident $({ $($field:ident),+ })? $(($value:ident))?,)+ }) => {
+        impl $(<$lt>)? core::fmt::Debug for $name $(<$lt>)? {
+            fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+                // A tuple variant is matched as `Variant { 0: value, .. }`, so one pattern fits all kinds of variant.
+                match self {
+                    $(Self::$variant { $($($field,)+)? $(0: $value,)? .. } => f
+                        .debug_struct(stringify!($variant))
+                        $($(.field(stringify!($field), $field))+)?
+                        $(.field(stringify!($value), $value))?
+                        .finish(),)+
+                }
+            }
+        }
+    };
+}
+use debug_only;
+
 /// Appends the version byte and the encoded `value` to `out`, and returns `out`.
 pub fn encode_into<T: Serialize + ?Sized>(value: &T, mut out: Vec<u8>) -> Vec<u8> {
     out.push(VERSION);

@@ -76,13 +76,20 @@ pub const fn tag_of(name: &str) -> u16 {
 }
 
 /// An encoded op.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RawOp<'a> {
     /// Index of the op in [`OPS`].
     pub tag: u16,
     /// Fields of the op in postcard.
     #[serde(borrow, serialize_with = "super::serialize_as_bytes")]
     pub bytes: &'a [u8],
+}
+
+/// Leaves out the fields of the op, which may hold a password hash or the text of a message.
+impl core::fmt::Debug for RawOp<'_> {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        f.debug_struct("RawOp").field("tag", &self.tag).finish_non_exhaustive()
+    }
 }
 
 impl RawOp<'_> {

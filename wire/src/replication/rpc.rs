@@ -66,7 +66,7 @@ pub struct LastKnown {
 }
 
 /// Request from one node to another.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PeerRequest<'a> {
     /// Asks for a vote (RequestVote in Raft).
     Vote {
@@ -201,6 +201,37 @@ pub enum PeerRequest<'a> {
     TicketKey,
 }
 
+// `Debug` leaves out the join request, which holds the secret of a join code, and the contents of files.
+super::debug_only! {
+    PeerRequest<'a> {
+        Vote { vote, last_log_id },
+        Append { vote, prev_log_id, leader_commit, entries },
+        Snapshot { vote, header },
+        Forward(value),
+        ReadIndex,
+        CaKey { pin },
+        Announce { member },
+        Join,
+        Remove { node, by, now },
+        PreVote { last_log_id },
+        Gossip { events },
+        StateHashes { hashes },
+        Reaches { node },
+        Clock,
+        Addresses { known },
+        CrossSign { request },
+        Disk { low, fsync_ms },
+        Resign,
+        Settings(value),
+        CurrentVote,
+        FileAppend { file, offset },
+        FileRange { file, offset, count },
+        FileInventory,
+        Alerts,
+        TicketKey,
+    }
+}
+
 /// The files of a node: all with an id up to `upto`, except `missing`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Inventory {
@@ -298,7 +329,7 @@ pub enum GossipEvent {
 }
 
 /// Reply of a node to a [`PeerRequest`].
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PeerReply {
     /// Answers [`PeerRequest::Vote`] with the node's current vote.
     Vote {
@@ -389,6 +420,36 @@ pub enum PeerReply {
     Alerts(Vec<String>),
     /// Answers [`PeerRequest::TicketKey`].
     TicketKey(TicketKey),
+}
+
+// `Debug` leaves out the CA key, the join reply with its backup passphrase, and the contents of files.
+super::debug_only! {
+    PeerReply {
+        Vote { vote, granted, last_log_id },
+        Append(value),
+        Snapshot { vote },
+        Forwarded(value),
+        ReadIndex { index },
+        CaKey,
+        Done,
+        Join,
+        NotLeader { leader },
+        Overloaded,
+        Failed { reason },
+        Removed { voters },
+        PreVote { granted },
+        Reaches { linked },
+        Clock { time_ms },
+        CrossSigned(value),
+        Settings(value),
+        CurrentVote(value),
+        FileProgress(value),
+        FilesFull,
+        FileRange,
+        FileInventory(value),
+        Alerts(value),
+        TicketKey(value),
+    }
 }
 
 /// Verifies the file tickets of one process.

@@ -24,13 +24,13 @@ messages! {
         /// Number of devices that are logged in.
         devices: u64,
         /// Names of the webhooks that the user has added. They end with the account.
-        webhooks: List<'a, &'a str>,
+        webhooks: List<'a, &'a str> => public,
     }
 
     /// An invitation or a password reset link. One that was used stays listed after it has ended.
     Invitation<'a> as OwnedInvitation {
         /// SHA-256 of the code, in lowercase hexadecimal form. It identifies the invitation, and is no secret.
-        digest: &'a str,
+        digest: &'a str => public,
         /// The administrator who made it; `None` for an operator.
         by: Option<Person<'a>>,
         /// The user whose password it resets; `None` for an invitation to sign up.
@@ -44,13 +44,13 @@ messages! {
         /// Ids of the rooms that a new account joins.
         conversations: List<'a, u64>,
         /// What administrators call it; may be empty.
-        label: &'a str,
+        label: &'a str => public,
         /// Names of its rooms, in the same order; empty for one that was deleted.
-        room_names: List<'a, &'a str>,
+        room_names: List<'a, &'a str> => public,
         /// Number of people who have used it.
         count: u64,
         /// User names of the first 200 of them, in alphabetical order.
-        usernames: List<'a, &'a str>,
+        usernames: List<'a, &'a str> => public,
         /// Whether it logs `person` in instead.
         login_link: bool,
     }
@@ -68,19 +68,19 @@ messages! {
         /// Id of the conversation; 0 if a person is reported.
         conversation: u64,
         /// Name of the room; empty for a direct conversation or a deleted room.
-        name: &'a str,
+        name: &'a str => public,
         /// Number of the message; 0 if a room or a person is reported.
         number: u64,
         /// Copy of the message's text, of the room's name and topic, or of the person's nickname.
-        text: &'a str,
+        text: &'a str => private,
         /// The reason that the reporter gave; may be empty.
-        reason: &'a str,
+        reason: &'a str => private,
         /// Whether the message was edited before it was reported.
         edited: bool,
         /// Whether the message is deleted. `text` is empty if that was before the report.
         deleted: bool,
         /// Name of the webhook through which `person` has acted; empty for none.
-        webhook: &'a str,
+        webhook: &'a str => public,
         /// Attachments of the message, which can be fetched until the report is resolved.
         files: List<'a, Attachment<'a>>,
         /// Files that the reporter has added.
@@ -103,7 +103,7 @@ messages! {
         /// Id of the room that was affected; 0 for none.
         conversation: u64,
         /// Name of what was affected, at the time: that room, or what was renamed.
-        name: &'a str,
+        name: &'a str => public,
         /// For [`AdminAct::SetPolicy`], the number of the [`Setting`].
         key: u64,
         /// A number that the act defines.
@@ -114,9 +114,9 @@ messages! {
     #[derive(Copy, Eq)]
     NodeHealth<'a> as OwnedNodeHealth {
         /// Name that the operator gave the node.
-        name: &'a str,
+        name: &'a str => public,
         /// Address of the node, `HOST:PORT`.
-        address: &'a str,
+        address: &'a str => public,
         /// Whether the node is the leader.
         leader: bool,
         /// Whether the node is a voter, and not a learner.

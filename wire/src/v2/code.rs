@@ -188,6 +188,8 @@ impl Default for Code {
     }
 }
 
+impl super::redact::SafeToLog for Code {}
+
 impl Value<'_> for Code {
     fn read(&mut self, input: &mut Input<'_>) {
         *self = Self::from_number(input.unsigned_16());

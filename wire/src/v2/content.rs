@@ -2,10 +2,13 @@
 
 /// Declares the contents of messages, and their items: structs whose keys may all be missing. A writer leaves out
 /// a key whose value is the default.
+///
+/// A field that holds text ends in `=> public` or `=> private`, which decides whether `Debug` prints it. See
+/// [`crate::v2::redact`].
 macro_rules! messages {
     ($(
         $(#[$doc:meta])+ $name:ident $(<$lt:lifetime>)? $(as $owned:ident $(then $then:ident)?)?
-        { $($(#[$field_doc:meta])+ $field:ident: $type:ty,)* }
+        { $($(#[$field_doc:meta])+ $field:ident: $type:ty $(=> $mark:ident)?,)* }
     )+) => {
         $(
             $(#[$doc])+
@@ -27,20 +30,7 @@ macro_rules! messages {
             #[cfg(feature = "alloc")]
             $crate::v2::owned::twin! { [$($owned $($then)?)?] $name $(<$lt>)? { $($(#[$field_doc])+ $field: $type,)* } }
 
-            /// Hides passwords and the texts of messages, which belong in no log.
-            impl $(<$lt>)? core::fmt::Debug for $name $(<$lt>)? {
-                fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
-                    let mut shown = f.debug_struct(stringify!($name));
-                    $(
-                        if $crate::v2::content::is_private(stringify!($name), stringify!($field)) {
-                            shown.field(stringify!($field), &format_args!(".."));
-                        } else {
-                            shown.field(stringify!($field), &self.$field);
-                        }
-                    )*
-                    shown.finish()
-                }
-            }
+            $crate::redacted_debug! { $name $(<$lt>)? { $($field $(=> $mark)?,)* } }
         )+
     };
 }
@@ -87,20 +77,6 @@ macro_rules! numbered {
     };
 }
 pub(crate) use numbered;
-
-/// Whether the debug output of a message hides the value of this key.
-pub(crate) fn is_private(message: &str, key: &str) -> bool {
-    matches!(
-        (message, key),
-        (_, "password" | "new_password" | "invitation" | "reason" | "jpeg" | "status" | "endpoint" | "auth")
-            | ("Send" | "Message" | "Report" | "Edit" | "Edited", "text")
-            | ("Search", "pattern")
-            | ("Room" | "Push", "topic")
-            | ("Bot", "digest")
-            | ("Attachment", "name")
-            | ("Transfer", "url")
-    )
-}
 
 /// Whether a value equals its default.
 pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {

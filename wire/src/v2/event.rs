@@ -72,7 +72,7 @@ messages! {
         /// User id of the sender.
         sender: u64,
         /// The new text.
-        text: &'a str,
+        text: &'a str => private,
         /// Bytes of the whole text if `text` is only its beginning, and otherwise 0.
         length: u64,
         /// The new mentions.
@@ -94,7 +94,7 @@ messages! {
         /// Id of the user who has reacted.
         user: u64,
         /// The emoji in its fully qualified form.
-        emoji: &'a str,
+        emoji: &'a str => public,
         /// Whether the reaction was added, or else removed.
         on: bool,
         /// Number of users who have this reaction afterwards.
@@ -125,7 +125,7 @@ messages! {
         nodes: List<'a, Node<'a>>,
         /// Pin of the current CA, as in client links; empty until the first CA rotation. A client that verified this
         /// connection with another pin stores this one instead.
-        pin: &'a str,
+        pin: &'a str => public,
     }
 
     /// Content of [`Event::Bye`].
@@ -133,7 +133,7 @@ messages! {
         /// Reason for the end of the connection.
         code: Code,
         /// Human-readable explanation.
-        text: &'a str,
+        text: &'a str => public,
     }
 
     /// Content of [`Event::Annotated`].

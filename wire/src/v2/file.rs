@@ -23,7 +23,7 @@ messages! {
         /// Size in bytes, at least 1.
         size: u64,
         /// In a request, the SHA-256 of the bytes in lowercase hexadecimal form.
-        digest: &'a str,
+        digest: &'a str => public,
     }
 
     /// Content of the request `discard`.
@@ -42,9 +42,9 @@ messages! {
     #[derive(Copy, Eq)]
     Attachment<'a> as OwnedAttachment {
         /// File name; see [`is_valid_name`]. It is no safe path: it may be `..`, or begin with a dot.
-        name: &'a str,
+        name: &'a str => private,
         /// Media type such as `image/png`; empty if unknown.
-        media_type: &'a str,
+        media_type: &'a str => public,
         /// The file itself.
         content: Blob<'a>,
         /// For a picture, a small JPEG of at most [`crate::limits::FILE_PREVIEW_BYTES_MAX`] bytes.

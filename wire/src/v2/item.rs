@@ -8,6 +8,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use super::List;
 use super::content::{is_default, messages};
 use super::file::Attachment;
+use super::redact::SafeToLog;
 use super::room::{Notice, Room};
 use crate::limits::TOKEN_BYTES;
 use crate::samira2::table::{Input, Output, Value};
@@ -37,7 +38,7 @@ messages! {
         /// Time at which the message was stored, in milliseconds since 1970, UTC. `number` gives the order.
         time_ms: u64,
         /// Text of the message; empty after its deletion.
-        text: &'a str,
+        text: &'a str => private,
         /// Sequence number of the write. Only the device that sent the message receives it.
         seq: u64,
         /// Bytes of the whole text if `text` is only a part of it, and otherwise 0.
@@ -69,7 +70,7 @@ messages! {
     #[derive(Copy, Eq)]
     Reaction<'a> as OwnedReaction {
         /// The emoji in its fully qualified form (Unicode Technical Standard #51).
-        emoji: &'a str,
+        emoji: &'a str => public,
         /// Number of users who have reacted with it.
         count: u64,
         /// Whether the asking user is one of them.
@@ -116,9 +117,9 @@ messages! {
         /// Id of the user.
         user: u64,
         /// User name, unique among those who have an account.
-        username: &'a str,
+        username: &'a str => public,
         /// Name that the user chose for display; left out if it is the user name.
-        nickname: &'a str,
+        nickname: &'a str => public,
         /// The account was deleted.
         gone: bool,
         /// Whether the account is a bot.
@@ -128,7 +129,7 @@ messages! {
         /// Id of the picture; 0 for none.
         picture: u64,
         /// Status line; empty for none.
-        status: &'a str,
+        status: &'a str => private,
     }
 
     /// Delivery and read receipts of one member in a conversation.
@@ -168,7 +169,7 @@ messages! {
     #[derive(Copy, Eq)]
     Record<'a> as OwnedRecord {
         /// Name of the table. A client stores the rows of unknown tables too, so that it has them after an upgrade.
-        table: &'a str,
+        table: &'a str => public,
         /// Key of the row. The table defines its meaning.
         key: u64,
         /// Value of the row; 0 if the row was deleted.
@@ -181,7 +182,7 @@ messages! {
         /// Id of the device.
         device: u64,
         /// Name that the device gave itself.
-        device_name: &'a str,
+        device_name: &'a str => public,
         /// Time of the first login, in milliseconds since 1970, UTC.
         created_ms: u64,
         /// Time of the last use, in milliseconds since 1970, UTC: a login, a resumption, or (to the day) anything else.
@@ -194,9 +195,9 @@ messages! {
     #[derive(Copy, Eq)]
     Node<'a> as OwnedNode {
         /// Name that the operator gave the node.
-        name: &'a str,
+        name: &'a str => public,
         /// Address of the node as it was advertised, `HOST:PORT`.
-        address: &'a str,
+        address: &'a str => public,
         /// Whether the node is the leader.
         leader: bool,
     }
@@ -237,7 +238,7 @@ impl OwnedPerson {
 }
 
 /// Member of a conversation, with delivery and read receipts.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Default, Serialize)]
 #[cfg_attr(feature = "alloc", derive(Deserialize))]
 #[serde(default)]
 pub struct Member<'a> {
@@ -256,6 +257,7 @@ pub struct Member<'a> {
 }
 
 crate::fields! { Member<'a> { person always, delivered, read, role, } }
+crate::redacted_debug! { Member<'a> { person, delivered, read, role, } }
 
 /// Secret with which a device resumes without a password. Not even the debug output shows it.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -266,6 +268,8 @@ impl fmt::Debug for Token {
         f.write_str("Token(..)")
     }
 }
+
+impl SafeToLog for Token {}
 
 /// A token has no default, so only one that may be missing is a field.
 impl Value<'_> for Option<Token> {
@@ -341,37 +345,5 @@ impl Visitor<'_> for TokenVisitor {
             *byte = high << 4 | low;
         }
         Ok(Token(token))
-    }
-}
-
-#[cfg(all(test, feature = "std"))]
-mod tests {
-    use std::format;
-
-    use super::*;
-    use crate::v2::admin;
-    use crate::v2::request::{Bot, DeleteAccount, Invitation, Login, Password, Report, Reset, Send, Signup};
-
-    #[test]
-    fn debug_output_redacts_secrets() {
-        let secret = "a secret";
-        let message = Message { text: secret, ..Message::default() };
-        let shown = [
-            format!("{:?}", Signup { password: secret, invitation: secret, ..Signup::default() }),
-            format!("{:?}", Login { password: secret, ..Login::default() }),
-            format!("{:?}", Password { password: secret, new_password: secret }),
-            format!("{:?}", DeleteAccount { password: secret, confirm: true }),
-            format!("{:?}", Send { text: secret, ..Send::default() }),
-            format!("{:?}", Conversation { newest: Some(message), ..Conversation::default() }),
-            format!("{:?}", Invitation { invitation: secret }),
-            format!("{:?}", Reset { invitation: secret, new_password: secret, device_name: "" }),
-            format!("{:?}", Bot { digest: secret, ..Bot::default() }),
-            format!("{:?}", Report { reason: secret, ..Report::default() }),
-            format!("{:?}", admin::Report { reason: secret, text: secret, ..admin::Report::default() }),
-            format!("{:?}", Token([0xab; TOKEN_BYTES])),
-        ];
-        for shown in shown {
-            assert!(!shown.contains(secret) && !shown.contains("ab"), "{shown}");
-        }
     }
 }

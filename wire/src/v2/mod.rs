@@ -14,6 +14,7 @@
 //! * `owned`: twins that outlive their frame.
 //! * [`code`]: error codes.
 //! * [`rule`]: the preconditions of a request.
+//! * [`redact`]: which fields `Debug` hides.
 //! * [`frame`]: the envelope around a message.
 //!
 //! # Semantics
@@ -49,6 +50,7 @@ pub mod item;
 pub mod notify;
 #[cfg(feature = "alloc")]
 pub mod owned;
+pub mod redact;
 pub mod reply;
 pub mod request;
 pub mod room;

@@ -81,7 +81,7 @@ messages! {
         /// Reason for the refusal, which also decides what the client does next.
         code: Code,
         /// Human-readable explanation.
-        text: &'a str,
+        text: &'a str => public,
         /// Milliseconds that the client waits before it tries again, at least.
         retry_ms: u64,
     }
@@ -91,9 +91,9 @@ messages! {
         /// Version of the dialect that both sides use from here on.
         samira: u64,
         /// Id of the cluster. Cursors and devices of another cluster mean nothing here.
-        cluster: &'a str,
+        cluster: &'a str => public,
         /// Name of the answering node.
-        node: &'a str,
+        node: &'a str => public,
         /// Time on the node's clock, in milliseconds since 1970, UTC.
         time_ms: u64,
         /// Idle timeout in milliseconds, after which the node closes the connection. A client sends a ping after half
@@ -106,13 +106,13 @@ messages! {
         /// All members of the cluster.
         nodes: List<'a, Node<'a>>,
         /// Pin of the current CA, as in [`super::event::Nodes::pin`]. With `admin` it is set before a rotation too.
-        pin: &'a str,
+        pin: &'a str => public,
         /// Whether the node supports rooms. It is set only for a client that has asked for them.
         rooms: bool,
         /// Whether the node supports the requests from `invitation` on. It is set only for a client that has asked.
         admin: bool,
         /// Base URL of the browser client, for links. It is set together with `admin`.
-        url: &'a str,
+        url: &'a str => public,
         /// Whether the node supports the requests from `edit` on. It is set only for a client that has asked.
         revisions: bool,
     }
@@ -122,9 +122,9 @@ messages! {
         /// Id of the user.
         user: u64,
         /// User name as it was chosen, which may differ from the one typed at login.
-        username: &'a str,
+        username: &'a str => public,
         /// Name that others see.
-        nickname: &'a str,
+        nickname: &'a str => public,
         /// Maximum number of unread messages that one request delivers.
         view_limit: u64,
         /// Id of this device; 0 if the device is unknown and no majority answered.
@@ -233,13 +233,13 @@ messages! {
         /// Size of the file in bytes.
         size: u64,
         /// SHA-256 of the file, in lowercase hexadecimal form.
-        digest: &'a str,
+        digest: &'a str => public,
         /// Bytes of an upload that this node has. At `size` the client asks again, until the file is `stored`.
         offset: u64,
         /// Whether a majority of the voters has had the file on disk, so that it can be sent.
         stored: bool,
         /// Path and query for HTTP on this node's port. It is a secret, and valid for an hour on this node only.
-        url: &'a str,
+        url: &'a str => private,
         /// Whether no majority confirmed this reply.
         stale: bool,
     }
@@ -279,7 +279,7 @@ messages! {
         /// Whether no majority confirmed this reply.
         stale: bool,
         /// Names of the webhooks that end with the account.
-        webhooks: List<'a, &'a str>,
+        webhooks: List<'a, &'a str> => public,
     }
 
     /// Content of [`Reply::Unread`].
@@ -306,9 +306,9 @@ messages! {
         /// Id of the user.
         user: u64,
         /// User name as it was chosen.
-        username: &'a str,
+        username: &'a str => public,
         /// Name that others see.
-        nickname: &'a str,
+        nickname: &'a str => public,
         /// Maximum number of unread messages that one request delivers.
         view_limit: u64,
         /// Whether no majority confirmed this reply.
@@ -407,7 +407,7 @@ messages! {
         /// All members of the cluster.
         nodes: List<'a, NodeHealth<'a>>,
         /// Problems that need an operator, such as a full disk.
-        problems: List<'a, &'a str>,
+        problems: List<'a, &'a str> => public,
         /// Whether no majority answers.
         stale: bool,
     }
@@ -415,33 +415,33 @@ messages! {
     /// Content of [`Reply::About`], which anybody may read. It is the node's own state, and may be outdated.
     About<'a> as OwnedAbout {
         /// Name of the organisation; empty until one is set.
-        name: &'a str,
+        name: &'a str => public,
         /// Number of the [`SignupMode`](super::admin::SignupMode).
         signup: u64,
         /// Fewest characters of a new password.
         password_length: u64,
         /// Name of the LDAP directory; empty for none.
-        directory: &'a str,
+        directory: &'a str => public,
         /// Name of the OpenID Connect provider; empty for none.
-        provider: &'a str,
+        provider: &'a str => public,
     }
 
     /// Content of [`Reply::Image`].
     Image<'a> {
         /// The bytes in base64, which no node has decoded. Empty if the picture was replaced, or the user may not see it.
-        jpeg: &'a str,
+        jpeg: &'a str => private,
     }
 
     /// Content of [`Reply::Push`].
     Push<'a> as OwnedPush {
         /// The cluster's public key for Web Push, in base64url; empty while that is off.
-        vapid: &'a str,
+        vapid: &'a str => public,
         /// Whether the cluster has an ntfy server.
         ntfy: bool,
         /// The device's Web Push endpoint; empty for none.
-        endpoint: &'a str,
+        endpoint: &'a str => private,
         /// The URL of the device's ntfy topic; empty for none.
-        topic: &'a str,
+        topic: &'a str => private,
         /// Whether the device gets no pushes for now.
         paused: bool,
         /// Whether they make no sound.
@@ -453,13 +453,13 @@ messages! {
     /// Content of [`Reply::Challenge`].
     Challenge<'a> as OwnedChallenge {
         /// The PKCE verifier, the TOTP secret in base32, or the code of a login link.
-        secret: &'a str,
+        secret: &'a str => private,
         /// Where the browser logs in at the provider.
-        url: &'a str,
+        url: &'a str => private,
         /// The `state` with which it must return.
-        state: &'a str,
+        state: &'a str => private,
         /// The recovery codes for the TOTP secret.
-        recovery_codes: List<'a, &'a str>,
+        recovery_codes: List<'a, &'a str> => private,
     }
 
     /// Content of [`Reply::Security`].

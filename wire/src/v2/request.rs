@@ -301,7 +301,7 @@ messages! {
         /// Highest version of the dialect that the client supports. The node chooses the highest that both support.
         samira: u64,
         /// Name and version of the program, for the node's log.
-        client: &'a str,
+        client: &'a str => public,
         /// Maximum bytes of a frame that the client can take, at least [`crate::limits::FRAME_BYTES_MIN`]; 0 for no
         /// bound.
         frame_max: u64,
@@ -321,27 +321,27 @@ messages! {
     /// Content of [`Request::Signup`].
     Signup<'a> {
         /// User name that no other account has, in any spelling.
-        username: &'a str,
+        username: &'a str => public,
         /// Name that others see; if empty, the user name.
-        nickname: &'a str,
+        nickname: &'a str => public,
         /// Password, as the lowercase hexadecimal form of its SHA-256.
-        password: &'a str,
+        password: &'a str => private,
         /// Name of this device, for the user's list of devices.
-        device_name: &'a str,
+        device_name: &'a str => public,
         /// Code of an invitation; empty for none.
-        invitation: &'a str,
+        invitation: &'a str => private,
     }
 
     /// Content of [`Request::Login`].
     Login<'a> {
         /// User name of the account, in any spelling that leads to one account alone.
-        username: &'a str,
+        username: &'a str => public,
         /// Password, as the lowercase hexadecimal form of its SHA-256.
-        password: &'a str,
+        password: &'a str => private,
         /// Id of a device that was logged in before, whose writes keep their numbers; 0 for a new device.
         device: u64,
         /// Name of this device, for the user's list of devices.
-        device_name: &'a str,
+        device_name: &'a str => public,
     }
 
     /// Content of [`Request::Resume`].
@@ -369,7 +369,7 @@ messages! {
     /// Content of [`Request::Open`].
     Open<'a> {
         /// User name of the other member. The user's own name opens their notes.
-        username: &'a str,
+        username: &'a str => public,
     }
 
     /// Content of [`Request::Next`].
@@ -408,11 +408,11 @@ messages! {
         /// Id of the conversation; 0 if `user` or `username` names the recipient.
         conversation: u64,
         /// User name of the recipient, for a message without `conversation` and `user`.
-        username: &'a str,
+        username: &'a str => public,
         /// User id of the recipient; 0 for none. It stays correct even if somebody else takes over the user name.
         user: u64,
         /// Text of the message. With `files` it is their caption, and may be empty.
-        text: &'a str,
+        text: &'a str => private,
         /// Sequence number of the write.
         seq: u64,
         /// Number of the message that this one replies to; 0 for none.
@@ -431,7 +431,7 @@ messages! {
         /// Number of the message.
         number: u64,
         /// The new text.
-        text: &'a str,
+        text: &'a str => private,
         /// All mentions of the new text, as in [`Send`].
         mentions: List<'a, u64>,
         /// Sequence number of the write.
@@ -445,7 +445,7 @@ messages! {
         /// Number of the message.
         number: u64,
         /// One emoji, with or without its variation selectors.
-        emoji: &'a str,
+        emoji: &'a str => public,
         /// Whether the user has this reaction afterwards.
         on: bool,
         /// Sequence number of the write.
@@ -468,7 +468,7 @@ messages! {
     /// Content of [`Request::Search`]. A message must pass all filters.
     Search<'a> as OwnedSearch {
         /// Words that must all occur, as docs/wire.md describes in section 25. If empty, every message matches.
-        pattern: &'a str,
+        pattern: &'a str => private,
         /// Filter: the id of a conversation; 0 for all.
         conversation: u64,
         /// Filter: the user id of the sender; 0 for all.
@@ -515,7 +515,7 @@ messages! {
     Users<'a> {
         /// Piece of a user name or nickname. With the wildcards `*` and `?` it describes the whole name. If empty,
         /// everybody fits.
-        pattern: &'a str,
+        pattern: &'a str => public,
         /// Number of people to skip.
         skip: u64,
         /// Maximum number of people in the reply; 0 lets the node choose.
@@ -525,7 +525,7 @@ messages! {
     /// Content of [`Request::Nickname`].
     Nickname<'a> {
         /// New name that others see.
-        nickname: &'a str,
+        nickname: &'a str => public,
         /// Sequence number of the write.
         seq: u64,
     }
@@ -541,15 +541,15 @@ messages! {
     /// Content of [`Request::Password`].
     Password<'a> {
         /// Current password, as the lowercase hexadecimal form of its SHA-256.
-        password: &'a str,
+        password: &'a str => private,
         /// New password, as the lowercase hexadecimal form of its SHA-256.
-        new_password: &'a str,
+        new_password: &'a str => private,
     }
 
     /// Content of [`Request::Reauthenticate`].
     Reauthenticate<'a> {
         /// Password, as the lowercase hexadecimal form of its SHA-256; for a directory account, as it was typed.
-        password: &'a str,
+        password: &'a str => private,
     }
 
     /// Content of [`Request::Revoke`].
@@ -561,7 +561,7 @@ messages! {
     /// Content of [`Request::DeleteAccount`].
     DeleteAccount<'a> {
         /// Password, as the lowercase hexadecimal form of its SHA-256.
-        password: &'a str,
+        password: &'a str => private,
         /// Whether to delete the account. If not, the reply only counts the unread messages that would be lost.
         confirm: bool,
     }
@@ -605,7 +605,7 @@ messages! {
         /// Maximum number of members in the reply; 0 lets the node choose.
         limit: u64,
         /// Filter: a pattern for the user name or nickname, as in [`Users`].
-        pattern: &'a str,
+        pattern: &'a str => public,
         /// Filter: the number of a [`Role`](super::room::Role); 0 for all members. Moderators may list banned users.
         role: u64,
         /// Filter: the number of one of the user's own messages, to list the others who have read it; 0 for none.
@@ -613,7 +613,7 @@ messages! {
         /// Filter: the number of a message, to list those who have reacted to it with `emoji`; 0 for none.
         number: u64,
         /// The emoji for `number`, as the message has it.
-        emoji: &'a str,
+        emoji: &'a str => public,
     }
 
     /// Content of [`Request::Revisions`].
@@ -629,7 +629,7 @@ messages! {
     /// Content of [`Request::Rooms`].
     Rooms<'a> {
         /// Pattern for the name, as in [`Users`].
-        pattern: &'a str,
+        pattern: &'a str => public,
         /// Number of rooms to skip.
         skip: u64,
         /// Maximum number of rooms in the reply; 0 lets the node choose.

@@ -8,9 +8,9 @@ messages! {
         /// Id of the room.
         conversation: u64,
         /// Name under which the webhook posts.
-        nickname: &'a str,
+        nickname: &'a str => public,
         /// SHA-256 of the code's text, in lowercase hexadecimal form.
-        digest: &'a str,
+        digest: &'a str => public,
         /// Sequence number of the write.
         seq: u64,
     }
@@ -19,9 +19,9 @@ messages! {
     #[derive(Copy, Eq)]
     Room<'a> as OwnedRoom {
         /// Name, at most [`crate::limits::NAME_CHARS_MAX`] characters. It need not be unique.
-        name: &'a str,
+        name: &'a str => public,
         /// Topic, one line of at most [`crate::limits::TOPIC_BYTES_MAX`] bytes.
-        topic: &'a str,
+        topic: &'a str => private,
         /// Whether the directory lists the room, and anybody may join it.
         public: bool,
         /// Whether new members can read earlier messages, back to the moment at which this was turned on.

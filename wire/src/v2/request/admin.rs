@@ -10,17 +10,17 @@ messages! {
     /// Content of [`Request::Invitation`].
     Invitation<'a> {
         /// Code of the invitation or reset link: [`crate::limits::CODE_CHARS`] characters of lowercase base32.
-        invitation: &'a str,
+        invitation: &'a str => private,
     }
 
     /// Content of [`Request::Reset`].
     Reset<'a> {
         /// Code of the reset link.
-        invitation: &'a str,
+        invitation: &'a str => private,
         /// New password, as the lowercase hexadecimal form of its SHA-256.
-        new_password: &'a str,
+        new_password: &'a str => private,
         /// Name of this device, for the user's list of devices.
-        device_name: &'a str,
+        device_name: &'a str => public,
     }
 
     /// Content of [`Request::Block`].
@@ -42,7 +42,7 @@ messages! {
         /// Id of the reported person, if there is no conversation.
         user: u64,
         /// Reason for the report, at most [`crate::limits::REPORT_REASON_BYTES_MAX`] bytes; may be empty.
-        reason: &'a str,
+        reason: &'a str => private,
         /// Stored uploads of the reporter, at most 10.
         screenshots: List<'a, Attachment<'a>>,
         /// Sequence number of the write.
@@ -84,7 +84,7 @@ messages! {
     /// Content of [`Request::Invite`]. The client generates the code, and no node learns it before it is used.
     Invite<'a> {
         /// SHA-256 of the code's text, in lowercase hexadecimal form.
-        digest: &'a str,
+        digest: &'a str => public,
         /// Number of accounts that the invitation creates, at most [`crate::limits::INVITATION_USES_MAX`]; 1 for a reset
         /// link. 0 revokes it.
         uses: u64,
@@ -96,7 +96,7 @@ messages! {
         /// Id of the user whose password the link resets; 0 for an invitation to sign up.
         user: u64,
         /// What administrators call the invitation, at most 64 characters; may be empty.
-        label: &'a str,
+        label: &'a str => public,
         /// Sequence number of the write.
         seq: u64,
     }
@@ -106,11 +106,11 @@ messages! {
         /// Id of an existing bot; 0 to create one.
         user: u64,
         /// User name of the new bot.
-        username: &'a str,
+        username: &'a str => public,
         /// Name of the new bot that others see; if empty, the user name.
-        nickname: &'a str,
+        nickname: &'a str => public,
         /// SHA-256 of what the bot will send as `password`, in lowercase hexadecimal form. Empty revokes the token.
-        digest: &'a str,
+        digest: &'a str => private,
         /// Sequence number of the write.
         seq: u64,
     }
@@ -126,7 +126,7 @@ messages! {
     /// Content of [`Request::Accept`].
     Accept<'a> {
         /// Code of the invitation.
-        invitation: &'a str,
+        invitation: &'a str => private,
         /// Sequence number of the write.
         seq: u64,
     }
@@ -136,9 +136,9 @@ messages! {
         /// Id of the account; 0 for the organisation.
         user: u64,
         /// User name of the account afterwards.
-        username: &'a str,
+        username: &'a str => public,
         /// Nickname of the account, or name of the organisation, afterwards.
-        name: &'a str,
+        name: &'a str => public,
         /// Sequence number of the write.
         seq: u64,
     }

@@ -14,7 +14,7 @@ messages! {
     /// Content of [`Request::SetStatus`].
     SetStatus<'a> {
         /// One line of at most 128 bytes; empty for none.
-        status: &'a str,
+        status: &'a str => private,
         /// Sequence number of the write.
         seq: u64,
     }
@@ -26,7 +26,7 @@ messages! {
         /// Id of an account whose picture and status an administrator removes; 0 for the own.
         user: u64,
         /// A square JPEG of at most 8 KiB, in base64; empty for none.
-        jpeg: &'a str,
+        jpeg: &'a str => private,
         /// Sequence number of the write.
         seq: u64,
     }

@@ -14,11 +14,11 @@ messages! {
     /// Content of [`Request::SetPush`].
     SetPush<'a> {
         /// The URL of a Web Push subscription; empty for none.
-        endpoint: &'a str,
+        endpoint: &'a str => private,
         /// Its public key, in base64url.
-        p256dh: &'a str,
+        p256dh: &'a str => private,
         /// Its authentication secret, in base64url.
-        auth: &'a str,
+        auth: &'a str => private,
         /// Whether to use an ntfy topic instead. The device keeps the one that it has.
         ntfy: bool,
         /// Whether the device gets no pushes for now.
