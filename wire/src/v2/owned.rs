@@ -1,27 +1,32 @@
-//! Owned twins of the contents of messages, for clients that keep them after their frame is gone.
+//! Owned versions of message types, called twins. A decoded message borrows its text from the frame, so a client that
+//! keeps the message after the frame is gone converts it to its twin.
 //!
-//! `Name<'a> as OwnedName` in a declaration generates the twin and the conversions in both directions. Its fields have the
-//! same names, with `String` for `&str`, `Vec` for a list, and the twin for another content. It serializes every field,
-//! so it also works with formats that do not describe themselves.
+//! Declaring a message type as `Name<'a> as OwnedName` generates the twin and the conversions in both directions. The
+//! twin has the same fields, with `String` in place of `&str`, `Vec` in place of a list, and the twin in place of a
+//! nested message type. A twin serializes every field, even one with a default value, so it also works with formats
+//! such as postcard that are not self-describing.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
-/// A type in a message that has an owned twin.
+/// A field type of a message that can be converted to an owned type and back.
 pub trait Twin<'a> {
-    /// The twin.
+    /// The owned version of this type, such as `String` for `&str`.
     type Owned;
-    /// Copies the value out of its frame.
+    /// Copies the value, so that the copy no longer borrows from the frame.
     fn to_twin(&self) -> Self::Owned;
-    /// Borrows the value from its twin.
+    /// Makes a value that borrows its text from the owned version.
     fn from_twin(owned: &'a Self::Owned) -> Self;
 }
 
-/// Names the type of a twin's field, by the index of its key. The twin itself cannot, because it declares no `'a`.
+/// Gives the owned type of one field of a twin. `KEY` is the number of the field's name in [`crate::samira2::keys`].
 ///
-/// A projection through `for<'a> fn(&'a ()) -> T<'a>` is shorter, but crashes rustc 1.95 in release builds.
+/// The twin cannot write `<T as Twin<'a>>::Owned` for its field, because the twin has no lifetime `'a`. The
+/// implementations of this trait declare that lifetime instead.
+///
+/// A projection through `for<'a> fn(&'a ()) -> T<'a>` would be shorter, but it crashes rustc 1.95 in release builds.
 pub trait Field<'a, const KEY: u16> {
-    /// The type.
+    /// The owned type of the field.
     type Owned;
 }
 
@@ -75,7 +80,8 @@ impl<'a, T: Twin<'a>> Twin<'a> for Vec<T> {
     }
 }
 
-/// Declares the twin of a content, if it has one. `$then` completes each new twin.
+/// Declares the owned twin of a message type, if the declaration names one. The optional method `$then` post-processes
+/// each new twin, for example to fill in a default.
 macro_rules! twin {
     ([] $($rest:tt)*) => {};
     ([$owned:ident $($then:ident)?] $name:ident $(<$lt:lifetime>)? { $($(#[$doc:meta])+ $field:ident: $type:ty,)* }) => {
@@ -111,7 +117,7 @@ macro_rules! twin {
             }
 
             impl $owned {
-                /// The content as a message holds it.
+                /// Borrows this value as the type that is encoded on the wire.
                 #[must_use]
                 pub fn wire $(<$lt>)? (& $($lt)? self) -> $name $(<$lt>)? {
                     Twin::from_twin(self)

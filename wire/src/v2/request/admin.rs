@@ -1,4 +1,4 @@
-//! Contents of the requests of administration (docs/wire.md, section 24).
+//! The fields of the requests for invitations, moderation and administration (docs/wire.md, section 24).
 
 #[cfg(doc)]
 use super::Request;
@@ -15,7 +15,7 @@ messages! {
 
     /// Content of [`Request::Reset`].
     Reset<'a> {
-        /// Code of the reset link.
+        /// The secret code from the password reset link.
         invitation: &'a str => private,
         /// New password, as the lowercase hexadecimal form of its SHA-256.
         new_password: &'a str => private,
@@ -25,33 +25,34 @@ messages! {
 
     /// Content of [`Request::Block`].
     Block {
-        /// Id of the other user.
+        /// Id of the user to block or unblock.
         user: u64,
-        /// Whether that user is blocked afterwards.
+        /// True blocks the user, and false unblocks them.
         on: bool,
-        /// Sequence number of the write.
+        /// The device's sequence number for this write, which makes a retry idempotent.
         seq: u64,
     }
 
     /// Content of [`Request::Report`].
     Report<'a> {
-        /// Id of the conversation.
+        /// Id of the conversation that contains the reported message, or 0 to report a user.
         conversation: u64,
-        /// Number of the message; 0 reports the room itself.
+        /// Number of the reported message, or 0 to report the room itself.
         number: u64,
-        /// Id of the reported person, if there is no conversation.
+        /// Id of the reported user. It is used only if `conversation` is 0.
         user: u64,
         /// Reason for the report, at most [`crate::limits::REPORT_REASON_BYTES_MAX`] bytes; may be empty.
         reason: &'a str => private,
-        /// Stored uploads of the reporter, at most 10.
+        /// Screenshots that the reporter has finished uploading, at most 10.
         screenshots: List<'a, Attachment<'a>>,
-        /// Sequence number of the write.
+        /// The device's sequence number for this write, which makes a retry idempotent.
         seq: u64,
     }
 
     /// Content of [`Request::Policy`].
     Policy {
-        /// A retention period for which to count the older messages; 0 for none. It needs the right to set it.
+        /// A retention period in days to preview: the reply counts the messages that it would delete. The user must be
+        /// allowed to set that period. 0 counts nothing.
         days: u64,
         /// Id of the room whose messages are counted; 0 for all conversations.
         conversation: u64,
@@ -59,45 +60,46 @@ messages! {
 
     /// Content of [`Request::SetPolicy`].
     SetPolicy {
-        /// Number of the [`Setting`](crate::v2::admin::Setting).
+        /// The [`Setting`](crate::v2::admin::Setting) to change, as its number.
         key: u64,
-        /// New value.
+        /// The new value of the setting.
         value: u64,
-        /// Id of a room, to set its own retention period; 0 for the cluster.
+        /// Id of a room whose own retention period is set, or 0 to change a setting of the whole cluster.
         conversation: u64,
-        /// Sequence number of the write.
+        /// The device's sequence number for this write, which makes a retry idempotent.
         seq: u64,
     }
 
     /// Content of [`Request::Administer`].
     Administer {
-        /// Number of an [`AdminAct`](crate::v2::admin::AdminAct), from 1 to 8.
+        /// The [`AdminAct`](crate::v2::admin::AdminAct) to perform, as its number from 1 to 8.
         act: u64,
-        /// Id of the account, for an act on an account.
+        /// Id of the affected account, if `act` applies to an account.
         user: u64,
-        /// Id of the report, for an act on a report.
+        /// Id of the affected report, if `act` applies to a report.
         report: u64,
-        /// Sequence number of the write.
+        /// The device's sequence number for this write, which makes a retry idempotent.
         seq: u64,
     }
 
-    /// Content of [`Request::Invite`]. The client generates the code, and no node learns it before it is used.
+    /// Content of [`Request::Invite`]. The client generates the secret code and sends only its digest, so no node
+    /// learns the code before somebody uses the invitation.
     Invite<'a> {
         /// SHA-256 of the code's text, in lowercase hexadecimal form.
         digest: &'a str => public,
-        /// Number of accounts that the invitation creates, at most [`crate::limits::INVITATION_USES_MAX`]; 1 for a reset
-        /// link. 0 revokes it.
+        /// Number of accounts that may be created with the invitation, at most [`crate::limits::INVITATION_USES_MAX`].
+        /// A reset link has 1 use. The value 0 revokes the invitation or link with this digest.
         uses: u64,
-        /// Milliseconds for which it is valid, at most [`crate::limits::INVITATION_VALID_MS_MAX`], or for a reset link
-        /// [`crate::limits::RESET_VALID_MS_MAX`].
+        /// How long the code is valid, in milliseconds: at most [`crate::limits::INVITATION_VALID_MS_MAX`] for an
+        /// invitation, and [`crate::limits::RESET_VALID_MS_MAX`] for a reset link.
         valid_ms: u64,
         /// Ids of rooms that a new account joins, at most [`crate::limits::INVITATION_ROOMS_MAX`].
         conversations: List<'a, u64>,
         /// Id of the user whose password the link resets; 0 for an invitation to sign up.
         user: u64,
-        /// What administrators call the invitation, at most 64 characters; may be empty.
+        /// A label by which administrators recognise the invitation, at most 64 characters; may be empty.
         label: &'a str => public,
-        /// Sequence number of the write.
+        /// The device's sequence number for this write, which makes a retry idempotent.
         seq: u64,
     }
 
@@ -107,17 +109,18 @@ messages! {
         user: u64,
         /// User name of the new bot.
         username: &'a str => public,
-        /// Name of the new bot that others see; if empty, the user name.
+        /// Display name of the new bot. If it is empty, the user name is displayed.
         nickname: &'a str => public,
-        /// SHA-256 of what the bot will send as `password`, in lowercase hexadecimal form. Empty revokes the token.
+        /// SHA-256 of the text that the bot will send as `password`, in lowercase hexadecimal form. An empty digest
+        /// revokes the bot's token.
         digest: &'a str => private,
-        /// Sequence number of the write.
+        /// The device's sequence number for this write, which makes a retry idempotent.
         seq: u64,
     }
 
     /// Content of [`Request::Reports`] and [`Request::Audit`].
     Before {
-        /// The reply begins below this id; 0 for the newest.
+        /// Only items with an id below this value are returned, newest first. The value 0 starts at the newest item.
         before: u64,
         /// Maximum number of items in the reply; 0 lets the node choose.
         limit: u64,
@@ -125,26 +128,27 @@ messages! {
 
     /// Content of [`Request::Accept`].
     Accept<'a> {
-        /// Code of the invitation.
+        /// The secret code from the invitation link.
         invitation: &'a str => private,
-        /// Sequence number of the write.
+        /// The device's sequence number for this write, which makes a retry idempotent.
         seq: u64,
     }
 
     /// Content of [`Request::Rename`].
     Rename<'a> {
-        /// Id of the account; 0 for the organisation.
+        /// Id of the account to rename, or 0 to rename the organisation.
         user: u64,
-        /// User name of the account afterwards.
+        /// The new user name of the account. It is ignored when the organisation is renamed.
         username: &'a str => public,
-        /// Nickname of the account, or name of the organisation, afterwards.
+        /// The new nickname of the account, or the new name of the organisation.
         name: &'a str => public,
-        /// Sequence number of the write.
+        /// The device's sequence number for this write, which makes a retry idempotent.
         seq: u64,
     }
 }
 
 impl Block {
-    /// Table of the [`Record`](crate::v2::item::Record)s that have the value 1 for the id of each blocked user.
+    /// Name of the synced table of blocked users. Its [`Record`](crate::v2::item::Record)s map the id of each blocked
+    /// user to 1.
     pub const TABLE: &'static str = "blocks";
 }

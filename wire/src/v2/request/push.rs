@@ -1,4 +1,4 @@
-//! Contents of the requests for push notifications and quiet hours (docs/wire.md, section 30).
+//! The fields of the requests for push notifications and quiet hours (docs/wire.md, section 30).
 
 #[cfg(doc)]
 use super::Request;
@@ -7,37 +7,39 @@ use crate::v2::content::messages;
 messages! {
     /// Content of [`Request::Push`].
     Push {
-        /// Whether to send a test notification first.
+        /// Whether the node sends a test notification to this device before it replies.
         test: bool,
     }
 
     /// Content of [`Request::SetPush`].
     SetPush<'a> {
-        /// The URL of a Web Push subscription; empty for none.
+        /// The endpoint URL of the browser's Web Push subscription; empty if the device does not use Web Push.
         endpoint: &'a str => private,
-        /// Its public key, in base64url.
+        /// The P-256 public key of the Web Push subscription, in base64url (RFC 8291).
         p256dh: &'a str => private,
-        /// Its authentication secret, in base64url.
+        /// The authentication secret of the Web Push subscription, in base64url (RFC 8291).
         auth: &'a str => private,
-        /// Whether to use an ntfy topic instead. The device keeps the one that it has.
+        /// Whether the device is notified through an ntfy topic instead of Web Push. A device that already has a topic
+        /// keeps it.
         ntfy: bool,
-        /// Whether the device gets no pushes for now.
+        /// Whether push notifications to this device are paused.
         paused: bool,
-        /// Whether they make no sound.
+        /// Whether push notifications arrive without a sound.
         silent: bool,
-        /// Whether they leave out the text.
+        /// Whether push notifications leave out the text of the message.
         hide_text: bool,
     }
 
     /// Content of [`Request::QuietHours`].
     QuietHours {
-        /// Minute of the local day at which it begins, below 1440.
+        /// Start of the quiet hours, in minutes after local midnight; less than 1440.
         start: u64,
-        /// Minute at which it ends. The same as `start` for none.
+        /// End of the quiet hours, in minutes after local midnight. If `end` equals `start`, quiet hours are turned
+        /// off.
         end: u64,
-        /// Minutes by which local time is ahead of UTC, modulo 1440.
+        /// The user's time zone, as the minutes by which local time is ahead of UTC, modulo 1440. UTC-5 is 1140.
         offset: u64,
-        /// Sequence number of the write.
+        /// The device's sequence number for this write, which makes a retry idempotent.
         seq: u64,
     }
 }

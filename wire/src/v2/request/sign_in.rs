@@ -1,21 +1,22 @@
-//! Contents of the requests for directories, providers, login links and second factors (docs/wire.md, section 31).
+//! The fields of the requests for logins with LDAP, OpenID Connect, login links and second factors (docs/wire.md,
+//! section 31).
 
 #[cfg(doc)]
 use super::Request;
 use crate::v2::content::{messages, numbered};
 
 numbered! {
-    /// How somebody proves who they are.
+    /// The method by which a user authenticates.
     #[derive(Default)]
     Method {
-        /// With a password that the cluster knows.
+        /// The cluster checks the user's password against its own stored hash.
         #[default]
         Password = 0,
-        /// With their password in an LDAP directory.
+        /// An LDAP directory checks the user's password.
         Directory = 1,
-        /// At an OpenID Connect provider.
+        /// The user logs in at an OpenID Connect provider.
         Provider = 2,
-        /// With a link from another device.
+        /// The user opens a single-use login link, which a logged-in device or an operator has created.
         Link = 3,
     }
 }
@@ -23,39 +24,45 @@ numbered! {
 messages! {
     /// Content of [`Request::SignIn`].
     SignIn<'a> as OwnedSignIn {
-        /// Number of the [`Method`].
+        /// The authentication [`Method`], as its number.
         method: u64,
-        /// User name, or name in the directory.
+        /// The user name. With [`Method::Directory`] it is the user's name in the LDAP directory.
         username: &'a str => public,
-        /// The password's digest, the directory password itself, the authorization code, or the code of the link.
+        /// The secret that authenticates the user. Depending on `method`, it is the hexadecimal SHA-256 of the
+        /// password, the LDAP password as typed, the OpenID Connect authorization code, or the code from the login
+        /// link.
         password: &'a str => private,
-        /// For a provider, the `secret` of the challenge.
+        /// With [`Method::Provider`], the PKCE verifier, which the reply to `challenge` has returned as `secret`.
         verifier: &'a str => private,
-        /// For a provider, the redirect URI.
+        /// With [`Method::Provider`], the redirect URI that was sent in the `challenge` request.
         url: &'a str => public,
-        /// User name for a new account; empty for the one that the source proposes.
+        /// The user name to choose if this login creates an account. If it is empty, the name that the directory or
+        /// provider proposes is used.
         name: &'a str => public,
-        /// Code of a reset link, whose account is linked to this identity; empty for none.
+        /// The code of a password reset link, in order to link that link's account to the external identity that logs
+        /// in; otherwise empty.
         invitation: &'a str => private,
-        /// A one-time code or a recovery code; empty for none.
+        /// The code for the second factor, either a TOTP code or a recovery code; empty if the user has entered none.
         otp: &'a str => private,
-        /// The `secret` of a challenge, to turn the second factor on; otherwise empty.
+        /// To turn the second factor on, the new TOTP secret from the reply to `challenge`; otherwise empty.
         secret: &'a str => private,
-        /// Whether to turn the second factor off.
+        /// Whether this login also turns the account's second factor off, which needs a correct `otp`.
         remove: bool,
-        /// Id of the only account to accept; 0 for any.
+        /// If not 0, the login is refused unless it leads to the account with this id.
         user: u64,
         /// Id of a device that was logged in before; 0 for a new device.
         device: u64,
-        /// Name of this device.
+        /// Name of this device, for the user's list of devices.
         device_name: &'a str => public,
     }
 
     /// Content of [`Request::Challenge`].
     Challenge<'a> {
-        /// Redirect URI, for a login at the provider; empty for the secret of a new second factor.
+        /// The redirect URI, to begin a login at the OpenID Connect provider. An empty text asks for the secret of a
+        /// new second factor instead.
         url: &'a str => public,
-        /// Whether the provider should ask for the credentials again.
+        /// Whether the OpenID Connect provider should ask for the user's credentials even if the user is logged in
+        /// there.
         reauthenticate: bool,
     }
 }
