@@ -1,4 +1,29 @@
 //! Choice of a connection's codec, and the functions that encode and decode in any codec.
+//!
+//! # Example
+//!
+//! The same typed message can be encoded in either codec of its dialect.
+//!
+//! ```
+//! use wire::codec::Codec;
+//! use wire::v2::{FromClient, Request, request};
+//!
+//! let typing = request::Typing { conversation: 3, on: true };
+//! let message = FromClient { id: 7, request: Some(Request::Typing(typing)) };
+//!
+//! let mut json = Vec::new();
+//! Codec::Json2.encode_v2(&message, &mut json)?;
+//! assert_eq!(json, b"{\"id\":7,\"typing\":{\"conversation\":3,\"on\":true}}\n");
+//!
+//! // Firmware encodes into a buffer of its own, without allocating.
+//! let mut buffer = [0; 16];
+//! let binary_len = Codec::Samira2.encode_frame(&message, &mut buffer)?;
+//! assert!(binary_len < json.len() / 4);
+//!
+//! // Decoding takes a mutable slice, because JSON escapes are resolved in place.
+//! assert_eq!(Codec::Json2.decode_v2::<FromClient<'_>>(&mut json)?, message);
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 #[cfg(feature = "alloc")]
 use alloc::vec::Vec;

@@ -22,7 +22,29 @@
 //!
 //! The goldens in `snapshots/wire/` show the bytes of every message.
 //!
-//! # A server's side of one connection
+//! # Sending a message in the v2 dialect
+//!
+//! A client encodes a request into a frame. The node finds the frame in its byte stream and decodes it. [`session`] adds the
+//! hello, the login and retries.
+//!
+//! ```
+//! use wire::codec::Codec;
+//! use wire::frame::{self, Splitter};
+//! use wire::v2::{FromClient, Request, request};
+//!
+//! let send = request::Send { conversation: 3, text: "hello", seq: 12, ..Default::default() };
+//! let sent = FromClient { id: 7, request: Some(Request::Send(send)) };
+//! let mut stream = Vec::new();
+//! Codec::Samira2.encode_v2(&sent, &mut stream)?;
+//!
+//! let frame_len = Splitter::new(Codec::Samira2).push(&stream)?.expect("the frame is complete");
+//! let message = frame::body(Codec::Samira2, &mut stream[..frame_len]);
+//! let received: FromClient<'_> = Codec::Samira2.decode_v2(message)?;
+//! assert_eq!(received, sent);
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! # Serving a legacy client
 //!
 //! ```
 //! use wire::codec::Codec;

@@ -11,6 +11,46 @@
 //!
 //! **The contract.** After each input or command, call [`Endpoint::poll`] until it returns `None`, and then write
 //! [`Endpoint::poll_transmit`]. Nothing is transmitted before the record that it depends on is stored.
+//!
+//! # Example
+//!
+//! A sensor queues a reading while it is offline, and runs its main loop until it has greeted a node. The programs in
+//! `wire/firmware/` do the same with a real port and real flash.
+//!
+//! ```
+//! use wire::device::{Buffers, Device, Endpoint, Event, Key, To};
+//! use wire::time::Millis;
+//!
+//! // `chat devices add` prints the key of a real board.
+//! let key = Key::parse(&[b'a'; Key::TEXT_BYTES]).expect("the key is well-formed");
+//! let mut receive = [0; 1024];
+//! let mut transmit = [0; 512];
+//! let mut record = [0; 512]; // After a reset, this is loaded from flash.
+//! let buffers = Buffers { receive: &mut receive, transmit: &mut transmit, record: &mut record };
+//! let mut device = Device::new(&key, buffers, 0x5eed).expect("the buffers are large enough");
+//!
+//! device.send(To::Name("al"), "21.5 C").expect("the record has space for the message");
+//!
+//! let now = Millis::from_ms(0);
+//! let mut flash = Vec::new();
+//! while let Some(event) = device.poll(now) {
+//!     match event {
+//!         Event::Store => {
+//!             flash = device.record().to_vec();
+//!             device.stored();
+//!         }
+//!         Event::Connect { .. } => { /* Open a TLS connection to a node. */ }
+//!         other => println!("{other:?}"),
+//!     }
+//! }
+//!
+//! // The message is in flash before anything is sent, so it survives a reset.
+//! assert!(flash.windows(6).any(|bytes| bytes == b"21.5 C"));
+//!
+//! // Write these bytes to the connection, and pass the node's answer to `handle_bytes`.
+//! let hello = device.poll_transmit(now);
+//! assert!(!hello.is_empty());
+//! ```
 
 #[cfg(feature = "async")]
 pub mod asynch;

@@ -7,6 +7,34 @@
 //!
 //! Splitting does not replace decoding. A message from a splitter is within the limits, and has balanced brackets or
 //! matching counts. It may still hold bad numbers, bad UTF-8 or bad escapes, and in SAMIRA/2 any bytes.
+//!
+//! # Example
+//!
+//! A read loop appends whatever arrives to a buffer, and then removes every complete frame from the front.
+//!
+//! ```
+//! use wire::codec::Codec;
+//! use wire::frame::{self, Splitter};
+//! use wire::v2::FromClient;
+//!
+//! // The network may cut the stream anywhere.
+//! let reads = [r#"{"id":1,"pi"#, r#"ng":{}}{"id":2,"#, r#""ping":{}}"#];
+//!
+//! let codec = Codec::Json2;
+//! let mut splitter = Splitter::new(codec);
+//! let mut buffer = Vec::new();
+//! let mut request_ids = Vec::new();
+//! for read in reads {
+//!     buffer.extend_from_slice(read.as_bytes());
+//!     while let Some(frame_len) = splitter.push(&buffer)? {
+//!         let request: FromClient<'_> = codec.decode_v2(frame::body(codec, &mut buffer[..frame_len]))?;
+//!         request_ids.push(request.id);
+//!         buffer.drain(..frame_len);
+//!     }
+//! }
+//! assert_eq!(request_ids, [1, 2]);
+//! # Ok::<(), wire::DecodeError>(())
+//! ```
 
 mod json;
 mod samira1;

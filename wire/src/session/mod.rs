@@ -14,37 +14,43 @@
 //!
 //! # Example: driving a client
 //!
+//! The client logs in and sends one message. The node's replies are written out by hand, where a real program would decode
+//! them from its socket.
+//!
 //! ```
-//! use wire::v2::{FromNode, Reply, Request, reply, request};
-//! use wire::session::client::{Client, Credentials, Received, State};
+//! use wire::session::client::{Client, Credentials, Received};
 //! use wire::session::writes::Writes;
 //! use wire::time::Millis;
+//! use wire::v2::{FromClient, FromNode, Reply, Request, reply, request};
 //!
 //! let now = Millis::from_ms(0);
 //! let mut client = Client::<4>::new("example/1");
 //! let mut writes = Writes::<4>::new();
 //!
+//! // Once the socket is open, the client sends its hello, and the node answers with a welcome.
 //! client.connected(now);
-//! let hello = client.poll_transmit(now).expect("the hello");
+//! let hello = client.poll_transmit(now).expect("a new connection begins with a hello");
 //! let welcome = reply::Welcome { samira: 2, ..Default::default() };
 //! client.handle_frame(FromNode::Reply { re: hello.id, reply: Some(Reply::Welcome(welcome)) }, now);
 //!
-//! let login = request::Login { username: "al", ..Default::default() };
-//! let login = client.log_in(Credentials::Login(login), now)?;
+//! // The reply to the login names the last write of this device that the cluster has applied.
+//! let credentials = Credentials::Login(request::Login { username: "al", ..Default::default() });
+//! let login = client.log_in(credentials, now)?;
 //! let session = reply::Session { user: 7, device: 70, last_seq: 11, ..Default::default() };
 //! let received = client.handle_frame(FromNode::Reply { re: login.id, reply: Some(Reply::Session(session)) }, now);
-//! let Received::LoggedIn(session) = received else { panic!("not logged in") };
+//! let Received::LoggedIn(session) = received else { panic!("the login was refused") };
 //! writes.handle_session(&session)?;
 //!
-//! // The caller keeps "hello" under this number until it is answered.
+//! // A new write gets the next sequence number. The caller keeps its text until the write is answered.
 //! assert_eq!(writes.assign(), Some(12));
-//! while client.available_requests() > 0
-//!     && let Some(due) = writes.poll_send(now)
-//! {
-//!     let _id = client.request(due.seq, now)?;
-//!     let _send = Request::Send(request::Send { conversation: 3, text: "hello", seq: due.seq, ..Default::default() });
-//! }
-//! assert_eq!(client.state(), State::Ready);
+//! let due = writes.poll_send(now).expect("the new write is due");
+//! let send = request::Send { conversation: 3, text: "hello", seq: due.seq, ..Default::default() };
+//! let frame = FromClient { id: client.request(due.seq, now)?, request: Some(Request::Send(send)) };
+//!
+//! // The reply comes back with the tag that was passed to `request`, which here is the sequence number.
+//! let sent = Reply::Sent(reply::Sent { conversation: 3, number: 1, id: 90 });
+//! let received = client.handle_frame(FromNode::Reply { re: frame.id, reply: Some(sent) }, now);
+//! assert!(matches!(received, Received::Reply { tag: 12, .. }));
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
