@@ -27,6 +27,8 @@ pub enum Action {
     Ask(Question),
     /// Shows an error that belongs to no field.
     Notice(String),
+    /// Like [`Action::Notice`], but appends the sentence to the notice that is shown instead of replacing that notice.
+    AppendNotice(String),
     /// Sends a command to the driver. Only its failure is shown.
     Send(Command),
     /// Puts text on the clipboard.

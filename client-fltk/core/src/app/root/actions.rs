@@ -23,6 +23,7 @@ impl App {
             Action::Identify(conversation, person) => self.identify(conversation, *person),
             Action::Ask(question) => workspace.ask(question, cx.now_ms, out),
             Action::Notice(text) => workspace.show_notice(text),
+            Action::AppendNotice(sentence) => workspace.append_notice(sentence),
             Action::Send(command) => _ = out.send(command),
             Action::Copy(text) => out.push(Cmd::Copy(text)),
             Action::OpenUrl(url) => match self.linked_place(&url) {

@@ -189,6 +189,15 @@ impl Workspace {
         self.notice = Some(Notice { text, was_shown: false });
     }
 
+    pub(super) fn append_notice(&mut self, sentence: String) {
+        let text = match self.notice.take() {
+            None => sentence,
+            Some(shown) if shown.text.contains(&sentence) => shown.text,
+            Some(shown) => format!("{} {sentence}", shown.text),
+        };
+        self.show_notice(text);
+    }
+
     /// Closes the viewer, and a notice that the user has had the chance to read.
     pub(super) fn dismiss_notice_and_viewer(&mut self) {
         self.notice.take_if(|notice| notice.was_shown);

@@ -132,6 +132,20 @@ fn enter_adds_an_exact_name_at_once_and_a_partial_one_only_after_it_was_shown() 
 }
 
 #[test]
+fn every_name_that_was_not_added_stays_visible_until_the_notice_is_dismissed() {
+    let mut window = Window::in_room(Role::Owner);
+    window.input(Screen::Add);
+    for name in ["ann", "zoe", "ann"] {
+        window.fill(Field::Filter, name).submit(Field::Filter);
+    }
+    window.find_people(&[]);
+    assert_eq!(window.app.notice(), Some("Nobody has the username “ann”. Nobody has the username “zoe”."));
+
+    window.input(Msg::Escape).fill(Field::Filter, "cy").submit(Field::Filter).find_people(&[]);
+    assert_eq!(window.app.notice(), Some("Nobody has the username “cy”."));
+}
+
+#[test]
 fn actions_on_a_member_follow_both_roles() {
     let cases: [(Role, Role, &[&str]); 7] = [
         (Role::Member, Role::Member, &[]),

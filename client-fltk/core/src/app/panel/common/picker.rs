@@ -6,7 +6,7 @@
 use wire::limits::PEOPLE_PER_REPLY_MAX;
 
 use super::listing::{Listing, PAGE};
-use crate::app::base::{Output, Reply, Requests};
+use crate::app::base::{Action, Output, Reply, Requests};
 use crate::app::describe::people;
 use crate::app::panel::form::Status;
 use crate::app::panel::page::List;
@@ -109,8 +109,9 @@ impl Picker {
             Ok(_) => strings::nobody_has_username(&name),
             Err(failure) => strings::name_not_checked(&name, &strings::failure(&failure)),
         };
-        // The user may be typing on. The next key would add to a name that came back into the field, and clear a status.
-        out.notice(why);
+        // The user may already be typing the next name, so the failed name cannot return to the field, and the next key
+        // would clear a status. Several lookups can fail in a row, and the notice has to list all of them.
+        out.act(Action::AppendNotice(why));
         Some(Pick::Failed)
     }
 }
