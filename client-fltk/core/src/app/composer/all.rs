@@ -9,7 +9,7 @@ use wire::v2::Request;
 
 use super::membership;
 use super::recipient::{Check, RecipientCheck};
-use super::state::Composer;
+use super::state::{Composer, Effect};
 use crate::app::base::{Action, Cmd, Compose, Destination, Output, Reply, TypeAhead};
 use crate::app::context::Context;
 use crate::app::files::Staging;
@@ -19,6 +19,13 @@ use crate::model::{Composing, Contact, Delta, Draft, Model, Prepared, Renumbered
 
 /// Milliseconds that typed text may be in memory alone. That much is lost if the machine fails.
 pub(in crate::app) const SAVE_AFTER_MS: u64 = 300;
+
+/// Longest delay before a failed save is retried. The delay starts at [`SAVE_AFTER_MS`], and doubles with each failure.
+const RETRY_DELAY_MS_MAX: u64 = 30_000;
+
+/// Number of consecutive failed saves at which the user is warned. A single failure usually means that the driver's queue
+/// was full for a moment.
+const FAILED_SAVES_BEFORE_WARNING: u32 = 3;
 
 /// What the user does in the field. `conversation` is the one to which [`Cmd::Write`] has last bound the field.
 #[derive(Debug, Clone, PartialEq)]
@@ -60,6 +67,8 @@ pub(in crate::app) struct Composers {
     renumbered: BTreeMap<u64, u64>,
     /// When the drafts that have changed must be saved, in Unix milliseconds.
     save_at_ms: Option<u64>,
+    /// When to retry a save that has failed, in Unix milliseconds.
+    retry_at_ms: Option<u64>,
 }
 
 impl Composers {
@@ -279,11 +288,23 @@ impl Composers {
     }
 
     pub(in crate::app) fn handle_reply(&mut self, reply: &mut Reply, cx: Context<'_>, out: &mut Output) {
+        let was_failing = self.is_saving_failing();
         for composer in self.by_conversation.values_mut() {
-            if composer.handle_reply(reply, cx, out) {
+            let Some(effect) = composer.handle_reply(reply, cx, out) else { continue };
+            if effect == Effect::SaveFailed {
+                self.retry_at_ms = Some(cx.now_ms + retry_delay_ms(composer.failed_saves));
+            } else {
                 self.save_at_ms.get_or_insert(cx.now_ms + SAVE_AFTER_MS);
             }
         }
+        if self.is_saving_failing() && !was_failing {
+            out.notice(strings::DRAFT_NOT_SAVED);
+        }
+    }
+
+    /// Whether the driver has repeatedly failed to store a draft, and has not stored it since.
+    pub(in crate::app) fn is_saving_failing(&self) -> bool {
+        self.by_conversation.values().any(|composer| composer.failed_saves >= FAILED_SAVES_BEFORE_WARNING)
     }
 
     /// Takes the drafts of a driver that has started, except where this session has a newer one.
@@ -411,6 +432,7 @@ impl Composers {
     /// Sends all drafts that have changed to the driver.
     pub(in crate::app) fn save(&mut self, model: &Model, out: &mut Output) {
         self.save_at_ms = None;
+        self.retry_at_ms = None;
         for (&conversation, composer) in &mut self.by_conversation {
             let draft = composer.draft(model);
             if composer.stored.as_ref() != Some(&draft) {
@@ -429,14 +451,26 @@ impl Composers {
             let mentioned = membership::mentioned(composer.conversation, text, &composer.chosen, cx.model);
             composer.membership.follow(composer.conversation, &mentioned, out);
         }
-        // A clock that is set back must not delay the save.
-        if self.save_at_ms.is_some_and(|at_ms| at_ms <= cx.now_ms || at_ms > cx.now_ms + SAVE_AFTER_MS) {
+        if is_due(self.save_at_ms, SAVE_AFTER_MS, cx.now_ms) || is_due(self.retry_at_ms, RETRY_DELAY_MS_MAX, cx.now_ms)
+        {
             self.save(cx.model, out);
         }
     }
 
     /// When [`Composers::poll`] has drafts to save, in Unix milliseconds.
     pub(in crate::app) fn poll_timeout(&self) -> Option<u64> {
-        self.save_at_ms
+        self.save_at_ms.into_iter().chain(self.retry_at_ms).min()
     }
+}
+
+/// Exponential backoff: the delay before the next attempt, after `failed_saves` consecutive failures.
+fn retry_delay_ms(failed_saves: u32) -> u64 {
+    let factor = 2_u64.saturating_pow(failed_saves.saturating_sub(1));
+    SAVE_AFTER_MS.saturating_mul(factor).min(RETRY_DELAY_MS_MAX)
+}
+
+/// Whether a deadline has passed. A deadline more than `delay_ms_max` ahead is also due, because the clock must have been
+/// set back since it was computed.
+fn is_due(deadline_ms: Option<u64>, delay_ms_max: u64, now_ms: u64) -> bool {
+    deadline_ms.is_some_and(|deadline_ms| deadline_ms <= now_ms || deadline_ms > now_ms + delay_ms_max)
 }

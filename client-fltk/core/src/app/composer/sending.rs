@@ -6,7 +6,7 @@
 use std::mem::take;
 
 use super::recipient::{Check, Finding, RecipientCheck, Verdict};
-use super::state::{Body, Composer, Pending, Submitted};
+use super::state::{Body, Composer, Effect, Pending, Submitted};
 use super::text::{split_into_messages, trimmed};
 use crate::admin::Setting;
 use crate::app::base::{Action, Cmd, Outcome, Output, Question, Reply, Task};
@@ -261,25 +261,28 @@ impl Composer {
         out.notice(strings::sentence(why));
     }
 
-    /// Takes a reply if it is to one of this composer's requests. Returns whether the draft may have changed.
-    pub(super) fn handle_reply(&mut self, reply: &mut Reply, cx: Context<'_>, out: &mut Output) -> bool {
+    /// Claims a reply if it answers one of this composer's requests. Returns `None` if the draft needs no attention.
+    pub(super) fn handle_reply(&mut self, reply: &mut Reply, cx: Context<'_>, out: &mut Output) -> Option<Effect> {
         self.completer.handle_reply(reply, cx.model, out);
         self.membership.handle_reply(reply);
         if let Some(finding) =
             self.recipient.as_mut().and_then(|check| check.handle_reply(reply, self.conversation, cx.model))
         {
             self.handle_finding(finding, cx.model, out);
-            return true;
+            return Some(Effect::Changed);
         }
         if let Some((pending, outcome)) = self.writes.claim(reply) {
             self.handle_written(pending, outcome, cx.model, out);
-            return true;
+            return Some(Effect::Changed);
         }
-        if let Some(Err(_)) = self.save.claim(reply) {
-            self.stored = None;
-            return true;
+
+        if self.save.claim(reply)?.is_ok() {
+            self.failed_saves = 0;
+            return None;
         }
-        false
+        self.stored = None;
+        self.failed_saves = self.failed_saves.saturating_add(1);
+        Some(Effect::SaveFailed)
     }
 
     fn handle_finding(&mut self, finding: Finding, model: &Model, out: &mut Output) {

@@ -40,6 +40,17 @@ pub struct Composer {
     /// The draft that the driver has or is storing; `None` after it has failed to.
     pub(super) stored: Option<Draft>,
     pub(super) save: Request,
+    /// Number of consecutive attempts to save the draft that have failed.
+    pub(super) failed_saves: u32,
+}
+
+/// What a reply from the driver has done to a composer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Effect {
+    /// The content of the composer may have changed, so its draft has to be saved.
+    Changed,
+    /// The driver has failed to store the draft.
+    SaveFailed,
 }
 
 /// What stood in the composer at Enter.

@@ -135,6 +135,31 @@ fn failed_draft_save_is_retried() {
 }
 
 #[test]
+fn failing_draft_save_backs_off_and_warns_once() {
+    let mut window = Window::opened(1);
+    window.type_text("half").input(Input::Left);
+    let mut delays_ms = Vec::new();
+    let mut warnings = 0;
+    for _ in 0..9 {
+        window.answer(saves_draft, Err(Failure::NotNow("the disk is full".into())));
+        if window.app.notice() == Some(strings::DRAFT_NOT_SAVED) {
+            warnings += 1;
+            window.input(Msg::Escape);
+        }
+        let delay_ms = window.app.changes_in_ms();
+        assert!(saved(window.wait(delay_ms - 1)).is_empty());
+        assert_eq!(saved(window.wait(1)), ["half"]);
+        delays_ms.push(delay_ms);
+    }
+    assert_eq!(delays_ms, [300, 600, 1_200, 2_400, 4_800, 9_600, 19_200, 30_000, 30_000]);
+    assert_eq!(warnings, 1);
+
+    window.answer(saves_draft, Ok(Answer::Done));
+    window.type_text("half a").input(Input::Left).answer(saves_draft, Err(Failure::Unknown));
+    assert_eq!(window.app.changes_in_ms(), SAVE_AFTER_MS, "a success resets the backoff");
+}
+
+#[test]
 fn messages_return_before_the_next_one_if_the_queue_is_full() {
     let mut window = Window::opened(1);
     window.send("first").send("second").type_text("the ne");
