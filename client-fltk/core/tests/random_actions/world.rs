@@ -259,10 +259,12 @@ impl World {
         self.finish_turn(&before, Cause::Elsewhere);
     }
 
-    /// Hands the window all events that the driver has emitted.
+    /// Hands the window all events that the driver has emitted. A program that has exited gets none.
     pub(crate) fn deliver_events(&mut self) {
         let mut has_delivered = false;
-        while let Some(delivery) = self.driver.poll_event() {
+        while !self.has_exited
+            && let Some(delivery) = self.driver.poll_event()
+        {
             self.deliver(delivery);
             has_delivered = true;
         }

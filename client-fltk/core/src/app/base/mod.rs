@@ -20,7 +20,7 @@ pub(super) use fetch::{Fetch, list_failure};
 pub(super) use output::Output;
 pub use output::SecretSource;
 pub(super) use question::CONFIRM_DELAY_MS;
-pub use question::{Question, Wording};
+pub use question::{Question, QuitLoss, Wording};
 pub use request::Outcome;
 pub(super) use request::{Reply, Request, Requests};
 pub use route::{Destination, List, Place, Position, Reportable, Route, Scope, Screen, Tab};

@@ -42,8 +42,32 @@ pub enum Question {
         /// True if the device cannot revoke its token.
         is_offline: bool,
     },
-    /// Whether to quit, although this would be lost.
-    Quit(&'static str),
+    /// Whether to quit in spite of this loss.
+    Quit(QuitLoss),
+}
+
+/// What the user would lose by quitting now.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum QuitLoss {
+    /// The driver has failed to store a draft.
+    Drafts,
+    /// The program is still reading attached files, so they are neither in a draft nor in the outbox.
+    Files,
+    /// Messages that the user has sent are not in the outbox, and would only be kept as drafts.
+    Messages,
+    /// A form or the settings page has unsaved input.
+    Input,
+}
+
+impl QuitLoss {
+    fn sentence(self) -> &'static str {
+        match self {
+            Self::Drafts => strings::QUIT_LOSES_DRAFTS,
+            Self::Files => strings::QUIT_LOSES_FILES,
+            Self::Messages => strings::QUIT_LEAVES_MESSAGES,
+            Self::Input => strings::QUIT_LOSES_INPUT,
+        }
+    }
 }
 
 /// The texts of a [`Question`].
@@ -98,7 +122,7 @@ impl Question {
             Self::LogOut { unsent, local_only, is_offline } => {
                 plain(&log_out_text(unsent, local_only, is_offline), strings::LOG_OUT)
             }
-            Self::Quit(loss) => plain(&strings::quit_prompt(&loss), strings::QUIT_ANYWAY),
+            Self::Quit(loss) => plain(&strings::quit_prompt(&loss.sentence()), strings::QUIT_ANYWAY),
         }
     }
 }

@@ -287,19 +287,27 @@ impl Composers {
         self.save(cx.model, out);
     }
 
-    pub(in crate::app) fn handle_reply(&mut self, reply: &mut Reply, cx: Context<'_>, out: &mut Output) {
+    /// Offers a reply to all composers, and returns its effect on the composer that claims it.
+    pub(in crate::app) fn handle_reply(
+        &mut self,
+        reply: &mut Reply,
+        cx: Context<'_>,
+        out: &mut Output,
+    ) -> Option<Effect> {
         let was_failing = self.is_saving_failing();
         for composer in self.by_conversation.values_mut() {
             let Some(effect) = composer.handle_reply(reply, cx, out) else { continue };
             if effect == Effect::SaveFailed {
                 self.retry_at_ms = Some(cx.now_ms + retry_delay_ms(composer.failed_saves));
+                if composer.failed_saves == FAILED_SAVES_BEFORE_WARNING && !was_failing {
+                    out.notice(strings::DRAFT_NOT_SAVED);
+                }
             } else {
                 self.save_at_ms.get_or_insert(cx.now_ms + SAVE_AFTER_MS);
             }
+            return Some(effect);
         }
-        if self.is_saving_failing() && !was_failing {
-            out.notice(strings::DRAFT_NOT_SAVED);
-        }
+        None
     }
 
     /// Whether the driver has repeatedly failed to store a draft, and has not stored it since.
@@ -377,6 +385,7 @@ impl Composers {
         let shown_text = moved.text().to_owned();
         composer.absorb(&mut moved, out);
         composer.writes.absorb(moved.writes);
+        composer.has_written_since_save |= moved.has_written_since_save;
         if let Some(check) = moved.recipient.filter(|check| check.kind == Check::NoBetterMatch) {
             composer.recipient = Some(check);
         }
@@ -437,10 +446,29 @@ impl Composers {
             let draft = composer.draft(model);
             if composer.stored.as_ref() != Some(&draft) {
                 composer.stored = Some(draft.clone());
+                composer.has_written_since_save = false;
                 composer.save.ask(Command::Draft { conversation, draft }, out);
             }
         }
         self.by_conversation.retain(|_, composer| !composer.is_unused());
+    }
+
+    /// Like [`Composers::save`], but also saves an unchanged draft if its composer has an unanswered write.
+    ///
+    /// The answer to a write has to wait for a server, but the driver rejects a write at once, and it handles commands in
+    /// order. So the answer to a later save proves that the write is either in the outbox or back in its composer.
+    pub(in crate::app) fn save_before_exit(&mut self, model: &Model, out: &mut Output) {
+        for composer in self.by_conversation.values_mut() {
+            if composer.has_written_since_save && composer.writes.is_waiting() {
+                composer.stored = None;
+            }
+        }
+        self.save(model, out);
+    }
+
+    /// Whether the driver has yet to answer the save of a draft.
+    pub(in crate::app) fn is_saving(&self) -> bool {
+        self.by_conversation.values().any(|composer| composer.save.is_waiting())
     }
 
     /// Checks the mentions in the field, and saves the drafts if they have waited long enough.

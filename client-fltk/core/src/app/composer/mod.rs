@@ -25,6 +25,7 @@ pub use all::Input;
 pub use completion::{Candidate, Completion};
 pub use offer::Offer;
 pub use state::Composer;
+pub(super) use state::Effect;
 pub use text::{FIELD_BYTES_MAX, fits_one_message, trimmed};
 #[cfg(test)]
 pub(super) use {all::SAVE_AFTER_MS, editing::TYPING_REPEAT_MS};

@@ -52,7 +52,7 @@ impl Composer {
         let mentions = mentions::find(model, self.conversation, caption, &take(&mut self.chosen));
         let message = messages::find(model, self.conversation, number);
         let text = message.map_or_else(|| caption.to_owned(), |message| message.with_caption(caption));
-        self.writes.add(Command::edit(self.conversation, number, &text, mentions), Pending::Edit(caption.into()), out);
+        self.write(Command::edit(self.conversation, number, &text, mentions), Pending::Edit(caption.into()), out);
         self.set_mode(Composing::New, model, out);
     }
 
@@ -119,8 +119,13 @@ impl Composer {
             let copy =
                 Submitted { text: part.into(), reply_to, files: Staging::restored(restored), ..Default::default() };
             let write = Write::Send { to: model.target(self.conversation), text: part.into(), references };
-            self.writes.add(Command::Write(write), Pending::Message(copy), out);
+            self.write(Command::Write(write), Pending::Message(copy), out);
         }
+    }
+
+    fn write(&mut self, command: Command, pending: Pending, out: &mut Output) {
+        self.has_written_since_save = true;
+        self.writes.add(command, pending, out);
     }
 
     /// Returns a message to the field, because it cannot be sent as it is.
@@ -234,13 +239,13 @@ impl Composer {
     pub(super) fn resend(&mut self, outgoing: &Outgoing, model: &Model, out: &mut Output) {
         let Write::Send { text, references, .. } = outgoing.write.clone() else { return };
         let write = Write::Send { to: model.target(self.conversation), text, references };
-        self.writes.add(Command::Resend { key: outgoing.key, write }, Pending::Resend, out);
+        self.write(Command::Resend { key: outgoing.key, write }, Pending::Resend, out);
     }
 
     /// Cancels one file of a message in the outbox.
     pub(super) fn detach(&mut self, key: u64, content: u64, model: &Model, out: &mut Output) {
         if let Some(Write::Send { text, .. }) = model.outbox.get(&key).map(|outgoing| &outgoing.write) {
-            self.writes.add(Command::Detach { key, content }, Pending::Detach(text.clone()), out);
+            self.write(Command::Detach { key, content }, Pending::Detach(text.clone()), out);
         }
     }
 
@@ -272,8 +277,7 @@ impl Composer {
             return Some(Effect::Changed);
         }
         if let Some((pending, outcome)) = self.writes.claim(reply) {
-            self.handle_written(pending, outcome, cx.model, out);
-            return Some(Effect::Changed);
+            return Some(self.handle_written(pending, outcome, cx.model, out));
         }
 
         if self.save.claim(reply)?.is_ok() {
@@ -302,7 +306,7 @@ impl Composer {
         }
     }
 
-    fn handle_written(&mut self, pending: Pending, outcome: Outcome, model: &Model, out: &mut Output) {
+    fn handle_written(&mut self, pending: Pending, outcome: Outcome, model: &Model, out: &mut Output) -> Effect {
         match (pending, outcome) {
             // The caption of a message that has lost its last file is not sent by itself.
             (Pending::Detach(caption), Ok(Answer::Count(0))) => self.take_back_text(&caption, out),
@@ -313,6 +317,7 @@ impl Composer {
             (Pending::Message(message), Err(Failure::Busy(why) | Failure::LogInNeeded(why) | Failure::NotNow(why))) => {
                 self.take_back(message, out);
                 out.notice(strings::sentence(&why));
+                return Effect::MessageReturned;
             }
             // The bar above the field says that nobody has the name.
             (_, Err(Failure::Refused(_))) if self.is_shown && model.unconfirmed_name(self.conversation).is_some() => {}
@@ -320,6 +325,7 @@ impl Composer {
             (_, Err(Failure::Refused(_))) if model.room(self.conversation).is_some() => {}
             (_, Err(failure)) => out.notice(strings::notice(&failure)),
         }
+        Effect::Changed
     }
 
     /// Takes over the content of a composer whose conversation has turned out to be this one, or was the wrong one.

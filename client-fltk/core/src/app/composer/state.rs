@@ -28,6 +28,8 @@ pub struct Composer {
     /// Messages that the user has sent and that the driver does not have yet, in the order of Enter.
     pub(super) waiting: Vec<Submitted>,
     pub(super) writes: Requests<Pending>,
+    /// True if a write was sent to the driver after the last save of the draft; see `Composers::save_before_exit`.
+    pub(super) has_written_since_save: bool,
     pub(super) completer: Completer,
     pub(super) membership: MembershipCheck,
     pub(super) recipient: Option<RecipientCheck>,
@@ -46,9 +48,11 @@ pub struct Composer {
 
 /// What a reply from the driver has done to a composer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Effect {
+pub(in crate::app) enum Effect {
     /// The content of the composer may have changed, so its draft has to be saved.
     Changed,
+    /// The driver has rejected a message without queueing it, and its content is back in the composer.
+    MessageReturned,
     /// The driver has failed to store the draft.
     SaveFailed,
 }

@@ -4,6 +4,7 @@
 //! * `msg`: its inputs. `update` passes them on, `driver` handles those of the driver, and `actions` what parts ask for.
 //! * `display`: what views read.
 //! * `workspace`: the parts of the main page. `navigation` opens and closes them.
+//! * `quit`: the question before the program ends, and the wait for the driver.
 //! * `gallery`: the pictures that are shown, and the viewer.
 //! * `notifier` and `subscriptions`: what the system and the driver are told because of what is on the screen.
 
@@ -14,6 +15,7 @@ mod gallery;
 mod msg;
 mod navigation;
 mod notifier;
+mod quit;
 mod state;
 mod subscriptions;
 mod update;

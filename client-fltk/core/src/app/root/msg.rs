@@ -69,7 +69,8 @@ pub enum Msg {
     FailedLoginsSeen,
     /// The user wants to log out.
     LogOut,
-    /// The user wants to end the program. It answers with [`Cmd::Quit`](crate::app::Cmd::Quit) or a question.
+    /// The user wants to quit. [`Cmd::Quit`](crate::app::Cmd::Quit) follows once the driver has stored the drafts, unless
+    /// something would be lost, in which case a question opens. The program must keep delivering replies until then.
     Quit,
     /// The user or the program wants something that belongs to no part.
     Act(Action),

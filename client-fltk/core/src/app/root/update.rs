@@ -132,6 +132,10 @@ impl App {
     fn handle_page_change(&mut self) {
         let page = self.page();
         self.session.workspace.dismiss_overlays();
+        if page == Page::Broken {
+            // The drafts were not stored, and the user has to see why.
+            self.session.workspace.quitting = None;
+        }
         self.login.shows_password = false;
         if page == Page::Main && !self.login.is_waiting() {
             let is_wanted = self.login.is_wanted;
@@ -147,6 +151,7 @@ impl App {
     /// Lets the parts catch up with the time, and with what is on the screen now. None of this may ask the root for more.
     fn poll(&mut self) {
         let is_main = self.page() == Page::Main;
+        let is_driver_running = self.driver == DriverState::Running;
         if is_main && !self.login.is_waiting() {
             self.warn_of_password_reset();
         }
@@ -159,6 +164,7 @@ impl App {
         if is_main {
             subscriptions.poll(workspace, cx.model, out);
         }
+        workspace.poll_quit(is_driver_running, cx, out);
         let viewed = workspace.viewed;
         self.session.downloads.cancel(|job| job.purpose == Use::View && viewed != Some(job.id), &mut self.out);
     }

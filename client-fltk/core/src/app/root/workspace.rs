@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::gallery::Gallery;
 use crate::app::base::{
-    CONFIRM_DELAY_MS, Cmd, Compose, Destination, Output, Place, Position, Question, Reply, Tab, Task,
+    CONFIRM_DELAY_MS, Cmd, Compose, Destination, Output, Place, Position, Question, QuitLoss, Reply, Tab, Task,
 };
 use crate::app::chat::{self, Chat, OpenChat};
 use crate::app::composer::{self, Composers};
@@ -29,6 +29,14 @@ pub(super) struct Workspace {
     pub(super) viewed: Option<u64>,
     pub(super) question: Option<Asked>,
     pub(super) notice: Option<Notice>,
+    pub(super) quitting: Option<Quitting>,
+}
+
+/// A request to quit that waits until the driver has stored all drafts and messages.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Quitting {
+    /// The loss that the user has agreed to; `None` if no question was asked.
+    pub(super) accepted_loss: Option<QuitLoss>,
 }
 
 #[derive(Debug)]
@@ -234,29 +242,7 @@ impl Workspace {
             (Question::DiscardEdit(mode), _) => self.composers.discard_edit(mode, cx, out),
             (Question::DiscardInput { destination, .. }, _) => self.go_without_asking(destination, cx, out),
             (Question::LogOut { .. }, _) => _ = out.send(Command::LogOut),
-            (Question::Quit(_), _) => {
-                self.composers.save(cx.model, out);
-                out.push(Cmd::Quit);
-            }
-        }
-    }
-
-    /// What the end of the program would lose, as a sentence.
-    pub(super) fn loss_on_quit(&self, cx: Context<'_>) -> Option<&'static str> {
-        if self.composers.unread_files().next().is_some() {
-            return Some(strings::QUIT_LOSES_FILES);
-        }
-        if self.composers.waiting_count() > 0 {
-            return Some(strings::QUIT_LEAVES_MESSAGES);
-        }
-        self.has_unsaved_input(cx).then_some(strings::QUIT_LOSES_INPUT)
-    }
-
-    pub(super) fn quit(&mut self, cx: Context<'_>, out: &mut Output) {
-        self.composers.save(cx.model, out);
-        match self.loss_on_quit(cx) {
-            Some(loss) => self.ask(Question::Quit(loss), cx.now_ms, out),
-            None => out.push(Cmd::Quit),
+            (Question::Quit(loss), _) => self.quitting = Some(Quitting { accepted_loss: Some(loss) }),
         }
     }
 
@@ -316,7 +302,9 @@ impl Workspace {
         if let Some(chat) = &mut self.chat {
             chat.handle_reply(reply, cx.model, out);
         }
-        self.composers.handle_reply(reply, cx, out);
+        if let Some(effect) = self.composers.handle_reply(reply, cx, out) {
+            self.reconsider_quit(effect, cx, out);
+        }
         if let Some(settings) = &mut self.settings {
             settings.handle_reply(reply, cx.now_ms, out);
         }

@@ -45,6 +45,7 @@ pub const SAVE_CHANGES_PROMPT: &str = "Save your changes?";
 pub const QUIT_ANYWAY: &str = "Quit anyway";
 pub const QUIT_LOSES_FILES: &str = "Some files are still being read, and would not be sent.";
 pub const QUIT_LEAVES_MESSAGES: &str = "Some messages are not sent yet, and would stay as drafts.";
+pub const QUIT_LOSES_DRAFTS: &str = "A draft could not be saved, and would be lost.";
 pub const QUIT_LOSES_INPUT: &str = "What you have entered is not saved.";
 pub const DRAFT_NOT_SAVED: &str = "Your draft cannot be saved at the moment. Send or copy it before you quit.";
 pub const OPENING_LINK: &str = "Opening the link";

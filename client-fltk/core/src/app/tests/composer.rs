@@ -3,10 +3,10 @@
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 use wire::v2::{Code, Request};
 
-use super::window::{START_MS, Window, empty};
+use super::window::{START_MS, Window, empty, saves_draft};
 use crate::app::chat::RowId;
 use crate::app::composer::{Input, SAVE_AFTER_MS, TYPING_REPEAT_MS};
-use crate::app::{Cmd, Compose, Destination, Msg, Question, strings};
+use crate::app::{Cmd, Compose, Destination, Msg, Question, QuitLoss, strings};
 use crate::command::{Answer, Command, Failure};
 use crate::mentions;
 use crate::model::tests::{BO, CHAT, ME, person, streamed};
@@ -17,10 +17,6 @@ fn saved(window: &Window) -> Vec<&str> {
     let drafts =
         window.all_asked().filter_map(|it| if let Command::Draft { draft, .. } = it { Some(draft) } else { None });
     drafts.map(|draft| &*draft.text).collect()
-}
-
-fn saves_draft(command: &Command) -> bool {
-    matches!(command, Command::Draft { .. })
 }
 
 fn draft(text: &str) -> Delta {
@@ -157,6 +153,41 @@ fn failing_draft_save_backs_off_and_warns_once() {
     window.answer(saves_draft, Ok(Answer::Done));
     window.type_text("half a").input(Input::Left).answer(saves_draft, Err(Failure::Unknown));
     assert_eq!(window.app.changes_in_ms(), SAVE_AFTER_MS, "a success resets the backoff");
+}
+
+#[test]
+fn quitting_waits_for_the_driver_but_not_for_a_server() {
+    let mut window = Window::opened(1);
+    assert!(!window.send("bye").input(Msg::Quit).has_quit());
+    assert!(window.store_drafts().has_quit(), "the message itself is not answered yet");
+}
+
+#[test]
+fn message_that_the_driver_rejects_while_quitting_is_reported_and_kept_as_a_draft() {
+    let mut window = Window::opened(1);
+    window.send("bye").input(Msg::Quit).answer_write(Err(Failure::Busy("too much waits".into())));
+    assert!(!window.store_drafts().has_quit());
+    assert_eq!(window.app.question(), Some(&Question::Quit(QuitLoss::Messages)));
+
+    assert_eq!(saved(window.read_question()), ["bye\n"]);
+    assert!(!window.input(Msg::Confirm).has_quit());
+    assert!(window.store_drafts().has_quit());
+}
+
+#[test]
+fn draft_that_cannot_be_saved_does_not_prevent_quitting_after_a_question() {
+    let failure = Err(Failure::NotNow("the disk is full".into()));
+    let mut window = Window::opened(1);
+    assert!(!window.type_text("half").input(Msg::Quit).answer_all(saves_draft, &failure).has_quit());
+    assert_eq!(window.app.question(), Some(&Question::Quit(QuitLoss::Drafts)));
+    assert!(window.read_question().input(Msg::Confirm).answer_all(saves_draft, &failure).has_quit());
+}
+
+#[test]
+fn failed_disk_interrupts_quitting_once() {
+    let mut window = Window::opened(1);
+    assert!(!window.type_text("half").input(Msg::Quit).input(Msg::Broken("the disk has failed".into())).has_quit());
+    assert!(window.input(Msg::Quit).has_quit());
 }
 
 #[test]

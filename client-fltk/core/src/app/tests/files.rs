@@ -117,7 +117,7 @@ fn quitting_asks_while_a_file_that_was_sent_is_being_read() {
     let mut window = reading_photo();
     window.send("look").input(Msg::Quit);
     assert!(matches!(window.app.question(), Some(Question::Quit(_))) && !window.cmds.contains(&Cmd::Quit));
-    assert!(window.input(Msg::Back).input(photo_is_read()).input(Msg::Quit).cmds.contains(&Cmd::Quit));
+    assert!(window.input(Msg::Back).input(photo_is_read()).input(Msg::Quit).store_drafts().has_quit());
 }
 
 #[test]

@@ -160,7 +160,7 @@ fn saving_on_the_way_out_goes_on_unless_the_input_is_invalid() {
 #[test]
 fn quitting_asks_only_if_something_would_be_lost() {
     let mut window = Window::opened(1);
-    assert_eq!(window.type_text("a draft is on disk").input(Msg::Quit).cmds.last(), Some(&Cmd::Quit));
+    assert!(window.type_text("a draft is on disk").input(Msg::Quit).store_drafts().has_quit());
     window.input(Screen::Create).fill(Field::Name, "Workshop");
     assert!(!window.input(Msg::Quit).cmds.contains(&Cmd::Quit) && window.app.would_lose_input());
     assert!(window.read_question().input(Msg::Confirm).cmds.contains(&Cmd::Quit));

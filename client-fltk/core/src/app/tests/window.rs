@@ -186,6 +186,11 @@ impl Window {
         self.answer(|command| matches!(command, Command::Write(_)), outcome)
     }
 
+    /// Confirms all pending saves of drafts.
+    pub(super) fn store_drafts(&mut self) -> &mut Self {
+        self.answer_all(saves_draft, &Ok(Answer::Done))
+    }
+
     /// Answers all pending searches for people with these users.
     pub(super) fn find_people(&mut self, users: &[u64]) -> &mut Self {
         self.answer_all(finds_people, &people(users, users.len() as u64))
@@ -206,6 +211,10 @@ impl Window {
 
     pub(super) fn all_asked(&self) -> impl Iterator<Item = &Command> {
         self.cmds.iter().filter_map(|cmd| if let Cmd::Ask(command, _) = cmd { Some(command) } else { None })
+    }
+
+    pub(super) fn has_quit(&self) -> bool {
+        self.cmds.contains(&Cmd::Quit)
     }
 
     pub(super) fn reads(&self) -> Vec<Request<'_>> {
@@ -276,6 +285,10 @@ fn is_background(command: &Command) -> bool {
             is_polled || matches!(command, Command::Watch(_) | Command::View(_))
         }
     }
+}
+
+pub(super) fn saves_draft(command: &Command) -> bool {
+    matches!(command, Command::Draft { .. })
 }
 
 pub(super) fn finds_people(command: &Command) -> bool {

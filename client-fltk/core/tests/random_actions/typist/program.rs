@@ -31,9 +31,8 @@ impl Typist {
 
     /// Quits, whatever the program asks, and checks what it leaves behind.
     pub(super) fn quit(&mut self) {
-        // The driver has taken or rejected the last message before a hand can reach the next key.
-        self.world.deliver_events();
         self.world.perform(&Action::Quit);
+        self.world.deliver_events();
         if !self.world.has_exited {
             self.confirm_until(|typist| typist.world.has_exited);
             self.world.give_up_unread_files();
@@ -74,11 +73,10 @@ impl Typist {
                 return;
             }
             self.world.pause();
-            // As in `quit`: a file may have been read during the pause, and so have released its messages.
-            self.world.deliver_events();
             if let Ok((index, _)) = self.find(Area::Question, |item| item.kind == Kind::Confirm) {
                 self.accept_loss();
                 self.world.perform(&Action::Click(Area::Question, index));
+                self.world.deliver_events();
             }
         }
     }
