@@ -15,7 +15,7 @@ use crate::app::context::Context;
 use crate::app::files::Staging;
 use crate::app::strings;
 use crate::command::Command;
-use crate::model::{Composing, Contact, Delta, Draft, Model, Prepared, Renumbered, WriteState};
+use crate::model::{Composing, Contact, Delta, Draft, Model, Prepared, Renumbered, Summary, WriteState};
 
 /// Milliseconds that typed text may be in memory alone. That much is lost if the machine fails.
 pub(in crate::app) const SAVE_AFTER_MS: u64 = 300;
@@ -335,6 +335,42 @@ impl Composers {
         }
     }
 
+    /// Marks the composers of the rooms that `deltas` delete. Call this before the model applies the deltas, because the
+    /// model then forgets the names of those rooms.
+    pub(in crate::app) fn note_deleted_rooms(&mut self, deltas: &[Delta], model: &Model, out: &mut Output) {
+        for delta in deltas {
+            if let Delta::Conversation(Summary { conversation, gone: true, .. }) = delta
+                && let Some(composer) = self.by_conversation.get_mut(conversation)
+                && let Some(room) = model.room(*conversation)
+            {
+                composer.deleted_room = Some(room.settings.name.clone());
+                composer.reduce_to_draft(out);
+            }
+        }
+    }
+
+    /// Id of a deleted room whose composer still has content, if there is such a room.
+    pub(in crate::app) fn deleted_room_with_content(&self) -> Option<u64> {
+        let is_stranded = |composer: &&Composer| composer.deleted_room.is_some() && composer.has_content();
+        self.by_conversation.values().find(is_stranded).map(|composer| composer.conversation)
+    }
+
+    /// Moves the content of a deleted room's composer into the draft of the conversation `notes`, and tells the user.
+    pub(in crate::app) fn move_to_notes(&mut self, room: u64, notes: u64, cx: Context<'_>, out: &mut Output) {
+        let Some(source) = self.by_conversation.get_mut(&room) else { return };
+        source.reduce_to_draft(out);
+        let text = std::mem::take(&mut source.text);
+        let files = std::mem::take(&mut source.files);
+        source.show_text(out);
+        let room_name = source.deleted_room.as_deref().unwrap_or_default();
+        out.act(Action::AppendNotice(strings::draft_moved_to_notes(&room_name)));
+
+        let target = self.for_change(notes, cx.now_ms);
+        target.files.prepend(files);
+        target.take_back_text(text.trim_end(), out);
+        self.save(cx.model, out);
+    }
+
     /// Follows changes that are already in the model.
     pub(in crate::app) fn handle_changes(&mut self, deltas: &[Delta], cx: Context<'_>, out: &mut Output) {
         for delta in deltas {
@@ -429,11 +465,7 @@ impl Composers {
     /// stay in the drafts.
     pub(in crate::app) fn handle_orphaned(&mut self, now_ms: u64, out: &mut Output) {
         for composer in self.by_conversation.values_mut() {
-            composer.take_back_waiting(out);
-            if let Composing::Edit(_, edited) = std::mem::take(&mut composer.mode) {
-                composer.append_text(&edited, out);
-            }
-            composer.chosen.clear();
+            composer.reduce_to_draft(out);
         }
         self.save_at_ms.get_or_insert(now_ms + SAVE_AFTER_MS);
     }

@@ -173,6 +173,16 @@ impl Composer {
         self.chosen.extend(pending.or(stored).unwrap_or_default());
     }
 
+    /// Turns everything in the composer into a plain draft, because the messages that it refers to no longer exist. Waiting
+    /// messages and the text of an edit become part of that draft.
+    pub(super) fn reduce_to_draft(&mut self, out: &mut Output) {
+        self.take_back_waiting(out);
+        if let Composing::Edit(_, edited) = std::mem::take(&mut self.mode) {
+            self.append_text(&edited, out);
+        }
+        self.chosen.clear();
+    }
+
     /// Begins to edit one of the user's messages.
     pub(super) fn begin_edit(&mut self, number: u64, model: &Model, out: &mut Output) {
         if let Some(text) = self.editable_text(number, model) {

@@ -33,6 +33,8 @@ pub struct Composer {
     pub(super) completer: Completer,
     pub(super) membership: MembershipCheck,
     pub(super) recipient: Option<RecipientCheck>,
+    /// Name of the conversation if it is a room that has been deleted. Any content is then moved to the user's notes.
+    pub(super) deleted_room: Option<String>,
     /// True while a view shows this composer, and so needs to be told of changes to its text.
     pub(super) is_shown: bool,
     /// True from opening the conversation until the field loses focus.

@@ -43,6 +43,17 @@ pub fn known(model: &Model) -> impl Iterator<Item = &Person> {
     model.people.values().filter(is_reachable).filter(|person| person.user != model.me())
 }
 
+/// The user as a person, who is the recipient of notes to self; `None` if nobody is logged in.
+pub(in crate::app) fn me(model: &Model) -> Option<Person> {
+    let account = model.account.as_ref()?;
+    Some(Person {
+        user: account.user,
+        username: account.username.clone(),
+        nickname: account.nickname.clone(),
+        ..Person::default()
+    })
+}
+
 /// The action for a click on the name of a user; `None` for `@all`.
 pub fn show_card(user: u64) -> Option<Action> {
     (user != MENTION_ALL).then(|| Screen::Person(user).into())

@@ -3,10 +3,11 @@
 use super::state::{App, DriverState, Page, Parts};
 use super::subscriptions::Subscriptions;
 use crate::app::base::{Cmd, Outcome, Reply, RequestId};
+use crate::app::describe::people;
 use crate::app::login::Login;
 use crate::app::strings;
 use crate::command::{Command, Failure};
-use crate::model::{Delta, LinkState, Model, Text};
+use crate::model::{Contact, Delta, LinkState, Model, Text};
 
 /// Time after a connection ends or begins in which nobody is assumed to be offline. Nodes wait as long (ADR 14).
 ///
@@ -64,6 +65,7 @@ impl App {
         let Parts { cx, workspace, notifier, out, .. } = self.parts();
         let open_room = workspace.open_room_name(cx.model);
         workspace.composers.keep_refused_edits(deltas, cx, out);
+        workspace.composers.note_deleted_rooms(deltas, cx.model, out);
         notifier.note_unread(cx);
         self.apply(deltas);
 
@@ -101,6 +103,19 @@ impl App {
         for renumbered in self.model.settle_provisional() {
             let Parts { cx, workspace, out, .. } = self.parts();
             workspace.renumber(renumbered, cx, out);
+        }
+    }
+
+    /// Moves what the user has entered for deleted rooms to Notes to self, because those rooms can no longer show it.
+    ///
+    /// This runs after every input and not only after a deletion, because a message that was in flight can still return to
+    /// the composer of a deleted room.
+    pub(super) fn rescue_drafts_of_deleted_rooms(&mut self) {
+        while let Some(room) = self.session.workspace.composers.deleted_room_with_content() {
+            let Some(me) = people::me(&self.model) else { return };
+            let notes = self.model.begin_direct(&Contact::Person(me));
+            let Parts { cx, workspace, out, .. } = self.parts();
+            workspace.composers.move_to_notes(room, notes, cx, out);
         }
     }
 

@@ -16,6 +16,7 @@ impl App {
         self.expire_presence();
         let page = self.page();
         self.handle(msg.into());
+        self.rescue_drafts_of_deleted_rooms();
         while let Some(action) = self.out.poll_action() {
             self.act(action);
         }

@@ -353,9 +353,9 @@ impl Workspace {
                 _ => {}
             }
         }
-        let vanished = self.conversation().filter(|id| !cx.model.conversations.contains_key(id));
-        if let (Some(conversation), Some(name)) = (vanished, open_room) {
-            self.forget(conversation, cx, out);
+        let has_vanished = self.conversation().is_some_and(|id| !cx.model.conversations.contains_key(&id));
+        if has_vanished && let Some(name) = open_room {
+            self.close_chat(cx, out);
             out.notice(strings::room_deleted_notice(&name));
         }
         if let Some(chat) = &mut self.chat {

@@ -2,9 +2,9 @@
 
 use crate::app::base::{Action, Destination, List, Screen, Tab};
 use crate::app::context::Context;
-use crate::app::describe::conversations;
+use crate::app::describe::{conversations, people};
 use crate::app::strings;
-use crate::model::{Contact, Person};
+use crate::model::Contact;
 
 /// Labels and actions of the ways to start a conversation.
 pub fn start_actions(cx: Context<'_>) -> Vec<(&'static str, Action)> {
@@ -12,9 +12,7 @@ pub fn start_actions(cx: Context<'_>) -> Vec<(&'static str, Action)> {
     if cx.may_create_rooms() {
         items.push((strings::NEW_GROUP, Screen::Group.into()));
     }
-    if let Some(own) = &cx.model.account {
-        let username = own.username.clone();
-        let me = Person { user: own.user, username, nickname: own.nickname.clone(), ..Person::default() };
+    if let Some(me) = people::me(cx.model) {
         items.push((strings::NOTES_TO_SELF, Destination::Contact(Contact::Person(me)).into()));
     }
     items.push((strings::BROWSE_ROOMS, Screen::Directory.into()));

@@ -133,6 +133,10 @@ pub fn room_deleted_notice(name: &dyn Display) -> String {
     format!("The room “{name}” was deleted.")
 }
 
+pub fn draft_moved_to_notes(room: &dyn Display) -> String {
+    format!("Your draft for the deleted room “{room}” is now a draft in Notes to self.")
+}
+
 pub fn too_many_to_delete(items_per_request_max: &dyn Display) -> String {
     format!("At most {items_per_request_max} messages can be deleted at once.")
 }

@@ -6,11 +6,11 @@ use super::chat::notice;
 use super::window::{Window, chess, disconnected, finds_rooms, lab, link, offline, page, refused, room, room_summary};
 use crate::app::chat::RowId;
 use crate::app::panel::Field;
-use crate::app::{Action, Msg, Outcome, Question, Screen};
-use crate::command::{Answer, Command, ListedMember, ListedRoom};
+use crate::app::{Action, Compose, Destination, Msg, Outcome, Question, Screen, sidebar, strings};
+use crate::command::{Answer, Command, Failure, ListedMember, ListedRoom};
 use crate::model::tests::{BO, CHAT, person, streamed};
 use crate::model::{
-    Act, Delta, LinkState, Outgoing, Person, Refusal, Role, RoomSettings, Summary, Target, Write, WriteState,
+    Act, Composing, Delta, LinkState, Outgoing, Person, Refusal, Role, RoomSettings, Summary, Target, Write, WriteState,
 };
 
 fn lists_members(command: &Command) -> bool {
@@ -218,6 +218,36 @@ fn deleted_room_is_closed_with_a_notice() {
     assert_eq!(window.input(Screen::Members).receive([deleted()]).app.window_title(), "Samira");
     assert_eq!(window.app.notice(), Some("The room “Lab” was deleted."));
     assert!(window.all_asked().any(|command| *command == Command::View(None)));
+}
+
+/// Opens Notes to self, and returns the text in its composer.
+fn draft_in_notes(window: &mut Window) -> &str {
+    let mut actions = sidebar::start_actions(window.app.cx()).into_iter();
+    let (_, open_notes) = actions.find(|(label, _)| *label == strings::NOTES_TO_SELF).unwrap();
+    window.input(open_notes).chat().composer.text()
+}
+
+#[test]
+fn draft_of_a_deleted_room_moves_to_the_notes() {
+    for is_open in [true, false] {
+        let mut window = Window::in_room(Role::Member);
+        window.receive([streamed(1, BO)]).input(Compose::Reply(1)).type_text("half");
+        if !is_open {
+            window.input(Destination::List);
+        }
+        window.receive([deleted()]);
+        assert!(window.app.notice().unwrap().ends_with("the deleted room “Lab” is now a draft in Notes to self."));
+        assert!(window.all_asked().any(|it| matches!(it, Command::Draft { draft, .. } if &*draft.text == "half\n")));
+        assert_eq!(draft_in_notes(&mut window), "half\n");
+        assert_eq!(*window.chat().composer.mode(), Composing::New);
+    }
+}
+
+#[test]
+fn message_that_returns_after_its_room_was_deleted_moves_to_the_notes() {
+    let mut window = Window::in_room(Role::Member);
+    window.send("late").receive([deleted()]).answer_write(Err(Failure::Busy("too much waits".into())));
+    assert_eq!(draft_in_notes(&mut window), "late\n");
 }
 
 #[test]
