@@ -6,10 +6,10 @@
 use wire::names::found_by;
 
 use crate::app::base::{CONFIRM_DELAY_MS, Destination, Outcome, Output, Reply, Requests, Screen};
-use crate::app::describe::people;
+use crate::app::describe::{conversations, people};
 use crate::app::strings;
 use crate::command::{Answer, Command, ListedRoom};
-use crate::model::{Contact, Model, Person, Text};
+use crate::model::{Contact, Model, Person, Text, is_provisional};
 
 /// Matches that are asked for.
 const FOUND_MAX: u64 = 50;
@@ -138,7 +138,7 @@ impl RecipientCheck {
             return None;
         }
         let finding = match self.kind {
-            Check::Exists => lookup.find_owner(&self.name),
+            Check::Exists => lookup.find_owner(&self.name, model),
             Check::NoBetterMatch => lookup.find_better_match(&self.name, conversation, model),
         };
         self.state = match &finding {
@@ -164,13 +164,13 @@ impl Lookup {
     }
 
     /// Concludes [`Check::Exists`]. If a request has failed, the servers decide when they get the message.
-    fn find_owner(&self, name: &str) -> Finding {
+    fn find_owner(&self, name: &str, model: &Model) -> Finding {
         match people::with_username(&self.people, name) {
             Some(person) => Finding::Person(person.clone()),
             None if self.has_failed => Finding::NoDoubt,
             None => {
                 let closest = people::with_display_name(&self.people, name).or(self.people.first());
-                Finding::Doubt { suggestion: closest.cloned(), instead: self.obvious_destination(name) }
+                Finding::Doubt { suggestion: closest.cloned(), instead: self.obvious_destination(name, model) }
             }
         }
     }
@@ -199,10 +199,16 @@ impl Lookup {
     }
 
     /// What the user means by a name that nobody has, if there is only one reading.
-    fn obvious_destination(&self, name: &str) -> Option<Destination> {
+    fn obvious_destination(&self, name: &str, model: &Model) -> Option<Destination> {
         let key = found_by(name);
         let begins_with_key = |name: &str| format!(" {}", found_by(name)).contains(&format!(" {key}"));
         let exact_room = self.rooms.iter().find(|room| found_by(&room.settings.name) == key);
+        if exact_room.is_none()
+            && self.people.is_empty()
+            && let Some(conversation) = first_matching_conversation(name, model)
+        {
+            return Some(Destination::Conversation(conversation));
+        }
         match (exact_room, self.people.as_slice(), self.rooms.first()) {
             (Some(room), ..) | (None, [], Some(room)) => Some(Destination::Screen(Screen::preview(room))),
             (None, [person], _) if begins_with_key(&person.username) || begins_with_key(&person.nickname) => {
@@ -212,4 +218,11 @@ impl Lookup {
             (None, [_, ..], _) => None,
         }
     }
+}
+
+/// The first of the user's conversations that a search for `name` lists. Provisional ones do not count, because the name
+/// that is being checked has a provisional conversation itself.
+fn first_matching_conversation(name: &str, model: &Model) -> Option<u64> {
+    let pattern = people::pattern(name);
+    conversations::in_order(model).into_iter().find(|&id| !is_provisional(id) && model.fits(id, &pattern))
 }

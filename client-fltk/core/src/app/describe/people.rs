@@ -25,6 +25,13 @@ pub fn matches(person: &Person, pattern: &Pattern) -> bool {
     pattern.matches(&person.username) || pattern.matches(&person.nickname)
 }
 
+/// Whether a word of `name` begins with the typed text: `al` begins a word of "Alice" and "team-alpha", but not of "General".
+pub(in crate::app) fn begins_a_word(typed: &str, name: &str) -> bool {
+    let key = found_by(typed);
+    let name = found_by(name);
+    name.match_indices(&key).any(|(start, _)| !name[..start].ends_with(char::is_alphanumeric))
+}
+
 /// The person whose user name was typed.
 pub fn with_username<'p>(people: impl IntoIterator<Item = &'p Person>, typed: &str) -> Option<&'p Person> {
     let key = found_by(typed_name(typed));

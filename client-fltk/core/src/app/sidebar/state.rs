@@ -107,6 +107,17 @@ impl<'a> Listed<'a> {
             (None, _) => false,
         }
     }
+
+    /// Whether the typed text begins a word of the row's title, or of the names of its person.
+    fn has_word_beginning_with(self, typed: &str, model: &'a Model) -> bool {
+        let is_begun = |name: &str| people::begins_a_word(typed, name);
+        match (self.person(model), self) {
+            (Some(person), _) => is_begun(&person.username) || is_begun(&person.nickname),
+            (None, Self::Conversation(id)) => is_begun(&model.title(id)),
+            (None, Self::Room(room)) => is_begun(&room.settings.name),
+            (None, _) => false,
+        }
+    }
 }
 
 impl Sidebar {
@@ -296,8 +307,11 @@ impl<'a> SidebarView<'a> {
         rows
     }
 
-    /// Opens what Enter stands for: the row with exactly the typed name, or else the first. If the servers have yet to say
-    /// who has that name, the conversation opens all the same, and its composer checks the name before it sends.
+    /// Handles Enter: opens the row with exactly the typed name, or else the first row.
+    ///
+    /// If the servers have yet to say who has that name, a conversation opens anyway, and its composer checks the name before
+    /// it sends. A row that matches only in the middle of a word is skipped in that case, because `al` is more likely the
+    /// user name of somebody new than a search for "General".
     fn submit(self, out: &mut Output) {
         let model = self.cx.model;
         let search = &self.sidebar.search;
@@ -305,7 +319,10 @@ impl<'a> SidebarView<'a> {
         let key = found_by(name);
         let listed = self.listed();
         let exact = Vec::from_iter(listed.iter().copied().filter(|row| !key.is_empty() && row.is_named(&key, model)));
-        let first = exact.iter().chain(&listed).find_map(|row| match row.chosen()? {
+        let may_be_unknown_username =
+            search.people_request.is_waiting() && !name.is_empty() && !name.contains(['*', '?']);
+        let is_plausible = |row: &&Listed<'a>| !may_be_unknown_username || row.has_word_beginning_with(name, model);
+        let first = exact.iter().chain(listed.iter().filter(is_plausible)).find_map(|row| match row.chosen()? {
             Input::Go(destination) => Some(destination),
             _ => None,
         });

@@ -250,6 +250,37 @@ fn room_with_the_name_of_a_person_does_not_get_their_messages() {
     }
 }
 
+/// A window in which the user has entered `name` before any search was answered, and is a member of "General Lab".
+fn enter_name_beside_general(name: &str) -> Window {
+    let mut window = Window::logged_in();
+    window.receive([room(Role::Member, RoomSettings { name: "General Lab".into(), ..lab() })]);
+    window.search(name).input(Input::Submit);
+    window
+}
+
+#[test]
+fn match_within_a_word_is_not_opened_while_the_name_is_looked_up() {
+    let al = Person { username: "al".into(), ..person(9) };
+    let found = Ok(Answer::People { people: vec![al], total: 1, stale: false });
+    let mut window = enter_name_beside_general("al");
+    assert_ne!(window.app.conversation(), Some(CHAT));
+    window.send(VALVE).find_rooms(&[]).answer_all(finds_people, &found);
+    assert_eq!(window.sent(), [(Target::Account { user: 9, username: "al".into() }, VALVE)]);
+
+    for beginning in ["gen", "la", "*al*"] {
+        assert_eq!(enter_name_beside_general(beginning).app.conversation(), Some(CHAT), "{beginning}");
+    }
+}
+
+#[test]
+fn match_within_a_word_opens_once_nobody_has_the_name() {
+    let mut window = enter_name_beside_general("al");
+    assert_eq!(window.find_rooms(&[]).find_people(&[]).app.conversation(), Some(CHAT));
+
+    window.input(Destination::List).search("ener").find_rooms(&[]).find_people(&[]).input(Input::Submit);
+    assert_eq!(window.app.conversation(), Some(CHAT));
+}
+
 fn mallory_as(nickname: &str) -> Person {
     Person { nickname: nickname.into(), ..person(66) }
 }
