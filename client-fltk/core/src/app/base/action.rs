@@ -94,6 +94,8 @@ pub enum Compose {
     Reply(u64),
     /// Begins to edit the message with this number.
     Edit(u64),
+    /// Begins to edit the message that is being sent, as soon as it is stored. Typing or leaving the field cancels this.
+    EditWhenStored,
     /// Inserts a text at the caret.
     Insert(String),
     /// Takes the unsent message with this outbox key back into the composer.

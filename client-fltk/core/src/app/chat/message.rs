@@ -181,8 +181,12 @@ impl<'a> OpenChat<'a> {
         Some(Action::Compose(Compose::Edit(message.number)).into())
     }
 
-    /// The input for the Up arrow in the empty composer, which edits the user's last message.
+    /// The input for the Up arrow in the empty composer, which edits the user's last message. If that message is still being
+    /// sent, the edit begins once it is stored. `None` if there is nothing to edit.
     pub fn edit_last(self) -> Option<Input> {
+        if self.composer.may_await_edit(self.cx.model) {
+            return Some(Action::Compose(Compose::EditWhenStored).into());
+        }
         self.edit(RowId::Message(self.composer.last_editable(self.cx.model)?))
     }
 

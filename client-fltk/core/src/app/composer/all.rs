@@ -123,7 +123,7 @@ impl Composers {
     pub(in crate::app) fn hide(&mut self, model: &Model, out: &mut Output) {
         let Some(composer) = self.by_conversation.values_mut().find(|composer| composer.is_shown) else { return };
         composer.is_shown = false;
-        composer.has_focus = false;
+        composer.blur();
         composer.completer.close();
         composer.stop_typing(out);
         composer.recipient.take_if(|check| !check.is_asking());
@@ -147,7 +147,7 @@ impl Composers {
             }
             Input::TooLong => out.notice(strings::PASTE_TOO_LONG),
             Input::Left => {
-                self.by_conversation.values_mut().for_each(|composer| composer.has_focus = false);
+                self.by_conversation.values_mut().for_each(Composer::blur);
                 self.save(cx.model, out);
             }
             Input::Cancel => self.with_shown(cx.now_ms, |shown| shown.request_mode(Composing::New, cx.model, out)),
@@ -186,6 +186,7 @@ impl Composers {
         match change {
             Compose::Reply(number) => composer.request_mode(Composing::Reply(number), model, out),
             Compose::Edit(number) => composer.begin_edit(number, model, out),
+            Compose::EditWhenStored => composer.awaits_edit = true,
             Compose::Insert(text) => out.push(Cmd::Insert(text)),
             Compose::Rewrite(key) => {
                 if composer.rewrite(key, model, out) {
@@ -428,6 +429,7 @@ impl Composers {
         if was_shown {
             composer.is_shown = true;
             composer.has_focus = moved.has_focus;
+            composer.awaits_edit = moved.awaits_edit;
             composer.completer = moved.completer;
             composer.bytes_after_caret = moved.bytes_after_caret;
             if composer.text() != shown_text {
@@ -506,6 +508,7 @@ impl Composers {
     /// Checks the mentions in the field, and saves the drafts if they have waited long enough.
     pub(in crate::app) fn poll(&mut self, cx: Context<'_>, out: &mut Output) {
         if let Some(composer) = self.by_conversation.values_mut().find(|composer| composer.is_shown) {
+            composer.poll_awaited_edit(cx.model, out);
             // A name that is still being completed is not a mention yet.
             let text = if composer.completion().is_some() { "" } else { composer.text() };
             let mentioned = membership::mentioned(composer.conversation, text, &composer.chosen, cx.model);

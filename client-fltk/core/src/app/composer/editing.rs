@@ -12,7 +12,7 @@ use crate::app::describe::{messages, rooms};
 use crate::app::files::Staging;
 use crate::command::Command;
 use crate::mentions;
-use crate::model::{Composing, Draft, Model, Text, Write};
+use crate::model::{Composing, Draft, Model, Text, Write, WriteState};
 
 /// Interval between typing notifications.
 pub(in crate::app) const TYPING_REPEAT_MS: u64 = 3_000;
@@ -211,15 +211,43 @@ impl Composer {
 
     /// The number of the user's last message, which the Up arrow edits in an empty field; `None` if there is none.
     pub fn last_editable(&self, model: &Model) -> Option<u64> {
-        // While a later message is pending, an older one is not what the user means.
-        let is_with_driver = self.writes.purposes().any(|pending| matches!(pending, Pending::Message(_)));
-        let is_sending =
-            is_with_driver || !self.waiting.is_empty() || model.outgoing(self.conversation).next().is_some();
-        if self.mode != Composing::New || is_sending {
+        // While a later message is being sent, the user does not mean an older one.
+        if self.mode != Composing::New || self.is_sending(model) {
             return None;
         }
         let mut messages = model.conversations.get(&self.conversation)?.messages.values();
         let last = messages.rfind(|message| message.sender == model.me() && !message.deleted)?;
         rooms::may_edit(model, self.conversation, last).then_some(last.number)
+    }
+
+    /// Whether the user has sent a message that the conversation does not show as stored yet.
+    fn is_sending(&self, model: &Model) -> bool {
+        let is_with_driver = self.writes.purposes().any(|pending| matches!(pending, Pending::Message(_)));
+        is_with_driver || !self.waiting.is_empty() || model.outgoing(self.conversation).next().is_some()
+    }
+
+    /// Whether the field is empty, and a message is being sent that can be expected to be stored soon. An edit can wait for
+    /// such a message. Without a connection, the edit would open much later and surprise the user.
+    pub(in crate::app) fn may_await_edit(&self, model: &Model) -> bool {
+        let has_refused = model.outgoing(self.conversation).any(|it| matches!(it.state, WriteState::Refused(_)));
+        self.is_field_unused() && self.is_sending(model) && !has_refused && model.link.has_majority()
+    }
+
+    fn is_field_unused(&self) -> bool {
+        self.mode == Composing::New && self.text.is_empty()
+    }
+
+    /// Begins the edit that [`Compose::EditWhenStored`](crate::app::Compose::EditWhenStored) has asked for, once the message
+    /// is stored. The request is dropped if the user has typed since, or if the message cannot be stored now.
+    pub(super) fn poll_awaited_edit(&mut self, model: &Model, out: &mut Output) {
+        if !self.awaits_edit || self.may_await_edit(model) {
+            return;
+        }
+        self.awaits_edit = false;
+        if self.is_field_unused()
+            && let Some(number) = self.last_editable(model)
+        {
+            self.begin_edit(number, model, out);
+        }
     }
 }

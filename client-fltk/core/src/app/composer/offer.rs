@@ -24,7 +24,11 @@ pub struct Offer {
 impl Composer {
     /// What the bar shows now; `None` while it is hidden.
     pub fn offer(&self, cx: Context<'_>) -> Option<Offer> {
-        self.offer_about_recipient(cx.model).or_else(|| self.offer_about_files(cx))
+        self.offer_about_recipient(cx.model).or_else(|| self.offer_about_files(cx)).or_else(|| self.offer_about_edit())
+    }
+
+    fn offer_about_edit(&self) -> Option<Offer> {
+        self.awaits_edit.then(|| Offer { text: strings::EDIT_AFTER_SENDING.to_owned(), button: None })
     }
 
     fn offer_about_recipient(&self, model: &Model) -> Option<Offer> {

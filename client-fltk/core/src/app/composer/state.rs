@@ -22,6 +22,8 @@ pub struct Composer {
     /// Bytes between the caret and the end of the field, at the last key.
     pub(super) bytes_after_caret: usize,
     pub(super) mode: Composing,
+    /// True if the user has asked to edit the last message while it was still being sent.
+    pub(super) awaits_edit: bool,
     /// Ids of those who were chosen from the completion list.
     pub(super) chosen: Vec<u64>,
     pub(super) files: Staging,
@@ -183,6 +185,12 @@ impl Composer {
     /// Whether its conversation is open.
     pub(in crate::app) fn is_shown(&self) -> bool {
         self.is_shown
+    }
+
+    /// Notes that the field has lost focus.
+    pub(super) fn blur(&mut self) {
+        self.has_focus = false;
+        self.awaits_edit = false;
     }
 
     pub(super) fn is_editing(&self) -> bool {

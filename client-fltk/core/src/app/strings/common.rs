@@ -48,6 +48,7 @@ pub const QUIT_LEAVES_MESSAGES: &str = "Some messages are not sent yet, and woul
 pub const QUIT_LOSES_DRAFTS: &str = "A draft could not be saved, and would be lost.";
 pub const QUIT_LOSES_INPUT: &str = "What you have entered is not saved.";
 pub const DRAFT_NOT_SAVED: &str = "Your draft cannot be saved at the moment. Send or copy it before you quit.";
+pub const EDIT_AFTER_SENDING: &str = "You can edit your message as soon as it is sent…";
 pub const OPENING_LINK: &str = "Opening the link";
 pub const CHARACTER_NOUN: &str = "character";
 

@@ -3,14 +3,14 @@
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 use wire::v2::{Code, Request};
 
-use super::window::{START_MS, Window, empty, saves_draft};
+use super::window::{START_MS, Window, disconnected, empty, saves_draft};
 use crate::app::chat::RowId;
 use crate::app::composer::{Input, SAVE_AFTER_MS, TYPING_REPEAT_MS};
 use crate::app::{Cmd, Compose, Destination, Msg, Question, QuitLoss, strings};
 use crate::command::{Answer, Command, Failure};
 use crate::mentions;
 use crate::model::tests::{BO, CHAT, ME, person, streamed};
-use crate::model::{Delta, Model, Outgoing, Person, References, Refusal, Role, Target, Write, WriteState};
+use crate::model::{Composing, Delta, Model, Outgoing, Person, References, Refusal, Role, Target, Write, WriteState};
 
 /// The texts of the drafts that the last input has saved.
 fn saved(window: &Window) -> Vec<&str> {
@@ -331,9 +331,39 @@ fn only_names_outside_code_and_links_are_mentions() {
     }
 }
 
-#[test]
-fn up_arrow_does_not_edit_an_older_message_while_the_last_is_on_its_way() {
+/// A window in which the user has sent a second message, and has pressed Up before it was stored.
+fn awaiting_edit() -> Window {
     let mut window = Window::opened(0);
-    assert!(window.receive([streamed(1, ME)]).chat().edit_last().is_some());
-    assert!(window.send("second").chat().edit_last().is_none());
+    let up = window.receive([streamed(1, ME)]).send("text 2").chat().edit_last().unwrap();
+    window.input(up);
+    window
+}
+
+fn store_second_message(window: &mut Window) -> &mut Window {
+    window.receive([streamed(2, ME)]).answer_write(Ok(Answer::Stored { conversation: CHAT, number: 2 }))
+}
+
+#[test]
+fn up_arrow_right_after_sending_edits_that_message_once_it_is_stored() {
+    let mut window = awaiting_edit();
+    assert_eq!(*window.chat().composer.mode(), Composing::New, "the older message is not meant");
+    assert_eq!(window.chat().composer.offer(window.app.cx()).unwrap().text, strings::EDIT_AFTER_SENDING);
+
+    assert_eq!(store_second_message(&mut window).written(), Some("text 2"));
+    assert_eq!(*window.chat().composer.mode(), Composing::Edit(2, "text 2".into()));
+    assert_eq!(window.chat().composer.offer(window.app.cx()), None);
+}
+
+#[test]
+fn awaited_edit_does_not_open_after_the_user_has_moved_on_or_the_connection_was_lost() {
+    let interruptions: [Msg; 3] = [
+        Input::Typed { conversation: CHAT, text: "n".into(), caret: 1 }.into(),
+        Input::Left.into(),
+        Msg::Changed(vec![disconnected()]),
+    ];
+    for interruption in interruptions {
+        let mut window = awaiting_edit();
+        store_second_message(window.input(interruption).type_text(""));
+        assert_eq!(*window.chat().composer.mode(), Composing::New);
+    }
 }
