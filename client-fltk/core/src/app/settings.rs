@@ -56,7 +56,10 @@ pub struct Feedback {
     pub text: String,
 }
 
-/// What the user does on the page. Passwords stay in their fields until they are submitted.
+/// What the user does on the page.
+///
+/// The view model sees a password only when it is submitted. So leaving the page drops a half-typed password without a
+/// question. That is deliberate: a secret should not linger in a field, and is quickly typed again.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Input {
     /// The text in the field for the display name has changed.

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use client_core::app::composer::Input;
-use client_core::app::{Action, App, Page};
+use client_core::app::{Action, App, Msg, Page};
 use client_core::model::is_provisional;
 use client_core::sanitize::isolated;
 use js_sys::Array;
@@ -143,6 +143,9 @@ impl Recorder {
             }
             self.ui.with(|app| may_return(app, *conversation))
         });
+        // The question before a logout counts the recordings that it would delete.
+        let count = self.waiting.read_value().len();
+        self.ui.post_from(|app| (app.device.waiting_recordings != count).then_some(Msg::WaitingRecordings(count)));
     }
 
     fn bar(self) -> AnyView {

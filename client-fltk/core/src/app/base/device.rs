@@ -17,6 +17,8 @@ pub struct Device {
     pub has_focus: bool,
     /// True if the window is wide enough to show the panel beside the conversation.
     pub is_wide: bool,
+    /// Number of finished voice recordings that a browser holds until the user returns to their conversations.
+    pub waiting_recordings: usize,
     /// In a browser, the URL to which a sign-in provider returns.
     pub page_url: Option<String>,
 }

@@ -29,6 +29,8 @@ pub enum Msg {
     SystemTheme(Theme),
     /// The browser has this subscription to push notifications.
     PushSubscription(PushSubscription),
+    /// The browser now holds this many voice recordings that are not attached to a draft yet.
+    WaitingRecordings(usize),
     /// The browser has reloaded the page, and has kept these.
     Restore {
         /// The result of [`App::positions`](super::App::positions).

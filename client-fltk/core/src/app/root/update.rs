@@ -49,6 +49,7 @@ impl App {
                 self.device.push = subscription;
                 self.out.act(CacheUpdate::CheckPush);
             }
+            Msg::WaitingRecordings(count) => self.device.waiting_recordings = count,
             Msg::Restore { positions, searched } => {
                 workspace.positions.extend(positions);
                 out.act(CacheUpdate::Searched(searched));
@@ -124,7 +125,7 @@ impl App {
         let in_outbox = self.model.outbox.values().filter(|outgoing| outgoing.write.is_send()).count();
         let composers = &self.session.workspace.composers;
         self.out.act(Action::Ask(Question::LogOut {
-            unsent: in_outbox + composers.waiting_count() + composers.draft_count(),
+            unsent: in_outbox + composers.waiting_count() + composers.draft_count() + self.device.waiting_recordings,
             local_only: self.model.orphaned().count(),
             is_offline: self.model.link.state != LinkState::Online && !self.is_logged_out(),
         }));

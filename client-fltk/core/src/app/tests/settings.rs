@@ -95,3 +95,10 @@ fn leaving_a_changed_name_asks_and_can_save_it() {
     assert_eq!(window.app.tab(), Tab::Chats);
     assert_eq!(window.answer_write(refused(Code::NameRefused, "not this name")).app.notice(), Some("Not this name."));
 }
+
+#[test]
+fn logout_question_counts_a_waiting_voice_recording() {
+    let mut window = in_settings();
+    window.input(Msg::WaitingRecordings(1)).input(Msg::LogOut);
+    assert!(matches!(window.app.question(), Some(Question::LogOut { unsent: 1, .. })));
+}
