@@ -1,12 +1,12 @@
 //! The settings page.
 
-use wire::v2::Code;
+use wire::v2::{Code, Request};
 
-use super::window::{Window, offline, refused};
+use super::window::{Window, disconnected, link, offline, refused};
 use crate::app::settings::{Input, Setting, Settings};
-use crate::app::{Destination, Msg, Page, Question, Tab, strings};
+use crate::app::{Destination, Msg, Page, Question, Screen, Tab, strings};
 use crate::command::{Answer, Command, ListedDevice, Lost};
-use crate::model::Delta;
+use crate::model::{Delta, LinkState};
 
 fn in_settings() -> Window {
     let mut window = Window::logged_in();
@@ -101,4 +101,17 @@ fn logout_question_counts_a_waiting_voice_recording() {
     let mut window = in_settings();
     window.input(Msg::WaitingRecordings(1)).input(Msg::LogOut);
     assert!(matches!(window.app.question(), Some(Question::LogOut { unsent: 1, .. })));
+}
+
+#[test]
+fn push_page_does_not_report_an_old_failure_after_a_reconnect() {
+    let reads_push = |command: &Command| matches!(command.as_read(), Some(Request::Push(_)));
+    let mut window = in_settings();
+    window.input(Screen::Push).receive([disconnected()]).answer_all(reads_push, &offline());
+    assert!(window.has(strings::LIST_OFFLINE));
+
+    // The subscription is read again only after the device has caught up.
+    window.receive([Delta::Cursor { cursor: 1, synced: false }, link(LinkState::Online)]);
+    assert!(!window.all_asked().any(reads_push));
+    assert_eq!(window.labels(), [strings::LOADING]);
 }
