@@ -190,13 +190,16 @@ impl Settings {
     }
 
     fn change_password(&mut self, old: &str, new: &str, again: &str, cx: Context<'_>, out: &mut Output) {
-        let error = match () {
-            () if old.is_empty() => Some(strings::ENTER_YOUR_CURRENT_PASSWORD.to_owned()),
-            () if new.is_empty() => Some(strings::ENTER_A_NEW_PASSWORD.to_owned()),
-            () if new != again => Some(strings::PASSWORDS_DIFFER.to_owned()),
-            () => password_too_short(new, cx.password_length()),
-        };
-        if let Some(error) = error {
+        if old.is_empty() {
+            return self.refuse(Setting::Password, strings::ENTER_YOUR_CURRENT_PASSWORD);
+        }
+        if new.is_empty() {
+            return self.refuse(Setting::Password, strings::ENTER_A_NEW_PASSWORD);
+        }
+        if new != again {
+            return self.refuse(Setting::Password, strings::PASSWORDS_DIFFER);
+        }
+        if let Some(error) = password_too_short(new, cx.password_length()) {
             return self.refuse(Setting::Password, error);
         }
         self.write(Setting::Password, Command::ChangePassword { old: Password::of(old), new: Password::of(new) }, out);

@@ -92,10 +92,12 @@ impl Candidate {
         let username = found_by(&person.username);
         let nickname = found_by(&person.nickname);
         let mut words = [&*username, &nickname].into_iter().chain(nickname.split(' '));
-        let rank = match () {
-            () if username == typed => Rank::Exact,
-            () if words.any(|word| word.starts_with(&typed)) => Rank::Prefix,
-            () => Rank::Weak,
+        let rank = if username == typed {
+            Rank::Exact
+        } else if words.any(|word| word.starts_with(&typed)) {
+            Rank::Prefix
+        } else {
+            Rank::Weak
         };
         let (inserted, other) = match mentions::display_name(model, person.user) {
             Some(display_name) => (display_name, &*person.username),
@@ -107,10 +109,12 @@ impl Candidate {
 
     /// The row that mentions everybody, if it matches. It is selected unasked only if a whole word was typed.
     fn of_everybody(typed: &str) -> Option<Self> {
-        let rank = match typed {
-            _ if typed == ALL || WORDS_FOR_ALL.contains(&typed) => Rank::Exact,
-            _ if ALL.starts_with(typed) => Rank::Weak,
-            _ => return None,
+        let rank = if typed == ALL || WORDS_FOR_ALL.contains(&typed) {
+            Rank::Exact
+        } else if ALL.starts_with(typed) {
+            Rank::Weak
+        } else {
+            return None;
         };
         Some(Self { mention: format!("@{ALL}"), detail: strings::EVERYBODY.to_owned(), user: Some(MENTION_ALL), rank })
     }
@@ -139,15 +143,14 @@ impl Completion {
     fn add_late(&mut self, mut found: Vec<Candidate>) {
         found.retain(|new| self.candidates.iter().all(|listed| listed.user != new.user));
         self.candidates.append(&mut found);
-        match self.selected {
-            _ if self.is_stepped => {}
-            Some(_) => self.candidates.sort_by_key(|candidate| candidate.rank != Rank::Exact),
-            None => self.candidates.sort_by_key(|candidate| candidate.rank),
-        }
-        self.candidates.truncate(SHOWN_MAX);
         if !self.is_stepped {
+            match self.selected {
+                Some(_) => self.candidates.sort_by_key(|candidate| candidate.rank != Rank::Exact),
+                None => self.candidates.sort_by_key(|candidate| candidate.rank),
+            }
             self.select_first_if_clear();
         }
+        self.candidates.truncate(SHOWN_MAX);
     }
 }
 

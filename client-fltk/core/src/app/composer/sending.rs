@@ -162,9 +162,11 @@ impl Composer {
         if self.is_editing() {
             return out.notice(strings::EDIT_TOO_LONG);
         }
-        let question = match cx.policy().is_some_and(|policy| policy.value(Setting::FileMaxMb) > 0) {
-            true => Question::SendAsFile,
-            false => Question::SendInParts(split_into_messages(&self.text).len()),
+        let are_files_allowed = cx.policy().is_some_and(|policy| policy.value(Setting::FileMaxMb) > 0);
+        let question = if are_files_allowed {
+            Question::SendAsFile
+        } else {
+            Question::SendInParts(split_into_messages(&self.text).len())
         };
         out.act(Action::Ask(question));
     }

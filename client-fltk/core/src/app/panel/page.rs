@@ -369,10 +369,12 @@ impl Row {
     pub(super) fn person(model: &Model, person: &Person, tag: &'static str) -> Self {
         let is_me = person.user == model.me();
         let is_online = model.is_online(person.user) || (is_me && model.link.state == LinkState::Online);
-        let presence = match () {
-            () if is_me => strings::YOU_LOWER,
-            () if is_online => strings::ONLINE_LOWER,
-            () => "",
+        let presence = if is_me {
+            strings::YOU_LOWER
+        } else if is_online {
+            strings::ONLINE_LOWER
+        } else {
+            ""
         };
         let mut avatar = Avatar::of_person(model, person);
         if let Avatar::Person { is_online: shown, .. } = &mut avatar {

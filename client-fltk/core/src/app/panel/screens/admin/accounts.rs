@@ -17,10 +17,12 @@ use crate::model::{Model, Person};
 const CONFIRMATION_AND_ACCOUNT: usize = 2;
 
 fn entry(account: &AccountInfo, model: &Model) -> Row {
-    let tag = match () {
-        () if account.suspended => strings::SUSPENDED,
-        () if account.admin => strings::ADMINISTRATOR,
-        () => "",
+    let tag = if account.suspended {
+        strings::SUSPENDED
+    } else if account.admin {
+        strings::ADMINISTRATOR
+    } else {
+        ""
     };
     Row::person(model, &account.person, tag)
 }
@@ -179,12 +181,12 @@ impl Page for Account {
         } else if account.admin {
             rows.extend([Row::text(strings::OTHER_ADMINISTRATOR), self.demote_link(), self.suspension_link(), rename]);
         } else {
-            match () {
-                () if account.suspended => rows.extend([self.suspension_link(), rename]),
-                () if account.person.bot => {
-                    rows.extend([self.replace_token_link(), self.revoke_token_link(), rename, self.suspension_link()]);
-                }
-                () => rows.extend([self.reset_link(), self.promote_link(), rename, self.suspension_link()]),
+            if account.suspended {
+                rows.extend([self.suspension_link(), rename]);
+            } else if account.person.bot {
+                rows.extend([self.replace_token_link(), self.revoke_token_link(), rename, self.suspension_link()]);
+            } else {
+                rows.extend([self.reset_link(), self.promote_link(), rename, self.suspension_link()]);
             }
             rows.extend(self.deletion_links());
         }
