@@ -434,7 +434,9 @@ impl Program {
     /// dropped if that place can no longer be reached.
     fn attach(&mut self, paths: Vec<PathBuf>, mut route: Route) {
         self.flush();
-        route.place = route.place.map(|(id, number)| (self.app.borrow().current_id(id), number));
+        if let Some(place) = &mut route.place {
+            place.conversation = self.app.borrow().current_id(place.conversation);
+        }
         self.handle(Destination::Route(Box::new(route.clone())));
         let reached = self.app.borrow().route();
         if reached.place == route.place && reached.screens == route.screens {

@@ -175,11 +175,11 @@ impl Timeline {
 
     /// Scrolls to a message, with some of what came before it.
     pub(super) fn show_message(&mut self, number: u64) {
-        self.show_at((number, self.widget.h() / 3));
+        self.show_at(Position { message: number, top_px: self.widget.h() / 3 });
     }
 
-    pub(super) fn show_at(&mut self, (number, top): Position) {
-        self.state.borrow_mut().anchor = Anchor::Number(number, top);
+    pub(super) fn show_at(&mut self, position: Position) {
+        self.state.borrow_mut().anchor = Anchor::Number(position.message, position.top_px);
         self.widget.redraw();
     }
 
@@ -332,7 +332,7 @@ impl TimelineState {
             None => Anchor::Newest,
         };
         chat.chat.position.set(if let Anchor::At(RowId::Message(number), top) = self.anchor {
-            Some((number, top))
+            Some(Position { message: number, top_px: top })
         } else {
             None
         });

@@ -154,7 +154,7 @@ impl Window {
                 self.last_serial += 1;
                 self.post(files::Input::Add { source: self.last_serial, name: name.clone(), size: 1 });
             }
-            Action::FollowLink(id) => self.post(Destination::Link((id, None))),
+            Action::FollowLink(id) => self.post(Destination::Link(app::Place::of_conversation(id))),
             Action::LogIn(ref username) => self.post(login::Input::Submit {
                 username: username.clone(),
                 nickname: String::new(),

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use client_core::app::{App, Destination, Msg, Page, Route, Screen};
+use client_core::app::{App, Destination, Msg, Page, Place, Route, Screen};
 
 use super::listen;
 use crate::leptos::prelude::*;
@@ -53,8 +53,8 @@ impl Entries {
     /// a screen still finds the entry to go back to.
     fn renumber(&mut self, app: &App) {
         let others = self.routes.iter_mut().filter(|(index, _)| **index != self.current);
-        for (conversation, _) in others.filter_map(|(_, route)| route.place.as_mut()) {
-            *conversation = app.current_id(*conversation);
+        for place in others.filter_map(|(_, route)| route.place.as_mut()) {
+            place.conversation = app.current_id(place.conversation);
         }
     }
 
@@ -70,7 +70,8 @@ impl Entries {
             self.is_going = history.go_with_delta(index - self.current).is_ok();
             return;
         }
-        let is_same_place = route.place == before.place || route.place == before.place.map(|(id, _)| (id, None));
+        let whole_conversation = before.place.map(|place| Place::of_conversation(place.conversation));
+        let is_same_place = route.place == before.place || route.place == whole_conversation;
         let has_left_place = !is_same_place && !before.is_provisional();
         let has_moved = (has_left_place || route.tab != before.tab) && route.overlays >= before.overlays;
         let is_deeper = route.depth() > before.depth();

@@ -57,7 +57,7 @@ pub(super) enum Anchor {
 impl Anchor {
     /// Position with a message near the top.
     pub(super) fn at(number: u64) -> Self {
-        Self::Number((number, CONTEXT_PX as i32))
+        Self::Number(Position { message: number, top_px: CONTEXT_PX as i32 })
     }
 
     /// Position at the first new message, or at the newest if there is none or it cannot be fetched.
@@ -169,10 +169,8 @@ impl Scroller {
 
     fn position(&self) -> Option<Position> {
         let Anchor::Row(id, _) = self.anchor else { return None };
-        Some((
-            id.number()?,
-            (self.list.find(id)?.rect().top() - self.viewport.get_bounding_client_rect().top()).round() as i32,
-        ))
+        let top = self.list.find(id)?.rect().top() - self.viewport.get_bounding_client_rect().top();
+        Some(Position { message: id.number()?, top_px: top.round() as i32 })
     }
 
     fn distance_to_end(&self) -> f64 {
@@ -198,7 +196,7 @@ impl Scroller {
     /// If the message that the view is jumping to must be fetched first, returns the `before` bound for that fetch.
     fn missing_target(&self, app: &App, chat: &Chat) -> Option<u64> {
         match self.anchor {
-            Anchor::Number((number, _)) if !chat.history_unavailable => chat.needed_for(&app.model, number),
+            Anchor::Number(position) if !chat.history_unavailable => chat.needed_for(&app.model, position.message),
             _ => None,
         }
     }
@@ -210,7 +208,7 @@ impl Scroller {
             Anchor::Row(id, _) if exists(app, id) => Some(id),
             // The row is gone: its message was deleted, or left the outbox, while the conversation was hidden.
             Anchor::Row(id, _) => id.number().and_then(|number| chat.at(&app.model, number)),
-            Anchor::Number((number, _)) => chat.at(&app.model, number),
+            Anchor::Number(position) => chat.at(&app.model, position.message),
         };
         row.or_else(|| chat.last(&app.model))
     }
@@ -250,7 +248,7 @@ impl Scroller {
         let rect = self.anchor_row(app, chat).and_then(|id| self.list.find(id)).map(Entry::rect);
         let drift = match (self.anchor, rect) {
             (Anchor::Row(_, height), Some(rect)) => rect.bottom() + height - viewport.bottom(),
-            (Anchor::Number((_, top)), Some(rect)) => {
+            (Anchor::Number(Position { top_px: top, .. }), Some(rect)) => {
                 let to_row = rect.top() - viewport.top();
                 let to_end = self.distance_to_end();
                 // If the row and everything after it fit in the viewport, scroll to the end, even if that leaves less

@@ -2,16 +2,56 @@
 //!
 //! A link is `/?c=CONVERSATION&m=NUMBER`. Ids and numbers are the same on every node, and grant no access.
 
+use serde::{Deserialize, Serialize};
+
 use crate::command::ListedRoom;
 use crate::link::path_of;
 use crate::model::{Contact, Text, is_provisional};
 use crate::secret::Secret;
 
-/// The id of a conversation, and the number of a message in it, as a link names them.
-pub type Place = (u64, Option<u64>);
+/// The target of a link: a conversation, or one message in it.
+///
+/// A browser keeps it across a reload as the JSON array `[conversation, message]`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(into = "(u64, Option<u64>)")]
+pub struct Place {
+    /// Id of the conversation.
+    pub conversation: u64,
+    /// Number of the message; `None` for the conversation as a whole.
+    pub message: Option<u64>,
+}
 
-/// The number of a message, and the distance in pixels from the top of the view to its row.
-pub type Position = (u64, i32);
+impl Place {
+    /// The conversation with this id as a whole.
+    pub fn of_conversation(conversation: u64) -> Self {
+        Self { conversation, message: None }
+    }
+}
+
+impl From<Place> for (u64, Option<u64>) {
+    fn from(place: Place) -> Self {
+        (place.conversation, place.message)
+    }
+}
+
+/// A scroll position in a conversation, relative to one of its messages.
+///
+/// A browser keeps it across a reload as the JSON array `[message, top_px]`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(into = "(u64, i32)")]
+pub struct Position {
+    /// Number of the message.
+    pub message: u64,
+    /// Distance from the top of the view down to the top of the message's row, in pixels. It is negative if the row begins
+    /// above the view.
+    pub top_px: i32,
+}
+
+impl From<Position> for (u64, i32) {
+    fn from(position: Position) -> Self {
+        (position.message, position.top_px)
+    }
+}
 
 /// Where the user wants to go. None of these waits for a server.
 #[derive(Debug, Clone, PartialEq)]
@@ -275,7 +315,7 @@ impl Route {
     /// Whether its conversation is provisional. The next route then replaces it in the history, because it is most likely
     /// the same conversation under its real id.
     pub fn is_provisional(&self) -> bool {
-        self.place.is_some_and(|(conversation, _)| is_provisional(conversation))
+        self.place.is_some_and(|place| is_provisional(place.conversation))
     }
 
     /// Reads the query of a URL. Unknown and malformed parts are ignored.
@@ -287,7 +327,7 @@ impl Route {
         let screen = SCREENS.into_iter().find(|&(name, _)| view == Some(name));
         Self {
             tab: tab.map_or(Tab::Chats, |(_, tab)| tab),
-            place: number("c").map(|id| (id, number("m"))),
+            place: number("c").map(|conversation| Place { conversation, message: number("m") }),
             screens: Vec::from_iter(screen.map(|(_, screen)| screen)),
             overlays: 0,
         }
@@ -298,10 +338,26 @@ impl Route {
         let screen = SCREENS.into_iter().find(|(_, screen)| self.screens.first() == Some(screen));
         let tab = TABS.into_iter().find(|&(_, tab)| tab == self.tab);
         let view = screen.map(|(name, _)| name).or(tab.map(|(name, _)| name));
-        match (self.place.map(path_of), view) {
+        match (self.place.map(|place| path_of(place.into())), view) {
             (Some(path), Some(view)) => format!("{path}&view={view}"),
             (None, Some(view)) => format!("/?view={view}"),
             (path, None) => path.unwrap_or_else(|| "/".to_owned()),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn scroll_positions_are_stored_as_arrays() {
+        let stored = "[[[7,null],[12,-30]],[[7,5],null]]";
+        let positions = vec![
+            (Place::of_conversation(7), Some(Position { message: 12, top_px: -30 })),
+            (Place { conversation: 7, message: Some(5) }, None),
+        ];
+        assert_eq!(serde_json::to_string(&positions).unwrap(), stored);
+        assert_eq!(serde_json::from_str::<Vec<(Place, Option<Position>)>>(stored).unwrap(), positions);
     }
 }

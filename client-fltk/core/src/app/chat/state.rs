@@ -7,7 +7,7 @@ use wire::limits::ITEMS_PER_REQUEST_MAX;
 use wire::v2::request;
 
 use super::backlog::Backlog;
-use crate::app::base::{Action, Cmd, Outcome, Output, Position, Question, Reply, Request, Requests};
+use crate::app::base::{Action, Cmd, Outcome, Output, Place, Position, Question, Reply, Request, Requests};
 use crate::app::context::Context;
 use crate::app::describe::{messages, rooms};
 use crate::app::strings;
@@ -135,6 +135,11 @@ impl Chat {
         if let Some(Contact::Person(person)) = model.contact(self.id) {
             self.opening.ask(Command::OpenConversation { username: person.username.clone() }, out);
         }
+    }
+
+    /// The conversation, with the message to which the user has last jumped.
+    pub(in crate::app) fn place(&self) -> Place {
+        Place { conversation: self.id, message: self.target }
     }
 
     /// Number below which messages are being fetched; 0 stands for the newest.

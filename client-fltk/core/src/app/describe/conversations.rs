@@ -63,8 +63,8 @@ pub(in crate::app) fn has_message(model: &Model, conversation: u64, number: u64)
 }
 
 /// Whether this device has the conversation of a link, and knows whether its message exists.
-pub(in crate::app) fn can_open(model: &Model, (conversation, number): Place) -> bool {
-    let is_message_known = model.synced || number.is_none_or(|number| has_message(model, conversation, number));
+pub(in crate::app) fn can_open(model: &Model, Place { conversation, message }: Place) -> bool {
+    let is_message_known = model.synced || message.is_none_or(|number| has_message(model, conversation, number));
     model.conversations.contains_key(&conversation) && is_message_known
 }
 

@@ -144,7 +144,7 @@ impl App {
     /// The scroll position of each place that the user has visited, for [`Msg::Restore`].
     pub fn positions(&self) -> Vec<(Place, Option<Position>)> {
         let workspace = &self.session.workspace;
-        let open = workspace.chat.as_ref().map(|chat| ((chat.id, chat.target), chat.position.get()));
+        let open = workspace.chat.as_ref().map(|chat| (chat.place(), chat.position.get()));
         workspace.positions.clone().into_iter().chain(open).collect()
     }
 

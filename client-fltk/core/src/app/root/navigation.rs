@@ -110,7 +110,7 @@ impl Workspace {
                 Kept { pages: all_pages, settings: true }
             }
             Destination::Route(route) => {
-                let is_same_conversation = route.place.map(|(id, _)| id) == self.conversation();
+                let is_same_conversation = route.place.map(|place| place.conversation) == self.conversation();
                 let common =
                     self.panel.restorable_screens().zip(&route.screens).take_while(|(open, wanted)| open == wanted);
                 Kept {
@@ -208,7 +208,7 @@ impl Workspace {
             return;
         }
         self.close_chat(cx, out);
-        let position = self.positions.get(&(id, None)).copied().flatten();
+        let position = self.positions.get(&Place::of_conversation(id)).copied().flatten();
         self.chat.insert(Chat::open(id, model, out)).position.set(position);
         out.push(position.map_or(Cmd::ShowNew, Cmd::ShowAt));
         self.composers.show(id, model, out);
@@ -223,17 +223,18 @@ impl Workspace {
     }
 
     /// Opens the place of a link, or else the page that waits for it.
-    fn open_link(&mut self, (id, number): Place, cx: Context<'_>, out: &mut Output) {
-        let id = self.composers.current_id(id);
-        if !conversations::can_open(cx.model, (id, number)) {
+    fn open_link(&mut self, linked: Place, cx: Context<'_>, out: &mut Output) {
+        let id = self.composers.current_id(linked.conversation);
+        let place = Place { conversation: id, ..linked };
+        if !conversations::can_open(cx.model, place) {
             self.close_chat(cx, out);
             // Only this device has ever known a provisional conversation, so there is nothing to wait for.
             if !is_provisional(id) {
-                self.panel.open(Screen::Link((id, number)), None, cx, out);
+                self.panel.open(Screen::Link(place), None, cx, out);
             }
             return;
         }
-        match number {
+        match place.message {
             Some(number) if conversations::has_message(cx.model, id, number) => self.open_message(id, number, cx, out),
             Some(_) => {
                 self.open_conversation(id, cx, out);
@@ -265,14 +266,14 @@ impl Workspace {
         self.dismiss_question_of_chat();
         self.composers.hide(cx.model, out);
         if let Some(chat) = self.chat.take() {
-            self.positions.insert((chat.id, None), chat.position.get());
+            self.positions.insert(Place::of_conversation(chat.id), chat.position.get());
         }
     }
 
     /// Notes the scroll position of the place that the user is about to leave.
     fn keep_position(&mut self) {
         if let Some(chat) = &self.chat {
-            self.positions.insert((chat.id, chat.target), chat.position.get());
+            self.positions.insert(chat.place(), chat.position.get());
         }
     }
 
@@ -305,7 +306,7 @@ impl Workspace {
 
     /// What is on the screen, as an entry of a browser's history.
     pub(super) fn route(&self) -> Route {
-        let open = self.chat.as_ref().map(|chat| (chat.id, chat.target));
+        let open = self.chat.as_ref().map(Chat::place);
         let screens = self.panel.restorable_screens().cloned().collect();
         let route = Route { tab: self.tab(), place: open.or(self.panel.awaited_place()), screens, overlays: 0 };
         Route { overlays: self.layers().len().saturating_sub(route.depth()), ..route }
@@ -333,7 +334,7 @@ impl Workspace {
             self.show_tab(route.tab, cx, out);
         }
         match route.place {
-            Some(place) if self.chat.as_ref().is_some_and(|chat| (chat.id, chat.target) == place) => {}
+            Some(place) if self.chat.as_ref().is_some_and(|chat| chat.place() == place) => {}
             Some(place) => self.return_to(place, cx, out),
             None => self.close_chat(cx, out),
         }
@@ -345,14 +346,15 @@ impl Workspace {
     }
 
     /// Opens a place where the user has left it, or else as a link does.
-    fn return_to(&mut self, (id, target): Place, cx: Context<'_>, out: &mut Output) {
+    fn return_to(&mut self, place: Place, cx: Context<'_>, out: &mut Output) {
+        let id = place.conversation;
         self.keep_position();
-        let left_at = self.positions.get(&(id, target)).filter(|_| cx.model.conversations.contains_key(&id));
-        let Some(&position) = left_at else { return self.open_link((id, target), cx, out) };
+        let left_at = self.positions.get(&place).filter(|_| cx.model.conversations.contains_key(&id));
+        let Some(&position) = left_at else { return self.open_link(place, cx, out) };
         let if_at_end = if self.conversation() == Some(id) { Cmd::ShowNewest } else { Cmd::ShowNew };
         self.open_conversation(id, cx, out);
         if let Some(chat) = &mut self.chat {
-            chat.target = target;
+            chat.target = place.message;
             chat.position.set(position);
         }
         out.push(position.map_or(if_at_end, Cmd::ShowAt));

@@ -4,13 +4,13 @@ use wire::v2::{Request, request};
 
 use super::window::{Window, chess, empty, finds_rooms, page};
 use crate::app::panel::{self, Field};
-use crate::app::{Action, Cmd, Destination, Msg, Question, Route, Screen, Tab, chat, strings};
+use crate::app::{Action, Cmd, Destination, Msg, Place, Question, Route, Screen, Tab, chat, strings};
 use crate::command::{Answer, ListedRoom};
 use crate::model::tests::{CHAT, person};
 use crate::model::{Contact, Delta, Role};
 
 fn link_to(conversation: u64) -> Destination {
-    Destination::Route(Box::new(Route { place: Some((conversation, None)), ..Route::default() }))
+    Destination::Route(Box::new(Route { place: Some(Place::of_conversation(conversation)), ..Route::default() }))
 }
 
 #[test]

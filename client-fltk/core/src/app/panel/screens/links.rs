@@ -74,7 +74,7 @@ impl Page for ConversationLink {
             (_, Ok(_)) => return give_up(strings::CONVERSATION_HIDDEN),
             (_, Err(failure)) => return give_up(strings::failure(&failure)),
         };
-        if let Some(room) = rooms.items.iter().find(|room| room.conversation == self.place.0) {
+        if let Some(room) = rooms.items.iter().find(|room| room.conversation == self.place.conversation) {
             return Some(Event::leave_to(Destination::Screen(Screen::preview(room))));
         }
         if !rooms.more || rooms.items.is_empty() || skip >= LINKED_ROOMS_MAX {
