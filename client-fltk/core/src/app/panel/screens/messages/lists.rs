@@ -16,8 +16,8 @@ use crate::model::{Attachment, Delta, MessageSource, Model, Revision, Role};
 
 pub(in crate::app::panel) struct MessageList {
     list: List,
-    /// The open conversation, or 0 if there is none. Only some lists are about it.
-    conversation: u64,
+    /// Id of the open conversation, if there is one. Mentions and the preview of a room do not depend on it.
+    conversation: Option<u64>,
     hits: Hits,
 }
 
@@ -25,16 +25,16 @@ pub(in crate::app::panel) struct LoadMore;
 
 impl MessageList {
     pub(in crate::app::panel) fn new(list: List, open: Option<u64>) -> Self {
-        Self { list, conversation: open.unwrap_or(0), hits: Hits::default() }
+        Self { list, conversation: open, hits: Hits::default() }
     }
 
     fn search(&self) -> MessageSearch {
-        let here = MessageSearch { conversation: self.conversation, ..MessageSearch::default() };
+        let here = MessageSearch { conversation: self.conversation.unwrap_or_default(), ..MessageSearch::default() };
         match self.list {
             List::Pinned => MessageSearch { pinned: true, ..here },
             List::Files => MessageSearch { has_file: true, ..here },
             List::Replies(reply_to) => MessageSearch { reply_to, ..here },
-            List::Mentions => MessageSearch { mentioned: true, conversation: 0, ..here },
+            List::Mentions => MessageSearch { mentioned: true, ..MessageSearch::default() },
             List::Preview(ref room) => MessageSearch { unjoined: true, conversation: room.conversation, ..here },
         }
     }
@@ -58,15 +58,14 @@ impl MessageList {
 
     /// The original, and below it the replies, oldest first.
     fn reply_rows(&self, number: u64, cx: Context<'_>) -> Vec<Row> {
+        let Some(conversation) = self.conversation else { return Vec::new() };
         let mut rows = Vec::new();
-        if let Some(original) = Quote::of(cx.model, self.conversation, number) {
+        if let Some(original) = Quote::of(cx.model, conversation, number) {
             rows.extend(original.sender.map(Row::heading));
             rows.push(Row::quote(&original.text, ""));
         }
         rows.extend(self.with_state(self.entries(cx), strings::NO_REPLIES).into_iter().rev());
-        if rooms::may_write(cx.model, self.conversation)
-            && messages::find(cx.model, self.conversation, number).is_some()
-        {
+        if rooms::may_write(cx.model, conversation) && messages::find(cx.model, conversation, number).is_some() {
             rows.push(Row::button(strings::REPLY, Action::Compose(Compose::Reply(number))));
         }
         rows
@@ -93,13 +92,13 @@ impl MessageList {
         let is_listed = |number| self.hits.all().iter().any(|hit| hit.message.number == number);
         match (&self.list, delta) {
             (&List::Replies(number), Delta::Revised { conversation, revision: Revision::Annotated(annotated) }) => {
-                *conversation == self.conversation && annotated.number == number
+                Some(*conversation) == self.conversation && annotated.number == number
             }
             (List::Pinned, Delta::Revised { conversation, revision: Revision::Annotated(annotated) }) => {
-                *conversation == self.conversation && annotated.pinned != is_listed(annotated.number)
+                Some(*conversation) == self.conversation && annotated.pinned != is_listed(annotated.number)
             }
             (List::Files, Delta::Message { conversation, message, source: MessageSource::Stream }) => {
-                *conversation == self.conversation && !message.files().is_empty()
+                Some(*conversation) == self.conversation && !message.files().is_empty()
             }
             (List::Mentions, Delta::Message { message, source: MessageSource::Stream, .. }) => {
                 is_mentioned(&message.details().references.mentions, model.me())

@@ -1,6 +1,6 @@
 //! The search for people to add to a room.
 
-use super::members::{Membership, member_listing};
+use super::members::{MemberFilter, Membership, member_listing};
 use crate::app::base::{Cmd, Output, Reply};
 use crate::app::context::Context;
 use crate::app::panel::common::{Listing, Pick, Picker};
@@ -22,7 +22,12 @@ pub(in crate::app::panel) struct Add(Person);
 
 impl AddPeople {
     pub(in crate::app::panel) fn new(room: u64) -> Self {
-        Self { room, picker: Picker::new(), members: member_listing(room, 0, 0), membership: Membership::default() }
+        Self {
+            room,
+            picker: Picker::new(),
+            members: member_listing(room, MemberFilter::All),
+            membership: Membership::default(),
+        }
     }
 
     fn add(&self, person: &Person) -> Event {

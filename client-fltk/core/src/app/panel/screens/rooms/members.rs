@@ -15,14 +15,29 @@ use crate::app::strings;
 use crate::command::{Command, ListedMember};
 use crate::model::{Delta, Model, Person, Role, Room};
 
-/// The list of a room's members who have a `role`, or have `read` the message with that number. 0 stands for any.
+/// Which people of a room a list shows.
+#[derive(Clone, Copy)]
+pub(super) enum MemberFilter {
+    /// All current members.
+    All,
+    Banned,
+    /// The members who have read the message with this number.
+    ReadersOf(u64),
+}
+
+/// The paged list of the people of a room who pass a filter.
 ///
-/// A page holds most rooms whole, so that their owners and moderators are listed first.
-pub(super) fn member_listing(room: u64, role: u64, read: u64) -> Listing<ListedMember> {
+/// It asks for the largest page that a node sends. Most rooms then arrive in one reply, and can be sorted by role.
+pub(super) fn member_listing(room: u64, filter: MemberFilter) -> Listing<ListedMember> {
     Listing::new(move |pattern, held: &[ListedMember]| {
         let after = held.last().map_or(0, |member| member.person.user);
         let limit = PEOPLE_PER_REPLY_MAX as u64;
-        let members = request::Members { conversation: room, pattern, role, read, after, limit, ..Default::default() };
+        let mut members = request::Members { conversation: room, pattern, after, limit, ..Default::default() };
+        match filter {
+            MemberFilter::All => {}
+            MemberFilter::Banned => members.role = Role::Banned.number(),
+            MemberFilter::ReadersOf(number) => members.read = number,
+        }
         Command::read(Request::Members(members))
     })
 }
@@ -79,7 +94,7 @@ pub(in crate::app::panel) struct Members {
 
 impl Members {
     pub(in crate::app::panel) fn new(room: u64, model: &Model) -> Self {
-        Self { room, members: member_listing(room, 0, 0), membership: Membership::of(room, model) }
+        Self { room, members: member_listing(room, MemberFilter::All), membership: Membership::of(room, model) }
     }
 
     fn links(&self, room: &Room, model: &Model) -> Vec<Row> {
@@ -139,11 +154,11 @@ pub(in crate::app::panel) struct MemberSubset {
 
 impl MemberSubset {
     pub(in crate::app::panel) fn banned(room: u64) -> Self {
-        Self { room, read: None, members: member_listing(room, Role::Banned.number(), 0) }
+        Self { room, read: None, members: member_listing(room, MemberFilter::Banned) }
     }
 
     pub(in crate::app::panel) fn readers(room: u64, number: u64) -> Self {
-        Self { room, read: Some(number), members: member_listing(room, 0, number) }
+        Self { room, read: Some(number), members: member_listing(room, MemberFilter::ReadersOf(number)) }
     }
 }
 
