@@ -208,7 +208,7 @@ impl Program {
     fn new(settings: Settings, profile: PathBuf, preferences: Preferences, frames: Frames) -> Self {
         fltk::app::App::default();
         platform::init_desktop();
-        let mut app = App::new(|| client_native::env::secret().map_err(|error| error.to_string()));
+        let mut app = App::new(|| Ok(client_native::env::secret()?));
         let saved = |name| std::fs::read_to_string(profile.join(name)).unwrap_or_default();
         app.device.notifications = client_core::app::Preferences::from_words(&saved(NOTIFICATIONS));
         app.device.theme = Theme::named(&saved(THEME));

@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::Duration;
 
-use client_core::app::files::Input;
+use client_core::app::files::{Input, PrepareError};
 use client_core::app::{AvatarOwner, Ended, Job, Task, Use, strings};
 use client_core::files::Location;
 use client_core::model::{Attachment, Prepared};
@@ -279,9 +279,8 @@ impl Transfers {
             Task::Prepare(id, name) => {
                 let source = self.sources.remove(&id);
                 let _ = self.preparations.send(Box::new(move || {
-                    let prepared =
-                        source.ok_or(io::ErrorKind::NotFound.into()).and_then(|source| prepare(&outbox, source, &name));
-                    reporter.post(Input::Prepared(id, prepared.map_err(|error| error.to_string())));
+                    let source = source.ok_or(PrepareError::Io(io::ErrorKind::NotFound.into()));
+                    reporter.post(Input::Prepared(id, source.and_then(|source| prepare(&outbox, source, &name))));
                 }));
             }
             Task::Release(key) => {
@@ -338,10 +337,10 @@ impl Transfers {
 }
 
 /// Copies a file into the outbox. If it is a picture, also stores a version without metadata, and a preview.
-fn prepare(outbox: &Outbox, source: Source, name: &str) -> io::Result<Box<Prepared>> {
+fn prepare(outbox: &Outbox, source: Source, name: &str) -> Result<Box<Prepared>, PrepareError> {
     let content = match source {
         // Accept only regular files, because reading a pipe or a device might never end.
-        Source::Path(path) if !fs::metadata(&path)?.is_file() => return Err(io::Error::other("it is not a file")),
+        Source::Path(path) if !fs::metadata(&path)?.is_file() => return Err(PrepareError::NotAFile),
         Source::Path(path) => outbox.add(File::open(path)?, drop)?,
         Source::Bytes(bytes) => outbox.add(&bytes[..], drop)?,
     };

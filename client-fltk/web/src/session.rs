@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use client_core::app::{Action, App, Cmd, Msg, Page, Preferences, RequestId, Theme, login};
+use client_core::app::{Action, App, Cmd, Msg, Page, Preferences, RandomnessError, RequestId, Theme, login};
 use client_core::command::{Event, Ticket};
 use client_core::link::Link;
 use client_core::secret::Secret;
@@ -151,10 +151,10 @@ impl Session {
     }
 }
 
-fn secret() -> Result<Secret, String> {
+fn secret() -> Result<Secret, RandomnessError> {
     let mut bytes = [0; 16];
     let filled = window().crypto().and_then(|crypto| crypto.get_random_values_with_u8_array(&mut bytes));
-    filled.map(|_| Secret::from_random(bytes)).map_err(|_| strings::NO_RANDOMNESS.to_owned())
+    filled.map(|_| Secret::from_random(bytes)).map_err(|_| RandomnessError::Browser)
 }
 
 /// Passes the code of an invitation or reset link in the address bar to the view model, once the engine is running.

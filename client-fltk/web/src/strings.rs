@@ -30,7 +30,6 @@ pub(crate) const NOTIFICATIONS_OFFER: &str = "Get notified of new messages?";
 pub(crate) const NOT_NOW: &str = "Not now";
 pub(crate) const USE_HERE: &str = "Use here";
 pub(crate) const CONTINUE_WITHOUT_SAVING: &str = "Continue without saving";
-pub(crate) const NO_RANDOMNESS: &str = "the browser refused";
 
 // The login page.
 pub(crate) const NICKNAME_HINT: &str = "Optional, such as Ann Berg";

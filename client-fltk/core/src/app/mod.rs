@@ -55,8 +55,8 @@ mod tests;
 
 pub use base::{
     Action, AvatarOwner, CacheUpdate, Cmd, Compose, Destination, Device, Ended, FileAction, Intent, Job, List,
-    Notification, Outcome, Place, Position, Preferences, PushSubscription, Question, QuitLoss, Reportable, RequestId,
-    Route, Scope, Screen, SecretSource, Tab, Task, Theme, TypeAhead, Use, Wording,
+    Notification, Outcome, Place, Position, Preferences, PushSubscription, Question, QuitLoss, RandomnessError,
+    Reportable, RequestId, Route, Scope, Screen, SecretSource, Tab, Task, Theme, TypeAhead, Use, Wording,
 };
 pub use context::Context;
 pub use root::{App, Banner, Gallery, Msg, Page, Top};

@@ -113,7 +113,7 @@ impl Window {
         let attachment = Attachment { name: file.name, content, ..Attachment::default() };
         let outcome = match is_readable {
             true => Ok(Box::new(Prepared { file: attachment, picture: None })),
-            false => Err("it cannot be read".to_owned()),
+            false => Err(files::PrepareError::NotAFile),
         };
         self.post(files::Input::Prepared(file.source, outcome));
     }

@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use client_core::app::files::Input;
+use client_core::app::files::{Input, PrepareError};
 use client_core::app::{Ended, Job, Task, Use};
 use client_core::files::{Location, media_type, name_to_save};
 use client_core::model::Prepared;
@@ -222,5 +222,5 @@ fn prepared(source: u64, outcome: Result<JsValue, Rejected>) -> Input {
             |index| serde_json::from_slice(forms.unchecked_ref::<Array>().get(index).as_string()?.as_bytes()).ok();
         Box::new(Prepared { file: form(0).expect("`files.js` makes an attachment"), picture: form(1) })
     };
-    Input::Prepared(source, outcome.map(parse).map_err(|error| error.to_string()))
+    Input::Prepared(source, outcome.map(parse).map_err(|error| PrepareError::Script { message: error.to_string() }))
 }

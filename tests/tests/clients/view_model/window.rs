@@ -35,7 +35,7 @@ impl Window {
     pub(super) fn open(profile: &Path, link: Option<Link>) -> Self {
         let settings = Settings { directory: Some(profile.to_owned()), link, ..Settings::default() };
         let mut window = Self {
-            app: App::new(|| Err("this test creates no links".to_owned())),
+            app: App::new(|| Ok(client_native::env::secret()?)),
             text: String::new(),
             recipient: 0,
             reading: Vec::new(),

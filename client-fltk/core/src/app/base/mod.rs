@@ -18,7 +18,7 @@ pub use cmd::{Cmd, Notification, RequestId};
 pub use device::{Device, Preferences, PushSubscription, Theme};
 pub(super) use fetch::{Fetch, list_failure};
 pub(super) use output::Output;
-pub use output::SecretSource;
+pub use output::{RandomnessError, SecretSource};
 pub(super) use question::CONFIRM_DELAY_MS;
 pub use question::{Question, QuitLoss, Wording};
 pub use request::Outcome;

@@ -1,15 +1,26 @@
 //! Everything that a part can do to the world outside it.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::mem;
+use std::{io, mem};
 
 use super::action::Action;
 use super::cmd::{Cmd, RequestId};
 use crate::command::Command;
 use crate::secret::Secret;
 
-/// The program's source of random codes and tokens. The error says why there is no randomness.
-pub type SecretSource = fn() -> Result<Secret, String>;
+/// The program's source of random codes and tokens.
+pub type SecretSource = fn() -> Result<Secret, RandomnessError>;
+
+/// Why a [`SecretSource`] could not generate a secret.
+#[derive(Debug, thiserror::Error)]
+pub enum RandomnessError {
+    /// The operating system's random number generator has failed.
+    #[error(transparent)]
+    System(#[from] io::Error),
+    /// The browser's `crypto.getRandomValues` is missing or has failed.
+    #[error("the browser refused")]
+    Browser,
+}
 
 /// Collects what follows from one input. The root drains it before it returns.
 #[derive(Debug)]
@@ -63,7 +74,7 @@ impl Output {
     }
 
     /// Generates a random code or token.
-    pub(in crate::app) fn new_secret(&self) -> Result<Secret, String> {
+    pub(in crate::app) fn new_secret(&self) -> Result<Secret, RandomnessError> {
         (self.secret_source)()
     }
 

@@ -116,10 +116,10 @@ fn is_users_write(command: &Command) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::app::base::Cmd;
+    use crate::app::base::{Cmd, RandomnessError};
 
     fn output() -> Output {
-        Output::new(|| Err("no randomness".to_owned()))
+        Output::new(|| Err(RandomnessError::Browser))
     }
 
     fn replies(out: &mut Output) -> Vec<Reply> {

@@ -7,7 +7,7 @@ use wire::v2::{Request, request};
 
 use crate::app::base::{Device, Output, PushSubscription, Reply, Requests};
 use crate::app::strings;
-use crate::command::{Answer, Command};
+use crate::command::{Answer, Command, Failure};
 
 /// The state of push notifications for this device.
 #[derive(Debug, Default)]
@@ -15,7 +15,7 @@ pub struct Push {
     /// The cluster's last answer.
     pub cluster: Option<OwnedPush>,
     /// Progress or failure of the last action.
-    pub(in crate::app) note: Option<Result<&'static str, String>>,
+    pub(in crate::app) note: Option<Result<&'static str, Failure>>,
     requests: Requests<Step>,
 }
 
@@ -47,13 +47,17 @@ impl Push {
     }
 
     /// What to show in place of the subscription until the cluster has answered.
-    pub(in crate::app) fn placeholder(&self, is_online: bool) -> &str {
+    pub(in crate::app) fn placeholder(&self, is_online: bool) -> String {
+        if self.requests.is_waiting() {
+            return strings::LOADING.to_owned();
+        }
+        if !is_online {
+            return strings::LIST_OFFLINE.to_owned();
+        }
         match &self.note {
-            _ if self.requests.is_waiting() => strings::LOADING,
-            _ if !is_online => strings::LIST_OFFLINE,
-            Some(Err(failure)) => failure,
+            Some(Err(failure)) => strings::failure(failure),
             // The request follows as soon as the device is in sync.
-            Some(Ok(_)) | None => strings::LOADING,
+            Some(Ok(_)) | None => strings::LOADING.to_owned(),
         }
     }
 
@@ -78,7 +82,7 @@ impl Push {
             Ok(Answer::Push(cluster)) => self.cluster.insert(cluster),
             Ok(_) => return,
             Err(failure) => {
-                self.note = Some(Err(strings::failure(&failure)));
+                self.note = Some(Err(failure));
                 return;
             }
         };

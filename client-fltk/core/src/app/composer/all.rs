@@ -12,7 +12,7 @@ use super::recipient::{Check, RecipientCheck};
 use super::state::{Composer, Effect};
 use crate::app::base::{Action, Cmd, Compose, Destination, Output, Reply, TypeAhead};
 use crate::app::context::Context;
-use crate::app::files::Staging;
+use crate::app::files::{PrepareError, Staging};
 use crate::app::strings;
 use crate::command::Command;
 use crate::model::{Composing, Contact, Delta, Draft, Model, Prepared, Renumbered, Summary, WriteState};
@@ -275,7 +275,7 @@ impl Composers {
         &mut self,
         conversation: u64,
         source: u64,
-        outcome: Result<Box<Prepared>, String>,
+        outcome: Result<Box<Prepared>, PrepareError>,
         cx: Context<'_>,
         out: &mut Output,
     ) {

@@ -12,7 +12,7 @@ use crate::admin::Setting;
 use crate::app::base::{Action, Cmd, Outcome, Output, Question, Reply, Task};
 use crate::app::context::Context;
 use crate::app::describe::messages;
-use crate::app::files::Staging;
+use crate::app::files::{PrepareError, Staging};
 use crate::app::strings;
 use crate::command::{Answer, Command, Failure};
 use crate::mentions;
@@ -201,7 +201,7 @@ impl Composer {
     pub(super) fn handle_prepared(
         &mut self,
         source: u64,
-        outcome: Result<Box<Prepared>, String>,
+        outcome: Result<Box<Prepared>, PrepareError>,
         model: &Model,
         out: &mut Output,
     ) {

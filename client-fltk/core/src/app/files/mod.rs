@@ -11,14 +11,14 @@ mod staging;
 pub use cards::{Card, Picture};
 pub(super) use cards::{Cards, menu_items, preview_of};
 pub(super) use downloads::{Downloads, id_of};
-pub use staging::StagedFile;
+pub use staging::{PrepareError, StagedFile};
 pub(super) use staging::{Staging, release};
 
 use super::base::{AvatarOwner, Ended};
 use crate::model::{Blob, Prepared};
 
 /// What the program reports about files. What the user does with them is a [`FileAction`](super::FileAction).
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug)]
 pub enum Input {
     /// The user has chosen, dropped or pasted a file.
     Add {
@@ -30,7 +30,7 @@ pub enum Input {
         size: u64,
     },
     /// The result of [`Task::Prepare`](super::Task::Prepare) for this source.
-    Prepared(u64, Result<Box<Prepared>, String>),
+    Prepared(u64, Result<Box<Prepared>, PrepareError>),
     /// The result of [`Task::ChooseAvatar`](super::Task::ChooseAvatar): a JPEG, or `None` for a file that is no picture.
     AvatarChosen(AvatarOwner, Option<Vec<u8>>),
     /// A view lacks this preview, which may be cached under this key.

@@ -1,5 +1,7 @@
 //! The files that wait to be sent. They are read at once, so that errors show before the user sends.
 
+use std::io;
+
 use wire::limits::ATTACHMENTS_MAX;
 use wire::v2::file::Size;
 
@@ -8,6 +10,26 @@ use crate::app::base::{Action, CacheUpdate, Cmd, Output, Task};
 use crate::app::strings;
 use crate::files::{media_type, name_to_send};
 use crate::model::{Attachment, Prepared, Text};
+
+/// Why the program could not read an attached file. The text completes the sentence "Cannot attach NAME: …".
+#[derive(Debug, thiserror::Error)]
+pub enum PrepareError {
+    /// The path names a directory, a pipe or a device.
+    #[error("it is not a file")]
+    NotAFile,
+    /// Reading the file or copying it into the profile has failed.
+    #[error(transparent)]
+    Io(#[from] io::Error),
+    /// The browser's script has thrown an exception while it read or stored the file.
+    #[error("{message}")]
+    Script {
+        /// The `message` property of the exception.
+        message: String,
+    },
+    /// The user has connected to another server, whose driver deletes the bytes of files that are in no draft.
+    #[error("the connection was changed while it was being read")]
+    ServerChanged,
+}
 
 /// The files of one message or report. Their owner must [release](Staging::release) or [take](Staging::take) them, or
 /// their bytes stay on disk until the next start.
@@ -173,7 +195,7 @@ impl Staging {
     pub(in crate::app) fn handle_prepared(
         &mut self,
         source: u64,
-        outcome: Result<Box<Prepared>, String>,
+        outcome: Result<Box<Prepared>, PrepareError>,
         out: &mut Output,
     ) -> bool {
         let Some(staged) = self.files.iter_mut().find(|staged| staged.source == source) else { return false };

@@ -9,10 +9,11 @@ use crate::app::base::{
 use crate::app::chat::{self, Chat, OpenChat};
 use crate::app::composer::{self, Composers};
 use crate::app::context::Context;
+use crate::app::files::{self, PrepareError};
 use crate::app::panel::{self, Panel};
 use crate::app::settings::{self, Settings};
 use crate::app::sidebar::{self, Sidebar, SidebarView};
-use crate::app::{files, strings};
+use crate::app::strings;
 use crate::command::Command;
 use crate::model::{Composing, Delta, Model, Prepared, Renumbered, Summary};
 
@@ -272,7 +273,7 @@ impl Workspace {
     pub(super) fn handle_prepared(
         &mut self,
         source: u64,
-        outcome: Result<Box<Prepared>, String>,
+        outcome: Result<Box<Prepared>, PrepareError>,
         cx: Context<'_>,
         out: &mut Output,
     ) {
@@ -288,7 +289,7 @@ impl Workspace {
     /// Saves the drafts. The next driver deletes the bytes of files that are in none, so those being read are given up.
     pub(super) fn prepare_for_new_driver(&mut self, cx: Context<'_>, out: &mut Output) {
         for source in Vec::from_iter(self.composers.unread_files()) {
-            self.handle_prepared(source, Err(strings::SERVER_CHANGED_LOWER.to_owned()), cx, out);
+            self.handle_prepared(source, Err(PrepareError::ServerChanged), cx, out);
         }
         self.composers.save(cx.model, out);
         // The settings page would hide a notice about the link.

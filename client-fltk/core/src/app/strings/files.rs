@@ -42,7 +42,6 @@ pub const CANNOT_OPEN: &str = "This file cannot be opened";
 pub const WAITS_FOR_UPLOAD: &str = "Your text is sent after the file above it.";
 pub const SEND_TEXT_FIRST: &str = "Send text first";
 pub const NO_COMPOSER_LOWER: &str = "no message is being written";
-pub const SERVER_CHANGED_LOWER: &str = "the connection was changed while it was being read";
 
 pub fn too_many_files(count: &dyn Display) -> String {
     format!("A message can have at most {count} files.")

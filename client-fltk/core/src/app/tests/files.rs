@@ -2,7 +2,7 @@
 
 use super::window::{START_MS, Window};
 use crate::app::chat::RowId;
-use crate::app::files::Input;
+use crate::app::files::{Input, PrepareError};
 use crate::app::{Cmd, Compose, Ended, FileAction, Msg, Question, Task};
 use crate::command::{Command, Failure};
 use crate::model::tests::{CHAT, ME, message};
@@ -130,7 +130,7 @@ fn waiting_message_goes_without_a_cancelled_file_but_not_without_an_unreadable_o
     assert_eq!(sent(with_second_file().input(FileAction::Remove(8))), [("look", Some(2))]);
 
     let mut window = with_second_file();
-    assert!(sent(window.input(Input::Prepared(8, Err("it is empty".into())))).is_empty());
+    assert!(sent(window.input(Input::Prepared(8, Err(PrepareError::NotAFile)))).is_empty());
     assert!(window.written() == Some("look\n") && staged_count(&window) == 1);
 }
 

@@ -133,7 +133,10 @@ impl Page for LockedPhone {
             rows.push(Row::button(strings::SEND_TEST, Action::Cache(CacheUpdate::TestPush)));
         }
         rows.extend(ntfy_rows(&cluster.topic, cx).unwrap_or_default());
-        let status = push.note.clone().map(|note| note.map_or_else(Status::error, Status::info));
+        let status = push.note.as_ref().map(|note| match note {
+            Ok(progress) => Status::info(*progress),
+            Err(failure) => Status::error(strings::failure(failure)),
+        });
         Content { status, ..Content::rows(rows) }
     }
 

@@ -55,7 +55,7 @@ impl Page for RecoveryCodes {
 pub(in crate::app::panel) struct LinkDevice {
     request: Request,
     /// The link or why there is none, once a server has answered.
-    link: Option<Result<LoginLink, String>>,
+    link: Option<Result<LoginLink, Failure>>,
 }
 
 struct LoginLink {
@@ -71,8 +71,11 @@ impl Page for LinkDevice {
     fn describe(&self, _: Context<'_>) -> Content {
         let link = match &self.link {
             None => return Content::rows(vec![Row::text(strings::LOADING)]),
-            Some(Err(why)) => {
-                return Content::rows(vec![Row::warning(why), Row::link(strings::TRY_AGAIN, Event::Reload)]);
+            Some(Err(failure)) => {
+                return Content::rows(vec![
+                    Row::warning(strings::failure(failure)),
+                    Row::link(strings::TRY_AGAIN, Event::Reload),
+                ]);
             }
             Some(Ok(link)) => link,
         };
@@ -100,7 +103,7 @@ impl Page for LinkDevice {
             Err(Failure::Refused(refusal)) if refusal.code == Code::PasswordNeeded => {
                 return Some(Event::Leave(vec![Action::Reauthenticate(Intent::Link)]));
             }
-            Err(failure) => self.link = Some(Err(strings::failure(&failure))),
+            Err(failure) => self.link = Some(Err(failure)),
             Ok(_) => {}
         }
         None
