@@ -9,12 +9,14 @@ use crate::command::Command;
 use crate::model::{Attachment, Person, Text};
 use crate::secret::Secret;
 
-/// Something that one part cannot do by itself. The root carries it out, or passes it to the part that can.
+/// A request from a part or a view for something outside its own state. The root carries it out, or passes it to the
+/// responsible part.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Action {
     /// Goes somewhere else, after a question if that would drop unsaved input.
     Go(Destination),
-    /// Goes somewhere in place of a conversation, unless the user has left or covered that.
+    /// Closes a conversation and opens a destination instead. It does nothing if the user has already left or covered
+    /// that conversation.
     Replace {
         /// Id of the conversation.
         conversation: u64,
@@ -23,9 +25,9 @@ pub enum Action {
     },
     /// Reports that what the user has entered in the conversation with this id is meant for this person.
     Identify(u64, Box<Person>),
-    /// Asks the user before something is done.
+    /// Opens a question that the user must confirm or cancel.
     Ask(Question),
-    /// Shows an error that belongs to no field.
+    /// Shows an error message for the whole window, replacing any earlier one.
     Notice(String),
     /// Like [`Action::Notice`], but appends the sentence to the notice that is shown instead of replacing that notice.
     AppendNotice(String),
@@ -49,7 +51,7 @@ pub enum Action {
     File(FileAction),
     /// Tells the cache what a part has learned, or what has to be fetched again.
     Cache(CacheUpdate),
-    /// Replaces how this device notifies.
+    /// Replaces the notification preferences of this device.
     SetNotifications(Preferences),
     /// Shows the login page to a user who is logged in, for something that needs a recent login.
     Reauthenticate(Intent),
@@ -109,7 +111,7 @@ pub enum Compose {
         /// Key of the file's content.
         content: u64,
     },
-    /// Lets the texts that wait behind files go first.
+    /// Reorders the unsent messages, so that plain texts no longer wait for earlier files.
     SendTextsFirst,
     /// Moves what is in the composer to the conversation with this person, and opens that.
     WriteTo(Box<Person>),
@@ -117,12 +119,12 @@ pub enum Compose {
     TypedAhead(TypeAhead),
 }
 
-/// What the user has typed while the place for it was still being opened.
+/// Text that the user has typed while the conversation or page for which it is meant was still being opened.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct TypeAhead {
     /// The texts that were ended with Enter.
     pub entered: Vec<Text>,
-    /// The text after the last of them.
+    /// The text typed after the last Enter.
     pub rest: Text,
 }
 
@@ -164,7 +166,7 @@ pub enum CacheUpdate {
     RefreshSecurity,
     /// A page has fetched this policy.
     Policy(Policy),
-    /// A page has found so many open reports.
+    /// A page has counted this number of open reports.
     ReportCount(usize),
     /// An administrator is looking at this state of the servers.
     HealthRead(Health),
@@ -183,7 +185,7 @@ pub enum CacheUpdate {
 /// Why a user who is logged in logs in again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Intent {
-    /// Only to have a recent login.
+    /// To renew the login, with no further action afterwards.
     Confirm,
     /// To create a login link.
     Link,

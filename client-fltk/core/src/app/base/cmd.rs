@@ -10,7 +10,7 @@ use crate::model::Text;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestId(pub(super) u64);
 
-/// Work that follows from an input. The view model only returns it, and the program carries it out in order.
+/// A side effect that the view model requests. The program must carry out the commands of an input in order.
 #[derive(Debug, PartialEq)]
 pub enum Cmd {
     /// Sends a command to the driver. The program must answer each, with a failure if the driver cannot.
@@ -25,7 +25,8 @@ pub enum Cmd {
     Copy(Text),
     /// Opens a URL.
     OpenUrl(String),
-    /// Leaves the page for this URL, and keeps this text for the return.
+    /// Navigates the browser to the URL in the first field. The browser keeps the text in the second field for when the
+    /// user returns.
     Redirect(String, String),
     /// Sets or clears the window's urgency hint.
     Attention(bool),
@@ -35,7 +36,7 @@ pub enum Cmd {
     Withdraw(u64),
     /// Stores the theme.
     SaveTheme(Theme),
-    /// Stores how this device notifies.
+    /// Stores the notification preferences of this device.
     SaveNotifications(Preferences),
 
     /// Gives focus to whatever is on top: the question, the panel, the settings, the composer or else the search field.
@@ -67,7 +68,7 @@ pub enum Cmd {
     ShowMessage(u64),
     /// Like [`Cmd::ShowMessage`], unless the message is in view.
     Reveal(u64),
-    /// Scrolls to a position that the user has left.
+    /// Restores the scroll position at which the user left the conversation.
     ShowAt(Position),
 }
 

@@ -83,7 +83,7 @@ impl Preferences {
         Self { do_not_disturb, is_silent, hides_text }
     }
 
-    /// The form in which a client stores them.
+    /// Encodes the preferences for storage, as the space-separated names of those that are on.
     pub fn to_words(self) -> String {
         let words = Self::WORDS.into_iter().zip([self.do_not_disturb, self.is_silent, self.hides_text]);
         words.filter_map(|(word, is_on)| is_on.then_some(word)).collect::<Vec<_>>().join(" ")
@@ -93,12 +93,13 @@ impl Preferences {
 /// The subscription that a browser has at its vendor's push service.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum PushSubscription {
-    /// This program is no browser.
+    /// The program is not a browser, so it cannot have a subscription.
     #[default]
     Absent,
-    /// It is not known, for this reason. The cluster keeps what it has.
+    /// The state of the subscription cannot be determined, for this reason. The subscription stored in the cluster is
+    /// left unchanged.
     Unknown(&'static str),
-    /// There is none, for this reason.
+    /// The browser has no subscription, for this reason.
     Off(&'static str),
     /// The browser is subscribed (RFC 8291, section 2).
     On {

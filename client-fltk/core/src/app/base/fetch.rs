@@ -8,7 +8,8 @@ use crate::admin::{About, Health, Policy};
 use crate::app::strings;
 use crate::command::{Answer, Command, Failure, ListedDevice};
 
-/// A value that one command fetches. It tells "still loading" from "not available", so that a screen says neither falsely.
+/// A value that one command fetches. It distinguishes "still loading" from "not available", so that a screen never
+/// shows the wrong one.
 #[derive(Debug)]
 pub(in crate::app) struct Fetch<T> {
     value: Option<T>,
@@ -68,7 +69,8 @@ impl<T: FromAnswer> Fetch<T> {
     }
 }
 
-/// Text in place of something that could not be fetched, and that is fetched again after a reconnect.
+/// The text to show in place of a value that could not be fetched. After a connection failure, it says that the value
+/// needs a connection.
 pub(in crate::app) fn list_failure(failure: &Failure) -> String {
     match failure {
         Failure::Offline(_) | Failure::Unknown => strings::LIST_OFFLINE.to_owned(),

@@ -1,4 +1,4 @@
-//! Everything that a part can do to the world outside it.
+//! [`Output`], the only way in which a part can affect anything outside its own state.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::{io, mem};
@@ -22,7 +22,8 @@ pub enum RandomnessError {
     Browser,
 }
 
-/// Collects what follows from one input. The root drains it before it returns.
+/// Collects the commands and actions that one input causes. [`App::update`](crate::app::App::update) drains it before
+/// returning.
 #[derive(Debug)]
 pub(in crate::app) struct Output {
     cmds: Vec<Cmd>,
@@ -43,12 +44,12 @@ impl Output {
         self.cmds.push(cmd);
     }
 
-    /// Asks the root for something. It is done after the part has returned, and before the next input.
+    /// Queues an action for the root. The root carries it out after the part has returned, and before the next input.
     pub(in crate::app) fn act(&mut self, action: impl Into<Action>) {
         self.actions.push_back(action.into());
     }
 
-    /// Shows an error that belongs to no field.
+    /// Shows an error message for the whole window, replacing any earlier one.
     pub(in crate::app) fn notice(&mut self, text: impl Into<String>) {
         self.act(Action::Notice(text.into()));
     }
@@ -83,7 +84,7 @@ impl Output {
         self.writes.remove(&id)
     }
 
-    /// Forgets what the parts of a login that has ended still wanted.
+    /// Drops the queued actions after a logout, and stops reporting failures of that login's writes.
     pub(in crate::app) fn forget_session(&mut self) {
         self.actions.clear();
         self.writes.clear();

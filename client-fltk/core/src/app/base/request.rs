@@ -1,8 +1,8 @@
 //! Requests to the driver, which belong to the part that made them (ADR 69).
 //!
-//! A part keeps a [`Request`], or [`Requests`] for several at a time. The root offers each [`Reply`] to all parts, and only
-//! the holder of the matching request can claim it. So a late reply needs no check anywhere else: once the part is dropped,
-//! or has asked again, nobody can claim it.
+//! A part keeps a [`Request`], or [`Requests`] for several at a time. The root offers each [`Reply`] to all parts, and
+//! only the holder of the matching request can claim it. A late reply therefore needs no other check: it is ignored
+//! once the part has been dropped or has replaced its request.
 
 use super::cmd::RequestId;
 use super::output::Output;
@@ -15,7 +15,7 @@ pub type Outcome = Result<Answer, Failure>;
 #[derive(Debug)]
 pub(in crate::app) struct Reply {
     id: RequestId,
-    /// `None` once it is claimed.
+    /// `None` once a part has claimed the reply.
     outcome: Option<Outcome>,
 }
 
@@ -43,19 +43,19 @@ impl<T> Default for Requests<T> {
 }
 
 impl<T> Requests<T> {
-    /// Sends a command beside those in flight.
+    /// Sends a command, and keeps waiting for the earlier ones too.
     pub(in crate::app) fn add(&mut self, command: Command, purpose: T, out: &mut Output) {
         let id = if is_users_write(&command) { out.send(command) } else { out.send_quietly(command) };
         self.in_flight.push((id, purpose));
     }
 
-    /// Sends a command in place of those in flight, whose replies then go nowhere.
+    /// Sends a command. Replies to the earlier ones will be ignored.
     pub(in crate::app) fn replace(&mut self, command: Command, purpose: T, out: &mut Output) {
         self.cancel();
         self.add(command, purpose, out);
     }
 
-    /// Gives up on all replies. It does not undo a write.
+    /// Stops waiting for all replies. Writes that were already sent still take effect.
     pub(in crate::app) fn cancel(&mut self) {
         self.in_flight.clear();
     }
@@ -87,7 +87,7 @@ impl<T> Requests<T> {
 pub(in crate::app) struct Request(Requests<()>);
 
 impl Request {
-    /// Sends a command. The reply to an earlier one then goes nowhere.
+    /// Sends a command. The reply to an earlier command will be ignored.
     pub(in crate::app) fn ask(&mut self, command: Command, out: &mut Output) {
         self.0.replace(command, (), out);
     }
@@ -102,7 +102,8 @@ impl Request {
     }
 }
 
-/// Whether a command changes something that the user would otherwise believe to be done.
+/// Whether a command makes a change that the user has asked for. Its failure must be shown even if the part that sent
+/// it is gone.
 fn is_users_write(command: &Command) -> bool {
     matches!(
         command,

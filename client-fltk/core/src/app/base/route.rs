@@ -53,7 +53,7 @@ impl From<Position> for (u64, i32) {
     }
 }
 
-/// Where the user wants to go. None of these waits for a server.
+/// A target of navigation. Each opens at once, without waiting for a server.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Destination {
     /// The conversation with this id.
@@ -74,9 +74,9 @@ pub enum Destination {
         /// Number of the message.
         number: u64,
     },
-    /// What a link names, which this device may not have yet.
+    /// The target of a link. This device may not have that conversation or message yet.
     Link(Place),
-    /// The list, which a conversation or the panel may cover.
+    /// The list of conversations. Going there closes the open conversation and the panel.
     List,
     /// The search field above the list.
     Search,
@@ -86,7 +86,7 @@ pub enum Destination {
     Tab(Tab),
     /// The panel, with this screen alone.
     Screen(Screen),
-    /// The panel with only so many of its pages, from the bottom up. With 0 it is closed.
+    /// Keeps this number of the panel's pages, counted from the bottom, and closes the others. 0 closes the panel.
     Panel(usize),
     /// An entry of the browser's history.
     Route(Box<Route>),
@@ -139,7 +139,7 @@ pub enum Screen {
     Readers(u64),
     /// Where to forward the message with this number.
     Forward(u64),
-    /// When the open conversation notifies.
+    /// The notification settings of the open conversation.
     Notify,
 
     /// Card of the user with this id.
@@ -153,7 +153,7 @@ pub enum Screen {
     Profile,
     /// People whom the user has blocked.
     Blocked,
-    /// How this device notifies.
+    /// The notification preferences of this device.
     NotificationSettings,
     /// Notifications for a locked phone.
     Push,
@@ -177,7 +177,7 @@ pub enum Screen {
     /// Form for a new invitation.
     NewInvitation,
 
-    /// Waits until it is known what a link to a conversation leads to.
+    /// A waiting page, shown until the target of a link has been found.
     Link(Place),
     /// Waits until the first of these rooms, to which the user was invited, has arrived.
     InvitedRooms(Vec<u64>),
@@ -199,15 +199,15 @@ pub enum Scope {
 /// Which messages [`Screen::Messages`] lists.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum List {
-    /// The pinned ones of the open conversation.
+    /// The pinned messages of the open conversation.
     Pinned,
-    /// Its files.
+    /// The messages with attachments in the open conversation.
     Files,
-    /// The replies to the one with this number.
+    /// The replies to the message with this number.
     Replies(u64),
-    /// Those that mention the user, anywhere.
+    /// The messages that mention the user, in all conversations.
     Mentions,
-    /// The newest of a room that the user may join.
+    /// The newest messages of a room that the user may join.
     Preview(Box<ListedRoom>),
 }
 
@@ -228,12 +228,12 @@ impl Screen {
         Self::Messages(List::Preview(Box::new(room.clone())))
     }
 
-    /// Whether it is about the open room, so that only a member can see it.
+    /// Whether the screen is about the open room, and is only available to its members.
     pub(in crate::app) fn needs_membership(&self) -> bool {
         matches!(self, Self::Members | Self::Add | Self::Banned | Self::RoomSettings | Self::Leave | Self::Readers(_))
     }
 
-    /// Whether it belongs to the open conversation, so that it may be shown beside its messages.
+    /// Whether the screen belongs to the open conversation, so that it may be shown beside the messages.
     pub fn is_of_chat(&self) -> bool {
         match self {
             Self::Search(scope) => *scope != Scope::Everywhere,
@@ -245,7 +245,7 @@ impl Screen {
         }
     }
 
-    /// Whether it opens on top of the settings page, and returns there.
+    /// Whether the screen opens on top of the settings page, which stays open below it.
     pub(in crate::app) fn is_of_settings(&self) -> bool {
         matches!(
             self,
@@ -261,7 +261,7 @@ impl Screen {
         )
     }
 
-    /// Whether the Forward button of a browser may show it again. A question or a secret must not come back.
+    /// Whether a browser's history may reopen the screen. Confirmations, secrets and waiting pages are never reopened.
     pub(in crate::app) fn is_restorable(&self) -> bool {
         !matches!(
             self,
@@ -288,11 +288,12 @@ pub struct Route {
     pub place: Option<Place>,
     /// The pages of the panel from the bottom up, as far as they can be restored.
     pub screens: Vec<Screen>,
-    /// Number of other things that Back leaves, such as further pages, a question or the viewer.
+    /// Number of other layers that Back closes, such as pages that cannot be restored, a question or the picture
+    /// viewer.
     pub overlays: usize,
 }
 
-/// Values of `view` in a URL. They name what a reload keeps.
+/// The values of the URL parameter `view`. Only these tabs and screens survive a reload.
 const TABS: [(&str, Tab); 2] = [("people", Tab::People), ("settings", Tab::Settings)];
 const SCREENS: [(&str, Screen); 9] = [
     ("rooms", Screen::Directory),
@@ -307,13 +308,13 @@ const SCREENS: [(&str, Screen); 9] = [
 ];
 
 impl Route {
-    /// Number of times that Back leaves something.
+    /// Number of layers that Back can close.
     pub fn depth(&self) -> usize {
         usize::from(self.tab == Tab::Settings) + usize::from(self.place.is_some()) + self.screens.len() + self.overlays
     }
 
-    /// Whether its conversation is provisional. The next route then replaces it in the history, because it is most likely
-    /// the same conversation under its real id.
+    /// Whether the route's conversation is provisional. The next route then replaces this one in the history, because
+    /// it is most likely the same conversation under its real id.
     pub fn is_provisional(&self) -> bool {
         self.place.is_some_and(|place| is_provisional(place.conversation))
     }
@@ -333,7 +334,7 @@ impl Route {
         }
     }
 
-    /// Path and query of its URL.
+    /// Path and query of the route's URL.
     pub fn url(&self) -> String {
         let screen = SCREENS.into_iter().find(|(_, screen)| self.screens.first() == Some(screen));
         let tab = TABS.into_iter().find(|&(_, tab)| tab == self.tab);

@@ -3,7 +3,9 @@
 use crate::files::Location;
 use crate::model::Text;
 
-/// Work on a file. Its results are inputs of [`files`](crate::app::files).
+/// A file operation for the program. The program reports the results as a [`files::Input`](crate::app::files::Input).
+///
+/// A *source* is the number under which the program remembers a file that the user has chosen, until the file is read.
 #[derive(Debug, PartialEq)]
 pub enum Task {
     /// Lets the user choose files, and reports each as added.
@@ -12,13 +14,13 @@ pub enum Task {
     ChooseAvatar(AvatarOwner),
     /// Stores the bytes of this source for the outbox under this name, and reports them as prepared.
     Prepare(u64, String),
-    /// Keeps a text under this source.
+    /// Registers a text as the content of this source, so that it can be attached like a file.
     Keep(u64, Text),
     /// Forgets this source, or deletes the bytes with this key.
     Release(u64),
     /// Starts or resumes a download, and reports its end. Without a location, the bytes are in the cache or the outbox.
     Download(Job, Option<Box<Location>>),
-    /// Ends the download of an avatar with these bytes.
+    /// Decodes these bytes as the avatar that the job is for, and reports the end of the job.
     Decode(Job, Vec<u8>),
     /// Stops the download with this serial, and drops what has arrived.
     Cancel(u64),
@@ -47,7 +49,7 @@ impl AvatarOwner {
 pub enum Use {
     /// The program decodes it, if it has at most `pictures::PREVIEW_PIXELS_MAX` pixels, and caches it.
     Preview,
-    /// The same for the viewer, up to [`wire::v2::file::PICTURE_PIXELS_MAX`] pixels.
+    /// The program decodes it for the viewer, if it has at most [`wire::v2::file::PICTURE_PIXELS_MAX`] pixels.
     View,
     /// The program saves it.
     Save,
@@ -79,10 +81,11 @@ pub struct Job {
 pub enum Ended {
     /// The file is complete and verified. If it was saved, and the program knows where, this has the path.
     Done(Option<String>),
-    /// It can be resumed. The program has waited for a second before it reports this.
+    /// The transfer broke off for this reason, and can be resumed. The program waits for a second before it reports
+    /// this.
     Interrupted(String),
-    /// The cache does not have it.
+    /// The file is not in the local cache.
     NotCached,
-    /// Another attempt would fail too.
+    /// The download has failed for this reason, and a retry would fail too.
     Failed(String),
 }

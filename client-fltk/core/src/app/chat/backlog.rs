@@ -1,6 +1,7 @@
-//! The view limit: of the messages that the user has missed in a direct conversation, only so many are shown at a time.
+//! The view limit. In a direct conversation, missed messages are shown in batches of at most that size.
 //!
-//! The rest is one row with a button. Messages that arrive while the conversation is open appear below it.
+//! One row with a button stands in for the remaining missed messages, the backlog. Messages that arrive while the
+//! conversation is open appear below that row.
 
 use wire::limits::VIEW_LIMIT_MAX;
 
@@ -21,7 +22,8 @@ pub(super) fn view_limit(model: &Model, found: &Conversation) -> Option<u64> {
 }
 
 impl Backlog {
-    /// What is held back of the messages from `first` to `last`, once one step of them is shown.
+    /// The backlog that remains of the messages `first` to `last` after one batch has been shown; `None` if nothing
+    /// remains.
     pub(super) fn after_one_step(first: u64, last: u64, model: &Model, found: &Conversation) -> Option<Self> {
         let step = usize::try_from(view_limit(model, found)?).ok()?;
         let mut missed = (first..=last).filter(|&number| may_be_missed(number, model, found));
@@ -29,7 +31,7 @@ impl Backlog {
         Some(Self { first, last: missed.next_back().unwrap_or(first) })
     }
 
-    /// What is still held back once everything up to `number` is shown.
+    /// The backlog that remains once all messages up to `number` are shown; `None` if nothing remains.
     pub(super) fn above(self, number: u64) -> Option<Self> {
         (number < self.last).then(|| Self { first: self.first.max(number + 1), ..self })
     }
@@ -51,7 +53,8 @@ impl Backlog {
     }
 }
 
-/// Whether a number is not known to belong to a deleted message or to one of the user's own.
+/// Whether the message with this number may be one that the user has missed. It is not if it is known to be deleted or
+/// to be the user's own.
 fn may_be_missed(number: u64, model: &Model, found: &Conversation) -> bool {
     found.messages.get(&number).is_none_or(|message| !message.deleted && message.sender != model.me())
 }

@@ -17,13 +17,13 @@ use crate::model::{Contact, Conversation, Delta, Message, MessageSource, Model, 
 /// Messages that one request fetches, which is enough for several screens.
 pub const PAGE: u64 = 200;
 
-/// Messages in memory at which those far from the user's view are dropped. They stay on disk.
+/// Number of messages in memory above which those far from the viewport are evicted. They stay on disk.
 const HELD_MAX: usize = 4_000;
 
-/// Messages that are kept on each side of the user's view.
+/// Number of messages on each side of the viewport that an eviction keeps.
 const KEPT: u64 = 1_000;
 
-/// Quoted messages that are fetched at once.
+/// Most requests for quoted messages that may be in flight at a time.
 const QUOTE_REQUESTS_MAX: usize = 8;
 
 /// State of the open conversation.
@@ -31,11 +31,11 @@ const QUOTE_REQUESTS_MAX: usize = 8;
 pub struct Chat {
     /// Id of the conversation.
     pub id: u64,
-    /// Numbers of which everything is in memory.
+    /// The ranges of message numbers for which all messages are in memory.
     pub loaded: Spans,
     /// First message that was unread when the conversation was opened. A divider is drawn above it.
     pub new_from: Option<u64>,
-    /// Number of messages that were unread at that time.
+    /// Number of messages that were unread when the conversation was opened.
     pub new_count: u64,
     /// True in selection mode.
     pub selecting: bool,
@@ -51,8 +51,9 @@ pub struct Chat {
     /// recompute the whole window.
     pub position: Cell<Option<Position>>,
     pub(super) backlog: Option<Backlog>,
-    /// If the conversation was opened before the device had caught up, the first number of the newest step that is shown.
-    /// What that sync brings was missed too, and has not arrived live.
+    /// Set if the conversation was opened before the device had finished its sync: the first message number of the
+    /// newest batch that the view limit has let through. Messages that this sync brings count as missed, and not as
+    /// live.
     catching_up_from: Option<u64>,
     /// Quoted messages that could not be fetched, by number.
     pub(super) missing_quotes: BTreeMap<u64, MissingQuote>,
@@ -81,7 +82,7 @@ pub enum Input {
         /// Number below which they are needed.
         before: u64,
     },
-    /// Shows the next step of the messages that the view limit holds back.
+    /// Shows the next batch of the messages that the view limit holds back.
     ShowBacklog,
     /// Shows all of the long or collapsed message with this number.
     Expand(u64),
@@ -152,8 +153,8 @@ impl Chat {
         !self.history.is_waiting() && !self.history_unavailable
     }
 
-    /// Number up to which [`Input::Seen`] counts. Whoever skips unread messages has read them, unless they could not be
-    /// loaded, or the view limit holds them back.
+    /// The highest message number that [`Input::Seen`] may mark as read. Scrolling past unread messages marks them as
+    /// read too, except those that could not be loaded or that the view limit holds back.
     pub fn readable(&self, found: &Conversation) -> u64 {
         let loadable = if self.history_unavailable { found.readable() } else { found.last_number };
         self.backlog.map_or(loadable, |backlog| loadable.min(backlog.first - 1))
@@ -247,7 +248,8 @@ impl Chat {
 
     /// Requests the page of history below `before`, or the newest page for 0.
     fn fetch(&mut self, before: u64, out: &mut Output) {
-        // A step of a backlog is shorter than a page, and the messages before it need not come again.
+        // When only a few messages are missing, as for one batch of a backlog, the request is shortened so that loaded
+        // messages are not fetched again.
         let from = before.saturating_sub(PAGE).max(1);
         let missing = self.loaded.missing(from, before.saturating_sub(1)).next();
         let limit = missing.filter(|&(first, _)| first > from).map_or(PAGE, |(first, _)| before - first);
@@ -281,7 +283,8 @@ impl Chat {
         };
         let numbers = Vec::from_iter(messages.iter().map(|message| message.number));
         let last = before.saturating_sub(1);
-        // An empty page from disk is the beginning only if no node will ever have more.
+        // An empty page from disk means that there are no older messages only if no node can supply any, as in a left
+        // or orphaned conversation.
         let first_if_empty = if found.is_left() || is_orphaned(self.id) { before } else { last };
         let first = numbers.iter().copied().min().unwrap_or(first_if_empty);
         if stale && !found.spans.covers(first, last) {
@@ -293,7 +296,8 @@ impl Chat {
         }
     }
 
-    /// Notes the arrival of the messages below `before`, which have these `numbers`. `more`: there are older ones.
+    /// Records that the page of messages below `before` is now in memory. `numbers` are their numbers, and `more` tells
+    /// whether older messages exist.
     pub(super) fn add_page(&mut self, found: &Conversation, before: u64, numbers: &[u64], more: bool) {
         let end = if before == 0 { found.last_number } else { before - 1 };
         let first = match numbers.iter().min() {
@@ -305,7 +309,7 @@ impl Chat {
         self.loaded.add(first, end);
     }
 
-    /// Follows changes that are already in the model.
+    /// Updates the conversation after the model has applied `deltas`.
     pub(in crate::app) fn handle_changes(&mut self, deltas: &[Delta], model: &Model, out: &mut Output) {
         for delta in deltas {
             match delta {
@@ -320,7 +324,7 @@ impl Chat {
                     self.new_from = None;
                     self.target = None;
                 }
-                // A node that has got a majority back may have what it could not confirm before.
+                // A node that has regained a majority may now be able to supply the messages that failed to load.
                 Delta::Link(link) if link.has_majority() => self.retry_missing(),
                 _ => {}
             }
@@ -362,13 +366,14 @@ impl Chat {
         if model.synced {
             self.catching_up_from = None;
         }
-        // What the user has read elsewhere is not held back, and neither is anything once the limit is removed.
+        // Messages that the user has read on another device leave the backlog. The whole backlog is released if the
+        // view limit was removed.
         let unread = self.backlog.and_then(|backlog| backlog.above(found.read(model.me()).max(found.cleared)));
         let has_limit = super::backlog::view_limit(model, found).is_some();
         self.backlog = unread.filter(|backlog| has_limit && backlog.count(model, found) > 0);
     }
 
-    /// Says so, once, if the message that the user has jumped to turns out to be deleted.
+    /// Shows a notice, once, if the message that the user has jumped to turns out to be deleted.
     fn check_target(&mut self, model: &Model, out: &mut Output) {
         let (Some(number), Some(found)) = (self.target, model.conversations.get(&self.id)) else { return };
         if found.messages.get(&number).map_or(self.loaded.covers(number, number), |message| message.deleted) {
@@ -387,7 +392,8 @@ impl Chat {
             let is_needed = number > found.cleared
                 && !found.messages.contains_key(&number)
                 && !self.loaded.covers(number, number)
-                // A message that is only here as a quote does not pull in the whole thread.
+                // A message that was itself fetched only as a quote does not have its own quote fetched, or a whole
+                // chain of replies would be loaded.
                 && self.loaded.covers(reply.number, reply.number);
             let was_asked =
                 || self.missing_quotes.contains_key(&number) || self.quotes.purposes().any(|&it| it == number);

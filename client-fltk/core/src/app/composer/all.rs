@@ -1,4 +1,4 @@
-//! The composers of a session: their inputs, and the saving of their drafts.
+//! The collection of all composers of a login. It routes inputs and replies to them, and saves their drafts.
 //!
 //! Saving is debounced, because people type faster than disks write. A draft is saved at once when the field loses focus,
 //! and when a message leaves it.
@@ -17,7 +17,7 @@ use crate::app::strings;
 use crate::command::Command;
 use crate::model::{Composing, Contact, Delta, Draft, Model, Prepared, Renumbered, Summary, WriteState};
 
-/// Milliseconds that typed text may be in memory alone. That much is lost if the machine fails.
+/// Delay between a change to a draft and its save, in milliseconds. A crash loses at most this much typing.
 pub(in crate::app) const SAVE_AFTER_MS: u64 = 300;
 
 /// Longest delay before a failed save is retried. The delay starts at [`SAVE_AFTER_MS`], and doubles with each failure.
@@ -27,10 +27,11 @@ const RETRY_DELAY_MS_MAX: u64 = 30_000;
 /// was full for a moment.
 const FAILED_SAVES_BEFORE_WARNING: u32 = 3;
 
-/// What the user does in the field. `conversation` is the one to which [`Cmd::Write`] has last bound the field.
+/// An action of the user in the composer's input field. In each variant, `conversation` is the id that the last
+/// [`Cmd::Write`] gave to the view.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Input {
-    /// The text has changed.
+    /// The text in the field has changed.
     Typed {
         /// Id of the conversation.
         conversation: u64,
@@ -39,31 +40,35 @@ pub enum Input {
         /// Position of the caret, in bytes.
         caret: usize,
     },
-    /// The user has pressed Enter, and the view has taken the text out of the field.
+    /// The user has pressed Enter. The view has already emptied the field, and passes its text here.
     Send {
         /// Id of the conversation.
         conversation: u64,
         /// The whole text.
         text: String,
     },
-    /// The user has pressed Enter on a text that is too long for one message. It stays in the field of this conversation.
+    /// The user has pressed Enter on a text that is too long for one message. The view leaves the text in the field.
+    /// The value is the id of the conversation.
     SendLong(u64),
-    /// The user has added a text that does not fit into the field.
+    /// The user has tried to insert a text that would make the field exceed
+    /// [`FIELD_BYTES_MAX`](super::FIELD_BYTES_MAX).
     TooLong,
-    /// The field has lost focus, or the window is closed. So nothing more is typed for now.
+    /// The field has lost focus, or the window was closed. All drafts are then saved at once.
     Left,
     /// Ends a reply or an edit without sending it.
     Cancel,
-    /// Moves the selection in the completion list by so many rows.
+    /// Moves the selection in the completion list down by this number of rows, or up if it is negative.
     StepCompletion(i32),
-    /// Inserts the row of that list with this index, or else the selected or first one.
+    /// Inserts the completion candidate with this index. `None` inserts the selected candidate, or the first if none is
+    /// selected.
     Complete(Option<usize>),
 }
 
 #[derive(Debug, Default)]
 pub(in crate::app) struct Composers {
     by_conversation: BTreeMap<u64, Composer>,
-    /// The new id of each provisional conversation that was renumbered. The field may still be bound to the old one.
+    /// Maps the local id of a provisional conversation to the id that has replaced it. Inputs from the view may still
+    /// carry the old id.
     renumbered: BTreeMap<u64, u64>,
     /// When the drafts that have changed must be saved, in Unix milliseconds.
     save_at_ms: Option<u64>,
@@ -81,13 +86,14 @@ impl Composers {
         self.by_conversation.values().find(|composer| composer.is_shown)
     }
 
-    /// The present id of a conversation that may have been provisional.
+    /// Translates the id of a provisional conversation that has been renumbered. Any other id is returned unchanged.
     pub(in crate::app) fn current_id(&self, conversation: u64) -> u64 {
         let ids = std::iter::successors(Some(conversation), |id| self.renumbered.get(id).copied());
         ids.last().unwrap_or(conversation)
     }
 
-    /// Returns a composer in order to change it, and schedules the save of its draft.
+    /// Returns the composer of a conversation for modification, creating it if necessary, and schedules a save of the
+    /// drafts.
     fn for_change(&mut self, conversation: u64, now_ms: u64) -> &mut Composer {
         self.save_at_ms.get_or_insert(now_ms + SAVE_AFTER_MS);
         let conversation = self.current_id(conversation);
@@ -105,10 +111,11 @@ impl Composers {
         }
     }
 
-    /// Shows the composer of a conversation, in place of any other.
+    /// Makes the composer of a conversation the visible one, and hides the composer that was visible before.
     pub(in crate::app) fn show(&mut self, conversation: u64, model: &Model, out: &mut Output) {
         self.hide(model, out);
-        // The user has typed the same name again, which may now lead to somebody else.
+        // A provisional id is derived from the typed name. If the user enters that name again, it may now belong to
+        // somebody else, so the old translation must not apply.
         self.renumbered.remove(&conversation);
         let composer = self.by_conversation.entry(conversation).or_insert_with(|| Composer::new(conversation));
         composer.is_shown = true;
@@ -119,7 +126,7 @@ impl Composers {
         }
     }
 
-    /// Closes the composer that is shown. Its content stays as a draft.
+    /// Hides the visible composer, and saves its content as a draft.
     pub(in crate::app) fn hide(&mut self, model: &Model, out: &mut Output) {
         let Some(composer) = self.by_conversation.values_mut().find(|composer| composer.is_shown) else { return };
         composer.is_shown = false;
@@ -132,7 +139,8 @@ impl Composers {
 
     pub(in crate::app) fn update(&mut self, input: Input, cx: Context<'_>, out: &mut Output) {
         match input {
-            // The field was still bound to a conversation of a login that has ended.
+            // The input was meant for a conversation that no longer exists, for example because the user has logged
+            // out.
             Input::Typed { conversation, .. } | Input::Send { conversation, .. }
                 if !self.exists(conversation, cx.model) => {}
             Input::Typed { conversation, text, caret } => {
@@ -164,22 +172,24 @@ impl Composers {
     fn send(&mut self, conversation: u64, text: &str, cx: Context<'_>, out: &mut Output) {
         let composer = self.for_change(conversation, cx.now_ms);
         if !composer.is_shown {
-            // The user has just left the conversation, and may have meant the next. The text stays where it was typed.
+            // The user pressed Enter just after switching conversations, so the intended recipient is unclear. The text
+            // is kept as a draft of the conversation in which it was typed.
             return composer.set_text(text);
         }
         composer.send(text, cx, out);
-        // The draft is deleted after the message was queued. So the text may be on disk twice, but is never missing.
+        // The draft is cleared only after the message was sent to the driver. After a crash in between, the text may be
+        // on disk twice, but is never missing.
         self.save(cx.model, out);
     }
 
-    /// Returns a text to the field out of which the view has taken it.
+    /// Puts a text back into the field after an Enter that must not send it. The view has already emptied the field.
     pub(in crate::app) fn put_back(&mut self, conversation: u64, text: &str, now_ms: u64, out: &mut Output) {
         let composer = self.for_change(conversation, now_ms);
         composer.set_text(text);
         composer.show_text(out);
     }
 
-    /// Handles a change that comes from a menu or from the panel.
+    /// Applies a request from outside the field, such as a menu item or a page of the panel, to the visible composer.
     pub(in crate::app) fn compose(&mut self, change: Compose, cx: Context<'_>, out: &mut Output) {
         let model = cx.model;
         let Some(composer) = self.shown_for_change(cx.now_ms) else { return };
@@ -216,7 +226,8 @@ impl Composers {
         }
     }
 
-    /// Makes sure that nobody else has the name with which the user has found the open conversation.
+    /// Starts to check that `name`, the search text with which the user opened this conversation, is not the name of
+    /// somebody else. Messages wait for the result.
     pub(in crate::app) fn check_name(&mut self, name: &str, cx: Context<'_>, out: &mut Output) {
         self.with_shown(cx.now_ms, |shown| shown.check_name(name, cx.model, out));
     }
@@ -226,41 +237,45 @@ impl Composers {
         self.by_conversation.values_mut().for_each(|composer| composer.completer.close());
     }
 
-    /// Drops the edit in the open composer, after the user has confirmed that.
+    /// Discards the edit in the visible composer and switches to `mode`. Called once the user has confirmed the
+    /// discard.
     pub(in crate::app) fn discard_edit(&mut self, mode: Composing, cx: Context<'_>, out: &mut Output) {
         self.with_shown(cx.now_ms, |shown| shown.set_mode(mode, cx.model, out));
     }
 
-    /// Sends the long text in the open composer in several messages, after the user has confirmed that.
+    /// Sends the oversized text in the visible composer as several messages. Called once the user has confirmed the
+    /// split.
     pub(in crate::app) fn send_in_parts(&mut self, cx: Context<'_>, out: &mut Output) {
         self.with_shown(cx.now_ms, |shown| shown.send_in_parts(cx, out));
         self.save(cx.model, out);
     }
 
-    /// Like [`Composers::send_in_parts`], as a file.
+    /// Sends the oversized text in the visible composer as a text file. Called once the user has agreed to that.
     pub(in crate::app) fn send_as_file(&mut self, cx: Context<'_>, out: &mut Output) {
         self.with_shown(cx.now_ms, |shown| shown.send_as_file(cx, out));
         self.save(cx.model, out);
     }
 
-    /// The files of the new message in the open composer; `None` if none can be attached.
+    /// The attachments of the message being written in the visible composer; `None` if that composer cannot take files
+    /// now.
     pub(in crate::app) fn staging(&mut self, cx: Context<'_>) -> Option<&mut Staging> {
         let composer = self.shown_for_change(cx.now_ms).filter(|composer| composer.may_attach(cx.model))?;
         Some(&mut composer.files)
     }
 
-    /// Id of the conversation whose composer has the file with this source.
+    /// Id of the conversation to which a file is attached. `source` is the program's id for the file.
     pub(in crate::app) fn owner_of(&self, source: u64) -> Option<u64> {
         let has_file = |composer: &&Composer| composer.stagings().any(|files| files.has(source));
         self.by_conversation.values().find(has_file).map(|composer| composer.conversation)
     }
 
-    /// Sources of all files that the program is still reading. They are in no draft yet.
+    /// Ids of all attached files that the program is still reading. Such files are not part of a saved draft yet.
     pub(in crate::app) fn unread_files(&self) -> impl Iterator<Item = u64> {
         self.by_conversation.values().flat_map(Composer::stagings).flat_map(Staging::unread)
     }
 
-    /// Number of messages that the user has sent, and that are not in the outbox yet.
+    /// Number of messages that the user has sent with Enter, but that still wait for a file to be read or a recipient
+    /// to be checked.
     pub(in crate::app) fn waiting_count(&self) -> usize {
         self.by_conversation.values().map(|composer| composer.waiting.len()).sum()
     }
@@ -316,7 +331,8 @@ impl Composers {
         self.by_conversation.values().any(|composer| composer.failed_saves >= FAILED_SAVES_BEFORE_WARNING)
     }
 
-    /// Takes the drafts of a driver that has started, except where this session has a newer one.
+    /// Loads the drafts from the model of a newly started driver. Composers with unsaved changes keep their own
+    /// content.
     pub(in crate::app) fn handle_started(&mut self, model: &Model, out: &mut Output) {
         let known = Vec::from_iter(self.by_conversation.keys().chain(model.drafts.keys()).copied());
         for conversation in known {
@@ -324,8 +340,10 @@ impl Composers {
         }
     }
 
-    /// Keeps the texts of the edits that these changes refuse. Call it before the model applies them, because the outbox
-    /// then forgets the edits. One that was queued before a restart has no reply.
+    /// Returns the text of each edit that `deltas` refuse to its composer.
+    ///
+    /// Call this before the model applies the deltas, because the outbox then drops refused edits. Waiting for the
+    /// reply is not enough: an edit that was queued before a restart gets no reply.
     pub(in crate::app) fn keep_refused_edits(&mut self, deltas: &[Delta], cx: Context<'_>, out: &mut Output) {
         for delta in deltas {
             if let Delta::WriteState { key, state: WriteState::Refused(refusal), .. } = delta
@@ -372,12 +390,13 @@ impl Composers {
         self.save(cx.model, out);
     }
 
-    /// Follows changes that are already in the model.
+    /// Updates the composers after the model has applied `deltas`.
     pub(in crate::app) fn handle_changes(&mut self, deltas: &[Delta], cx: Context<'_>, out: &mut Output) {
         for delta in deltas {
             match delta {
                 Delta::Draft { conversation, draft } => self.adopt(*conversation, draft, cx.model, out),
-                // The check of a recipient holds messages back only while a server can answer it.
+                // Messages to a typed user name wait for its lookup only while a server is reachable, so a lost
+                // connection can release them.
                 Delta::Link(_) if self.waiting_count() > 0 => {
                     self.by_conversation.values_mut().for_each(|composer| composer.flush(cx.model, out));
                     self.save(cx.model, out);
@@ -387,28 +406,30 @@ impl Composers {
         }
     }
 
-    /// Repeats the checks that no server has answered.
+    /// After a reconnect, repeats the recipient checks that failed for lack of a connection.
     pub(in crate::app) fn handle_connected(&mut self, out: &mut Output) {
         for check in self.by_conversation.values_mut().filter_map(|composer| composer.recipient.as_mut()) {
             check.handle_connected(out);
         }
     }
 
-    /// Takes a draft that another tab of a browser has stored, unless this one has changes of its own.
+    /// Loads a stored draft, for example from another browser tab, unless the composer has unsaved changes of its own.
     fn adopt(&mut self, conversation: u64, draft: &Draft, model: &Model, out: &mut Output) {
-        // Its text has moved on to the new id already.
+        // The draft belongs to a provisional id, and its text was already moved to the conversation's new id.
         if self.renumbered.contains_key(&conversation) {
             return;
         }
         let composer = self.by_conversation.entry(conversation).or_insert_with(|| Composer::new(conversation));
-        // The driver reports a change before it answers the save, so this also skips the echo of an own one.
+        // The driver reports a stored draft before it answers the save. Ignoring drafts while a save is in flight
+        // therefore also ignores the echo of this composer's own save.
         let is_settled = !composer.save.is_waiting() && composer.waiting.is_empty();
         if is_settled && composer.stored == Some(composer.draft(model)) {
             composer.load(draft, out);
         }
     }
 
-    /// Continues the composer of a provisional conversation under its new id.
+    /// Moves the composer of a provisional conversation to the conversation's new id, and merges it with any composer
+    /// there.
     pub(in crate::app) fn renumber(&mut self, Renumbered { from, to }: Renumbered, cx: Context<'_>, out: &mut Output) {
         self.renumbered.insert(from, to);
         self.renumbered.remove(&to);
@@ -417,7 +438,8 @@ impl Composers {
             out.send_quietly(Command::Draft { conversation: from, draft: Draft::default() });
         }
         let composer = self.for_change(to, cx.now_ms);
-        // The field keeps its text, caret and undo history, unless there is an earlier draft to add.
+        // The view's field is rewritten only if the merge changes its text, because rewriting resets the caret and undo
+        // history.
         let was_shown = moved.is_shown;
         let shown_text = moved.text().to_owned();
         composer.absorb(&mut moved, out);
@@ -440,7 +462,8 @@ impl Composers {
         self.save(cx.model, out);
     }
 
-    /// Moves what the user has entered in one conversation to another, for which it was meant.
+    /// Moves the text, attachments and waiting messages of the composer `from` to the composer `to`, after the user has
+    /// corrected the recipient.
     pub(in crate::app) fn move_content(&mut self, from: u64, to: u64, cx: Context<'_>, out: &mut Output) {
         let Some(mut source) = self.by_conversation.remove(&from) else { return };
         source.recipient = None;
@@ -449,7 +472,8 @@ impl Composers {
         self.by_conversation.insert(from, source);
     }
 
-    /// Drops the composer of a conversation that no longer exists, and the bytes of its files.
+    /// Drops the composer of a conversation that no longer exists, and tells the program to delete the copies of its
+    /// attachments.
     pub(in crate::app) fn forget(&mut self, conversation: u64, out: &mut Output) {
         let Some(mut composer) = self.by_conversation.remove(&conversation) else { return };
         composer.files.release(out);
@@ -463,8 +487,8 @@ impl Composers {
         }
     }
 
-    /// Stops the waiting messages after a history change, because the ids of their conversations may be reused. Their texts
-    /// stay in the drafts.
+    /// Handles a restore or rollback of the cluster. Conversation ids and message numbers may be reused afterwards, so
+    /// waiting messages, replies and edits all become plain drafts.
     pub(in crate::app) fn handle_orphaned(&mut self, now_ms: u64, out: &mut Output) {
         for composer in self.by_conversation.values_mut() {
             composer.reduce_to_draft(out);
@@ -505,7 +529,8 @@ impl Composers {
         self.by_conversation.values().any(|composer| composer.save.is_waiting())
     }
 
-    /// Checks the mentions in the field, and saves the drafts if they have waited long enough.
+    /// Runs after every input. It opens an awaited edit, checks that mentioned people are in the room, and saves the
+    /// drafts if a save is due.
     pub(in crate::app) fn poll(&mut self, cx: Context<'_>, out: &mut Output) {
         if let Some(composer) = self.by_conversation.values_mut().find(|composer| composer.is_shown) {
             composer.poll_awaited_edit(cx.model, out);

@@ -1,7 +1,7 @@
-//! The lists that open in the composer: of people after `@`, and of emoji after `:`.
+//! Autocompletion in the composer: a list of people after `@`, and a list of emoji after `:`.
 //!
-//! Enter sends what the user has typed, unless a row is selected. So a row is selected unasked only if the text is clearly
-//! the beginning of its name: `:tad` is, and the `:10` of a time is not.
+//! Enter inserts the selected row, and sends the message if no row is selected. A row is therefore preselected only if
+//! the typed text is clearly the beginning of its name: `:tad` is, but the `:10` in a time of day is not.
 
 use std::ops::Range;
 
@@ -19,33 +19,33 @@ use crate::format::mention_starts;
 use crate::mentions::{self, ALL};
 use crate::model::{Conversation, Model, Person};
 
-/// Rows in the list.
+/// Most rows that the completion list shows.
 const SHOWN_MAX: usize = 6;
 
-/// Members to ask for. The node does not rank them, so the best match may be far down.
+/// Number of room members to request. It exceeds the number of rows because the node does not sort by relevance.
 const FETCHED_MAX: u64 = 50;
 
-/// Newest messages whose senders are offered before the node has answered.
+/// The senders of this many recent messages are offered as candidates before the node has answered.
 const RECENT_MESSAGES: usize = 200;
 
-/// Characters of an emoji's name that open the list, and that select its first row. Two letters after a colon are often
-/// a smiley or an abbreviation.
+/// Number of characters after a colon at which the emoji list opens, and at which its first row is preselected.
+/// Preselection needs more, because two letters after a colon are often a smiley or an abbreviation.
 const EMOJI_LISTED_CHARS: usize = 2;
 const EMOJI_SELECTED_CHARS: usize = 3;
 
-/// Slack's words for [`ALL`].
+/// Mentions that Slack users know. Typing one of them offers [`ALL`].
 const WORDS_FOR_ALL: [&str; 3] = ["here", "channel", "everyone"];
 
 /// The list of people to mention, or of emoji.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Completion {
-    /// The rows.
+    /// The rows of the list, from top to bottom.
     pub candidates: Vec<Candidate>,
     /// Index of the row that Enter chooses. With `None`, Enter sends, and Tab chooses the first row.
     pub selected: Option<usize>,
-    /// Bytes of the composer's text from the `@` or `:` to the caret.
+    /// Byte range in the composer's text from the `@` or `:` to the caret.
     range: Range<usize>,
-    /// What was typed after that sign.
+    /// The text between the `@` or `:` and the caret.
     typed: String,
     /// True once the user has moved the selection.
     is_stepped: bool,
@@ -56,7 +56,8 @@ pub struct Completion {
 pub struct Candidate {
     /// What is inserted: `@` and a name, or an emoji.
     pub mention: String,
-    /// The other name of the person, or that of the emoji.
+    /// Secondary text of the row: the person's user name or display name, whichever is not inserted, or the emoji's
+    /// `:name:`.
     pub detail: String,
     /// Id of the user; `None` for an emoji.
     user: Option<u64>,
@@ -79,7 +80,7 @@ pub(super) struct Replacement {
     pub(super) user: Option<u64>,
 }
 
-/// The open list, and the requests for more of its people.
+/// The open completion list, and the requests that fetch more candidates for it.
 #[derive(Debug, Default)]
 pub(super) struct Completer {
     list: Option<Completion>,
@@ -107,7 +108,8 @@ impl Candidate {
         Self { mention: format!("@{inserted}"), detail, user: Some(person.user), rank }
     }
 
-    /// The row that mentions everybody, if it matches. It is selected unasked only if a whole word was typed.
+    /// The `@all` row; `None` if `typed` does not match it. It ranks high enough to be preselected only if the whole
+    /// word was typed.
     fn of_everybody(typed: &str) -> Option<Self> {
         let rank = if typed == ALL || WORDS_FOR_ALL.contains(&typed) {
             Rank::Exact
@@ -138,8 +140,8 @@ impl Completion {
         self.selected = self.candidates.first().filter(|first| first.rank != Rank::Weak).map(|_| 0);
     }
 
-    /// Adds people whom the node has found. The user may be about to press Enter, so the row that it chooses changes only
-    /// to the person whose exact name was typed.
+    /// Adds candidates that the node has found. The user may be about to press Enter, so an existing selection moves
+    /// only to a person whose exact user name was typed, and never after the user has moved it.
     fn add_late(&mut self, mut found: Vec<Candidate>) {
         found.retain(|new| self.candidates.iter().all(|listed| listed.user != new.user));
         self.candidates.append(&mut found);
@@ -157,7 +159,7 @@ impl Completion {
 impl Completer {
     /// The list, while it is shown.
     pub(super) fn shown(&self) -> Option<&Completion> {
-        // After a space the list waits for the rest of a name.
+        // After a space, the list is hidden but kept, because the user may be typing a name of several words.
         self.list.as_ref().filter(|list| !list.candidates.is_empty() && !list.typed.ends_with(' '))
     }
 
@@ -165,7 +167,8 @@ impl Completer {
         *self = Self::default();
     }
 
-    /// Follows a change of the text. Returns the replacement for a whole `:name:` before the caret.
+    /// Updates the list after a change of the text. If the user has just completed a known `:name:`, returns its
+    /// replacement by the emoji.
     pub(super) fn handle_typed(
         &mut self,
         conversation: u64,
@@ -202,7 +205,7 @@ impl Completer {
         out: &mut Output,
     ) {
         let pattern = Pattern::parse(typed);
-        // Those who have written last come first. The node adds the other members.
+        // Recent senders are listed first. The node's reply adds the other members.
         let senders = found.messages.values().rev().take(RECENT_MESSAGES).map(|message| message.sender);
         let mut candidates: Vec<Candidate> = Vec::new();
         for person in senders.chain(found.members.keys().copied()).filter_map(|user| model.people.get(&user)) {
@@ -234,7 +237,8 @@ impl Completer {
                 let others = members.iter().map(|member| &member.person).filter(|person| person.user != model.me());
                 list.add_late(others.map(|person| Candidate::of_person(model, person, &list.typed)).collect());
             }
-            // Somebody outside the room is added to the model, so that the user can be warned of mentioning them.
+            // Fetching a matching non-member adds that person to the model. The mention is then recognised, and the
+            // composer can warn that the person is not in the room.
             Ok(Answer::People { people, .. }) => {
                 for outsider in people.iter().filter(|person| is_new_and_named(model, person, &list.typed)) {
                     out.send_quietly(Command::read(Request::People(request::People { users: vec![outsider.user] })));
@@ -244,7 +248,7 @@ impl Completer {
         }
     }
 
-    /// Moves the selection by so many rows, around the ends.
+    /// Moves the selection down by `rows`, or up if that is negative. It wraps around at the ends of the list.
     pub(super) fn step(&mut self, rows: i32) {
         let Some(list) = self.list.as_mut().filter(|list| !list.candidates.is_empty()) else { return };
         let from = list.selected.map_or(if rows > 0 { -1 } else { 0 }, |index| index as i32);
@@ -252,7 +256,8 @@ impl Completer {
         list.is_stepped = true;
     }
 
-    /// Closes the list, and returns the change to `text` that inserts the row with this index, or else the selected one.
+    /// Closes the list, and returns the change to `text` that inserts a candidate: the one at `index`, or else the
+    /// selected one, or else the first.
     pub(super) fn choose(&mut self, index: Option<usize>, text: &str) -> Option<Replacement> {
         let list = self.list.take()?;
         self.close();
@@ -263,7 +268,8 @@ impl Completer {
     }
 }
 
-/// The position of the colon and the name in a text that ends with `:name`, outside code and at the start of a word.
+/// If `text` ends with `:name`, returns the byte offset of the colon and the name. The colon must begin a word outside
+/// inline code, and the name must have at least `chars_min` characters.
 fn emoji_name_at_end(text: &str, chars_min: usize) -> Option<(usize, &str)> {
     let (lead, name) = text.rsplit_once(':')?;
     let is_name = name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"_+-".contains(&byte));
@@ -272,7 +278,8 @@ fn emoji_name_at_end(text: &str, chars_min: usize) -> Option<(usize, &str)> {
     (is_name && name.len() >= chars_min && begins_word && !is_in_code).then_some((lead.len(), name))
 }
 
-/// The position of the `@` in a text that ends with a mention. That may have spaces for as long as somebody matches.
+/// If `text` ends with an unfinished mention, returns the byte offset of its `@`. A mention may contain spaces only
+/// while the `previous` list had candidates for it.
 fn mention_at_end(text: &str, previous: Option<&Completion>) -> Option<usize> {
     let earliest = text.ceil_char_boundary(text.len().saturating_sub(NAME_CHARS_MAX));
     let start = mention_starts(text).next_back().filter(|&start| start >= earliest)?;
@@ -282,7 +289,7 @@ fn mention_at_end(text: &str, previous: Option<&Completion>) -> Option<usize> {
     (!has_ended).then_some(start)
 }
 
-/// Whether the model lacks a person whose user name or first name was typed.
+/// Whether `person` is missing from the model, and `typed` is their user name or the first word of their display name.
 fn is_new_and_named(model: &Model, person: &Person, typed: &str) -> bool {
     let is_typed = |name: &str| name.split(' ').next().map(found_by) == Some(found_by(typed));
     !model.people.contains_key(&person.user) && (is_typed(&person.username) || is_typed(&person.nickname))

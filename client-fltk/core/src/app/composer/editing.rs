@@ -18,7 +18,7 @@ use crate::model::{Composing, Draft, Model, Text, Write, WriteState};
 pub(in crate::app) const TYPING_REPEAT_MS: u64 = 3_000;
 
 impl Composer {
-    /// Takes the text of the field after a key. The caret is at the byte `caret`.
+    /// Handles a change of the field. `text` is its whole content, and `caret` is a byte offset into that.
     pub(super) fn handle_typed(&mut self, text: &str, caret: usize, cx: Context<'_>, out: &mut Output) {
         if self.text() == text {
             return;
@@ -33,7 +33,8 @@ impl Composer {
         if let Some(replacement) = self.completer.handle_typed(self.conversation, text, caret, cx.model, out) {
             self.replace(replacement, out);
         }
-        // The list looks up a name that is being typed, but not those that were pasted.
+        // The completion list looks up a name while it is typed. Pasted mentions bypass the list, so they are looked up
+        // here.
         if has_new_mention && !text[..caret].ends_with('@') && rooms::joined(cx.model, self.conversation).is_some() {
             for lookup in mentions::lookups(self.conversation, text) {
                 out.send_quietly(lookup);
@@ -61,7 +62,8 @@ impl Composer {
         }
     }
 
-    /// Records the text in the field.
+    /// Stores the text of the field, as the edited text during an edit and as the draft otherwise. The view is not
+    /// updated.
     pub(super) fn set_text(&mut self, text: &str) {
         match &mut self.mode {
             Composing::Edit(_, edited) => *edited = text.into(),
@@ -69,7 +71,7 @@ impl Composer {
         }
     }
 
-    /// Has the view show the text, with the caret at its end.
+    /// Tells the view to replace the field's content with the stored text, and to put the caret at its end.
     pub(super) fn show_text(&mut self, out: &mut Output) {
         self.bytes_after_caret = 0;
         self.completer.close();
@@ -104,8 +106,8 @@ impl Composer {
         }
     }
 
-    /// Returns the text of a message that could not be sent. It goes before whatever the user has typed since, so that a
-    /// sentence in progress is not split, and after the texts that have come back earlier.
+    /// Returns the text of a message that could not be sent to the field. It is inserted after earlier returned texts,
+    /// and before whatever the user has typed since, so that a sentence in progress is not split.
     pub(super) fn take_back_text(&mut self, text: &str, out: &mut Output) {
         if text.is_empty() {
             return;
@@ -114,7 +116,7 @@ impl Composer {
             Some(rest) => (&*self.returned, rest),
             None => ("", &*self.text),
         };
-        // The line feed is there even if nothing follows yet, because the next key begins another message.
+        // The text always ends with a line feed, so that whatever the user types next begins on a new line.
         let returned = format!("{earlier}{text}\n");
         self.text = format!("{returned}{typed_since}").into();
         self.returned = returned.into();
@@ -123,7 +125,7 @@ impl Composer {
         }
     }
 
-    /// Adds a text below that of the new message, because the user has asked for it.
+    /// Appends a text to the draft, on a new line.
     pub(super) fn append_text(&mut self, text: &str, out: &mut Output) {
         if text.is_empty() {
             return;
@@ -147,7 +149,8 @@ impl Composer {
         }
     }
 
-    /// Changes what the composer is used for. It asks first if that would drop the changes to a message.
+    /// Switches between a new message, a reply and an edit. If that would discard a modified edit, it asks the user
+    /// first.
     pub(super) fn request_mode(&mut self, mode: Composing, model: &Model, out: &mut Output) {
         match (&self.mode, &mode) {
             (Composing::Edit(current, _), Composing::Edit(wanted, _)) if current == wanted => {
@@ -160,7 +163,7 @@ impl Composer {
         }
     }
 
-    /// Changes what the composer is used for, and shows the text that belongs to that.
+    /// Switches between a new message, a reply and an edit without asking, and updates the field.
     pub(super) fn set_mode(&mut self, mode: Composing, model: &Model, out: &mut Output) {
         self.mode = mode;
         self.show_text(out);
@@ -190,7 +193,8 @@ impl Composer {
         }
     }
 
-    /// The text with which an edit of a message begins.
+    /// The initial text for editing a message: its caption, including any edit that is still in the outbox. `None` if
+    /// the message is not in memory.
     fn editable_text(&self, number: u64, model: &Model) -> Option<Text> {
         let message = messages::find(model, self.conversation, number)?;
         let pending = model.pending_edit(self.conversation, number).map(|(text, _)| text);

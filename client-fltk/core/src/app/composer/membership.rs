@@ -11,10 +11,11 @@ use crate::command::{Answer, Command};
 use crate::mentions;
 use crate::model::Model;
 
-/// Bytes of the longest text whose mentions are checked after every input.
+/// Mentions are searched after every input, so texts longer than this number of bytes are not checked.
 const CHECKED_BYTES_MAX: usize = 2048;
 
-/// What is known about each mentioned user. It lasts only as long as the mention, because people come and go.
+/// Tracks whether each mentioned user is a member of the room. A result is forgotten when its mention is deleted,
+/// because membership can change.
 #[derive(Debug, Default)]
 pub(super) struct MembershipCheck {
     mentioned: BTreeMap<u64, Membership>,
@@ -26,19 +27,20 @@ struct Membership {
     is_absent: bool,
 }
 
-/// The users in `text` whose membership is worth checking.
+/// Ids of the users whom `text` mentions. Empty if the conversation is not a joined room, or the text is too long to
+/// check.
 pub(super) fn mentioned(conversation: u64, text: &str, chosen: &[u64], model: &Model) -> Vec<u64> {
     let is_checked = rooms::joined(model, conversation).is_some() && text.len() <= CHECKED_BYTES_MAX;
     if is_checked { mentions::find(model, conversation, text, chosen) } else { Vec::new() }
 }
 
 impl MembershipCheck {
-    /// Somebody who is mentioned and not in the room.
+    /// Id of a mentioned user who is not a member of the room, if there is one.
     pub(super) fn absent(&self) -> Option<u64> {
         self.mentioned.iter().find(|(_, membership)| membership.is_absent).map(|(&user, _)| user)
     }
 
-    /// Asks about those `users` who are newly mentioned, and forgets those who no longer are.
+    /// Updates the set of mentioned users to `users`, and asks the server whether each new one is a member.
     pub(super) fn follow(&mut self, conversation: u64, users: &[u64], out: &mut Output) {
         self.mentioned.retain(|user, _| users.contains(user));
         for &user in users.iter().filter(|&&user| user != MENTION_ALL) {

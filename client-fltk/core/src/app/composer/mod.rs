@@ -1,7 +1,9 @@
-//! The composers: one for each conversation that is open or has something unsent.
+//! The composers. A composer is the input field of a conversation, with its draft, attachments and unsent messages.
+//! There is one for each conversation that is open or has something unsent.
 //!
-//! A composer outlives the view of its conversation, and so do its requests. Text is never lost: it is part of the draft
-//! until the driver has the message, and returns to the field if the driver does not take it.
+//! A composer and its requests stay alive when the user switches to another conversation. Text is never lost: it is
+//! part of the draft until the driver has queued the message, and it returns to the field if the driver rejects the
+//! message.
 //!
 //! * `all`: the composers of a session, and the saving of their drafts.
 //! * `state`: one composer, and what it shows.

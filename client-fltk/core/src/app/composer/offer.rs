@@ -1,4 +1,5 @@
-//! The bar above the field that says why a message has not gone yet, and offers what the user can do about it.
+//! The bar above the input field. It explains why a message has not been sent yet, and may offer a button that resolves
+//! that.
 
 use super::recipient::Check;
 use super::state::Composer;
@@ -12,17 +13,17 @@ use crate::sanitize::isolated;
 /// How long a text waits behind an upload before the user is offered to send it first. Most uploads end sooner.
 const HELD_UP_MS: u64 = 2_000;
 
-/// A sentence, and perhaps a button.
+/// The content of the bar above the input field: an explanation and an optional button.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Offer {
-    /// What is happening.
+    /// The explanation, as one or more sentences.
     pub text: String,
     /// Label of the button, and what it does.
     pub button: Option<(String, Compose)>,
 }
 
 impl Composer {
-    /// What the bar shows now; `None` while it is hidden.
+    /// The current content of the bar above the field; `None` if the bar is hidden.
     pub fn offer(&self, cx: Context<'_>) -> Option<Offer> {
         self.offer_about_recipient(cx.model).or_else(|| self.offer_about_files(cx)).or_else(|| self.offer_about_edit())
     }
@@ -64,8 +65,8 @@ impl Composer {
         Some(Offer { text, button: Some((strings::SEND_TEXT_FIRST.to_owned(), Compose::SendTextsFirst)) })
     }
 
-    /// From when on the bar is shown for a text that an upload holds up, in Unix milliseconds. Without a connection there
-    /// is nothing to gain.
+    /// When to offer sending a text ahead of the upload that blocks it, in Unix milliseconds. `None` if no text is
+    /// blocked, or if the cluster is unreachable, because the text could not be sent then either.
     pub(in crate::app) fn held_up_offer_ms(&self, model: &Model) -> Option<u64> {
         let is_queued_text = |outgoing: &&Outgoing| {
             let is_text = matches!(&outgoing.write, Write::Send { references, .. } if references.files.is_empty());

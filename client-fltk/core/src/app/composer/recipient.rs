@@ -1,7 +1,9 @@
-//! The check of a name with which the user has opened a conversation before a server had answered the search.
+//! Recipient checks. A user can type a name into the search and press Enter before a server has answered. The check
+//! then finds out whether the conversation that opened is with the person whom that name means.
 //!
-//! The conversation opens at once, so that no key is lost. Its messages wait for the check, which takes one round trip. They
-//! are sent if the name was exact, and otherwise return to the field, because a guess could reach the wrong person.
+//! The conversation opens at once, so that no keystroke is lost. Its messages wait for the check, which takes one round
+//! trip. They are sent if the check leaves no doubt. Otherwise they return to the field, because a guess could reach
+//! the wrong person.
 
 use wire::names::found_by;
 
@@ -11,15 +13,15 @@ use crate::app::strings;
 use crate::command::{Answer, Command, ListedRoom};
 use crate::model::{Contact, Model, Person, Text, is_provisional};
 
-/// Matches that are asked for.
+/// Most people or rooms that one request of a check asks for.
 const FOUND_MAX: u64 = 50;
 
-/// What has to be found out.
+/// The question that a recipient check answers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Check {
-    /// The conversation is provisional, and somebody has to have its name.
+    /// The typed name opened a provisional conversation. The check passes if an account has exactly that user name.
     Exists,
-    /// The name has matched this conversation's title, and must not be the whole name of somebody else.
+    /// The typed name matched an existing conversation. The check passes unless it is the full name of somebody else.
     NoBetterMatch,
 }
 
@@ -33,7 +35,7 @@ pub(super) struct RecipientCheck {
 #[derive(Debug)]
 enum State {
     Asking(Lookup),
-    /// Nothing speaks against sending.
+    /// The check has found no problem, or the user has overruled it.
     Passed,
     /// The user may mean somebody else.
     Doubtful(Doubt),
@@ -50,17 +52,17 @@ struct Lookup {
 
 #[derive(Debug, Default)]
 pub(super) struct Doubt {
-    /// Whom the user most likely means; `None` if nobody was found, or no server has answered.
+    /// The person whom the user most likely means; `None` if nobody was found, or no server has answered.
     pub(super) suggestion: Option<Person>,
-    /// The text for which Enter was last stopped, and when that was, in Unix milliseconds.
+    /// The text that the last Enter did not send, and the time of that Enter in Unix milliseconds.
     stopped: Option<(Text, u64)>,
 }
 
 /// The result of a check.
 pub(super) enum Finding {
-    /// The name is this person's.
+    /// The typed name is this person's user name.
     Person(Person),
-    /// Nothing speaks against sending to whom the title names.
+    /// There is no reason to doubt the recipient of the open conversation.
     NoDoubt,
     /// The user may mean somebody else.
     Doubt {
@@ -70,7 +72,7 @@ pub(super) enum Finding {
     },
 }
 
-/// What becomes of a press of Enter.
+/// Whether a press of Enter sends the text.
 #[derive(PartialEq, Eq)]
 pub(super) enum Verdict {
     Send,
@@ -85,12 +87,13 @@ impl RecipientCheck {
         if kind == Check::Exists {
             lookup.requests.add(Command::find_public_rooms(&pattern, 0, FOUND_MAX), (), out);
         }
-        // The exact name need not be on the first page of those that contain it.
+        // Many names may contain the typed one, so the first page of that search can miss the exact match. A prefix
+        // search is more likely to include it.
         lookup.requests.add(Command::find_people(&format!("{name}*"), 0, FOUND_MAX), (), out);
         Self { kind, name: name.to_owned(), state: State::Asking(lookup) }
     }
 
-    /// A check that asks no server, and leaves the decision to the user.
+    /// Creates a check that is doubtful from the start. It sends no request, and the user has to confirm the recipient.
     pub(super) fn in_doubt(name: &str) -> Self {
         Self { kind: Check::NoBetterMatch, name: name.to_owned(), state: State::Doubtful(Doubt::default()) }
     }
@@ -103,7 +106,7 @@ impl RecipientCheck {
         if let State::Doubtful(doubt) = &self.state { Some(doubt) } else { None }
     }
 
-    /// Makes the check again if no server has answered it.
+    /// After a reconnect, restarts a check that ended without an answer from a server.
     pub(super) fn handle_connected(&mut self, out: &mut Output) {
         let is_unanswered = match (self.kind, &self.state) {
             (Check::Exists, State::Passed) => true,
@@ -115,8 +118,10 @@ impl RecipientCheck {
         }
     }
 
-    /// Decides on a press of Enter with this text in the field. Nothing is sent to a name that nobody has. Any other doubt
-    /// is overruled by a second Enter on the same text, after a pause in which the user can have read the warning.
+    /// Decides whether Enter sends `text`.
+    ///
+    /// Nothing is ever sent to a user name that does not exist. The user can overrule any other doubt by pressing Enter
+    /// again on the same text, after a pause that is long enough to read the warning.
     pub(super) fn handle_enter(&mut self, text: &str, now_ms: u64) -> Verdict {
         let State::Doubtful(doubt) = &mut self.state else { return Verdict::Send };
         let previous = doubt.stopped.replace((text.into(), now_ms));
@@ -129,7 +134,7 @@ impl RecipientCheck {
         Verdict::Send
     }
 
-    /// Takes a reply. Returns the result if it was the last one.
+    /// Claims a reply to one of the check's requests. Returns the result of the check once all of them are answered.
     pub(super) fn handle_reply(&mut self, reply: &mut Reply, conversation: u64, model: &Model) -> Option<Finding> {
         let State::Asking(lookup) = &mut self.state else { return None };
         let ((), outcome) = lookup.requests.claim(reply)?;
@@ -163,7 +168,8 @@ impl Lookup {
         }
     }
 
-    /// Concludes [`Check::Exists`]. If a request has failed, the servers decide when they get the message.
+    /// Computes the result of [`Check::Exists`]. If a lookup has failed, the check passes, because the servers refuse a
+    /// message to an unknown user name anyway.
     fn find_owner(&self, name: &str, model: &Model) -> Finding {
         match people::with_username(&self.people, name) {
             Some(person) => Finding::Person(person.clone()),
@@ -175,11 +181,12 @@ impl Lookup {
         }
     }
 
-    /// Concludes [`Check::NoBetterMatch`] for the conversation that the name has opened.
+    /// Computes the result of [`Check::NoBetterMatch`]. `conversation` is the one that the search for `name` has
+    /// opened.
     fn find_better_match(&self, name: &str, conversation: u64, model: &Model) -> Finding {
         let title = found_by(&model.title(conversation));
         let key = found_by(name);
-        // The title `Ann Lee` spells out the name `ann`, and `Joanna` does not.
+        // The name is spelled out if it appears as whole words in the title: `ann` in `Ann Lee`, but not in `Joanna`.
         let is_spelled_out = format!(" {title} ").contains(&format!(" {key} "));
         let peer = model.peer(conversation).map(|peer| peer.user);
         let everybody = || self.people.iter().chain(people::known(model));
@@ -188,7 +195,8 @@ impl Lookup {
         match people::with_username(everybody(), name) {
             Some(owner) if Some(owner.user) == peer => Finding::NoDoubt,
             Some(owner) => {
-                // If a room has exactly that name too, only the user can tell which is meant.
+                // If the open conversation has exactly that title too, only the user can tell which of the two is
+                // meant.
                 let instead = (title != key).then(|| Destination::Contact(Contact::Person(owner.clone())));
                 Finding::Doubt { suggestion: Some(owner.clone()), instead }
             }
@@ -198,7 +206,8 @@ impl Lookup {
         }
     }
 
-    /// What the user means by a name that nobody has, if there is only one reading.
+    /// Where to go instead if nobody has the user name `name`: a matching room, conversation or person, or else the
+    /// search for messages. `None` if the choice is ambiguous.
     fn obvious_destination(&self, name: &str, model: &Model) -> Option<Destination> {
         let key = found_by(name);
         let begins_with_key = |name: &str| format!(" {}", found_by(name)).contains(&format!(" {key}"));

@@ -1,7 +1,7 @@
-//! Sending. Enter fixes the content of a message and its place in the conversation.
+//! Sending messages. The content of a message and its order in the conversation are fixed when the user presses Enter.
 //!
-//! A message reaches the driver once its files are read and its recipient is certain. Until then it waits here, and so do
-//! all later ones.
+//! A message goes to the driver once its attachments have been read and its recipient is confirmed. Until then it waits
+//! in the composer, and so do all later messages.
 
 use std::mem::take;
 
@@ -19,21 +19,24 @@ use crate::mentions;
 use crate::model::{Composing, Model, Outgoing, Prepared, References, Target, Write, WriteState};
 use crate::sanitize::isolated;
 
-/// Bytes of a caption. The rest of a message is enough for the lines that stand for its attachments.
+/// Longest text that is sent as the caption of attachments, in bytes. The rest of the message size limit is reserved
+/// for the text lines that describe the attachments.
 const CAPTION_BYTES_MAX: usize = 60 << 10;
 
 impl Composer {
-    /// Sends a text that the view has taken out of the field, in as many messages as it needs.
+    /// Handles Enter. `text` is what the field contained; the view has already emptied it. A long text is split into
+    /// several messages.
     pub(super) fn send(&mut self, text: &str, cx: Context<'_>, out: &mut Output) {
         let wanted = trimmed(text);
         if wanted.is_empty() && !self.may_be_empty(cx.model) {
             return;
         }
         self.completer.close();
-        // An edit cannot wait for the check as a message does, so it stays in the field.
+        // Only new messages can queue up behind a recipient check. An edit stays in the field until the check has
+        // finished.
         let is_too_soon = self.is_editing() && self.is_checking_recipient(cx.model);
         if is_too_soon || self.check_enter(wanted, cx.now_ms) == Verdict::KeepInField {
-            // The next key begins another message.
+            // The line feed keeps whatever the user types next apart from this text.
             self.set_text(&format!("{wanted}\n"));
             return self.show_text(out);
         }
@@ -56,7 +59,7 @@ impl Composer {
         self.set_mode(Composing::New, model, out);
     }
 
-    /// Moves the new message behind those that wait.
+    /// Appends the message in the field to the waiting messages, and sends those that are ready.
     fn submit(&mut self, body: Body, cx: Context<'_>, out: &mut Output) {
         let reply_to = if let Composing::Reply(number) = take(&mut self.mode) { Some(number) } else { None };
         self.waiting.push(Submitted {
@@ -72,7 +75,8 @@ impl Composer {
         out.push(Cmd::ShowNewest);
     }
 
-    /// Hands the waiting messages to the driver, up to the first that is not ready.
+    /// Sends the waiting messages to the driver in order, and stops at the first whose attachments are still being
+    /// read. Sends nothing during a recipient check.
     pub(super) fn flush(&mut self, model: &Model, out: &mut Output) {
         if self.is_checking_recipient(model) {
             return;
@@ -83,10 +87,12 @@ impl Composer {
         }
     }
 
-    /// Begins to check the name with which the user has found this conversation, in place of any earlier check.
+    /// Starts a recipient check for `name`, the search text with which the user opened this conversation. It replaces
+    /// any earlier check.
     pub(super) fn check_name(&mut self, name: &str, model: &Model, out: &mut Output) {
         if self.is_checking_recipient(model) && !self.waiting.is_empty() {
-            // The result for this name must not release the messages that wait for the check of another.
+            // Messages are waiting for the check of a different name. A good result for the new name must not release
+            // them, so they return to the field and the user decides.
             self.take_back_waiting(out);
             self.recipient = Some(RecipientCheck::in_doubt(name));
         } else {
@@ -94,8 +100,10 @@ impl Composer {
         }
     }
 
-    /// Whether a server has yet to say whom the messages are for. Those to a mere name need not wait for one that cannot be
-    /// reached, because they are addressed to exactly that name.
+    /// Whether messages must wait for a recipient check.
+    ///
+    /// Messages to a typed user name do not wait while the cluster is unreachable. They are addressed to exactly that
+    /// name, so they cannot reach the wrong person.
     pub(super) fn is_checking_recipient(&self, model: &Model) -> bool {
         let check = self.recipient.as_ref().filter(|check| check.is_asking());
         check.is_some_and(|check| check.kind == Check::NoBetterMatch || model.link.has_majority())
@@ -144,7 +152,8 @@ impl Composer {
         }
     }
 
-    /// Moves the texts that were sent to a name without a connection, and refused later, from the outbox into the field.
+    /// Moves refused text messages from the outbox back into the field, if they were addressed to a typed user name.
+    /// Such messages were queued offline, before the name could be checked.
     pub(super) fn take_back_refused_texts(&mut self, model: &Model, out: &mut Output) {
         for outgoing in model.outgoing(self.conversation) {
             if let Write::Send { to: Target::Username(_), text, references } = &outgoing.write
@@ -157,7 +166,8 @@ impl Composer {
         }
     }
 
-    /// Asks whether a text that is too long for one message is sent as a file, or in parts where files are turned off.
+    /// Asks the user whether to send an oversized text as a file. If the cluster does not allow files, it offers
+    /// several messages instead.
     pub(super) fn ask_about_long_text(&self, cx: Context<'_>, out: &mut Output) {
         if self.is_editing() {
             return out.notice(strings::EDIT_TOO_LONG);
@@ -191,13 +201,15 @@ impl Composer {
         }
     }
 
-    /// Sends texts that the user has ended with Enter before this composer was shown. The draft stays as it is.
+    /// Sends a message that the user typed and ended with Enter while the conversation was still being opened. The text
+    /// in the field is not affected.
     pub(super) fn send_typed_ahead(&mut self, text: &str, model: &Model, out: &mut Output) {
         self.waiting.push(Submitted { text: trimmed(text).into(), ..Submitted::default() });
         self.flush(model, out);
     }
 
-    /// Takes the result of reading one of this composer's files.
+    /// Handles the result of reading an attachment. A waiting message returns to the field if its file is unreadable,
+    /// or is a photo whose location data cannot be removed.
     pub(super) fn handle_prepared(
         &mut self,
         source: u64,
@@ -211,7 +223,7 @@ impl Composer {
         };
         let files = &mut self.waiting[index].files;
         let is_read = files.handle_prepared(source, outcome, out);
-        // The user pressed Enter before the warning could be shown.
+        // The user pressed Enter before the file was read, and so has not seen the warning about its location data.
         let keeps_location = files.keeps_location(source);
         if keeps_location {
             out.notice(strings::LOCATION_NOT_REMOVED);
@@ -223,7 +235,7 @@ impl Composer {
         self.flush(model, out);
     }
 
-    /// Removes a file. If it was the last of a waiting message, the caption returns to the field.
+    /// Removes an attachment. If that leaves a waiting message without attachments, its caption returns to the field.
     pub(super) fn remove_file(&mut self, source: u64, model: &Model, out: &mut Output) {
         let Some(index) = self.waiting.iter().position(|message| message.files.has(source)) else {
             return self.files.remove(source, out);
@@ -237,21 +249,21 @@ impl Composer {
         self.flush(model, out);
     }
 
-    /// Queues a message of the outbox again, behind all others.
+    /// Moves a message in the outbox to the end of the queue, and tries to send it again.
     pub(super) fn resend(&mut self, outgoing: &Outgoing, model: &Model, out: &mut Output) {
         let Write::Send { text, references, .. } = outgoing.write.clone() else { return };
         let write = Write::Send { to: model.target(self.conversation), text, references };
         self.write(Command::Resend { key: outgoing.key, write }, Pending::Resend, out);
     }
 
-    /// Cancels one file of a message in the outbox.
+    /// Removes the attachment with the key `content` from the queued message with the outbox key `key`.
     pub(super) fn detach(&mut self, key: u64, content: u64, model: &Model, out: &mut Output) {
         if let Some(Write::Send { text, .. }) = model.outbox.get(&key).map(|outgoing| &outgoing.write) {
             self.write(Command::Detach { key, content }, Pending::Detach(text.clone()), out);
         }
     }
 
-    /// Lets the texts that wait behind files go first.
+    /// Reorders the unsent messages, so that plain texts no longer wait for earlier files to be read or uploaded.
     pub(super) fn send_texts_first(&mut self, model: &Model, out: &mut Output) {
         self.waiting.sort_by_key(|message| !message.files.is_empty());
         self.flush(model, out);
@@ -260,7 +272,9 @@ impl Composer {
         }
     }
 
-    /// Returns the text of an edit that was refused. Both the model and the reply report that, and so does each tab.
+    /// Returns the text of a refused edit to the field, and shows the reason. A refusal can be reported more than once
+    /// (by a delta, by the reply, and through the draft of another tab), so a text that is already there is not added
+    /// again.
     pub(super) fn take_back_edit(&mut self, text: &str, why: &str, out: &mut Output) {
         if !self.text.contains(&format!("{text}\n")) {
             self.take_back_text(text, out);
@@ -312,25 +326,26 @@ impl Composer {
         match (pending, outcome) {
             // The caption of a message that has lost its last file is not sent by itself.
             (Pending::Detach(caption), Ok(Answer::Count(0))) => self.take_back_text(&caption, out),
-            // After a restart of the driver, the outbox shows what has become of the write.
+            // Nothing to report. An unknown outcome means that the driver was restarted, and the outbox then shows the
+            // state of the write.
             (_, Ok(_) | Err(Failure::Cancelled | Failure::Unknown)) | (Pending::Resend, Err(Failure::TooLate)) => {}
             (Pending::Edit(text), Err(failure)) => self.take_back_edit(&text, &strings::failure(&failure), out),
-            // In these cases the driver has not taken the message.
+            // With these failures, the message never entered the outbox.
             (Pending::Message(message), Err(Failure::Busy(why) | Failure::LogInNeeded(why) | Failure::NotNow(why))) => {
                 self.take_back(message, out);
                 out.notice(strings::sentence(&why));
                 return Effect::MessageReturned;
             }
-            // The bar above the field says that nobody has the name.
+            // No notice is needed: the bar above the field already says that nobody has this user name.
             (_, Err(Failure::Refused(_))) if self.is_shown && model.unconfirmed_name(self.conversation).is_some() => {}
-            // The room shows the reason for as long as the refused message is there.
+            // No notice is needed: a room shows the reason for as long as it contains the refused message.
             (_, Err(Failure::Refused(_))) if model.room(self.conversation).is_some() => {}
             (_, Err(failure)) => out.notice(strings::notice(&failure)),
         }
         Effect::Changed
     }
 
-    /// Takes over the content of a composer whose conversation has turned out to be this one, or was the wrong one.
+    /// Moves the text, attachments and waiting messages of `other` into this composer.
     pub(super) fn absorb(&mut self, other: &mut Self, out: &mut Output) {
         self.waiting.append(&mut other.waiting);
         self.chosen.append(&mut other.chosen);

@@ -1,4 +1,4 @@
-//! The state of one composer, its draft, and what it shows.
+//! The state of one composer, the draft that is stored for it, and the getters that views use.
 
 use super::completion::{Completer, Completion};
 use super::membership::MembershipCheck;
@@ -17,14 +17,14 @@ pub struct Composer {
     pub(super) conversation: u64,
     /// Text of the new message. During an edit it is hidden, and the field shows the text in `mode`.
     pub(super) text: Text,
-    /// The beginning of `text` that has come back from messages which could not be sent.
+    /// The prefix of `text` that consists of messages which could not be sent and were returned to the field.
     pub(super) returned: Text,
-    /// Bytes between the caret and the end of the field, at the last key.
+    /// Number of bytes between the caret and the end of the field, as of the last keystroke.
     pub(super) bytes_after_caret: usize,
     pub(super) mode: Composing,
     /// True if the user has asked to edit the last message while it was still being sent.
     pub(super) awaits_edit: bool,
-    /// Ids of those who were chosen from the completion list.
+    /// Ids of the users whom the user has picked from the completion list. They resolve mentions of ambiguous names.
     pub(super) chosen: Vec<u64>,
     pub(super) files: Staging,
     /// Messages that the user has sent and that the driver does not have yet, in the order of Enter.
@@ -37,13 +37,14 @@ pub struct Composer {
     pub(super) recipient: Option<RecipientCheck>,
     /// Name of the conversation if it is a room that has been deleted. Any content is then moved to the user's notes.
     pub(super) deleted_room: Option<String>,
-    /// True while a view shows this composer, and so needs to be told of changes to its text.
+    /// True while the conversation is open. The view must then be told of every change to the text.
     pub(super) is_shown: bool,
     /// True from opening the conversation until the field loses focus.
     pub(super) has_focus: bool,
-    /// When the others have to be told again that the user types, in Unix milliseconds; `None` if they were not told.
+    /// When the next typing notification is due, in Unix milliseconds; `None` if no notification is in effect.
     pub(super) typing_until_ms: Option<u64>,
-    /// The draft that the driver has or is storing; `None` after it has failed to.
+    /// The draft that was last sent to the driver or loaded from it. `None` forces the next save, for example after a
+    /// failure.
     pub(super) stored: Option<Draft>,
     pub(super) save: Request,
     /// Number of consecutive attempts to save the draft that have failed.
@@ -61,7 +62,7 @@ pub(in crate::app) enum Effect {
     SaveFailed,
 }
 
-/// What stood in the composer at Enter.
+/// A message as it was in the composer when the user pressed Enter.
 #[derive(Debug, Default)]
 pub(super) struct Submitted {
     pub(super) text: Text,
@@ -76,18 +77,20 @@ pub(super) struct Submitted {
 pub(super) enum Body {
     #[default]
     Text,
-    /// One of the message's files holds it.
+    /// The text is sent as an attached text file, and the message has no caption.
     File,
 }
 
-/// A command in flight, with what has to return to the field if it fails.
+/// A write that the driver has not answered yet, with the content that returns to the field if the write fails.
 #[derive(Debug)]
 pub(super) enum Pending {
     Message(Submitted),
     Edit(Text),
-    /// Queues a message of the outbox again. After a failure the old one is still there.
+    /// A message in the outbox is being queued again. If that fails, the original is still in the outbox, so nothing
+    /// returns.
     Resend,
-    /// Takes a file out of a message with this caption.
+    /// An attachment is being removed from a queued message. The value is the caption, which returns if no attachment
+    /// is left.
     Detach(Text),
 }
 
@@ -104,12 +107,12 @@ impl Composer {
         }
     }
 
-    /// Text of the new message, also while an edit hides it.
+    /// Text of the new message. During an edit, this is the hidden draft and not the text in the field.
     pub fn draft_text(&self) -> &str {
         &self.text
     }
 
-    /// What Enter does.
+    /// Whether the text in the field is a new message, a reply or an edit.
     pub fn mode(&self) -> &Composing {
         &self.mode
     }
@@ -119,7 +122,8 @@ impl Composer {
         self.completer.shown()
     }
 
-    /// Whether Enter sends something although the field is empty, because there are files or their caption is edited.
+    /// Whether an empty field can be sent. That is the case if files are attached, or if the caption of a message with
+    /// files is being edited.
     pub fn may_be_empty(&self, model: &Model) -> bool {
         match self.mode {
             Composing::Edit(number, _) => {
@@ -134,7 +138,8 @@ impl Composer {
         !self.is_editing() && rooms::may_write(model, self.conversation)
     }
 
-    /// The files above the field: those of messages that wait until they are read, and those of the new message.
+    /// The attachments to list above the field: first those of sent messages that are still waiting, then those of the
+    /// new message.
     pub fn staged(&self, model: &Model) -> Vec<StagedFile> {
         if !self.may_attach(model) {
             return Vec::new();
@@ -146,14 +151,15 @@ impl Composer {
         submitted.chain(self.files.shown()).collect()
     }
 
-    /// Whether pictures are sent as their original files, and what that means; `None` if there is no picture to send.
+    /// Whether pictures are sent as their original files, and a sentence that explains the current choice; `None` if no
+    /// picture is attached.
     pub fn picture_choice(&self, model: &Model) -> Option<(bool, &'static str)> {
         self.files.pictures().next().filter(|_| self.may_attach(model))?;
         let as_files = self.files.as_files();
         Some((as_files, if as_files { strings::AS_FILES_ABOUT } else { strings::AS_PICTURES_ABOUT }))
     }
 
-    /// Text in the empty field.
+    /// The hint that the field shows while it is empty.
     pub fn placeholder(&self, model: &Model) -> String {
         if let Some(why) = rooms::why_disabled(model, self.conversation) {
             return why.to_owned();
@@ -172,7 +178,7 @@ impl Composer {
         (!fits_one_message(&self.text)).then(|| strings::EDIT_TOO_LONG.to_owned())
     }
 
-    /// The pictures above the field, whose previews a view needs.
+    /// The attached pictures, for which a view has to load previews.
     pub(in crate::app) fn pictures(&self) -> impl Iterator<Item = &Attachment> {
         self.stagings().flat_map(Staging::pictures)
     }
@@ -182,7 +188,7 @@ impl Composer {
         !self.text.is_empty() || !self.files.is_empty() || !self.waiting.is_empty()
     }
 
-    /// Whether its conversation is open.
+    /// Whether the composer's conversation is open.
     pub(in crate::app) fn is_shown(&self) -> bool {
         self.is_shown
     }
@@ -197,12 +203,13 @@ impl Composer {
         matches!(self.mode, Composing::Edit(..))
     }
 
-    /// The files of the waiting messages and of the new one.
+    /// The attachments of each waiting message, followed by those of the new message.
     pub(super) fn stagings(&self) -> impl Iterator<Item = &Staging> {
         self.waiting.iter().map(|message| &message.files).chain([&self.files])
     }
 
-    /// What is stored on disk. It includes the waiting messages, so that they are in the field after a crash.
+    /// The draft to store on disk. It includes the waiting messages, so that their texts reappear in the field after a
+    /// crash.
     pub(super) fn draft(&self, model: &Model) -> Draft {
         let texts = self.waiting.iter().map(|message| &*message.text).chain([&*self.text]);
         let state = DraftState {

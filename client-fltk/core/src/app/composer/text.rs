@@ -1,11 +1,11 @@
-//! What is sent of a text, and how a long one is split.
+//! Trimming a text for sending, and splitting a long text into several messages.
 
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 
-/// Bytes in the composer, which is enough for 16 messages. A longer text belongs into a file.
+/// Most bytes that the input field holds, which is the size of 16 messages. Longer texts have to be sent as files.
 pub const FIELD_BYTES_MAX: usize = 16 * MESSAGE_TEXT_BYTES_MAX;
 
-/// The part of a text that is sent. The first line keeps its indentation, like the others.
+/// Removes leading blank lines and trailing whitespace. The indentation of the first line is kept.
 pub fn trimmed(text: &str) -> &str {
     let blank = &text[..text.len() - text.trim_start().len()];
     text[blank.rfind('\n').map_or(0, |at| at + 1)..].trim_end()
@@ -27,7 +27,7 @@ pub(super) fn split_into_messages(text: &str) -> Vec<&str> {
     let mut parts = Vec::new();
     while rest.len() > MESSAGE_TEXT_BYTES_MAX {
         let most = &rest[..rest.floor_char_boundary(MESSAGE_TEXT_BYTES_MAX)];
-        // An end in the first half would make more parts than necessary.
+        // Splitting in the first half of the limit would produce more messages than necessary.
         let half = MESSAGE_TEXT_BYTES_MAX / 2;
         let end = [most.rfind('\n'), most.rfind(char::is_whitespace)].into_iter().flatten().find(|&end| end > half);
         let (part, after) = rest.split_at(end.unwrap_or(most.len()));

@@ -11,7 +11,8 @@ use crate::model::{Blob, Delta, LinkState, Model};
 /// Previews that are downloaded at a time.
 const PREVIEWS_MAX: usize = 4;
 
-/// Attempts in a row that bring no byte, after which a download fails. They are a second apart, which outlasts a failover.
+/// A download fails after this many consecutive attempts without progress. Attempts are a second apart, so together
+/// they outlast a failover.
 const ATTEMPTS_MAX: u32 = 12;
 
 /// The downloads of a session that are running, or whose result is shown.
@@ -169,7 +170,7 @@ impl Downloads {
         }
     }
 
-    /// Keeps the preview of a message that is deleted from entering the cache afterwards.
+    /// Prevents the preview of a message that `deltas` delete from entering the cache afterwards.
     pub(in crate::app) fn handle_changes(&mut self, deltas: &[Delta], out: &mut Output) {
         let is_evicted = |key: &String| deltas.iter().filter_map(evicted).any(|keys| keys.contains(key));
         self.cancel(|job| job.cache_key.as_ref().is_some_and(is_evicted), out);

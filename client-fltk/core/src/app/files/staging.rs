@@ -62,7 +62,7 @@ pub struct StagedFile {
 }
 
 impl Staged {
-    /// The form that is sent; `None` until the file is read.
+    /// The version that is sent, which is the processed picture or the original file; `None` until the file is read.
     fn attachment(&self) -> Option<&Attachment> {
         let prepared = self.prepared.as_ref()?;
         Some(prepared.picture.as_ref().filter(|_| !self.as_file).unwrap_or(&prepared.file))
@@ -158,7 +158,8 @@ impl Staging {
         }
     }
 
-    /// Has the program read a file of `size` bytes, or says why it cannot be sent. Returns whether it was added.
+    /// Adds a file of `size` bytes and tells the program to read it. If a limit forbids the file, shows a notice
+    /// instead. Returns whether the file was added.
     pub(in crate::app) fn add(
         &mut self,
         source: u64,
@@ -191,7 +192,8 @@ impl Staging {
         }
     }
 
-    /// Takes the result of reading a file. One that could not be read is removed with a notice, and false is returned.
+    /// Stores the result of reading a file. An unreadable file is removed with a notice. Returns whether the file was
+    /// read.
     pub(in crate::app) fn handle_prepared(
         &mut self,
         source: u64,
@@ -226,7 +228,8 @@ impl Staging {
         }
     }
 
-    /// Hands the files over to the outbox, and has the program delete the form of each that is not sent.
+    /// Removes the files and returns them for sending. A picture exists both as the original file and as a processed
+    /// copy, and the program is told to delete whichever is not sent.
     pub(in crate::app) fn take(&mut self, out: &mut Output) -> Vec<Attachment> {
         let mut taken = Vec::new();
         for staged in self.files.drain(..) {
@@ -244,7 +247,7 @@ impl Staging {
     }
 }
 
-/// Has the program delete the bytes of both forms of a file.
+/// Tells the program to delete its copy of a file, and the processed picture if there is one.
 pub(in crate::app) fn release(prepared: &Prepared, out: &mut Output) {
     for key in prepared.keys() {
         out.push(Cmd::Files(Task::Release(key)));

@@ -19,15 +19,15 @@ use crate::model::{Attachment, Delta, Model, Text};
 #[derive(Default)]
 pub struct Panel {
     entries: Vec<Entry>,
-    /// True while a question, the search field or the composer has focus. No page may take focus or navigate then, just as
-    /// if it was covered.
+    /// True while a question, the search field or the composer has focus. Pages may not take focus or navigate during
+    /// that time.
     is_blurred: bool,
 }
 
-/// A page, with what the stack keeps for every one.
+/// A page, with the state that the stack keeps for each page.
 struct Entry {
     id: u64,
-    /// Its name, if it can be opened from outside the panel.
+    /// The screen that the page shows; `None` if only another page can open it.
     screen: Option<Screen>,
     /// The conversation that was open when the page was. The numbers in `screen` refer to it.
     conversation: Option<u64>,
@@ -587,7 +587,7 @@ impl Panel {
     }
 
     fn handle_success(&mut self, index: usize, write: Write, cx: Context<'_>, out: &mut Output) {
-        // A user who has gone on typing, or has turned to something else, is not taken away from that.
+        // The page stays open if the user has typed more since submitting it, or if it no longer has focus.
         let has_later_input = self.entries[index].unsaved(cx).is_some();
         let closes = if self.has_focus(index) && !has_later_input { write.closes } else { 0 };
         let kept = (index + 1).saturating_sub(closes);
@@ -612,7 +612,8 @@ impl Panel {
         }
     }
 
-    /// Puts the result of a write above the page that has sent it, whether or not that is on top.
+    /// Inserts a page that shows the result of a write directly above the page that sent the write, even if that page
+    /// is covered.
     fn insert_above(&mut self, index: usize, page: Box<dyn Page>, cx: Context<'_>, out: &mut Output) {
         let entry = Entry::new(None, self.entries[index].conversation, page, out);
         self.entries.insert(index + 1, entry);

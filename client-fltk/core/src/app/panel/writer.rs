@@ -27,7 +27,7 @@ struct PasswordChallenge {
 /// What a reply means for the page.
 pub(super) enum Written {
     Succeeded(Box<Write>),
-    /// It was not applied, or not without a password.
+    /// The write has failed, or needs the user's password first.
     Failed(Status),
     /// The password was right, and the write is sent again.
     Continues,
@@ -56,7 +56,7 @@ impl Writer {
 
     /// Sends a write. The error says why that is not possible now.
     pub(super) fn start(&mut self, write: Write, cx: Context<'_>, out: &mut Output) -> Result<(), Status> {
-        // This is the second half of a double click.
+        // The same command is already in flight, so this is the second click of a double click.
         if self.writes.purposes().last().is_some_and(|sent| sent.command == write.command) {
             return Ok(());
         }

@@ -63,7 +63,8 @@ impl App {
         }
     }
 
-    /// Moves what the user has entered in a conversation to that with the person for whom it is meant.
+    /// Moves what the user has entered in the conversation `from` to the direct conversation with `person`. If `from`
+    /// stood only for a typed name, it is replaced entirely.
     fn identify(&mut self, from: u64, person: Person) {
         let was_only_a_name = self.model.unconfirmed_name(from).is_some();
         let to = self.model.begin_direct(&Contact::Person(person));
@@ -78,7 +79,7 @@ impl App {
         }
     }
 
-    /// The place that a URL names, if it is a link to this cluster.
+    /// The conversation or message to which a URL links; `None` unless the URL's host belongs to this cluster.
     pub fn linked_place(&self, url: &str) -> Option<Place> {
         let (_, address) = url.split_once("://")?;
         let (host, query) = address.split_once("/?")?;

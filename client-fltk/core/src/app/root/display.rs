@@ -1,4 +1,4 @@
-//! What views read. Nothing here changes the state.
+//! The getters of [`App`] that views use. None of them changes the state.
 
 use super::gallery::Gallery;
 use super::msg::Msg;
@@ -14,20 +14,21 @@ use crate::app::sidebar::SidebarView;
 use crate::app::strings;
 use crate::command::Command;
 
-/// Milliseconds between two checks whether somebody still types. The end of typing is an estimate anyway.
+/// While somebody is typing, views are refreshed at this interval in milliseconds, so that the indicator disappears.
+/// The end of typing is only an estimate, so no exact timer is needed.
 const TYPING_POLL_MS: u64 = 1_000;
 
 /// The warning at the top of the window.
 #[derive(Debug)]
 pub struct Banner {
-    /// What is wrong.
+    /// The description of the problem.
     pub text: String,
     /// Label and input of its button; `None` if nothing can be done.
     pub button: Option<(&'static str, Msg)>,
 }
 
 impl App {
-    /// Whether a driver runs, so that the server page can be left.
+    /// Whether a driver is running. Only then can the user leave the page that asks for a server.
     pub fn is_started(&self) -> bool {
         self.driver == DriverState::Running
     }
@@ -38,7 +39,7 @@ impl App {
         self.server_page.as_deref()
     }
 
-    /// Why nothing works any more, on [`Page::Broken`].
+    /// The storage error that [`Page::Broken`] shows; `None` on any other page.
     pub fn why_broken(&self) -> Option<&str> {
         if let DriverState::Broken(why) = &self.driver { Some(why) } else { None }
     }
@@ -53,7 +54,8 @@ impl App {
         self.login.view(self.cx())
     }
 
-    /// Whether it is not known yet which form the login page has to show.
+    /// Whether the login page is still waiting for the server's description of itself, which decides the form that it
+    /// shows.
     pub fn is_login_loading(&self) -> bool {
         self.model.account.is_none() && self.about.value().is_none() && self.about.is_loading()
     }
@@ -63,7 +65,7 @@ impl App {
         self.session.workspace.tab()
     }
 
-    /// The list and its search.
+    /// The sidebar, with its list of conversations and its search field.
     pub fn sidebar(&self) -> SidebarView<'_> {
         self.session.workspace.sidebar_view(self.cx())
     }
@@ -78,8 +80,8 @@ impl App {
         self.session.workspace.conversation()
     }
 
-    /// The present id of the conversation to which [`Cmd::Write`](crate::app::Cmd::Write) has bound a composer. It differs
-    /// once a provisional conversation has got its real id.
+    /// Translates a conversation id that a view got from [`Cmd::Write`](crate::app::Cmd::Write). The result differs
+    /// only if a provisional conversation has been given a new id since.
     pub fn current_id(&self, conversation: u64) -> u64 {
         self.session.workspace.composers.current_id(conversation)
     }
@@ -119,12 +121,12 @@ impl App {
         self.session.workspace.question.as_ref().map(|asked| &asked.question)
     }
 
-    /// The error that belongs to no field.
+    /// The error message that is shown for the whole window, if there is one.
     pub fn notice(&self) -> Option<&str> {
         self.session.workspace.notice.as_ref().map(|notice| notice.text.as_str())
     }
 
-    /// What [`Msg::Back`] leaves; `None` if there is only the list.
+    /// The topmost layer, which [`Msg::Back`] closes; `None` if only the sidebar is shown.
     pub fn on_top(&self) -> Option<Top> {
         if self.can_leave_server_page() && self.question().is_none() {
             return Some(Top::Server);
@@ -148,7 +150,8 @@ impl App {
         workspace.positions.clone().into_iter().chain(open).collect()
     }
 
-    /// Whether a row is outlined, because the question or the panel is about it, or the user has jumped to it.
+    /// Whether a message is outlined. That is the case if the open question or the panel refers to it, or the user has
+    /// jumped to it.
     pub fn is_marked(&self, row_id: RowId) -> bool {
         let Some(number) = row_id.number() else { return false };
         if let Some(Question::Delete(numbers)) = self.question() {
@@ -157,12 +160,12 @@ impl App {
         self.panel().marked_message().or_else(|| self.session.workspace.chat.as_ref()?.target) == Some(number)
     }
 
-    /// Whether the end of the program would lose input that is not on disk, so that a browser has to ask first.
+    /// Whether closing the page would lose input that is not on disk. A browser then asks before it unloads the page.
     pub fn would_lose_input(&self) -> bool {
         self.session.workspace.loss_on_quit(self.cx()).is_some()
     }
 
-    /// Whether there are drafts or unsent messages. They are lost with a profile that is not stored.
+    /// Whether there are drafts or unsent messages. Closing the page loses them if the profile is kept only in memory.
     pub fn has_unsent(&self) -> bool {
         let has_queued = self.model.outbox.values().any(|outgoing| outgoing.write.is_send());
         has_queued || self.session.workspace.composers.draft_count() > 0
@@ -183,7 +186,8 @@ impl App {
         })
     }
 
-    /// The button for [`strings::banner`].
+    /// Label and input of the button beside the text of [`strings::banner`]; `None` if the user can do nothing about
+    /// it.
     fn remedy(&self) -> Option<(&'static str, Msg)> {
         if self.is_logged_out() {
             return Some((strings::LOG_IN, login::Input::Open.into()));

@@ -1,4 +1,4 @@
-//! What the driver reports: its model, the changes to that, and the answers to commands.
+//! Handles the driver's events: its initial model, changes to the model, and answers to commands.
 
 use super::state::{App, DriverState, Page, Parts};
 use super::subscriptions::Subscriptions;
@@ -9,10 +9,11 @@ use crate::app::strings;
 use crate::command::{Command, Failure};
 use crate::model::{Contact, Delta, LinkState, Model, Text};
 
-/// Time after a connection ends or begins in which nobody is assumed to be offline. Nodes wait as long (ADR 14).
+/// For this many milliseconds after a connection ends or begins, users who were online are still shown as online. Nodes
+/// use the same grace period (ADR 14).
 ///
-/// A new connection reports who is online only after `watch`, and nothing marks the end of that report. Those who were on
-/// the same node have to reconnect too.
+/// A new connection learns who is online only after its `watch` request, and nothing marks the end of that report.
+/// Users who were connected to the same node need time to reconnect too.
 const PRESENCE_GRACE_MS: u64 = 4_000;
 
 impl App {
@@ -20,7 +21,8 @@ impl App {
         self.model.link.state == LinkState::Online
     }
 
-    /// Takes the model of a driver that has started. A browser's worker may send it again at any time.
+    /// Replaces the model with that of a newly started driver. In a browser, the worker may send a whole model again at
+    /// any time.
     pub(super) fn handle_started(&mut self, model: Model) {
         let previous = std::mem::replace(&mut self.model, model);
         let username = |model: &Model| model.account.as_ref().map(|account| account.username.clone());
@@ -30,7 +32,8 @@ impl App {
             self.model.inherit_provisional(previous);
         }
         if self.model.account.is_none() || self.model.is_revoked() {
-            // A browser has restored these from before the reload, and the login has ended since.
+            // A browser may have restored the search text and scroll positions from before a reload. They belong to a
+            // login that has ended since.
             self.session.cache.searched = Text::default();
             self.session.workspace.positions.clear();
         }
@@ -53,7 +56,8 @@ impl App {
 
     pub(super) fn handle_changes(&mut self, deltas: &[Delta]) {
         let was_online = self.is_online();
-        // What comes before a logout belongs to a session that is dropped, and no part of the next may see it.
+        // Deltas up to the last `Wipe` belong to a login that has ended. They update the model, but the parts of the
+        // next login must not see them.
         let session_start = deltas.iter().rposition(|delta| matches!(delta, Delta::Wipe)).map_or(0, |index| index + 1);
         let (ended, deltas) = deltas.split_at(session_start);
         if !ended.is_empty() {
@@ -98,7 +102,7 @@ impl App {
         }
     }
 
-    /// Follows the provisional conversations that have got another id.
+    /// Moves the state of each provisional conversation that the model has given a new id.
     fn settle_provisional(&mut self) {
         for renumbered in self.model.settle_provisional() {
             let Parts { cx, workspace, out, .. } = self.parts();
@@ -121,7 +125,8 @@ impl App {
 
     /// Fetches what may have changed, or could not be fetched, while there was no connection.
     fn handle_connected(&mut self) {
-        // A user who is logged out later keeps on reading, and the banner shows the logout.
+        // If the login ends from now on, the main page stays open with a banner, instead of being replaced by the login
+        // page.
         self.login.is_wanted = false;
         self.about.ask(Command::About, &mut self.out);
         self.session.cache.handle_connected(&mut self.out);

@@ -10,7 +10,8 @@ use crate::app::panel::Panel;
 use crate::files::cache_key;
 use crate::model::{Attachment, Blob};
 
-/// Previews of a list on the panel that are loaded. The panel has no viewport to go by.
+/// Most previews that are loaded for a list on the panel. A fixed limit is needed because the panel does not report
+/// which rows are visible.
 const PANEL_PREVIEWS_MAX: usize = 64;
 
 /// The pictures of the open conversation that are in memory, and those on the panel.
@@ -23,7 +24,8 @@ pub struct Gallery<'a> {
     pub(super) cx: Context<'a>,
 }
 
-/// A file, with the row that shows it; `None` for one outside the timeline.
+/// An attachment, and the row of the timeline that shows it. The row is `None` for an attachment on the panel or in the
+/// composer.
 type Shown<'a> = (Option<RowId>, &'a Attachment);
 
 impl<'a> Gallery<'a> {
@@ -76,8 +78,11 @@ impl<'a> Gallery<'a> {
         Some(FileAction::View(*neighbour).into())
     }
 
-    /// The inputs that load the next few previews which the panel, the composer and these `rows` lack. `is_cached` is asked
-    /// about all previews that are needed, so that a program knows which to keep.
+    /// Returns the inputs that download missing previews for the panel, the composer and the timeline's `rows`, limited
+    /// to the number of downloads that may start now.
+    ///
+    /// `is_cached` is called for every preview that is needed, so that the program can also use it to mark cache
+    /// entries as in use.
     pub fn missing_previews(
         self,
         rows: impl Iterator<Item = RowId>,

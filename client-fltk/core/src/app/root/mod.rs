@@ -1,12 +1,12 @@
 //! The root of the view model. It owns all parts, and is the only code that sees more than one of them.
 //!
 //! * `state`: [`App`], and the session that a logout drops.
-//! * `msg`: its inputs. `update` passes them on, `driver` handles those of the driver, and `actions` what parts ask for.
-//! * `display`: what views read.
+//! * `msg`: the inputs. `update` routes them, `driver` handles the events of the driver, and `actions` the requests of parts.
+//! * `display`: the getters that views use.
 //! * `workspace`: the parts of the main page. `navigation` opens and closes them.
 //! * `quit`: the question before the program ends, and the wait for the driver.
 //! * `gallery`: the pictures that are shown, and the viewer.
-//! * `notifier` and `subscriptions`: what the system and the driver are told because of what is on the screen.
+//! * `notifier`: system notifications. `subscriptions`: the presence and room events that the driver is asked for.
 
 mod actions;
 mod display;

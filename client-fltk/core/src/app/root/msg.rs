@@ -5,12 +5,12 @@ use crate::app::{chat, composer, files, login, panel, settings, sidebar};
 use crate::model::{Delta, Model, Text};
 use crate::secret::Secret;
 
-/// Something that the driver has reported, that has happened to the window, or that the user has done.
+/// An input of the view model: an event from the driver, a change of the window, or an action of the user.
 #[derive(Debug)]
 pub enum Msg {
     /// The driver has started. The model has everything that the profile holds.
     Started(Box<Model>),
-    /// No driver runs. The text gives the reason, and is empty if none was started yet.
+    /// No driver is running. The text says why it could not start, and is empty if the user has yet to name a server.
     NotStarted(String),
     /// The driver has changed the model.
     Changed(Vec<Delta>),
@@ -19,19 +19,19 @@ pub enum Msg {
     /// The disk has failed, and the driver has ended.
     Broken(String),
 
-    /// Time has passed, or a view only wants to be updated.
+    /// Carries no change. It advances the clock, so that timers fire and views are refreshed.
     Tick,
     /// The window has gained (true) or lost focus.
     Focus(bool),
     /// The window has become wide enough (true) or too narrow to show the panel beside the conversation.
     Wide(bool),
-    /// The system has this theme, which is dark or light.
+    /// The operating system's theme, which is either dark or light.
     SystemTheme(Theme),
-    /// The browser has this subscription to push notifications.
+    /// The current state of the browser's subscription to push notifications.
     PushSubscription(PushSubscription),
     /// The browser now holds this many voice recordings that are not attached to a draft yet.
     WaitingRecordings(usize),
-    /// The browser has reloaded the page, and has kept these.
+    /// The browser has reloaded the page, and passes the state that it kept across the reload.
     Restore {
         /// The result of [`App::positions`](super::App::positions).
         positions: Vec<(Place, Option<Position>)>,
@@ -40,9 +40,9 @@ pub enum Msg {
     },
     /// The messages in this range of numbers are in or near the viewport, so that others may be dropped from memory.
     Viewing {
-        /// Number of the first.
+        /// Number of the first message in the range.
         first: u64,
-        /// Number of the last.
+        /// Number of the last message in the range.
         last: u64,
     },
 
@@ -50,14 +50,15 @@ pub enum Msg {
     ChangeServer,
     /// The user has entered this client link or address.
     Connect(String),
-    /// The link with which the driver has started has the code of an invitation, a password reset or a login.
+    /// The code of an invitation, a password reset or a login, from the link with which the driver was started.
     Code(Secret),
-    /// That link cannot be used, for this reason. A driver that runs uses the profile's cluster.
+    /// The link that the user has entered or opened cannot be used, for this reason. A running driver stays with the
+    /// profile's cluster.
     LinkRefused(String),
 
-    /// The user leaves what is [on top](super::App::on_top).
+    /// Closes the [topmost layer](super::App::on_top) of the window.
     Back,
-    /// Like [`Msg::Back`], but it does not leave a conversation, which has a button for that.
+    /// Like [`Msg::Back`], except that it never closes the open conversation.
     Escape,
     /// The user confirms the open question.
     Confirm,
@@ -74,7 +75,7 @@ pub enum Msg {
     /// The user wants to quit. [`Cmd::Quit`](crate::app::Cmd::Quit) follows once the driver has stored the drafts, unless
     /// something would be lost, in which case a question opens. The program must keep delivering replies until then.
     Quit,
-    /// The user or the program wants something that belongs to no part.
+    /// A request that the root handles itself, such as navigation.
     Act(Action),
 
     /// An input of the login page.
@@ -85,7 +86,7 @@ pub enum Msg {
     Chat(chat::Input),
     /// An input of a composer.
     Composer(composer::Input),
-    /// A report of the program about a file.
+    /// An event from the program about an attachment or a download.
     Files(files::Input),
     /// An input of the settings page.
     Settings(settings::Input),

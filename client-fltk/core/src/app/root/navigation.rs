@@ -1,4 +1,4 @@
-//! Opening and closing the parts of the main page. It never waits for a server, and asks before it drops input.
+//! Navigation on the main page. It never waits for a server, and asks the user before it discards unsaved input.
 
 use super::workspace::{Top, Workspace};
 use crate::app::base::{CacheUpdate, Cmd, Destination, Output, Place, Question, Route, Scope, Screen, Tab};
@@ -11,10 +11,10 @@ use crate::app::{composer, strings};
 use crate::command::Command;
 use crate::model::is_provisional;
 
-/// What stays open on the way to a destination.
+/// The parts that stay open when the user goes to a destination. The other pages of the panel are closed.
 #[derive(Clone, Copy)]
 struct Kept {
-    /// Number of pages of the panel, from the bottom up.
+    /// Number of the panel's pages that stay open, counted from the bottom of its stack.
     pages: usize,
     settings: bool,
 }
@@ -61,14 +61,16 @@ impl Workspace {
         self.unsaved(Kept::NOTHING, cx).is_some()
     }
 
-    /// The input that is dropped with everything that is not kept.
+    /// The kind of unsaved input that would be lost by closing everything except `kept`; `None` if there is no such
+    /// input.
     fn unsaved(&self, kept: Kept, cx: Context<'_>) -> Option<Unsaved> {
         let dropped_settings = self.settings.as_ref().filter(|_| !kept.settings);
         let in_settings = dropped_settings.is_some_and(|settings| settings.has_unsaved_input(cx.model));
         self.panel.unsaved_above(kept.pages, cx).or(in_settings.then_some(Unsaved::Changes))
     }
 
-    /// Whether a destination exists. If the user could not know that it does not, a notice says so.
+    /// Whether a destination can be opened. For a conversation or message that is no longer available, this also shows
+    /// a notice.
     fn is_reachable(&self, destination: &Destination, cx: Context<'_>, out: &mut Output) -> bool {
         let find = |id| cx.model.conversations.get(&self.composers.current_id(id));
         let why_not = match *destination {
@@ -130,7 +132,8 @@ impl Workspace {
         let kept = self.kept(&destination, cx);
         let uncovers_a_page = (1..self.panel.depth()).contains(&kept.pages);
         self.dismiss_notice_and_viewer();
-        // A page that has waited for a server may lead on at any time, and must not take these away.
+        // A page that was waiting for a server can navigate at any moment. That must not dismiss a question about
+        // logging out or quitting.
         self.question.take_if(|asked| !matches!(asked.question, Question::LogOut { .. } | Question::Quit(_)));
         self.panel.truncate(kept.pages, out);
         self.settings.take_if(|_| !kept.settings);
@@ -146,7 +149,8 @@ impl Workspace {
         out.push(focus);
     }
 
-    /// Opens a destination once everything in its way is closed. Returns the command that gives it focus.
+    /// Opens a destination, after the caller has closed the parts that cover it. Returns the command that focuses the
+    /// destination.
     fn arrive(&mut self, destination: Destination, cx: Context<'_>, out: &mut Output) -> Cmd {
         match destination {
             Destination::Conversation(id) => self.open_conversation(id, cx, out),
@@ -156,7 +160,7 @@ impl Workspace {
                 self.arrive(*best, cx, out);
                 self.composers.check_name(&name, cx, out);
             }
-            // The pages above those that are kept are closed already.
+            // The caller has already closed the pages, which is all that this destination asks for.
             Destination::Panel(_) => {}
             Destination::Message { conversation, number } => {
                 self.panel.move_search_beside();
@@ -166,13 +170,14 @@ impl Workspace {
             Destination::List => self.close_chat(cx, out),
             Destination::Search => return Cmd::FocusSearch,
             Destination::SearchMessages(text) => {
-                // The page reads its text from the cache, so it opens after that is stored.
+                // The search page reads its text from the cache, so the text is stored before the page opens.
                 out.act(CacheUpdate::Searched(text));
                 out.act(Screen::Search(Scope::Everywhere));
             }
             Destination::Tab(tab) => {
                 self.show_tab(tab, cx, out);
-                // What is typed next is a name, and not a message to the open conversation.
+                // On the other tabs the search field gets focus, because the user will type a name next and not a
+                // message.
                 return if tab == Tab::Settings { Cmd::FocusTop } else { Cmd::OfferSearch };
             }
             Destination::Screen(screen) => {
@@ -222,13 +227,14 @@ impl Workspace {
         }
     }
 
-    /// Opens the place of a link, or else the page that waits for it.
+    /// Opens the conversation or message of a link. If this device does not have it yet, opens a page that waits for
+    /// it.
     fn open_link(&mut self, linked: Place, cx: Context<'_>, out: &mut Output) {
         let id = self.composers.current_id(linked.conversation);
         let place = Place { conversation: id, ..linked };
         if !conversations::can_open(cx.model, place) {
             self.close_chat(cx, out);
-            // Only this device has ever known a provisional conversation, so there is nothing to wait for.
+            // A provisional conversation exists only on this device, so no server could supply a missing one.
             if !is_provisional(id) {
                 self.panel.open(Screen::Link(place), None, cx, out);
             }
@@ -254,7 +260,8 @@ impl Workspace {
         }
     }
 
-    /// Closes a conversation if it is open, because its being open would undo a write.
+    /// Closes a conversation if it is open. Called before hiding it or marking it as unread, which viewing it would
+    /// undo.
     pub(super) fn leave_if_open(&mut self, conversation: u64, cx: Context<'_>, out: &mut Output) {
         if self.conversation() == Some(conversation) {
             self.go(Destination::List, cx, out);
@@ -277,7 +284,7 @@ impl Workspace {
         }
     }
 
-    /// Leaves what is on top.
+    /// Closes the topmost layer.
     pub(super) fn back(&mut self, cx: Context<'_>, out: &mut Output) {
         match self.layers().first() {
             Some(Top::Question) => {
@@ -317,7 +324,7 @@ impl Workspace {
         route.tab == present.tab && route.place == present.place && route.screens == present.screens
     }
 
-    /// Goes back until only so many overlays are left, or a question has to be answered first.
+    /// Closes layers from the top until `kept` overlays remain. It stops early if closing a layer opens a question.
     fn close_overlays(&mut self, kept: usize, cx: Context<'_>, out: &mut Output) {
         for _ in kept..self.route().overlays {
             self.back(cx, out);
@@ -327,7 +334,8 @@ impl Workspace {
         }
     }
 
-    /// Shows as much of a route as can be restored.
+    /// Restores an entry of the browser's history: its tab, its conversation, and those of its pages that may be shown
+    /// again.
     fn follow_route(&mut self, route: Route, cx: Context<'_>, out: &mut Output) {
         self.question = None;
         if self.tab() != route.tab {
@@ -345,7 +353,8 @@ impl Workspace {
         }
     }
 
-    /// Opens a place where the user has left it, or else as a link does.
+    /// Opens a place at the scroll position at which the user left it. Without a stored position, it is opened like a
+    /// link.
     fn return_to(&mut self, place: Place, cx: Context<'_>, out: &mut Output) {
         let id = place.conversation;
         self.keep_position();

@@ -1,7 +1,7 @@
 //! Decides when a notification is raised or withdrawn, and when the window asks for attention. The clients only show it.
 //!
-//! A conversation has at most one notification, which the next replaces. It follows from the model and not from events,
-//! because after an outage a summary may be all that tells of new messages.
+//! A conversation has at most one notification, and a new one replaces it. Notifications are derived from the model and
+//! not from message events, because after an outage only a conversation's summary may reveal new messages.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,17 +14,17 @@ use crate::app::describe::{messages, notifications};
 use crate::app::strings;
 use crate::model::{Conversation, Delta, Model, Revision};
 
-/// Mentions that are remembered, after which only the unread ones are.
+/// Number of remembered mentions above which those that have been read are forgotten.
 const MENTIONS_KEPT: usize = 4096;
 
-/// What was already considered, and what is being shown.
+/// Remembers which messages have already had their chance to notify, and which notifications are being shown.
 #[derive(Debug, Default)]
 pub(super) struct Notifier {
-    /// True once the device has caught up. What was unread at that time is not new.
+    /// True once the first sync has finished. Messages that were already unread at that time do not notify.
     is_armed: bool,
-    /// Number of the newest unread message that was considered, by conversation.
+    /// For each conversation id, the number of the newest unread message that has already had its chance to notify.
     newest: BTreeMap<u64, u64>,
-    /// Conversation and number of each mention that was considered.
+    /// Conversation id and message number of each mention that has already had its chance to notify.
     mentions: BTreeSet<(u64, u64)>,
     shown: BTreeMap<u64, Shown>,
     /// Number of unread messages before the changes that are being handled.
@@ -39,7 +39,7 @@ struct Shown {
     read_before: u64,
 }
 
-/// A message that may be announced.
+/// A message that raises a notification, unless the user's settings or focus suppress it.
 #[derive(Clone, Copy)]
 struct Due {
     number: u64,
@@ -60,8 +60,8 @@ impl Notifier {
         self.unread_before = notifications::unread_total(cx.model, None, cx.now_ms);
     }
 
-    /// Handles changes that are already in the model. Nothing is announced unless the main page `is_shown`, and never for
-    /// the conversation that is `in_view`.
+    /// Raises and withdraws notifications after the model has applied `deltas`. `is_shown` tells whether the main page
+    /// is shown; if not, nothing is raised. The conversation `in_view` never notifies.
     pub(super) fn handle_changes(
         &mut self,
         deltas: &[Delta],
@@ -99,7 +99,8 @@ impl Notifier {
         }
     }
 
-    /// The newest unread message or mention in each conversation, if it was not considered before.
+    /// Finds the newest unread message or mention in each conversation that has not had its chance to notify, and
+    /// remembers it.
     fn find_unread(&mut self, model: &Model) -> BTreeMap<u64, Due> {
         let mut due = BTreeMap::new();
         for found in model.conversations.values() {
@@ -119,7 +120,8 @@ impl Notifier {
         due
     }
 
-    /// A notification must not keep a text that was deleted or replaced.
+    /// Withdraws a notification whose message `delta` deletes or edits. For an edit, a notification with the new text
+    /// is added to `due`.
     fn withdraw_outdated(&mut self, delta: &Delta, model: &Model, due: &mut BTreeMap<u64, Due>, out: &mut Output) {
         let Some((conversation, number)) = outdated(delta) else { return };
         if self.shown.get(&conversation).is_none_or(|shown| shown.number != number) {
@@ -134,7 +136,8 @@ impl Notifier {
         }
     }
 
-    /// An edit makes nothing unread, so the mention that it adds to a message which was read is known only from its event.
+    /// Adds an edit to `due` if it newly mentions the user. An edit does not make a message unread, so only its event
+    /// reveals such a mention.
     fn find_added_mention(&mut self, delta: &Delta, model: &Model, due: &mut BTreeMap<u64, Due>) {
         let Some((conversation, edit)) = edit_in(delta) else { return };
         let me = model.me();
@@ -168,7 +171,7 @@ impl Notifier {
         }
     }
 
-    /// Takes back everything that is shown, and begins anew.
+    /// Withdraws all notifications, clears the urgency hint, and resets the notifier.
     pub(super) fn withdraw_all(&mut self, out: &mut Output) {
         let previous = std::mem::take(self);
         for conversation in previous.shown.into_keys() {
@@ -181,7 +184,7 @@ impl Notifier {
 }
 
 impl Shown {
-    /// Whether its message was read, or is gone.
+    /// Whether the notification's message has been read, or is no longer available.
     fn is_read(self, conversation: u64, model: &Model) -> bool {
         let found =
             model.conversations.get(&conversation).filter(|found| !found.is_left() && found.cleared < self.number);

@@ -11,19 +11,21 @@ use crate::app::files::Downloads;
 use crate::app::login::Login;
 use crate::model::{LinkState, Model};
 
-/// Everything that a window shows.
+/// The root of the view model: the whole state of one window or browser tab.
 #[derive(Debug)]
 pub struct App {
-    /// Model of the driver, kept up to date by its events.
+    /// A copy of the driver's model, which the driver's events keep up to date.
     pub model: Model,
     /// Time of the last input, in Unix milliseconds.
     pub now_ms: u64,
-    /// The window, and the choices that the program has stored. The program sets them before the first input.
+    /// The state of the window and the device's stored preferences. The program loads the preferences before the first
+    /// input.
     pub device: Device,
     /// Host of the server that the user named last.
     pub server: String,
     pub(super) driver: DriverState,
-    /// While the server page is needed, its error, which may be empty.
+    /// `Some` while the page that asks for a server is shown. The string is the error on that page, and is empty if
+    /// there is none.
     pub(super) server_page: Option<String>,
     pub(super) about: Fetch<About>,
     pub(super) login: Login,
@@ -35,7 +37,7 @@ pub struct App {
 pub(super) enum DriverState {
     NotStarted,
     Running,
-    /// The disk has failed, for this reason.
+    /// The driver has ended because of a storage error. The string is the explanation for the user.
     Broken(String),
 }
 
@@ -62,7 +64,8 @@ pub enum Page {
     Broken,
 }
 
-/// The parts that can be changed while their context is borrowed.
+/// A split borrow of [`App`]: the read-only [`Context`], and mutable references to the parts that the context does not
+/// cover.
 pub(super) struct Parts<'a> {
     pub(super) cx: Context<'a>,
     pub(super) login: &'a mut Login,
@@ -89,7 +92,7 @@ impl App {
         }
     }
 
-    /// What parts need in order to describe themselves.
+    /// The read-only state that all parts and views share.
     pub fn cx(&self) -> Context<'_> {
         Context {
             model: &self.model,
@@ -121,12 +124,14 @@ impl App {
         }
     }
 
-    /// Whether messages are shown although their user is not logged in any more.
+    /// Whether the login has ended while the account's messages are still on this device, for example because the token
+    /// expired.
     pub fn is_logged_out(&self) -> bool {
         self.model.account.is_some() && matches!(self.model.link.state, LinkState::LogInNeeded { .. })
     }
 
-    /// Drops everything that belongs to the login, after telling the program what to release.
+    /// Drops all state of the current login, and tells the program to cancel its downloads, delete its attachments and
+    /// withdraw its notifications.
     pub(super) fn end_session(&mut self) {
         let Session { mut downloads, workspace, mut notifier, .. } = std::mem::take(&mut self.session);
         workspace.close(&mut self.out);

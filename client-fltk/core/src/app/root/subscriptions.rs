@@ -10,7 +10,7 @@ use crate::app::describe::{conversations, rooms};
 use crate::command::Command;
 use crate::model::{Model, is_orphaned};
 
-/// What the driver was last told.
+/// The room and the users that were last sent to the driver. A command is sent only when they change.
 #[derive(Debug, Default)]
 pub(super) struct Subscriptions {
     room: Option<u64>,
@@ -32,7 +32,8 @@ impl Subscriptions {
     }
 }
 
-/// The members of the first conversations in the list, and those on the panel or in the results of a search. Sorted.
+/// The sorted ids of the users whose presence may be visible: the members of the open and the topmost conversations,
+/// the people on the panel, and the search results.
 fn users_to_watch(workspace: &Workspace, model: &Model) -> Vec<u64> {
     let listed = workspace.conversation().into_iter().chain(conversations::in_order(model));
     let members = listed.filter_map(|id| model.conversations.get(&id)).flat_map(|found| found.members.keys().copied());

@@ -1,4 +1,4 @@
-//! The one entry point for inputs.
+//! [`App::update`], through which every input enters the view model.
 
 use super::msg::Msg;
 use super::state::{App, DriverState, Page, Parts};
@@ -100,7 +100,8 @@ impl App {
         workspace.back(cx, out);
     }
 
-    /// Has the program replace the driver.
+    /// Tells the program to replace the driver with one for `link`, after saving the drafts and cancelling the
+    /// downloads.
     fn connect(&mut self, link: String) {
         let address = link.trim().split_once("://").map_or(link.trim(), |(_, rest)| rest);
         self.server = address.split(['/', '#']).next().unwrap_or_default().to_owned();
@@ -150,7 +151,8 @@ impl App {
         self.out.push(Cmd::FocusTop);
     }
 
-    /// Lets the parts catch up with the time, and with what is on the screen now. None of this may ask the root for more.
+    /// Runs at the end of every input, so that the parts can react to the time and to what is now on the screen. The
+    /// action queue has been drained by then, so nothing here may add an [`Action`].
     fn poll(&mut self) {
         let is_main = self.page() == Page::Main;
         let is_driver_running = self.driver == DriverState::Running;
@@ -171,7 +173,7 @@ impl App {
         self.session.downloads.cancel(|job| job.purpose == Use::View && viewed != Some(job.id), &mut self.out);
     }
 
-    /// Shows the warning, once, if the login has reported that the password was reset.
+    /// If the last login has reported a password reset, opens the warning about it. The warning is shown only once.
     fn warn_of_password_reset(&mut self) {
         let time_ms = std::mem::take(&mut self.model.reset_ms);
         let Parts { cx, workspace, out, .. } = self.parts();
@@ -186,7 +188,8 @@ impl App {
         workspace.go(destination, cx, out);
     }
 
-    /// Replaces a contact with its conversation, which is added to the model if there is none.
+    /// Replaces a contact in `destination` with the direct conversation with that contact. A provisional conversation
+    /// is created if there is none yet.
     fn resolve_contact(&mut self, destination: Destination) -> Destination {
         match destination {
             Destination::Contact(contact) => Destination::Conversation(self.model.begin_direct(&contact)),

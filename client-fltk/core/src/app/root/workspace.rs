@@ -24,7 +24,7 @@ pub(super) struct Workspace {
     pub(super) composers: Composers,
     pub(super) panel: Panel,
     pub(super) settings: Option<Settings>,
-    /// Where the user has left each place; `None` at its newest message.
+    /// The scroll position at which the user left each place; `None` means scrolled to the newest message.
     pub(super) positions: BTreeMap<Place, Option<Position>>,
     /// Content id of the picture in the viewer.
     pub(super) viewed: Option<u64>,
@@ -43,30 +43,31 @@ pub(super) struct Quitting {
 #[derive(Debug)]
 pub(super) struct Asked {
     pub(super) question: Question,
-    /// When it appeared, in Unix milliseconds.
+    /// When the question appeared, in Unix milliseconds.
     asked_ms: u64,
 }
 
-/// An error that belongs to no field.
+/// An error message that is shown for the whole window, and not beside a field.
 #[derive(Debug)]
 pub(super) struct Notice {
     pub(super) text: String,
-    /// False until the input that raised it is finished. Until then, navigation does not dismiss it.
+    /// False while the input that raised the notice is still being handled. Navigation caused by that same input must
+    /// not dismiss the notice before the user has seen it.
     was_shown: bool,
 }
 
-/// Part of the window that Back leaves, from the top down.
+/// A layer of the window that Back closes. The variants are ordered from the topmost layer to the lowest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Top {
     /// The open question.
     Question,
-    /// The server page, if there is a driver to return to.
+    /// The page that asks for a server. Back closes it only if a driver is running.
     Server,
     /// The picture in the viewer.
     Viewer,
     /// The error notice.
     Notice,
-    /// Selection mode.
+    /// The mode in which the user selects several messages.
     Selecting,
     /// The list of people or emoji in the composer.
     Completion,
@@ -108,7 +109,7 @@ impl Workspace {
         }
     }
 
-    /// Everything that Back leaves one after the other, from the top down.
+    /// The open layers, topmost first. Each page of the panel is a layer of its own.
     pub(super) fn layers(&self) -> Vec<Top> {
         let composer = self.composers.shown();
         let count = usize::from;
@@ -127,7 +128,7 @@ impl Workspace {
         layers.into_iter().flat_map(|(layer, count)| std::iter::repeat_n(layer, count)).collect()
     }
 
-    /// Whether this conversation is open, and the user has turned to nothing else.
+    /// Whether this conversation is open, and no other layer is above it.
     pub(super) fn is_on_top(&self, conversation: u64) -> bool {
         self.conversation() == Some(conversation) && self.layers() == [Top::Chat]
     }
@@ -159,7 +160,7 @@ impl Workspace {
 
     pub(super) fn update_composer(&mut self, input: composer::Input, cx: Context<'_>, out: &mut Output) {
         match input {
-            // Enter belongs to the question, even if it has reached the field first.
+            // While a question is open, Enter must not send, even if the field still had focus and received the key.
             composer::Input::Send { conversation, text } if self.question.is_some() => {
                 self.composers.put_back(conversation, &text, cx.now_ms, out);
                 out.push(Cmd::FocusTop);
@@ -187,7 +188,7 @@ impl Workspace {
     }
 
     pub(super) fn compose(&mut self, change: Compose, cx: Context<'_>, out: &mut Output) {
-        // The list of replies would cover the composer.
+        // In a narrow window the panel covers the composer, so it has to close for the user to write the reply.
         if matches!(change, Compose::Reply(_)) && !cx.device.is_wide {
             out.act(Destination::Panel(0));
         }
@@ -224,7 +225,8 @@ impl Workspace {
         out.push(Cmd::FocusTop);
     }
 
-    /// Does what the open question has asked about.
+    /// Carries out the action that the open question is about. A destructive question ignores confirmations during its
+    /// first [`CONFIRM_DELAY_MS`].
     pub(super) fn confirm(&mut self, cx: Context<'_>, out: &mut Output) {
         let may_confirm =
             |asked: &mut Asked| !asked.question.is_destructive() || cx.now_ms >= asked.asked_ms + CONFIRM_DELAY_MS;
@@ -247,7 +249,7 @@ impl Workspace {
         }
     }
 
-    /// Attaches a file to the form on top, or else to the message in the composer.
+    /// Attaches a file to the top page of the panel if that page takes files, and otherwise to the visible composer.
     pub(super) fn add_file(&mut self, source: u64, name: &str, size: u64, cx: Context<'_>, out: &mut Output) {
         let is_chat_covered = self.is_chat_covered();
         if let Some(files) = self.panel.staging() {
@@ -286,13 +288,14 @@ impl Workspace {
         }
     }
 
-    /// Saves the drafts. The next driver deletes the bytes of files that are in none, so those being read are given up.
+    /// Saves the drafts before the driver is replaced. Files that are still being read are removed with a notice,
+    /// because they are in no draft, and a new driver deletes such files.
     pub(super) fn prepare_for_new_driver(&mut self, cx: Context<'_>, out: &mut Output) {
         for source in Vec::from_iter(self.composers.unread_files()) {
             self.handle_prepared(source, Err(PrepareError::ServerChanged), cx, out);
         }
         self.composers.save(cx.model, out);
-        // The settings page would hide a notice about the link.
+        // The settings page is closed, because it would hide a notice that the new link was refused.
         if !self.has_unsaved_input(cx) {
             self.go_without_asking(Destination::Tab(Tab::Chats), cx, out);
         }
@@ -329,7 +332,8 @@ impl Workspace {
         Some(model.room(self.conversation()?)?.settings.name.clone())
     }
 
-    /// Follows changes that are already in the model. `open_room` is [`Workspace::open_room_name`] from before them.
+    /// Updates the parts after the model has applied `deltas`. `open_room` is the result of
+    /// [`Workspace::open_room_name`] from before the deltas were applied.
     pub(super) fn handle_changes(
         &mut self,
         deltas: &[Delta],
@@ -347,7 +351,8 @@ impl Workspace {
                     self.reset_chat(conversation, cx, out);
                 }
                 Delta::OrphanHistory => {
-                    // This also takes a room out of the model, although nobody has deleted it.
+                    // Orphaning also removes the room's id from the model, which must not be reported as a deletion of
+                    // the room.
                     open_room = None;
                     self.handle_orphaned(cx, out);
                 }
@@ -366,7 +371,8 @@ impl Workspace {
         self.panel.handle_changes(deltas, self.conversation(), cx, out);
     }
 
-    /// Drops what refers to the history that the cluster no longer has. Its ids and numbers may be reused.
+    /// Handles a restore or rollback of the cluster. It drops all state that holds conversation ids or message numbers,
+    /// because the cluster may reuse them.
     fn handle_orphaned(&mut self, cx: Context<'_>, out: &mut Output) {
         self.composers.handle_orphaned(cx.now_ms, out);
         self.positions.clear();
@@ -377,7 +383,7 @@ impl Workspace {
         out.notice(strings::HISTORY_ORPHANED);
     }
 
-    /// Drops all that belongs to a conversation which no longer exists.
+    /// Drops the composer of a conversation that no longer exists, and closes the conversation if it is open.
     fn forget(&mut self, conversation: u64, cx: Context<'_>, out: &mut Output) {
         self.composers.forget(conversation, out);
         if self.conversation() == Some(conversation) {
@@ -385,7 +391,7 @@ impl Workspace {
         }
     }
 
-    /// Replaces the state of the open conversation, because its messages in memory are other ones now.
+    /// Recreates the state of the open conversation, after the model has replaced or dropped its messages.
     fn reset_chat(&mut self, conversation: u64, cx: Context<'_>, out: &mut Output) {
         self.dismiss_question_of_chat();
         self.chat = Some(Chat::open(conversation, cx.model, out));
@@ -396,7 +402,8 @@ impl Workspace {
             .take_if(|asked| asked.question.is_of_chat() || matches!(asked.question, Question::DiscardEdit(_)));
     }
 
-    /// Opens the conversation again in a new model, which lacks the history that was fetched.
+    /// Reopens the open conversation after the whole model was replaced. The new model lacks the older messages that
+    /// had been fetched.
     pub(super) fn reopen_chat(&mut self, cx: Context<'_>, out: &mut Output) {
         match self.conversation() {
             Some(conversation) if cx.model.conversations.contains_key(&conversation) => {
@@ -409,7 +416,7 @@ impl Workspace {
         self.panel.handle_changes(&[], self.conversation(), cx, out);
     }
 
-    /// Follows a provisional conversation to its new id.
+    /// Moves the composer, the panel's pages and the open conversation from a provisional id to the new id.
     pub(super) fn renumber(&mut self, renumbered: Renumbered, cx: Context<'_>, out: &mut Output) {
         self.composers.renumber(renumbered, cx, out);
         self.panel.renumber(renumbered.from, renumbered.to);
@@ -419,7 +426,7 @@ impl Workspace {
         }
     }
 
-    /// Finishes an input.
+    /// Runs at the end of every input.
     pub(super) fn poll(&mut self, cx: Context<'_>, out: &mut Output) {
         self.composers.poll(cx, out);
         if let Some(notice) = &mut self.notice {
@@ -431,7 +438,7 @@ impl Workspace {
         }
     }
 
-    /// Has the program release the files of all parts, because the login has ended.
+    /// Tells the program to delete the attachments of all composers and pages, because the login has ended.
     pub(super) fn close(mut self, out: &mut Output) {
         self.composers.close(out);
         self.panel.truncate(0, out);

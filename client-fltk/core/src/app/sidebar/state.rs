@@ -30,7 +30,8 @@ pub struct Sidebar {
     search: Search,
 }
 
-/// One search. Each change of the text begins another, so that no result outlives the text for which it was found.
+/// The state of one search. Each change of the search text replaces it, so that results of an older text are never
+/// shown.
 #[derive(Debug, Default)]
 struct Search {
     text: String,
@@ -240,7 +241,8 @@ impl<'a> SidebarView<'a> {
         self.composers.get(id).is_some_and(|composer| composer.is_shown() || composer.has_content())
     }
 
-    /// Whether only a search lists a conversation: it is hidden, and has nothing new.
+    /// Whether a conversation appears only in search results, because it is hidden, has nothing unread, and has no
+    /// draft.
     fn is_put_away(self, id: u64) -> bool {
         let model = self.cx.model;
         conversations::is_hidden(model, id) && !conversations::has_unread(model, id) && !self.is_in_use(id)
@@ -263,7 +265,8 @@ impl<'a> SidebarView<'a> {
             listed.push(Listed::Heading(strings::PEOPLE));
             listed.extend(people);
         }
-        // The rows below the people wait for them, so that they do not move.
+        // Rooms are listed below people. They appear only once the people have arrived, so that no row moves under the
+        // pointer.
         if search.total.is_none() {
             return listed;
         }

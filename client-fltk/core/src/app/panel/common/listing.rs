@@ -14,10 +14,11 @@ use crate::model::Person;
 /// Items on one page of most lists.
 pub(in crate::app::panel) const PAGE: u64 = 50;
 
-/// Makes the request for a search pattern, and for the page after these items.
+/// Builds the request for the next page, from the search pattern and the items fetched so far.
 type Query<T> = Box<dyn Fn(&str, &[T]) -> Command>;
 
-/// The items that were fetched so far. All of them match the search text at all times, and none moves when a reply comes.
+/// A paged list of items from the servers. Its items always match the current search text, and a reply never moves an
+/// item that is already shown.
 pub(in crate::app::panel) struct Listing<T> {
     query: Query<T>,
     filter: String,
@@ -71,7 +72,7 @@ impl<T: Item> Listing<T> {
         FormField::search(hint, &self.filter)
     }
 
-    /// Completes the rows of the items with the state of the list.
+    /// Adds rows for the state of the list (failed, loading, empty, or more pages) to the rows of its items.
     pub(in crate::app::panel) fn rows(&self, entries: impl IntoIterator<Item = Row>, if_empty: &str) -> Vec<Row> {
         let more = self.has_more.then(|| Event::LoadMore.into());
         list_rows(entries, self.is_loading(), self.failure.as_deref(), more, if_empty)
@@ -111,8 +112,8 @@ impl<T: Item> List for Listing<T> {
     }
 
     fn set_filter(&mut self, text: String, out: &mut Output) {
-        // The items that match a longer text are the first of its results, so they can stay and nothing flickers. After
-        // any other change they would move when the reply comes.
+        // If the search text was only extended, the items that still match are the first results of the new search, so
+        // they stay and nothing flickers. After any other change they are dropped, because the reply would move them.
         let pattern = people::pattern(&text);
         let is_narrower = text.starts_with(&self.filter) && !text.contains(['*', '?']);
         self.items.retain(|item| is_narrower && item.matches(&pattern));
@@ -153,7 +154,8 @@ impl<T> From<admin::Page<T>> for Batch<T> {
 
 /// What a [`Listing`] can hold.
 pub(in crate::app::panel) trait Item: Sized {
-    /// The page in an answer, which follows so many items; `None` for another kind of answer.
+    /// Extracts the page of items from an answer. `skipped` is the number of items on earlier pages. Returns `None` for
+    /// another kind of answer.
     fn batch(answer: Answer, skipped: usize) -> Option<Batch<Self>>;
 
     /// Whether the servers would find the item. Only a list with a search field needs this.

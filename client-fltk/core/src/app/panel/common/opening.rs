@@ -1,7 +1,7 @@
-//! The page that waits for a write which leads into a room: creating it, or joining it.
+//! The page that is shown while a room is being created or joined.
 //!
-//! The room cannot be opened before the cluster has answered, but the user may type on. So this page has a field, and hands
-//! what was typed to the room.
+//! The room cannot be opened before the cluster has answered, but the user may already be typing. So this page has an
+//! input field, and passes its text to the room once that opens.
 
 use std::mem::take;
 
@@ -21,13 +21,13 @@ pub(in crate::app::panel) struct Opening {
     command: Option<Command>,
     request: Request,
     typed: TypeAhead,
-    /// The form that returns if the write fails.
+    /// The form to show again if the write fails.
     form: Option<Box<dyn Page>>,
     /// The room, if it has arrived while another page was on top.
     room: Option<u64>,
 }
 
-/// Where the write leads.
+/// The kind of room that the write opens, which decides what the text typed meanwhile means.
 pub(in crate::app::panel) enum Arrival {
     /// To a new room without members. What the user types are the names of people to add.
     EmptyRoom,

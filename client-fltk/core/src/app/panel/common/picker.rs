@@ -1,7 +1,7 @@
 //! Choosing people by typing their names, one after the other.
 //!
-//! Enter empties the field at once, so that the next name can follow. A name that the list cannot decide yet is looked up
-//! by a request of its own.
+//! Enter empties the field at once, so that the user can type the next name. If the search results for a name have not
+//! arrived yet, a separate request looks that name up.
 
 use wire::limits::PEOPLE_PER_REPLY_MAX;
 
@@ -24,7 +24,7 @@ pub(in crate::app::panel) struct Picker {
 pub(in crate::app::panel) enum Pick {
     /// This person has exactly that user name.
     Named(Person),
-    /// The name is a part of this person's alone, as the list showed when the user pressed Enter.
+    /// This person was the only search result when the user pressed Enter.
     OnlyMatch(Person),
     /// Nobody can be chosen, and the name is still in the field.
     Unclear(Status),
