@@ -123,9 +123,6 @@ impl<'d> Plan<'d> {
             });
             if line.deleted_ms.is_none() {
                 let password_hash = line.password_hash.as_ref().map(StoredCredential::as_deref).unwrap_or_default();
-                let admin = line.admin;
-                let suspended = line.suspended;
-                let reset_ms = line.reset_ms;
                 activations.push(Item::Activate {
                     person,
                     password_hash,

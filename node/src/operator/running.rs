@@ -353,7 +353,7 @@ impl RunningNode {
         if !(Duration::from_secs(1)..=JOIN_CODE_LIFETIME_MAX).contains(&valid) {
             return Err(RequestError::JoinCodeLifetime.into());
         }
-        let code = self.consensus.join_codes.issue(valid).await.map_err(|error| error.to_string())?;
+        let code = self.consensus.join_codes.issue(valid).await?;
         Ok(NewCode { code, expires_in_s: valid.as_secs(), peers: self.consensus.address() })
     }
 
@@ -385,9 +385,9 @@ impl RunningNode {
         let rotation = match finish {
             true => {
                 self.records.wait_until_resealed().await?;
-                Rotation::Adopted(self.consensus.retire_ca().await.map_err(|error| error.to_string())?)
+                Rotation::Adopted(self.consensus.retire_ca().await?)
             }
-            false => self.consensus.rotate_ca(replaces).await.map_err(|error| error.to_string())?,
+            false => self.consensus.rotate_ca(replaces).await?,
         };
         let (pin, waits_for) = match rotation {
             Rotation::Adopted(pin) => (pin, None),
@@ -434,11 +434,7 @@ impl Monitored for RunningNode {
         let no_leader = (!self.consensus.is_current().await).then(|| leadership.waiting_for());
         let copying = || (!leadership.votes()).then(|| "this server is catching up".to_owned());
         let waits = self.consensus.rollback_guard.waits_for().or_else(copying);
-        let files = if no_leader.is_none() {
-            self.consensus.files.check_caught_up().await.map_err(|error| error.to_string()).err()
-        } else {
-            None
-        };
+        let files = if no_leader.is_none() { self.consensus.files.check_caught_up().await.err() } else { None };
         let full = (!self.consensus.space.has_free_space() || leadership.is_paused())
             .then(|| self.consensus.space.warnings(leadership).join("; "));
         let leaving = self.leaving.load(Relaxed).then(|| "this server is stopping".to_owned());

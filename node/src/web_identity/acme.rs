@@ -287,8 +287,8 @@ impl Attempt {
     async fn new_order(&mut self, account: &Account) -> Result<Order, OrderError> {
         let identifiers: Vec<_> = self.names.iter().cloned().map(Identifier::Dns).collect();
         let order = account.new_order(&NewOrder::new(&identifiers)).await?;
-        self.acme.order = Some(order.url().into());
         self.keys.next_leaf = new_key()?.serialize_der();
+        self.acme.order = Some(order.url().into());
         self.commit().await?;
         Ok(order)
     }
@@ -325,8 +325,8 @@ impl Attempt {
         let request =
             NewAccount { contact: contact.as_slice(), terms_of_service_agreed: true, only_return_existing: false };
         let (account, credentials) = builder().create(&request, self.acme.directory.clone(), None).await?;
-        self.acme.thumbprint = Some(account.key_thumbprint().into());
         self.keys.account = serde_json::to_string(&credentials)?;
+        self.acme.thumbprint = Some(account.key_thumbprint().into());
         self.commit().await?;
         Ok(account)
     }

@@ -230,7 +230,7 @@ impl Operator<'_> {
         Ok(self.account(name).await?.person.user)
     }
 
-    fn sources(&self) -> &Sources {
+    pub(super) fn sources(&self) -> &Sources {
         &self.backend.cluster.sources
     }
 }
