@@ -10,8 +10,8 @@ use super::record::RecordId;
 /// A cluster record exists, but this node cannot make sense of its bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "the cluster record {id} cannot be read: {defect}. If other servers have no such warning in `{NODE} status`, \
-     replace this server. Otherwise delete the record with `{NODE} records discard {id}`"
+    "the cluster record {id} cannot be read: {defect}. If other voters with this release have no such warning in \
+     `{NODE} status`, replace this server. Otherwise delete the record with `{NODE} records discard {id}`"
 )]
 pub struct UnreadableRecord {
     /// The record that cannot be read.

@@ -171,7 +171,8 @@ impl Records {
     /// Waits until all secrets are encrypted for the newest cluster CA, so that retiring the old CA loses none.
     ///
     /// # Errors
-    /// The wait has exceeded [`CALL_TIMEOUT`], or a record is unreadable and may therefore still need the old CA's key.
+    /// The wait has exceeded [`CALL_TIMEOUT`], or a record is unreadable. Such a record cannot be encrypted again, so an
+    /// operator has to decide about it first.
     pub async fn wait_until_resealed(&self) -> Result<(), RecordError> {
         self.load();
         if let Some(&record) = self.unreadable().first() {

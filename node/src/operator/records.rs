@@ -31,8 +31,8 @@ pub fn discard(directory: &Path, record: RecordId, yes: bool) -> Result<Unreadab
     let all: Vec<Unreadable> = admin::ask(directory, &Request::UnreadableRecords)?;
     let found = all.into_iter().find(|found| found.record == record).ok_or(RecordError::NotUnreadable(record))?;
     let warning = format!(
-        "This permanently deletes the cluster record {record} on all servers. {}\nIf other servers have no warning \
-         about this record in `{NODE} status`, their copies are intact: replace this server instead.",
+        "This permanently deletes the cluster record {record} on all servers. {}\nIf other voters with this release \
+         have no warning about this record in `{NODE} status`, their copies are intact: replace this server instead.",
         consequences(record)
     );
     confirm::ask(&warning, yes)?;

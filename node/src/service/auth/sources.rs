@@ -145,7 +145,7 @@ impl Sources {
     /// Creates an LDAP client with the stored settings.
     ///
     /// # Errors
-    /// No directory is configured, or this node cannot decrypt the service account's password.
+    /// No directory is configured, its record is unreadable, or this node cannot decrypt the service account's password.
     pub(crate) fn ldap_client(&self) -> Result<ldap::Client, SourceError> {
         let stored = self.records.read::<Directory>()?;
         let directory = stored.value.ok_or(SourceError::NotConfigured)?;
@@ -161,7 +161,7 @@ impl Sources {
     /// Creates an OpenID Connect client with the stored settings.
     ///
     /// # Errors
-    /// No provider is configured, or this node cannot decrypt the client secret.
+    /// No provider is configured, its record is unreadable, or this node cannot decrypt the client secret.
     pub(crate) fn oidc_client(&self) -> Result<oidc::Client, SourceError> {
         let stored = self.records.read::<Provider>()?;
         let provider = stored.value.ok_or(SourceError::NotConfigured)?;

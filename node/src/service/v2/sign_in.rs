@@ -386,25 +386,23 @@ async fn check_second_factor<C: Cluster>(
         };
     }
 
-    let key = factor_key(backend).await?;
     let now_s = backend.cluster.now_ms() / 1000;
-    let Some(factor) = factor else { return enrol(backend, user, request, &key, now_s) };
+    let Some(factor) = factor else { return enrol(backend, user, request, now_s).await };
     // A device may replace an existing second factor only shortly after it has asked, with a valid code, to remove it.
     if wants_to_enrol && factor.is_released_to(request.device, now_s * 1000) {
-        return enrol(backend, user, request, &key, now_s);
+        return enrol(backend, user, request, now_s).await;
     }
 
-    let otp = check_code(&request.otp, &factor, user, &key, now_s)?;
+    let otp = check_code(backend, &request.otp, &factor, user, now_s).await?;
     Ok(if request.remove { Proof::Remove(otp) } else { Proof::Otp(otp) })
 }
 
-/// Builds a new second factor from the TOTP secret in `request`, encrypted with `key`. The request's one-time code must
-/// match the secret, which shows that the user's authenticator app is set up.
-fn enrol<C: Cluster>(
+/// Builds a new second factor from the TOTP secret in `request`. The request's one-time code must match the secret, which
+/// shows that the user's authenticator app is set up.
+async fn enrol<C: Cluster>(
     backend: &Backend<C>,
     user: u64,
     request: &OwnedSignIn,
-    key: &[u8; 32],
     now_s: u64,
 ) -> Result<Proof, Rejection> {
     let Some(secret) = Secret::from_base32(&request.secret) else {
@@ -415,13 +413,21 @@ fn enrol<C: Cluster>(
     };
 
     let nonce = backend.entropy.bytes().map_err(no_randomness)?;
-    let sealed = secret.seal(key, nonce, user);
+    let sealed = secret.seal(&factor_key(backend).await?, nonce, user);
     let recovery = secret.recovery_codes().iter().filter_map(|code| recovery_digest(code)).collect();
     Ok(Proof::Enrol(SecondFactor { step, sealed, recovery, ..SecondFactor::default() }))
 }
 
-/// Compares a typed one-time code or recovery code with the user's stored second factor, whose secret `key` decrypts.
-fn check_code(typed: &str, factor: &SecondFactor, user: u64, key: &[u8; 32], now_s: u64) -> Result<Otp, Rejection> {
+/// Compares a typed one-time code or recovery code with the user's stored second factor.
+///
+/// A recovery code needs no key, so it works even if the cluster's key for TOTP secrets is lost or unreadable.
+async fn check_code<C: Cluster>(
+    backend: &Backend<C>,
+    typed: &str,
+    factor: &SecondFactor,
+    user: u64,
+    now_s: u64,
+) -> Result<Otp, Rejection> {
     if let Some(digest) = recovery_digest(typed) {
         if !factor.recovery.contains(&digest) {
             return Err(Rejection::from(&AdminRefusal::WrongOtp));
@@ -429,7 +435,7 @@ fn check_code(typed: &str, factor: &SecondFactor, user: u64, key: &[u8; 32], now
         return Ok(Otp::Recovery(digest));
     }
 
-    let Some(secret) = Secret::open(&factor.sealed, key, user) else {
+    let Some(secret) = Secret::open(&factor.sealed, &factor_key(backend).await?, user) else {
         return Err(Rejection::new(
             Code::OtpNeeded,
             "the servers were restored, and only recovery codes work. Then turn two-factor authentication off and on",
