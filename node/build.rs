@@ -12,9 +12,10 @@ fn main() -> io::Result<()> {
     println!("cargo::rerun-if-env-changed={VARIABLE}");
     let mut entries = Vec::new();
     if let Some(root) = env::var_os(VARIABLE).map(PathBuf::from) {
-        // Cargo runs this in the package's directory, which a relative path would not mean.
+        // Cargo runs this in the package's directory, which a relative path would not mean. The directory `v` is missing
+        // if `index.html` is only the placeholder of `cargo xtask cluster`.
         assert!(
-            root.is_absolute() && root.join("index.html").is_file(),
+            root.is_absolute() && root.join("index.html").is_file() && root.join("v").is_dir(),
             "{VARIABLE} must be the absolute path of the directory that `cargo xtask web` has written"
         );
         println!("cargo::rerun-if-changed={}", root.display());

@@ -32,6 +32,8 @@ mod strings;
 mod ui;
 mod widgets;
 
+// It is a dependency only for its feature `wasmbind`.
+use chrono as _;
 use wasm_bindgen::prelude::*;
 
 use crate::leptos::prelude::*;

@@ -9,7 +9,8 @@ pub const LIGHT: &str = "Light";
 pub const HIGH_CONTRAST: &str = "High contrast";
 pub const MESSAGES: &str = "Messages";
 pub const VIEW_LIMIT: &str = "Unread messages at a time";
-pub const VIEW_LIMIT_ABOUT: &str = "How many missed messages of a direct conversation to show at once.";
+pub const VIEW_LIMIT_ABOUT: &str =
+    "How many missed messages of a direct conversation to show at once. A button shows more.";
 pub const CURRENT_PASSWORD: &str = "Current password";
 pub const REPEAT_PASSWORD: &str = "Confirm new password";
 pub const CHANGE_PASSWORD: &str = "Change password";
