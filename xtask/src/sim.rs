@@ -16,7 +16,7 @@ const FRESH_SEEDS: &str = "100";
 const REPEATED_SEEDS: &str = "10";
 
 /// Seeds under which a kept plan runs, from its own on. A change of the code may move the times, so one is not enough.
-/// `cargo xtask mutants` moves the seed of a plan that no longer finds its bug within so many.
+/// `cargo xtask mutants` fails if a plan does not find its mutant within so many.
 pub(crate) const REGRESSION_SEEDS: u64 = 4;
 
 const BUILD: [&str; 8] = ["build", "--package", "sim", "--features", "sealed", "--profile", "sim", "--locked"];
@@ -45,7 +45,8 @@ pub(crate) fn test() -> Result<()> {
     };
     let run_plans = || {
         let seeds = REGRESSION_SEEDS.to_string();
-        let run_plan = |plan: &PathBuf| run(&title(plan), &["--seeds", &seeds, "--plan", &plan.to_string_lossy()]);
+        let run_plan =
+            |plan: &PathBuf| run(&title(plan), &["--regression", "--seeds", &seeds, "--plan", &plan.to_string_lossy()]);
         files_in(&regressions())?.iter().try_for_each(run_plan)
     };
     thread::scope(|scope| {

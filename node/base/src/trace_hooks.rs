@@ -1,9 +1,10 @@
-//! Trace hooks: report Raft steps to the simulator as they happen.
+//! Trace hooks: report Raft steps and edge cases to the simulator as they happen.
 //!
 //! In production no hook is installed, and each step costs one load and one branch.
 
 use std::sync::OnceLock;
 
+use serde::{Deserialize, Serialize};
 use wire::replication::entry::LogId;
 use wire::replication::rpc::Vote;
 
@@ -49,6 +50,51 @@ pub enum Step<'a> {
         /// Id of the conversation, and number of the message.
         message: (u64, u64),
     },
+    /// This node handles an edge case.
+    Reached(EdgeCase),
+}
+
+/// A rare situation in which a node once had a bug, and which cannot be observed from outside the node.
+///
+/// The plans in `tests/sim/regressions` name these cases, and fail if they no longer reach them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum EdgeCase {
+    /// A node that is a learner according to its own log grants a pre-vote.
+    LearnerGrantsPreVote,
+    /// A node that was started from a copy of its disk learns of a vote for itself that the copy lacks.
+    OwnElectionForgotten,
+    /// A leader has a learner to promote, but no majority has acknowledged its leadership recently enough.
+    PromotionWaitsForQuorum,
+    /// A leader's heartbeat has been unanswered for longer than the election timeout.
+    HeartbeatOutlastsElectionTimeout,
+    /// An append from a deposed leader arrives late, and contradicts what its successor has committed.
+    LateAppendContradictsCommit,
+    /// A node retries as many writes as it may have in flight, while further writes are queued.
+    FullPipelineRetried,
+    /// A node gives up a write because it has learned that a voter runs an older release.
+    WriteTooNewForVoter,
+    /// A node writes at an older cluster version than it otherwise would, because it does not know a voter's release.
+    UnknownVoterHoldsVersionBack,
+    /// A new snapshot cancels the transfer of an earlier one.
+    SnapshotDisplaced,
+    /// The stream of a snapshot fails before the last byte.
+    SnapshotTruncated,
+    /// The QUIC handshake of a joining node runs into the dial timeout.
+    JoinHandshakeTimesOut,
+    /// A joining node stops waiting for QUIC to drain the closed connection.
+    JoinDrainTimesOut,
+    /// The leader changes while a node waits for its answer to a forwarded join request.
+    LeaderChangesDuringForwardedJoin,
+    /// A node retries its join, and the leader cannot tell yet whether the member that it replaces is still running.
+    JoinRetriedBesideUncertainMember,
+    /// A node closes a silent peer link that QUIC's idle timeout has left open.
+    SilentLinkClosed,
+    /// A stopping node stops waiting for QUIC to drain its peer links.
+    ShutdownDrainTimesOut,
+    /// A write that the node would refuse for lack of space has the sequence number of a successful write.
+    UsedSeqWithoutSpace,
+    /// A sync request arrives while the session reads changes in order to push them.
+    SyncOvertakesPushRead,
 }
 
 static HOOK: OnceLock<fn(Step<'_>)> = OnceLock::new();
@@ -66,4 +112,9 @@ pub fn emit(step: Step<'_>) {
     if let Some(hook) = HOOK.get() {
         hook(step);
     }
+}
+
+/// Reports an edge case to the hook, if there is one.
+pub fn reached(case: EdgeCase) {
+    emit(Step::Reached(case));
 }

@@ -185,6 +185,11 @@ impl Machine {
         with(|kernel| kernel.network.sever(self.address()));
     }
 
+    /// Virtual time at which the last datagram that this machine has in flight arrives; `None` if it has none.
+    pub fn last_datagram_arrival(self) -> Option<Duration> {
+        with(|kernel| kernel.events.last_arrival_from(self.address()))
+    }
+
     /// Sets the condition of the disk, for the calls that begin from now on.
     pub fn set_disk(self, health: DiskHealth) {
         with(|kernel| kernel.hosts[self.0].disk.health = health);

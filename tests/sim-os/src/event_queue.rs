@@ -1,7 +1,7 @@
 //! The event queue: virtual time, scheduled events and blocked threads.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddrV4;
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Duration;
 
 use fastrand::Rng;
@@ -72,6 +72,12 @@ impl EventQueue {
         let slot = (self.now.saturating_add(after), self.scheduled);
         self.events.insert(slot, event);
         slot
+    }
+
+    /// Arrival time of the last datagram from `host` that is still in flight.
+    pub(crate) fn last_arrival_from(&self, host: Ipv4Addr) -> Option<Duration> {
+        let is_from_host = |event: &Event| matches!(event, Event::Datagram { from, .. } if *from.ip() == host);
+        self.events.iter().rfind(|(_, event)| is_from_host(event)).map(|((at, _), _)| *at)
     }
 
     /// Pops the next event, and advances the clock to it.

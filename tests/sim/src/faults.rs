@@ -9,8 +9,9 @@ use fastrand::Rng;
 use sim_os::{DiskHealth, Link, Machine, Process, WallClock};
 use wire::replication::command::CLUSTER_VERSION;
 
+use crate::coverage::Observed;
 use crate::plan::{Fault, Kind, Moment, Victim, pick};
-use crate::run_outcome::{count, lock};
+use crate::run_outcome::{count, lock, reach};
 use crate::servers::{self, Server};
 use crate::time::{POLL_INTERVAL, ms};
 use crate::users::device::Device;
@@ -37,6 +38,7 @@ pub(crate) fn cause(fault: Fault, devices: &[Arc<Device>], rng: &mut Rng) {
     let name = format!("{:?} of {}", fault.kind, if is_of_device { device.name } else { &server.name });
     sim_os::log(format_args!("FAULT {name} for {time:?}"));
     count(&format!("fault {:?}", fault.kind), 1);
+    note_reached(fault.kind, &server, devices);
     let others: Vec<Machine> =
         servers::all().iter().map(|other| other.machine).filter(|other| *other != machine).collect();
     let down = |end: &dyn Fn()| {
@@ -117,9 +119,27 @@ pub(crate) fn cause(fault: Fault, devices: &[Arc<Device>], rng: &mut Rng) {
     sim_os::log(format_args!("OVER {name}"));
 }
 
+/// Records the rare states that a fault of this `kind` causes if it hits `victim` now.
+fn note_reached(kind: Kind, victim: &Server, devices: &[Arc<Device>]) {
+    let is_logging_in = |server: &Server| {
+        server.process().is_some() && devices.iter().any(|device| device.is_logging_in_at(&server.name))
+    };
+    let observed = match kind {
+        Kind::PowerCut if watch::is_leader_behind_majority(victim.machine) => Observed::LeaderLosesPowerBehindMajority,
+        Kind::PowerCut if is_logging_in(victim) => Observed::PowerLossDuringLogin,
+        Kind::Blackout if servers::all().iter().any(|server| is_logging_in(server)) => Observed::PowerLossDuringLogin,
+        Kind::Kill if watch::is_changing_voters(victim.machine) => Observed::KillDuringVoterChange,
+        Kind::Removal if watch::leader() == Some(victim.machine) => Observed::LeaderRemoved,
+        _ => return,
+    };
+    reach(observed);
+}
+
 /// Chooses the victim, and returns while it is in the middle of some work.
 fn catch(victim: Victim, rng: &mut Rng) -> Option<Arc<Server>> {
-    let (any, slices) = (pick(rng, &servers::all()).machine, rng.u32(1..SLICES_MAX));
+    let servers_before = servers::all();
+    let any = pick(rng, &servers_before).machine;
+    let slices = rng.u32(1..SLICES_MAX);
     let machine = match victim {
         Victim::Any => any,
         Victim::Leader => watch::leader().unwrap_or(any),
@@ -130,7 +150,9 @@ fn catch(victim: Victim, rng: &mut Rng) -> Option<Arc<Server>> {
         }
         Victim::Next(moment) => watch::wait_for_moment(moment, TRIGGER_TIMEOUT)?,
     };
-    let server = servers::all().into_iter().find(|server| server.machine == machine)?;
+    // A removed server is no longer in the list.
+    let servers = if victim == Victim::Next(Moment::Removed) { servers_before } else { servers::all() };
+    let server = servers.into_iter().find(|server| server.machine == machine)?;
     if let Some(process) = server.process() {
         process.wait_slices(slices, POLL_INTERVAL);
     }

@@ -6,12 +6,14 @@
 //! * [`plan`]: derives a cluster, its tunables and its faults from a seed.
 //! * [`scenario`]: the stages of one run, which use [`servers`], [`users`], [`faults`] and [`persistent`].
 //! * [`watch`], [`checks`], [`run_outcome`]: the nodes' trace hooks, the invariants, and the result.
+//! * [`coverage`]: the rare states that a regression plan must reach.
 //! * [`runs`], [`failure`]: parallel runs, failure reports and shrinking.
 
 #![forbid(unsafe_code)]
 
 mod checks;
 mod copies;
+mod coverage;
 mod declarative;
 mod disks;
 mod failure;
@@ -30,7 +32,7 @@ mod watch;
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::ops::ControlFlow::{Break, Continue};
+use std::ops::ControlFlow::{self, Break, Continue};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -44,6 +46,9 @@ use crate::run_outcome::RunOutcome;
 
 /// Default number of seeds when no seed is given.
 const FRESH_SEEDS: u64 = 100;
+
+/// Seeds after which a regression plan that has not reached its states fails.
+const REGRESSION_SEEDS_MAX: u64 = 200;
 
 /// Latest end of a fault in a plan file. The rest of a run is for recovery and the final checks.
 const FAULTS_MS_MAX: u64 = 30_000;
@@ -67,6 +72,9 @@ struct Args {
     /// Read the cluster and its faults from a file; the seeds choose the rest
     #[arg(long, value_name = "FILE", conflicts_with = "nodes")]
     plan: Option<PathBuf>,
+    /// Continue with further seeds until one reaches the states in the plan's `reaches`, and fail if none of 200 does
+    #[arg(long, requires = "plan", conflicts_with = "trace")]
+    regression: bool,
     /// After a failure, remove the faults that it does not need, and write that plan to a file
     #[arg(long, value_name = "FILE", conflicts_with = "json")]
     shrink: Option<PathBuf>,
@@ -91,6 +99,10 @@ struct Summary {
     virtual_ms: u64,
     counts: BTreeMap<String, u64>,
     failures: BTreeMap<u64, String>,
+    /// Number of runs that have reached each rare state.
+    reached: BTreeMap<String, u64>,
+    /// Seeds that have reached all states in the plan's `reaches`.
+    reaching_seeds: Vec<u64>,
 }
 
 fn main() -> ExitCode {
@@ -127,20 +139,17 @@ fn command(args: &Args) -> Result<bool> {
     if !args.json {
         println!("seeds {first} to {last}");
     }
-    let (began, mut summary, mut failed) =
-        (rig::wait::now(), Summary { first_seed: first, ..Summary::default() }, None);
-    runs::many((first..=last).map(plan), |plan, mut outcome| {
-        if args.twice && outcome.failure.is_none() {
-            outcome.failure = repeat(&plan, &outcome).err().map(|error| format!("{error:#}"));
-        }
-        summary.add(plan.seed, &outcome);
-        let Some(failure) = &outcome.failure else { return Continue(()) };
-        if args.keep_going && !args.json {
-            println!("seed {}: {failure}", plan.seed);
-        }
-        failed.get_or_insert((plan, outcome));
-        if args.keep_going { Continue(()) } else { Break(()) }
-    })?;
+    let began = rig::wait::now();
+    let mut summary = Summary { first_seed: first, ..Summary::default() };
+    let mut failed = None;
+    runs::many((first..=last).map(plan), |plan, outcome| take(args, plan, outcome, &mut summary, &mut failed))?;
+    if args.regression && failed.is_none() && summary.reaching_seeds.is_empty() {
+        let further = (seeds..REGRESSION_SEEDS_MAX).map(|step| plan(first.wrapping_add(step)));
+        runs::many(further, |plan, outcome| {
+            take(args, plan, outcome, &mut summary, &mut failed)?;
+            if summary.reaching_seeds.is_empty() { Continue(()) } else { Break(()) }
+        })?;
+    }
     summary.seconds = began.elapsed().as_secs_f64();
     match failed {
         _ if args.json => println!("{}", serde_json::to_string(&summary)?),
@@ -150,7 +159,33 @@ fn command(args: &Args) -> Result<bool> {
     if kept.is_none() && summary.seeds >= FRESH_SEEDS {
         summary.check_write_coverage()?;
     }
+    if let (Some(plan), Some(file)) = (&kept, &args.plan)
+        && args.regression
+        && summary.failures.is_empty()
+    {
+        summary.check_reached(plan, file)?;
+    }
     Ok(summary.failures.is_empty())
+}
+
+/// Adds a run to the summary, and keeps it in `failed` if it is the first to fail. Returns whether to run more seeds.
+fn take(
+    args: &Args,
+    plan: Plan,
+    mut outcome: RunOutcome,
+    summary: &mut Summary,
+    failed: &mut Option<(Plan, RunOutcome)>,
+) -> ControlFlow<()> {
+    if args.twice && outcome.failure.is_none() {
+        outcome.failure = repeat(&plan, &outcome).err().map(|error| format!("{error:#}"));
+    }
+    summary.add(&plan, &outcome);
+    let Some(failure) = &outcome.failure else { return Continue(()) };
+    if args.keep_going && !args.json {
+        println!("seed {}: {failure}", plan.seed);
+    }
+    failed.get_or_insert((plan, outcome));
+    if args.keep_going { Continue(()) } else { Break(()) }
 }
 
 fn read_plan(file: &Path) -> Result<Plan> {
@@ -194,12 +229,36 @@ fn explain(args: &Args, plan: Plan, outcome: &RunOutcome) -> Result<()> {
 }
 
 impl Summary {
-    fn add(&mut self, seed: u64, outcome: &RunOutcome) {
+    fn add(&mut self, plan: &Plan, outcome: &RunOutcome) {
         (self.seeds, self.virtual_ms) = (self.seeds + 1, self.virtual_ms + outcome.virtual_ms);
-        self.failures.extend(outcome.failure.clone().map(|failure| (seed, failure)));
+        self.failures.extend(outcome.failure.clone().map(|failure| (plan.seed, failure)));
         for (what, times) in &outcome.counts {
             *self.counts.entry(what.clone()).or_default() += times;
         }
+        for state in &outcome.reached {
+            *self.reached.entry(state.to_string()).or_default() += 1;
+        }
+        if !plan.reaches.is_empty() && plan.reaches.iter().all(|state| outcome.reached.contains(state)) {
+            self.reaching_seeds.push(plan.seed);
+        }
+    }
+
+    /// Fails unless some run has reached all states that the regression plan in `file` is about.
+    fn check_reached(&self, plan: &Plan, file: &Path) -> Result<()> {
+        let file = file.display();
+        ensure!(
+            !plan.reaches.is_empty(),
+            "{file} does not say what it tests: list the states in which its bug occurs in `reaches`; see docs/faults.md"
+        );
+        let states: Vec<String> = plan.reaches.iter().map(ToString::to_string).collect();
+        ensure!(
+            !self.reaching_seeds.is_empty(),
+            "{file} no longer tests its bug: none of {} seeds reaches {}. Look for a seed that does with `cargo xtask \
+             sim --plan {file} --seeds 5000`, and put it into the plan. If there is none, adjust the plan's faults",
+            self.seeds,
+            states.join(" and ")
+        );
+        Ok(())
     }
 
     /// Fails if there is a kind of write that no run has logged, so that a new one cannot bypass the simulator.
@@ -213,6 +272,10 @@ impl Summary {
 
     fn print(&self) {
         self.counts.iter().for_each(|(what, times)| println!("{times:>10} {what}"));
+        self.reached.iter().for_each(|(state, runs)| println!("{runs:>10} runs reach {state}"));
+        if let Some(first) = self.reaching_seeds.first() {
+            println!("{:>10} runs reach all states of the plan, first with seed {first}", self.reaching_seeds.len());
+        }
         let Summary { seeds, seconds, virtual_ms, .. } = *self;
         let (rate, hours) = (seeds as f64 / seconds, virtual_ms as f64 / 3_600_000.0);
         println!(

@@ -11,11 +11,13 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use contract::legacy_client::Client;
+use node_base::limits::ELECTION_TIMEOUT;
 use sim_os::{DiskHealth, Link, Machine, Process};
 use wire::codec::Codec;
 
+use crate::coverage::Observed;
 use crate::plan::{Crash, Persistent, Target};
-use crate::run_outcome::{count, fail, lock, require};
+use crate::run_outcome::{count, fail, lock, reach, require};
 use crate::servers::{self, Server};
 use crate::time::{POLL_INTERVAL, ms, retry_until};
 use crate::users::device::Device;
@@ -100,6 +102,9 @@ impl Persistent {
         let writable = without(&without(&all, &down), &low);
         let took = expect_writes(&writable, within);
         sim_os::log(format_args!("every server has acknowledged a write after {took:?}"));
+        if loses_leader && watch::vote_latency_of_leader() >= Some(ELECTION_TIMEOUT / 2) {
+            reach(Observed::FailoverWithSlowVote);
+        }
         expect_writes(&writable, within);
 
         all.iter().for_each(|server| server.set_disk(DiskHealth::HEALTHY));
@@ -222,6 +227,7 @@ fn expect_paused(low: &Server, others: &[Arc<Server>], devices: &[Arc<Device>]) 
         ensure!(before == after, "the log of {} has grown from {before:?} to {after:?}", low.name);
         Ok(())
     });
+    reach(Observed::LowDiskPaused);
     retry_until(sim_os::now() + DETECTION_TIMEOUT, "clients leave a server with a low disk", || {
         devices.iter().try_for_each(|device| {
             ensure!(device.shown().link.node != low.name, "{} is still there", device.name);

@@ -10,6 +10,8 @@ use node_base::tunables::Tunables;
 use serde::{Deserialize, Serialize};
 use wire::replication::command::CLUSTER_VERSION;
 
+use crate::coverage::State;
+
 /// Faults start within this time after the cluster has formed.
 const FAULT_WINDOW_MS: u64 = 3000;
 
@@ -29,6 +31,9 @@ pub(crate) const DEVICES: [(&str, &str); 3] = [("ann-desk", "ann"), ("ann-hand",
 pub(crate) struct Plan {
     /// Seed for everything from the first fault on: timing, scheduling, packet loss and the workload.
     pub(crate) seed: u64,
+    /// States that one run must all reach for a regression plan to test its bug; see [`crate::coverage`].
+    #[serde(default)]
+    pub(crate) reaches: Vec<State>,
     pub(crate) cluster: Cluster,
     pub(crate) faults: Vec<Fault>,
     /// Whether all servers are rolled back to one snapshot at the end ([`crate::rollback`]).
@@ -168,6 +173,10 @@ pub(crate) enum Moment {
     Learners,
     /// A node reports that it has an attached file.
     FileHeld,
+    /// A node has welcomed a device, whose login follows. Only regression plans use it.
+    Login,
+    /// The cluster has confirmed the removal of a node, which is about to stop. Only regression plans use it.
+    Removed,
 }
 
 const MOMENTS: &[Moment] = {
@@ -192,6 +201,7 @@ impl Plan {
             let persistent = Some(Persistent::draw(rng, cluster.nodes));
             return Plan {
                 seed,
+                reaches: Vec::new(),
                 cluster: Cluster { scale, ..cluster },
                 faults: Vec::new(),
                 rolls_back: false,
@@ -224,7 +234,7 @@ impl Plan {
         faults.sort_by_key(|fault| fault.at_ms);
         let recovery = (rng.u8(..10) == 0).then(|| pick(rng, &[Recovery::BesideMajority, Recovery::OnTwoSurvivors]));
         let rolls_back = rng.u8(..5) == 0 && recovery.is_none();
-        Plan { seed, cluster, faults, rolls_back, recovery, persistent: None }
+        Plan { seed, reaches: Vec::new(), cluster, faults, rolls_back, recovery, persistent: None }
     }
 
     /// This plan with `count` consecutive seeds, starting at its own.

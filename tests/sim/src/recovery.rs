@@ -9,8 +9,9 @@ use anyhow::{Context, Result, ensure};
 use fastrand::Rng;
 use sim_os::Link;
 
+use crate::coverage::Observed;
 use crate::plan::Recovery;
-use crate::run_outcome::{count, fail, require};
+use crate::run_outcome::{count, fail, reach, require};
 use crate::servers::{self, Server};
 use crate::time::{ms, retry_until};
 use crate::users::device::Device;
@@ -62,6 +63,7 @@ fn beside_majority(servers: &[Arc<Server>], rng: &mut Rng) {
     sleep(ms(rng.u64(..1000)));
     set_links(Link::HEALTHY);
     retry_until(sim_os::now() + TIMEOUT, "both sides report a fork", || all_report_a_fork(servers));
+    reach(Observed::ForkBesideMajority);
     // The rest may lose its majority meanwhile. A server that stops fails the run in `Server::supervise`.
     majority[0].hold_down();
     sleep(ms(rng.u64(..8000)));

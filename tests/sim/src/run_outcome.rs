@@ -1,10 +1,12 @@
-//! The outcome of this process's run: the first violated invariant, and event counters.
+//! The outcome of this process's run: the first violated invariant, event counters, and the states reached.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 
 use serde::{Deserialize, Serialize};
+
+use crate::coverage::State;
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct RunOutcome {
@@ -13,6 +15,8 @@ pub(crate) struct RunOutcome {
     /// The violated invariant, a colon, and the details.
     pub(crate) failure: Option<String>,
     pub(crate) counts: BTreeMap<String, u64>,
+    /// Rare states that the run has reached since its cluster was set up.
+    pub(crate) reached: BTreeSet<State>,
     pub(crate) virtual_ms: u64,
     pub(crate) trace_hash: u64,
     pub(crate) trace: Vec<String>,
@@ -33,7 +37,9 @@ pub(crate) fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 pub(crate) fn begin(seed: u64) {
-    lock(&OUTCOME).seed = Some(seed);
+    let mut outcome = lock(&OUTCOME);
+    outcome.seed = Some(seed);
+    outcome.reached.clear();
 }
 
 /// Ends the run with an invariant violation.
@@ -50,6 +56,14 @@ pub(crate) fn require<T>(checked: anyhow::Result<T>) -> T {
 
 pub(crate) fn count(what: &str, times: usize) {
     *lock(&OUTCOME).counts.entry(what.to_owned()).or_default() += times as u64;
+}
+
+/// Records that the run has reached a rare state, and marks the first time in the trace.
+pub(crate) fn reach(state: impl Into<State>) {
+    let state = state.into();
+    if lock(&OUTCOME).reached.insert(state) {
+        sim_os::log(format_args!("REACHED {state}"));
+    }
 }
 
 pub(crate) fn has_counted(what: &str) -> bool {

@@ -26,7 +26,9 @@ use sim_os::{DiskHealth, DiskImage, Machine, Process};
 use wire::replication::command::CLUSTER_VERSION;
 use wire::replication::join::JoinRefusal;
 
-use crate::run_outcome::{count, fail, lock};
+use crate::coverage::Observed;
+use crate::plan::Moment;
+use crate::run_outcome::{count, fail, lock, reach};
 use crate::time::{POLL_INTERVAL, ms};
 use crate::watch;
 
@@ -232,6 +234,7 @@ impl Server {
             })
         });
         lock(&SERVERS).retain(|server| server.name != self.name);
+        watch::trigger(Moment::Removed, self.machine);
     }
 
     pub(crate) fn is_being_removed(&self) -> bool {
@@ -256,6 +259,14 @@ impl Server {
             self.start().join();
             let Some(error) = self.state().error.take() else { continue };
             if error.is_removal() && self.state().is_being_removed {
+                match error {
+                    RunError::Bootstrap(BootstrapError::Refused(JoinRefusal::Removed)) => {
+                        reach(Observed::RemovedWhileJoining)
+                    }
+                    // `stop` takes the sender when it sends the signal.
+                    RunError::Removed(_) if self.state().signal.is_none() => reach(Observed::SignalDuringRemoval),
+                    _ => {}
+                }
                 return;
             }
             // The machine reboots before the operator acts. A faulty disk may not have stored the fencing marker.
@@ -314,6 +325,7 @@ impl Server {
             ..RunArgs::default()
         };
         let (signal, signals) = Signals::manual();
+        watch::note_start(self.machine);
         let process = self.machine.start(move || {
             sim_os::log("node starts");
             if let Err(error) = serve(arguments, signals) {

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 use chat_state::state::Change;
+use node_base::limits::ELECTION_TIMEOUT;
 use node_base::trace_hooks::Step;
 use sim_os::Machine;
 use wire::replication::command::Command;
@@ -24,8 +25,9 @@ use crate::checks::push::Pushes;
 use crate::checks::rooms::Rooms;
 use crate::checks::rows::{Commands, Row, audits, groups};
 use crate::copies;
+use crate::coverage::Observed;
 use crate::plan::Moment;
-use crate::run_outcome::{count, fail, lock, require};
+use crate::run_outcome::{count, fail, lock, reach, require};
 
 #[derive(Default)]
 struct Watch {
@@ -48,6 +50,44 @@ struct Watch {
     has_ended: bool,
     has_bootstrapped: bool,
     pushes: Pushes,
+    /// What the running node of each machine is in the middle of.
+    activities: BTreeMap<Machine, Activity>,
+}
+
+/// Progress of one node's slow operations, from which some of the [`Observed`] states follow.
+#[derive(Default)]
+struct Activity {
+    /// Arrival time of the last datagram that the previous process on this machine left in flight.
+    old_datagrams_until: Option<Duration>,
+    /// Time of the oldest write to the log that is not fsynced yet.
+    unsynced_since: Option<Duration>,
+    /// Time at which the node wrote a vote that is not fsynced yet.
+    voting_since: Option<Duration>,
+    /// Time that the node's last vote took to reach the disk.
+    vote_took: Duration,
+}
+
+impl Activity {
+    fn step(&mut self, step: Step<'_>) {
+        match step {
+            Step::Began(_) if self.old_datagrams_until > Some(sim_os::now()) => {
+                reach(Observed::RestartOvertakesDatagrams)
+            }
+            Step::Logged(_) => _ = self.unsynced_since.get_or_insert_with(sim_os::now),
+            Step::VoteLogged(_) => _ = self.voting_since.get_or_insert_with(sim_os::now),
+            _ => {}
+        }
+    }
+
+    fn fsynced(&mut self, is_leader: bool) {
+        let now = sim_os::now();
+        if let Some(since) = self.voting_since.take() {
+            self.vote_took = now - since;
+        }
+        if self.unsynced_since.take().is_some_and(|since| now - since > ELECTION_TIMEOUT) && is_leader {
+            reach(Observed::LeaderFsyncOutlastsElectionTimeout);
+        }
+    }
 }
 
 struct Trigger {
@@ -90,6 +130,12 @@ pub(crate) fn clocks() -> MutexGuard<'static, Clocks> {
     lock(&CLOCKS)
 }
 
+/// Records that a node is about to start on this machine.
+pub(crate) fn note_start(machine: Machine) {
+    let activity = Activity { old_datagrams_until: machine.last_datagram_arrival(), ..Activity::default() };
+    lock(&WATCH).activities.insert(machine, activity);
+}
+
 /// Records that a copy was damaged.
 pub(crate) fn note_rot(machine: Machine, id: u64) {
     lock(&WATCH).rotten.insert((machine, id));
@@ -103,6 +149,10 @@ pub(crate) fn changed(change: &Change<'_>) {
 }
 
 pub(crate) fn step(step: Step<'_>) {
+    // A joining node reports edge cases before it has a node id.
+    if let Step::Reached(case) = step {
+        return reach(case);
+    }
     let (mut watch, machine) = (lock(&WATCH), Machine::current());
     if let Step::Bootstrapped = step {
         if std::mem::replace(&mut watch.has_bootstrapped, true) {
@@ -133,7 +183,11 @@ pub(crate) fn step(step: Step<'_>) {
         }
     }
     let node = watch.nodes[&machine];
+    if matches!(step, Step::Installed(..)) && watch.consensus.has_unapplied_entries(node) {
+        reach(Observed::SnapshotOvertakesUnappliedEntries);
+    }
     require(watch.consensus.step(node, step));
+    watch.activities.entry(machine).or_default().step(step);
     let moment = match step {
         Step::Began(_) => Moment::Start,
         Step::Logged(entry) => match decode(entry).map(|entry: Entry<'_>| (entry.log_id.index, entry.payload)) {
@@ -171,15 +225,30 @@ pub(crate) fn step(step: Step<'_>) {
                 watch.pushes.check(machine, &rooms(), (device, user), message).context("a push reveals nothing"),
             );
         }
-        Step::Voted(_) | Step::Led(_) | Step::Applied(..) | Step::FileRemoved(_) | Step::Bootstrapped => return,
+        Step::Voted(_)
+        | Step::Led(_)
+        | Step::Applied(..)
+        | Step::FileRemoved(_)
+        | Step::Bootstrapped
+        | Step::Reached(_) => return,
     };
     count(&format!("step {moment:?}"), 1);
-    let mut triggers = watch.triggers.extract_if(.., |trigger| trigger.moment == moment);
-    // A trigger that has timed out has no receiver.
-    triggers.any(|trigger| trigger.caught.send(machine).is_ok());
+    watch.trigger(moment, machine);
+}
+
+/// Reports a moment that a client or the operator has noticed, and that has no trace hook.
+pub(crate) fn trigger(moment: Moment, machine: Machine) {
+    lock(&WATCH).trigger(moment, machine);
 }
 
 impl Watch {
+    /// Wakes the first fault that waits for `moment`, with `machine` as its victim.
+    fn trigger(&mut self, moment: Moment, machine: Machine) {
+        let mut triggers = self.triggers.extract_if(.., |trigger| trigger.moment == moment);
+        // A trigger that has timed out has no receiver.
+        triggers.any(|trigger| trigger.caught.send(machine).is_ok());
+    }
+
     fn check_files(&mut self, machine: Machine, step: Step<'_>) -> Result<()> {
         match step {
             Step::Began(_) => _ = self.file_changes.remove(&machine),
@@ -244,7 +313,33 @@ pub(crate) fn fsynced(file: &Path) {
         && file.ends_with("log.db-wal")
     {
         watch.consensus.fsynced(node);
+        let is_leader = watch.consensus.leader() == Some(node);
+        watch.activities.entry(Machine::current()).or_default().fsynced(is_leader);
     }
+}
+
+/// Whether the node on `machine` leads, and a majority has fsynced an entry that this node has not.
+pub(crate) fn is_leader_behind_majority(machine: Machine) -> bool {
+    let watch = lock(&WATCH);
+    let Some(&node) = watch.nodes.get(&machine) else { return false };
+    watch.consensus.leader() == Some(node) && watch.consensus.is_behind_majority(node)
+}
+
+/// Whether the node on `machine` has logged a change of the voters that no node has applied yet.
+pub(crate) fn is_changing_voters(machine: Machine) -> bool {
+    let watch = lock(&WATCH);
+    let Some(logged) = watch.nodes.get(&machine).and_then(|&node| watch.consensus.last_written(node)) else {
+        return false;
+    };
+    let first_unapplied = watch.consensus.commits() as u64;
+    let Some((_, applied)) = watch.voters.range(..first_unapplied).next_back() else { return false };
+    watch.voters.range(first_unapplied..).any(|(&index, voters)| index <= logged && voters != applied)
+}
+
+/// Time that the last vote of the newest leader took to reach its disk.
+pub(crate) fn vote_latency_of_leader() -> Option<Duration> {
+    let machine = leader()?;
+    lock(&WATCH).activities.get(&machine).map(|activity| activity.vote_took)
 }
 
 /// Waits until some node reaches `moment`, and returns its machine.

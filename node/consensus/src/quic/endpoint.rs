@@ -16,6 +16,7 @@ use node_base::limits::{
     DIAL_TIMEOUT, FATAL_EXIT_DELAY, HANDSHAKES_MAX, JOIN_CONNECTIONS_MAX, JOIN_TIMEOUT, PEER_STREAMS_MAX,
 };
 use node_base::task;
+use node_base::trace_hooks::{self, EdgeCase};
 use quinn::crypto::rustls::HandshakeData;
 use quinn::{Connection, EndpointConfig, Incoming, RecvStream, VarInt};
 use quinn_proto::HashedConnectionIdGenerator;
@@ -286,7 +287,9 @@ impl Peers {
     pub async fn close(&self) {
         self.retain(|_| false);
         self.dialler.endpoint.close(VarInt::from_u32(close::STOPPING), b"stopping");
-        let _ = tokio::time::timeout(LINKS_CLOSE_TIMEOUT, self.dialler.endpoint.wait_idle()).await;
+        if tokio::time::timeout(LINKS_CLOSE_TIMEOUT, self.dialler.endpoint.wait_idle()).await.is_err() {
+            trace_hooks::reached(EdgeCase::ShutdownDrainTimesOut);
+        }
     }
 }
 

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use node_base::limits::{FATAL_EXIT_DELAY, JOIN_TIMEOUT, ROUND_TRIP_MAX};
 use node_base::program::NODE;
+use node_base::trace_hooks::{self, EdgeCase};
 use quinn::{Connection, ConnectionError, VarInt};
 use rustls::pki_types::CertificateDer;
 use wire::limits::PEER_FRAME_BYTES_MAX;
@@ -119,7 +120,9 @@ pub async fn ask_to_join(
     let (reply, known_peers, cas) = reply.map_err(JoinError::Unreachable)?;
     connection.close(VarInt::from_u32(0), b"joined");
     // QUIC would wait for nine round trips, and a process stall of the server counts as one.
-    let _ = tokio::time::timeout(FATAL_EXIT_DELAY, endpoint.wait_idle()).await;
+    if tokio::time::timeout(FATAL_EXIT_DELAY, endpoint.wait_idle()).await.is_err() {
+        trace_hooks::reached(EdgeCase::JoinDrainTimesOut);
+    }
     let ca = match &reply {
         JoinReply::Admitted { certificate, .. } => {
             let certificate = CertificateDer::from(certificate.as_slice());
@@ -145,7 +148,11 @@ async fn reach_at(
     let local = probe.local_addr()?.ip();
     let endpoint = quinn::Endpoint::client(any)?;
     let connecting = endpoint.connect_with(client, remote, &server_name).map_err(explain_connect_error)?;
-    match tokio::time::timeout(JOIN_DIAL_TIMEOUT, connecting).await.unwrap_or(Err(ConnectionError::TimedOut)) {
+    let connected = tokio::time::timeout(JOIN_DIAL_TIMEOUT, connecting).await.unwrap_or_else(|_| {
+        trace_hooks::reached(EdgeCase::JoinHandshakeTimesOut);
+        Err(ConnectionError::TimedOut)
+    });
+    match connected {
         Ok(connection) => Ok(Reached { endpoint, connection, local }),
         Err(error) => {
             if let ConnectionError::TransportError(error) = &error

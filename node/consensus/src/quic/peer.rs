@@ -14,6 +14,7 @@ use node_base::env::Clock;
 use node_base::host::unmapped;
 use node_base::limits::DIAL_TIMEOUT;
 use node_base::task;
+use node_base::trace_hooks::{self, EdgeCase};
 use quinn::{Connection, ConnectionError, RecvStream, SendStream, VarInt};
 use tokio::sync::{Notify, watch};
 use tokio::task::{AbortHandle, JoinSet};
@@ -392,7 +393,10 @@ async fn keep_connected(
                 let reason = tokio::select! {
                     reason = connection.closed() => reason,
                     // On a high-latency link, lost packets take some round trips to be repeated.
-                    () = close_when_silent(&connection, 6 * connection.rtt()) => ConnectionError::TimedOut,
+                    () = close_when_silent(&connection, 6 * connection.rtt()) => {
+                        trace_hooks::reached(EdgeCase::SilentLinkClosed);
+                        ConnectionError::TimedOut
+                    }
                 };
                 drop(registration);
                 dialler.ended(id, address, &reason);

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use node_base::trace_hooks::{self, Step};
+use node_base::trace_hooks::{self, EdgeCase, Step};
 use node_storage::machine::snapshot::{ReceiveError, SnapshotFile, SnapshotMetadata, StateFiles};
 use node_storage::raft_log::entry::LogEntry;
 use openraft::raft::{AppendEntriesRequest, AppendError, VoteRequest};
@@ -145,8 +145,11 @@ async fn receive(
     while left > 0 {
         let part = &mut chunk[..usize::try_from(left).unwrap_or(usize::MAX).min(SNAPSHOT_CHUNK_BYTES)];
         tokio::select! {
-            read = content.read_exact(part) => read?,
-            _ = displaced.changed() => return Err(ReceiveError::Busy),
+            read = content.read_exact(part) => read.inspect_err(|_| trace_hooks::reached(EdgeCase::SnapshotTruncated))?,
+            _ = displaced.changed() => {
+                trace_hooks::reached(EdgeCase::SnapshotDisplaced);
+                return Err(ReceiveError::Busy);
+            }
         }
         file.write(part)?;
         left -= part.len() as u64;

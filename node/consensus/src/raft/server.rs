@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use node_base::host::is_host_port;
 use node_base::limits::{CALL_TIMEOUT, JOIN_CODE_LIFETIME, JOIN_TIMEOUT, LEADER_RETRY_INTERVAL};
-use node_base::trace_hooks::{self, Step};
+use node_base::trace_hooks::{self, EdgeCase, Step};
 use rustls::pki_types::CertificateDer;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
@@ -269,7 +269,11 @@ impl AnswerParts {
                 reply
             }
             PeerRequest::PreVote { last_log_id, .. } => {
-                PeerReply::PreVote { granted: self.candidate.would_vote(last_log_id) }
+                let granted = self.candidate.would_vote(last_log_id);
+                if granted && !self.leadership.votes() {
+                    trace_hooks::reached(EdgeCase::LearnerGrantsPreVote);
+                }
+                PeerReply::PreVote { granted }
             }
             PeerRequest::CurrentVote => PeerReply::CurrentVote(self.log.vote()),
             PeerRequest::Append { vote, .. } | PeerRequest::Snapshot { vote, .. }

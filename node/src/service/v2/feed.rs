@@ -34,6 +34,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chat_state::effect::{Effect, EffectKind, Scope};
 use chat_state::message::Message;
+use node_base::trace_hooks::{self, EdgeCase};
 use node_storage::query::conversations::Summary;
 use node_storage::query::sync::{SyncChunk, SyncFrom, client_cursor};
 use wire::v2::request;
@@ -281,6 +282,9 @@ impl Feed {
         let &request::Sync { cursor, limit, ref behind, stores_behind, seen } = sync;
         if let Phase::Reading { request: Some(_) } = self.phase {
             return false;
+        }
+        if self.phase == (Phase::Reading { request: None }) {
+            trace_hooks::reached(EdgeCase::SyncOvertakesPushRead);
         }
         // A client that continues at the same cursor keeps the rest of its view limit, and the backlogs of earlier
         // parts.

@@ -49,6 +49,7 @@ use std::time::{Duration, Instant};
 
 use chat_state::effect::Audience;
 use chat_state::state::Revocation;
+use node_base::trace_hooks::{self, EdgeCase};
 use node_consensus::raft::io::propose::ProposeError;
 use rejection::Rejection;
 use requester::{Done, Opening, Requester, Update};
@@ -194,6 +195,7 @@ impl<C: Cluster> V2<C> {
                 let answer = match (answer, wrong) {
                     (Err(rejection), Some(wrong)) if rejection.code == Code::Malformed => Err(wrong),
                     (Ok(_), Some(Rejection { code: Code::DiskFull | Code::QuotaReached, .. })) => {
+                        trace_hooks::reached(EdgeCase::UsedSeqWithoutSpace);
                         self.used_numbers.note(device, seq);
                         Err(Rejection::new(Code::Undecided, "the outcome is unknown: retry the write"))
                     }

@@ -38,6 +38,8 @@ struct NodeLog {
     /// The entry that was written last, unless the log has lost entries since.
     last_logged: Option<LogId>,
     last_applied: Option<u64>,
+    /// Index of the entry that the running process wrote last, even if the log has lost that entry since.
+    last_written: Option<u64>,
 }
 
 #[derive(Debug, Default, Clone)]
@@ -50,7 +52,12 @@ impl Consensus {
     pub(crate) fn step(&mut self, node: u64, step: Step<'_>) -> Result<()> {
         let log = self.nodes.entry(node).or_default();
         match step {
-            Step::Began(_) => (log.starts, log.last_logged, log.last_applied) = (log.starts + 1, None, None),
+            Step::Began(_) => {
+                log.starts += 1;
+                log.last_logged = None;
+                log.last_applied = None;
+                log.last_written = None;
+            }
             Step::Truncated | Step::Purged => log.last_logged = None,
             Step::Logged(record) => return self.logged(node, record),
             Step::VoteLogged(bytes) => log.written.vote = Some(leader_id(decode(bytes)?)),
@@ -83,6 +90,7 @@ impl Consensus {
             | Step::FileRemoved(_)
             | Step::PushBarrier
             | Step::Pushed { .. }
+            | Step::Reached(_)
             | Step::Bootstrapped => {}
         }
         Ok(())
@@ -98,6 +106,30 @@ impl Consensus {
     /// The node that has led under the highest leader id.
     pub(crate) fn leader(&self) -> Option<u64> {
         self.leaders.last_key_value().map(|((_, node), _)| *node)
+    }
+
+    /// Whether a majority has fsynced an entry of the leader `node` that `node` itself has not.
+    pub(crate) fn is_behind_majority(&self, node: u64) -> bool {
+        let Some(leader) = self.nodes.get(&node) else { return false };
+        let Some(members) = self.memberships.values().next_back() else { return false };
+        let durable_end = leader.fsynced.entries.last();
+        let mut unsynced = self.entries.keys().filter(|&id| id.node == node && Some(id) > durable_end);
+        unsynced.any(|&id| is_majority(&self.holders(id), &members.configs))
+    }
+
+    /// Index of the entry that the running process of `node` wrote last.
+    pub(crate) fn last_written(&self, node: u64) -> Option<u64> {
+        self.nodes.get(&node)?.last_written
+    }
+
+    /// Whether the running process of `node` has applied entries, and has logged a later one.
+    pub(crate) fn has_unapplied_entries(&self, node: u64) -> bool {
+        self.nodes.get(&node).is_some_and(|log| log.last_applied.is_some() && log.last_written > log.last_applied)
+    }
+
+    /// Nodes that have fsynced an entry.
+    fn holders(&self, id: LogId) -> BTreeSet<u64> {
+        self.nodes.iter().filter(|(_, log)| log.fsynced.entries.contains(&id)).map(|(&node, _)| node).collect()
     }
 
     /// The encoded entry with this id; empty if no node has logged it.
@@ -131,6 +163,7 @@ impl Consensus {
             writes.entries.retain(|held| held.index < id.index);
         }
         log.written.entries.insert(id);
+        log.last_written = Some(id.index);
         if let Some(before) = log.last_logged.replace(id) {
             let is_usual = before.index + 1 == id.index && *self.predecessors.entry(id).or_insert(before) == before;
             ensure!(is_usual, "logs match: {id:x?} follows {before:x?}");
@@ -143,8 +176,7 @@ impl Consensus {
         if self.memberships.contains_key(&id) {
             self.memberships = self.memberships.split_off(&id);
         }
-        let holds = |(node, log): (&u64, &NodeLog)| log.fsynced.entries.contains(&id).then_some(*node);
-        let holders = BTreeSet::from_iter(self.nodes.iter().filter_map(holds));
+        let holders = self.holders(id);
         let mut unsafe_entry = self.unproven.iter().find(|(_, _, logged)| *logged < id.index).map(|(id, ..)| *id);
         if !self.memberships.values().any(|members| is_majority(&holders, &members.configs)) {
             let is_safe_after_change = |members: &Membership| {

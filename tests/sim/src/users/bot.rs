@@ -17,8 +17,9 @@ use wire::v2::request::{self, Next, Nothing};
 use wire::v2::{Event, Reply, Request};
 
 use super::workload::{greet, think_and_continue};
+use crate::coverage::Observed;
 use crate::plan::pick;
-use crate::run_outcome::{count, fail, lock, require};
+use crate::run_outcome::{count, fail, lock, reach, require};
 use crate::servers;
 use crate::time::{STAGE_TIMEOUT, retry_until};
 
@@ -174,6 +175,9 @@ fn next(client: &mut Client, conversation: u64, newest: u64) -> Result<bool> {
         require(page.messages.iter().try_for_each(|message| record.message(message)));
         let last = record.last_received(conversation);
         drop(record);
+        if page.stale && page.messages.is_empty() && last < newest {
+            reach(Observed::NextAtLaggingNode);
+        }
         if !page.more && last < newest {
             fail(format_args!("next reports that there is more: it ends at {last} of {newest}"));
         }

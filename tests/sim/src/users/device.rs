@@ -9,7 +9,7 @@ use anyhow::{Result, bail, ensure};
 use client_core::app::describe::conversations::pin;
 use client_core::command::{Answer, Command, Event, Failure, Ticket};
 use client_core::link::Link;
-use client_core::model::{Delta, LinkState, MessageSource, Model, Target, Write, WriteState, is_orphaned};
+use client_core::model::{Delta, LinkState, Message, MessageSource, Model, Target, Write, WriteState, is_orphaned};
 use client_native::net::driver::{Driver, Settings};
 use fastrand::Rng;
 use sim_os::{Machine, Process};
@@ -22,8 +22,10 @@ use super::workload::{PEOPLE, is_workload_running, think_time};
 use crate::checks::caches;
 use crate::checks::messages::WriteStatus;
 use crate::checks::visibility::Viewer;
-use crate::plan::pick;
-use crate::run_outcome::{count, has_counted, lock, require};
+use crate::coverage::Observed;
+use crate::plan::{Moment, pick};
+use crate::run_outcome::{count, has_counted, lock, reach, require};
+use crate::servers;
 use crate::time::ms;
 use crate::users::workload::password_of;
 use crate::watch::{self, messages};
@@ -49,6 +51,8 @@ struct Person {
     has_old_profile: bool,
     /// Whether the next thing that the user does is to load older messages.
     scrolls_back: bool,
+    /// Whether a node has welcomed the client, and has not answered its login yet.
+    is_logging_in: bool,
 }
 
 impl Device {
@@ -74,6 +78,7 @@ impl Device {
             asked: BTreeMap::new(),
             has_old_profile: false,
             scrolls_back: false,
+            is_logging_in: false,
         };
         let device =
             Arc::new(Device { name, account, machine: Machine::new(name), settings, person: Mutex::new(person) });
@@ -114,6 +119,12 @@ impl Device {
             self.name
         );
         Ok(())
+    }
+
+    /// Whether the node with this name has welcomed the client, and has not answered its login yet.
+    pub(crate) fn is_logging_in_at(&self, node: &str) -> bool {
+        let person = self.person();
+        person.is_logging_in && person.shown.link.node == node
     }
 
     /// Whether the program runs, and the cluster has answered all of its writes.
@@ -272,6 +283,10 @@ impl Device {
         {
             messages().set_status(text, WriteStatus::Unknown)?;
         }
+        note_reached(person, delta);
+        if let Delta::Message { conversation, message, source: MessageSource::Outbox } = delta {
+            check_local_copy(&person.shown, *conversation, message)?;
+        }
         person.shown.apply(delta);
         match delta {
             Delta::Message { conversation, .. } | Delta::Deleted { conversation, .. } if is_room(*conversation) => {
@@ -358,6 +373,43 @@ impl Device {
     fn person(&self) -> MutexGuard<'_, Person> {
         lock(&self.person)
     }
+}
+
+/// Records the rare states and the logins that a change shows. The change is not applied to `person.shown` yet.
+fn note_reached(person: &mut Person, delta: &Delta) {
+    match delta {
+        Delta::Link(link) => {
+            // A welcome sets the link's address to the one that is being tried, and leaves the state as it is.
+            let is_at_node = matches!(&link.state, LinkState::Connecting { address } if *address == link.address);
+            person.is_logging_in = is_at_node && link.state == person.shown.link.state;
+            if person.is_logging_in
+                && let Some(server) = servers::all().iter().find(|server| server.name == link.node)
+            {
+                watch::trigger(Moment::Login, server.machine);
+            }
+        }
+        Delta::WriteState { state: WriteState::Refused(refusal), .. } => match refusal.code {
+            Code::Malformed if has_counted("fault FullDisk") => reach(Observed::DiskFullRefusalRepeated),
+            Code::NumberTaken if person.has_old_profile => reach(Observed::SeqTaken),
+            _ => {}
+        },
+        _ => {}
+    }
+}
+
+/// Checks that a message that the client has built from its outbox still replies to the same message.
+fn check_local_copy(shown: &Model, conversation: u64, message: &Message) -> Result<()> {
+    let stored = WriteState::Stored { conversation, number: message.number };
+    let Some(outgoing) = shown.outbox.values().find(|outgoing| outgoing.state == stored) else { return Ok(()) };
+    let Write::Send { references, .. } = &outgoing.write else { return Ok(()) };
+
+    let has_left = shown.conversations.get(&conversation).is_some_and(|talk| talk.is_left());
+    if has_left && references.reply_to != 0 {
+        reach(Observed::ReplyKeptInLeftRoom);
+    }
+    let reply_to = message.details().references.reply_to;
+    ensure!(reply_to == references.reply_to, "a reply keeps its quote: {outgoing:?} has become {message:?}");
+    Ok(())
 }
 
 fn is_room(conversation: u64) -> bool {

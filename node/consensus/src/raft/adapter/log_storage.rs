@@ -181,17 +181,20 @@ impl RaftLog {
     /// before the last committed entry here. They also differ if it is of an earlier leader, and stands at or after
     /// that entry.
     pub(in crate::raft) fn is_contradicted(&self, leader: u64, claim: Option<WireLogId>) -> bool {
-        let committed = self.tail().committed.as_ref().map(log_id_out);
-        let (Some(claim), Some(committed)) = (claim, committed) else { return false };
+        let Some(index) = claim.and_then(|claim| self.contradicted_index(claim)) else { return false };
+        self.self_fence.trip(diverged_history(index, leader));
+        true
+    }
+
+    /// Index of a committed entry that a log with the entry `claim` cannot contain, if there is one.
+    pub(in crate::raft) fn contradicted_index(&self, claim: WireLogId) -> Option<u64> {
+        let committed = self.tail().committed.as_ref().map(log_id_out)?;
         let theirs = (claim.term, claim.node);
         let ours = (committed.term, committed.node);
         let contradicted = (claim.index <= committed.index && theirs > ours)
             || (claim.index >= committed.index && theirs < ours)
             || (claim.index == committed.index && theirs != ours);
-        if contradicted {
-            self.self_fence.trip(diverged_history(claim.index.min(committed.index), leader));
-        }
-        contradicted
+        contradicted.then_some(claim.index.min(committed.index))
     }
 
     /// Vote that this node holds, or is persisting.

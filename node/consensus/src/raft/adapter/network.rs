@@ -11,8 +11,8 @@ use std::time::Duration;
 use futures_util::future::ready;
 use futures_util::{FutureExt as _, Stream, StreamExt as _, stream};
 use node_base::env::Clock;
-use node_base::limits::{HEARTBEAT, LEADER_FSYNC_TIMEOUT, ROUND_TRIP_MAX};
-use node_base::trace_hooks::{self, Step};
+use node_base::limits::{ELECTION_TIMEOUT, HEARTBEAT, LEADER_FSYNC_TIMEOUT, ROUND_TRIP_MAX};
+use node_base::trace_hooks::{self, EdgeCase, Step};
 use node_storage::raft_log::entry::LogEntry;
 use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
@@ -295,10 +295,14 @@ impl RaftNetworkV2<TypeConfig> for Link {
             tracing::warn!(peer, ?round_trip, "the round trip to a peer is too long; writes may time out");
         }
         let mut call = pin!(self.peer.call(Lane::Heartbeat, &request, PROBE_TIMEOUT + 3 * round_trip));
+        let sent_at = self.clock.now();
         loop {
             match timeout(HEARTBEAT, &mut call).await {
                 Ok(reply) => return self.answer(&InFlight::new(&heartbeat, &[]), reply.map_err(failed)?),
                 Err(_) => self.peer.send_datagram(&Heartbeat { vote: vote_out(&heartbeat.vote) }),
+            }
+            if self.clock.now() - sent_at > ELECTION_TIMEOUT {
+                trace_hooks::reached(EdgeCase::HeartbeatOutlastsElectionTimeout);
             }
         }
     }

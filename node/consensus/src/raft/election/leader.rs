@@ -20,6 +20,7 @@ use std::time::Duration;
 use node_base::env::Clock;
 use node_base::limits::{LEADER_SILENCE, ROUND_TRIP_MAX};
 use node_base::program::NODE;
+use node_base::trace_hooks::{self, EdgeCase};
 use node_storage::fault::FaultLatch;
 use node_storage::raft_log::latency::FsyncLatency;
 use openraft::alias::WatchReceiverOf;
@@ -334,7 +335,12 @@ impl Leadership {
         tokio::select! {
             biased;
             answer = peer.call(Lane::Control, request, timeout) => answer.ok(),
-            () = self.not_any_more(leader) => None,
+            () = self.not_any_more(leader) => {
+                if matches!(request, PeerRequest::Join { .. }) {
+                    trace_hooks::reached(EdgeCase::LeaderChangesDuringForwardedJoin);
+                }
+                None
+            }
         }
     }
 

@@ -9,6 +9,7 @@
 //! section 4.3). The rollback guard decides what the node may do until then.
 
 use node_base::limits::{CALL_TIMEOUT, LEADER_RETRY_INTERVAL};
+use node_base::trace_hooks::{self, EdgeCase};
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
 use super::timer::Candidate;
@@ -28,6 +29,9 @@ pub(in crate::raft) async fn recover(candidate: Candidate) {
             }
         }
         if let Some(vote) = guard.missing_vote() {
+            if vote.node == leadership.node() {
+                trace_hooks::reached(EdgeCase::OwnElectionForgotten);
+            }
             incoming::vote(raft, log, vote, candidate.log_end()).await;
         }
         leadership.changed_within(LEADER_RETRY_INTERVAL).await;

@@ -19,6 +19,7 @@ use node_base::env::{Clock, Entropy};
 use node_base::fairness::rate::RateLimited;
 use node_base::histogram::times;
 use node_base::limits::{LEADER_RETRY_INTERVAL, WRITE_HOLD};
+use node_base::trace_hooks::{self, EdgeCase};
 use node_base::tunables::tunables;
 use node_storage::fault::FaultLatch;
 use node_storage::raft_log::log_store::{LogStore, Value};
@@ -408,6 +409,9 @@ impl ProposerTask {
             all.tickets.extend(later.tickets);
             all.commands.extend(later.commands);
         }
+        if handed_over && all.tickets.len() >= tunables().run_commands_max && !self.proposer.lock().runs.is_empty() {
+            trace_hooks::reached(EdgeCase::FullPipelineRetried);
+        }
         (all, handed_over)
     }
 
@@ -465,6 +469,7 @@ impl ProposerTask {
                     if !handed_over
                         && run.cluster_version() > self.proposer.rollback_guard.active_cluster_version() =>
                 {
+                    trace_hooks::reached(EdgeCase::WriteTooNewForVoter);
                     let missing = "a server does not support this feature yet".to_owned();
                     return Err(Unsettled::Failed(ProposeError::NotStored { missing }));
                 }

@@ -7,6 +7,7 @@
 use admin_cli::time::Time;
 use node_base::limits::{CALL_TIMEOUT, GONE_AFTER, JOIN_CODE_LIFETIME};
 use node_base::program::NODE;
+use node_base::trace_hooks::{self, EdgeCase};
 use node_storage::query::StateReader;
 use wire::replication::command::Command;
 use wire::replication::decode;
@@ -54,7 +55,12 @@ impl MemberAdmission {
                 // The joining node was admitted at an earlier attempt, when the place was free.
                 Liveness::Runs if again => {}
                 Liveness::Runs => return Err(JoinRefusal::Taken { name: member.name, address: member.address }),
-                Liveness::Unsure(reason) => return Err(JoinRefusal::Busy { reason }),
+                Liveness::Unsure(reason) => {
+                    if again {
+                        trace_hooks::reached(EdgeCase::JoinRetriedBesideUncertainMember);
+                    }
+                    return Err(JoinRefusal::Busy { reason });
+                }
             }
         }
         if !again {

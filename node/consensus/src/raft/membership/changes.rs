@@ -9,6 +9,7 @@ use chat_state::state::KnownCa;
 use node_base::host::is_host_port;
 use node_base::host::valid_name;
 use node_base::limits::{AUTH_FAILURE_DELAY, CALL_TIMEOUT, MEMBERSHIP_CHECK_INTERVAL, WRITE_HOLD};
+use node_base::trace_hooks::{self, EdgeCase};
 use node_storage::machine::apply::ApplyThread;
 use node_storage::tables::roster::Roster;
 use openraft::ChangeMembers;
@@ -270,7 +271,11 @@ pub(in crate::raft) async fn reconcile(
         leadership.rollback_guard().peer_acks().retain(|id| !written.contains(&id));
         let written = sparing_the_last_vote(written, &members, me);
         let linked = |id| leadership.reaches(id);
-        let next = if leadership.leader() == Some(me) { next_change(&raft, &members, &written, linked) } else { None };
+        let leads = leadership.leader() == Some(me);
+        if !leads && leadership.has_leader_role() && members.iter().any(|(_, voter)| !voter) {
+            trace_hooks::reached(EdgeCase::PromotionWaitsForQuorum);
+        }
+        let next = if leads { next_change(&raft, &members, &written, linked) } else { None };
         match next {
             None => tokio::select! {
                 () = leadership.changed() => {}

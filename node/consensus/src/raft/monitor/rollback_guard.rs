@@ -28,6 +28,7 @@ use std::time::Duration;
 use node_base::env::Clock;
 use node_base::limits::FATAL_EXIT_DELAY;
 use node_base::program::NODE;
+use node_base::trace_hooks::{self, EdgeCase};
 use node_base::tunables::cluster_version;
 use node_storage::raft_log::log_store::{LOST, LogStore, Value, place};
 use node_storage::raft_log::peer_acks::{MemberRecord, PeerAcks};
@@ -198,11 +199,14 @@ impl RollbackGuard {
     /// The cluster version that every voter supports, as of the last membership change or hello. It is never below the
     /// applied version.
     pub fn active_cluster_version(&self) -> u16 {
-        match self.0.keys.applied_cluster_version() {
-            // The leader may know that the unmet voter runs an older release, and then accepts nothing newer.
-            applied if self.0.has_unmet_voter.load(Ordering::Relaxed) => applied,
-            applied => self.0.active_cluster_version.load(Ordering::Relaxed).max(applied),
+        let applied = self.0.keys.applied_cluster_version();
+        let supported = self.0.active_cluster_version.load(Ordering::Relaxed);
+        // The leader may know that the unmet voter runs an older release, and then accepts nothing newer.
+        if supported > applied && self.0.has_unmet_voter.load(Ordering::Relaxed) {
+            trace_hooks::reached(EdgeCase::UnknownVoterHoldsVersionBack);
+            return applied;
         }
+        supported.max(applied)
     }
 
     fn update_cluster_version(&self) {
@@ -319,7 +323,12 @@ impl RollbackGuard {
         let log = &self.0.log;
         // The entry before the new ones need not be committed. If a later leader is known, that one may have replaced
         // it.
-        let prev = prev.filter(|prev| Some(prev.index) <= log.committed_index() && !log.knows_later_than(leader));
+        let mut prev = prev.filter(|prev| Some(prev.index) <= log.committed_index());
+        if let Some(late) = prev.take_if(|_| log.knows_later_than(leader))
+            && log.contradicted_index(late).is_some()
+        {
+            trace_hooks::reached(EdgeCase::LateAppendContradictsCommit);
+        }
         log.is_contradicted(leader.node, commit) || log.is_contradicted(leader.node, prev)
     }
 
