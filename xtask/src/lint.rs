@@ -4,7 +4,7 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use crate::cargo::{cargo, in_workspace};
+use crate::cargo::{cargo, files_in, in_workspace, root};
 use crate::set_up::{BARE_METAL, BOT_PACKAGE, add_component, add_target, boards, python, tool};
 use crate::steps::{heading, output, step, timed};
 use crate::system::DESKTOP;
@@ -32,9 +32,10 @@ pub(crate) fn run() -> Result<()> {
 
     step("format", cargo().args(["fmt", "--all", "--check"]))?;
     if Command::new("actionlint").arg("--version").output().is_ok() {
-        step("workflow", in_workspace(Command::new("actionlint")).arg(".github/workflows/ci.yml"))?;
+        let workflows = files_in(&root().join(".github/workflows"))?;
+        step("workflows", in_workspace(Command::new("actionlint")).args(workflows))?;
     } else {
-        println!("   the workflow is not checked, because actionlint is not installed");
+        println!("   the workflows are not checked, because actionlint is not installed");
     }
     heading("tidy");
     tidy::run()?;
