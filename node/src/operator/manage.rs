@@ -22,7 +22,6 @@ use wire::v2::request;
 
 pub use self::input::InputError;
 use self::input::read_password;
-use self::sign_in::LinkTarget;
 use super::admin::{self, AskError, LoggedOut, Request};
 use super::confirm::{self, Declined};
 use crate::config::args::RunningNode;
@@ -54,6 +53,15 @@ pub enum CommandError {
         /// The error message from the node's answer. It may quote the directory, so it is escaped for display.
         message: String,
     },
+}
+
+/// The external system to which `node account link` links accounts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum LinkTarget {
+    /// The LDAP directory.
+    Directory,
+    /// The OpenID Connect provider.
+    Provider,
 }
 
 /// Runs an operator's commands against one running node, which it reaches through the admin socket in its data directory.

@@ -193,16 +193,21 @@ fn done(text: impl Display) {
 
 fn require_system() -> Result<(), &'static str> {
     let path = std::env::current_exe().unwrap_or_default();
-    match () {
-        () if !program::is_packaged() || !["/usr/bin", "/usr/local/bin"].iter().any(|bin| path.starts_with(bin)) => {
-            Err("the service runs this program as /usr/local/bin/samira-node. Copy it there, or install the package")
-        }
-        () if !rustix::process::geteuid().is_root() => Err("this needs root: run it with `sudo`"),
-        () if !service::has_systemd() => {
-            Err("this machine does not run systemd. Start the server by hand, as docs/operations/install.md describes")
-        }
-        () => Ok(()),
+    let is_installed = ["/usr/bin", "/usr/local/bin"].iter().any(|bin| path.starts_with(bin));
+    if !program::is_packaged() || !is_installed {
+        return Err(
+            "the service runs this program as /usr/local/bin/samira-node. Copy it there, or install the package",
+        );
     }
+    if !rustix::process::geteuid().is_root() {
+        return Err("this needs root: run it with `sudo`");
+    }
+    if !service::has_systemd() {
+        return Err(
+            "this machine does not run systemd. Start the server by hand, as docs/operations/install.md describes",
+        );
+    }
+    Ok(())
 }
 
 /// The settings of the existing configuration file, with those of the command line.

@@ -146,11 +146,14 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
             paint::line(&row.label, inner, PLAIN, if is_danger { palette.danger_text } else { palette.accent });
         }
         &RowKind::Button { is_danger } => {
-            let fill = match () {
-                () if row.press.is_none() => palette.avatar_gone,
-                () if is_danger => palette.danger_fill,
-                () if is_hovered => palette.accent_hover,
-                () => palette.accent_fill,
+            let fill = if row.press.is_none() {
+                palette.avatar_gone
+            } else if is_danger {
+                palette.danger_fill
+            } else if is_hovered {
+                palette.accent_hover
+            } else {
+                palette.accent_fill
             };
             paint::rounded(inner, sizes::FIELD_RADIUS, fill);
             paint::centered(&row.label, inner, BOLD, palette.on_fill);

@@ -338,10 +338,12 @@ impl Cache {
         row.is_own = own;
         let width = if beside { widest.max(last + META_GAP + meta) } else { widest.max(meta) };
         let lines = (block.lines.len() as i32 + i32::from(!beside) + i32::from(is_large)).max(1);
-        let mut y = match () {
-            () if row.day || row.new => 0,
-            () if heading.is_continued => sizes::GAP,
-            () => 12,
+        let mut y = if row.day || row.new {
+            0
+        } else if heading.is_continued {
+            sizes::GAP
+        } else {
+            12
         };
         y += dividers + if row.name { NAME } else { 0 };
         let w = width + 2 * BUBBLE_X;

@@ -5,20 +5,11 @@ use admin_cli::terminal::{escaped, table};
 use serde_json::json;
 
 use super::input::{InputError, read_password, read_secret_file};
-use super::{CommandError, Manager};
+use super::{CommandError, LinkTarget, Manager};
 use crate::config::sign_in_command::{LdapCommand, OidcCommand, SignInCommand};
 use crate::operator::confirm;
 use crate::os::terminal;
 use crate::service::admin::protocol::{Action, SignIn, Step, Steps};
-
-/// The external system to which `node account link` links accounts.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum LinkTarget {
-    /// The LDAP directory.
-    Directory,
-    /// The OpenID Connect provider.
-    Provider,
-}
 
 impl Manager {
     /// Runs `node sign-in`. Without a subcommand, it shows the current settings.

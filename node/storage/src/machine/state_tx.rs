@@ -25,7 +25,6 @@ use chat_state::state::{
 use rusqlite::{Connection, params};
 use wire::v2::admin::Setting;
 
-use self::devices::DeviceKind;
 use super::progress::Progress;
 use super::room_cache::RoomCache;
 use crate::tables::new_messages::NewMessages;
@@ -48,6 +47,15 @@ struct CachedConversation {
 }
 
 type RecordValues = BTreeMap<(u64, u64), u64>;
+
+/// Which clients a row of the table `devices` stands for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum DeviceKind {
+    /// One installation of a v2 client.
+    V2,
+    /// All legacy clients of a user at one IP address.
+    Legacy,
+}
 
 /// Cache of the rows that every message needs. It agrees with the database at each commit, and the next transaction
 /// takes it over.

@@ -4,18 +4,9 @@ use chat_state::state::Revocation;
 use rusqlite::params;
 use wire::replication::command::Writer;
 
-use super::Tx;
+use super::{DeviceKind, Tx};
 use crate::tables::push;
 use crate::tables::rows::{Prepared as _, capped, sql};
-
-/// Which clients a row of the table `devices` stands for.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum DeviceKind {
-    /// One installation of a v2 client.
-    V2,
-    /// All legacy clients of a user at one IP address.
-    Legacy,
-}
 
 impl Tx<'_> {
     pub(super) fn add_device(
