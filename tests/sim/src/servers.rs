@@ -21,6 +21,7 @@ use node::operator::confirm;
 use node::os::signals::Signals;
 use node::run::{RunError, run_until};
 use node_consensus::cluster::identity::IdentityError;
+use node_storage::fault::{Cause, Fault};
 use rig::admin::{self, Status};
 use sim_os::{DiskHealth, DiskImage, Machine, Process};
 use wire::replication::command::CLUSTER_VERSION;
@@ -157,9 +158,7 @@ impl Server {
         self.upgrade();
         let (answer, answered) = std::sync::mpsc::channel();
         let process = self.machine.start(move || {
-            let recovered = recover(Path::new(DATA_DIR), false, |takeover| {
-                confirm::takeover(takeover).map(drop).map_err(|declined| declined.0)
-            });
+            let recovered = recover(Path::new(DATA_DIR), false, |takeover| confirm::takeover(takeover).map(drop));
             drop(answer.send(recovered.map(drop)));
         });
         lock(&VERSIONS).insert(process, CLUSTER_VERSION);
@@ -303,7 +302,7 @@ impl Server {
             _ if had_bad_disk
                 && !matches!(
                     error,
-                    RunError::Internal(_) | RunError::Fenced(_) | RunError::Failed { is_damage: true, .. }
+                    RunError::Internal(_) | RunError::Fenced(_) | RunError::Failed(Fault { cause: Cause::Damage, .. })
                 ) => {}
             _ => fail(format_args!("a server ends only for a reason: {} says {error}", self.name)),
         }
