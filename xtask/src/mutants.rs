@@ -97,14 +97,25 @@ fn build() -> Result<PathBuf> {
 fn copy_sources(from: &Path, to: &Path) -> Result<()> {
     let mut git = Command::new("git");
     git.current_dir(root()).args(["ls-files", "-z", "--cached", "--others", "--exclude-standard"]);
-    for name in steps::output(&mut git)?.split_terminator('\0') {
-        let (Ok(content), to) = (fs::read(from.join(name)), to.join(name)) else { continue };
-        if fs::read(&to).ok().as_ref() != Some(&content) {
-            fs::create_dir_all(to.parent().expect("a file is in a directory"))?;
-            fs::write(&to, content).with_context(|| format!("cannot write {}", to.display()))?;
+    let names = steps::output(&mut git)?;
+
+    // A file that has since been moved must go, or `x.rs` would clash with a new `x/mod.rs`.
+    let list = to.join("copied-files");
+    for name in fs::read_to_string(&list).unwrap_or_default().split_terminator('\0') {
+        if !root().join(name).exists() && to.join(name).exists() {
+            fs::remove_file(to.join(name))?;
         }
     }
-    Ok(())
+
+    for name in names.split_terminator('\0') {
+        let Ok(content) = fs::read(from.join(name)) else { continue };
+        let copy = to.join(name);
+        if fs::read(&copy).ok().as_ref() != Some(&content) {
+            fs::create_dir_all(copy.parent().expect("a file is in a directory"))?;
+            fs::write(&copy, content).with_context(|| format!("cannot write {}", copy.display()))?;
+        }
+    }
+    Ok(fs::write(list, names)?)
 }
 
 /// Runs the simulator with the bug of `patch`: under the plan of the same name if there is one, and otherwise from seed 0.
