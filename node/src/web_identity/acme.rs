@@ -349,8 +349,13 @@ impl Attempt {
             } else if status == AuthorizationStatus::Pending {
                 let mut challenge =
                     authorization.challenge(ChallengeType::Http01).ok_or(OrderError::NoHttpChallenge)?;
-                if challenge.status == ChallengeStatus::Pending {
-                    challenge.set_ready().await?;
+                // A quick CA reports a failed validation in its response already. The next poll finds the same failure in
+                // the challenge, and handles it above.
+                if challenge.status == ChallengeStatus::Pending
+                    && let Err(error) = challenge.set_ready().await
+                    && !is_failed_validation(&error)
+                {
+                    return Err(error.into());
                 }
             }
             names.push(name);
@@ -421,6 +426,11 @@ fn problem_type(error: &Error) -> Option<&str> {
 /// Whether an error response may mean that the CA has deleted or deactivated the cluster's account.
 fn is_account_gone(error: &Error) -> bool {
     matches!(problem_type(error), Some("accountDoesNotExist" | "unauthorized"))
+}
+
+/// Whether an error has one of the types with which a CA reports that it could not validate a name (RFC 8555, section 6.7).
+fn is_failed_validation(error: &Error) -> bool {
+    matches!(problem_type(error), Some("connection" | "dns" | "incorrectResponse" | "tls"))
 }
 
 /// Describes an error of instant-acme for an operator. For an error response, the CA's own explanation comes first.
