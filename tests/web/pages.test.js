@@ -131,8 +131,14 @@ test("a user's session", async (t) => {
     await page.keyboard.press("ArrowDown");
     await page.keyboard.press("Enter");
     await waitFor("the conversation to open", async () => (await page.title()).startsWith("<img"));
-    await button(page, "Conversation menu").press("Enter");
-    await page.getByRole("menuitem", { name: "Pin conversation" }).press("Enter");
+    // A new conversation opens at once, but can be pinned only after a server has created it.
+    const pin = page.getByRole("menuitem", { name: "Pin conversation" });
+    await waitFor("the menu to offer the pin", async () => {
+      await button(page, "Conversation menu").press("Enter");
+      await page.getByRole("menu").waitFor();
+      return (await pin.isVisible()) || page.keyboard.press("Escape");
+    });
+    await pin.press("Enter");
     await conversations(page).getByRole("button", { name: /^<img.* pinned/ }).waitFor();
   });
 
