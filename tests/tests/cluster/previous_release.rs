@@ -122,7 +122,7 @@ fn chat_both_ways(cluster: &Cluster, people: [&Person; 2], round: &str) {
 /// Adds a bot to the room, and starts it with the Python package of `release`.
 fn start_bot(cluster: &Cluster, administrator: &Person, name: &str, release: Release) -> Running {
     let token = administrator.chat(&["admin", "bot", "add", name]);
-    administrator.chat(&["room", "invite", "lab", name]);
+    administrator.chat(&["room", "add", "lab", name]);
     let directory = cluster.profile(name);
     fs::create_dir(&directory).unwrap();
     let mut python = Command::new("python3");
