@@ -5,10 +5,10 @@ const POLL_INTERVAL_MS = 1000;
 async function poll() {
   const response = await fetch("/");
   if (!response.ok) return;
-  const latest = new DOMParser().parseFromString(await response.text(), "text/html");
-  const status = latest.getElementById("build-status");
+  // The nodes' content security policy forbids DOMParser.
+  const status = /id="build-status">([^<]*)/.exec(await response.text());
   if (status) {
-    document.getElementById("build-status").textContent = status.textContent;
+    document.getElementById("build-status").textContent = status[1];
   } else {
     location.reload();
   }
