@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 use super::rooms::{BO, Client, ME, ROOM, message, summary};
 use super::*;
 use crate::admin::Setting;
-use crate::model::{ReadOnly, Refusal};
+use crate::command::Answer;
+use crate::model::{self, Account, ReadOnly, Refusal};
 use crate::secret::{Secret, hex_sha256};
 
 const DIRECT: u64 = 6;

@@ -7,10 +7,11 @@ mod rooms;
 use ::wire::frame::{self, Splitter};
 use ::wire::samira2::PREFACE;
 use ::wire::v2::item::Token;
-use ::wire::v2::reply::Changes;
+use ::wire::v2::reply::{Changes, Error, Session, Welcome};
 use ::wire::v2::{FromClient, FromNode, request};
 
 use super::*;
+use crate::command::Password;
 
 const CODEC: Codec = Codec::Samira2;
 

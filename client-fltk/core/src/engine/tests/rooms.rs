@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::admin::Page;
-use crate::command::ListedRoom;
+use crate::command::{Answer, ListedRoom};
 use crate::model::orphaned::ORPHANED_ID_MIN;
-use crate::model::{Conversation, Delivery, Message, ReadOnly, Refusal, Role, RoomSettings, Target, WriteState};
+use crate::model::{self, Conversation, Delivery, Message, ReadOnly, Refusal, Role, RoomSettings, Target, WriteState};
 
 pub(super) const ME: u64 = 1;
 pub(super) const BO: u64 = 2;
