@@ -36,7 +36,7 @@ pub use settings::*;
 pub use sign_in::*;
 pub use timeline::*;
 
-/// Converts milliseconds since 1970 to local time. A time that no calendar has becomes the beginning of 1970.
+/// Converts Unix milliseconds to local time. A value that is out of range becomes the Unix epoch.
 fn local(ms: u64) -> DateTime<Local> {
     let ms = i64::try_from(ms).unwrap_or(i64::MAX);
     Local.timestamp_millis_opt(ms).single().unwrap_or_else(|| DateTime::UNIX_EPOCH.with_timezone(&Local))
@@ -87,7 +87,7 @@ pub fn is_other_day(earlier_ms: u64, later_ms: u64) -> bool {
     date(earlier_ms) != date(later_ms)
 }
 
-/// Formats a time with everything: `Monday, 3 November 2025, 14:02:11`.
+/// Formats a full date and time: `Monday, 3 November 2025, 14:02:11`.
 pub fn exact(ms: u64) -> String {
     local(ms).format("%A, %-d %B %Y, %H:%M:%S").to_string()
 }
@@ -102,7 +102,7 @@ pub fn day_and_time(ms: u64) -> String {
     local(ms).format("%-d %B, %H:%M").to_string()
 }
 
-/// Milliseconds until the next day begins, when short times change.
+/// Milliseconds until local midnight, when the output of [`short`] changes. The result is at least one minute.
 pub fn until_midnight(now_ms: u64) -> u64 {
     let next = date(now_ms).succ_opt().and_then(|day| day.and_hms_opt(0, 0, 0));
     let next = next.and_then(|time| Local.from_local_datetime(&time).earliest());
@@ -192,7 +192,7 @@ pub fn server(link: &Link, wanted: &str) -> String {
     match &link.state {
         LinkState::Connecting { address } => format!("connecting to {address}…"),
         LinkState::Idle | LinkState::Offline { .. } | LinkState::Stopped { .. } => address.to_owned(),
-        // The protection is not known before there is a session.
+        // Whether the connection is encrypted is not known until there is a session.
         _ if link.address.is_empty() => address.to_owned(),
         _ if link.encrypted => format!("{address} · encrypted"),
         _ => format!("{address} · not encrypted"),
@@ -327,7 +327,7 @@ pub fn show_more(more: u64) -> String {
     if more < counted_max { format!("Show more ({more})") } else { format!("Show more ({counted_max}+)") }
 }
 
-/// Beginning of a local calendar day that is written as `2026-01-31`, plus so many days, in Unix milliseconds.
+/// Parses a date such as `2026-01-31`, adds `later_days`, and returns the start of that local day in Unix milliseconds.
 pub fn parse_day(text: &str, later_days: u64) -> Option<u64> {
     let mut numbers = text.trim().split('-').map(|number| number.parse::<u16>().ok());
     let year = numbers.next()??;

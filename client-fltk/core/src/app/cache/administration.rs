@@ -68,7 +68,7 @@ impl Administration {
         self.reports = Request::default();
     }
 
-    /// Takes the state that the administrator is looking at, and snoozes its problems.
+    /// Stores the health report that the administrator is viewing, and hides the banner for the problems in it.
     pub(super) fn mark_read(&mut self, health: Health, now_ms: u64) {
         self.read_problems = health.problems.iter().map(|problem| identity(problem)).collect();
         self.read_ms = now_ms;

@@ -1,4 +1,5 @@
-//! What a session fetches beside the model, and keeps current in the background. All parts may read it.
+//! Data outside the model that a session fetches and keeps current in the background. Every part of the app may read
+//! it.
 
 mod administration;
 mod push;
@@ -17,7 +18,8 @@ use crate::limits::DAY_MS;
 use crate::model::{Model, Text};
 use crate::secret::Secret;
 
-/// Codes that are remembered so that their links can be shown again. The cluster stores only their digests.
+/// Maximum number of link codes that are kept so that their links can be shown again. The cluster stores only their
+/// digests.
 const LINK_CODES_MAX: usize = 64;
 
 /// Time before the end of a login at which the user is warned.

@@ -1,6 +1,7 @@
 //! Notifications for a locked phone: keeps the subscription that the cluster has for this device current.
 //!
-//! Every change first reads it, because another tab may have changed it, or a push service may have ended it.
+//! The subscription is read before every change, because another tab may have changed it, or a push service may have
+//! ended it.
 
 use wire::v2::reply::OwnedPush;
 use wire::v2::{Request, request};
@@ -120,6 +121,6 @@ fn repair(cluster: &OwnedPush, device: &Device, chosen_ntfy: Option<bool>) -> Op
     let has_other_style =
         wanted.paused != cluster.paused || wanted.silent != cluster.silent || wanted.hide_text != cluster.hide_text;
     let differs = (is_on && has_other_style) || ntfy != has_topic || wanted.endpoint != &*cluster.endpoint;
-    // It can be repeated like a read. In the outbox it could be outdated by the time it is sent.
+    // The request is idempotent, so it is sent like a read. In the outbox it could be outdated by the time it is sent.
     differs.then(|| Command::read(Request::SetPush(wanted)))
 }

@@ -55,7 +55,8 @@ impl Avatar {
         }
     }
 
-    /// Id of the picture that covers it once it is loaded. Views ask for it with [`NeedAvatar`](crate::app::files::Input::NeedAvatar).
+    /// Id of the picture that replaces the initial or symbol once it is loaded. Views request it with
+    /// [`NeedAvatar`](crate::app::files::Input::NeedAvatar).
     pub fn picture(&self) -> Option<u64> {
         let (Self::Person { picture, .. } | Self::Room { picture, .. }) = *self;
         (picture != 0).then_some(picture)
@@ -93,7 +94,7 @@ impl Avatar {
         }
     }
 
-    /// Avatar of a room. `has_left`: the user was a member once.
+    /// Avatar of a room. `has_left` is true if the user is no longer a member.
     pub fn of_room(settings: &RoomSettings, has_left: bool) -> Self {
         let is_inactive = has_left || settings.archived;
         Self::Room { name: settings.name.clone(), is_public: settings.public, is_inactive, picture: settings.picture }

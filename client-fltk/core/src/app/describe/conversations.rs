@@ -28,10 +28,14 @@ pub fn is_on_cluster(conversation: u64) -> bool {
     !is_orphaned(conversation) && !is_provisional(conversation)
 }
 
-/// Ids of all conversations in the order of the list. Pinned ones come before the others. In each group the one with
-/// the newest message is first, and those without a message are last. Notices count only in a room that has nothing
-/// else, so that a new room is easy to find. A room that the user was added to leads its group until somebody writes
-/// in it, because its summary does not say when that was. So does a conversation whose first message is not sent yet.
+/// Ids of all conversations in the order of the list.
+///
+/// Pinned conversations come first. Within the pinned and the unpinned group, conversations are sorted by their newest
+/// message, and those without a message come last. Notices count only in a room that has no other messages, so that a
+/// new room is easy to find.
+///
+/// Two kinds of conversation go to the top of their group: one whose first message is still in the outbox, and a room
+/// that the user was added to, until somebody writes in it. The room's summary does not say when the user was added.
 pub fn in_order(model: &Model) -> Vec<u64> {
     let mut all: Vec<_> = model.conversations.values().collect();
     all.sort_by_cached_key(|found| {
@@ -46,8 +50,8 @@ pub fn in_order(model: &Model) -> Vec<u64> {
     all.into_iter().map(|found| found.id).collect()
 }
 
-/// Whether a conversation belongs into the list. Opening a person creates a direct conversation for both, which must not
-/// tell the other one that somebody has looked.
+/// Whether a conversation belongs in the list. Opening a chat with a person creates a direct conversation for both
+/// users. It is not listed while it is empty, so that the other user does not learn that it was opened.
 pub fn is_begun(model: &Model, conversation: u64) -> bool {
     model.conversations.get(&conversation).is_some_and(|found| found.last_number > 0 || found.room.is_some())
         || model.outgoing(conversation).next().is_some()

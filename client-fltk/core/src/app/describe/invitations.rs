@@ -1,4 +1,4 @@
-//! What the code in a link is good for.
+//! Checks whether this device can use the code in a link.
 
 use wire::v2::Code;
 
@@ -10,14 +10,14 @@ use crate::model::Model;
 
 /// Why the code of a link cannot be used. Both variants hold the explanation.
 pub(in crate::app) enum Unusable {
-    /// It never will work here.
+    /// The code will never work on this device.
     Invalid(String),
     /// No server has answered.
     Unchecked(String),
 }
 
-/// The link that a lookup has found, if this device can use it. One that holds an account can use only that account's own
-/// links, and invitations to rooms.
+/// Returns the link that a lookup has found, if this device can use it. A device that already has an account can use
+/// only that account's own links, and invitations to rooms.
 pub(in crate::app) fn usable(lookup: Outcome, model: &Model) -> Result<Box<Invitation>, Unusable> {
     let invitation = match lookup {
         Ok(Answer::Invitation(invitation)) => invitation,

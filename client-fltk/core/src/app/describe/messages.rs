@@ -74,8 +74,8 @@ pub fn preview(model: &Model, conversation: u64, sender: Option<u64>, text: &str
     }
 }
 
-/// Name above a message. A display name comes with the user name if it could be taken for that of another member. In a
-/// room whose members this device does not fetch, any could.
+/// Name above a message. The user name is added if the display name could be mistaken for another member's. In a large
+/// room, this device does not fetch the members and cannot tell, so it assumes that it could.
 pub fn sender_name(model: &Model, conversation: u64, user: u64) -> String {
     let is_large = model.room(conversation).is_some_and(|room| room.settings.size > PEOPLE_PER_REPLY_MAX as u64);
     let is_bot = model.people.get(&user).is_some_and(|person| person.bot);

@@ -1,5 +1,5 @@
-//! The login page: logging in and signing up, also with an invitation, a password reset link, a directory, a provider or a
-//! second factor. A user who is logged in confirms who they are by logging in again, on the same page.
+//! The login page. It handles logging in and signing up, including invitations, password reset links, directories,
+//! identity providers and second factors. A user who is already logged in reauthenticates on the same page.
 //!
 //! * `state`: the form, its inputs and its requests.
 //! * `steps`: the choice of a method, and what may follow the password.

@@ -24,7 +24,7 @@ pub struct Login {
     pub shows_password: bool,
     /// What is wrong with the form.
     pub error: Option<LoginError>,
-    /// True if a user who is logged out wants to log in, and not to read what is here.
+    /// True if a user who is logged out has asked for the login form instead of reading the stored messages.
     pub(in crate::app) is_wanted: bool,
     /// Why a user who is logged in sees the page.
     pub(super) intent: Option<Intent>,
@@ -55,7 +55,7 @@ pub struct LoginError {
     pub field: LoginField,
     /// One or two sentences.
     pub text: String,
-    /// True if it is advice, and no fault.
+    /// True if the text is advice rather than an error.
     pub is_advice: bool,
 }
 
@@ -153,7 +153,7 @@ impl Login {
         self.intent.is_some() || self.link_owner().is_some()
     }
 
-    /// Whether the form is there for the account that is logged in, and so ends with its login.
+    /// Whether the form reauthenticates the account that is logged in. Such a form ends when that login ends.
     pub(in crate::app) fn is_reauthenticating(&self) -> bool {
         self.intent.is_some()
     }
@@ -203,14 +203,14 @@ impl Login {
         self.link = Link::Invalid(why);
     }
 
-    /// Turns to logging in if the cluster has turned out not to let the user sign up.
+    /// Switches from signing up to logging in if the cluster's settings do not allow the user to sign up.
     pub(in crate::app) fn handle_about(&mut self, cx: Context<'_>) {
         self.is_signup &= self.is_waiting() || self.may_sign_up(cx);
     }
 
     pub(in crate::app) fn update(&mut self, input: Input, cx: Context<'_>, out: &mut Output) {
         match input {
-            // The answer is taken to be for the form that is shown.
+            // The reply is applied to the form that is shown, so the form must not change while a request is in flight.
             Input::Submit { .. } | Input::SwitchForm | Input::Choose(_) if self.is_waiting() => {}
             Input::Submit { username, nickname, password } => self.submit(&username, &nickname, &password, cx, out),
             Input::SwitchForm => {
@@ -334,7 +334,8 @@ impl Login {
         let finished = std::mem::take(self);
         let is_new_account = finished.is_signup && finished.link_owner().is_none();
         if is_new_account {
-            // The node's default is that of the original, whose clients expect it.
+            // The node's default view limit is that of the original server, whose clients expect it. Raise it to the
+            // maximum.
             out.send_quietly(Command::view_limit(VIEW_LIMIT_MAX.into()));
         }
         out.act(Action::Cache(CacheUpdate::RefreshSecurity));

@@ -50,7 +50,8 @@ impl ProviderVisit {
 }
 
 impl Login {
-    /// The method that the page asks for. Its heading names a directory, which gets the password itself.
+    /// The login method that the page asks for. If it is a directory, the heading names it, because the directory
+    /// receives the password itself.
     pub fn method(&self, cx: Context<'_>) -> Method {
         let knows_account = cx.model.account.is_some() && cx.cache.security().is_some();
         match self.chosen_method {
@@ -97,7 +98,8 @@ impl Login {
             Step::Code | Step::Enrol(..) => self.entered.otp = typed.into(),
         }
         match (method, &cx.device.page_url) {
-            // A provider's code works once, so a chosen name takes another visit.
+            // An authorization code can be used only once, so after choosing a name the user must visit the provider
+            // again.
             (Method::Provider, Some(url)) => self.ask_challenge(url.clone(), out),
             (Method::Provider, None) => {
                 self.error = Some(LoginError::advice(strings::LOG_IN_BY_BROWSER));
@@ -109,7 +111,8 @@ impl Login {
         }
     }
 
-    /// Begins a visit to the provider, which returns to `url`, or with an empty one the enrolment of a second factor.
+    /// Requests a challenge for a login at the provider, which redirects back to `url`. If `url` is empty, the
+    /// challenge is for the enrolment of a second factor.
     fn ask_challenge(&mut self, url: String, out: &mut Output) {
         self.challenge_request.ask(Command::Challenge { url, reauthenticate: self.intent.is_some() }, out);
     }
@@ -131,7 +134,7 @@ impl Login {
         out.push(Cmd::FocusTop);
     }
 
-    /// Goes on with the provider's answer.
+    /// Continues the login after the provider has redirected the browser back.
     pub(super) fn handle_returned(&mut self, kept: &str, state: &str, code: &str, cx: Context<'_>, out: &mut Output) {
         let Some(url) = cx.device.page_url.clone() else { return };
         let visit = ProviderVisit::decode(kept);

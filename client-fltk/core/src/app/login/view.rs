@@ -25,15 +25,15 @@ pub struct LoginView {
     pub has_username: bool,
     /// True if the form asks for a nickname.
     pub has_nickname: bool,
-    /// A code to scan, under that text.
+    /// QR code to show under `head`.
     pub qr: Option<QrCode>,
     /// The other ways to log in, at most two, each with its label.
     pub methods: Vec<(Method, String)>,
     /// True if the form has its last field. That is for the password, and in a later step for a code or a name.
     pub has_password: bool,
-    /// True if that field is for a password.
+    /// True if the last field is for a password.
     pub is_concealed: bool,
-    /// True if that is a new one.
+    /// True if the last field is for a new password.
     pub is_new_password: bool,
     /// Label of the last field.
     pub password: &'static str,

@@ -120,7 +120,7 @@ pub fn many_typing(name: &dyn Display, others: &dyn Display) -> String {
 pub const NO_VIEW_LIMIT: &str = "No limit";
 pub const DISCARD_EDIT_PROMPT: &str = "Discard your changes to this message?";
 
-/// Text in the field of the view limit. The highest stands for none.
+/// Text in the field for the view limit. The maximum value means no limit, and is shown as an empty field.
 pub fn view_limit(limit: u64) -> String {
     if limit < u64::from(wire::limits::VIEW_LIMIT_MAX) { limit.to_string() } else { String::new() }
 }

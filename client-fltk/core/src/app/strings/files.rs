@@ -75,7 +75,7 @@ pub fn mebibytes(count: u64) -> String {
     if count.is_multiple_of(1024) { format!("{} GiB", count / 1024) } else { format!("{count} MiB") }
 }
 
-/// Replaces the lines that stand for the attachments of a message: `5 photos · Look at these`.
+/// Replaces the `[file: …]` lines at the start of a message with a summary: `5 photos · Look at these`.
 pub fn with_files_described(text: &str) -> String {
     let names = Vec::from_iter(
         text.lines().map_while(|line| Some(line.strip_prefix("[file: ")?.strip_suffix("B]")?.rsplit_once(", ")?.0)),
@@ -99,7 +99,7 @@ pub fn with_files_described(text: &str) -> String {
         [name] => format!("{} file: {name}", kind(name)),
         _ => format!("{} {}", names.len(), if are_photos { "photos" } else { "files" }),
     };
-    // A preview may end within such a line.
+    // A truncated preview may end in the middle of a `[file: …]` line, which must not be shown as the caption.
     match text.splitn(names.len() + 1, '\n').nth(names.len()).filter(|caption| !caption.starts_with("[file")) {
         Some(caption) => format!("{files} ·\n{caption}"),
         None => files,

@@ -141,7 +141,7 @@ pub fn reply_count(count: u64) -> String {
     if count == 1 { "1 reply".to_owned() } else { format!("{count} replies") }
 }
 
-/// What both graphical clients have. The menus of the desktop client show its further shortcuts.
+/// Help that applies to both graphical clients. The desktop client shows its additional shortcuts in its menus.
 pub const HELP_SECTIONS: [(&str, &[(&str, &str)]); 4] = [
     (
         "Formatting",

@@ -58,7 +58,8 @@ pub fn somebody_else_is_called(name: &dyn Display, title: &dyn Display) -> Strin
     format!("This conversation is with {title}, but somebody else is called “{name}”.")
 }
 
-/// Above a composer that was opened by a part of its title, if no server could say who has that name.
+/// Warning above the composer if the conversation was opened by typing part of its title, and the lookup of the typed
+/// name has failed.
 pub fn recipient_not_checked(name: &dyn Display, title: &dyn Display) -> String {
     format!("“{name}” could not be looked up. Make sure that you mean {title} before you send.")
 }

@@ -1,4 +1,4 @@
-//! The pages that stand in for a link until it is known where that leads. Leaving one gives the link up.
+//! The pages that are shown while a link is being resolved. Leaving such a page cancels opening the link.
 
 use super::super::common::{Arrival, Confirm, Opening};
 use crate::admin::Invitation;
@@ -14,7 +14,7 @@ use crate::model::{Delta, LinkState, Model};
 use crate::sanitize::isolated;
 use crate::secret::Secret;
 
-/// Public rooms after which the search for that of a link stops.
+/// Maximum number of public rooms that are searched for the room of a link.
 const LINKED_ROOMS_MAX: u64 = 10_000;
 
 fn waiting() -> Content {

@@ -11,7 +11,7 @@ use super::page::Page;
 use crate::app::base::Screen;
 use crate::app::context::Context;
 
-/// Creates the page that a screen names. `None` if it is about a conversation and none is `open`, or about something that
+/// Creates the page for `screen`. Returns `None` if the page needs a conversation and none is `open`, or if its subject
 /// no longer exists.
 pub(super) fn page_of(screen: &Screen, open: Option<u64>, cx: Context<'_>) -> Option<Box<dyn Page>> {
     Some(match screen.clone() {

@@ -13,7 +13,8 @@ use crate::app::strings;
 use crate::command::Command;
 use crate::model::{Model, Person};
 
-/// The pages that a change to an account closes: its confirmation, and the account, whose details are then outdated.
+/// Number of pages to close after a change to an account: the confirmation, and the account's page, which is then
+/// outdated.
 const CONFIRMATION_AND_ACCOUNT: usize = 2;
 
 fn entry(account: &AccountInfo, model: &Model) -> Row {
@@ -199,7 +200,8 @@ fn handle(person: &Person) -> String {
     format!("@{}", person.username)
 }
 
-/// The change of a [`Confirm`] that sends a command about an account. `done` is the predicate that reports its success.
+/// Returns the callback of a [`Confirm`] that sends a command about an account. The success message is the person's
+/// name followed by `done`.
 fn change(
     command: Command,
     person: &Person,
@@ -219,7 +221,7 @@ fn administer(
     change(Command::administer(act, person.user), person, done, closes)
 }
 
-/// The question whether to suspend an account. Doing so closes so many pages.
+/// Asks whether to suspend an account. Suspending it closes `closes` pages.
 pub(super) fn suspend(person: &Person, closes: usize) -> Confirm {
     let change = administer(AdminAct::Suspend, person, strings::DONE_SUSPENDED, closes);
     let question = strings::suspend_question(&handle(person));

@@ -39,7 +39,7 @@ impl Period {
         }
     }
 
-    /// The write that sets it, and then closes so many pages.
+    /// The write that sets the period to `days`, and then closes `closes` pages.
     fn write(self, days: u64, closes: usize) -> Event {
         let command = match self {
             Self::Messages => Command::set_policy(Setting::MessageDays, days),
@@ -50,7 +50,7 @@ impl Period {
     }
 }
 
-/// Row that shows a period of so many `days`, and leads to its form.
+/// Row that shows a period of `days` days, and opens its form.
 pub(in crate::app::panel) fn period_item(period: Period, days: u64) -> Row {
     let (label, detail) = match period {
         Period::Messages => (strings::MESSAGE_RETENTION, strings::RETENTION_DETAIL),
@@ -70,7 +70,7 @@ pub(super) fn parse_number(text: &str, range: RangeInclusive<u64>, field: Field)
 
 struct PeriodForm {
     period: Period,
-    /// The period in the row that has led here.
+    /// The number of days shown in the row that opened this form.
     shown_days: u64,
     typed: Option<String>,
     policy: Fetch<Policy>,
@@ -81,8 +81,8 @@ impl PeriodForm {
         if self.shown_days == 0 { String::new() } else { self.shown_days.to_string() }
     }
 
-    /// Whether a period of so many days deletes messages sooner than now. If the present period is not known for certain,
-    /// it counts as unlimited, so that the user is asked.
+    /// Whether a period of `days` days deletes messages sooner than the current one. If the current period is not known
+    /// for certain, it counts as unlimited, so that the user is asked to confirm.
     fn deletes_sooner(&self, days: u64, cx: Context<'_>) -> bool {
         let present = match self.period {
             Period::Messages => {
@@ -161,7 +161,7 @@ impl Page for PeriodForm {
     }
 }
 
-/// Shows how many messages a shorter retention would delete at once, and asks.
+/// Shows how many messages a shorter retention would delete immediately, and asks for confirmation.
 struct ConfirmRetention {
     period: Period,
     days: u64,
@@ -172,7 +172,8 @@ struct ConfirmRetention {
 }
 
 impl ConfirmRetention {
-    /// Nobody may confirm without having seen a count that a majority has confirmed.
+    /// The number of messages that would be deleted, or `None` if the reply is missing or stale. The user cannot
+    /// confirm without it.
     fn count(&self) -> Option<u64> {
         self.preview.value().filter(|policy| !policy.stale).map(|policy| policy.count)
     }

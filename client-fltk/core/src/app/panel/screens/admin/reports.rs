@@ -153,7 +153,7 @@ impl Details {
         rows
     }
 
-    /// The question whether to remove the report, and perhaps its message. Its files go with it.
+    /// Asks whether to remove the report and its files. With `deletes_message`, the reported message is deleted too.
     fn resolve(&self, deletes_message: bool) -> Confirm {
         let id = self.0.id;
         let success =

@@ -46,7 +46,7 @@ impl Page for JumpToDate {
 
     fn type_text(&mut self, _: Field, text: String, _: Context<'_>, _: &mut Output) -> Option<Event> {
         self.date = text;
-        // The user is correcting the date, and must not be taken to the earlier one.
+        // The user is correcting the date, so ignore the reply for the date that was submitted before.
         self.request = Request::default();
         None
     }

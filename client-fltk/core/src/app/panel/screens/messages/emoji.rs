@@ -14,7 +14,7 @@ use crate::command::{Command, ListedMember};
 use crate::emoji;
 use crate::model::{Model, Person, Reaction};
 
-/// Emoji that a search shows.
+/// Maximum number of emoji that a search shows.
 const FOUND_EMOJI_MAX: usize = 98;
 
 pub(in crate::app::panel) struct EmojiPicker {

@@ -8,11 +8,11 @@ use crate::app::strings;
 use crate::command::MessageSearch;
 use crate::model::{Model, Person, only};
 
-/// Why a text is no search.
+/// Why a text is not a valid query.
 pub(super) enum Invalid {
-    /// `from:` has this name, which only a server may know.
+    /// `from:` names a person whom this device does not know. A server may know them.
     Sender(String),
-    /// A sentence about a filter that names no conversation or no date.
+    /// The error message for a filter with an unknown conversation or an invalid date.
     Filter(String),
 }
 
@@ -31,7 +31,7 @@ pub(super) fn parse(text: &str, looked_up: &[Person], model: &Model) -> Result<M
         let day = |later_days| {
             strings::parse_day(value, later_days).ok_or_else(|| Invalid::Filter(strings::DATE_FORMAT.into()))
         };
-        // Phones begin with a capital.
+        // Ignore case, because phone keyboards capitalize the first letter.
         match &*filter.to_ascii_lowercase() {
             "from" | "in" | "before" | "after" | "on" if value.is_empty() => {}
             "from" => search.sender = sender(value, looked_up, model).ok_or_else(|| Invalid::Sender(value.into()))?,

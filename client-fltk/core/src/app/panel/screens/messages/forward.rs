@@ -49,7 +49,7 @@ impl PartialEq for Recipient {
 }
 
 impl Recipient {
-    /// The name that tells it from all others.
+    /// A name that distinguishes this recipient from all others.
     fn name(&self, model: &Model) -> String {
         match self {
             Self::Notes => strings::NOTES_TO_SELF.to_owned(),
@@ -129,7 +129,7 @@ impl Forward {
             Some(_) => Some(Recipient::Room(id)),
             None => model.peer(id).cloned().map(Recipient::Person),
         }));
-        // Without a search, only those of the others are listed who were chosen, so that they can be removed again.
+        // Without a search, other recipients are listed only if they were chosen, so that they can be removed again.
         let others = match self.is_searching() {
             true => self.picker.listed(model).cloned().map(Recipient::Person).collect(),
             false => self.chosen.clone(),
@@ -161,7 +161,7 @@ impl Forward {
         let listed_people = self.picker.listed(cx.model).chain(people::known(cx.model));
         let has_namesake = people::with_display_name(listed_people, self.picker.people.filter()).is_some();
         let recipient = match named[..] {
-            // Anybody can give a room the name of a person, who may have yet to be listed.
+            // Anybody can name a room after a person, and that person may not be in the list yet.
             [Recipient::Room(_)] if has_namesake || !self.picker.people.is_current() => {
                 return Some(Status::info(strings::CHOOSE_FROM_LIST).into());
             }
@@ -215,7 +215,7 @@ impl Forward {
         Some(Event::replace(sent))
     }
 
-    /// The rows above the list. Their number does not change, so that nobody moves under the next click.
+    /// The rows above the list. Their number is constant, so that the list does not shift between two clicks.
     fn summary_rows(&self, model: &Model) -> Vec<Row> {
         let names = self.chosen.iter().map(|recipient| recipient.name(model));
         let names = Vec::from_iter(names.chain(self.picker.pending_names().map(|name| format!("{name}…"))));
@@ -260,7 +260,7 @@ impl Page for Forward {
     }
 
     fn type_text(&mut self, field: Field, text: String, _: Context<'_>, _: &mut Output) -> Option<Event> {
-        // The user is not finished after all.
+        // The user is typing again, so cancel the send that was waiting for a lookup.
         self.sends_when_found = false;
         if field == Field::Message {
             self.comment = text;
@@ -300,7 +300,7 @@ impl Update for Forward {
     }
 }
 
-/// Shows to whom a message was forwarded, and how far that is. Closing it cancels nothing.
+/// Shows the recipients of a forwarded message, and the progress for each. Closing the page cancels nothing.
 struct Forwarded {
     recipients: Vec<Delivery>,
     /// The writes in flight, each with the index of its recipient.

@@ -73,7 +73,7 @@ impl Hits {
         self.request.is_waiting()
     }
 
-    /// Whether a connection would bring more than there is.
+    /// Whether the search failed or covered only this device, so that repeating it online may find more.
     pub(super) fn is_incomplete(&self) -> bool {
         self.failure.is_some() || self.is_local
     }
@@ -86,7 +86,8 @@ impl Hits {
         &self.items
     }
 
-    /// The hits that the user has not lost sight of since they were found.
+    /// The hits that the user may still see. This omits messages that are deleted, cleared or collapsed, and those in
+    /// rooms that the user has left.
     pub(super) fn visible<'a>(&'a self, model: &'a Model) -> impl Iterator<Item = &'a Hit> {
         self.items.iter().filter(|Hit { conversation, message }| {
             let Some(found) = model.conversations.get(conversation) else { return false };
@@ -127,7 +128,7 @@ impl Hits {
                 return;
             }
         };
-        // The node has stopped to let others in, and not because the page is full.
+        // A short page means that the node interrupted the search to serve other requests.
         let was_interrupted = hits.len() < SEARCH_HITS_MAX / 5;
         for (conversation, message) in hits {
             let text = shown_text(&self.query, &message.text).into();
@@ -141,7 +142,7 @@ impl Hits {
         }
     }
 
-    /// Keeps the hits from showing a text that was deleted or edited since.
+    /// Applies deletions and edits to the hits, so that they do not show outdated text.
     pub(super) fn handle_changes(&mut self, deltas: &[Delta]) {
         for delta in deltas {
             let (conversation, number, new_text) = match delta {
@@ -175,7 +176,7 @@ fn shown_text(query: &Query, source: &str) -> String {
     if end < text.len() { words + "…" } else { words }
 }
 
-/// The part of a text around its first match, on one line. It has no marks, unless the match needs them.
+/// The part of a text around its first match, on one line. Markup is removed, unless the query matches only with it.
 fn snippet(query: &Query, source: &str) -> String {
     let shown = Formatted::parse(source).text;
     let text = if query.matches(&shown) { &shown } else { source };

@@ -16,7 +16,7 @@ pub(in crate::app::panel) struct Search {
     /// The conversation to which the search is limited.
     here: Option<u64>,
     text: String,
-    /// `None` while the text is no search.
+    /// `None` while the text is empty or is not a valid query.
     hits: Option<Hits>,
     /// The request for the person whom `from:` names.
     sender_lookup: Request,
@@ -70,7 +70,7 @@ impl Page for Search {
             None if self.sender_lookup.is_waiting() => rows.push(Row::text(strings::LOADING)),
             None => rows.push(Row::text(strings::SEARCH_ABOUT)),
         }
-        // Until the hits have come, this would be the row that Enter chooses.
+        // Hide the link below while the hits are loading, because Enter would otherwise choose it.
         let is_loading = self.sender_lookup.is_waiting() || self.hits.as_ref().is_some_and(Hits::is_loading);
         if self.here.is_some() && !is_loading {
             let everywhere = Destination::SearchMessages(self.text.as_str().into());
@@ -81,7 +81,7 @@ impl Page for Search {
     }
 
     fn load(&mut self, cx: Context<'_>, out: &mut Output) -> Option<Event> {
-        // A search that has its results would lose its later pages.
+        // Do not repeat a search that has succeeded, because that would discard all pages after the first.
         if self.hits.as_ref().is_some_and(|hits| !hits.is_incomplete()) {
             return None;
         }

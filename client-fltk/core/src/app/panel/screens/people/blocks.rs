@@ -54,7 +54,7 @@ impl Page for Blocked {
         Content::rows(rows)
     }
 
-    /// Has the engine add the names that this device lacks to the model.
+    /// Requests the names of the blocked users that this device does not know. The engine adds them to the model.
     fn load(&mut self, cx: Context<'_>, out: &mut Output) -> Option<Event> {
         let mut unknown = Vec::from_iter(cx.model.blocked());
         unknown.retain(|user| !cx.model.people.contains_key(user));

@@ -46,7 +46,7 @@ impl NewGroup {
         None
     }
 
-    /// The rows above the people. There are always two, so that nobody moves under the next click.
+    /// The rows above the people. There are always two, so that the list does not shift between two clicks.
     fn summary_rows(&self) -> [Row; 2] {
         let start = Row::new(RowKind::Button { is_danger: false }, strings::START_GROUP);
         if self.chosen.is_empty() {
@@ -68,7 +68,8 @@ impl Page for NewGroup {
         let mut rows = Vec::new();
         if people.filter().is_empty() {
             rows.extend(self.summary_rows());
-            // Such a group is only offered, because the name does not prove who is in it.
+            // An existing group with the same name is offered but not opened automatically, because its name does not
+            // prove who is in it.
             let name = self.name(cx.model);
             let mut private_rooms = cx.model.rooms().filter(|(_, room)| room.role.is_member() && !room.settings.public);
             if let Some((id, _)) = private_rooms.find(|(_, room)| room.settings.name == name) {

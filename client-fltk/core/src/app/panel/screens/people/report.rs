@@ -124,7 +124,7 @@ impl Page for NewReport {
         if !self.screenshots.are_read() {
             return Some(Status::info(strings::READING_FILE).into());
         }
-        // Their bytes belong to the outbox from here on.
+        // From here on, the outbox owns the data of the screenshots.
         let files = self.screenshots.take(out);
         let screenshots = files.iter().map(|file| file.wire()).collect();
         let command =

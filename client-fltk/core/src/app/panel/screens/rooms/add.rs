@@ -13,7 +13,7 @@ use crate::model::{Delta, Person, Role};
 pub(in crate::app::panel) struct AddPeople {
     room: u64,
     picker: Picker,
-    /// The members who match the search, which tell who among the people is in the room already.
+    /// The members who match the search. They show which of the listed people are already in the room.
     members: Listing<ListedMember>,
     membership: Membership,
 }
@@ -59,7 +59,8 @@ impl Page for AddPeople {
     fn describe(&self, cx: Context<'_>) -> Content {
         let entries = self.picker.listed(cx.model).map(|person| {
             let is_member = self.members.items().iter().any(|member| member.person.user == person.user);
-            // Members can be chosen too, which changes nothing, so that the cursor stays on one who was just added.
+            // The rows of members stay selectable, so that the cursor remains on a person who was just added. Choosing
+            // a member changes nothing.
             let row = Row::person(cx.model, person, if is_member { strings::IN_THE_ROOM } else { strings::ADD });
             row.tag_as_action(!is_member).on(Self::press(Add(person.clone())))
         });

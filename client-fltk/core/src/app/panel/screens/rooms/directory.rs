@@ -36,7 +36,7 @@ impl Page for Directory {
             rows.extend(self.rooms.rows(entries, if_empty));
         } else {
             rows.extend(self.rooms.rows(entries, strings::NO_SUCH_PUBLIC_ROOM));
-            // Until the rooms have come, this would be the row that Enter chooses.
+            // Hide this link while the rooms are loading, because Enter would otherwise choose it.
             if cx.may_create_rooms() && !self.rooms.is_loading() {
                 rows.push(Row::link(strings::CREATE_A_ROOM, Screen::Create));
             }

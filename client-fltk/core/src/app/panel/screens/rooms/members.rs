@@ -45,7 +45,8 @@ pub(super) fn member_listing(room: u64, filter: MemberFilter) -> Listing<ListedM
 /// Rows for the members that were fetched: higher roles first, and then by name.
 fn member_rows(room: u64, members: &Listing<ListedMember>, if_empty: &str, model: &Model) -> Vec<Row> {
     let mut sorted = Vec::from_iter(members.items());
-    // Sorting would scatter each further page among the rows that the user has passed.
+    // Sort only if all members fit in one page. Otherwise each new page would insert rows among those that the user has
+    // already scrolled past.
     if members.total() <= PEOPLE_PER_REPLY_MAX as u64 {
         sorted.sort_by_cached_key(|member| (Reverse(member.role), member.person.nickname.to_lowercase()));
     }
@@ -78,7 +79,7 @@ impl Membership {
         }
     }
 
-    /// Takes the present values, and asks for a reload if they differ.
+    /// Stores the current values, and returns [`Event::Reload`] if they have changed.
     pub(super) fn follow(&mut self, room: u64, model: &Model) -> Option<Event> {
         let previous = std::mem::replace(self, Self::of(room, model));
         (previous != *self).then_some(Event::Reload)
@@ -193,7 +194,7 @@ struct Member {
 }
 
 impl Member {
-    /// The write that gives the member a role, and then returns to the list, which is so many pages down.
+    /// The write that gives the member a role, and then closes `closes` pages to return to the list.
     fn set_role(room: u64, person: &Person, role: Role, closes: usize) -> Write {
         let users = vec![person.user];
         let command =

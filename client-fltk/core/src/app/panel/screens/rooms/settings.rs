@@ -63,7 +63,7 @@ impl Edits {
         }
     }
 
-    /// Like [`Edits::apply`], without surrounding spaces, or the error in the form.
+    /// Like [`Edits::apply`], but trims the name and the topic, and returns an error if the form is invalid.
     fn checked(&self, room: Option<&RoomSettings>) -> Result<RoomSettings, Status> {
         let settings = self.apply(room);
         let name = settings.name.trim().to_owned();
