@@ -185,8 +185,8 @@ impl Files {
         if !self.reader.run(|directory| directory.path().is_dir()).await {
             self.rescan();
         }
-        // This runs as a task, so that the caller's timeout cannot cancel it. Changes to the files that it has already
-        // taken from their queue would otherwise be lost.
+        // This runs as a separate task, so that the caller's timeout cannot cancel it. Cancelling `reconcile` would
+        // lose the row changes that it has already taken from the queue.
         let files = self.clone();
         task::spawn(async move { files.reconcile().await }).await.ok()??;
         let mut missing: Vec<u64> = self.lock().missing.keys().copied().take(MISSING_MAX + 1).collect();
@@ -242,7 +242,8 @@ impl Files {
         }
     }
 
-    /// The last change number of this node, and the inventories of all members that answer after it was read.
+    /// Reads this node's last change number, and then collects the inventories of this node and of all members that
+    /// answer. Returns the number and the inventories by node id.
     async fn inventories(self: &Arc<Self>) -> Option<(u64, BTreeMap<u64, Inventory>)> {
         let own = async {
             Some((self.parts.queries.run(|reader| reader.last_change()).await.ok()?, self.inventory().await?))

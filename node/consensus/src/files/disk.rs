@@ -5,15 +5,16 @@ use std::{io, thread};
 use node_storage::lower_thread_priority;
 use tokio::sync::{mpsc, oneshot};
 
-/// Niceness of the threads. Hashing a large file must not delay text.
+/// Nice value of the disk threads. They run at a low priority, so that hashing a large file does not delay messages.
 const FILES_NICE: i32 = 7;
 
-/// Queued jobs of a thread. Further callers wait in order, and each transfer has one job at a time, so they take turns.
+/// Capacity of a thread's job queue. When it is full, callers wait in FIFO order. Each transfer submits one job at a
+/// time, so transfers share the thread fairly.
 const JOBS_MAX: usize = 16;
 
 type Job<S> = Box<dyn FnOnce(&mut S) + Send>;
 
-/// A thread that owns an `S`, and ends with this handle.
+/// Handle of a thread that owns an `S` and runs jobs on it. The thread exits when the handle is dropped.
 pub(super) struct DiskThread<S>(mpsc::Sender<Job<S>>);
 
 impl<S: Send + 'static> DiskThread<S> {

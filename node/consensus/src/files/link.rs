@@ -1,7 +1,7 @@
-//! Flow control for the file traffic to one peer, which yields to heartbeats and text.
+//! Flow control for the file traffic to one peer, which keeps it from delaying heartbeats and messages.
 //!
-//! Stream priorities order only what is still in this process. To keep the queues of the network short too, the size of a
-//! range follows the round-trip time, as in LEDBAT (RFC 6817).
+//! Stream priorities only affect data that has not been sent yet. To keep the queues in the network short too, files
+//! are transferred in ranges whose size shrinks when the round-trip time rises, as in LEDBAT (RFC 6817).
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -18,7 +18,7 @@ use crate::quic::peer::{Lane, Peer};
 /// Calls in flight to one peer. Their bytes must stay far below quinn's send buffer of 10 MB, which all streams share.
 const CALLS_MAX: usize = 2;
 
-/// Bytes of the first range on a link, and of the smallest: a quarter of a second at 128 kbit/s.
+/// Initial and minimum size of a range. Sending it takes a quarter of a second at 128 kbit/s.
 const RANGE_BYTES_MIN: usize = 4 << 10;
 
 /// Queueing delay at which ranges shrink. The link's congestion controller reacts only at 100 ms, so files back off first.
@@ -27,11 +27,13 @@ const QUEUE_DELAY_MAX: Duration = Duration::from_millis(25);
 /// One link to a peer.
 pub(super) struct Link {
     peer: Arc<Peer>,
-    /// Number of the link. A later one may take another path, and is measured again.
+    /// Identifies the connection. A later connection may take a different route, so it gets a new `Link` with new
+    /// measurements.
     number: usize,
     calls: Semaphore,
     window: Mutex<Window>,
-    /// The peer's key, and when it came. It changes only with the process, and so with the link.
+    /// The peer's ticket key, and the time at which it was received. The key changes only when the peer restarts, which
+    /// also ends this link.
     ticket_key: OnceCell<(TicketKey, Instant)>,
 }
 
@@ -41,7 +43,7 @@ struct Window {
 }
 
 impl Window {
-    /// Adapts the size of a range to the round trip after a call; `None` if the call has failed.
+    /// Adjusts the range size after a call. `round_trip` is the current round-trip time, or `None` if the call failed.
     fn adapt(&mut self, round_trip: Option<Duration>) {
         self.round_trip_min = self.round_trip_min.min(round_trip.unwrap_or(Duration::MAX));
         let is_idle = round_trip.is_some_and(|round_trip| round_trip - self.round_trip_min < QUEUE_DELAY_MAX);
@@ -71,7 +73,8 @@ impl Link {
         self.peer.id()
     }
 
-    /// Waits in line for one call. `None` if the peer is not connected by then.
+    /// Waits for a permit to make one call. Returns `None` if the peer is not connected when the permit becomes
+    /// available.
     pub(super) async fn acquire(&self) -> Option<Permit<'_>> {
         let permit = self.calls.acquire().await.ok()?;
         self.peer.is_connected().then_some(Permit { link: self, _permit: permit })
@@ -114,7 +117,7 @@ impl Permit<'_> {
             (_, Some(PeerReply::FileRange(bytes))) => bytes.len(),
             _ => 0,
         };
-        // A short range shows nothing about a longer one.
+        // A successful call with a small range does not show whether the link can carry a full one, so it is ignored.
         let mut window = self.link.window();
         if reply.is_none() || carried >= window.range_bytes / 2 {
             window.adapt(reply.as_ref().map(|_| peer.round_trip()));

@@ -1,7 +1,7 @@
 //! Replicated storage for the bytes of attachments (docs/adr/0055).
 //!
-//! The Raft log decides which files exist, and every member keeps a copy of each. This module makes the disk match the
-//! rows of the local replica, and moves bytes between nodes:
+//! The Raft log decides which files exist, and every member keeps a copy of each. Each file has a row in `state.db`.
+//! This module keeps the files on disk consistent with those rows, and transfers their bytes between nodes:
 //!
 //! * this file: reads and writes, and the requests of other nodes.
 //! * [`replicate`]: pushes an upload to the other members while it arrives, until a majority has it.
@@ -40,14 +40,14 @@ use self::link::Link;
 use self::ticket::{Grant, Ticket, Tickets};
 use crate::quic::endpoint::{Linked, Peers};
 
-/// How long bytes from another node wait for the log entry that announces their file.
+/// How long an append from another node waits for this node to apply the log entry that creates the file.
 const ROW_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Dependencies of [`Files`].
 pub struct Parts {
     /// Id of this node.
     pub node: u64,
-    /// The disk, whose reserve stays free for text.
+    /// The data disk. Files may not use its reserved space, which is kept for text messages.
     pub disk: DataDisk,
     /// Directory of this node's copies.
     pub directory: Directory,
@@ -94,7 +94,7 @@ struct State {
 /// What is known about the copy of another member.
 #[derive(Debug, Clone, Copy, Default)]
 struct Replica {
-    /// Bytes that it has reported.
+    /// Number of bytes of the file that the member has reported as received.
     bytes: u64,
     is_full: bool,
     is_pushing: bool,
@@ -129,7 +129,8 @@ impl Files {
         Ok(files)
     }
 
-    /// What a ticket permits, and whether it is from this node. `None` if it is invalid, or its issuer is not reached.
+    /// Verifies a ticket. Returns what it permits and whether this node issued it, or `None` if the ticket is invalid
+    /// or its issuer is unreachable.
     pub async fn verify_ticket(&self, text: &str) -> Option<(Grant, bool)> {
         let ticket = Ticket::parse(text)?;
         let is_own = ticket.claims.issuer == self.parts.node;
@@ -153,7 +154,8 @@ impl Files {
     /// Appends to this node's copy as [`Writer::append`] does. Without `bytes` it only reports the progress.
     ///
     /// # Errors
-    /// See [`WriteError`]. The disk counts as full if the rest of the file would touch the reserve.
+    /// See [`WriteError`]. The disk counts as full if the rest of the file does not fit without using the reserved
+    /// space.
     async fn append(self: &Arc<Self>, file: File, offset: u64, bytes: Vec<u8>) -> Result<u64, WriteError> {
         let files = self.clone();
         self.writer.run(move |writer| files.append_on_writer_thread(writer, &file, offset, &bytes)).await
@@ -176,7 +178,8 @@ impl Files {
             return Err(WriteError::Full);
         }
         if before == 0 && !bytes.is_empty() {
-            // The row may have been deleted and collected since the caller read it.
+            // The file may have been deleted and garbage-collected since the caller read its row. Have the row checked
+            // again, so that this write does not leave an orphaned copy.
             changed.note([file.id]);
         }
         let written = writer.append(file, offset, bytes);
@@ -191,7 +194,8 @@ impl Files {
         written
     }
 
-    /// Stops the node if the disk has caused `error` (ADR 9). A lack of descriptors, for example, passes.
+    /// Logs `error`, and stops the node if it indicates a disk failure (ADR 9). Other errors, such as running out of
+    /// file descriptors, do not stop the node.
     fn report(&self, error: &io::Error) {
         tracing::warn!(%error, "cannot update the attachments directory");
         self.parts.fault_latch.raise_if_disk("cannot write a file", error);

@@ -19,10 +19,11 @@ const BATCH_FILES: usize = 256;
 /// First backoff after a pass that has left files missing. It doubles up to [`REPAIR_BACKOFF_MAX`].
 const REPAIR_BACKOFF_MIN: Duration = Duration::from_millis(250);
 
-/// Longest backoff. A new link or another missing file ends it early, but free space does not.
+/// Maximum backoff. The wait ends early when a link opens or closes, or when another file is found to be missing. It
+/// does not end early when disk space becomes available.
 const REPAIR_BACKOFF_MAX: Duration = Duration::from_secs(10 * 60);
 
-/// Pause of the scrub after each read of [`FILE_RANGE_BYTES_MAX`], which makes 4 MB/s.
+/// How long the scrub pauses after reading [`FILE_RANGE_BYTES_MAX`] bytes. This limits it to about 4 MB/s.
 const SCRUB_PAUSE: Duration = Duration::from_millis(125);
 
 /// What the state says about a file id.
@@ -58,7 +59,8 @@ impl Files {
         }
     }
 
-    /// Deletes the copies of deleted files and notes the missing ones, for all changes so far. `None` if a read fails.
+    /// Processes all pending row changes: removes the copies of deleted files, and records which files are missing
+    /// here. Returns `None` if a read fails.
     pub(super) async fn reconcile(self: &Arc<Self>) -> Option<()> {
         let _turn = self.reconciling.lock().await;
         let done = self.reconcile_changed().await;
@@ -84,7 +86,8 @@ impl Files {
         Some(())
     }
 
-    /// Ids that have a row or a complete copy but not both, and those that this node has other state for.
+    /// Returns the ids that a full rescan must check: files with a row but no complete copy, copies that are incomplete
+    /// or have no row, and all files that are tracked as missing or as being uploaded.
     async fn differences(&self) -> Option<BTreeSet<u64>> {
         let listed =
             self.reader.run(|directory| directory.list()).await.inspect_err(|error| self.report(error)).ok()?;
@@ -96,7 +99,7 @@ impl Files {
         Some(ids)
     }
 
-    /// Brings one file into line with its row. It runs on the writer thread.
+    /// Updates the disk and the in-memory state of one file to match its row. Runs on the writer thread.
     fn follow(&self, writer: &mut Writer, id: u64, row: &Row) {
         if let Row::Deleted = row {
             trace_hooks::emit(Step::FileRemoved(id));
@@ -138,7 +141,8 @@ impl Files {
         }
     }
 
-    /// Completes one copy. Each range may come from another node, so copies with different bad chunks repair each other.
+    /// Fetches the missing part of one file. Each range may come from a different node, so the file can be repaired
+    /// even if every copy is damaged, provided that each chunk is intact in one of them.
     async fn pull(self: &Arc<Self>, file: File) -> Option<()> {
         let mut offset = self.append(file, 0, Vec::new()).await.ok()?;
         while offset < file.size && self.lock().missing.contains_key(&file.id) {
@@ -148,9 +152,10 @@ impl Files {
         Some(())
     }
 
-    /// Reads every copy about once a month, to find bit rot while other nodes still have good ones.
+    /// Reads every local copy about once a month, to detect bit rot while other nodes still have intact copies.
     ///
-    /// The clock chooses the slice, so no cursor has to survive a restart.
+    /// The files are divided into slices, and one slice is checked in each interval. The slice is derived from the wall
+    /// clock, so no position has to be saved across restarts.
     pub(super) async fn scrub(self: Arc<Self>) {
         let interval_ms = tunables().scrub_interval_ms;
         let slices = tunables().scrub_slices;

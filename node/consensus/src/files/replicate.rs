@@ -1,7 +1,7 @@
 //! Replication of an upload. The node that receives it pushes the bytes to the other members as they arrive.
 //!
-//! So a client that fails over finds most of its upload on the next node. Once a majority has the file, the pushes end,
-//! and the other members fetch the rest by [repair](super::repair).
+//! A client that fails over therefore finds most of its upload on the next node. Once a majority has the file, the
+//! pushes end, and the other members fetch the rest by [repair](super::repair).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,7 +23,7 @@ const PUSH_BACKOFF: Duration = Duration::from_millis(500);
 /// How far an upload has come.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Progress {
-    /// This node has so many bytes. If that is all of them, no majority has the file yet.
+    /// The number of bytes that this node has. If that is the whole file, no majority is known to have it yet.
     Bytes(u64),
     /// These nodes have a durable copy, and are a majority of the voters.
     Held(Vec<u64>),
@@ -34,13 +34,15 @@ pub enum Progress {
 }
 
 impl Files {
-    /// Appends bytes from a client to an upload, and returns how many this node has. `offset` is their position. If it is
-    /// above that result, they were ignored.
+    /// Appends bytes from a client to an upload, and returns how many bytes of the file this node now has. `offset` is
+    /// the position of `bytes` in the file. If writing them there would leave a gap, they are ignored, and the result
+    /// is less than `offset`.
     ///
     /// # Errors
     /// See [`WriteError`].
     pub async fn upload(self: &Arc<Self>, file: File, offset: u64, bytes: Vec<u8>) -> Result<u64, WriteError> {
-        // A wrong byte would discard what repair has copied. The client learns from `upload` that it is done.
+        // Ignore the bytes if the file is already stored or was deleted. A wrong byte would fail the hash check, and
+        // discard what repair has copied. The client learns the outcome from its next `upload` request.
         if self.row(file.id).await.is_none_or(|row| is_stored(&row)) {
             return Ok(file.size);
         }
@@ -81,7 +83,8 @@ impl Files {
                 return Progress::Held(holders);
             }
             if !self.is_majority(|node| replicas.get(&node).is_none_or(|replica| !replica.is_full)) {
-                // The next attempt asks again, after the operator has made space.
+                // Forget which members were full, so that the next attempt asks them again. The operator may have freed
+                // space by then.
                 self.lock().uploads.remove(&file.id);
                 return Progress::Full;
             }
@@ -129,7 +132,8 @@ impl Files {
         }
     }
 
-    /// Sends what this node has above `offset`. `None` if that fails, or if the file is no longer open.
+    /// Sends this node's bytes from `offset` onwards to the peer. Returns `None` if that fails, or if the file is no
+    /// longer open.
     async fn push(self: &Arc<Self>, link: &Link, file: File, mut offset: u64) -> Option<()> {
         while offset < file.size {
             let permit = link.acquire().await?;
@@ -142,7 +146,8 @@ impl Files {
             let reply = permit.call(&PeerRequest::FileAppend { file: file.id, offset, bytes: &bytes }).await?;
             self.update(file, link, |replica| replica.is_full = reply == PeerReply::FilesFull)?;
             let PeerReply::FileProgress(progress) = reply else { return None };
-            // A peer that has restarted reports less than before, and one that another node has served reports more.
+            // Continue from the position that the peer reports. It is lower than expected if the peer has restarted,
+            // and higher if the peer has also received bytes from another node.
             offset = progress;
             self.update(file, link, |replica| replica.bytes = progress)?;
         }

@@ -57,8 +57,8 @@ impl AddressBook {
     }
 }
 
-/// Source addresses of the links of other members. They lead back, because nodes dial from the port that they listen
-/// on.
+/// Source addresses of the incoming links from other members. A member can be dialled at such an address, because nodes
+/// dial from the port that they listen on.
 #[derive(Debug)]
 pub(super) struct Arrivals {
     links: Mutex<HashMap<u64, Arrival>>,
@@ -74,7 +74,7 @@ struct Arrival {
 }
 
 impl Arrivals {
-    /// Starts empty. `changed` is notified of each arrival and each end.
+    /// Creates an empty table. `changed` is notified whenever an incoming link opens or closes.
     pub(super) fn new(changed: Arc<watch::Sender<()>>) -> Self {
         Arrivals { links: Mutex::default(), changed }
     }

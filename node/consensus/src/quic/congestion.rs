@@ -21,8 +21,8 @@ const QUEUE_MAX: Duration = Duration::from_millis(100);
 /// Queueing delay that ends slow start.
 const QUEUE_AT_START: Duration = Duration::from_millis(30);
 
-/// Time for which every packet has to be late before that counts as a queue. After a stall of this machine the late
-/// ones arrive in a single burst.
+/// How long all packets must be late before the delay counts as queueing. This excludes a stall of this machine, after
+/// which the late acknowledgements arrive in a single burst.
 const QUEUE_LASTS: Duration = Duration::from_millis(30);
 
 /// The minimum round trip is remembered for between one and two times this, because the route may change.
@@ -38,7 +38,8 @@ const WINDOW_BYTES_START: u64 = 14_720;
 const AFTER_LOSS: f64 = 0.7;
 const GROWTH: f64 = 0.4;
 
-/// Smallest part of the window that is left after a queue. On a short link a stall of the machine looks like a queue.
+/// Minimum fraction of the window that is kept when queueing is detected. The reduction is limited because, on a
+/// low-latency link, a stall of the machine looks like queueing.
 const AFTER_QUEUE_MIN: f64 = 0.25;
 
 /// Makes a controller for each connection.
@@ -81,8 +82,8 @@ struct Window {
     /// Slow-start threshold in bytes.
     threshold: u64,
     packet_bytes: u64,
-    /// Start of the present piece of CUBIC's curve. Packets that were sent earlier are no evidence about the present
-    /// window.
+    /// Start of the current CUBIC epoch. Packets that were sent earlier are ignored when adjusting the window, because
+    /// they were sent with the previous one.
     since: Option<Instant>,
     /// Bytes of the window before and after it last had to shrink.
     before: u64,
@@ -189,15 +190,18 @@ impl Controller for Window {
         }
         self.late_since = None;
         if std::mem::take(&mut self.is_drained) {
-            // So small a window causes no queue, so the route has changed. BBR's ProbeRTT measures in the same way.
+            // The minimum window is too small to cause queueing, so the delay must come from a route change. Take it as
+            // the new minimum round trip, as BBR's ProbeRTT does.
             self.min_rtt = MinRtt { recent: Some(took), before: None, since: now };
             return;
         }
-        // The link holds this part without a queue. One tenth less lets the queue drain.
+        // `min_rtt / took` is the fraction of the window that the path carries without queueing. Going 10% below it
+        // lets the existing queue drain.
         let part = 0.9 * min_rtt.as_secs_f64() / took.as_secs_f64();
         self.shrink(now, part.max(AFTER_QUEUE_MIN));
         self.is_drained = self.bytes == self.bytes_min();
-        // After a long stall that was no queue, half of the old window is soon there again.
+        // The delay may have been a stall rather than queueing. Except during the initial slow start, set the threshold
+        // so that slow start quickly restores half of the previous window.
         self.threshold = if starting { self.bytes } else { (self.before / 2).max(self.bytes) };
     }
 

@@ -58,7 +58,8 @@ impl Dialler {
             }
         };
         let (connection, at) = dial::first(&[address.to_owned()], attempt).await?;
-        // The joining node is about to dial this node, which waits for it, and so need not prove its address.
+        // The joining node is about to dial back, and this node is waiting for that. Its address has just answered, so
+        // it can skip address validation (QUIC Retry).
         self.handshakes.answered(unmapped(at).ip());
         Ok(connection)
     }

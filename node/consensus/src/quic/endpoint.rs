@@ -52,12 +52,14 @@ const UNAUTHENTICATED_WINDOW_BYTES: u32 = 32 << 10;
 
 const _: () = assert!(UNAUTHENTICATED_WINDOW_BYTES as usize >= 2 * JOIN_FRAME_BYTES_MAX, "two join requests must fit");
 
-/// Timeout for the cross-signatures that follow the hello of an unknown node, immediately or, on a bad link, a few
-/// round trips later. It is shorter than [`DIAL_TIMEOUT`], for which the other side waits.
+/// How long to wait for the cross-signatures that follow the hello of an unknown node. They normally arrive at once,
+/// but can take a few round trips on a lossy link. This is shorter than [`DIAL_TIMEOUT`], after which the other side
+/// gives up.
 const CROSS_SIGNATURES_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// QUIC handshakes from one network in which no member is. They run on the thread of Raft, and the bound on concurrent
-/// ones does not stop an attacker who finishes each at once. A node that joins needs a handful.
+/// Rate limit for QUIC handshakes from a network that contains no member. Handshakes run on the Raft thread, and the
+/// limit on concurrent handshakes does not stop an attacker who completes each one quickly. A joining node needs only a
+/// few.
 const PEER_HANDSHAKE_RATE: Rate = Rate::per_second(200, 100);
 
 /// Decision about a node that has proven the key of its certificate.

@@ -15,8 +15,9 @@ use node_base::fairness::network::Network;
 use node_base::limits::HANDSHAKES_MAX;
 use tokio::sync::oneshot;
 
-/// Unauthenticated links from one address, enough for a machine with a whole cluster on it, each server with several attempts. In
-/// a flood of 600 a second each link still has 25 milliseconds, five times what a handshake takes on a LAN.
+/// Maximum number of unauthenticated connections from one network. It is enough for a whole cluster on one machine,
+/// with several attempts per server. In a flood of 600 connections per second, each one still keeps its slot for 25 ms,
+/// five times as long as a handshake takes on a LAN.
 const HANDSHAKES_PER_NETWORK_MAX: usize = 16;
 
 /// Addresses at which a server has recently answered this node, mostly joining nodes. Few join at the same time.
@@ -62,10 +63,11 @@ impl Handshakes {
         self.lock().answered.contains(&address)
     }
 
-    /// Takes a slot for one more handshake, if need be by displacing another one for a member. Returns the slot, and
-    /// the signal for [`unless_displaced`].
+    /// Takes a slot for a new handshake. If none is available and the address is a member's, another handshake is
+    /// evicted. Returns the slot, and the eviction signal for [`unless_displaced`].
     ///
-    /// `None` if this is no address of a member, and all slots or those of its network are taken.
+    /// Returns `None` if the address is not a member's, and either all slots are taken or its network has used its
+    /// quota.
     pub(super) fn take(
         self: &Arc<Self>,
         address: IpAddr,
@@ -90,7 +92,8 @@ impl Handshakes {
 /// Serves a connection, unless it is displaced before it releases its slot.
 pub(super) async fn unless_displaced<T>(displaced: oneshot::Receiver<()>, serve: impl Future<Output = T>) -> Option<T> {
     tokio::select! {
-        // One more step could make a link of the connection. It would answer heartbeats, and never accept a stream.
+        // Check for eviction first. Polling `serve` once more could turn the connection into a link just before it is
+        // dropped. That link would answer heartbeats, but never accept a stream.
         biased;
         Ok(()) = displaced => None,
         served = serve => Some(served),
@@ -98,8 +101,8 @@ pub(super) async fn unless_displaced<T>(displaced: oneshot::Receiver<()>, serve:
 }
 
 impl InFlight {
-    /// Number of the handshake that has to end before one of this network may begin. `Some(None)` if none has to,
-    /// `None` if the new one may not begin.
+    /// Chooses the handshake to evict so that one from `network` can begin, and returns its number. Returns
+    /// `Some(None)` if no eviction is needed, and `None` if the new handshake must be refused.
     fn leaving(&self, network: Network, is_member: bool) -> Option<Option<u64>> {
         let mut counts = BTreeMap::<Network, usize>::new();
         for held in self.held.values() {

@@ -90,8 +90,8 @@ pub(super) struct Incarnations {
     links: Mutex<HashMap<u64, Vec<(Incarnation, Connection)>>>,
 }
 
-/// Keeps a connection in [`Incarnations`] until it is dropped. The entry has to go with it, or the connection would
-/// never be closed.
+/// Guard that removes a connection from [`Incarnations`] when it is dropped. The entry holds a handle to the
+/// connection, and would otherwise keep it open forever.
 #[derive(Debug)]
 pub(super) struct Registration {
     incarnations: Arc<Incarnations>,
@@ -123,7 +123,8 @@ impl Incarnations {
         let address = unmapped(connection.remote_address());
         let check = registry.check_hello(hello, address);
         if check != HelloCheck::Known {
-            // Two processes cannot have one port. Late packets of the earlier one would pass for its answer.
+            // An earlier incarnation at the same address must have exited, because two processes cannot share a port.
+            // It is not probed, because its delayed packets could be mistaken for an answer.
             let (ended, elsewhere): (Vec<_>, Vec<_>) = self
                 .of_other_incarnations(hello)
                 .into_iter()
@@ -167,13 +168,13 @@ pub(super) fn close_as_dead(connection: &Connection) {
     connection.close(VarInt::from_u32(0), b"this process is gone");
 }
 
-/// Datagram that calls for an acknowledgement. It has to be long, because a stateless reset is shorter than the packet
-/// that it answers.
+/// Datagram that is sent to elicit an acknowledgement. It must be long enough to trigger a stateless reset, which has
+/// to be shorter than the packet that it answers.
 const PROBE: [u8; 64] = [0; 64];
 
-/// Whether a process still holds the other end.
+/// Probes whether the process at the other end of the connection is still running.
 ///
-/// If it has died and another one has its port, that one answers at once with a stateless reset.
+/// If that process has exited and a new one uses its port, the new one answers at once with a stateless reset.
 pub(super) async fn answers_now(connection: &Connection) -> bool {
     let before = connection.stats().udp_rx.datagrams;
     // Any datagram is acknowledged, and no message begins with zeros.

@@ -42,7 +42,8 @@ pub(super) async fn reach(address: &str, pin: Pin) -> Result<Reached, JoinError>
     connect(address, certificate::pinned_name(pin, "join"), client_config(setup::join_client(pin)?)).await
 }
 
-/// Pin of the CA of the node at `address`, if it proves one of these `keys`. It presents `preferred` while that is active.
+/// Returns the pin of the CA that the node at `address` presents, if that node proves one of `keys`. The node presents
+/// the CA `preferred` as long as that CA is active.
 pub async fn ca_of_member(address: &str, preferred: Pin, keys: &[Fingerprint]) -> Option<Pin> {
     let client = client_config(setup::unverified_join_client(setup::ALPN_JOIN).ok()?);
     let reached = connect(address, certificate::pinned_name(preferred, "join"), client).await.ok()?;
@@ -56,7 +57,8 @@ pub(super) async fn connect(
     server_name: String,
     client: quinn::ClientConfig,
 ) -> Result<Reached, JoinError> {
-    // A name may lead to several servers. One of another cluster ends its own attempt and no other.
+    // A name may resolve to several servers. If one of them belongs to another cluster, only that attempt fails, and
+    // the others continue.
     let wrong = Arc::new(Mutex::new(None));
     let seen = wrong.clone();
     let attempt = move |remote| reach_at(client.clone(), remote, server_name.clone(), seen.clone());
@@ -106,7 +108,7 @@ pub async fn ask_to_join(
         let (mut send, mut recv) = connection.open_bi().await?;
         write_frame(&mut send, &encode_frame(&request)).await?;
         let reply = read_message(&mut recv, PEER_FRAME_BYTES_MAX).await?.ok_or(io::ErrorKind::UnexpectedEof)?;
-        // A refusal ends here.
+        // After a refusal the stream ends here, and the next two messages default to empty.
         let known_peers = read_message(&mut recv, PEER_FRAME_BYTES_MAX).await?.unwrap_or_default();
         let cas: CaCertificates = read_message(&mut recv, PEER_FRAME_BYTES_MAX).await?.unwrap_or_default();
         Ok((reply, known_peers, cas))
@@ -119,7 +121,8 @@ pub async fn ask_to_join(
     };
     let (reply, known_peers, cas) = reply.map_err(JoinError::Unreachable)?;
     connection.close(VarInt::from_u32(0), b"joined");
-    // QUIC would wait for nine round trips, and a process stall of the server counts as one.
+    // Limit the wait for the connection to drain. QUIC would wait for nine round trips, and a stall of the server's
+    // process inflates the measured round trip.
     if tokio::time::timeout(FATAL_EXIT_DELAY, endpoint.wait_idle()).await.is_err() {
         trace_hooks::reached(EdgeCase::JoinDrainTimesOut);
     }

@@ -271,11 +271,11 @@ impl Peer {
 
     /// Closes the link with this number, unless its process still answers.
     ///
-    /// The caller has found the peer's TCP port closed. A server that stops closes that port before it has sent its
-    /// last answers.
+    /// The caller has found the peer's TCP port closed. That alone does not prove that the process has exited, because
+    /// a server that is shutting down closes the port before it has sent its last replies.
     pub async fn end_unless_answered(&self, link: usize) {
         let Some(connection) = self.connection.borrow().clone().filter(|it| it.stable_id() == link) else { return };
-        // A late packet of a dead process can pass for an answer once, but not twice.
+        // Probe twice, because a delayed packet from a dead process can be mistaken for the answer to the first probe.
         if !answers_now(&connection).await || !answers_now(&connection).await {
             close_as_dead(&connection);
         }
@@ -288,7 +288,7 @@ impl Peer {
         addresses.reached.into_iter().chain(listed).collect()
     }
 
-    /// Sends a request and waits for the answer, for `timeout` at most. Waiting for a link counts.
+    /// Sends a request and waits for the reply. `timeout` covers the whole call, including the wait for a link.
     ///
     /// # Errors
     /// See [`CallError`]. Only [`CallError::Unreachable`] guarantees that nothing was sent.
@@ -306,8 +306,8 @@ impl Peer {
         outcome.unwrap_or(Err(if sent { CallError::TimedOut } else { CallError::Unreachable }))
     }
 
-    /// Sends a request with `content` behind it, and waits for the answer. No step may take longer than `stall`,
-    /// except that the peer has `processing` more for its answer.
+    /// Sends a request followed by `content`, and waits for the reply. Opening the stream and each write time out after
+    /// `stall`. The wait for the reply times out after `stall + processing`.
     ///
     /// # Errors
     /// See [`CallError`].
@@ -321,7 +321,8 @@ impl Peer {
         let opened = tokio::time::timeout(stall, self.open(Lane::Snapshot)).await;
         let (Requests(mut send), mut replies) = opened.map_err(|_| CallError::Unreachable)??;
         let mut chunk = encode_frame(request);
-        // A peer that stops reading has sent its reason before.
+        // A write error only ends the loop. A peer that stops reading has already sent a reply with the reason, which
+        // is read below.
         while !chunk.is_empty()
             && tokio::time::timeout(stall, send.write_all(&chunk)).await.map_err(|_| CallError::TimedOut)?.is_ok()
         {
@@ -485,7 +486,7 @@ async fn with_dial_timeout<T>(attempt: impl Future<Output = io::Result<T>>) -> i
 /// Checks the peer's key and exchanges hellos. If the connection is closed instead, the reason may concern this node.
 async fn authenticate(dialler: &Dialler, id: u64, connection: &Connection) -> io::Result<Registration> {
     if dialler.has_own_key(connection) {
-        // Such a hello is never answered. Only the reason for the refusal is of interest.
+        // The other end never answers a hello with its own node id. The hello is sent only to learn the close reason.
         let _ = exchange_hellos(dialler, dialler.node, connection, KeyCheck::Unknown).await;
         if let Some(reason) = connection.close_reason() {
             dialler.ended_by_own_key(connection.remote_address(), &reason);

@@ -28,9 +28,9 @@ const REMOVAL_TIMEOUT: Duration = Duration::from_secs(10);
 /// Whether a removal may put files at risk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Removal {
-    /// It is refused while the member has a file that no majority of the remaining voters has.
+    /// The removal is refused while the member may have a file that is not on a majority of the remaining voters.
     Safe,
-    /// It does not wait for files, because the member is lost or stolen.
+    /// The removal proceeds without checking the files. This is meant for a member that is lost or stolen.
     Now,
 }
 
@@ -304,8 +304,8 @@ impl Remover {
         u32::try_from(voters).unwrap_or(u32::MAX)
     }
 
-    /// Returns once this replica has applied that `node` is locked out. The text is the name of the server on which an
-    /// operator asked for it.
+    /// Waits until this replica has applied the completed removal of `node`. Returns the name of the server on which an
+    /// operator requested the removal.
     pub(in crate::raft) async fn revoked(&self, node: u64) -> String {
         let mut roster = self.roster.clone();
         let by = match roster.wait_for(|roster| roster.completed_removal(node).is_some()).await {
@@ -319,7 +319,8 @@ impl Remover {
         }
     }
 
-    /// Returns once this node is locked out, as [`Remover::revoked`]. It usually learns so from the other nodes.
+    /// Like [`Remover::revoked`], but waits for the removal of this node. A node usually learns of its own removal when
+    /// the other nodes refuse its connections.
     pub(in crate::raft) async fn removed(&self) -> String {
         tokio::select! {
             by = self.revoked(self.leadership.node()) => by,
@@ -327,10 +328,10 @@ impl Remover {
         }
     }
 
-    /// Returns once a member refuses this node as removed while it reaches no majority.
+    /// Waits until a member refuses this node as removed, at a time when this node cannot reach a majority.
     ///
-    /// After a real removal every member closes its link, and repeats the refusal at each redial. A single member that
-    /// contradicts a live majority is not obeyed.
+    /// After a real removal, every member closes its link and repeats the refusal at each redial. A refusal is
+    /// therefore ignored while this node is still connected to a majority.
     async fn refused_without_majority(&self) -> String {
         let mut refusals = self.leadership.peers().removals();
         loop {

@@ -40,10 +40,12 @@ const DISK_CHECK_INTERVAL_MIN: Duration = Duration::from_millis(100);
 /// Maximum interval between free space checks.
 const DISK_CHECK_INTERVAL_MAX: Duration = Duration::from_secs(5);
 
-/// Interval at which a node repeats a change of its disk state, for [`DISK_REPORT_VALIDITY`].
+/// Interval at which a node repeats its report after the state of its disk has changed. The repetition lasts for
+/// [`DISK_REPORT_VALIDITY`].
 const DISK_CHANGE_REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Log entries kept for followers that lag while the disk is low: some seconds of a quiet cluster.
+/// Number of log entries that are kept for lagging followers while the disk is low. This covers a few seconds in a
+/// quiet cluster.
 const LOG_KEPT_ENTRIES_LOW: u64 = 128;
 
 /// State of the voters' disks. Clones share it.
@@ -78,7 +80,7 @@ struct Reports {
     slow: bool,
     /// Time at which `low` or `slow` last changed.
     changed_at: Option<Instant>,
-    /// For each peer, the number of the link that carried them, and their time.
+    /// For each peer, the number of the link over which the last report was sent, and the time at which it was sent.
     sent: BTreeMap<u64, (usize, Instant)>,
 }
 
@@ -129,20 +131,22 @@ async fn report(peer: Arc<Peer>, low: bool, fsync_ms: Option<u32>) {
     let _ = peer.call(Lane::Control, &PeerRequest::Disk { low, fsync_ms }, CALL_TIMEOUT).await;
 }
 
-/// Whether a disk is low. It stays low until a quarter more than the reserve is free, so that single messages do not
-/// change it.
+/// Whether a disk is low on space. Once low, it stays low until the free space is 25% above the reserve. This
+/// hysteresis keeps single messages from toggling the state.
 fn is_low(was_low: bool, free: u64, reserve: u64) -> bool {
     free < if was_low { reserve.saturating_add(reserve / 4) } else { reserve }
 }
 
-/// Bytes that can still be written. `disk` of them are free on the disk, and `state` in the pages of `state.db`.
+/// Returns how many bytes can still be written, given `disk` free bytes on the disk and `state` bytes in the free pages
+/// of `state.db`.
 ///
-/// At most half of the reserve may come from `state.db`, because the logs need the disk itself.
+/// The free pages count for at most half of the reserve, because the logs cannot use them.
 fn left(disk: u64, state: u64, reserve: u64) -> u64 {
     disk.saturating_add(state.min(reserve / 2))
 }
 
-/// Time until the disk is measured again. No disk fills in this time.
+/// Time until the next free space check: how long the disk would take to reach its reserve at the maximum fill rate,
+/// clamped to the minimum and maximum interval.
 fn check_interval(free: u64, reserve: u64) -> Duration {
     let filled_in = Duration::from_millis(free.saturating_sub(reserve).saturating_mul(1000) / DISK_FILLED_PER_S_MAX);
     filled_in.clamp(DISK_CHECK_INTERVAL_MIN, DISK_CHECK_INTERVAL_MAX)
@@ -160,7 +164,7 @@ impl Space {
         }))
     }
 
-    /// Sets another number of bytes that shall stay free, `None` for the default, and measures the disk again.
+    /// Sets the number of bytes to keep free, and triggers a new free space check. `None` selects the default.
     pub fn set_reserve(&self, reserve: Option<u64>) {
         self.0.disk.set_reserve(reserve);
         self.0.reported.notify_one();
@@ -281,14 +285,16 @@ impl Space {
             });
             disks.others.keys().copied().chain(disks.here.map(|_| leadership.node())).collect()
         };
-        // A voter whose disk hangs answers heartbeats, but cannot replace the low one.
+        // A voter whose disk hangs still answers heartbeats, but cannot acknowledge writes. It must not count towards
+        // the majority that allows another voter to be paused.
         let hangs = |voter: &u64| {
             let latency = leadership.peers().find(*voter).and_then(|peer| peer.stats().slow_fsync(now));
             latency.is_some_and(|latency| latency > LEADER_FSYNC_TIMEOUT)
         };
         let with_space = reached.difference(&low).copied().filter(|voter| !hangs(voter)).collect();
         let has_space = leadership.is_majority(&with_space);
-        // Without any majority the reason to give is that servers are missing.
+        // If no majority is reachable at all, writes should fail because of the missing servers, not because of disk
+        // space.
         let refuses = !has_space && !reached.is_disjoint(&low) && leadership.is_majority(&reached);
         self.0.refuses.store(refuses, Ordering::Relaxed);
         let is_paused = |node: u64| has_space && low.contains(&node) && voters.contains(&node);
@@ -306,8 +312,8 @@ impl Space {
     }
 }
 
-/// Purges the entries that every member has, down to [`LOG_KEPT_ENTRIES_LOW`]. Entries that no checkpoint of `state.db`
-/// contains stay.
+/// Purges the log up to the last entry that is in a checkpoint of `state.db` and, on the leader, that every follower
+/// has. The last [`LOG_KEPT_ENTRIES_LOW`] entries up to that point are kept.
 async fn shorten_log(raft: &Raft, begins: bool) {
     if begins && let Err(error) = raft.trigger().snapshot().await {
         tracing::debug!(%error, "cannot compact the log");

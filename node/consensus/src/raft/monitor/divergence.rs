@@ -1,9 +1,9 @@
 //! Divergence check: replicas must have the same state at the same log index.
 //!
-//! Every node sends the others its state hashes at fixed intervals of the log
-//! (`STATE_COMPARED_ENTRIES`) and at its last applied entry. A node that
-//! differs from a majority of the voters stops. Without such a majority it is unknown which is right, so a follower
-//! that differs from its leader stops, and all nodes report it.
+//! Every node sends the others its state hashes, taken at fixed intervals of the log (`STATE_COMPARED_ENTRIES`) and at
+//! its last applied entry. A node stops if a majority of the voters agrees on a different hash. If no majority agrees
+//! on any hash, it is unknown which state is right. In that case a follower that differs from its leader stops, and all
+//! nodes report the difference.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

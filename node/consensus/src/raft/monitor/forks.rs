@@ -123,11 +123,11 @@ impl ForkDetector {
         confirmed.into_iter().map(|(node, address)| self.describe(node, address)).collect()
     }
 
-    /// Returns once this node should stop: a recovered or restored node refuses it, and it has not been part of a
-    /// majority since it started.
+    /// Waits until this node should stop, which is when a recovered or restored node has refused its link and this node
+    /// has not been part of a majority since it started.
     ///
-    /// Stopping keeps old servers that come back one by one from forming a second cluster. A node that has had a
-    /// majority never stops for this, or the reboot of one peer would take the rest down.
+    /// Stopping prevents old servers that come back one by one from forming a second cluster. A node that has been part
+    /// of a majority never stops for this reason. Otherwise the reboot of one peer could stop the remaining nodes.
     pub async fn superseded(&self) -> Fork {
         let mut leadership = self.leadership.clone();
         let mut links = self.leadership.peers().links();
@@ -205,8 +205,8 @@ impl ForkDetector {
         if self.leadership.rollback_guard().knows_process(reply.node, reply.probe.incarnation) {
             return Some(reply.node);
         }
-        // The issuer of its certificate is not checked, because a restore may have replaced the CA. This node chose the
-        // address, and the only effect is a warning.
+        // The issuer of the responder's certificate is not checked, because a restore may have replaced the CA. This is
+        // safe because this node chose the address, and the only effect is a warning.
         self.record(reply.node, reply.address, false);
         None
     }

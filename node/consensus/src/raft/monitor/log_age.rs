@@ -12,10 +12,11 @@ use openraft::async_runtime::WatchReceiver as _;
 
 use crate::raft::adapter::Raft;
 
-/// Length of a round. Two of them, and a restart in between, stay well below the 24 hours that are promised.
+/// Length of a round. Deleted text must be erased within 24 hours, and two rounds with a restart in between take much
+/// less than that.
 const ROUND: Duration = Duration::from_secs(4 * 60 * 60);
 
-/// Length of the first round, so that a server that never runs for a whole round purges too.
+/// The first round after a start is shorter, so that a server that never runs for a whole round still purges its log.
 const FIRST_ROUND: Duration = Duration::from_secs(30 * 60);
 
 /// Purges old entries as long as the node runs.
@@ -26,8 +27,8 @@ pub(in crate::raft) async fn purge_old_entries(raft: Raft, clock: Clock) {
     let mut began_ms = clock.unix_ms();
     let mut applied = metrics.borrow_watched().last_applied;
     loop {
-        // The time of day, because the monotonic clock stands still while a laptop sleeps. A clock that is
-        // set back lengthens a round at most twofold.
+        // This uses the wall clock, because the monotonic clock stops while a laptop sleeps. With `abs_diff`, setting
+        // the clock back by any amount makes a round at most three times as long.
         while u128::from(clock.unix_ms().abs_diff(began_ms)) < round.as_millis() {
             tokio::time::sleep(poll_interval).await;
         }

@@ -14,8 +14,9 @@
 //! committed. While another log is longer than its own, it votes only for candidates whose log is as long. Acknowledged
 //! indexes are persisted once a second, so after a power loss the latest ones may be lost on every member.
 //!
-//! A copy acknowledges appends once half of the voters have reported their votes. They overlap every majority that the
-//! copy may have been a part of, so a deposed leader is recognised.
+//! A node that runs from a copy acknowledges appends only after at least half of the voters have reported their votes,
+//! or once it may vote again. Those voters overlap every majority that the node may have been part of, so it can
+//! recognise a deposed leader.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Debug};
@@ -67,7 +68,7 @@ struct Inner {
     peer_acks: PeerAcks,
     self_fence: SelfFence,
     started: Instant,
-    /// Whether `log.db` is another file than at the last start, and the operator has not given `--trust-data`.
+    /// Whether `log.db` is a copy ([`LogStore::is_copy`]), and the operator has not given `--trust-data`.
     is_copy: bool,
     state: Mutex<GuardState>,
     active_cluster_version: AtomicU16,
@@ -101,7 +102,7 @@ impl GuardState {
     }
 }
 
-/// Position of a vote in the order of leaders. One term can have several.
+/// The key by which votes are ordered: the term, then the node id. One term can have several leaders.
 fn leader_id(vote: &Vote) -> (u64, u64) {
     (vote.term, vote.node)
 }
@@ -270,7 +271,7 @@ impl RollbackGuard {
             || if self.0.is_copy { state.votes.contains_key(&voter) } else { state.heard_from.contains(&voter) }
     }
 
-    /// Whether this is a copy that may still need the votes of others, or has yet to adopt one.
+    /// Whether this node runs from a copy, and either may still need the other voters' votes or has yet to adopt one.
     pub fn is_recovering(&self) -> bool {
         let state = self.lock();
         self.0.is_copy && (!state.settled || self.latest_missing(&state).is_some())
@@ -287,8 +288,8 @@ impl RollbackGuard {
         self.lock().votes.insert(voter, vote);
     }
 
-    /// The latest reported vote, if it is later than this node's. It is returned as only cast, because a committed vote
-    /// for this node would make it the leader again.
+    /// The latest vote that another member has reported, if it is later than this node's vote. It is returned as
+    /// uncommitted, because adopting a committed vote for this node would make it the leader again.
     pub fn missing_vote(&self) -> Option<Vote> {
         self.latest_missing(&self.lock()).map(|vote| Vote { committed: false, ..vote })
     }
@@ -321,8 +322,8 @@ impl RollbackGuard {
     /// Whether an append shows that the leader's log lacks entries that are committed here. This node must then end.
     pub fn is_contradicted(&self, leader: Vote, prev: Option<LogId>, commit: Option<LogId>) -> bool {
         let log = &self.0.log;
-        // The entry before the new ones need not be committed. If a later leader is known, that one may have replaced
-        // it.
+        // `prev`, the entry before the new ones, may be uncommitted on the sender. If a later leader is known, that
+        // leader may have replaced the entry, so a mismatch proves nothing.
         let mut prev = prev.filter(|prev| Some(prev.index) <= log.committed_index());
         if let Some(late) = prev.take_if(|_| log.knows_later_than(leader))
             && log.contradicted_index(late).is_some()
@@ -543,8 +544,8 @@ impl PeerRegistry for RollbackGuard {
             if let Some(last_known) = hello.last_known
                 && last_known.incarnation.number > self.0.incarnation.number
             {
-                // This node is trusted although it has used a higher incarnation before. The next start counts on from
-                // there.
+                // This node was started with `--trust-data`, and the peer has seen a higher incarnation of it. Store
+                // that incarnation, so that the next start continues from its number.
                 jobs.push((Value::Incarnation, encode(&last_known.incarnation)));
             }
             for (value, bytes) in jobs {

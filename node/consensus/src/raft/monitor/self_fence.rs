@@ -26,8 +26,8 @@ impl SelfFence {
         self.data.get_or_init(|| Arc::downgrade(data));
     }
 
-    /// Like [`SelfFence::trip`], for a data directory that is a stale copy. The reason is on disk first, and also
-    /// refuses every later start.
+    /// Like [`SelfFence::trip`], but first marks the data directory as a stale copy. The mark is stored on disk with
+    /// the reason, so that later starts are refused too.
     pub fn trip_as_stale(&self, reason: String) {
         if let Some(data) = self.data.get().and_then(Weak::upgrade)
             && let Err(error) = data.mark_stale(&reason)
