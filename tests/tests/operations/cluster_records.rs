@@ -1,8 +1,12 @@
 //! Cluster records that do not decode are reported and kept, until an operator discards them.
 
 use harness::cluster::{Cluster, Node};
-use harness::wait_until;
+use harness::v2_client::Client;
+use harness::{expect_reply, wait_until};
 use rusqlite::Connection;
+use wire::codec::Codec;
+use wire::v2::Request;
+use wire::v2::request::SetPush;
 
 /// Arguments that give a loopback cluster a web CA.
 const WEB_CA: [&str; 4] = ["--web-name", "chat.test", "--web-network", "127.0.0.0/8"];
@@ -75,4 +79,22 @@ fn unreadable_records_are_reported_and_kept_until_they_are_discarded() {
     assert!(!node.warnings().contains("cannot be read"), "{}", node.warnings());
     wait_until("a new web CA", || has_web_root(node));
     node.cli_stdout(&TURN_PUSH_ON);
+}
+
+#[test]
+fn device_unsubscribes_while_the_push_record_is_unreadable() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    let set_push = |ntfy| {
+        let mut ann = Client::logged_in(node.address(), Codec::Samira2, "ann").unwrap();
+        ann.ask(Request::SetPush(SetPush { ntfy, ..SetPush::default() }), expect_reply!(Push(_) => ()))
+    };
+    node.cli_stdout(&TURN_PUSH_ON);
+    set_push(true).unwrap();
+    node.stop();
+    append_byte(node, PUSH_ID);
+
+    node.start(None);
+    assert!(set_push(true).is_err());
+    set_push(false).unwrap();
 }

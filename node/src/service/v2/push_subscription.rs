@@ -67,7 +67,12 @@ pub(super) async fn run<C: Cluster>(
         return Err(Rejection::unconfirmed("this device has a subscription"));
     }
 
-    let settings = backend.cluster.push_settings().map_err(|unreadable| push_failed(unreadable.into()))?;
+    let settings = match backend.cluster.push_settings() {
+        Ok(settings) => settings,
+        // Unsubscribing needs no settings, and has to work before an operator has repaired them.
+        Err(_) if matches!(job, PushJob::Set(None)) => push::Settings::default(),
+        Err(unreadable) => return Err(push_failed(unreadable.into())),
+    };
     let subscription = match job {
         PushJob::Show { sends_test } => {
             if sends_test {
