@@ -196,8 +196,8 @@ impl Indexer {
             let progress = &mut index.progress;
             match u64_at(row, 5)? {
                 0 => {
-                    progress.message = id;
                     progress.time_ms = u64_at(row, 4)?;
+                    progress.message = id;
                     progress.edit = last_change;
                 }
                 edit => {
