@@ -42,6 +42,10 @@ pub const PROGRAMS: &str = "SAMIRA_TEST_PROGRAMS";
 /// because the default room would be in every list of conversations.
 pub const FIRST_RUN: &str = "SAMIRA_TEST_FIRST_RUN";
 
+/// Environment variable that sets the cost of hashing passwords and passphrases. Tests have it `insecure` unless they call
+/// [`Node::use_real_hashing`], because hashing would take a fifth of their time. Benchmarks always have the real cost.
+const PASSWORDS: &str = "SAMIRA_TEST_PASSWORDS";
+
 /// Path of a program of this workspace. `cargo xtask test` builds all of them before it runs a test.
 ///
 /// # Panics
@@ -118,6 +122,10 @@ pub fn program_at(path: &Path) -> Command {
             command.env_remove(key);
         }
     }
+    // Benchmarks are built with optimisation, and tests without.
+    if cfg!(debug_assertions) {
+        command.env(PASSWORDS, "insecure");
+    }
     command.env(FIRST_RUN, "false").stdin(Stdio::null());
     command
 }
@@ -184,6 +192,11 @@ impl Node {
             reserved_port: Mutex::new(None),
             process: Process::default(),
         }
+    }
+
+    /// Lets the node hash passwords and passphrases at their real cost, from its next start on.
+    pub fn use_real_hashing(&mut self) {
+        self.env.push((PASSWORDS.into(), "real".into()));
     }
 
     /// Address that clients connect to.

@@ -27,6 +27,12 @@ const SNAPSHOT_ENTRIES: u64 = 4096;
 /// Log entries that are kept before a checkpoint, so that a follower that was away for a moment needs no snapshot.
 const LOG_KEPT_ENTRIES: u64 = 8192;
 
+/// Cost of Argon2id (RFC 9106): memory in KiB, passes, and lanes.
+pub type Argon2Cost = (u32, u32, u32);
+
+/// The lowest cost that Argon2id allows. Only tests use it.
+pub const INSECURE_COST: Argon2Cost = (8, 1, 1);
+
 /// Values of the tunables. None may exceed its value in [`Tunables::DEFAULT`], whose constants give the rationale.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -59,8 +65,8 @@ pub struct Tunables {
     pub scrub_interval_ms: u64,
     /// Number of slices into which the scrub divides the files.
     pub scrub_slices: u64,
-    /// Cost of a new Argon2id hash: memory in KiB, passes, and lanes.
-    pub password_cost: (u32, u32, u32),
+    /// Cost of a new Argon2id hash.
+    pub password_cost: Argon2Cost,
 }
 
 static TUNABLES: OnceLock<Tunables> = OnceLock::new();
@@ -75,13 +81,17 @@ pub fn test_switch(name: &str) -> Option<String> {
     }
 }
 
+/// Whether a test has asked for passwords and passphrases to be hashed at [`INSECURE_COST`].
+pub fn has_insecure_passwords() -> bool {
+    test_switch("PASSWORDS").is_some_and(|given| given == "insecure")
+}
+
 /// The tunables of this process.
 pub fn tunables() -> &'static Tunables {
     TUNABLES.get_or_init(|| {
         let mut tunables = Tunables::from_environment().unwrap_or(Tunables::DEFAULT);
-        // Tests that sign up thousands of users would otherwise hash for minutes.
-        if test_switch("PASSWORDS").is_some_and(|given| given == "insecure") {
-            tunables.password_cost = (8, 1, 1);
+        if has_insecure_passwords() {
+            tunables.password_cost = INSECURE_COST;
         }
         if let Some(given) = test_switch("PUSH_DELAY_MS").and_then(|given| given.parse().ok()) {
             tunables.push_delay_ms = given;

@@ -33,7 +33,7 @@ impl Key {
     /// several backups can share their encrypted attachments.
     pub(super) fn derive(passphrase: &str, cluster_id: &str) -> Key {
         let salt = format!("samira backup {cluster_id}");
-        Key(sealed::derive(passphrase, salt.as_bytes(), sealed::COST).expect("the cost is valid"))
+        Key(sealed::derive(passphrase, salt.as_bytes(), sealed::cost()).expect("the cost is valid"))
     }
 
     /// An identifier of the key that may be stored in clear. It is the first four bytes of the key's SHA-256.

@@ -7,6 +7,7 @@ use std::path::Path;
 use argon2::{Algorithm, Argon2, Params, Version};
 use data_encoding::BASE64;
 use node_base::env::Entropy;
+use node_base::tunables::{Argon2Cost, INSECURE_COST, has_insecure_passwords};
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
@@ -15,19 +16,19 @@ use super::BackupError;
 
 /// Argon2id cost: KiB of memory, passes, lanes. A derivation may take a second. It is part of the format of
 /// encrypted backups.
-pub(super) const COST: (u32, u32, u32) = (64 * 1024, 8, 1);
+const COST: Argon2Cost = (64 * 1024, 8, 1);
 
 /// Bytes of the salt.
 const SALT_BYTES: usize = 16;
 
 /// Highest cost that a file may specify. A corrupt one could otherwise exhaust memory, or never finish.
-const COST_MAX: (u32, u32, u32) = (256 << 10, 16, 4);
+const COST_MAX: Argon2Cost = (256 << 10, 16, 4);
 
 /// Text that is readable only with its passphrase.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sealed {
     /// KiB of memory, passes and lanes of Argon2id.
-    cost: (u32, u32, u32),
+    cost: Argon2Cost,
     /// Salt of the passphrase in Base64.
     salt: String,
     /// Text encrypted with ChaCha20-Poly1305, Base64. The nonce is zero, because each key encrypts one text.
@@ -41,10 +42,11 @@ impl Sealed {
     /// The random source failed.
     pub fn new(text: &str, content: &str, passphrase: &str, entropy: Entropy) -> Result<Sealed, getrandom::Error> {
         let salt = entropy.bytes::<SALT_BYTES>()?;
-        let key = key(passphrase, &salt, COST).expect("the cost is valid");
+        let cost = cost();
+        let key = key(passphrase, &salt, cost).expect("the cost is valid");
         let mut bytes = text.as_bytes().to_vec();
         key.seal_in_place_append_tag(nonce(), Aad::from(content), &mut bytes).expect("the text is short");
-        Ok(Sealed { cost: COST, salt: BASE64.encode(&salt), text: BASE64.encode(&bytes) })
+        Ok(Sealed { cost, salt: BASE64.encode(&salt), text: BASE64.encode(&bytes) })
     }
 
     /// Decrypts the text; `None` if the passphrase is wrong, or if the text or the associated `content` has changed.
@@ -73,11 +75,17 @@ pub fn passphrase(path: &Path) -> Result<Zeroizing<String>, BackupError> {
     }
 }
 
+/// The cost at which this process derives new keys: [`COST`], except in tests, which would otherwise spend most of their
+/// time here. The real cost is tested by restoring the backups of earlier releases.
+pub(super) fn cost() -> Argon2Cost {
+    if cfg!(test) || has_insecure_passwords() { INSECURE_COST } else { COST }
+}
+
 fn nonce() -> Nonce {
     Nonce::assume_unique_for_key([0; NONCE_LEN])
 }
 
-fn key(passphrase: &str, salt: &[u8], cost: (u32, u32, u32)) -> Option<LessSafeKey> {
+fn key(passphrase: &str, salt: &[u8], cost: Argon2Cost) -> Option<LessSafeKey> {
     Some(LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, derive(passphrase, salt, cost)?.as_ref()).ok()?))
 }
 
@@ -85,7 +93,7 @@ fn key(passphrase: &str, salt: &[u8], cost: (u32, u32, u32)) -> Option<LessSafeK
 pub(super) fn derive(
     passphrase: &str,
     salt: &[u8],
-    (memory, passes, lanes): (u32, u32, u32),
+    (memory, passes, lanes): Argon2Cost,
 ) -> Option<Zeroizing<[u8; 32]>> {
     if memory > COST_MAX.0 || passes > COST_MAX.1 || lanes > COST_MAX.2 {
         return None;

@@ -28,7 +28,7 @@ use zeroize::Zeroizing;
 
 use super::auth::login_throttle::{AccountHash, AttemptSource, LoginAttempt, LoginThrottle};
 use super::auth::look_alikes::LookAlikeLogins;
-use super::auth::passwords::{PasswordError, Passwords, is_weak};
+use super::auth::passwords::{PasswordError, Passwords};
 use super::auth::sources::Sources;
 use super::rate_limits::{Offenders, RateLimits};
 use crate::connection::bridge::{Answers, Origin};
@@ -211,8 +211,8 @@ impl<C: Cluster> Backend<C> {
         let mut attempt = self.login_attempt(name, if is_own { device } else { 0 });
         attempt.name = account.as_ref().map(|account| account.name.as_str().into());
         let hash = account.as_ref().map(|account| account.password_hash.clone()).filter(|hash| !hash.is_external());
-        let needs_rehash =
-            !stale && account.as_ref().is_some_and(|it| !it.bot && !it.suspended && is_weak(&it.password_hash));
+        let needs_rehash = !stale
+            && account.as_ref().is_some_and(|it| !it.bot && !it.suspended && self.passwords.is_weak(&it.password_hash));
         let kept = needs_rehash.then(|| Zeroizing::new(password.clone()));
         let right = self.passwords.verify(attempt, password, hash).await?;
         let value = match (account.filter(|_| right), kept) {

@@ -64,6 +64,7 @@ use node_base::env::{Clock, Entropy};
 use node_base::fairness::rate::Rates;
 use node_base::limits::{DEVICE_EXPIRY_INTERVAL, FRAMES_PER_PASS};
 use node_base::task;
+use node_base::tunables::tunables;
 use node_consensus::files::replicate::Progress;
 use node_consensus::files::ticket::Grant;
 use node_consensus::raft::Consensus;
@@ -166,7 +167,7 @@ pub fn start(parts: Parts, inputs: Inputs) -> io::Result<Started> {
             sources,
         },
         queries: parts.queries,
-        passwords: Passwords::start(parts.clock, parts.entropy)?,
+        passwords: Passwords::start(parts.clock, parts.entropy, tunables().password_cost)?,
         rate_limits: RateLimits::new(parts.rates, parts.clock),
         quota: parts.quota,
         login_throttle: LoginThrottle::new(parts.clock, parts.entropy),

@@ -52,7 +52,10 @@ const RECOVERY_MAX: Duration = Duration::from_secs(30);
 /// # Panics
 /// When the cluster does not start.
 pub fn run(attack: &Attack, lasts: Duration) -> Result<AttackRow> {
-    let cluster = Cluster::start_prepared(3, |node| node.rate_limited = true);
+    let cluster = Cluster::start_prepared(3, |node| {
+        node.rate_limited = true;
+        node.use_real_hashing();
+    });
     if attack.accounts > 0 {
         people::add(&cluster, attack.accounts)?;
     }

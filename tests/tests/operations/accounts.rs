@@ -72,11 +72,10 @@ fn logout_all_ends_every_session_after_confirmation() {
 
 #[test]
 fn weak_hash_is_replaced_at_login() {
-    let mut cluster =
-        Cluster::start_prepared(1, |node| node.env.push(("SAMIRA_TEST_PASSWORDS".into(), "insecure".into())));
+    let mut cluster = Cluster::start(1);
     Client::logged_in(cluster.nodes[0].address(), Codec::Samira2, "ann").unwrap();
     cluster.stop();
-    cluster.nodes[0].env.pop();
+    cluster.nodes[0].use_real_hashing();
     let node = &cluster.nodes[0];
     node.start(None);
     let is_weak = || node.cli_stdout(&["export"]).contains("m=8,t=1");

@@ -90,12 +90,9 @@ fn sha256(text: &str) -> String {
     HEXLOWER.encode(&Sha256::digest(text))
 }
 
-/// Starts three nodes with serial links, cheap password hashes, and the administrator [`ADMIN`].
+/// Starts three nodes with serial links, and the administrator [`ADMIN`].
 fn start() -> Cluster {
-    let cluster = Cluster::start_prepared(3, |node| {
-        node.args.push("--serial=tcp:127.0.0.1:0".into());
-        node.env.push(("SAMIRA_TEST_PASSWORDS".into(), "insecure".into()));
-    });
+    let cluster = Cluster::start_with_args(3, &["--serial=tcp:127.0.0.1:0"]);
     Client::logged_in(cluster.nodes[0].address(), Codec::Samira2, ADMIN).unwrap();
     assert!(cluster.nodes[0].cli(&["account", "promote", ADMIN]).status.success());
     cluster

@@ -83,7 +83,7 @@ fn all_log_in(node: &Node, people: &[(Ipv4Addr, &str)]) {
 #[test]
 fn password_check_flood_on_one_connection_does_not_block_logins() {
     const OPEN: usize = 400;
-    let cluster = Cluster::start(1);
+    let cluster = Cluster::start_prepared(1, Node::use_real_hashing);
     let node = &cluster.nodes[0];
     sign_up(node, &["alice", "bob", "carol", "dave"]);
     let attack = |attack: &Attack| {
@@ -107,7 +107,7 @@ fn password_check_flood_on_one_connection_does_not_block_logins() {
 
 #[test]
 fn grpc_login_flood_does_not_block_logins() {
-    let cluster = Cluster::start(1);
+    let cluster = Cluster::start_prepared(1, Node::use_real_hashing);
     let node = &cluster.nodes[0];
     sign_up(node, &["alice", "bob", "carol", "dave"]);
     Attack::beside(
@@ -147,7 +147,7 @@ async fn call(attack: &Attack, address: SocketAddr) {
 fn password_guessing_on_300_connections_does_not_block_logins() {
     const CONNECTIONS: usize = 300;
     const NAMES: [&str; 4] = ["alice", "bob", "carol", "dave"];
-    let cluster = Cluster::start(1);
+    let cluster = Cluster::start_prepared(1, Node::use_real_hashing);
     let node = &cluster.nodes[0];
     sign_up(node, &NAMES);
     sign_up(node, &["erin"]);

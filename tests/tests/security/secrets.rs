@@ -6,7 +6,7 @@ use std::net::TcpStream;
 use std::os::unix::fs::FileExt;
 use std::process::Stdio;
 
-use harness::cluster::{Cluster, Join, bare_command, program};
+use harness::cluster::{Cluster, Join, Node, bare_command, program};
 use harness::{Running, wait_until};
 use rustix::process::{Resource, Rlimit, Signal, getrlimit, setrlimit};
 use serde_json::json;
@@ -80,8 +80,8 @@ fn copies(pid: u32, wanted: &[u8]) -> usize {
 
 #[test]
 fn password_is_erased_from_memory_after_use() {
-    let mut cluster = Cluster::empty();
-    let node = cluster.add_node();
+    let cluster = Cluster::start_prepared(1, Node::use_real_hashing);
+    let node = &cluster.nodes[0];
     let digest = "0f1e2d3c4b5a69788796a5b4c3d2e1f00f1e2d3c4b5a69788796a5b4c3d2e1f0";
     for enter in ["signup", "login"] {
         let mut client = TcpStream::connect(node.address()).unwrap();

@@ -32,6 +32,7 @@ fn releases(data_dir: &str) -> impl Iterator<Item = Release> {
         let fixture: Value = fs::read_to_string(directory.join("fixture.json")).unwrap().parse().unwrap();
         let mut node = cluster.new_node(data_dir);
         node.name = "old".into();
+        node.use_real_hashing();
         // All programs run a minute after the freeze, so that no device, invitation or log entry ever expires.
         let age_s = true_time().as_secs().cast_signed() - fixture["time_s"].as_i64().unwrap();
         WrongClock::under(&mut node).move_by(60 - age_s);

@@ -25,7 +25,7 @@ use node_base::env::{Clock, Entropy};
 use node_base::fairness::fair_queue::{Bounds, FairQueue};
 use node_base::fairness::network::Network;
 use node_base::limits::{AUTH_FAILURE_DELAY, PASSWORD_WAIT_MAX};
-use node_base::tunables::tunables;
+use node_base::tunables::{Argon2Cost, tunables};
 use node_storage::lower_thread_priority;
 use sha2::{Digest, Sha256};
 use tokio::sync::oneshot;
@@ -212,6 +212,8 @@ impl Drop for Handle {
 #[derive(Clone)]
 pub(in crate::service) struct Passwords {
     clock: Clock,
+    /// Cost of new hashes.
+    cost: Argon2Cost,
     handle: Arc<Handle>,
     requester: Requester,
 }
@@ -223,30 +225,33 @@ impl fmt::Debug for Passwords {
 }
 
 impl Passwords {
-    /// Starts the thread. While idle it holds no memory for hashing.
+    /// Starts the thread, which makes new hashes at this `cost`. While idle it holds no memory for hashing.
     ///
     /// # Errors
     /// The thread cannot be started.
-    pub(in crate::service) fn start(clock: Clock, entropy: Entropy) -> io::Result<Passwords> {
+    pub(in crate::service) fn start(clock: Clock, entropy: Entropy, cost: Argon2Cost) -> io::Result<Passwords> {
         let queue = Arc::new(Queue::default());
         let served = Arc::clone(&queue);
-        thread::Builder::new().name("password".into()).spawn(move || serve(&served, entropy))?;
-        Ok(Passwords { clock, handle: Arc::new(Handle(queue)), requester: Requester::NODE })
+        thread::Builder::new().name("password".into()).spawn(move || serve(&served, Hasher::new(entropy, cost)))?;
+        Ok(Passwords { clock, cost, handle: Arc::new(Handle(queue)), requester: Requester::NODE })
     }
 
     /// Returns a handle for a request from `origin`.
     pub(in crate::service) fn asked_from(&self, origin: Origin) -> Passwords {
-        Passwords {
-            clock: self.clock,
-            handle: Arc::clone(&self.handle),
-            requester: Requester { origin, ..Requester::NODE },
-        }
+        Passwords { requester: Requester { origin, ..Requester::NODE }, ..self.clone() }
     }
 
     /// Returns a handle for a client that may disconnect. Once `connected` is dropped, all other jobs come first.
     pub(in crate::service) fn while_connected(mut self, connected: &Arc<()>) -> Passwords {
         self.requester.connected = Some(Arc::downgrade(connected));
         self
+    }
+
+    /// Whether a stored hash is cheaper to attack than a new one would be.
+    pub(in crate::service) fn is_weak(&self, credential: &StoredCredential) -> bool {
+        let StoredCredential::Argon2(hash) = credential else { return true };
+        let (memory, passes, _) = self.cost;
+        parse_hash(hash).is_none_or(|(params, ..)| params.m_cost().saturating_mul(params.t_cost()) < memory * passes)
     }
 
     /// Hashes a new password, under a random salt, into PHC text form.
@@ -328,9 +333,8 @@ impl Passwords {
     }
 }
 
-fn serve(queue: &Queue, entropy: Entropy) {
+fn serve(queue: &Queue, mut hasher: Hasher) {
     lower_thread_priority(PASSWORD_NICE);
-    let mut hasher = Hasher { entropy, memory: Vec::new() };
     let mut state = queue.lock();
     loop {
         if let Some(job) = state.next() {
@@ -357,32 +361,30 @@ pub(crate) fn parse_hash(hash: &str) -> Option<(Params, Salt, Output)> {
     (is_known && is_bounded).then_some((params, hash.salt?, output))
 }
 
-/// Whether a stored hash is cheaper to attack than a new one would be.
-pub(in crate::service) fn is_weak(credential: &StoredCredential) -> bool {
-    let StoredCredential::Argon2(hash) = credential else { return true };
-    let (memory, passes, _) = tunables().password_cost;
-    parse_hash(hash).is_none_or(|(params, ..)| params.m_cost().saturating_mul(params.t_cost()) < memory * passes)
-}
-
 /// Hashes a new password on the calling thread, for a command that runs outside the node. `None` without randomness.
 pub(crate) fn hash_password(entropy: Entropy, password: &str) -> Option<StoredCredential> {
-    Hasher { entropy, memory: Vec::new() }.hash(password).map(StoredCredential::Argon2)
+    Hasher::new(entropy, tunables().password_cost).hash(password).map(StoredCredential::Argon2)
 }
 
 /// Argon2id with its working memory, which is kept from one hash to the next while jobs wait.
 struct Hasher {
     entropy: Entropy,
+    cost: Argon2Cost,
     memory: Vec<Block>,
 }
 
 impl Hasher {
-    fn params() -> Option<Params> {
-        let (memory, passes, lanes) = tunables().password_cost;
+    fn new(entropy: Entropy, cost: Argon2Cost) -> Hasher {
+        Hasher { entropy, cost, memory: Vec::new() }
+    }
+
+    fn params(&self) -> Option<Params> {
+        let (memory, passes, lanes) = self.cost;
         Params::new(memory, passes, lanes, None).ok()
     }
 
     fn hash(&mut self, password: &str) -> Option<String> {
-        let params = Hasher::params()?;
+        let params = self.params()?;
         let salt = self.entropy.bytes::<16>().ok()?;
         let output = self.derive(&params, password, &salt)?;
         let hash = PasswordHash {
@@ -409,9 +411,7 @@ impl Hasher {
             Some(StoredCredential::Argon2(hash)) => self.verify(password, hash),
             Some(StoredCredential::Token(digest)) if is_token(password, digest) => Some(true),
             // The password is hashed anyway, so that the time reveals neither an unknown name nor the kind of account.
-            Some(_) | None => {
-                Hasher::params().and_then(|params| self.derive(&params, password, &[0; 16])).map(|_| false)
-            }
+            Some(_) | None => self.params().and_then(|params| self.derive(&params, password, &[0; 16])).map(|_| false),
         };
         let right = right.ok_or(PasswordError::Failed)?;
         if !right {
@@ -457,7 +457,7 @@ mod tests {
     use crate::service::auth::login_throttle::{AccountHash, AttemptSource, LoginThrottle};
 
     fn start() -> Passwords {
-        Passwords::start(Clock::system(), Entropy::system()).unwrap()
+        Passwords::start(Clock::system(), Entropy::system(), tunables().password_cost).unwrap()
     }
 
     fn attempt() -> LoginAttempt {
@@ -583,7 +583,7 @@ mod tests {
 
     #[test]
     fn hashes_are_compatible_with_the_argon2_crate() {
-        let mut hasher = Hasher { entropy: Entropy::system(), memory: Vec::new() };
+        let mut hasher = Hasher::new(Entropy::system(), tunables().password_cost);
         let ours = hasher.hash("secret").unwrap();
         let library = Argon2::default();
         assert_eq!(library.verify_password(b"secret", &PasswordHash::new(&ours).unwrap()), Ok(()));
@@ -600,7 +600,7 @@ mod tests {
 
     #[test]
     fn unknown_name_costs_as_much_as_a_real_one() {
-        let mut hasher = Hasher { entropy: Entropy::system(), memory: Vec::new() };
+        let mut hasher = Hasher::new(Entropy::system(), tunables().password_cost);
         assert_eq!(hasher.check(&attempt(), "anything", None), Ok(Some(false)));
         assert_eq!(hasher.memory.len(), tunables().password_cost.0 as usize, "one block for each KiB");
     }
@@ -615,7 +615,7 @@ mod tests {
             ("", &StoredCredential::Unset, false),
         ];
         for (password, hash, is_right) in cases {
-            let mut hasher = Hasher { entropy: Entropy::system(), memory: Vec::new() };
+            let mut hasher = Hasher::new(Entropy::system(), tunables().password_cost);
             assert_eq!(hasher.check(&attempt(), password, Some(hash)), Ok(Some(is_right)), "{password} for {hash:?}");
             assert_eq!(hasher.memory.is_empty(), is_right, "{password} for {hash:?}");
         }

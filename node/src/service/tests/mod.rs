@@ -25,6 +25,7 @@ use std::time::Duration;
 use chat_state::push::Subscription;
 use chat_state::resolve::Chat;
 use node_base::fairness::rate::Rates;
+use node_base::tunables::Argon2Cost;
 use node_storage::fault::FaultLatch;
 use node_storage::machine::state::StateDb;
 use node_storage::query::{Page, StateReader};
@@ -392,6 +393,9 @@ fn decode(codec: Codec, bytes: &mut [u8]) -> Value {
     codec.decode::<Value>(bytes).unwrap()
 }
 
+/// About 3% of the real cost. A hash still takes longer than a request, so that a burst of logins forms a queue.
+const PASSWORD_COST: Argon2Cost = (1024, 1, 1);
+
 fn backend(cluster: &FakeCluster, path: &Path, clock: Clock, entropy: Entropy) -> Backend<FakeCluster> {
     Backend {
         look_alikes: super::auth::look_alikes::LookAlikeLogins::default(),
@@ -399,7 +403,7 @@ fn backend(cluster: &FakeCluster, path: &Path, clock: Clock, entropy: Entropy) -
         entropy,
         cluster: FakeCluster { clock, ..cluster.clone() },
         queries: Queries::start(path, 2, FaultLatch::default()).unwrap(),
-        passwords: Passwords::start(clock, entropy).unwrap(),
+        passwords: Passwords::start(clock, entropy, PASSWORD_COST).unwrap(),
         login_throttle: LoginThrottle::new(clock, entropy),
         answers: crate::connection::bridge::answers(),
         origin: Origin::NODE,
