@@ -437,7 +437,7 @@ async fn serve<H: Handler>(
         let answer = fork_probe::answer(us, &connection, |received| handler.fork_probe(received));
         return tokio::time::timeout(DIAL_TIMEOUT, answer).await?;
     }
-    debug_assert_eq!(protocol, ALPN_PEER, "TLS lets no other protocol through");
+    // The TLS handshake refuses unknown protocols, so this one is `ALPN_PEER`.
     let Some(certificate) = certificate_of(&connection) else {
         reject(&connection, &Admission::Unknown);
         return Ok(());

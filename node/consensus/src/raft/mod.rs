@@ -53,6 +53,7 @@ use chat_state::effect::Listener;
 use election::contact::LeaderContact;
 use election::leader::Leadership;
 use election::timer::Candidate;
+use futures_util::future::BoxFuture;
 use io::gossip::Gossip;
 use io::propose::{Completion, Proposer, ProposerTask};
 use io::read::{Freshness, Reads};
@@ -389,7 +390,17 @@ impl Consensus {
     ///
     /// # Errors
     /// See [`StartError`].
-    pub async fn start(
+    pub fn start(
+        parts: Parts,
+        completions: mpsc::Sender<Vec<Completion>>,
+        gossip_sink: mpsc::Sender<io::gossip::Received>,
+    ) -> BoxFuture<'static, Result<Self, StartError>> {
+        // A future is compiled in the crate that polls it, with every task that it spawns. Boxing it here keeps openraft
+        // and QUIC in this crate, so that they are not compiled again after each change to the server.
+        Box::pin(Self::start_unboxed(parts, completions, gossip_sink))
+    }
+
+    async fn start_unboxed(
         parts: Parts,
         completions: mpsc::Sender<Vec<Completion>>,
         gossip_sink: mpsc::Sender<io::gossip::Received>,

@@ -92,7 +92,7 @@ impl ClientCertVerifier for Expected {
         _intermediates: &[CertificateDer<'_>],
         _now: UnixTime,
     ) -> Result<ClientCertVerified, rustls::Error> {
-        debug_assert_eq!(*self, Expected::Anybody, "clients are checked after the handshake");
+        assert_eq!(*self, Expected::Anybody, "clients are checked after the handshake");
         Ok(ClientCertVerified::assertion())
     }
 
