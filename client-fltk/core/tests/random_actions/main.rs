@@ -27,8 +27,8 @@ use invariants::Violation;
 use typist::Typist;
 use world::World;
 
-/// Seeds that run by default, in a few seconds.
-const SEEDS: u64 = 300;
+/// Seeds that run by default, in a few seconds. The suite `fresh-seeds` runs more.
+const SEEDS: u64 = 60;
 
 fn variable(name: &str) -> Option<u64> {
     let value = std::env::var(name).ok()?;

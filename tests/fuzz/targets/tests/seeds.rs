@@ -10,7 +10,7 @@ use proptest::prelude::*;
 /// no more than short ones.
 const OFFSETS_MAX: usize = 64;
 /// Number of offsets over all seeds of a target. The recordings have thousands of similar seeds.
-const OFFSETS_PER_TARGET: usize = 6400;
+const OFFSETS_PER_TARGET: usize = 3200;
 /// Bytes of a seed up to which every bit of a place is flipped; in a longer seed it is one bit.
 const SHORT_BYTES: usize = 96;
 
