@@ -5,7 +5,7 @@ use std::process::Command;
 use anyhow::Result;
 
 use crate::cargo::{cargo, files_in, in_workspace, root};
-use crate::set_up::{BARE_METAL, BOT_PACKAGE, add_component, add_target, boards, python, tool};
+use crate::set_up::{BARE_METAL, BOT_PACKAGE, add_component, add_target, python, tool};
 use crate::steps::{heading, output, step, timed};
 use crate::system::DESKTOP;
 use crate::{docs, firmware, size, test, tidy, web};
@@ -22,9 +22,15 @@ const TYPOS: &str = "typos==1.54.0";
 /// Its C compiler comes with the headers of macOS.
 const ZIG: &str = "ziglang==0.17.1";
 
-pub(crate) fn run() -> Result<()> {
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// Also check the firmware and its size, and the programs for macOS and Windows. This takes twice as long
+    #[arg(long)]
+    all: bool,
+}
+
+pub(crate) fn run(args: &Args) -> Result<()> {
     heading("set-up");
-    boards()?;
     for component in ["rustfmt", "clippy"] {
         add_component(component)?;
     }
@@ -48,15 +54,17 @@ pub(crate) fn run() -> Result<()> {
     step("clippy", cargo().args(["clippy", "--workspace", "--all-targets", "--locked", "--", "--deny", "warnings"]))?;
     let doc = ["doc", "--workspace", "--no-deps", "--document-private-items", "--locked"];
     step("documentation", cargo().args(doc).env("RUSTDOCFLAGS", "--deny warnings"))?;
-    microcontrollers()?;
-    macos()?;
-    step(
-        "Windows",
-        without_fltk(&mut crate::windows::cargo_for("clippy")?, crate::windows::TARGET)
-            .args(["--", "--deny", "warnings"]),
-    )?;
+    wire_without_std()?;
     web::lint()?;
-    dependencies()
+    dependencies()?;
+
+    if args.all {
+        timed("size on microcontrollers", || size::run(&size::Args::default()))?;
+        firmware::lint()?;
+        macos()?;
+        windows()?;
+    }
+    Ok(())
 }
 
 /// Checks code and documentation for known misspellings. `typos.toml` lists the exceptions.
@@ -86,12 +94,11 @@ fn bot_package() -> Result<()> {
     Ok(())
 }
 
-fn microcontrollers() -> Result<()> {
+fn wire_without_std() -> Result<()> {
+    add_target(BARE_METAL)?;
     let bare = ["build", "--package", "wire", "--no-default-features", "--locked", "--target", BARE_METAL];
     step("wire without std or an allocator", cargo().args(bare))?;
-    step("wire without std", cargo().args(bare).args(["--features", "alloc"]))?;
-    timed("size on microcontrollers", || size::run(&size::Args::default()))?;
-    firmware::lint()
+    step("wire without std", cargo().args(bare).args(["--features", "alloc"]))
 }
 
 /// Checks that what `cargo xtask cluster` builds, and the clients, compile for macOS.
@@ -107,6 +114,12 @@ fn macos() -> Result<()> {
     // The last target on the command line counts, and zig does not know the spelling of the `cc` crate.
     check.env(format!("CC_{TARGET}"), format!("{zig} cc")).env(format!("AR_{TARGET}"), format!("{zig} ar"));
     step("macOS", check.env(format!("CFLAGS_{TARGET}"), "--target=aarch64-macos -O0 -g0 -fno-sanitize=undefined"))
+}
+
+/// Runs clippy on the clients for Windows.
+fn windows() -> Result<()> {
+    let mut clippy = crate::windows::cargo_for("clippy")?;
+    step("Windows", without_fltk(&mut clippy, crate::windows::TARGET).args(["--", "--deny", "warnings"]))
 }
 
 /// Skips the build of FLTK's C++, which a type check does not need.

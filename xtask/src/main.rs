@@ -78,8 +78,8 @@ enum Task {
     Docs,
     /// Run the tests that need only Rust and a C compiler, or with --all every test
     Test(test::Args),
-    /// Run rustfmt, tidy, clippy, rustdoc, cargo-deny and the checks for microcontrollers and macOS
-    Lint,
+    /// Run rustfmt, tidy, clippy, rustdoc, cargo-deny and the other static checks
+    Lint(lint::Args),
     /// Run the tests and report which lines they reach
     Coverage(test::Args),
     /// Check dependency directions, import cycles and repository conventions
@@ -121,7 +121,7 @@ fn command() -> Result<()> {
         Some(Task::Image(args)) => image::run(&args),
         Some(Task::Test(args)) => test::run(&args, &[]),
         Some(Task::Docs) => docs::run(),
-        Some(Task::Lint) => lint::run(),
+        Some(Task::Lint(args)) => lint::run(&args),
         Some(Task::Coverage(args)) => coverage::run(&args),
         Some(Task::Tidy) => tidy::run(),
         Some(Task::Blocklist) => blocklist::run(),

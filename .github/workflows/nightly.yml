@@ -1,0 +1,27 @@
+# Runs the checks that would make every push too slow: those for other platforms, and the previous release beside main.
+name: Nightly
+
+on:
+  schedule:
+    - cron: "47 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  all:
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    # The same container as in ci.yml.
+    container:
+      image: rust:1.95-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The previous release is built from the history.
+          fetch-depth: 0
+      # Git and Firefox refuse directories that belong to another user.
+      - run: chown -R root . "$HOME"
+      - run: .ci/run --all
