@@ -18,9 +18,9 @@
 //! only if it has everything that the existing one has ([`Manifest::loss`]).
 
 use std::collections::BTreeSet;
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::io::{self, BufReader, Read, Seek, SeekFrom, Write};
-use std::os::unix::fs::{FileExt as _, OpenOptionsExt};
+use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
 use data_encoding::HEXLOWER;
@@ -47,6 +47,7 @@ use super::encryption::Key;
 use super::files::{self, Contents, Transaction};
 use super::sealed::Sealed;
 use super::{BackupError, CHANGED, names};
+use crate::os::no_follow;
 
 /// Last bytes of every backup, with its format version.
 const MAGIC: &[u8; 16] = b"SAMIRA BACKUP 2\n";
@@ -495,14 +496,12 @@ fn without_checksum(bytes: &[u8]) -> Option<&[u8]> {
     (Sha256::digest(content)[..] == checksum[..]).then_some(content)
 }
 
-/// Writes the state in a backup to the empty or new file `state`, and checks all of it.
+/// Writes the state in a backup to the new file `state`, and checks all of it.
 ///
 /// # Errors
 /// [`BackupError`] if the backup is damaged, or if the file cannot be written.
 pub(super) fn extract(file: &Path, manifest: &Manifest, state: &Path) -> Result<(), BackupError> {
-    let mut options = OpenOptions::new();
-    let opened = options.write(true).create(true).truncate(true).mode(0o600).open(state);
-    let mut to = opened.map_err(BackupError::file(state))?;
+    let mut to = no_follow::create(state).map_err(BackupError::file(state))?;
     let (_, sha256) = digest(file, manifest.bytes, |piece| to.write_all(piece).map_err(BackupError::file(state)))?;
     to.sync_all().map_err(BackupError::file(state))?;
     check_state(file, manifest, &sha256, state)
@@ -575,7 +574,7 @@ fn digest(
 /// Only files of that backup are candidates. A backup that was moved away does not protect those that it shares with it.
 pub(super) fn release(file: &Path, remove: impl FnOnce() -> Result<(), BackupError>) -> Result<(), BackupError> {
     let listed = |file: &Path| {
-        let manifest = file.is_file().then(|| manifest(file).ok())??;
+        let manifest = no_follow::is_file(file).then(|| manifest(file).ok())??;
         Some((manifest.files_beside(file), file_ids(file, &manifest)))
     };
     let Some((shared, Ok(ids))) = listed(file) else { return remove() };

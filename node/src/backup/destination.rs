@@ -12,6 +12,7 @@ use node_storage::free_space::is_on_data_disk;
 use rustix::fs::OFlags;
 
 use super::BackupError;
+use crate::os::no_follow;
 
 /// File in the data directory that lists the mount points of the disks that have received backups, one on each line.
 const MOUNTS: &str = "backup-mounts";
@@ -106,7 +107,8 @@ fn deepest(points: impl Iterator<Item = PathBuf>, path: &Path) -> Option<PathBuf
 }
 
 /// Creates `directory` if it is missing, and checks that no other user can replace a file while it is being written.
-pub(super) fn make_private_directory(directory: &Path) -> Result<(), BackupError> {
+pub(crate) fn make_private_directory(directory: &Path) -> Result<(), BackupError> {
+    no_follow::refuse_link(directory).map_err(BackupError::file(directory))?;
     match fs::DirBuilder::new().mode(0o700).create(directory) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(BackupError::write(directory)(error)),
         _ => {}
@@ -207,7 +209,7 @@ mod tests {
         let parent = tempfile::tempdir().unwrap();
         let (own, link) = (parent.path().join("own"), parent.path().join("link"));
         std::os::unix::fs::symlink(parent.path(), &link).unwrap();
-        assert!(make_private_directory(&link).unwrap_err().to_string().contains("has another owner"));
+        assert!(make_private_directory(&link).unwrap_err().to_string().contains("symbolic link"));
         make_private_directory(&own).unwrap();
         fs::set_permissions(&own, fs::Permissions::from_mode(0o777)).unwrap();
         assert!(make_private_directory(&own).unwrap_err().to_string().contains("writable by other users"));

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::{self, Read as _};
-use std::os::unix::fs::{MetadataExt as _, chown};
+use std::os::unix::fs::{MetadataExt as _, lchown};
 use std::path::Path;
 
 use chat_state::file::File;
@@ -20,6 +20,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::encryption::Key;
 use super::{BackupError, destination};
+use crate::os::no_follow;
 use crate::os::progress::ProgressBar;
 
 /// What a backup holds of the files that its state lists.
@@ -56,6 +57,9 @@ pub(super) fn beside(directory: &Path, node: u64, key: Option<u32>) -> Directory
 
 /// Whether a backup's directory has an intact copy of a file, which is encrypted if there is a `key`.
 pub(super) fn verify(directory: &Directory, key: Option<&Key>, file: &File) -> bool {
+    if !no_follow::is_file(&directory.path_of(file.id)) {
+        return false;
+    }
     let Some(key) = key else { return directory.verify(file) };
     let mut hash = Sha256::new();
     directory.uncache(file.id);
@@ -68,7 +72,7 @@ fn decrypt(key: &Key, file: &File, directory: &Path, mut take: impl FnMut(&[u8])
         take(chunk);
         Ok(())
     };
-    let copy = fs::File::open(directory.join(file.id.to_string()));
+    let copy = no_follow::open(&directory.join(file.id.to_string()));
     copy.and_then(|mut copy| key.decrypt(&mut copy, &file.sha256, &mut take)).is_ok()
 }
 
@@ -129,6 +133,8 @@ pub(super) fn copy(
     for file in listed.iter().filter(|file| !verify(to, key, file)) {
         added.extend((!to.has(file.id)).then_some(file.id));
         writer.mark_damaged(file.id).map_err(BackupError::write(to.path()))?;
+        // This also removes a symbolic link that was planted under the name of the partial copy.
+        writer.discard(file.id);
         if key.is_some() || !writer.link(file, &from) {
             uncopied.push(file);
         }
@@ -156,7 +162,8 @@ pub(super) fn copy(
 /// Locks the files in `directory` against other backups of the same server, until the result is dropped.
 pub(super) fn lock(directory: &Directory) -> Result<fs::File, BackupError> {
     destination::make_private_directory(directory.path())?;
-    let lock = fs::File::create(directory.path().join("lock")).map_err(BackupError::write(directory.path()))?;
+    let lock =
+        no_follow::open_lock_file(&directory.path().join("lock")).map_err(BackupError::write(directory.path()))?;
     // Some network file systems have no locks.
     let _ = lock.lock();
     Ok(lock)
@@ -173,6 +180,11 @@ pub fn import(disk: &DataDisk, from: &Path, passphrase: Option<&str>) -> Result<
     listed.retain(|file| !directory.has(file.id));
     // A data directory may be given instead of its directory of files.
     let inner = directory.path().strip_prefix(data).map(|inner| from.join(inner)).ok().filter(|inner| inner.is_dir());
+    if let Some(inner) = &inner
+        && let Some(link) = inner.ancestors().take(2).find(|folder| folder.is_symlink())
+    {
+        return Err(BackupError::unusable(link, "it is a symbolic link. Name the directory with the files itself"));
+    }
     let cluster_id = export::identity(data)?.cluster_id;
     let key = passphrase.map(|passphrase| Key::derive(passphrase, &cluster_id));
     let contents = copy_missing(&listed, (inner.as_deref().unwrap_or(from), key.as_ref()), &directory, disk);
@@ -228,13 +240,18 @@ pub(super) fn copy_missing(
                 return Err(full_or_failed(to, error));
             }
         }
-        let mut copy = |name: String| writer.copy(file, &from.join(name)).map_err(|error| full_or_failed(to, error));
-        match copy(file.id.to_string())?
-            || copy(format!("{}.damaged", file.id))?
-            || copy(HEXLOWER.encode(&file.sha256))?
-        {
-            true => contents.add(file),
-            false => contents.files_missing += 1,
+        for name in [file.id.to_string(), format!("{}.damaged", file.id), HEXLOWER.encode(&file.sha256)] {
+            if writer.progress(file) == file.size {
+                break;
+            }
+            let source = no_follow::open(&from.join(name));
+            // The inner error says that this source is missing or has other bytes. The next name is tried then.
+            _ = writer.copy_from(file, source).map_err(|error| full_or_failed(to, error))?;
+        }
+        if writer.progress(file) == file.size {
+            contents.add(file);
+        } else {
+            contents.files_missing += 1;
         }
     }
     Ok(contents)
@@ -251,9 +268,11 @@ fn full_or_failed(directory: &Directory, error: WriteError) -> BackupError {
 /// As [`super::chown_to_directory_owner`], for the files of the node in the directory `data`.
 pub(super) fn chown_to_owner_of(data: &Path, directory: &Directory) -> Result<(), BackupError> {
     let owner = fs::metadata(data).map_err(BackupError::file(data))?;
+    // The server's user could otherwise have root give it any directory, by planting a link to it.
+    no_follow::refuse_link(directory.path()).map_err(BackupError::file(data))?;
     if directory.path().is_dir() {
         for path in directory.path().ancestors().take(2) {
-            chown(path, Some(owner.uid()), Some(owner.gid())).map_err(BackupError::file(path))?;
+            lchown(path, Some(owner.uid()), Some(owner.gid())).map_err(BackupError::file(path))?;
         }
         super::chown_to_directory_owner(directory.path())?;
     }

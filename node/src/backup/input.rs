@@ -13,6 +13,7 @@ use super::archive::{self, Envelope, Manifest};
 use super::destination::{Temporary, remove_leftovers};
 use super::encryption::Key;
 use super::{BackupError, CHANGED};
+use crate::os::no_follow;
 
 /// A backup that is open for reading. A piped or encrypted backup is first copied to a temporary file, because SQLite
 /// needs an unencrypted, regular file.
@@ -63,7 +64,7 @@ impl Input {
             }
         }
 
-        let files_directory = manifest.files_beside(given);
+        let files_directory = manifest.files_beside(&no_follow::resolve_named(given));
         Ok(Input { path, temporary, manifest, passphrase, files_directory, files_key })
     }
 
@@ -76,7 +77,10 @@ impl Input {
 /// The most recent backup in `directory` or in its direct subdirectories, where each server keeps its scheduled
 /// backups.
 fn newest_in(directory: &Path) -> Option<PathBuf> {
-    let list = |directory: PathBuf| fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path());
+    let list = |directory: PathBuf| {
+        let entries = fs::read_dir(directory).into_iter().flatten().flatten();
+        entries.map(|entry| entry.path()).filter(|path| !path.is_symlink())
+    };
     let paths = list(directory.to_owned()).flat_map(|path| list(path.clone()).chain([path]));
     let backups = paths.filter(|path| path.extension().is_some_and(|it| it == "backup") && path.is_file());
     backups.filter_map(|path| Some((archive::manifest(&path).ok()?.time_ms, path))).max().map(|(_, path)| path)

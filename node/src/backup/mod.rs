@@ -13,7 +13,7 @@
 //!
 //! `docs/adr/0031-disaster-recovery-and-restore.md` has the reasons.
 
-use std::os::unix::fs::{MetadataExt, chown};
+use std::os::unix::fs::{MetadataExt, lchown};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -198,7 +198,7 @@ pub(crate) fn chown_to_directory_owner(directory: &Path) -> Result<(), BackupErr
             let file = file?;
             let found = file.metadata()?;
             if found.is_file() && (found.uid(), found.gid()) != (owner.uid(), owner.gid()) {
-                chown(file.path(), Some(owner.uid()), Some(owner.gid()))?;
+                lchown(file.path(), Some(owner.uid()), Some(owner.gid()))?;
             }
         }
         Ok(())

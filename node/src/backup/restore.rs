@@ -29,6 +29,7 @@ use super::input::Input;
 use super::takeover::{self, Successor};
 use super::{BackupError, Takeover, chown_to_directory_owner, files};
 use crate::config::resolved::{PORT_DEFAULT, default_name};
+use crate::os::no_follow;
 use crate::os::service;
 
 /// Name of the state until the restore is confirmed. An operator who presses Ctrl-C at the prompt leaves it behind.
@@ -126,11 +127,14 @@ pub fn restore<E: std::error::Error + Send + Sync + 'static>(
     };
     let attachments = Directory::of_node(data.path(), &cluster_id);
     if with_files {
+        no_follow::refuse_link(from.path()).map_err(BackupError::file(file))?;
         let listed = Inspector::of_snapshot(&staged)?.files()?;
         // A drill must not change the owner of a file that it shares with the real server.
         if !drill && files_key.is_none() {
             let mut writer = Writer::beside(attachments.clone());
-            listed.iter().for_each(|file| _ = writer.link(file, &from));
+            for file in &listed {
+                writer.link(file, &from);
+            }
         }
         check_count(
             &from,
@@ -199,6 +203,7 @@ pub fn check(input: Input, with_files: bool) -> Result<Manifest, BackupError> {
     let Input { path, manifest, passphrase, files_directory: directory, files_key: key, .. } = &input;
     archive::verify(path)?;
     if with_files {
+        no_follow::refuse_link(directory.path()).map_err(BackupError::file(path))?;
         let listed = Inspector::of_snapshot(path)?.files()?;
         check_count(
             directory,

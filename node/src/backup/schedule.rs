@@ -23,6 +23,7 @@ use super::archive::{self, Manifest, Options, Source};
 use super::destination::{self, Temporary};
 use super::{BackupError, sealed};
 use crate::config::resolved::BackupPlan;
+use crate::os::no_follow;
 
 /// Maximum delay before a failed backup is retried.
 const BACKUP_RETRY: Duration = Duration::from_secs(10 * 60);
@@ -290,7 +291,7 @@ impl Inner {
             let name = path.file_name().and_then(|name| name.to_str()).and_then(|name| name.strip_suffix(ENDING));
             name.is_some_and(|time| time.len() == 15 && time.bytes().all(|byte| byte.is_ascii_digit() || byte == b'T'))
         };
-        entries.map(|entry| entry.path()).filter(is_ours).collect()
+        entries.map(|entry| entry.path()).filter(is_ours).filter(|path| no_follow::is_file(path)).collect()
     }
 }
 

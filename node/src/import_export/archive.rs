@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use zip::ZipArchive;
 
 use super::malformed::{ArchiveError, Malformed};
+use crate::os::no_follow;
 
 /// Highest ratio between the unpacked size of all entries and the size of the zip archive. Real exports reach about 20,
 /// and a zip bomb made with deflate about 1,000.
@@ -20,7 +21,10 @@ const EXPANDED_BYTES_MIN: u64 = 4 << 20;
 enum Entry {
     /// A file in the zip archive, with its index there.
     Zipped(usize),
-    Unpacked(PathBuf),
+    /// The file that the operator has named, which may be a symbolic link.
+    Named(PathBuf),
+    /// A file that was found below the directory `root`.
+    Unpacked { root: PathBuf, relative: PathBuf },
 }
 
 pub(super) struct Archive {
@@ -40,12 +44,13 @@ impl Archive {
         let mut zip = None;
         let mut entries = BTreeMap::new();
         if path.is_dir() {
-            list_directory(path, "", &mut entries)?;
+            list_directory(path, Path::new(""), &mut entries)?;
         } else if main == ".jsonl" && path.extension().is_some_and(|it| it == "jsonl" || it == "json") {
             let name = path.with_extension("jsonl").file_name().unwrap_or_default().to_string_lossy().into_owned();
-            entries.insert(name, Entry::Unpacked(path.to_owned()));
+            entries.insert(name, Entry::Named(path.to_owned()));
             if path.with_file_name("data").symlink_metadata().is_ok_and(|found| found.is_dir()) {
-                list_directory(&path.with_file_name("data"), "data/", &mut entries)?;
+                let parent = path.parent().unwrap_or(Path::new(""));
+                list_directory(parent, Path::new("data"), &mut entries)?;
             }
         } else {
             zip = Some(list_zip(path, &mut entries)?);
@@ -71,7 +76,9 @@ impl Archive {
     /// Opens a file of the export. Reading a zip entry fails if it is damaged, or longer than the archive declares.
     pub(super) fn read(&mut self, name: &str) -> io::Result<Box<dyn Read + '_>> {
         match self.entries.get(name).ok_or(io::ErrorKind::NotFound)? {
-            Entry::Unpacked(path) => Ok(Box::new(File::open(path)?)),
+            Entry::Named(path) => Ok(Box::new(File::open(path)?)),
+            // The listing has refused links, but somebody may have planted one since.
+            Entry::Unpacked { root, relative } => Ok(Box::new(no_follow::open_beneath(root, relative)?)),
             &Entry::Zipped(index) => {
                 let entry = self.zip.as_mut().expect("only a zip archive has such entries").by_index(index)?;
                 Ok(Box::new(Bounded { left: entry.size(), entry }))
@@ -114,17 +121,19 @@ impl<R: Read> Read for Bounded<R> {
     }
 }
 
-/// Adds the regular files below `path` to `entries`. Symbolic links are refused, because one could turn any file on
-/// this machine into an attachment.
-fn list_directory(path: &Path, prefix: &str, entries: &mut BTreeMap<String, Entry>) -> Result<(), Malformed> {
+/// Adds the regular files below `root`/`folder` to `entries`. Symbolic links are refused, because one could turn
+/// any file on this machine into an attachment.
+fn list_directory(root: &Path, folder: &Path, entries: &mut BTreeMap<String, Entry>) -> Result<(), Malformed> {
+    let path = &root.join(folder);
     let failed = |error: io::Error| Malformed::at(path.display(), error);
     for entry in fs::read_dir(path).map_err(failed)? {
         let entry = entry.map_err(failed)?;
-        let name = format!("{prefix}{}", entry.file_name().display());
+        let relative = folder.join(entry.file_name());
+        let name = relative.display().to_string();
         match entry.file_type().map_err(failed)? {
             _ if entry.file_name() == ".git" => {}
-            kind if kind.is_dir() => list_directory(&entry.path(), &format!("{name}/"), entries)?,
-            kind if kind.is_file() => drop(entries.insert(name, Entry::Unpacked(entry.path()))),
+            kind if kind.is_dir() => list_directory(root, &relative, entries)?,
+            kind if kind.is_file() => drop(entries.insert(name, Entry::Unpacked { root: root.to_owned(), relative })),
             _ => return Err(Malformed::at(name, ArchiveError::SpecialFile)),
         }
     }
@@ -151,4 +160,27 @@ fn list_zip(path: &Path, entries: &mut BTreeMap<String, Entry>) -> Result<ZipArc
         }
     }
     Ok(zip)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn link_that_is_planted_after_the_listing_is_not_followed() {
+        let temporary = tempfile::tempdir().unwrap();
+        let at = |name: &str| temporary.path().join(name);
+        for folder in ["export/lab", "server"] {
+            fs::create_dir_all(at(folder)).unwrap();
+        }
+        for file in ["export/users.json", "export/lab/ca.key", "server/ca.key"] {
+            fs::write(at(file), file).unwrap();
+        }
+        let mut archive = Archive::open(&at("export"), "users.json").unwrap();
+        assert!(archive.read("lab/ca.key").is_ok());
+
+        fs::remove_dir_all(at("export/lab")).unwrap();
+        std::os::unix::fs::symlink(at("server"), at("export/lab")).unwrap();
+        assert!(archive.read("lab/ca.key").is_err());
+    }
 }

@@ -4,7 +4,6 @@
 //! message stores. The second pass copies the bytes into the data directory.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::File;
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 use std::path::PathBuf;
 
@@ -15,6 +14,7 @@ use wire::v2::file::{PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX};
 
 use super::archive::Archive;
 use crate::backup::files::FileSource;
+use crate::os::no_follow;
 
 /// Where the bytes of an attached file come from.
 #[derive(Clone)]
@@ -90,7 +90,7 @@ impl Attachments {
     fn open(&mut self, source: &Source) -> io::Result<Box<dyn Read + '_>> {
         Ok(match source {
             Source::Entry(name) => self.archive.read(name)?,
-            Source::Download(path) => Box::new(File::open(path)?),
+            Source::Download(path) => Box::new(no_follow::open(path)?),
             Source::Preview(of) => Box::new(Cursor::new(self.preview(of).ok_or(io::ErrorKind::InvalidData)?.jpeg)),
         })
     }

@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
-use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use data_encoding::HEXLOWER;
@@ -12,6 +12,8 @@ use node_storage::query::StateReader;
 use node_storage::query::export::{ExportError, Line, MessageLine};
 
 use super::report::Counts;
+use crate::backup::destination::make_private_directory;
+use crate::os::no_follow;
 
 /// Bytes of an attached file that are copied at a time.
 const COPY_BYTES: usize = 1 << 20;
@@ -87,14 +89,14 @@ pub fn files_beside(path: &Path) -> PathBuf {
 /// Copies attached files into the directory `to`, each under its SHA-256. Returns how many of them `from` lacks.
 ///
 /// # Errors
-/// The directory cannot be written.
+/// The directory cannot be written, is a symbolic link, or can be changed by other users.
 pub fn write_files(attached: &Attached, from: &Directory, to: &Path) -> io::Result<u64> {
-    fs::DirBuilder::new().recursive(true).mode(0o700).create(to)?;
+    make_private_directory(to).map_err(io::Error::other)?;
     let mut missing = 0;
     for file in attached {
         let path = to.join(HEXLOWER.encode(&file.sha256));
         let part = path.with_extension("part");
-        let mut copy = File::create(&part)?;
+        let mut copy = no_follow::create(&part)?;
         for offset in (0..file.size).step_by(COPY_BYTES) {
             copy.write_all(&from.read(file, offset, COPY_BYTES).bytes)?;
         }

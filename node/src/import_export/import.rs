@@ -32,6 +32,7 @@ use crate::config::import::{ImportArgs, ImportFormat};
 use crate::operator::admin::{self, AskError, Barrier, Request};
 use crate::operator::confirm::{self, Declined};
 use crate::operator::files;
+use crate::os::no_follow;
 use crate::os::progress::ProgressBar;
 use crate::os::terminal;
 use crate::service::admin::import::BatchAnswer;
@@ -135,7 +136,8 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
     };
     let finished = target.send(&Plan::new(&data, &keys)).map_err(stopped)?;
     if data.kept().files > 0 {
-        copy_files(directory, attachments, &files_beside(&args.file)).map_err(stopped)?;
+        let from = files_beside(&no_follow::resolve_named(&args.file));
+        copy_files(directory, attachments, &from).map_err(stopped)?;
     }
     report.reset_links = target.reset_links(&data, finished).map_err(stopped)?;
     Ok(report)
@@ -175,6 +177,7 @@ fn read(args: &ImportArgs) -> Result<Export, Malformed> {
         (ImportFormat::Slack, None, downloads) => return slack::read(path, downloads, now_ms),
         (ImportFormat::Mattermost, None, None) => return mattermost::read(path, now_ms),
         (ImportFormat::Samira, None, None) => {
+            no_follow::refuse_link(&files_beside(&no_follow::resolve_named(path)))?;
             let (digest, input) = open(path)?;
             (digest, samira::read(input, now_ms)?)
         }

@@ -112,7 +112,7 @@ pub(super) enum RecordError {
 /// A download from Slack failed in a way that may be temporary, so the import stops and can be run again.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum DownloadError {
-    /// The file cannot be written to the download directory.
+    /// The file cannot be written to the download directory, or something other than a file has its name there.
     #[error(transparent)]
     Io(#[from] io::Error),
     /// The HTTP request failed before the whole response had arrived.

@@ -3,16 +3,18 @@
 use std::fs;
 use std::io::{BufRead as _, BufReader, Read, Write as _};
 use std::net::TcpListener;
-use std::os::unix::fs::PermissionsExt as _;
+use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::Path;
 use std::process::Stdio;
 use std::thread;
 
+use data_encoding::HEXLOWER;
 use harness::cluster::{Cluster, Node, bare_command, json_answer, run_to_end};
 use harness::impostor::server_config;
 use harness::{legacy_client, rooms, terminal, v2_client};
 use rusqlite::{Connection, OpenFlags};
 use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
 use wire::codec::Codec;
 
 /// A cluster with a default room and a link for the first administrator, as an operator starts it.
@@ -231,7 +233,21 @@ fn files_of_slack_come_from_the_archive_or_are_downloaded() {
         command.env("https_proxy", &proxy).env("SSL_CERT_FILE", archive.join("../root.pem"));
         json_answer(&run_to_end(command.arg(&archive).arg("--data-dir").arg(&node.dir)))
     };
+
+    // Somebody has planted links to the CA key, under the names that the download reads and writes.
+    let ca_key = node.dir.join("ca.key");
+    let key_before = fs::read(&ca_key).unwrap();
+    let downloads = cluster.profile("downloads");
+    let planted = downloads.join(HEXLOWER.encode(&Sha256::digest("/F2/dot.gif")));
+    fs::create_dir(&downloads).unwrap();
+    symlink(&ca_key, &planted).unwrap();
+    symlink(&ca_key, downloads.join("partial")).unwrap();
+    let refused = run("--yes").unwrap_err();
+    assert!(refused.contains("symbolic link"), "{refused}");
+    fs::remove_file(planted).unwrap();
+
     assert!(run("--yes").unwrap_err().contains("nothing was imported"));
+    assert!(fs::read(&ca_key).unwrap() == key_before);
     let failed = run("--dry-run").unwrap().to_string();
     assert!(
         failed.contains("asks for a login") && failed.contains("not at files.slack.com") && !failed.contains("xoxe"),

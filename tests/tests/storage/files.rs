@@ -1,8 +1,10 @@
 //! Attachments survive what messages survive, and leave the disks with their messages.
 
 use std::fs;
-use std::path::PathBuf;
+use std::os::unix::fs::{DirBuilderExt as _, symlink};
+use std::path::{Path, PathBuf};
 
+use data_encoding::HEXLOWER;
 use harness::cluster::{Cluster, Node, bare_command, json_answer, run_to_end};
 use harness::faults::disk::{SmallDisk, on_small_disks};
 use harness::files::{Upload, fetch, get, put};
@@ -244,6 +246,102 @@ fn missing_file_is_reported_and_can_be_imported() {
     assert!(copy(new, file).is_some());
 }
 
+/// The directory with the attached files of the only backup in `directory`.
+fn files_of_backup_in(directory: &Path) -> PathBuf {
+    fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()).find(|path| path.is_dir()).unwrap()
+}
+
+/// Moves a file or directory to `elsewhere`, and leaves a symbolic link to it.
+fn replace_with_link(path: &Path, elsewhere: &Path) {
+    fs::rename(path, elsewhere).unwrap();
+    symlink(elsewhere, path).unwrap();
+}
+
+#[test]
+fn backups_and_exports_write_through_no_symbolic_link() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    let upload = Upload::random(1, 1000);
+    let [file, ..] = send(node, &upload);
+    let out = cluster.profile("out");
+    let victim = cluster.profile("victim");
+    fs::create_dir(&out).unwrap();
+    fs::write(&victim, "precious").unwrap();
+    let write =
+        |command: &str, name: &str| json_answer(&node.cli(&[command, out.join(name).to_str().unwrap(), "--json"]));
+
+    write("backup", "lab.backup").unwrap();
+    let lock = files_of_backup_in(&out).join("lock");
+    fs::remove_file(&lock).unwrap();
+    symlink(&victim, &lock).unwrap();
+    assert!(write("backup", "lab.backup").unwrap_err().contains("symbolic link"));
+    fs::remove_file(&lock).unwrap();
+
+    // A link is no copy, even if its target has the right bytes.
+    let backed_up = lock.with_file_name(file.to_string());
+    replace_with_link(&backed_up, &cluster.profile("moved"));
+    write("backup", "lab.backup").unwrap();
+    assert!(backed_up.is_file() && !backed_up.is_symlink());
+
+    let partial = format!("first.files/{}.part", HEXLOWER.encode(&Sha256::digest(&upload.bytes)));
+    fs::DirBuilder::new().mode(0o700).create(out.join("first.files")).unwrap();
+    symlink(&victim, out.join(partial)).unwrap();
+    write("export", "first").unwrap();
+    symlink(out.join("first.files"), out.join("second.files")).unwrap();
+    assert!(write("export", "second").unwrap_err().contains("symbolic link"));
+    assert_eq!(fs::read(&victim).unwrap(), b"precious");
+}
+
+#[test]
+fn files_import_follows_no_symbolic_link_in_the_data_directory() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    let [file, ..] = send(node, &Upload::random(1, 1000));
+    let own_copy = copy(node, file).unwrap();
+    let away = cluster.profile("away");
+    let victim = cluster.profile("victim");
+    fs::create_dir(&away).unwrap();
+    fs::write(&victim, "precious").unwrap();
+    fs::rename(&own_copy, away.join(file.to_string())).unwrap();
+    let import = || json_answer(&node.cli(&["files", "import", away.to_str().unwrap(), "--json"]));
+
+    symlink(&victim, own_copy.with_extension("copy")).unwrap();
+    assert!(import().is_err());
+    assert_eq!(fs::read(&victim).unwrap(), b"precious");
+
+    // The command would give the target of this link to the owner of the data directory.
+    replace_with_link(own_copy.parent().unwrap(), &cluster.profile("moved"));
+    assert!(import().unwrap_err().contains("symbolic link"));
+}
+
+#[test]
+fn restore_follows_only_the_symbolic_link_that_the_operator_names() {
+    let cluster = Cluster::start(1);
+    let [file, ..] = send(&cluster.nodes[0], &Upload::random(1, 1000));
+    let out = cluster.profile("out");
+    let named = cluster.profile("named");
+    fs::create_dir(&out).unwrap();
+    symlink(&out, &named).unwrap();
+    run(&cluster.nodes[0], &["backup", named.join("lab.backup").to_str().unwrap()]);
+    let backup = cluster.profile("latest.backup").display().to_string();
+    symlink(out.join("lab.backup"), &backup).unwrap();
+    cluster.stop();
+    let restored = cluster.new_node("restored");
+    let restore = |flags: &[&str]| json_answer(&restored.cli(&[&["restore", &backup, "--json"], flags].concat()));
+    restore(&["--check"]).unwrap();
+
+    let files = files_of_backup_in(&out);
+    replace_with_link(&files.join(file.to_string()), &cluster.profile("moved file"));
+    assert!(restore(&["--check"]).is_err());
+    assert!(restore(&["--yes"]).is_err());
+    restore(&["--yes", "--without-files"]).unwrap();
+    assert_eq!(copy(&restored, file), None);
+
+    replace_with_link(&files, &cluster.profile("moved directory"));
+    assert!(restore(&["--check"]).unwrap_err().contains("symbolic link"));
+    restore(&["--check", "--without-files"]).unwrap();
+}
+
 #[test]
 fn backup_with_a_passphrase_is_encrypted_and_authenticated_as_a_whole() {
     let (cluster, upload) = (Cluster::start(1), Upload::random(1, 100_000));
@@ -256,7 +354,7 @@ fn backup_with_a_passphrase_is_encrypted_and_authenticated_as_a_whole() {
         |words: &[&str]| json_answer(&node.cli(&[words, &["--json", "--passphrase-file", &secret]].concat()));
     // The second one replaces the first, and shares its files.
     (0..2).for_each(|_| drop(with_secret(&["backup", &backup]).unwrap()));
-    let files = fs::read_dir(&out).unwrap().map(|entry| entry.unwrap().path()).find(|path| path.is_dir()).unwrap();
+    let files = files_of_backup_in(&out);
     let (whole, copy) = (fs::read(&backup).unwrap(), fs::read(files.join(file.to_string())).unwrap());
     let contains = |bytes: &[u8], part: &[u8]| bytes.windows(part.len()).any(|window| window == part);
     assert!(!contains(&whole, b"argon2") && !contains(&whole, b"a.bin") && !contains(&copy, &upload.bytes[..16]));

@@ -205,6 +205,13 @@ fn read_verified(copy: &fs::File, size: u64, offset: u64, count: usize) -> io::R
     Ok(bytes)
 }
 
+/// Opens a partial file for writing, and empties it if it `is_new`.
+fn open_partial(path: &Path, is_new: bool) -> io::Result<fs::File> {
+    // Root writes these during a backup or an import, in directories where somebody else may have planted a symbolic link.
+    let no_follow = rustix::fs::OFlags::NOFOLLOW.bits().cast_signed();
+    OpenOptions::new().write(true).create(is_new).truncate(is_new).mode(0o600).custom_flags(no_follow).open(path)
+}
+
 fn unless_missing<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     match result {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
@@ -283,7 +290,7 @@ impl Writer {
             directory.create()?;
         }
         // No descriptor is kept, because an upload may pause for hours.
-        let copy = OpenOptions::new().write(true).create(before == 0).truncate(before == 0).mode(0o600).open(&path)?;
+        let copy = open_partial(&path, before == 0)?;
         copy.write_all_at(bytes, before)?;
         partial.extend(bytes);
         let after = partial.bytes;
@@ -349,13 +356,14 @@ impl Writer {
     }
 
     /// Adds a file as a hard link to its copy in `from`, which takes no space. Returns false if the file system cannot do
-    /// that, or if that copy is missing or damaged.
+    /// that, or if that copy is missing, damaged or a symbolic link.
     pub fn link(&mut self, file: &File, from: &Directory) -> bool {
         let path = self.directory.path_of(file.id);
         if self.directory.create().and_then(|()| fs::hard_link(from.path_of(file.id), &path)).is_err() {
             return false;
         }
-        let is_linked = self.directory.verify(file) && crate::schema::sync_directory(&path).is_ok();
+        let is_regular = path.symlink_metadata().is_ok_and(|found| found.is_file());
+        let is_linked = is_regular && self.directory.verify(file) && crate::schema::sync_directory(&path).is_ok();
         if !is_linked {
             let _ = fs::remove_file(path);
         }

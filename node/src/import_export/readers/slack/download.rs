@@ -1,7 +1,7 @@
 //! Implements `--download-to`, which fetches the attached files of an export from Slack. Their URLs contain an access
 //! token, so no error or report may quote a URL.
 
-use std::fs::{self, DirBuilder, File};
+use std::fs::{self, DirBuilder};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use tokio::runtime::{self, Runtime};
 use crate::import_export::malformed::DownloadError;
 use crate::import_export::readers::workspace::FileOmission;
 use crate::network::outbound::{Outbound, Settings};
-use crate::os::terminal;
+use crate::os::{no_follow, terminal};
 
 /// Largest file that is downloaded. Slack accepts uploads of up to 1 GB.
 const FILE_BYTES_MAX: usize = 1 << 30;
@@ -61,8 +61,10 @@ impl Downloads {
             return Ok(Fetched::Unavailable(FileOmission::OtherHost));
         };
         let path = self.directory.join(HEXLOWER.encode(&Sha256::digest(url.path())));
-        if path.is_file() {
-            return Ok(Fetched::File(path));
+        match no_follow::open(&path) {
+            Ok(_) => return Ok(Fetched::File(path)),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) => return Err(error.into()),
         }
 
         if self.count.is_multiple_of(PROGRESS_FILES) {
@@ -71,7 +73,7 @@ impl Downloads {
         self.count += 1;
 
         let partial = self.directory.join("partial");
-        let mut file = File::create(&partial)?;
+        let mut file = no_follow::create(&partial)?;
         let download = self.client.download(url, FILE_BYTES_MAX, &mut file);
         let response = self.runtime.block_on(download).map_err(|error| DownloadError::Request(error.into()))?;
 

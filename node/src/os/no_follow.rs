@@ -1,0 +1,131 @@
+//! File access that does not follow symbolic links (CWE-59).
+//!
+//! A path that the operator names may be a link. The entries inside an import, download or backup directory may come from
+//! somebody else, who could link one to the cluster's CA key in order to have it published or overwritten.
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind};
+use std::os::fd::{AsFd as _, BorrowedFd};
+use std::path::{Path, PathBuf};
+
+use rustix::fs::{CWD, Mode, OFlags, openat};
+use rustix::io::Errno;
+
+/// The file that a path of the operator stands for. If it is a link, the attachments lie beside its target.
+pub(crate) fn resolve_named(path: &Path) -> PathBuf {
+    match path.canonicalize() {
+        Ok(target) if path.is_symlink() => target,
+        _ => path.to_owned(),
+    }
+}
+
+/// Opens the regular file at `path` for reading. Only the last component is checked for being a link.
+///
+/// # Errors
+/// The file cannot be opened, or is a link, a pipe or a device.
+pub(crate) fn open(path: &Path) -> io::Result<File> {
+    require_regular(open_at(CWD, path, OFlags::RDONLY)?, path)
+}
+
+/// Opens the regular file at the path `relative` below `directory` for reading. No component of `relative` may be a link.
+///
+/// # Errors
+/// As [`open`].
+pub(crate) fn open_beneath(directory: &Path, relative: &Path) -> io::Result<File> {
+    // The dot makes an empty path stand for the current directory.
+    let mut opened = File::open(directory.join("."))?;
+    for name in relative {
+        opened = open_at(opened.as_fd(), Path::new(name), OFlags::RDONLY)?;
+    }
+    require_regular(opened, relative)
+}
+
+/// Creates an empty file that only this user can read. A file or link with that name is unlinked first, so that nothing
+/// is written through it.
+///
+/// # Errors
+/// The directory cannot be written, or somebody has taken the name again meanwhile.
+pub(crate) fn create(path: &Path) -> io::Result<File> {
+    match fs::remove_file(path) {
+        Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
+        _ => open_at(CWD, path, OFlags::WRONLY | OFlags::CREATE | OFlags::EXCL),
+    }
+}
+
+/// Opens a file on which processes take a lock, and creates it if it is missing.
+///
+/// # Errors
+/// As [`open`].
+pub(crate) fn open_lock_file(path: &Path) -> io::Result<File> {
+    require_regular(open_at(CWD, path, OFlags::WRONLY | OFlags::CREATE)?, path)
+}
+
+/// Whether `path` is a regular file, and not a link to one.
+pub(crate) fn is_file(path: &Path) -> bool {
+    path.symlink_metadata().is_ok_and(|found| found.is_file())
+}
+
+/// Checks that `path` is not a link. It need not exist.
+///
+/// # Errors
+/// It is a link.
+pub(crate) fn refuse_link(path: &Path) -> io::Result<()> {
+    if path.is_symlink() { Err(link_error(path)) } else { Ok(()) }
+}
+
+fn open_at(directory: BorrowedFd<'_>, path: &Path, access: OFlags) -> io::Result<File> {
+    // Without `NONBLOCK`, opening a named pipe would wait for its other end. The flag has no effect on regular files.
+    let flags = access | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
+    match openat(directory, path, flags, Mode::RUSR | Mode::WUSR) {
+        Ok(descriptor) => Ok(descriptor.into()),
+        Err(Errno::LOOP) => Err(link_error(path)),
+        Err(errno) => Err(errno.into()),
+    }
+}
+
+fn require_regular(file: File, path: &Path) -> io::Result<File> {
+    if file.metadata()?.is_file() {
+        return Ok(file);
+    }
+    Err(io::Error::other(format!("{} is not a regular file. Remove it", path.display())))
+}
+
+fn link_error(path: &Path) -> io::Error {
+    let path = path.display();
+    io::Error::other(format!(
+        "{path} is a symbolic link, which is not followed here. Remove the link, or put its target there"
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::symlink;
+    use std::process::Command;
+
+    use super::*;
+
+    #[test]
+    fn named_directory_may_be_a_link_but_nothing_beneath_it() {
+        let temporary = tempfile::tempdir().unwrap();
+        let at = |name: &str| temporary.path().join(name);
+        fs::create_dir_all(at("export/lab")).unwrap();
+        fs::write(at("export/lab/a"), "a").unwrap();
+        symlink(at("export"), at("named")).unwrap();
+        symlink(at("export/lab"), at("export/folder")).unwrap();
+        symlink(at("export/lab/a"), at("export/lab/b")).unwrap();
+
+        let read = |relative: &str| open_beneath(&at("named"), Path::new(relative)).and_then(io::read_to_string);
+        assert_eq!(read("lab/a").unwrap(), "a");
+        for relative in ["lab/b", "folder/a"] {
+            assert!(read(relative).unwrap_err().to_string().contains("symbolic link"), "{relative}");
+        }
+    }
+
+    #[test]
+    fn named_pipe_is_refused_without_waiting_for_a_writer() {
+        let temporary = tempfile::tempdir().unwrap();
+        let pipe = temporary.path().join("pipe");
+        assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+        assert!(open(&pipe).unwrap_err().to_string().contains("not a regular file"));
+    }
+}
