@@ -24,6 +24,7 @@ pub use self::input::InputError;
 use self::input::read_password;
 use super::admin::{self, AskError, LoggedOut, Request};
 use super::confirm::{self, Declined};
+use super::push;
 use crate::config::args::RunningNode;
 use crate::config::manage::AccountCommand;
 use crate::config::resolved::data_dir;
@@ -170,6 +171,13 @@ impl Manager {
     fn revoke_all(&mut self, keep_passwords: bool, yes: bool) -> Result<Output, CommandError> {
         confirm::ask(&revocation_warning(&self.accounts("")?, keep_passwords), yes)?;
         self.ask::<()>(Action::RevokeAll { keep_passwords })?;
+        // The passwords are gone by now, so a failure here must not keep the operator from getting the reset links.
+        if let Err(error) = push::replace_vapid_key(&self.directory) {
+            terminal::complain(format_args!(
+                "warning: the key for Web Push was not replaced, so a thief can still send notifications: {error}. \
+                 Once `{NODE} push` works, and before you hand out any link, run this command again"
+            ));
+        }
 
         let mut report = RevocationReport::default();
         for Account { person: Person { username, bot, .. }, admin, suspended, .. } in self.accounts("")? {
@@ -328,6 +336,7 @@ fn logout_warning(devices: u64) -> String {
 fn revocation_warning(accounts: &[Account], keep_passwords: bool) -> String {
     let mut warning = logout_warning(accounts.iter().map(|account| account.devices).sum());
     warning += "\nIt also revokes all invitations, reset links, join codes and bot tokens, and removes all webhooks.";
+    warning += "\nThe key for Web Push is replaced.";
 
     if keep_passwords {
         warning += "\nPasswords stay valid, including any that a thief has set.";

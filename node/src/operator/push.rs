@@ -59,6 +59,19 @@ pub fn run(directory: &Path, command: Option<PushCommand>) -> Result<PushStatus,
     Ok(status)
 }
 
+/// Replaces the cluster's VAPID key, if it has one. Whoever has the old key and a copy of the state can show any
+/// notification on the subscribed browsers.
+///
+/// # Errors
+/// The node does not answer, or cannot read or write the push settings.
+pub(super) fn replace_vapid_key(directory: &Path) -> Result<(), AskError> {
+    let status: PushStatus = admin::ask(directory, &Request::Push { change: None })?;
+    if !status.settings.vapid.is_empty() {
+        admin::ask::<PushStatus>(directory, &Request::Push { change: Some(Change::NewVapidKey) })?;
+    }
+    Ok(())
+}
+
 /// Converts a command to the change that it asks for; `None` if it only shows the settings.
 fn change_of(command: PushCommand) -> Result<Option<Change>, CommandError> {
     let change = match command {

@@ -74,6 +74,8 @@ pub enum Change {
     Web(Option<WebPush>),
     /// Replaces the settings of ntfy and its access token. Settings of `None` turn ntfy off.
     Ntfy(Option<Ntfy>, Option<String>),
+    /// Replaces the VAPID key. A browser ends the subscription that it has for the old key at its next login.
+    NewVapidKey,
 }
 
 // The fields are left out, because one of them is the access token for ntfy.
@@ -133,12 +135,10 @@ pub(super) async fn update(records: &Records, change: Option<Change>) -> Result<
     let mut secrets = match stored.secret {
         Some(secrets) => secrets,
         None => {
-            let key = new_key()?;
-            settings.vapid = BASE64URL_NOPAD.encode(key.public_key_raw());
             if let Some(ntfy) = &mut settings.ntfy {
                 ntfy.is_suspended = true;
             }
-            Secrets { vapid: key.serialize_der(), ntfy_token: None }
+            Secrets { vapid: settings.replace_vapid_key()?, ntfy_token: None }
         }
     };
 
@@ -148,12 +148,20 @@ pub(super) async fn update(records: &Records, change: Option<Change>) -> Result<
             settings.ntfy = ntfy;
             secrets.ntfy_token = token;
         }
+        Some(Change::NewVapidKey) => secrets.vapid = settings.replace_vapid_key()?,
         None => {}
     }
     Ok(records.write(stored.revision, &settings, &secrets).await?)
 }
 
 impl Settings {
+    /// Generates a VAPID key, stores its public half, and returns the private half for [`Secrets::vapid`].
+    fn replace_vapid_key(&mut self) -> Result<Vec<u8>, CaError> {
+        let key = new_key()?;
+        self.vapid = BASE64URL_NOPAD.encode(key.public_key_raw());
+        Ok(key.serialize_der())
+    }
+
     /// Whether Web Push or ntfy is turned on.
     pub fn is_on(&self) -> bool {
         self.web.is_some() || self.ntfy.is_some()

@@ -111,3 +111,20 @@ fn revoke_all_shuts_a_thief_out_and_lists_the_administrators() {
         ["thief", "thief", "spy"]
     );
 }
+
+#[test]
+fn revoke_all_replaces_the_vapid_key_and_keeps_the_push_settings() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    let push_settings = || json_answer(&node.cli(&["push", "--json"])).unwrap();
+    account(node, &["revoke-all", "--yes"]).unwrap();
+    assert_eq!(push_settings()["vapid"], "", "a cluster without push gets no key");
+
+    // Nothing listens at that address, which causes only a warning.
+    node.cli_stdout(&["push", "ntfy", "http://127.0.0.1:1"]);
+    let before = push_settings();
+    account(node, &["revoke-all", "--yes"]).unwrap();
+    let after = push_settings();
+    assert_ne!(after["vapid"], before["vapid"]);
+    assert_eq!(after["ntfy"], before["ntfy"]);
+}
