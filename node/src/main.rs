@@ -506,12 +506,17 @@ const STORAGE_THREADS: [&str; 6] = ["log", "apply", "log-checkpoint", "state-che
 fn install_panic_hook() {
     // The default hook is replaced, because it blocks on standard error.
     std::panic::set_hook(Box::new(|panic| {
+        let thread = std::thread::current();
+        // A directory server can make the LDAP library panic. That is no bug of ours, and the login reports it as an error.
+        if thread.name() == Some(sign_in::ldap::THREAD_NAME) {
+            return;
+        }
+
         terminal::print_error(panic);
         let backtrace = Backtrace::capture();
         if backtrace.status() == BacktraceStatus::Captured {
             terminal::print_error(backtrace);
         }
-        let thread = std::thread::current();
         // `print_error` ignores errors, so that a closed or full standard error causes no second panic.
         terminal::complain(format_args!(
             "internal error in thread {}. This is a bug; please report the lines above. The data directory is left as it is",

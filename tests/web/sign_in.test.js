@@ -78,6 +78,7 @@ test("OpenLDAP", async (t) => {
     await once(server.listen(0), "listening");
     defer(t, () => server.close());
     while (replies.length) await assert.rejects(slapd.set(node, { url: `ldaps://localhost:${server.address().port}` }), /no valid reply/);
+    assert.doesNotMatch(node.log, /panicked|This is a bug/);
   });
 
   await slapd.set(node, { url: ["ldap://localhost", "ldaps://localhost"] });

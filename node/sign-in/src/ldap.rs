@@ -36,6 +36,10 @@ pub const URLS_MAX: usize = 3;
 /// fit into [`RECEIVED_BYTES_MAX`].
 pub const KEYS_MAX: usize = 16;
 
+/// Name of the threads on which `ldap3` runs. A panic there is reported as [`DirectoryError::MalformedReply`], so a panic
+/// hook should ignore it.
+pub const THREAD_NAME: &str = "ldap";
+
 /// Timeout for connecting to one LDAP server, and for each request to it.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -171,7 +175,7 @@ impl Client {
             io::Result::Ok(())
         };
         thread::Builder::new()
-            .name("ldap".into())
+            .name(THREAD_NAME.into())
             .stack_size(STACK_BYTES)
             .spawn(run)
             .map_err(DirectoryError::Thread)?;
