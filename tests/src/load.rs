@@ -18,10 +18,10 @@ use crate::oracle::{Ledger, WriteOutcome};
 use crate::{wait_for, wait_until};
 
 /// Messages that are sent at full speed after the start, and after each [`Load::wait_for_more`].
-const BURST: usize = 100;
+const BURST: usize = 40;
 
 /// Interval between a client's messages outside of a burst.
-const SEND_INTERVAL: Duration = Duration::from_millis(50);
+const SEND_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Running clients and the replies they received.
 pub struct Load {

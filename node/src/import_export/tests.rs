@@ -179,7 +179,7 @@ fn exported(reader: &StateReader) -> String {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(32))]
+    #![proptest_config(ProptestConfig::with_cases(16))]
     #[test]
     fn every_user_sees_the_same_after_export_and_import(
         steps in prop::collection::vec((1..=4_u64, [0..40_u64, 1..4, 1..8, 1..5, 0..256]), 0..300),

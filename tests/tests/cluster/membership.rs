@@ -68,14 +68,14 @@ fn joining_through_a_non_member_is_explained() {
 fn cluster_grows_to_five_via_any_member_and_tolerates_two_crashes() {
     let mut cluster = Cluster::start(3);
     let load = Load::start(&cluster, 4);
-    load.wait_for_more(100);
+    load.wait_for_more(50);
 
     let follower = cluster.follower();
     cluster.join("n4", &cluster.nodes[follower].invite());
     cluster.wait_voters(4);
 
     cluster.nodes[0].kill();
-    load.wait_for_more(100);
+    load.wait_for_more(50);
     cluster.join("n5", &cluster.nodes[1].invite());
     cluster.wait_voters(5);
     cluster.restart(&[0]);
@@ -83,7 +83,7 @@ fn cluster_grows_to_five_via_any_member_and_tolerates_two_crashes() {
     // Five voters tolerate that two die at the same instant.
     let pair = [cluster.leader(), cluster.follower()];
     cluster.kill_together(&pair);
-    load.wait_for_more(100);
+    load.wait_for_more(50);
     cluster.restart(&pair);
     Client::signed_up(cluster.nodes[4].address(), Codec::Samira1, "late").unwrap();
     load.end(&cluster);

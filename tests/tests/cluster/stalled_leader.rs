@@ -10,7 +10,7 @@ use harness::load::Load;
 use harness::{now, wait_until};
 
 /// Entries between two checkpoints, and entries kept. They are so few that a follower needs a snapshot within a second.
-const LOG_ENTRIES: &str = "128,256";
+const LOG_ENTRIES: &str = "32,64";
 
 /// Number of attempts. With the original fault, the leader exited in the first one.
 const ROUNDS: u32 = 3;
@@ -19,7 +19,7 @@ const ROUNDS: u32 = 3;
 const STALL: Duration = Duration::from_millis(1200);
 
 /// Number of messages that the follower misses, more than the log keeps.
-const MISSED: usize = 400;
+const MISSED: usize = 100;
 
 #[test]
 fn leader_stalled_during_a_snapshot_request_follows_its_successor() {

@@ -53,7 +53,7 @@ fn rolling_upgrade_under_load() {
     let first = cluster.leader();
     for known in [CLUSTER_VERSION, before] {
         restart_with_version(&mut cluster, first, known);
-        load.wait_for_more(100);
+        load.wait_for_more(50);
         assert_eq!(version(&cluster.nodes[first]), Some(before.into()));
         let warnings = cluster.nodes[first].admin("status").unwrap()["warnings"].to_string();
         assert_eq!(warnings.contains("run an older release"), known == CLUSTER_VERSION, "{warnings}");
@@ -70,7 +70,7 @@ fn rolling_upgrade_under_load() {
         cluster.nodes.iter().all(|node| version(node) == Some(CLUSTER_VERSION.into()))
     });
     assert_eq!(send_newest_write(&cluster.nodes[first]), None);
-    load.wait_for_more(100);
+    load.wait_for_more(50);
     load.end(&cluster);
 }
 

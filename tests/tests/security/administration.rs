@@ -328,21 +328,31 @@ fn race(addresses: &[SocketAddr], number: usize, code: &str) -> Option<bool> {
 
 #[test]
 fn each_use_of_an_invitation_counts_once_while_the_leader_is_killed() {
-    const CLIENTS: usize = 2000;
-    const USES: usize = 1000;
+    race_for_an_invitation_while_the_leader_is_killed(200);
+}
+
+#[test]
+#[ignore = "exhaustive"]
+fn each_of_a_thousand_uses_of_an_invitation_counts_once_while_the_leader_is_killed() {
+    race_for_an_invitation_while_the_leader_is_killed(1000);
+}
+
+/// Lets twice as many clients sign up as an invitation has `uses`, and checks that exactly `uses` of them get an account.
+fn race_for_an_invitation_while_the_leader_is_killed(uses: usize) {
+    let all_clients = 2 * uses;
     // The other clients start when the leader is dead, so that uses are left for its successor however fast these are.
-    const EARLY_CLIENTS: usize = 900;
+    let early_clients = uses * 9 / 10;
     harness::raise_file_limit();
     let cluster = start();
     let (leader, addresses) = (cluster.leader(), cluster.addresses());
     let survivor = &cluster.nodes[(leader + 1) % 3];
-    let (digest, uses) = (&*sha256("code"), USES as u64);
-    let invite = request::Invite { digest, uses, valid_ms: HOUR_MS, seq: 1, ..Default::default() };
+    let digest = &*sha256("code");
+    let invite = request::Invite { digest, uses: uses as u64, valid_ms: HOUR_MS, seq: 1, ..Default::default() };
     log_in(survivor, ADMIN).ask(Request::Invite(invite), expect_reply!(Done(_) => ())).unwrap();
 
     let (answered, gate) = (AtomicUsize::new(0), RwLock::new(()));
     let client = |number| {
-        if number >= EARLY_CLIENTS {
+        if number >= early_clients {
             drop(gate.read());
         }
         let is_admitted = race(&addresses, number, "code");
@@ -352,8 +362,9 @@ fn each_use_of_an_invitation_counts_once_while_the_leader_is_killed() {
     let outcomes: Vec<_> = thread::scope(|scope| {
         let closed = gate.write().unwrap();
         // The late clients are spawned first, so that the early ones are still under way at the kill.
-        let clients: Vec<_> = (0..CLIENTS).rev().map(|number| scope.spawn(move || (number, client(number)))).collect();
-        wait_until("the first accounts", || answered.load(Ordering::Relaxed) >= 100);
+        let clients: Vec<_> =
+            (0..all_clients).rev().map(|number| scope.spawn(move || (number, client(number)))).collect();
+        wait_until("the first accounts", || answered.load(Ordering::Relaxed) >= uses / 10);
         cluster.nodes[leader].kill();
         drop(closed);
         clients.into_iter().map(|client| client.join().unwrap()).collect()
@@ -368,7 +379,7 @@ fn each_use_of_an_invitation_counts_once_while_the_leader_is_killed() {
         });
         more = admin.ask(page, read).unwrap();
     }
-    assert_eq!(names.len(), USES);
+    assert_eq!(names.len(), uses);
     for (number, is_admitted) in outcomes {
         let has_account = names.contains(&harness::people::name(number));
         assert!(is_admitted.is_none_or(|is_admitted| is_admitted == has_account), "client {number}: {is_admitted:?}");

@@ -28,7 +28,7 @@ use typist::Typist;
 use world::World;
 
 /// Seeds that run by default, in a few seconds. The suite `fresh-seeds` runs more.
-const SEEDS: u64 = 60;
+const SEEDS: u64 = 40;
 
 fn variable(name: &str) -> Option<u64> {
     let value = std::env::var(name).ok()?;

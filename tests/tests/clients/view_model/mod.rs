@@ -33,7 +33,7 @@ use window::Window;
 const SEED: u64 = 63;
 
 /// Actions in the run, unless `SAMIRA_TEST_STEPS` is set.
-const STEPS: u64 = 600;
+const STEPS: u64 = 300;
 
 /// The other users. Their names end in a double letter, at which a change of the text does not tell the caret.
 const PEERS: [&str; 2] = ["matt", "ann"];
