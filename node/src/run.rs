@@ -333,7 +333,7 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
     if let Some(warning) = clock.warning() {
         tracing::warn!("{warning}");
     }
-    if tunables::test_switch("PASSWORDS").is_some() {
+    if tunables::has_insecure_passwords() {
         tracing::warn!("a test switch makes new password hashes weak: do not use this server for real accounts");
     }
     if let Some(version) = tunables::test_switch("CLUSTER_VERSION").and_then(|version| version.parse().ok()) {

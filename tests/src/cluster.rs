@@ -122,7 +122,7 @@ pub fn program_at(path: &Path) -> Command {
             command.env_remove(key);
         }
     }
-    // Benchmarks are built with optimisation, and tests without.
+    // Only tests have debug assertions. Benchmarks are release builds, and must measure the real cost.
     if cfg!(debug_assertions) {
         command.env(PASSWORDS, "insecure");
     }
@@ -194,7 +194,8 @@ impl Node {
         }
     }
 
-    /// Lets the node hash passwords and passphrases at their real cost, from its next start on.
+    /// Lets the node hash passwords and passphrases at their real cost, from its next start on. Commands that
+    /// [`Node::cli`] runs are not affected.
     pub fn use_real_hashing(&mut self) {
         self.env.push((PASSWORDS.into(), "real".into()));
     }

@@ -74,6 +74,7 @@ fn logout_all_ends_every_session_after_confirmation() {
 fn weak_hash_is_replaced_at_login() {
     let mut cluster = Cluster::start(1);
     Client::logged_in(cluster.nodes[0].address(), Codec::Samira2, "ann").unwrap();
+    cluster.nodes[0].wait_printed("password hashes weak");
     cluster.stop();
     cluster.nodes[0].use_real_hashing();
     let node = &cluster.nodes[0];
@@ -88,7 +89,6 @@ fn weak_hash_is_replaced_at_login() {
     });
     assert!(!is_weak());
     assert_eq!(account(node, &["show", "ann"]).unwrap()["devices"], 4, "nobody was logged out");
-    node.wait_printed("password hashes weak");
 }
 
 #[test]
