@@ -52,7 +52,7 @@ fn check_one(head: &str, found: CharAt, tail: &str) -> Result<(), NameError> {
 }
 
 /// Whether a character is a non-spacing combining mark.
-fn is_mark(c: char) -> bool {
+pub(super) fn is_mark(c: char) -> bool {
     let mark = matches!(c.general_category(), GeneralCategory::NonspacingMark | GeneralCategory::EnclosingMark);
     mark && !is_ignorable(c)
 }

@@ -57,6 +57,22 @@ pub fn looks_like(name: &str) -> String {
         .replace("j\u{307}", "j")
 }
 
+/// The spellings under which another system may know the person whom `name` stands for, or imitates. The first is `name`
+/// itself, and there are at most four.
+#[must_use]
+pub fn plain_spellings(name: &str) -> Vec<String> {
+    let skeleton = looks_like(name);
+    // The skeleton of `m` is `rn`.
+    let others = [found_by(name), skeleton.replace("rn", "m"), skeleton];
+    let mut spellings = Vec::from([String::from(name)]);
+    for spelling in others {
+        if !spellings.contains(&spelling) {
+            spellings.push(spelling);
+        }
+    }
+    spellings
+}
+
 /// Search key. It is like [`found_by`], but without accents and without strokes through letters.
 #[must_use]
 pub fn search_key(name: &str) -> String {
@@ -93,6 +109,6 @@ fn stroked(c: char) -> Option<&'static str> {
 }
 
 /// Removes white space at the ends, and puts one space for each run of it.
-fn spaced_once(text: &str) -> String {
+pub(super) fn spaced_once(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }

@@ -18,6 +18,7 @@ mod chars;
 mod collision;
 mod fold;
 mod pattern;
+mod repair;
 #[cfg(test)]
 mod tests;
 
@@ -32,8 +33,9 @@ use crate::limits::{NAME_CHARS_MAX, NAME_MARKS_IN_A_ROW_MAX};
 use crate::text::CharAt;
 pub use collision::{collide, differ_by_capital_i_and_l, plain_punctuation, punctuation_variants};
 pub(crate) use fold::unaccented;
-pub use fold::{Keys, found_by, looks_like, search_key};
+pub use fold::{Keys, found_by, looks_like, plain_spellings, search_key};
 pub use pattern::Pattern;
+pub use repair::repair_nickname;
 
 /// Reason why a name is invalid, worded as the end of a sentence that begins with "This user name".
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -87,10 +89,11 @@ pub fn check(name: &str) -> Result<(), NameError> {
 /// Returns the first error of the name.
 pub fn check_nickname(name: &str) -> Result<(), NameError> {
     check_characters(name)?;
-    let separates = |c: char| {
-        matches!(c.general_category_group(), GeneralCategoryGroup::Separator | GeneralCategoryGroup::Punctuation)
-    };
-    if name.split(separates).all(is_one_script) { Ok(()) } else { Err(NameError::MixedScripts) }
+    if name.split(separates_words).all(is_one_script) { Ok(()) } else { Err(NameError::MixedScripts) }
+}
+
+fn separates_words(c: char) -> bool {
+    matches!(c.general_category_group(), GeneralCategoryGroup::Separator | GeneralCategoryGroup::Punctuation)
 }
 
 /// Checks the name of a room. The rules are those of [`check`], except that scripts may be mixed, as in `TNF-α lab`.
