@@ -144,7 +144,7 @@ pub fn credential(username: &str, credential: &Credential) -> Output {
 }
 
 /// Describes an account as the JSON object that `--json` prints.
-fn object(Account { person, admin, suspended, created_ms, seen_ms, devices, webhooks }: &Account) -> Value {
+fn object(Account { person, admin, suspended, created_ms, seen_ms, devices, webhooks, .. }: &Account) -> Value {
     json!({
         "type": "account", "user_id": person.user, "username": person.username, "nickname": person.nickname,
         "bot": person.bot, "admin": admin, "suspended": suspended, "created_ms": created_ms, "seen_ms": seen_ms,

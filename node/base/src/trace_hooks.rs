@@ -107,6 +107,11 @@ pub fn set_hook(hook: fn(Step<'_>)) {
     HOOK.set(hook).expect("a process has one trace hook");
 }
 
+/// Whether a hook is installed, which is the case only in the simulator.
+pub fn is_hooked() -> bool {
+    HOOK.get().is_some()
+}
+
 /// Reports a step to the hook, if there is one.
 pub fn emit(step: Step<'_>) {
     if let Some(hook) = HOOK.get() {

@@ -159,6 +159,8 @@ pub enum AuditClass {
     Moderation = 1,
     /// The use of a reset link, by which an account may have been taken over.
     Reset = 2,
+    /// A change that the owner of an account can cause: to their second factor, or to their name at a source.
+    SignIn = 3,
 }
 
 /// A row of the audit log. It never holds the text of a message.

@@ -364,6 +364,11 @@ impl Effects {
             | Change::Audited(_)
             | Change::ImportKeySet { .. }
             | Change::SecondFactorSet(..)
+            | Change::LoginFailed { .. }
+            | Change::FailedLoginsCleared(_)
+            | Change::NetworkUsed { .. }
+            | Change::SourceNamesSet { .. }
+            | Change::ReservedForDirectory { .. }
             | Change::PushSet { .. }
             | Change::PushExpired(_)
             | Change::PictureSet { .. }

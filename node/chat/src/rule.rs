@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use wire::limits::{NAME_CHARS_MAX, NAME_KEY_BYTES_MAX};
 use wire::replication::command::{Outcome, Refusal, Writer};
+use wire::replication::op::VERSION_0_2;
 
 use crate::state::{Lookup, Rows, State, User};
 
@@ -20,6 +21,14 @@ pub struct Context {
     pub seq: u64,
     /// Cluster version of the entry.
     pub cluster_version: u16,
+}
+
+impl Context {
+    /// Whether the entry is applied by the rules of release 0.2.0. It is false for entries that release 0.1.0 has
+    /// written, and for as long as one voter runs that release. Such entries must apply as they always did.
+    pub(crate) fn has_0_2_rules(self) -> bool {
+        self.cluster_version >= VERSION_0_2
+    }
 }
 
 /// Why a rule stopped early. Lets rules use `?` for both refusals and storage errors.

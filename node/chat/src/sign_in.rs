@@ -1,4 +1,5 @@
-//! The second factor of an account: TOTP (RFC 6238) with recovery codes (docs/adr/0067).
+//! The rows of sign-in: the second factor of an account, which is TOTP (RFC 6238) with recovery codes, failed directory
+//! logins, and a person's names at a source (docs/adr/0067 and 0070).
 
 use std::fmt;
 
@@ -19,6 +20,49 @@ const SEALED_BYTES_MAX: usize = 64;
 
 /// Maximum number of recovery codes of one account.
 const RECOVERY_CODES_MAX: usize = 10;
+
+/// Most wrong codes that count as the owner's own typos, if a right code follows within [`TYPO_MS`].
+const TYPOS_MAX: u32 = 2;
+
+/// Time within which somebody who has mistyped a code enters the right one.
+const TYPO_MS: u64 = 2 * 60 * 1000;
+
+/// Time after the last failed directory login for a person at which their count is reset. Active Directory commonly uses
+/// the same 30 minutes for its own lockout counter.
+pub const WINDOW_MS: u64 = 30 * 60 * 1000;
+
+/// Number of networks that are remembered for each person in the directory.
+pub const KNOWN_NETWORKS_MAX: u32 = 8;
+
+/// An attempt at a directory password that has failed, or whose result is not known yet.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FailedLogin {
+    /// The client's IPv4 address or IPv6 prefix.
+    pub network: String,
+    /// Time of the attempt in milliseconds since 1970.
+    pub time_ms: u64,
+}
+
+/// The failed directory logins from one network that were not the first for their name.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct RepeatedFailures {
+    /// Their number.
+    pub count: u64,
+    /// Time of the newest one in milliseconds since 1970; 0 if there is none.
+    pub newest_ms: u64,
+}
+
+/// A person's names at the directory or provider. Each has at most [`wire::limits::NAME_CHARS_MAX`] characters, is safe
+/// to display, and may be empty.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SourceNames {
+    /// The name with which they log in there, such as `ann` or `ann@example.org`. Administrators see it.
+    pub login: String,
+    /// The user name that `login` suggests, such as `ann`; empty if our rules refuse it.
+    pub username: String,
+    /// Their display name.
+    pub nickname: String,
+}
 
 /// The TOTP secret and the recovery codes of an account, with the state that prevents replay and guessing.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,6 +97,12 @@ impl SecondFactor {
         let Some(doublings) = self.failures.checked_sub(FAILURES_MAX) else { return false };
         let lockout_ms = LOCKOUT_MS_MIN.saturating_mul(2_u64.saturating_pow(doublings)).min(LOCKOUT_MS_MAX);
         now_ms.abs_diff(self.failed_ms) < lockout_ms
+    }
+
+    /// Whether the wrong codes since the last right one are so few and so new that they are probably typos of whoever
+    /// logs in at `now_ms`.
+    pub(crate) fn has_only_typos(&self, now_ms: u64) -> bool {
+        (1..=TYPOS_MAX).contains(&self.failures) && now_ms.abs_diff(self.failed_ms) <= TYPO_MS
     }
 
     /// Whether `device` may replace this second factor with a new one at `now_ms`. See [`Release`].

@@ -21,7 +21,7 @@ use crate::credential::StoredCredential;
 use crate::file::File;
 use crate::message::Details;
 use crate::room::{Membership, Room, Webhook, WebhookFilter};
-use crate::sign_in::SecondFactor;
+use crate::sign_in::{FailedLogin, RepeatedFailures, SecondFactor, SourceNames};
 
 /// Lookups that both the rules and queries need. They return an error only if storage fails.
 pub trait Lookup {
@@ -42,6 +42,19 @@ pub trait Lookup {
 
     /// The second factor of an account.
     fn second_factor(&self, user: u64) -> Result<Option<SecondFactor>, Self::Error>;
+
+    /// The names that the directory or provider last gave for the owner of an account.
+    fn source_names(&self, user: u64) -> Result<Option<SourceNames>, Self::Error>;
+
+    /// Id of the imported account that is reserved for the person whom the directory knows by `key`.
+    fn user_reserved(&self, key: &str) -> Result<Option<u64>, Self::Error>;
+
+    /// The failed directory logins that count against `target` at `now_ms`, oldest first. See
+    /// [`crate::features::guesses::Target::key`].
+    fn failed_logins(&self, target: &str, now_ms: u64) -> Result<Vec<FailedLogin>, Self::Error>;
+
+    /// The repeated failures from `network` that count at `now_ms`.
+    fn repeated_failures(&self, network: &str, now_ms: u64) -> Result<RepeatedFailures, Self::Error>;
 
     /// Whether the policy requires a second factor of an account. A provider has its own, and a bot cannot type one.
     fn must_have_factor(&self, user: u64) -> Result<bool, Self::Error> {

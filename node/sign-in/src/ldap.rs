@@ -5,6 +5,7 @@
 //! from a local socket that is closed after [`RECEIVED_BYTES_MAX`] bytes.
 
 mod error;
+mod standing;
 
 use std::collections::HashMap;
 use std::os::unix::net::UnixStream;
@@ -13,6 +14,7 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::thread;
 use std::time::Duration;
 
+use data_encoding::{BASE64, HEXLOWER};
 use ldap3::{
     Ldap, LdapConnAsync, LdapConnSettings, Scope, SearchEntry, SearchOptions, SearchResult, StdStream, ldap_escape,
 };
@@ -27,7 +29,8 @@ use tokio_rustls::client::TlsStream;
 use zeroize::Zeroizing;
 
 pub use self::error::{ConnectError, DirectoryError, RequestError, ResultCode, ServerFailure};
-use crate::{Identity, SUBJECT_BYTES_MAX, tls};
+pub use self::standing::Standing;
+use crate::{ClientCertificate, Identity, SUBJECT_BYTES_MAX, tls};
 
 /// Maximum number of server URLs that an operator may configure for the directory.
 pub const URLS_MAX: usize = 3;
@@ -69,7 +72,8 @@ pub struct Directory {
     /// Trusted certificates of CAs or of the servers themselves, in DER. If the list is empty, the system's root
     /// certificates are trusted.
     pub certificates: Vec<Vec<u8>>,
-    /// Distinguished name of the service account that runs the searches.
+    /// Distinguished name of the service account that runs the searches. If it is empty, they run as the owner of the
+    /// [`Client::certificate`], or anonymously without one.
     pub bind_dn: String,
     /// Distinguished name of the subtree that is searched.
     pub base: String,
@@ -86,7 +90,7 @@ pub struct Directory {
 }
 
 /// What to search the directory for. Only entries that match [`Directory::filter`] are found.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub enum Key {
     /// The entry that has this name in one of the [`Directory::name_attributes`]. The name may be untrusted input.
     Name(String),
@@ -103,6 +107,33 @@ pub struct Entry {
     pub dn: String,
     /// The identifier and the names from the entry's attributes.
     pub identity: Identity,
+    /// The values of all [`Directory::name_attributes`].
+    pub login_names: Vec<String>,
+    /// Whether the account is disabled, locked or expired.
+    pub standing: Standing,
+}
+
+impl Entry {
+    /// The texts by which another system that used this directory may have identified the person, in lower case. The
+    /// forms of the identifier come first, and then the login names.
+    pub fn foreign_keys(&self) -> Vec<String> {
+        let subject = &self.identity.subject;
+        let mut keys = vec![HEXLOWER.encode(subject), BASE64.encode(subject)];
+        keys.extend(String::from_utf8(subject.clone()).ok());
+        if let Ok(guid) = <[u8; 16]>::try_from(subject.as_slice()) {
+            keys.push(guid_text(guid));
+        }
+        keys.extend(self.login_names.iter().cloned());
+        keys.iter().map(|key| key.to_lowercase()).collect()
+    }
+}
+
+/// Formats an `objectGUID` as Windows shows it. Its first three fields are little-endian (MS-DTYP, section 2.3.4).
+fn guid_text(mut bytes: [u8; 16]) -> String {
+    for field in [0..4, 4..6, 6..8] {
+        bytes[field].reverse();
+    }
+    [0..4, 4..6, 6..8, 8..10, 10..16].map(|field| HEXLOWER.encode(&bytes[field])).join("-")
 }
 
 /// A client for one LDAP directory. Each call opens a new connection, and closes it when it is done.
@@ -113,6 +144,8 @@ pub struct Client {
     pub directory: Directory,
     /// Password of the service account.
     pub password: Zeroizing<String>,
+    /// The certificate to present to the servers, if any.
+    pub certificate: Option<ClientCertificate>,
     /// Index in [`Directory::urls`] of the last server that accepted a connection. That server is tried first, so a
     /// server that is down does not delay every login. Share this value between clients.
     pub preferred: Arc<AtomicUsize>,
@@ -205,15 +238,26 @@ impl Client {
 
     /// Connects to the server at `url`, and binds as the service account.
     async fn connect_to(&self, url: &str) -> Result<Ldap, ConnectError> {
-        let stream = open_tls(url, &self.directory.certificates).await?;
+        let stream = open_tls(url, &self.directory.certificates, self.certificate.as_ref()).await?;
         let mut ldap = start_bounded_session(stream).await?;
-        bind(&mut ldap, &self.directory.bind_dn, &self.password).await.map_err(ConnectError::ServiceBind)?;
+        if !self.directory.bind_dn.is_empty() {
+            bind(&mut ldap, &self.directory.bind_dn, &self.password).await.map_err(ConnectError::ServiceBind)?;
+        } else if self.certificate.is_some() {
+            bind_with_certificate(&mut ldap).await.map_err(ConnectError::CertificateBind)?;
+        } else {
+            // The anonymous bind changes nothing, but shows that the server answers, so that failover works.
+            bind(&mut ldap, "", "").await.map_err(ConnectError::AnonymousBind)?;
+        }
         Ok(ldap)
     }
 }
 
 /// Opens a TLS connection to an LDAP server: directly for an `ldaps://` URL, and with StartTLS for an `ldap://` URL.
-async fn open_tls(url: &str, certificates: &[Vec<u8>]) -> Result<TlsStream<TcpStream>, ConnectError> {
+async fn open_tls(
+    url: &str,
+    certificates: &[Vec<u8>],
+    own: Option<&ClientCertificate>,
+) -> Result<TlsStream<TcpStream>, ConnectError> {
     let url = Url::parse(url).map_err(|_| ConnectError::InvalidUrl)?;
     let needs_start_tls = match url.scheme() {
         "ldap" => true,
@@ -232,7 +276,7 @@ async fn open_tls(url: &str, certificates: &[Vec<u8>]) -> Result<TlsStream<TcpSt
         _ = tcp.read(&mut [0; 512]).await;
     }
 
-    let connector = tls::connector(certificates)?;
+    let connector = tls::connector(certificates, own)?;
     let server_name = ServerName::try_from(host.to_owned())?;
     connector.connect(server_name, tcp).await.map_err(|error| {
         match error.get_ref().and_then(|cause| cause.downcast_ref()) {
@@ -266,11 +310,19 @@ async fn bind(ldap: &mut Ldap, dn: &str, password: &str) -> Result<(), RequestEr
     Ok(())
 }
 
+/// Binds as the owner of the TLS client certificate, with SASL EXTERNAL (RFC 4513, section 5.2.3).
+async fn bind_with_certificate(ldap: &mut Ldap) -> Result<(), RequestError> {
+    ldap.with_timeout(TIMEOUT).sasl_external_bind().await?.success()?;
+    Ok(())
+}
+
 impl Directory {
     async fn search(&self, ldap: &mut Ldap, key: Key) -> Result<Option<Entry>, DirectoryError> {
         let search_failed = |error| DirectoryError::Search(RequestError::from(error));
         let filter = self.filter_for(&key);
-        let attributes = [self.id_attribute.as_str(), self.username_attribute(), "displayName", "cn"];
+        let mut attributes = vec![self.id_attribute.as_str(), "displayName", "cn"];
+        attributes.extend(self.name_attributes.iter().map(String::as_str));
+        attributes.extend(standing::ATTRIBUTES);
 
         // Two entries are enough to detect that a key is ambiguous.
         ldap.with_timeout(TIMEOUT).with_search_options(SearchOptions::new().sizelimit(2));
@@ -328,7 +380,13 @@ impl Directory {
 
         let username = text(self.username_attribute()).unwrap_or_default();
         let nickname = text("displayName").or_else(|| text("cn")).unwrap_or_default();
-        Ok(Entry { dn, identity: Identity { subject, username, nickname } })
+        let login_names = self.name_attributes.iter().flat_map(|name| values_of(&text_attributes, name));
+        Ok(Entry {
+            dn,
+            identity: Identity { subject, login: username.clone(), username, nickname },
+            login_names: login_names.cloned().collect(),
+            standing: Standing::read(|name| values_of(&text_attributes, name)),
+        })
     }
 }
 
@@ -337,5 +395,16 @@ fn values_of<'a, T>(attributes: &'a HashMap<String, Vec<T>>, name: &str) -> &'a 
     match attributes.iter().find(|(attribute, _)| attribute.eq_ignore_ascii_case(name)) {
         Some((_, values)) => values,
         None => &[],
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn object_guid_is_formatted_as_windows_shows_it() {
+        let bytes = *b"\x33\x22\x11\x00\x55\x44\x77\x66\x88\x99\xaa\xbb\xcc\xdd\xee\xff";
+        assert_eq!(guid_text(bytes), "00112233-4455-6677-8899-aabbccddeeff");
     }
 }

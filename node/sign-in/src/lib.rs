@@ -9,13 +9,16 @@ pub mod oidc;
 mod tls;
 pub mod totp;
 
-pub use tls::{CertificateFileError, TlsConfigError, read_certificates};
+pub use tls::{CertificateFileError, ClientCertificate, TlsConfigError, read_certificates, read_private_key};
 
 /// A person, as an LDAP directory or an OpenID Connect provider describes them.
 #[derive(Debug, Clone)]
 pub struct Identity {
     /// A stable identifier that does not change when the person is renamed. It has 1 to [`SUBJECT_BYTES_MAX`] bytes.
     pub subject: Vec<u8>,
+    /// The name with which the person logs in at the source, such as `ann@example.org`. It is not validated, and may be
+    /// empty.
+    pub login: String,
     /// The user name to propose for a new account. It is not validated, and may be empty.
     pub username: String,
     /// The display name to propose for a new account. It is not validated, and may be empty.

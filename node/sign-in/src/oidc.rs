@@ -7,6 +7,7 @@
 use std::error::Error;
 use std::io;
 use std::pin::Pin;
+use std::time::Duration;
 
 use data_encoding::BASE64URL_NOPAD;
 use openidconnect::core::{
@@ -33,6 +34,10 @@ const URL_BYTES_MAX: usize = 2048;
 
 /// The PKCE code verifier for requests that only test the settings. RFC 7636 requires at least 43 characters.
 const TEST_VERIFIER: &str = "testtesttesttesttesttesttesttesttesttesttest";
+
+/// The `max_age` of an ordinary login. It lets the provider accept any session that it has, but obliges it to say in
+/// `auth_time` when that session began (OpenID Connect Core, section 3.1.2.1).
+const ANY_AGE: Duration = Duration::from_hours(10 * 365 * 24);
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
@@ -182,7 +187,8 @@ impl From<RequiredClaim> for (String, String) {
 pub enum Prompt {
     /// The provider may skip its login page if the browser already has a session there.
     IfNeeded,
-    /// The provider is asked to show its login page even if the browser has a session there (`prompt=login`).
+    /// The provider is asked to show its login page even if the browser has a session there (`prompt=login` and
+    /// `max_age=0`). The browser can remove both parameters, so only the `auth_time` in the ID token proves anything.
     Always,
 }
 
@@ -190,7 +196,13 @@ pub enum Prompt {
 #[derive(Debug)]
 pub enum Redeemed {
     /// The provider has authenticated this person, and they meet all conditions in [`Provider::required`].
-    Admitted(Identity),
+    Admitted {
+        /// The person.
+        identity: Identity,
+        /// When they last entered their credentials at the provider, in milliseconds since 1970. It is the claim
+        /// `auth_time` of the ID token, and `None` if the token lacks it.
+        authenticated_ms: Option<u64>,
+    },
     /// The provider has authenticated a person who does not meet a condition in [`Provider::required`].
     ClaimNotMet {
         /// Name of the first claim that lacks its required value.
@@ -254,9 +266,10 @@ impl Client {
             .add_scope(Scope::new("profile".into()))
             .add_scope(Scope::new("email".into()))
             .add_scopes(self.provider.scopes.iter().cloned().map(Scope::new));
-        if prompt == Prompt::Always {
-            request = request.add_prompt(CoreAuthPrompt::Login);
-        }
+        request = match prompt {
+            Prompt::IfNeeded => request.set_max_age(ANY_AGE),
+            Prompt::Always => request.set_max_age(Duration::ZERO).add_prompt(CoreAuthPrompt::Login),
+        };
 
         let (url, _state, _nonce) = request.url();
         if url.scheme() != "https" || url.as_str().len() > URL_BYTES_MAX {
@@ -300,7 +313,8 @@ impl Client {
         if let Some(unmet) = self.provider.required.iter().find(|required| !required.is_met_by(&claims)) {
             return Ok(Redeemed::ClaimNotMet { claim: unmet.name.clone() });
         }
-        Ok(Redeemed::Admitted(self.identity_from(sub, &claims)))
+        let authenticated_ms = verified.auth_time().and_then(|time| u64::try_from(time.timestamp_millis()).ok());
+        Ok(Redeemed::Admitted { identity: self.identity_from(sub, &claims), authenticated_ms })
     }
 
     /// Tests that the provider's discovery document can be fetched, and that it names a usable authorization endpoint.
@@ -389,6 +403,7 @@ impl Client {
 
         Identity {
             subject: self.provider.subject(sub),
+            login: login_name.into(),
             username: username.into(),
             nickname: text("name").unwrap_or_default().into(),
         }

@@ -27,6 +27,8 @@ pub enum RecordId {
     Provider = 6,
     /// The key that encrypts the users' secrets for two-factor authentication
     FactorKey = 7,
+    /// The client certificate and its key for the LDAP directory
+    DirectoryCertificate = 8,
 }
 
 impl fmt::Display for RecordId {

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
-use sign_in::CertificateFileError;
 use sign_in::ldap::{Directory, URLS_MAX};
 use sign_in::oidc::{Provider, RequiredClaim};
+use sign_in::{CertificateFileError, ClientCertificate};
 
 use super::error::ValueError;
 
@@ -33,7 +33,7 @@ pub enum LdapCommand {
         #[arg(long, requires = "name")]
         password_stdin: bool,
     },
-    /// Suspend the accounts of people who have left the directory now, instead of within 15 minutes
+    /// Follow the directory now, instead of within 15 minutes: suspend those who have left, and update names
     Sync {
         /// Do not ask for confirmation, even if many accounts would be suspended
         #[arg(long)]
@@ -95,6 +95,12 @@ pub enum LdapArgsError {
     /// The file named by `--ca-file` is unreadable, or contains no certificate.
     #[error("--ca-file: {0}")]
     CaFile(CertificateFileError),
+    /// The file named by `--cert-file` is unreadable, or contains no certificate.
+    #[error("--cert-file: {0}")]
+    CertFile(CertificateFileError),
+    /// The file that should hold the key of the client certificate is unreadable, or contains no key.
+    #[error("--key-file: {0}")]
+    KeyFile(CertificateFileError),
 }
 
 /// The arguments of `node sign-in ldap set`.
@@ -109,12 +115,19 @@ pub struct LdapArgs {
     /// Subtree in which people are searched for, like dc=example,dc=org
     #[arg(long, value_name = "DN")]
     base: String,
-    /// Service account that runs the searches. It needs only read access
-    #[arg(long, value_name = "DN")]
-    bind_dn: String,
+    /// Service account that runs the searches. It needs only read access [default: the owner of --cert-file, or else an
+    /// anonymous search]
+    #[arg(long, value_name = "DN", requires = "password_file")]
+    bind_dn: Option<String>,
     /// File with the service account's password
+    #[arg(long, value_name = "FILE", requires = "bind_dn")]
+    pub(crate) password_file: Option<PathBuf>,
+    /// PEM file with a client certificate to present to the directory
     #[arg(long, value_name = "FILE")]
-    pub(crate) password_file: PathBuf,
+    cert_file: Option<PathBuf>,
+    /// PEM file with the key of the client certificate [default: --cert-file]
+    #[arg(long, value_name = "FILE", requires = "cert_file")]
+    key_file: Option<PathBuf>,
     /// PEM file with the CA, or with the servers' own certificates [default: the system's roots]
     #[arg(long, value_name = "FILE")]
     ca_file: Option<PathBuf>,
@@ -127,8 +140,9 @@ pub struct LdapArgs {
     /// Attribute that identifies a person permanently, even after a change of name
     #[arg(long, value_name = "NAME")]
     id_attribute: Option<String>,
-    /// Number of wrong passwords for one person that are sent to the directory before a pause of 30 minutes
-    #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
+    /// Number of wrong passwords for one person that are sent to the directory before a pause of 30 minutes. The
+    /// last two are kept for a network and for a device on which the person has logged in before
+    #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u8).range(1..))]
     attempts: u8,
     /// Name of the directory on the login page, as in "Log in with your NAME account"
     #[arg(long, default_value = "organisation", value_parser = source_name)]
@@ -136,6 +150,16 @@ pub struct LdapArgs {
 }
 
 impl LdapArgs {
+    /// Reads the client certificate and its key, if the operator has given one.
+    pub(crate) fn client_certificate(&self) -> Result<Option<ClientCertificate>, LdapArgsError> {
+        let Some(cert_file) = &self.cert_file else { return Ok(None) };
+        let key_file = self.key_file.as_ref().unwrap_or(cert_file);
+        Ok(Some(ClientCertificate {
+            chain: sign_in::read_certificates(cert_file.clone()).map_err(LdapArgsError::CertFile)?,
+            key: sign_in::read_private_key(key_file.clone()).map_err(LdapArgsError::KeyFile)?,
+        }))
+    }
+
     /// Combines the preset with the operator's own options, and reads the certificates from `--ca-file`.
     pub(crate) fn into_directory(self) -> Result<Directory, LdapArgsError> {
         if self.urls.len() > URLS_MAX {
@@ -161,7 +185,7 @@ impl LdapArgs {
             name: self.name,
             urls: self.urls,
             certificates,
-            bind_dn: self.bind_dn,
+            bind_dn: self.bind_dn.unwrap_or_default(),
             base: self.base,
             filter: format!("(&{}{extra_filter})", preset.people_filter),
             name_attributes,

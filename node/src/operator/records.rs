@@ -57,6 +57,9 @@ fn consequences(record: RecordId) -> String {
         RecordId::Directory => {
             format!("Logins with LDAP are off until you set them up again with `{NODE} sign-in ldap`.")
         }
+        RecordId::DirectoryCertificate => {
+            format!("The servers present no certificate to the directory until you repeat `{NODE} sign-in ldap set`.")
+        }
         RecordId::Provider => {
             format!("Logins with OpenID Connect are off until you set them up again with `{NODE} sign-in oidc`.")
         }

@@ -21,7 +21,7 @@ use node_storage::query::{QueryError, StateReader};
 use serde::Serialize;
 use serde_json::Value;
 use wire::names::Pattern;
-use wire::replication::command::{Command, Outcome};
+use wire::replication::command::{Command, Outcome, Refusal};
 use wire::replication::op::Auth;
 use wire::v2::owned::Twin as _;
 use wire::v2::request;
@@ -118,10 +118,11 @@ impl Operator<'_> {
         Ok(match action {
             Action::RevokeAll { keep_passwords } => json(self.revoke_all(keep_passwords).await?),
             Action::SignIn { request } => json(Box::pin(self.sign_in(*request)).await),
+            Action::Simulate { encoded } => json(self.simulate(&encoded).await?),
             Action::ListAccounts { pattern, skip } => json(self.accounts(&pattern, skip).await?),
             Action::ShowAccount { account } => json(self.account(&account).await?),
             Action::AddAccount(new) => json(self.add_account(new).await?),
-            Action::Administer(request) => json(self.request(request).await?),
+            Action::Administer(request) => json(self.administer(request).await?),
             Action::Rename { user, ref username, ref name } => {
                 json(self.request(request::Rename { user, username, name, seq: 0 }).await?)
             }
@@ -151,6 +152,12 @@ impl Operator<'_> {
         // A thief may have the key that encrypts TOTP secrets. The next enrolment generates a new key.
         self.sources().records.revoke(RecordId::FactorKey).await?;
         tracing::warn!(keep_passwords, "an operator has revoked all credentials");
+        Ok(())
+    }
+
+    async fn simulate(&self, encoded: &[u8]) -> Result<(), OperatorError> {
+        let command = wire::replication::decode(encoded).ok().filter(|_| node_base::trace_hooks::is_hooked());
+        self.backend.propose(&command.ok_or(OperatorError::Refused(Refusal::Malformed))?).await?;
         Ok(())
     }
 

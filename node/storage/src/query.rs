@@ -29,7 +29,7 @@ use std::sync::Arc;
 
 use chat_state::admin::Invitation;
 use chat_state::credential::StoredCredential;
-use chat_state::sign_in::SecondFactor;
+use chat_state::sign_in::{FailedLogin, RepeatedFailures, SecondFactor, SourceNames};
 use chat_state::state::{Conversation, Lookup, User};
 use rusqlite::{Connection, params};
 use wire::replication::entry::LogId;
@@ -395,5 +395,21 @@ impl Lookup for StateReader {
 
     fn second_factor(&self, user: u64) -> Result<Option<SecondFactor>, QueryError> {
         Ok(device_rows::second_factor(&self.connection, user)?)
+    }
+
+    fn source_names(&self, user: u64) -> Result<Option<SourceNames>, QueryError> {
+        Ok(super::tables::sign_in::source_names(&self.connection, user)?)
+    }
+
+    fn user_reserved(&self, key: &str) -> Result<Option<u64>, QueryError> {
+        Ok(super::tables::sign_in::user_reserved(&self.connection, key)?)
+    }
+
+    fn failed_logins(&self, target: &str, now_ms: u64) -> Result<Vec<FailedLogin>, QueryError> {
+        Ok(super::tables::sign_in::failed_logins(&self.connection, target, now_ms)?)
+    }
+
+    fn repeated_failures(&self, network: &str, now_ms: u64) -> Result<RepeatedFailures, QueryError> {
+        Ok(super::tables::sign_in::repeated_failures(&self.connection, network, now_ms)?)
     }
 }

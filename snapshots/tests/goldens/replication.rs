@@ -11,6 +11,7 @@ use chat_state::op::EncodedOp;
 use chat_state::push::Subscription;
 use chat_state::resolve::Chat;
 use chat_state::room::Notice;
+use chat_state::sign_in::SourceNames;
 use chat_state::state::NameKeys;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -110,6 +111,8 @@ fn ops_match_the_goldens() {
     let details = Details { references: references.clone(), edited_ms: 301, ..Details::default() };
     let with_files =
         Item::Message { message: Message { details, ..Message::new(9, 2, 300, "hello") }, hashes: vec![HASH; 2] };
+    let identity = StoredCredential::Directory("0a0b");
+    let names = SourceNames { login: "alice@example.org".into(), username: "alice".into(), nickname: "Al".into() };
     goldens! {
             signup: signup,
             password: SetPassword { password_hash },
@@ -127,6 +130,14 @@ fn ops_match_the_goldens() {
         login_link: MakeLoginLink { digest: [7; 32], user: 300, device: 7, valid_ms: 120_000 },
         reset_second_factor: ResetSecondFactor(300),
         external: External::Link(300, StoredCredential::Directory("0a0b")),
+        restore_access: RestoreAccess::ResumeLogins(300),
+        count_attempt: CountAttempt { target: guesses::Target::Person(identity), network: "192.0.2.7", familiarity: guesses::Familiarity::Network, budget: 5 },
+        count_attempt_unknown: CountAttempt { target: guesses::Target::unknown("nobody"), network: "192.0.2.7", familiarity: guesses::Familiarity::Stranger, budget: 5 },
+        accept_attempt: AcceptAttempt { identity, network: "192.0.2.7" },
+        follow_source: FollowSource { identity, names, username_keys: signup.keys, nickname_search: "al", signup: None },
+        reserve_for_directory: ReserveForDirectory { user: 300, key: "alice" },
+        claim_reservation: ClaimReservation { key: "alice", identity },
+        provider_sign_in: ProviderSignIn { sign_in: SignIn { former: 7, new: AddDevice { device: 8, name: "phone", token_hash: None }, proof: sign_in::Proof::None }, authenticated_ms: Some(300) },
         rename_organisation: Rename::Organisation("Fjord School"),
         rename_account: Rename::Account { user: 300, username: signup.username, keys: signup.keys, nickname: SetNickname { nickname: "Al", search: "al" } },
             delete_account: DeleteAccount,
@@ -417,6 +428,8 @@ fn admin_refusals_match_the_goldens() {
         ("refusal_admin_identity_taken", AdminRefusal::IdentityTaken),
         ("refusal_admin_is_external", AdminRefusal::IsExternal),
         ("refusal_admin_needs_enrolment", AdminRefusal::NeedsEnrolment),
+        ("refusal_admin_login_paused", AdminRefusal::LoginPaused { retry_ms: 300 }),
+        ("refusal_admin_network_throttled", AdminRefusal::NetworkThrottled { retry_ms: 300 }),
         ("refusal_admin_otp_locked", AdminRefusal::OtpLocked),
         ("refusal_admin_wrong_otp", AdminRefusal::WrongOtp),
         ("refusal_admin_needs_otp", AdminRefusal::NeedsOtp),

@@ -458,6 +458,10 @@ fn admin_replies() -> Vec<Reply<'static>> {
         created_ms: NOON_MS - 86_400_000,
         seen_ms: NOON_MS,
         devices: 2,
+        method: 1,
+        name: "asmith",
+        second_factor: true,
+        paused: true,
     };
     let invitation = Invitation { digest: DIGEST, expires_ms: NOON_MS, uses: 1, ..Invitation::default() };
     let report = Report {
@@ -535,6 +539,8 @@ fn admin_replies() -> Vec<Reply<'static>> {
             ]),
             problems: list(["node2 is unreachable"]),
             stale: true,
+            count: 3,
+            paused: true,
         }),
     ]
 }

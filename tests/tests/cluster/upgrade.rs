@@ -9,7 +9,8 @@ use harness::load::Load;
 use harness::{v2_client, wait_until};
 use wire::codec::Codec;
 use wire::replication::command::CLUSTER_VERSION;
-use wire::v2::request::{Block, Nothing, Send};
+use wire::v2::admin::AdminAct;
+use wire::v2::request::{Administer, Send};
 use wire::v2::{Code, Reply, Request};
 
 /// Environment variable that makes a node act as an earlier release.
@@ -29,13 +30,15 @@ fn restart_with_version(cluster: &mut Cluster, index: usize, known: u16) {
 
 /// Sends a write of the newest cluster version that added one, and returns the code of its refusal. The next write must succeed.
 fn send_newest_write(node: &Node) -> Option<Code> {
-    let log_in = |name| v2_client::Client::logged_in(node.address(), Codec::Samira2, name).expect("the node serves");
-    let own_id = |reply: Reply<'_>| Ok(if let Reply::Profile(account) = reply { account.user } else { 0 });
-    let user = log_in("sam").ask(Request::Account(Nothing {}), own_id).expect("the node answers");
-    let mut client = log_in("pat");
+    let mut client = v2_client::Client::logged_in(node.address(), Codec::Samira2, "pat").expect("the node serves");
     let (conversation, seq) = (client.open("pat").expect("notes are opened"), client.take_seq());
     let code = |reply: Reply<'_>| Ok(if let Reply::Error(error) = reply { Some(error.code) } else { None });
-    let refusal = client.ask(Request::Block(Block { user, on: true, seq }), code).expect("the node answers");
+    let refusal = client
+        .ask(
+            Request::Administer(Administer { act: AdminAct::ResumeLogins.number(), seq, ..Administer::default() }),
+            code,
+        )
+        .expect("the node answers");
     let next = Send { conversation, text: "next", seq: client.take_seq(), ..Send::default() };
     let next = client.ask(Request::Send(next), code).expect("the node answers");
     assert_eq!(next, None, "the first write has consumed its sequence number");
@@ -69,7 +72,8 @@ fn rolling_upgrade_under_load() {
     wait_until("the cluster version to rise", || {
         cluster.nodes.iter().all(|node| version(node) == Some(CLUSTER_VERSION.into()))
     });
-    assert_eq!(send_newest_write(&cluster.nodes[first]), None);
+    // Now the write is applied, and refused by its own rule.
+    assert_eq!(send_newest_write(&cluster.nodes[first]), Some(Code::NotAllowed));
     load.wait_for_more(50);
     load.end(&cluster);
 }

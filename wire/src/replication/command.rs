@@ -450,6 +450,16 @@ pub enum AdminRefusal {
     LastLocalAdmin,
     /// A reset link would bypass the second factor.
     HasFactor,
+    /// Too many directory passwords were wrong for this name, so this one was not checked.
+    LoginPaused {
+        /// Milliseconds until the pause ends.
+        retry_ms: u64,
+    },
+    /// Too many directory passwords from the client's network were wrong, so this one was not checked.
+    NetworkThrottled {
+        /// Milliseconds until the network may repeat an attempt.
+        retry_ms: u64,
+    },
 }
 
 /// Reason why a write in a room is refused. Variants are only ever appended.

@@ -21,16 +21,37 @@ const OTHER_OPS: &[(&str, u16)] = &[
     ("rehash", 111),
     ("external", 112),
     ("reset_second_factor", 113),
+    ("restore_access", 114),
+    ("count_attempt", 115),
+    ("accept_attempt", 116),
+    ("follow_source", 117),
+    ("reserve_for_directory", 118),
+    ("claim_reservation", 119),
+    ("provider_sign_in", 120),
 ];
 
 /// Newest cluster version that this build can apply. An entry with a higher version stops the node, which could
 /// otherwise diverge. A release raises it if it adds an op or a command, or changes a rule (docs/adr/0033).
-pub const CLUSTER_VERSION: u16 = 1;
+pub const CLUSTER_VERSION: u16 = VERSION_0_2;
+
+/// Cluster version of release 0.2.0. Release 0.1.0 has version 1.
+pub const VERSION_0_2: u16 = 2;
 
 /// Tags of the ops that not every cluster version has, each with the version that added it.
 ///
 /// Version 0 is synthetic. No release has it, and tests upgrade from it.
-const ADDED: &[(u16, u16)] = &[(tag_of("pin"), 1), (tag_of("block"), 1), (tag_of("forget_files"), 1)];
+const ADDED: &[(u16, u16)] = &[
+    (tag_of("pin"), 1),
+    (tag_of("block"), 1),
+    (tag_of("forget_files"), 1),
+    (tag_of("restore_access"), VERSION_0_2),
+    (tag_of("count_attempt"), VERSION_0_2),
+    (tag_of("accept_attempt"), VERSION_0_2),
+    (tag_of("follow_source"), VERSION_0_2),
+    (tag_of("reserve_for_directory"), VERSION_0_2),
+    (tag_of("claim_reservation"), VERSION_0_2),
+    (tag_of("provider_sign_in"), VERSION_0_2),
+];
 
 /// Length of [`OPS`]. It may grow, because a tag is a varint in the log.
 const TAGS_MAX: usize = 128;

@@ -25,6 +25,16 @@ messages! {
         devices: u64,
         /// Names of the webhooks that the user has added. They end with the account.
         webhooks: List<'a, &'a str> => public,
+        /// Number of the [`Method`](super::request::Method) by which the account logs in.
+        method: u64,
+        /// The person's name in the directory or at the provider, which may differ from their user name. Empty for a
+        /// local account, and until the name is known.
+        name: &'a str => public,
+        /// Whether the account has a second factor.
+        second_factor: bool,
+        /// Whether logins on new devices are paused, because of wrong directory passwords. See
+        /// [`AdminAct::ResumeLogins`].
+        paused: bool,
     }
 
     /// An invitation or a password reset link. One that was used stays listed after it has ended.
@@ -127,8 +137,8 @@ messages! {
 }
 
 numbered! {
-    /// An administrative action. Those up to [`AdminAct::DeleteReported`] are the acts of the request `administer`; the
-    /// audit log has all of them.
+    /// An action that the audit log records. The request `administer` performs those up to
+    /// [`AdminAct::DeleteReported`], and [`AdminAct::ResetSecondFactor`] and [`AdminAct::ResumeLogins`].
     AdminAct {
         /// Makes a user an administrator.
         Promote = 1,
@@ -192,7 +202,7 @@ numbered! {
         UnlinkAccount = 30,
         /// An operator has created a login link.
         CreateLoginLink = 31,
-        /// An operator has removed a second factor.
+        /// Removes the second factor of an account, and logs out all its devices.
         ResetSecondFactor = 32,
         /// An account was suspended, because the directory no longer has it.
         LeaveDirectory = 33,
@@ -200,6 +210,17 @@ numbered! {
         ReturnToDirectory = 34,
         /// An operator has set a directory or provider, or turned one off.
         SetSource = 35,
+        /// A user has turned their second factor on, or has replaced it.
+        EnrolSecondFactor = 36,
+        /// A user has turned their second factor off.
+        RemoveSecondFactor = 37,
+        /// Forgets the wrong directory passwords of an account, which ends the pause of its logins. Without an account,
+        /// it does so for everybody.
+        ResumeLogins = 38,
+        /// An account was created at its owner's first login. `name` is their name in the directory or at the provider.
+        Provision = 39,
+        /// The owner of an account has a new name in the directory or at the provider. `name` is the former one.
+        RenameAtSource = 40,
     }
 }
 
@@ -447,7 +468,15 @@ impl fmt::Display for AuditEntry<'_> {
             AdminAct::UnlinkAccount => write!(f, "{by} unlinked the account of {user}"),
             AdminAct::CreateLoginLink => write!(f, "{by} created a login link for {user}"),
             AdminAct::ResetSecondFactor => write!(f, "{by} turned off two-factor authentication for {user}"),
-            AdminAct::LeaveDirectory => write!(f, "{user} left the directory, and was suspended"),
+            AdminAct::EnrolSecondFactor => write!(f, "{by} turned on two-factor authentication"),
+            AdminAct::RemoveSecondFactor => write!(f, "{by} turned off their two-factor authentication"),
+            AdminAct::ResumeLogins if user.is_empty() => write!(f, "{by} resumed all paused logins"),
+            AdminAct::ResumeLogins => write!(f, "{by} resumed the logins of {user}"),
+            AdminAct::Provision => write!(f, "{user} logged in for the first time, as {room} of the organisation"),
+            AdminAct::RenameAtSource => {
+                write!(f, "{user} was renamed in the organisation, and is no longer {room} there")
+            }
+            AdminAct::LeaveDirectory => write!(f, "{user} left the directory or was locked there, and was suspended"),
             AdminAct::ReturnToDirectory => write!(f, "{user} is in the directory again, and no longer suspended"),
             AdminAct::AddWebhook => write!(f, "{by} added the webhook {user} to {room}"),
             AdminAct::RemoveWebhook => {

@@ -150,7 +150,8 @@ codes! {
     FileTooLarge = 230 GiveUp,
     /// No majority of the servers has space for the file. Text still works.
     FilesFull = 231 GiveUp,
-    /// The write needs a recent password. Send `reauthenticate`, and then the write under a new number.
+    /// The request needs a recent password. Send `reauthenticate`, and then the request again. A write needs a new
+    /// sequence number.
     PasswordNeeded = 232 GiveUp,
     /// The new password is a common one, or the name of its account.
     WeakPassword = 233 GiveUp,
@@ -160,7 +161,8 @@ codes! {
     PushFailed = 235 GiveUp,
     /// The password is right, and the account needs `sign_in` with a valid one-time code.
     OtpNeeded = 236 GiveUp,
-    /// The password is right, and the policy requires a second factor that the account lacks.
+    /// The policy requires a second factor that the account lacks. This answers a login with the right password, and any
+    /// use of an administrator's powers.
     EnrolmentNeeded = 237 GiveUp,
     /// The directory or provider is off, does not answer, or has sent something invalid.
     SourceFailed = 238 GiveUp,

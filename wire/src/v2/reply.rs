@@ -410,6 +410,11 @@ messages! {
         problems: List<'a, &'a str> => public,
         /// Whether no majority answers.
         stale: bool,
+        /// Number of open reports that this administrator may read.
+        count: u64,
+        /// Whether some directory logins are paused, which
+        /// [`AdminAct::ResumeLogins`](super::admin::AdminAct::ResumeLogins) ends.
+        paused: bool,
     }
 
     /// Content of [`Reply::About`], which anybody may read. It is the node's own state, and may be outdated.

@@ -25,6 +25,7 @@ use crate::state::{Change, Lookup, Revocation, Rows, State};
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum External<'a> {
     /// Creates an account for an external user who logs in for the first time. The sign-up policy does not apply.
+    /// Nodes propose it only while a voter runs release 0.1.0, which lacks [`FollowSource`](super::FollowSource).
     Provision(#[serde(borrow)] Signup<'a>),
     /// `Link(user, identity)` links the existing account with the id `user` to an external identity.
     Link(u64, #[serde(borrow)] StoredCredential<&'a str>),
@@ -83,19 +84,29 @@ impl Op for External<'_> {
 
 fn provision<S: State>(state: &mut S, at: Context, signup: Signup<'_>) -> Result<(), Rejection<S::Error>> {
     // A concurrent login through another node may have created the account already.
-    if state.user_linked(signup.password_hash)?.is_some() {
-        return Ok(());
+    if state.user_linked(signup.password_hash)?.is_none() {
+        add_account(state, at, signup)?;
     }
+    Ok(())
+}
+
+/// Creates the account of an external user, and returns its id.
+pub(super) fn add_account<S: State>(
+    state: &mut S,
+    at: Context,
+    signup: Signup<'_>,
+) -> Result<u64, Rejection<S::Error>> {
     let id = signup.add(state, at)?;
 
     // The default view limit exists for legacy clients, and those cannot log in to an external account.
     let changed = change_number(state);
     state.write(&Change::ViewLimitSet { id, limit: VIEW_LIMIT_MAX, changed })?;
-    Ok(join_default_room(state, id)?)
+    join_default_room(state, id)?;
+    Ok(id)
 }
 
 /// Replaces the credential of an account with an external identity, and logs out all devices of the account.
-fn link<S: State>(
+pub(super) fn link<S: State>(
     state: &mut S,
     at: Context,
     user: u64,

@@ -15,12 +15,14 @@ pub mod external;
 pub mod files;
 pub mod forward;
 pub(crate) mod gaps;
+pub mod guesses;
 pub mod import;
 pub(crate) mod join_codes;
 pub mod messages;
 pub(crate) mod nodes;
 pub mod notifications;
 pub mod pins;
+pub mod powers;
 pub mod profiles;
 pub mod push;
 pub mod reauthentication;
@@ -28,10 +30,12 @@ pub mod receipts;
 pub mod retention;
 pub mod revisions;
 pub mod rooms;
+mod security_events;
 pub(crate) mod sessions;
 pub mod settings;
 pub mod sign_in;
 pub mod signup;
+pub mod source_names;
 pub(crate) mod void;
 pub mod webhooks;
 
@@ -92,6 +96,13 @@ crate::op::ops! {
     login_link: sign_in::MakeLoginLink,
     reset_second_factor: sign_in::ResetSecondFactor,
     external: external::External<'a>,
+    restore_access: admin::RestoreAccess,
+    count_attempt: guesses::CountAttempt<'a>,
+    accept_attempt: guesses::AcceptAttempt<'a>,
+    follow_source: source_names::FollowSource<'a>,
+    reserve_for_directory: source_names::ReserveForDirectory<'a>,
+    claim_reservation: source_names::ClaimReservation<'a>,
+    provider_sign_in: sign_in::ProviderSignIn<'a>,
 }
 
 #[cfg(test)]

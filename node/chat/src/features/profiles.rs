@@ -9,6 +9,7 @@ use wire::v2::room::{Act, Role};
 use wire::v2::{Code, request};
 
 use super::audit;
+use super::powers::{Power, require_admin, require_admin_for};
 use super::revisions::is_outcome_of_revision;
 use super::rooms::{settings, timeline};
 use crate::admin::Subject;
@@ -123,7 +124,7 @@ impl Op for SetPicture {
         match *self {
             Self::Own(ref jpeg) => set_profile(state, at.user, Some(jpeg), None)?,
             Self::Moderate(user) => {
-                audit::require_admin(state, at)?;
+                require_admin(state, at)?;
                 require(state.user(user)?.is_some_and(|account| account.live), AdminRefusal::UnknownUser(user))?;
                 set_profile(state, user, Some(&[]), Some(""))?;
                 audit::record(state, at, AdminAct::RemovePicture, Subject::user(user))?;
@@ -140,9 +141,11 @@ impl Op for SetPicture {
 
 /// Sets or removes the picture of the room `id` for a moderator or an administrator, and posts a notice in the room.
 fn change_room_picture<S: State>(state: &mut S, at: Context, id: u64, jpeg: &[u8]) -> RuleResult<S> {
-    let (room, role, is_admin) = settings::manage(state, id, at.user)?;
+    let (room, role) = settings::manage(state, id, at.user)?;
     let is_moderator = role >= Role::Moderator;
-    require(is_moderator || is_admin, RoomRefusal::NeedsModerator)?;
+    if !is_moderator {
+        require_admin_for(state, at, Power::Sensitive, RoomRefusal::NeedsModerator)?;
+    }
     require(room.state == RoomState::Live || jpeg.is_empty(), RoomRefusal::Archived)?;
 
     // A user who is not a moderator of the room acts as an administrator, and such actions are audited.

@@ -47,6 +47,11 @@ impl Op for Reauthenticate {
 pub(crate) fn require_recent_password<S: State>(state: &S, at: Context) -> Result<(), Rejection<S::Error>> {
     let is_operator = at.user == 0;
     let device = state.device(at.writer.device)?;
-    let is_recent = device.is_some_and(|device| at.time_ms.abs_diff(device.password_ms) <= RECENT_PASSWORD_MS);
-    require(is_operator || is_recent, AdminRefusal::NeedsPassword)
+    let has_recent_password = device.is_some_and(|device| is_recent(device.password_ms, at.time_ms));
+    require(is_operator || has_recent_password, AdminRefusal::NeedsPassword)
+}
+
+/// Whether a password that was entered at `password_ms` still counts at `now_ms`. Both are milliseconds since 1970.
+pub fn is_recent(password_ms: u64, now_ms: u64) -> bool {
+    now_ms.abs_diff(password_ms) <= RECENT_PASSWORD_MS
 }

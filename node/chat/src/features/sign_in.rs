@@ -5,10 +5,12 @@ use wire::limits::RECENT_PASSWORD_MS;
 use wire::replication::command::{AdminRefusal, Outcome, Refusal};
 use wire::replication::op::Auth;
 use wire::v2::admin::AdminAct;
+use wire::v2::request::SecurityEvent;
 
 use super::accounts::log_out_everywhere;
 use super::devices::{self, AddDevice, LoginDevice};
-use super::{addresses, audit};
+use super::reauthentication::is_recent;
+use super::{addresses, audit, security_events};
 use crate::admin::{Invitation, InvitationFilter, Subject};
 use crate::op::{Cost, Op};
 use crate::rule::{Context, Rejection, RuleResult, live, refuse, require};
@@ -76,14 +78,25 @@ impl Op for SignIn<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        let follows_typo = state.second_factor(at.user)?.is_some_and(|factor| factor.has_only_typos(at.time_ms));
         let Authenticated { user, time_ms } = self.consume_proof(state, at)?;
         let at = Context { user, ..at };
 
         let device = self.log_in_device(state, at)?;
         state.write(&Change::PasswordEntered { device, time_ms })?;
 
-        if matches!(self.proof, Proof::Enrol(_)) {
-            log_out_other_devices(state, at, device)?;
+        if follows_typo {
+            security_events::attribute(state, at, user, SecurityEvent::WrongCode, device)?;
+        }
+        match self.proof {
+            Proof::Enrol(_) => {
+                log_out_other_devices(state, at, device)?;
+                announce(state, at, SecurityEvent::FactorEnrolled, AdminAct::EnrolSecondFactor, device)?;
+            }
+            Proof::Remove(_) => {
+                announce(state, at, SecurityEvent::FactorRemoved, AdminAct::RemoveSecondFactor, device)?
+            }
+            Proof::None | Proof::Otp(_) | Proof::Link(_) => {}
         }
         Ok(Outcome::DeviceAdded { device })
     }
@@ -92,6 +105,54 @@ impl Op for SignIn<'_> {
         Ok(false)
     }
 }
+
+/// Logs a device in after the OpenID Connect provider has vouched for its user.
+///
+/// The provider may have recognised only a cookie in the browser. So unlike [`SignIn`], this op does not make the login
+/// recent by itself.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProviderSignIn<'a> {
+    /// The login. Its proof must be [`Proof::None`], because the provider checks second factors itself.
+    #[serde(borrow)]
+    pub sign_in: SignIn<'a>,
+    /// When the user entered their credentials at the provider, in milliseconds since 1970; `None` if it does not say.
+    pub authenticated_ms: Option<u64>,
+}
+
+impl Op for ProviderSignIn<'_> {
+    fn cost(&self) -> Cost {
+        self.sign_in.cost()
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        self.sign_in.authorize(auth)
+    }
+
+    fn validate(&self) -> bool {
+        self.sign_in.proof == Proof::None && self.sign_in.validate()
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        devices::require_no_factor(state, at.user)?;
+        let device = self.sign_in.log_in_device(state, at)?;
+
+        // The login also expires by this time. One that is not recent is therefore dated just too early to be recent,
+        // and not back to the provider's login, which may be weeks old.
+        let time_ms = match self.authenticated_ms {
+            Some(authenticated_ms) if is_recent(authenticated_ms, at.time_ms) => authenticated_ms.min(at.time_ms),
+            Some(_) | None => at.time_ms.saturating_sub(NOT_RECENT_MS),
+        };
+        state.write(&Change::PasswordEntered { device, time_ms })?;
+        Ok(Outcome::DeviceAdded { device })
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, _: &Outcome) -> Result<bool, R::Error> {
+        Ok(false)
+    }
+}
+
+/// Age that a login gets if it must not count as recent. It leaves a margin for a leader whose clock is behind.
+const NOT_RECENT_MS: u64 = 6 * RECENT_PASSWORD_MS;
 
 /// The result of a successful [`Proof`].
 struct Authenticated {
@@ -160,7 +221,8 @@ impl SignIn<'_> {
 
 /// Checks a TOTP code or a recovery code, and marks it as used.
 ///
-/// A wrong code is refused, but unlike other refusals it changes the state: the failure counts towards the lockout.
+/// A wrong code is refused, but unlike other refusals it changes the state: the failure counts towards the lockout, and
+/// the owner is told that somebody knows their password.
 fn consume_code<S: State>(state: &mut S, at: Context, otp: Otp) -> Result<(), Rejection<S::Error>> {
     let Some(mut factor) = state.second_factor(at.user)? else { return refuse(AdminRefusal::WrongOtp) };
     let is_right = match otp {
@@ -175,9 +237,25 @@ fn consume_code<S: State>(state: &mut S, at: Context, otp: Otp) -> Result<(), Re
     } else {
         factor.failures = factor.failures.saturating_add(1);
         factor.failed_ms = at.time_ms;
+        security_events::record(state, at, at.user, SecurityEvent::WrongCode, 0)?;
     }
     state.write(&Change::SecondFactorSet(at.user, Some(&factor)))?;
     require(is_right, AdminRefusal::WrongOtp)
+}
+
+/// Tells the owner and the audit log that the user has changed their second factor on `device`.
+fn announce<S: State>(
+    state: &mut S,
+    at: Context,
+    event: SecurityEvent,
+    act: AdminAct,
+    device: u64,
+) -> Result<(), S::Error> {
+    security_events::record(state, at, at.user, event, device)?;
+    if at.has_0_2_rules() {
+        audit::record(state, at, act, Subject::user(at.user))?;
+    }
+    Ok(())
 }
 
 /// Finds the valid login link whose code has the SHA-256 `digest`, and deletes the link.
@@ -196,7 +274,7 @@ fn consume_login_link<S: State>(
 fn log_out_other_devices<S: State>(state: &mut S, at: Context, kept_device: u64) -> Result<(), S::Error> {
     for device in state.live_devices(at.user)? {
         if device != kept_device {
-            devices::log_out(state, at, at.user, device, Revocation::MethodChanged)?;
+            devices::log_out(state, at, at.user, device, Revocation::FactorEnrolled)?;
         }
     }
     addresses::free_all(state, at.user)?;
@@ -250,9 +328,8 @@ impl Op for MakeLoginLink {
             // The link carries the login time of the creating device. Otherwise a chain of links could keep a login
             // recent forever, without anybody entering the password.
             let login_ms = devices::own_device(state, user, device)?.password_ms;
-            let is_recent = at.time_ms.abs_diff(login_ms) <= RECENT_PASSWORD_MS;
             let must_enrol = state.factor_needed(user)? == Some(AdminRefusal::NeedsEnrolment);
-            require(is_recent && !must_enrol, AdminRefusal::NeedsPassword)?;
+            require(is_recent(login_ms, at.time_ms) && !must_enrol, AdminRefusal::NeedsPassword)?;
             login_ms
         };
 
@@ -293,16 +370,23 @@ impl Op for ResetSecondFactor {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        let ResetSecondFactor(user) = *self;
-        if state.second_factor(user)?.is_some() {
-            state.write(&Change::SecondFactorSet(user, None))?;
-            log_out_everywhere(state, at, user, Revocation::MethodChanged)?;
-            audit::record(state, at, AdminAct::ResetSecondFactor, Subject::user(user))?;
-        }
+        reset_factor(state, at, self.0)?;
         Ok(Outcome::Done)
     }
 
     fn is_retry_of<R: Rows>(&self, _: &R, _: u64, _: &Outcome) -> Result<bool, R::Error> {
         Ok(false)
     }
+}
+
+/// Removes the second factor of `user` for an administrator or operator. Whoever has enrolled it may be an intruder, so
+/// all devices are logged out. Does nothing if the account has no second factor.
+pub(super) fn reset_factor<S: State>(state: &mut S, at: Context, user: u64) -> Result<(), S::Error> {
+    if state.second_factor(user)?.is_none() {
+        return Ok(());
+    }
+    state.write(&Change::SecondFactorSet(user, None))?;
+    log_out_everywhere(state, at, user, Revocation::FactorReset)?;
+    security_events::record(state, at, user, SecurityEvent::FactorReset, 0)?;
+    audit::record(state, at, AdminAct::ResetSecondFactor, Subject::user(user))
 }

@@ -15,6 +15,7 @@ use wire::v2::room::{Act, Role};
 use super::accounts::change_flags;
 use super::admin::invitations::parse_digest;
 use super::messages::{Recipient, SendMessage};
+use super::powers::{Power, require_admin_for};
 use super::rooms::members::admit;
 use super::rooms::timeline::{add_notice, enter};
 use super::settings::check_nickname;
@@ -71,7 +72,9 @@ impl Op for AddWebhook<'_> {
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         let (room, own) = enter(state, self.room, at.user)?;
         require(own.role == Role::Owner, RoomRefusal::NeedsOwner)?;
-        require(state.setting(Setting::Webhooks)? == 0 || audit::is_admin(state, at.user)?, AdminRefusal::Webhooks)?;
+        if state.setting(Setting::Webhooks)? != 0 {
+            require_admin_for(state, at, Power::Sensitive, AdminRefusal::Webhooks)?;
+        }
         require(room.state == RoomState::Live, RoomRefusal::Archived)?;
         require(room.size < ROOM_MEMBERS_MAX, RoomRefusal::Full)?;
         let count = state.webhooks(WebhookFilter::MadeBy(at.user))?.len();

@@ -10,7 +10,7 @@ use crate::credential::StoredCredential;
 use crate::message::References;
 use crate::push::Subscription;
 use crate::room::{Membership, Notice, Room, Webhook};
-use crate::sign_in::SecondFactor;
+use crate::sign_in::{SecondFactor, SourceNames};
 
 /// One change to the replicated state. Its fields hold the new values of the changed row.
 ///
@@ -623,5 +623,44 @@ pub enum Change<'a> {
         user: u64,
         /// Id of the user who created the webhook.
         by: u64,
+    },
+    /// An attempt at a directory password is counted. This change also removes some expired attempts.
+    LoginFailed {
+        /// Whose password is tried; see [`crate::features::guesses::Target::key`].
+        target: &'a str,
+        /// Number of the target's earlier attempts that still count.
+        position: u64,
+        /// The client's IPv4 address or IPv6 prefix.
+        network: &'a str,
+        /// Time of the attempt in milliseconds since 1970.
+        time_ms: u64,
+        /// Whether no attempt is left for strangers after this one.
+        pauses: bool,
+    },
+    /// The failed directory logins of this target are forgotten, or with `None` those of all targets.
+    FailedLoginsCleared(Option<&'a str>),
+    /// A person has logged in from a network. Only their newest [`crate::sign_in::KNOWN_NETWORKS_MAX`] networks are kept.
+    NetworkUsed {
+        /// The person in the directory.
+        identity: StoredCredential<&'a str>,
+        /// The client's IPv4 address or IPv6 prefix.
+        network: &'a str,
+        /// Time of the login in milliseconds since 1970.
+        time_ms: u64,
+    },
+    /// The names of an account's owner at the directory or provider are stored. They are removed when the account is
+    /// deleted or gets another credential, and so are its known networks and its reservation.
+    SourceNamesSet {
+        /// Id of the account.
+        user: u64,
+        /// The names.
+        names: &'a SourceNames,
+    },
+    /// An imported account is reserved for a person in the directory, in place of any other account with this key.
+    ReservedForDirectory {
+        /// Id of the account.
+        user: u64,
+        /// The person's id or login name in the directory, in lower case.
+        key: &'a str,
     },
 }

@@ -122,8 +122,12 @@ pub enum Revocation {
     PasswordReset,
     /// The token of a bot was replaced or revoked.
     BotTokenChanged,
-    /// The account has another method or a new second factor.
+    /// The account was linked to a directory or provider, or unlinked.
     MethodChanged,
+    /// A second factor was enrolled on another device.
+    FactorEnrolled,
+    /// An administrator or operator removed the second factor.
+    FactorReset,
     /// The last login at the provider is too long ago.
     Expired,
 }
@@ -143,6 +147,8 @@ impl Revocation {
             | Self::Suspended
             | Self::PasswordReset
             | Self::MethodChanged
+            | Self::FactorEnrolled
+            | Self::FactorReset
             | Self::BotTokenChanged => true,
             Self::Expired | Self::Evicted | Self::TokenReused | Self::Unused => false,
         }

@@ -81,6 +81,12 @@ pub enum ConnectError {
     /// The server did not accept the service account's bind.
     #[error("the bind has failed: {0}; check --bind-dn and --password-file")]
     ServiceBind(RequestError),
+    /// The server did not accept the client certificate as a login.
+    #[error("the bind with the certificate has failed: {0}; check --cert-file, or add --bind-dn")]
+    CertificateBind(RequestError),
+    /// The server did not accept an anonymous bind.
+    #[error("the anonymous bind has failed: {0}; give --bind-dn or --cert-file")]
+    AnonymousBind(RequestError),
 }
 
 /// Reasons why one LDAP request failed.

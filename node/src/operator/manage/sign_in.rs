@@ -9,7 +9,7 @@ use super::{CommandError, LinkTarget, Manager};
 use crate::config::sign_in_command::{LdapCommand, OidcCommand, SignInCommand};
 use crate::operator::confirm;
 use crate::os::terminal;
-use crate::service::admin::protocol::{Action, SignIn, Step, Steps};
+use crate::service::admin::protocol::{Action, DirectoryAccess, Secret, SignIn, Step, Steps};
 
 impl Manager {
     /// Runs `node sign-in`. Without a subcommand, it shows the current settings.
@@ -27,9 +27,13 @@ impl Manager {
     fn ldap_command(&self, command: LdapCommand) -> Result<Output, CommandError> {
         match command {
             LdapCommand::Set(args) => {
-                let password = read_secret_file(&args.password_file)?;
+                let password = match &args.password_file {
+                    Some(file) => read_secret_file(file)?,
+                    None => Secret(String::new()),
+                };
+                let certificate = args.client_certificate()?;
                 let directory = args.into_directory()?;
-                self.run_steps(SignIn::SetDirectory(Some((directory, password))))
+                self.run_steps(SignIn::SetDirectory(Some(DirectoryAccess { directory, password, certificate })))
             }
             LdapCommand::Test { name, password_stdin } => {
                 let password = if password_stdin { Some(read_password()?) } else { None };

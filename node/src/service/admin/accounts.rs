@@ -2,6 +2,7 @@
 
 use admin_cli::Credential;
 use chat_state::credential::StoredCredential;
+use chat_state::features::ResetSecondFactor;
 use chat_state::features::admin::invitations::code_digest;
 use chat_state::features::admin::{Administer, ResetPassword, SetBot};
 use chat_state::features::settings::check_nickname;
@@ -9,14 +10,16 @@ use chat_state::features::signup::{Register, Signup};
 use chat_state::op::EncodedOp;
 use wire::names::{self, Pattern};
 use wire::replication::op::Auth;
-use wire::v2::admin::OwnedAccountInfo as Account;
+use wire::v2::admin::{AdminAct, OwnedAccountInfo as Account};
 use wire::v2::item::OwnedPerson as Person;
 use wire::v2::owned::Twin as _;
+use wire::v2::request;
 
 use super::error::OperatorError;
 use super::protocol::{NewAccount, Secret};
 use super::{Operator, PAGE_ROWS_MAX, WEEK_S};
 use crate::service::auth::passwords;
+use crate::service::backend::Cluster as _;
 use crate::service::v2::render;
 
 /// Number of base32 characters in a temporary password. Ten characters can be read out over the telephone, and their 50 bits
@@ -31,15 +34,17 @@ impl Operator<'_> {
     /// Returns one page of the accounts whose names match `pattern`, after skipping the first `skip` matches.
     pub(super) async fn accounts(&self, pattern: &str, skip: u64) -> Result<Vec<Account>, OperatorError> {
         let pattern = Pattern::parse(pattern);
-        let (page, _) = self.query(move |reader| reader.accounts(pattern, skip, PAGE_ROWS_MAX)).await?;
+        let now_ms = self.backend.cluster.now_ms();
+        let (page, _) = self.query(move |reader| reader.accounts(pattern, skip, PAGE_ROWS_MAX, now_ms)).await?;
         Ok(Vec::from_iter(page.iter().map(render::account_info)).to_twin())
     }
 
     /// Returns the account with the user name `name`. Deleted accounts are not found.
     pub(super) async fn account(&self, name: &str) -> Result<Account, OperatorError> {
         let wanted = name.to_owned();
-        let found =
-            self.query(move |reader| reader.found(&wanted)?.map_or(Ok(None), |(id, _)| reader.listed_account(id)));
+        let now_ms = self.backend.cluster.now_ms();
+        let found = self
+            .query(move |reader| reader.found(&wanted)?.map_or(Ok(None), |(id, _)| reader.listed_account(id, now_ms)));
         let Some(row) = found.await? else { return Err(OperatorError::UnknownUser { name: name.to_owned() }) };
         let account: Account = render::account_info(&row).to_twin();
 
@@ -49,6 +54,19 @@ impl Operator<'_> {
             return Err(OperatorError::OnlySimilarUser { name: name.to_owned(), similar: account.person.username });
         }
         Ok(account)
+    }
+
+    /// Carries out an act that an administrator could also request.
+    pub(super) async fn administer(&self, request: request::Administer) -> Result<(), OperatorError> {
+        match AdminAct::from_number(request.act) {
+            // This op also works while a voter runs release 0.1.0.
+            Some(AdminAct::ResetSecondFactor) => self.write(EncodedOp::new(&ResetSecondFactor(request.user))).await,
+            Some(AdminAct::ResumeLogins) if request.user == 0 => {
+                self.sources().clear_guessing_warning();
+                self.request(request).await
+            }
+            _ => self.request(request).await,
+        }
     }
 
     /// Creates an account. Returns the token of a bot, a reset link for a person without a password, and otherwise `None`.

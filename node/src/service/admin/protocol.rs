@@ -9,6 +9,7 @@ use std::fmt;
 use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use sign_in::ClientCertificate;
 use sign_in::ldap::Directory;
 use sign_in::oidc::Provider;
 use wire::v2::request;
@@ -115,6 +116,12 @@ pub enum Action {
         #[serde(default)]
         before: u64,
     },
+    /// Proposes a write that follows a login at a directory or provider. Only the simulator, which has neither, may send
+    /// this. The answer is `null`, even if the write is refused.
+    Simulate {
+        /// The [`Command`](wire::replication::command::Command), as [`wire::replication::encode`] returns it.
+        encoded: Vec<u8>,
+    },
     /// Manages LDAP, OpenID Connect, login links and second factors. The answer is a [`Steps`].
     SignIn {
         /// The operation to carry out, with its arguments.
@@ -144,8 +151,8 @@ pub struct NewAccount {
 pub enum SignIn {
     /// Describes the settings of the directory and the provider, and counts the accounts that are linked to each.
     Show,
-    /// Tests and then stores the LDAP settings and the service account's password. `None` turns LDAP logins off.
-    SetDirectory(Option<(Directory, Secret)>),
+    /// Tests and then stores the LDAP settings. `None` turns LDAP logins off.
+    SetDirectory(Option<DirectoryAccess>),
     /// Tests and then stores the OpenID Connect settings and the client secret. `None` turns such logins off.
     SetProvider(Option<(Provider, Secret)>),
     /// Tests the stored LDAP settings. The first field is the name of a person to look up, and the second is a password to
@@ -168,6 +175,18 @@ pub enum SignIn {
     LoginLink(String),
     /// Removes the second factor of an account, and logs out all its devices.
     ResetSecondFactor(String),
+}
+
+/// The settings of the LDAP directory, with the credentials by which the servers authenticate themselves there.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct DirectoryAccess {
+    /// The servers, and how to search them.
+    pub directory: Directory,
+    /// Password of the service account; empty if there is no such account.
+    pub password: Secret,
+    /// The TLS client certificate, if any.
+    #[serde(default)]
+    pub certificate: Option<ClientCertificate>,
 }
 
 /// The answer to a [`SignIn`] request: the steps that succeeded, and the error if a step failed.

@@ -5,16 +5,20 @@ use chat_state::features::admin::invitations::code_digest;
 use chat_state::features::{External, MakeLoginLink, ResetSecondFactor, SetPolicy};
 use chat_state::op::EncodedOp;
 use chat_state::state::Lookup as _;
-use sign_in::ldap::{self, Directory, Entry, Key};
+use node_consensus::raft::io::propose::ProposeError;
+use sign_in::ldap::{self, Directory, Entry, Key, Standing};
 use sign_in::oidc::{self, Provider, RequiredClaim};
+use wire::replication::op::VERSION_0_2;
 use wire::v2::admin::{Setting, SignupMode};
 use wire::v2::request::Method;
 
 use super::Operator;
 use super::error::OperatorError;
-use super::protocol::{Secret, SignIn, Step, Steps};
-use crate::cluster_records::Record;
-use crate::service::auth::sources::{Source, Sources};
+use super::protocol::{DirectoryAccess, Secret, SignIn, Step, Steps};
+use crate::cluster_records::{Record, RecordId};
+use crate::service::auth::source_names;
+use crate::service::auth::sources::{DirectoryCertificate, Source, Sources};
+use crate::service::backend::Cluster as _;
 use crate::service::maintenance::sources::{SyncOutcome, sync_directory};
 
 /// Minutes for which a login link from an operator is valid. The operator needs that time to pass it to the account's owner.
@@ -43,12 +47,11 @@ impl Operator<'_> {
 
         match request {
             SignIn::Show => self.show_sources(steps).await,
-            SignIn::SetDirectory(Some((directory, Secret(password)))) => {
-                let client = sources.ldap_client_with(directory.clone(), password.clone());
-                test_directory(&client, Key::Any, steps).await?;
-                self.enable_source(Source::Directory, &directory, &password, steps).await
+            SignIn::SetDirectory(Some(access)) => self.set_directory(access, steps).await,
+            SignIn::SetDirectory(None) => {
+                self.disable_source::<Directory>(Source::Directory, steps).await?;
+                Ok(sources.records.revoke(RecordId::DirectoryCertificate).await?)
             }
-            SignIn::SetDirectory(None) => self.disable_source::<Directory>(Source::Directory, steps).await,
             SignIn::SetProvider(Some((provider, Secret(secret)))) => {
                 let client = sources.oidc_client_with(provider.clone(), secret.clone());
                 self.test_provider(&client, steps).await?;
@@ -73,6 +76,26 @@ impl Operator<'_> {
                 Ok(())
             }
         }
+    }
+
+    async fn set_directory(&self, access: DirectoryAccess, steps: &mut Steps) -> Result<(), OperatorError> {
+        let DirectoryAccess { directory, password: Secret(password), certificate } = access;
+        // A server of release 0.1.0 would not present the certificate, and its logins would fail.
+        if certificate.is_some() && self.backend.cluster.consensus.leadership.cluster_version() < VERSION_0_2 {
+            return Err(ProposeError::NotYet.into());
+        }
+        let client = self.sources().ldap_client_with(directory.clone(), password.clone(), certificate.clone());
+        test_directory(&client, Key::Any, steps).await?;
+
+        let records = &self.sources().records;
+        match certificate {
+            Some(certificate) => {
+                let revision = records.read::<DirectoryCertificate>()?.revision;
+                records.write(revision, &DirectoryCertificate, &certificate).await?;
+            }
+            None => records.revoke(RecordId::DirectoryCertificate).await?,
+        }
+        self.enable_source(Source::Directory, &directory, &password, steps).await
     }
 
     async fn show_sources(&self, steps: &mut Steps) -> Result<(), OperatorError> {
@@ -154,7 +177,11 @@ impl Operator<'_> {
         steps: &mut Steps,
     ) -> Result<(), OperatorError> {
         let client = self.sources().ldap_client()?;
+        let is_named = name.is_some();
         let entry = test_directory(&client, name.map_or(Key::Any, Key::Name), steps).await?;
+        if is_named {
+            steps.add("account", describe_standing(entry.standing, self.backend.cluster.now_ms()));
+        }
 
         if let Some(Secret(password)) = password {
             if !client.verify(entry.dn, password.into()).await? {
@@ -194,10 +221,11 @@ impl Operator<'_> {
     }
 
     async fn link_to_directory(&self, account: &str, name: String, steps: &mut Steps) -> Result<(), OperatorError> {
-        let Entry { dn, identity } = find_entry(&self.sources().ldap_client()?, Key::Name(name)).await?;
+        let Entry { dn, identity, .. } = find_entry(&self.sources().ldap_client()?, Key::Name(name)).await?;
         let hash = StoredCredential::directory(&identity.subject);
 
         self.write(EncodedOp::new(&External::Link(self.user_id(account).await?, hash.as_deref()))).await?;
+        source_names::follow(self.backend, hash.as_deref(), None, &identity).await?;
         steps.add(account, format!("linked to {dn}"));
         Ok(())
     }
@@ -244,7 +272,7 @@ async fn test_directory(client: &ldap::Client, key: Key, steps: &mut Steps) -> R
         // A search for no keys only connects and binds as the service account.
         single_server.find(Vec::new()).await?;
         steps.add("connect", format!("{url}, with a trusted certificate"));
-        steps.add("bind", &client.directory.bind_dn);
+        steps.add("bind", describe_bind(client));
     }
 
     let entry = find_entry(client, key).await?;
@@ -262,6 +290,26 @@ async fn find_entry(client: &ldap::Client, key: Key) -> Result<Entry, OperatorEr
         Key::Name(_) | Key::Subject(_) => OperatorError::NotInDirectory,
     };
     client.find(vec![key]).await?.pop().flatten().ok_or(not_found)
+}
+
+fn describe_bind(client: &ldap::Client) -> &str {
+    match (client.directory.bind_dn.as_str(), &client.certificate) {
+        ("", None) => "anonymous",
+        ("", Some(_)) => "with the client certificate",
+        (dn, _) => dn,
+    }
+}
+
+fn describe_standing(standing: Standing, now_ms: u64) -> &'static str {
+    if standing.is_disabled {
+        "disabled or locked by an administrator of the directory"
+    } else if !standing.is_active(now_ms) {
+        "expired"
+    } else if standing.is_locked_out {
+        "locked out after wrong passwords, now or earlier; its devices stay logged in"
+    } else {
+        "active"
+    }
 }
 
 fn describe_directory(directory: Option<Directory>) -> String {

@@ -1,12 +1,12 @@
-//! Limits the wrong passwords that are sent to the LDAP directory, so that guessing here does not lock an account there.
+//! The limit on wrong directory passwords of release 0.1.0, which applies only while a voter runs that release. After
+//! that, [`chat_state::features::guesses`] replaces it.
 //!
-//! Each node counts the binds since the last successful one, and tells the other nodes about them by gossip.
+//! Each node counts the binds since the last successful one in memory, and tells the other nodes about them by gossip.
 
 use std::time::{Duration, Instant};
 
 use node_base::fairness::expiring_map::ExpiringMap;
 use sha2::{Digest as _, Sha256};
-use sign_in::ldap::Key;
 use wire::replication::rpc::GossipEvent;
 
 /// Time after the last counted bind at which a counter is reset. Active Directory commonly uses the same 30 minutes for
@@ -19,24 +19,15 @@ const COUNTERS_MAX: usize = 1 << 16;
 /// Identifies a counter of failed binds. Nodes exchange these ids in [`GossipEvent::Bound`], so all releases must compute
 /// them in the same way.
 ///
-/// The lowest bit is 0 for the counter of a search key, and 1 for the counter of a directory entry. The other 63 bits
+/// The lowest bit is 0 for the counter of a name, and 1 for the counter of a directory entry. The other 63 bits
 /// come from a SHA-256 digest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct CounterId(u64);
 
 impl CounterId {
-    /// The counter for the name or subject that a login searches for, whether or not the directory has such an entry.
-    /// Names that differ only in case share a counter.
-    pub(super) fn of_search_key(key: &Key) -> CounterId {
-        let text = match key {
-            Key::Name(name) => format!("name(\"{}\")", name.to_lowercase()),
-            Key::Subject(subject) => {
-                let decimal_bytes = Vec::from_iter(subject.iter().map(u8::to_string));
-                format!("subject([{}])", decimal_bytes.join(", "))
-            }
-            Key::Any => "any".to_owned(),
-        };
-        CounterId(short_digest(text.as_bytes()) << 1)
+    /// The counter for a typed name in lower case, whether or not the directory has such an entry.
+    pub(super) fn of_name(name: &str) -> CounterId {
+        CounterId(short_digest(format!("name(\"{name}\")").as_bytes()) << 1)
     }
 
     /// The counter for the directory entry with this subject. All names that find the entry share it.
@@ -72,20 +63,20 @@ pub(super) struct Throttled {
     pub(super) retry_after: Duration,
 }
 
-/// Counts the binds on all nodes since the last successful one, for each search key and for each directory entry.
+/// Counts the binds on all nodes since the last successful one, for each name and for each directory entry.
 ///
 /// The two kinds of counter have separate tables. Otherwise an attacker could try many made-up names in order to evict the
 /// counter of a real entry.
 #[derive(Debug)]
 pub(super) struct BindThrottle {
-    by_search_key: ExpiringMap<CounterId, u8>,
+    by_name: ExpiringMap<CounterId, u8>,
     by_entry: ExpiringMap<CounterId, u8>,
 }
 
 impl BindThrottle {
     pub(super) fn new() -> BindThrottle {
         BindThrottle {
-            by_search_key: ExpiringMap::new(WINDOW, COUNTERS_MAX),
+            by_name: ExpiringMap::new(WINDOW, COUNTERS_MAX),
             by_entry: ExpiringMap::new(WINDOW, COUNTERS_MAX),
         }
     }
@@ -114,7 +105,7 @@ impl BindThrottle {
     }
 
     fn table_of(&mut self, id: CounterId) -> &mut ExpiringMap<CounterId, u8> {
-        if id.is_of_entry() { &mut self.by_entry } else { &mut self.by_search_key }
+        if id.is_of_entry() { &mut self.by_entry } else { &mut self.by_name }
     }
 }
 
@@ -126,8 +117,7 @@ mod tests {
 
     #[test]
     fn counter_ids_are_those_of_release_0_1_0() {
-        assert_eq!(CounterId::of_search_key(&Key::Name("Øyvind Berg".into())), CounterId(0x88c5cf08aaa45a36));
-        assert_eq!(CounterId::of_search_key(&Key::Subject(vec![1, 200])), CounterId(0x4eac03c40822ebda));
+        assert_eq!(CounterId::of_name("øyvind berg"), CounterId(0x88c5cf08aaa45a36));
         assert_eq!(CounterId::of_entry(&[1, 200]), CounterId(0x519884b59ba991f9));
     }
 

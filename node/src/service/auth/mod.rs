@@ -7,4 +7,5 @@ pub(super) mod codes;
 pub(super) mod login_throttle;
 pub(super) mod look_alikes;
 pub(super) mod passwords;
+pub(super) mod source_names;
 pub(super) mod sources;

@@ -10,13 +10,14 @@ use std::time::{Duration, Instant};
 use node_base::env::Clock;
 use node_base::fairness::network::Network;
 use node_base::fairness::rate::{Rate, TokenBuckets};
+use node_storage::query::sign_in::GuessingNetwork;
 use serde::{Deserialize, Serialize};
-use sign_in::Identity;
-use sign_in::ldap::{self, Directory, DirectoryError, Key};
+use sign_in::ClientCertificate;
+use sign_in::ldap::{self, Directory, DirectoryError};
 use sign_in::oidc::{self, Provider, ProviderError};
 use tokio::sync::watch;
+use wire::replication::command::AdminRefusal;
 use wire::replication::rpc::GossipEvent;
-use zeroize::Zeroizing;
 
 use super::bind_throttle::{BindThrottle, CounterId, Throttled};
 use crate::cluster_records::{Record, RecordId, Records, UnreadableRecord};
@@ -30,6 +31,13 @@ const WARNING_LIFETIME: Duration = Duration::from_mins(30);
 /// is large enough for a school whose pupils share one address.
 const LOGIN_RATE: Rate = Rate::per_second(600, 10);
 
+/// Longest time that a login waits for its turn within [`LOGIN_RATE`]. It leaves time for the login itself before the client
+/// gives up.
+const LOGIN_WAIT_MAX: Duration = Duration::from_secs(6);
+
+/// Rate limit for each [`LogLine`]: once a minute.
+const LOG_RATE: Rate = Rate::over(1, 1, 60);
+
 impl Record for Directory {
     const ID: RecordId = RecordId::Directory;
     /// The password of the directory's service account.
@@ -40,6 +48,15 @@ impl Record for Provider {
     const ID: RecordId = RecordId::Provider;
     /// The OpenID Connect client secret.
     type Secret = String;
+}
+
+/// The cluster record whose secret part is the client certificate for the directory. Its public part is empty.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct DirectoryCertificate;
+
+impl Record for DirectoryCertificate {
+    const ID: RecordId = RecordId::DirectoryCertificate;
+    type Secret = ClientCertificate;
 }
 
 /// The cluster record whose secret part is the key that encrypts the users' TOTP secrets. Its public part is empty.
@@ -79,15 +96,13 @@ pub(crate) enum SourceError {
     Provider(#[from] ProviderError),
 }
 
-/// The result of checking a password at the LDAP directory.
-pub(crate) enum BindOutcome {
-    /// The directory has accepted the password of this person.
-    Accepted(Identity),
-    /// The name is unknown, the password is wrong, or the person's entry has had too many wrong passwords. Clients must not
-    /// be able to tell these cases apart.
-    Rejected,
-    /// Too many wrong passwords were tried with this name, so this password was not sent to the directory.
-    Throttled { retry_after: Duration },
+/// Whose rate limit a login counts towards.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum LoginClient {
+    /// A client that nothing is known about.
+    Network(Network),
+    /// A client that knows the id of a device of the user with this id.
+    User(u64),
 }
 
 /// Creates clients for the directory and the provider, and holds this node's rate limits and warnings for them.
@@ -104,7 +119,8 @@ pub(crate) struct Sources {
 
 #[derive(Debug)]
 struct State {
-    login_rate: TokenBuckets<Network>,
+    login_rate: TokenBuckets<LoginClient>,
+    log_rate: TokenBuckets<LogLine>,
     bind_throttle: BindThrottle,
     warnings: Warnings,
 }
@@ -117,10 +133,12 @@ impl Sources {
         site: watch::Receiver<Arc<Site>>,
     ) -> Sources {
         records.register::<Directory>();
+        records.register::<DirectoryCertificate>();
         records.register::<Provider>();
         records.register::<FactorKey>();
         let state = State {
             login_rate: TokenBuckets::new(LOGIN_RATE),
+            log_rate: TokenBuckets::new(LOG_RATE),
             bind_throttle: BindThrottle::new(),
             warnings: Warnings::default(),
         };
@@ -139,7 +157,8 @@ impl Sources {
 
     /// A number that increases whenever the settings of the directory or of the provider change.
     pub(crate) fn revision(&self) -> u64 {
-        self.records.revision(RecordId::Directory) + self.records.revision(RecordId::Provider)
+        let settings = [RecordId::Directory, RecordId::DirectoryCertificate, RecordId::Provider];
+        settings.into_iter().map(|id| self.records.revision(id)).sum()
     }
 
     /// Creates an LDAP client with the stored settings.
@@ -150,12 +169,21 @@ impl Sources {
         let stored = self.records.read::<Directory>()?;
         let directory = stored.value.ok_or(SourceError::NotConfigured)?;
         let password = stored.secret.ok_or(SourceError::SecretUnavailable)?;
-        Ok(self.ldap_client_with(directory, password))
+        let certificate = self.records.read::<DirectoryCertificate>()?;
+        if certificate.value.is_some() && certificate.secret.is_none() {
+            return Err(SourceError::SecretUnavailable);
+        }
+        Ok(self.ldap_client_with(directory, password, certificate.secret))
     }
 
     /// Creates an LDAP client with the given settings, which lets an operator test them before they are stored.
-    pub(crate) fn ldap_client_with(&self, directory: Directory, password: String) -> ldap::Client {
-        ldap::Client { directory, password: password.into(), preferred: self.preferred_url.clone() }
+    pub(crate) fn ldap_client_with(
+        &self,
+        directory: Directory,
+        password: String,
+        certificate: Option<ClientCertificate>,
+    ) -> ldap::Client {
+        ldap::Client { directory, password: password.into(), certificate, preferred: self.preferred_url.clone() }
     }
 
     /// Creates an OpenID Connect client with the stored settings.
@@ -191,53 +219,73 @@ impl Sources {
         uris
     }
 
-    /// Counts one login against the rate limit of the client's `network`, and returns whether the limit allows it.
-    pub(crate) fn admit(&self, network: Network) -> bool {
-        self.state().login_rate.take(network, 1, self.clock.monotonic()).is_ok()
+    /// Counts one login against the rate limit of `client`, and returns how long it has to wait for its turn. Returns `None`,
+    /// and counts nothing, if that would be longer than [`LOGIN_WAIT_MAX`].
+    ///
+    /// Logins wait in line, because a flood would take every token before somebody whose login was refused tried again.
+    pub(crate) fn reserve_turn(&self, client: LoginClient) -> Option<Duration> {
+        let now = self.clock.monotonic();
+        let login_rate = &mut self.state().login_rate;
+        let wait = login_rate.check(&client, now).err().unwrap_or_default();
+        if wait > LOGIN_WAIT_MAX {
+            return None;
+        }
+        login_rate.force_take(client, 1, now);
+        Some(wait)
     }
 
-    /// Finds the person that `key` names in the LDAP directory, and checks their password with a bind.
-    ///
-    /// After too many wrong passwords the bind is skipped, because the directory might lock the account. `send_gossip` is
-    /// called with the events that let the other nodes count this attempt too.
+    /// Logs that a directory password from `network` was refused without being checked.
+    pub(crate) fn log_refusal(&self, network: Network) {
+        if self.may_log(LogLine::Refusal) {
+            tracing::warn!(%network, "a directory login was refused, because of too many wrong passwords");
+        }
+    }
+
+    /// Reports in the log and in `node status` that a network is trying many names.
+    pub(crate) fn warn_of_guessing(&self, guessing: &GuessingNetwork) {
+        if self.may_log(LogLine::Guessing) {
+            tracing::warn!(network = guessing.network, names = guessing.names, "many wrong directory passwords");
+        }
+        let text = printable(&guessing_warning(guessing));
+        self.state().warnings.guessing = Some(Warning { text, raised_at: self.clock.monotonic() });
+    }
+
+    /// Removes the warning of [`Sources::warn_of_guessing`] from `node status`.
+    pub(crate) fn clear_guessing_warning(&self) {
+        self.state().warnings.guessing = None;
+    }
+
+    fn may_log(&self, line: LogLine) -> bool {
+        self.state().log_rate.take(line, 1, self.clock.monotonic()).is_ok()
+    }
+
+    /// Counts an attempt as release 0.1.0 does, and returns the gossip that lets the other nodes count it too. `subject` is
+    /// that of the entry which the typed `name` has found, if any.
     ///
     /// # Errors
-    /// The directory is not configured, or does not answer properly.
-    pub(crate) async fn bind(
+    /// The name or the entry has had `budget` wrong passwords.
+    pub(crate) fn count_in_memory(
         &self,
-        key: Key,
-        password: Zeroizing<String>,
-        send_gossip: impl Fn(Vec<GossipEvent>),
-    ) -> Result<BindOutcome, SourceError> {
-        let client = self.ldap_client()?;
-        let count_attempt = |counter: CounterId| -> Result<(), Throttled> {
-            let now = self.clock.monotonic();
-            self.state().bind_throttle.count_attempt(counter, client.directory.failures_max, now)?;
-            send_gossip(vec![counter.attempt_event()]);
-            Ok(())
-        };
-
-        let key_counter = CounterId::of_search_key(&key);
-        let entry = client.find(vec![key]).await?.pop().flatten();
-        if let Err(Throttled { retry_after }) = count_attempt(key_counter) {
-            return Ok(BindOutcome::Throttled { retry_after });
+        name: &str,
+        subject: Option<&[u8]>,
+        budget: u8,
+    ) -> Result<Vec<GossipEvent>, AdminRefusal> {
+        let now = self.clock.monotonic();
+        let mut gossip = Vec::new();
+        for counter in counters(name, subject) {
+            if let Err(Throttled { retry_after }) = self.state().bind_throttle.count_attempt(counter, budget, now) {
+                return Err(AdminRefusal::LoginPaused { retry_ms: retry_after.as_millis() as u64 });
+            }
+            gossip.push(counter.attempt_event());
         }
-        let Some(entry) = entry else { return Ok(BindOutcome::Rejected) };
+        Ok(gossip)
+    }
 
-        // A throttled entry is reported like a wrong password. The directory finds one entry under several spellings of a
-        // name, so answering "throttled" to a spelling that has not been tried yet would reveal that the person exists.
-        let entry_counter = CounterId::of_entry(&entry.identity.subject);
-        if count_attempt(entry_counter).is_err() {
-            return Ok(BindOutcome::Rejected);
-        }
-        if !client.verify(entry.dn, password).await? {
-            return Ok(BindOutcome::Rejected);
-        }
-
-        let resets = vec![key_counter.success_event(), entry_counter.success_event()];
-        self.handle_gossip(&resets);
-        send_gossip(resets);
-        Ok(BindOutcome::Accepted(entry.identity))
+    /// Resets the counts of [`Sources::count_in_memory`], and returns the gossip that lets the other nodes do the same.
+    pub(crate) fn reset_in_memory(&self, name: &str, subject: Option<&[u8]>) -> Vec<GossipEvent> {
+        let gossip = Vec::from_iter(counters(name, subject).map(CounterId::success_event));
+        self.handle_gossip(&gossip);
+        gossip
     }
 
     /// Updates this node's counters of failed LDAP binds from the events in `gossip`.
@@ -269,11 +317,31 @@ impl Sources {
     }
 }
 
-/// The latest warning for operators about each [`Source`].
+fn counters(name: &str, subject: Option<&[u8]>) -> impl Iterator<Item = CounterId> {
+    [CounterId::of_name(name)].into_iter().chain(subject.map(CounterId::of_entry))
+}
+
+/// Describes a guessing network for administrators and operators. Clients show the first sentence in a banner.
+pub(crate) fn guessing_warning(GuessingNetwork { network, names }: &GuessingNetwork) -> String {
+    format!(
+        "Somebody at {network} is guessing passwords. They have tried {names} names of the directory. People can still log \
+         in on devices that they have used before. Stop the guessing, and then resume any paused logins"
+    )
+}
+
+/// The lines that a client can make this node log. Each is rate limited on its own.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+enum LogLine {
+    Refusal,
+    Guessing,
+}
+
+/// The latest warning for operators about each [`Source`], and about password guessing.
 #[derive(Debug, Default)]
 struct Warnings {
     directory: Option<Warning>,
     provider: Option<Warning>,
+    guessing: Option<Warning>,
 }
 
 #[derive(Debug)]
@@ -292,7 +360,7 @@ impl Warnings {
     }
 
     fn recent(&self, now: Instant) -> Vec<String> {
-        let all = self.directory.iter().chain(&self.provider);
+        let all = self.directory.iter().chain(&self.provider).chain(&self.guessing);
         all.filter(|warning| now - warning.raised_at < WARNING_LIFETIME).map(|warning| warning.text.clone()).collect()
     }
 

@@ -136,6 +136,8 @@ pub(super) fn admin_refusal_text(refusal: &AdminRefusal) -> ErrorText {
         | AdminRefusal::IdentityTaken
         | AdminRefusal::LastLocalAdmin
         | AdminRefusal::HasFactor
+        | AdminRefusal::LoginPaused { .. }
+        | AdminRefusal::NetworkThrottled { .. }
         | AdminRefusal::RoomCreation => text::REFUSED.into(),
     }
 }

@@ -1,7 +1,7 @@
 //! Background work of the leader for accounts that log in through an external source (ADR 67).
 //!
-//! The leader suspends the accounts of people who have left the LDAP directory, and lifts the suspension if they return. It
-//! also logs out devices whose login at the OpenID Connect provider has expired.
+//! The leader suspends the accounts of people who have left the LDAP directory or are disabled there, lifts the suspension if
+//! they return, and passes on their new names. It also logs out devices whose login at the OpenID Connect provider has expired.
 
 use std::time::Duration;
 
@@ -13,12 +13,14 @@ use node_consensus::raft::election::leader::Leadership;
 use node_consensus::raft::io::propose::ProposeError;
 use node_storage::query::QueryError;
 use node_storage::query::sign_in::Linked;
+use sign_in::Identity;
 use sign_in::ldap::{self, KEYS_MAX, Key};
 use wire::limits::DEVICES_PER_COMMAND_MAX;
 use wire::replication::op::Auth;
 use wire::v2::request::Method;
 
 use crate::cluster_records::RecordError;
+use crate::service::auth::source_names;
 use crate::service::auth::sources::{Source, SourceError, Sources};
 use crate::service::backend::{Backend, Cluster};
 
@@ -42,6 +44,8 @@ pub(crate) enum SyncError {
     Source(#[from] SourceError),
     #[error("the directory's settings have changed during the sync")]
     SettingsChanged,
+    #[error("no majority of the servers has told its time")]
+    NoTime,
     #[error(transparent)]
     Query(#[from] QueryError),
     #[error(transparent)]
@@ -97,8 +101,8 @@ async fn sync_directory_and_warn<C: Cluster>(backend: &Backend<C>, sources: &Sou
     sources.set_warning(Source::Directory, &format!("the accounts do not follow the directory: {reason}"));
 }
 
-/// Looks up every account that is linked to the LDAP directory. Suspends the accounts of people who are missing there, and
-/// lifts such a suspension for people who have returned.
+/// Looks up every account that is linked to the LDAP directory. Suspends the accounts of people who are missing,
+/// disabled or expired there, lifts such a suspension for people who have returned, and updates everybody's names.
 ///
 /// If suspiciously many people are missing, they are suspended only if `confirmed` lists exactly their user names, as an
 /// earlier call has returned them in [`SyncOutcome::NeedsConfirmation`].
@@ -114,9 +118,17 @@ pub(in crate::service) async fn sync_directory<C: Cluster>(
     let revision = sources.revision();
     let client = sources.ldap_client()?;
     let accounts = backend.queries.run(|reader| reader.linked(Method::Directory)).await?;
-    let lookups = look_up(&client, &accounts).await?;
+    // Accounts expire by the time that a majority has reached, so that one wrong clock logs nobody out.
+    let now_ms = backend.cluster.earliest_ms().await.ok_or(SyncError::NoTime)?;
+    let lookups = look_up(&client, &accounts, now_ms).await?;
     if sources.revision() != revision {
         return Err(SyncError::SettingsChanged);
+    }
+
+    for AccountLookup { account, person, .. } in &lookups {
+        if let Some(person) = person {
+            source_names::follow(backend, account.identity.as_deref(), account.source_names.as_ref(), person).await?;
+        }
     }
 
     let changes = Vec::from_iter(lookups.into_iter().filter(|lookup| lookup.account.flags.follows(lookup.is_listed)));
@@ -126,7 +138,7 @@ pub(in crate::service) async fn sync_directory<C: Cluster>(
     let is_plausible = missing.len() < active_count && missing.len() <= SUSPENSIONS_MAX.max(active_count / 10);
     let may_suspend = is_plausible || missing == confirmed;
 
-    for AccountLookup { account, is_listed } in changes {
+    for AccountLookup { account, is_listed, .. } in changes {
         if is_listed || may_suspend {
             backend
                 .write(Auth::Operator, &EncodedOp::new(&External::Listed(account.identity.as_deref(), is_listed)))
@@ -136,21 +148,29 @@ pub(in crate::service) async fn sync_directory<C: Cluster>(
     Ok(if may_suspend { SyncOutcome::Done { suspended: missing } } else { SyncOutcome::NeedsConfirmation { missing } })
 }
 
-/// A linked account, and whether the directory has an entry for its owner that matches the configured filter.
+/// A linked account, and what the directory says about its owner.
 struct AccountLookup<'a> {
     account: &'a Linked,
+    /// The owner, if an entry for them matches the configured filter.
+    person: Option<Identity>,
+    /// Whether there is such an entry, and it is neither disabled nor expired.
     is_listed: bool,
 }
 
 /// Searches the directory for the owner of each account. One search for all people would be simpler, but would exceed the
 /// directory's limit on the size of a result.
-async fn look_up<'a>(client: &ldap::Client, accounts: &'a [Linked]) -> Result<Vec<AccountLookup<'a>>, SourceError> {
+async fn look_up<'a>(
+    client: &ldap::Client,
+    accounts: &'a [Linked],
+    now_ms: u64,
+) -> Result<Vec<AccountLookup<'a>>, SourceError> {
     let mut lookups = Vec::new();
     for batch in accounts.chunks(KEYS_MAX) {
         let keys = batch.iter().map(|account| Key::Subject(account.identity.subject().unwrap_or_default())).collect();
         let entries = client.find(keys).await?;
         for (account, entry) in batch.iter().zip(entries) {
-            lookups.push(AccountLookup { account, is_listed: entry.is_some() });
+            let is_listed = entry.as_ref().is_some_and(|entry| entry.standing.is_active(now_ms));
+            lookups.push(AccountLookup { account, person: entry.map(|entry| entry.identity), is_listed });
         }
     }
     Ok(lookups)

@@ -19,7 +19,7 @@ use wire::v2::request::Method;
 use wire::v2::{Code, Reply};
 
 use super::admin::{CodeDigest, find_code};
-use super::external::bind;
+use super::external::directory::{self, Attempt};
 use super::rejection::Rejection;
 use super::requester::{Done, Requester, Update};
 use super::{answer, checks, render};
@@ -268,6 +268,9 @@ async fn resume<C: Cluster>(
     let rank = match status {
         TokenStatus::Void => return Err(Rejection::from(&Refusal::TokenUnknown)),
         TokenStatus::Revoked => {
+            if let Some(why) = backend.queries.run(move |reader| reader.factor_revocation(device)).await? {
+                return Err(Rejection::revoked(why));
+            }
             let why =
                 "this device was logged out from another one, by a new password or by an administrator: log in again";
             return Err(Rejection::new(Code::Revoked, why));
@@ -365,7 +368,9 @@ pub(super) async fn run<C: Cluster>(
             let hash = backend.read(who, move |reader, _| reader.password_hash(user)).await?.value.unwrap_or_default();
             let auth = match hash.subject() {
                 Some(subject) if hash.method() == Method::Directory => {
-                    bind(backend, Key::Subject(subject), &password).await?.ok_or_else(wrong_password)?;
+                    let attempt =
+                        Attempt { name: &hash.encode(), key: Key::Subject(subject), password: &password, device };
+                    directory::check_password(backend, attempt).await?.ok_or_else(wrong_password)?;
                     Auth::Password { user, digest: password_digest(&hash) }
                 }
                 _ => prove(backend, who, password, true).await?,
@@ -375,8 +380,9 @@ pub(super) async fn run<C: Cluster>(
         }
         AccountJob::Delete { password, confirm } => {
             let auth = prove(backend, who, password, confirm).await?;
-            let read =
-                backend.read(who, move |reader, _| Ok((reader.unread_total(user)?, reader.listed_account(user)?)));
+            let now_ms = backend.cluster.now_ms();
+            let read = backend
+                .read(who, move |reader, _| Ok((reader.unread_total(user)?, reader.listed_account(user, now_ms)?)));
             let Read { value: (count, account), stale } = read.await?;
             if confirm {
                 written_with(&backend.write(auth, &EncodedOp::new(&DeleteAccount)).await?)?;

@@ -2,6 +2,7 @@
 //! because apply authorizes them.
 
 use chat_state::features::admin::invitations::code_digest;
+use chat_state::features::powers::{Harmless, Power};
 use chat_state::state::Lookup as _;
 use node_base::limits::AUTH_FAILURE_DELAY;
 use node_consensus::raft::io::read::Freshness;
@@ -12,6 +13,7 @@ use sign_in::oidc::Provider;
 use wire::limits::PEOPLE_PER_REPLY_MAX;
 use wire::names::Pattern;
 use wire::replication::command::{AdminRefusal, RoomRefusal};
+use wire::session::server::Identity;
 use wire::v2::admin::{Invitation, NodeHealth, Setting};
 use wire::v2::room::Role;
 use wire::v2::{Reply, reply, request};
@@ -20,6 +22,7 @@ use super::queries::at_most;
 use super::rejection::Rejection;
 use super::render;
 use super::requester::{Done, Requester};
+use crate::service::auth::sources::guessing_warning;
 use crate::service::backend::{Backend, Cluster, Health, Read};
 
 /// Accounts, invitations or audit rows in one reply. Each is about as long as a person or two.
@@ -39,6 +42,20 @@ pub(super) enum AdminJob {
     Health,
 }
 
+impl AdminJob {
+    fn power(&self) -> Power {
+        match self {
+            AdminJob::Accounts { .. }
+            | AdminJob::Invitations { .. }
+            | AdminJob::Audit(_)
+            | AdminJob::AllRooms { .. }
+            | AdminJob::Health => Power::Harmless(Harmless::Overview),
+            // A report holds a copy of a private message, and says who has made it.
+            AdminJob::Reports(_) => Power::Sensitive,
+        }
+    }
+}
+
 /// SHA-256 of the code of an invitation or reset link. Requests are hashed at once, so no job holds a code.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct CodeDigest(pub(super) [u8; 32]);
@@ -52,25 +69,25 @@ impl CodeDigest {
 /// Runs a read for an administrator. The role is checked in the same state as the read.
 ///
 /// # Errors
-/// [`Rejection`] when the user is no administrator, or when the read fails.
+/// [`Rejection`] when the user may not make this read now, or when the read fails.
 pub(super) async fn run<C: Cluster>(
     backend: &Backend<C>,
     job: AdminJob,
     requester: Requester,
 ) -> Result<Done, Rejection> {
-    let user = requester.who.user;
+    let Identity { user, device, .. } = requester.who;
     let now_ms = backend.cluster.now_ms();
     // Only an administrator may make this node ask the others.
     let asks_others = matches!(job, AdminJob::Health)
         && backend.read(requester.who, move |reader, _| reader.is_admin(user)).await?.value;
     let found = if asks_others { Some(backend.cluster.health().await) } else { None };
     let read = backend.read(requester.who, move |reader, stale| {
-        if !reader.is_admin(user)? {
-            return Ok(None);
+        if let Some(refusal) = reader.admin_refusal(user, device, job.power(), now_ms)? {
+            return Ok(Err(rejection_of(&refusal, stale)));
         }
-        Ok(Some(match job {
+        Ok(Ok(match job {
             AdminJob::Accounts { pattern, skip, limit } => {
-                let (rows, total) = reader.accounts(pattern, skip, at_most(limit, ROWS_PER_REPLY_MAX))?;
+                let (rows, total) = reader.accounts(pattern, skip, at_most(limit, ROWS_PER_REPLY_MAX), now_ms)?;
                 let more = total > skip.saturating_add(rows.len() as u64);
                 let accounts = rows.iter().map(render::account_info).collect();
                 requester.reply(Reply::Accounts(reply::Accounts { accounts, total, more, stale }))
@@ -94,14 +111,23 @@ pub(super) async fn run<C: Cluster>(
                 let (rooms, more) = reader.all_rooms(user, &pattern, skip, count)?;
                 requester.reply(Reply::Conversations(render::directory(&rooms, more, stale)))
             }
-            AdminJob::Health => return Ok(found.map(|found| health(requester, &found, stale))),
+            AdminJob::Health => match found {
+                Some(found) => health(reader, requester, &found, now_ms, stale)?,
+                // The user was promoted between the two reads.
+                None => return Ok(Err(rejection_of(&AdminRefusal::NeedsAdmin, stale))),
+            },
         }))
     });
-    let Read { value: done, stale } = read.await?;
-    done.ok_or_else(|| needs_admin(stale))
+    read.await?.value
 }
 
-fn health(requester: Requester, Health { members, warnings }: &Health, stale: bool) -> Done {
+fn health(
+    reader: &StateReader,
+    requester: Requester,
+    Health { members, warnings }: &Health,
+    now_ms: u64,
+    stale: bool,
+) -> Result<Done, QueryError> {
     let nodes = members.iter().map(|member| NodeHealth {
         name: &member.node.name,
         address: &member.node.address,
@@ -109,13 +135,22 @@ fn health(requester: Requester, Health { members, warnings }: &Health, stale: bo
         voter: member.is_voter,
         online: member.is_reached,
     });
-    let problems = warnings.iter().map(String::as_str).collect();
-    requester.reply(Reply::Health(reply::Health { nodes: nodes.collect(), problems, stale }))
+    let guessing = Vec::from_iter(reader.guessing_networks(now_ms)?.iter().map(guessing_warning));
+    Ok(requester.reply(Reply::Health(reply::Health {
+        nodes: nodes.collect(),
+        problems: warnings.iter().chain(&guessing).map(String::as_str).collect(),
+        stale,
+        count: reader.report_count(requester.who.user)?,
+        paused: reader.has_paused_logins(now_ms)?,
+    })))
 }
 
-/// Refusal for a user who is no administrator. After a `stale` read the promotion may be missing here.
-fn needs_admin(stale: bool) -> Rejection {
-    if stale { Rejection::unconfirmed("you are an administrator") } else { Rejection::from(&AdminRefusal::NeedsAdmin) }
+/// Converts the refusal of an administrator's read. After a `stale` read, the promotion may be missing here.
+fn rejection_of(refusal: &AdminRefusal, stale: bool) -> Rejection {
+    if stale && *refusal == AdminRefusal::NeedsAdmin {
+        return Rejection::unconfirmed("you are an administrator");
+    }
+    Rejection::from(refusal)
 }
 
 /// Answers `policy`.
@@ -127,14 +162,13 @@ pub(super) async fn policy<C: Cluster>(
     request @ request::Policy { days, conversation }: request::Policy,
     requester: Requester,
 ) -> Result<Done, Rejection> {
-    let user = requester.who.user;
     let now_ms = backend.cluster.now_ms();
     if days != 0 {
-        backend.rate_limits.request(user, COUNT_UNITS)?;
+        backend.rate_limits.request(requester.who.user, COUNT_UNITS)?;
     }
     let read = backend.read(requester.who, move |reader, stale| {
         if days != 0
-            && let Some(rejection) = retention_refusal(reader, user, conversation, stale)?
+            && let Some(rejection) = retention_refusal(reader, requester.who, conversation, now_ms, stale)?
         {
             return Ok(Err(rejection));
         }
@@ -144,14 +178,20 @@ pub(super) async fn policy<C: Cluster>(
     read.await?.value
 }
 
-/// The reason why `user` may not set the retention period of `room`, or of the cluster if that is 0.
-fn retention_refusal(reader: &StateReader, user: u64, room: u64, stale: bool) -> Result<Option<Rejection>, QueryError> {
-    let is_admin = reader.is_admin(user)?;
+/// The reason why `who` may not preview the retention period of `room`, or of the cluster if that is 0.
+fn retention_refusal(
+    reader: &StateReader,
+    who: Identity,
+    room: u64,
+    now_ms: u64,
+    stale: bool,
+) -> Result<Option<Rejection>, QueryError> {
+    let admin_refusal = reader.admin_refusal(who.user, who.device, Power::Harmless(Harmless::Overview), now_ms)?;
     if room == 0 {
-        return Ok((!is_admin).then(|| needs_admin(stale)));
+        return Ok(admin_refusal.map(|refusal| rejection_of(&refusal, stale)));
     }
-    Ok(match reader.role_in_room(user, room)? {
-        Some(role) if is_admin || role == Role::Owner => None,
+    Ok(match reader.role_in_room(who.user, room)? {
+        Some(role) if admin_refusal.is_none() || role == Role::Owner => None,
         Some(role) if role.is_member() => Some(Rejection::from(&RoomRefusal::NeedsOwner)),
         Some(_) | None => Some(Rejection::no_such_conversation(stale)),
     })

@@ -64,14 +64,24 @@ pub(super) async fn run<C: Cluster>(
         FileJob::Discard(discard) => {
             answer::of_outcome(&backend.write_for(who, &EncodedOp::new(&discard)).await?).map(|it| requester.reply(it))
         }
-        FileJob::Fetch(id) => match backend.read(who, move |reader, _| reader.attached_file(who.user, id)).await? {
-            // A session that began without a majority has no device, and so nothing that a logout could revoke.
-            Read { value: Some((file, _)), stale } if who.device != 0 => {
-                Ok(reply(file, false, Transfer { stored: true, stale, ..Transfer::default() }))
+        FileJob::Fetch(id) => {
+            let now_ms = backend.cluster.now_ms();
+            let read = backend.read(who, move |reader, _| {
+                Ok((
+                    reader.attached_file(who.user, id)?,
+                    reader.reported_file_refusal(who.user, who.device, id, now_ms)?,
+                ))
+            });
+            match read.await? {
+                Read { value: (Some(_), Some(refusal)), .. } => Err(Rejection::from(&refusal)),
+                // A session that began without a majority has no device, and so nothing that a logout could revoke.
+                Read { value: (Some((file, _)), None), stale } if who.device != 0 => {
+                    Ok(reply(file, false, Transfer { stored: true, stale, ..Transfer::default() }))
+                }
+                Read { stale: true, .. } => Err(Rejection::unconfirmed("you may see this file")),
+                Read { .. } => Err(Rejection::new(Code::NoSuchFile, "this file was deleted, or you cannot see it")),
             }
-            Read { stale: true, .. } => Err(Rejection::unconfirmed("you may see this file")),
-            Read { .. } => Err(Rejection::new(Code::NoSuchFile, "this file was deleted, or you cannot see it")),
-        },
+        }
     }
 }
 

@@ -370,6 +370,10 @@ mod tests {
             seen_ms: time_ms,
             devices: big,
             webhooks: vec![name; 3],
+            method: 2,
+            name,
+            second_factor: true,
+            paused: true,
         };
         let (digest, conversations) = (&*"f".repeat(64), vec![big; wire::limits::INVITATION_ROOMS_MAX]);
         let link = Invitation {
@@ -425,7 +429,7 @@ mod tests {
             Reply::Invitations(Invitations { invitations: vec![link; 3], more, stale }),
             Reply::Reports(Reports { reports: vec![report; 3], more, stale }),
             Reply::Audit(Audit { audit: vec![entry; 3], more, stale }),
-            Reply::Health(Health { nodes: vec![node; 9], problems: vec![text; 99], stale }),
+            Reply::Health(Health { nodes: vec![node; 9], problems: vec![text; 99], stale, count: big, paused: true }),
             Reply::Welcome(Welcome {
                 nodes: vec![Node { name, address: name, leader: true }; 9],
                 ..Welcome::default()

@@ -72,6 +72,14 @@ impl Rejection {
                 }
                 Revocation::BotTokenChanged => "an administrator has replaced or revoked the token of this bot".into(),
                 Revocation::MethodChanged => "the way to log in to this account has changed: log in again".into(),
+                Revocation::FactorEnrolled => {
+                    "two-factor authentication was turned on from another device. If that was not you, somebody knows \
+                     your password: ask an administrator to turn it off"
+                        .into()
+                }
+                Revocation::FactorReset => {
+                    "an administrator has turned off two-factor authentication for your account: log in again".into()
+                }
                 Revocation::Expired => "this login has expired: log in again".into(),
                 Revocation::TokenReused => {
                     "an old token of this device was used again, and somebody may have copied it: log in".into()
@@ -325,6 +333,19 @@ impl From<&AdminRefusal> for Rejection {
                 (Code::OtpNeeded, "this code is wrong or was already used: enter the next one".into())
             }
             AdminRefusal::NeedsOtp => (Code::OtpNeeded, "this account needs a code from its authenticator app".into()),
+            &AdminRefusal::LoginPaused { retry_ms } => {
+                let minutes = retry_ms.div_ceil(60_000).max(1);
+                let text = format!(
+                    "too many wrong passwords were tried for this name. Use a device on which you were logged in before, \
+                     try again in {minutes} min, or ask an administrator to resume your logins"
+                );
+                return Rejection::later(Code::LimitReached, text, retry_ms);
+            }
+            &AdminRefusal::NetworkThrottled { retry_ms } => {
+                let seconds = retry_ms.div_ceil(1000);
+                let text = format!("too many wrong passwords were tried from your network: try again in {seconds} s");
+                return Rejection::later(Code::LimitReached, text, retry_ms);
+            }
             AdminRefusal::OwnAccount => not_allowed("you cannot report yourself"),
             AdminRefusal::NeedsPassword => (Code::PasswordNeeded, "enter your password again to do this".into()),
             AdminRefusal::DirectMessages => not_allowed("you can send direct messages only to administrators here"),

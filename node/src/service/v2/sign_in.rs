@@ -9,25 +9,27 @@
 
 use chat_state::credential::StoredCredential;
 use chat_state::features::accounts::password_digest;
-use chat_state::features::settings::check_nickname;
 use chat_state::features::sign_in::{Otp, Proof};
-use chat_state::features::{AddDevice, External, MakeLoginLink, SignIn, Signup};
+use chat_state::features::{AddDevice, MakeLoginLink, ProviderSignIn, SignIn};
 use chat_state::op::EncodedOp;
 use chat_state::sign_in::SecondFactor;
 use chat_state::state::Lookup as _;
-use sign_in::Identity;
+use node_consensus::raft::io::propose::ProposeError;
 use sign_in::ldap::Key;
 use sign_in::oidc::{Prompt, Provider};
 use sign_in::totp::{Secret, recovery_digest};
 use wire::limits::LOGIN_LINK_VALID_MS;
-use wire::replication::command::{AdminRefusal, Outcome};
+use wire::replication::command::Outcome;
 use wire::replication::op::Auth;
 use wire::v2::request::{Method, OwnedSignIn};
 use wire::v2::{Code, Reply, reply};
 
 use super::accounts::{Authenticated, no_randomness, open_session, token_where};
 use super::admin::{CodeDigest, find_code};
-use super::external::{self, CREDENTIALS_BYTES_MAX, sources};
+use super::external::access::{CREDENTIALS_BYTES_MAX, read_barrier, sources, unconfirmed};
+use super::external::accounts::{self, Verified, require_expected_account};
+use super::external::directory::{self, Attempt};
+use super::external::provider::{self, Admitted};
 use super::rejection::Rejection;
 use super::requester::{Done, Requester};
 use super::{answer, checks};
@@ -36,6 +38,9 @@ use crate::service::auth::bearer::new_device_id;
 use crate::service::auth::codes::random_code;
 use crate::service::auth::sources::FactorKey;
 use crate::service::backend::{Backend, Cluster};
+
+/// A subject that no entry of a directory has.
+const NO_SUBJECT: [u8; 16] = [0; 16];
 
 /// A request that this module handles.
 pub(super) enum SignInJob {
@@ -99,7 +104,7 @@ async fn provider_challenge<C: Cluster>(
     let state = new_code(backend)?;
     // A PKCE verifier needs at least 43 characters, and one random code has 26.
     let verifier = [new_code(backend)?, new_code(backend)?].concat();
-    let url = external::begin(backend, redirect_uri, &state, &verifier, prompt).await?;
+    let url = provider::begin(backend, redirect_uri, &state, &verifier, prompt).await?;
 
     let challenge = reply::Challenge { url: &url, state: &state, secret: &verifier, ..Default::default() };
     Ok(requester.reply(Reply::Challenge(challenge)))
@@ -180,9 +185,9 @@ async fn sign_in<C: Cluster>(
     let FirstFactor { user, credential } = verify_first_factor(backend, method, request).await?;
     require_expected_account(request, user)?;
 
-    let (auth, proof) = match credential {
-        Credential::Stored(hash) => {
-            let auth = Auth::Password { user, digest: password_digest(&hash) };
+    let (auth, proof) = match &credential {
+        Credential::Stored(hash) | Credential::Provider { identity: hash, .. } => {
+            let auth = Auth::Password { user, digest: password_digest(hash) };
             (auth, check_second_factor(backend, user, method, request).await?)
         }
         Credential::LoginLink => (Auth::Anonymous, Proof::Link(CodeDigest::of(&request.password).0)),
@@ -191,11 +196,29 @@ async fn sign_in<C: Cluster>(
     let (token, token_hash) = token_where(secure, backend.entropy)?;
     let device = new_device_id(backend.entropy).map_err(no_randomness)?;
     let op = SignIn { former: request.device, new: AddDevice { device, name, token_hash }, proof };
-    match backend.write(auth, &EncodedOp::new(&op)).await? {
+    match propose_login(backend, auth, op, &credential).await? {
         Outcome::DeviceAdded { device } => Ok(Authenticated { user, device, token, stale: false }),
         Outcome::Refused(refusal) => Err(Rejection::from(&refusal)),
         _ => Err(unconfirmed()),
     }
+}
+
+/// Proposes the write that logs a device in. For a provider it carries the time of the login there, unless a voter still
+/// runs release 0.1.0, to which every login is recent.
+async fn propose_login<C: Cluster>(
+    backend: &Backend<C>,
+    auth: Auth,
+    sign_in: SignIn<'_>,
+    credential: &Credential,
+) -> Result<Outcome, ProposeError> {
+    if let Credential::Provider { authenticated_ms, .. } = *credential {
+        let op = ProviderSignIn { sign_in: sign_in.clone(), authenticated_ms };
+        match backend.write(auth, &EncodedOp::new(&op)).await {
+            Err(ProposeError::NotYet) => {}
+            outcome => return outcome,
+        }
+    }
+    backend.write(auth, &EncodedOp::new(&sign_in)).await
 }
 
 /// The account that the first factor of a login has identified, and the credential that was verified.
@@ -205,9 +228,11 @@ struct FirstFactor {
 }
 
 enum Credential {
-    /// A password or an external identity that matches this value of the account's `password_hash`. The state machine
+    /// A password or a directory identity that matches this value of the account's `password_hash`. The state machine
     /// refuses the login if the stored value has changed in the meantime.
     Stored(StoredCredential),
+    /// An identity at the provider, which is checked like [`Credential::Stored`], and the time of the person's login there.
+    Provider { identity: StoredCredential, authenticated_ms: Option<u64> },
     /// A valid login link, which needs no second factor.
     LoginLink,
 }
@@ -220,11 +245,11 @@ async fn verify_first_factor<C: Cluster>(
     request: &OwnedSignIn,
 ) -> Result<FirstFactor, Rejection> {
     let settings_revision = sources(backend)?.revision();
-    let identity = match method {
+    let (person, credential) = match method {
         Method::Link => return verify_login_link(backend, &request.password).await,
         Method::Password => return verify_local_password(backend, request).await,
         Method::Directory => verify_directory_password(backend, request).await?,
-        Method::Provider => external::redeem(backend, &request.url, &request.password, &request.verifier).await?,
+        Method::Provider => verify_authorization_code(backend, request).await?,
     };
 
     // An operator may have changed or turned off the directory or provider while it was being asked. Its answer is then no
@@ -234,13 +259,8 @@ async fn verify_first_factor<C: Cluster>(
         return Err(unconfirmed());
     }
 
-    let hash = if method == Method::Provider {
-        StoredCredential::provider(&identity.subject)
-    } else {
-        StoredCredential::directory(&identity.subject)
-    };
-    let user = find_or_create_account(backend, hash.as_deref(), identity, request).await?;
-    Ok(FirstFactor { user, credential: Credential::Stored(hash) })
+    let user = accounts::find_or_create(backend, &person, request).await?;
+    Ok(FirstFactor { user, credential })
 }
 
 async fn verify_login_link<C: Cluster>(backend: &Backend<C>, code: &str) -> Result<FirstFactor, Rejection> {
@@ -263,12 +283,30 @@ async fn verify_local_password<C: Cluster>(
 async fn verify_directory_password<C: Cluster>(
     backend: &Backend<C>,
     request: &OwnedSignIn,
-) -> Result<Identity, Rejection> {
-    if request.username.is_empty() || request.password.is_empty() {
+) -> Result<(Verified, Credential), Rejection> {
+    if request.username.is_empty() {
         return Err(wrong_credentials());
     }
     let key = directory_key(backend, request).await?;
-    external::bind(backend, key, &request.password).await?.ok_or_else(wrong_credentials)
+    let attempt = Attempt { key, name: &request.username, password: &request.password, device: request.device };
+    let entry = directory::check_password(backend, attempt).await?.ok_or_else(wrong_credentials)?;
+
+    let credential = StoredCredential::directory(&entry.identity.subject);
+    let reservation_keys = entry.foreign_keys();
+    let person = Verified { identity: entry.identity, credential: credential.clone(), reservation_keys };
+    Ok((person, Credential::Stored(credential)))
+}
+
+async fn verify_authorization_code<C: Cluster>(
+    backend: &Backend<C>,
+    request: &OwnedSignIn,
+) -> Result<(Verified, Credential), Rejection> {
+    let Admitted { identity, authenticated_ms } =
+        provider::redeem(backend, &request.url, &request.password, &request.verifier).await?;
+
+    let credential = StoredCredential::provider(&identity.subject);
+    let person = Verified { identity, credential: credential.clone(), reservation_keys: Vec::new() };
+    Ok((person, Credential::Provider { identity: credential, authenticated_ms }))
 }
 
 /// Chooses what to search the LDAP directory for: usually the typed name, but the stored subject if the request names a
@@ -277,90 +315,23 @@ async fn directory_key<C: Cluster>(backend: &Backend<C>, request: &OwnedSignIn) 
     let user = request.user;
     let expected = backend.queries.run(move |reader| Ok(reader.user(user)?.zip(reader.password_hash(user)?))).await?;
 
-    if let Some((account, hash)) = expected {
-        // The password of a local account must not be sent to the directory, unless the user is linking that account with
-        // a reset link. The error is the same as for a wrong password, so that it does not reveal which accounts are local.
-        if request.invitation.is_empty() && hash.method() != Method::Directory {
-            return Err(wrong_credentials());
-        }
-        // A client that is already logged in sends the account's user name, which may differ from the name in the directory.
-        if account.name == *request.username
-            && let Some(subject) = hash.subject()
-        {
+    // A client that was logged in sends the account's user name, which may differ from the name in the directory.
+    if let Some((account, credential)) = expected
+        && account.name == *request.username
+    {
+        if let (Method::Directory, Some(subject)) = (credential.method(), credential.subject()) {
             return Ok(Key::Subject(subject));
+        }
+        // The password of a local account must not be sent to the directory, unless the user is linking that account with
+        // a reset link. The name then counts as unknown, so that the reply does not reveal which accounts are local.
+        if request.invitation.is_empty() {
+            return Ok(Key::Subject(NO_SUBJECT.to_vec()));
         }
     }
 
     // Windows users often type their name as DOMAIN\name, but the directory stores the name without the domain.
     let name = request.username.rsplit_once('\\').map_or(&*request.username, |(_domain, name)| name);
     Ok(Key::Name(name.to_owned()))
-}
-
-/// Returns the id of the account that belongs to a person whom the directory or provider has verified. `hash` is their
-/// identity, as an account stores it.
-///
-/// If the request has a password reset link, the account of that link is linked to the person. Otherwise a person without
-/// an account gets a new one.
-async fn find_or_create_account<C: Cluster>(
-    backend: &Backend<C>,
-    hash: StoredCredential<&str>,
-    identity: Identity,
-    request: &OwnedSignIn,
-) -> Result<u64, Rejection> {
-    let linked = |hash: StoredCredential| backend.queries.run(move |reader| reader.user_linked(hash.as_deref()));
-    let has_reset_link = !request.invitation.is_empty();
-    if let Some(user) = linked(hash.into_owned()).await?
-        && (!has_reset_link || user == request.user)
-    {
-        return Ok(user);
-    }
-
-    let op = if has_reset_link {
-        link_account_op(backend, hash, request).await?
-    } else {
-        create_account_op(backend, hash, &identity, request)?
-    };
-    answer::of_outcome(&backend.write(Auth::Operator, &op).await?)?;
-
-    read_barrier(backend).await?;
-    linked(hash.into_owned()).await?.ok_or_else(unconfirmed)
-}
-
-/// Builds the op that uses up the request's password reset link, and links the link's account to the identity `hash`.
-async fn link_account_op<C: Cluster>(
-    backend: &Backend<C>,
-    hash: StoredCredential<&str>,
-    request: &OwnedSignIn,
-) -> Result<EncodedOp, Rejection> {
-    let link = find_code(backend, CodeDigest::of(&request.invitation), |_| true).await?.value.invitation;
-    // `sign_in` checks the account again later, but by then the reset link would have been used up.
-    require_expected_account(request, link.user)?;
-    Ok(EncodedOp::new(&External::Claim(CodeDigest::of(&request.invitation).0, hash)))
-}
-
-/// Builds the op that creates an account for a person who logs in through the directory or provider for the first time.
-fn create_account_op<C: Cluster>(
-    backend: &Backend<C>,
-    hash: StoredCredential<&str>,
-    identity: &Identity,
-    request: &OwnedSignIn,
-) -> Result<EncodedOp, Rejection> {
-    // A client that expects a particular account must not get a new one.
-    if request.user != 0 {
-        return Err(other_account());
-    }
-
-    let username = if request.name.is_empty() { &*identity.username } else { &*request.name };
-    checks::username(username)?;
-    backend.may_sign_up(true)?;
-    let nickname = if check_nickname(&identity.nickname).is_ok() { &*identity.nickname } else { username };
-    Ok(Signup::with_keys_in(username, nickname, hash, |signup| EncodedOp::new(&External::Provision(signup))))
-}
-
-/// Refuses the login if the client has asked for a particular account, and `user` is a different one.
-fn require_expected_account(request: &OwnedSignIn, user: u64) -> Result<(), Rejection> {
-    let accepts_any_account = request.user == 0;
-    if accepts_any_account || request.user == user { Ok(()) } else { Err(other_account()) }
 }
 
 /// Checks the one-time code or recovery code in `request`, and returns the proof to include in the login's write.
@@ -428,10 +399,8 @@ async fn check_code<C: Cluster>(
     user: u64,
     now_s: u64,
 ) -> Result<Otp, Rejection> {
+    // A wrong code of either kind is still proposed, so that the state machine counts it and tells the owner.
     if let Some(digest) = recovery_digest(typed) {
-        if !factor.recovery.contains(&digest) {
-            return Err(Rejection::from(&AdminRefusal::WrongOtp));
-        }
         return Ok(Otp::Recovery(digest));
     }
 
@@ -441,7 +410,6 @@ async fn check_code<C: Cluster>(
             "the servers were restored, and only recovery codes work. Then turn two-factor authentication off and on",
         ));
     };
-    // A wrong one-time code is still proposed, as time step 0, so that the state machine counts the failed attempt.
     Ok(Otp::Step(secret.step_of(typed, now_s).unwrap_or(0)))
 }
 
@@ -459,11 +427,6 @@ async fn factor_key<C: Cluster>(backend: &Backend<C>) -> Result<[u8; 32], Reject
     records.read::<FactorKey>().map_err(unreadable)?.secret.ok_or_else(unconfirmed)
 }
 
-/// Waits until this node has applied every acknowledged write. Fails if the node cannot reach a majority.
-async fn read_barrier<C: Cluster>(backend: &Backend<C>) -> Result<(), Rejection> {
-    sources(backend)?.records.barrier().await.map_err(|_| unconfirmed())
-}
-
 fn new_code<C: Cluster>(backend: &Backend<C>) -> Result<String, Rejection> {
     random_code(backend.entropy).map_err(no_randomness)
 }
@@ -473,14 +436,6 @@ fn unreadable(_: UnreadableRecord) -> Rejection {
     Rejection::new(Code::SourceFailed, "this way to log in is not working: tell whoever runs the chat")
 }
 
-fn unconfirmed() -> Rejection {
-    Rejection::unconfirmed("you may log in")
-}
-
 fn wrong_credentials() -> Rejection {
     Rejection::new(Code::BadCredentials, "unknown user name or wrong password")
-}
-
-fn other_account() -> Rejection {
-    Rejection::new(Code::NotAllowed, "this login is for a different account than this device or link")
 }

@@ -17,7 +17,7 @@ use chat_state::features::revisions::REACTION_QUOTA_BYTES;
 use chat_state::file::File;
 use chat_state::message::Details;
 use chat_state::room::{self, Room, Webhook, WebhookFilter};
-use chat_state::sign_in::SecondFactor;
+use chat_state::sign_in::{FailedLogin, RepeatedFailures, SecondFactor, SourceNames};
 use chat_state::state::{
     Change, Conversation, Device, JoinCode, KeptRun, KnownCa, Lookup, MemberReceipts, MessageLocation, NextIds, Person,
     Position, Rows, Token, User,
@@ -33,7 +33,7 @@ use crate::tables::rows::{Prepared as _, capped, sql};
 use crate::tables::usage::Changes;
 use crate::tables::writers::{KeptOutcomes, Writers};
 use crate::tables::{
-    admin, details, device_rows, expiry, files, imports, name_keys, records, rooms, roster, rows, webhooks,
+    admin, details, device_rows, expiry, files, imports, name_keys, records, rooms, roster, rows, sign_in, webhooks,
 };
 use node_base::tunables::tunables;
 
@@ -246,6 +246,22 @@ impl Lookup for Tx<'_> {
 
     fn second_factor(&self, user: u64) -> rusqlite::Result<Option<SecondFactor>> {
         device_rows::second_factor(self.connection, user)
+    }
+
+    fn source_names(&self, user: u64) -> rusqlite::Result<Option<SourceNames>> {
+        sign_in::source_names(self.connection, user)
+    }
+
+    fn user_reserved(&self, key: &str) -> rusqlite::Result<Option<u64>> {
+        sign_in::user_reserved(self.connection, key)
+    }
+
+    fn failed_logins(&self, target: &str, now_ms: u64) -> rusqlite::Result<Vec<FailedLogin>> {
+        sign_in::failed_logins(self.connection, target, now_ms)
+    }
+
+    fn repeated_failures(&self, network: &str, now_ms: u64) -> rusqlite::Result<RepeatedFailures> {
+        sign_in::repeated_failures(self.connection, network, now_ms)
     }
 }
 
@@ -520,6 +536,7 @@ impl Rows for Tx<'_> {
                 self.set_nickname(id, nickname, search, changed)?
             }
             Change::PasswordSet { id, password_hash } => {
+                sign_in::forget_source(db, id)?;
                 db.write("UPDATE users SET password_hash = ?2 WHERE id = ?1", params![sql(id), password_hash.encode()])?
             }
             Change::ConversationAdded { id, legacy_id, members, time_ms, changed } => {
@@ -608,6 +625,15 @@ impl Rows for Tx<'_> {
             Change::PushSet { device, subscription: None, .. } => push::remove(db, device)?,
             Change::PushExpired(subscription) => push::expire(db, &subscription.endpoint)?,
             Change::SecondFactorSet(user, new) => device_rows::set_second_factor(db, user, new)?,
+            Change::LoginFailed { target, position, network, time_ms, pauses } => {
+                sign_in::add_failure(db, target, position, network, time_ms, pauses)?
+            }
+            Change::FailedLoginsCleared(target) => sign_in::clear_failures(db, target)?,
+            Change::NetworkUsed { identity, network, time_ms } => {
+                sign_in::use_network(db, &identity.encode(), network, time_ms)?
+            }
+            Change::SourceNamesSet { user, names } => sign_in::set_source_names(db, user, names)?,
+            Change::ReservedForDirectory { user, key } => sign_in::reserve(db, user, key)?,
             Change::ImportKeySet { key, value } => imports::set_key(db, key, value)?,
             Change::Audited(row) => admin::add_audit_row(db, row)?,
             Change::ImportAdvanced { digest, progress } => self.advance_import(digest, progress)?,

@@ -1,15 +1,18 @@
 //! Queries of administration (docs/adr/0049): accounts, invitations, reports, the audit log and blocks.
 //!
-//! None of them checks who asks. The caller does, with [`StateReader::is_admin`].
+//! None of them checks who asks. The caller does, with [`StateReader::admin_refusal`].
 
 use chat_state::admin::{Invitation, Report};
+use chat_state::features::powers::{self, Power};
 use chat_state::state::Lookup;
 use data_encoding::HEXLOWER;
 use wire::limits::{PEOPLE_COUNTED_MAX, REPLY_CONTENT_BYTES_MAX};
 use wire::names::Pattern;
+use wire::replication::command::AdminRefusal;
 use wire::v2::request::Block;
 
 use super::people::{Person, Search};
+use super::sign_in::LoginStatus;
 use super::{QueryError, StateReader};
 use crate::tables::admin::{self, INVITATION, REPORT, WAS_USED, invitation_at, report_at};
 use crate::tables::records;
@@ -35,6 +38,8 @@ pub struct ListedAccount {
     pub devices: u64,
     /// Names of the webhooks that the user has added.
     pub webhooks: Vec<String>,
+    /// How the account logs in.
+    pub login: LoginStatus,
 }
 
 /// An invitation or reset link, with the people whom it names.
@@ -105,6 +110,26 @@ impl StateReader {
         Ok(self.user(user)?.is_some_and(|account| account.live && account.flags.admin && !account.flags.suspended))
     }
 
+    /// The reason why `user` may not use `power` on `device` at `now_ms`, or `None` if they may. See
+    /// [`powers::refusal`].
+    pub fn admin_refusal(
+        &self,
+        user: u64,
+        device: u64,
+        power: Power,
+        now_ms: u64,
+    ) -> Result<Option<AdminRefusal>, QueryError> {
+        let password_ms = self.login_ms(device)?.unwrap_or(0);
+        powers::refusal(self, user, power, password_ms, now_ms)
+    }
+
+    /// Number of the open reports that the administrator `reader` may see.
+    pub fn report_count(&self, reader: u64) -> Result<u64, QueryError> {
+        let reports = self
+            .find_all(&format!("SELECT {REPORT} FROM reports"), [], |row| Ok(report_at(row, 0)?.is_open_to(reader)))?;
+        Ok(reports.into_iter().filter(|&is_open| is_open).count() as u64)
+    }
+
     /// Name of the organisation; empty until one is set.
     pub fn organisation(&self) -> Result<String, QueryError> {
         Ok(admin::organisation(&self.connection)?)
@@ -116,8 +141,9 @@ impl StateReader {
         Ok(blocks(one, other)? || blocks(other, one)?)
     }
 
-    /// The live account with this id.
-    pub fn listed_account(&self, user: u64) -> Result<Option<ListedAccount>, QueryError> {
+    /// The live account with this id, as of `now_ms` in milliseconds since 1970.
+    pub fn listed_account(&self, user: u64, now_ms: u64) -> Result<Option<ListedAccount>, QueryError> {
+        let login = self.login_status(user, now_ms)?;
         let webhooks = "SELECT nickname FROM webhooks JOIN users ON id = user WHERE by = ?1 ORDER BY user";
         Ok(self.find_one(
             "SELECT users.id, users.name, nickname, 1, bot, admin, suspended, users.created_ms,
@@ -134,6 +160,7 @@ impl StateReader {
                     seen_ms: u64_at(row, 8)?,
                     devices: u64_at(row, 9)?,
                     webhooks: self.find_all(webhooks, [sql(user)], |row| row.get(0))?,
+                    login,
                 })
             },
         )?)
@@ -141,10 +168,16 @@ impl StateReader {
 
     /// At most `count` live accounts that match `pattern`, by user name, after the first `skip`. The number is that of
     /// all matches, counted up to [`PEOPLE_COUNTED_MAX`] beyond these.
-    pub fn accounts(&self, pattern: Pattern, skip: u64, count: usize) -> Result<(Vec<ListedAccount>, u64), QueryError> {
+    pub fn accounts(
+        &self,
+        pattern: Pattern,
+        skip: u64,
+        count: usize,
+        now_ms: u64,
+    ) -> Result<(Vec<ListedAccount>, u64), QueryError> {
         let search = Search { counted_after: PEOPLE_COUNTED_MAX, ..Search::new(pattern, skip, count) };
         let (people, total) = self.search(&search)?;
-        let accounts = people.iter().filter_map(|person| self.listed_account(person.user).transpose());
+        let accounts = people.iter().filter_map(|person| self.listed_account(person.user, now_ms).transpose());
         Ok((accounts.collect::<Result<_, _>>()?, total))
     }
 

@@ -1,7 +1,9 @@
 //! Files: who may transfer one, and which ones a node should have.
 
+use chat_state::features::powers::Power;
 use chat_state::file::{Attachment, File};
 use rusqlite::params;
+use wire::replication::command::AdminRefusal;
 
 use super::{QueryError, StateReader};
 use crate::tables::rows::{self, Prepared as _, capped, sql, u64_at};
@@ -28,6 +30,24 @@ impl StateReader {
             }
         }
         Ok(None)
+    }
+
+    /// The reason why `user` may not fetch this file on `device` at `now_ms`, if no message that they can see has it. They
+    /// can then know it only from a report, which takes an administrator's power.
+    pub fn reported_file_refusal(
+        &self,
+        user: u64,
+        device: u64,
+        id: u64,
+        now_ms: u64,
+    ) -> Result<Option<AdminRefusal>, QueryError> {
+        let query = "SELECT conversation, number FROM attachments WHERE file = ?1 AND report = 0";
+        for message in self.find_all(query, [sql(id)], |row| Ok([u64_at(row, 0)?, u64_at(row, 1)?, 0]))? {
+            if !self.visible_attachments(user, message)?.is_empty() {
+                return Ok(None);
+            }
+        }
+        self.admin_refusal(user, device, Power::Sensitive, now_ms)
     }
 
     fn visible_attachments(

@@ -2,11 +2,15 @@
 
 use chat_state::admin::Flags;
 use chat_state::credential::StoredCredential;
-use wire::v2::request::Method;
+use chat_state::features::guesses::{Familiarity, Target};
+use chat_state::sign_in::SourceNames;
+use chat_state::state::{Lookup as _, Revocation};
+use wire::v2::request::{Method, SecurityEvent};
 
 use super::{QueryError, StateReader};
-use crate::tables::device_rows;
 use crate::tables::rows::{FLAGS, Prepared as _, credential_at, flags_at, sql, u64_at};
+use crate::tables::sign_in::{IN_WINDOW, source_names, window};
+use crate::tables::{device_rows, records};
 
 /// An account that is linked to an external identity.
 #[derive(Debug)]
@@ -17,7 +21,38 @@ pub struct Linked {
     pub identity: StoredCredential,
     /// Flags of the account, such as whether it is suspended.
     pub flags: Flags,
+    /// The names that the source last gave for the owner.
+    pub source_names: Option<SourceNames>,
 }
+
+/// How an account logs in, for administrators.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct LoginStatus {
+    /// Who checks the first factor.
+    pub method: Method,
+    /// The owner's name at the directory or provider; empty for a local account, and until it is known.
+    pub source_name: String,
+    /// Whether the account has a second factor.
+    pub has_second_factor: bool,
+    /// Whether wrong directory passwords have paused the logins from unknown devices and networks.
+    pub is_paused: bool,
+}
+
+/// A network from which directory passwords are being tried for many names.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GuessingNetwork {
+    /// Its IPv4 address or IPv6 prefix.
+    pub network: String,
+    /// Number of names with a failed attempt from there.
+    pub names: u64,
+}
+
+/// Number of names with failed logins from which a network counts as guessing. Typos rarely reach it, because the right
+/// password that follows one removes it.
+const GUESSED_NAMES_MIN: u32 = 10;
+
+/// Most guessing networks that are reported at once.
+const GUESSING_NETWORKS_MAX: u32 = 3;
 
 impl StateReader {
     /// Returns the accounts that log in by the external `method`, in the order of their ids. The result is empty for
@@ -29,11 +64,16 @@ impl StateReader {
             Method::Provider => StoredCredential::provider(&[]).encode(),
             Method::Password | Method::Link => return Ok(Vec::new()),
         };
-        let query =
-            format!("SELECT name, password_hash, {FLAGS} FROM users WHERE instr(password_hash, ?1) = 1 ORDER BY id");
+        let query = format!(
+            "SELECT id, name, password_hash, {FLAGS} FROM users WHERE instr(password_hash, ?1) = 1 ORDER BY id"
+        );
         Ok(self.connection.find_all(&query, [prefix], |row| {
-            let identity = credential_at(row, 1)?.unwrap_or_default();
-            Ok(Linked { name: row.get(0)?, identity, flags: flags_at(row, 2)? })
+            Ok(Linked {
+                name: row.get(1)?,
+                identity: credential_at(row, 2)?.unwrap_or_default(),
+                flags: flags_at(row, 3)?,
+                source_names: source_names(&self.connection, u64_at(row, 0)?)?,
+            })
         })?)
     }
 
@@ -49,5 +89,72 @@ impl StateReader {
     /// Returns when the user last authenticated on a device, in milliseconds since 1970; `None` for an unknown device.
     pub fn login_ms(&self, device: u64) -> Result<Option<u64>, QueryError> {
         Ok(device_rows::device(&self.connection, device)?.map(|found| found.password_ms))
+    }
+
+    /// Describes how the account `user` logs in, as of `now_ms` in milliseconds since 1970.
+    pub fn login_status(&self, user: u64, now_ms: u64) -> Result<LoginStatus, QueryError> {
+        let credential = self.password_hash(user)?.unwrap_or_default();
+        let (after, before) = window(now_ms);
+        let pausing = format!("SELECT count(*) FROM failed_logins WHERE {IN_WINDOW} AND target = ?3 AND pauses");
+        let target = Target::Person(credential.as_deref()).key();
+        Ok(LoginStatus {
+            method: credential.method(),
+            source_name: self.source_names(user)?.map(|names| names.login).unwrap_or_default(),
+            has_second_factor: self.second_factor(user)?.is_some(),
+            is_paused: self.count(&pausing, (after, before, target))? > 0,
+        })
+    }
+
+    /// Says what connects a login with earlier ones of the person `identity`. `device` is the device id that the client
+    /// has sent, or 0, and `network` is its IPv4 address or IPv6 prefix.
+    pub fn familiarity(
+        &self,
+        identity: StoredCredential<&str>,
+        device: u64,
+        network: &str,
+    ) -> Result<Familiarity, QueryError> {
+        if let Some(user) = self.user_linked(identity)?
+            && self.device(device)?.is_some_and(|known| known.user == user)
+        {
+            return Ok(Familiarity::Device);
+        }
+        let query = "SELECT count(*) FROM known_networks WHERE identity = ?1 AND network = ?2";
+        let is_known = self.count(query, (identity.encode(), network))? > 0;
+        Ok(if is_known { Familiarity::Network } else { Familiarity::Stranger })
+    }
+
+    /// Whether the logins for any name are paused at `now_ms`.
+    pub fn has_paused_logins(&self, now_ms: u64) -> Result<bool, QueryError> {
+        let query = format!("SELECT EXISTS (SELECT 1 FROM failed_logins WHERE {IN_WINDOW} AND pauses)");
+        Ok(self.count(&query, window(now_ms))? > 0)
+    }
+
+    /// The networks that are guessing at `now_ms`, the worst first.
+    pub fn guessing_networks(&self, now_ms: u64) -> Result<Vec<GuessingNetwork>, QueryError> {
+        let (after, before) = window(now_ms);
+        let query = format!(
+            "SELECT network, count(DISTINCT target) AS names FROM failed_logins WHERE {IN_WINDOW}
+             GROUP BY network HAVING names >= ?3 ORDER BY names DESC, network LIMIT ?4"
+        );
+        Ok(self.find_all(&query, (after, before, GUESSED_NAMES_MIN, GUESSING_NETWORKS_MAX), |row| {
+            Ok(GuessingNetwork { network: row.get(0)?, names: u64_at(row, 1)? })
+        })?)
+    }
+
+    /// If a change of the second factor has logged `device` out, says which one. The state keeps no reason for a logout,
+    /// but it happens in the same log entry as the change, and so at the same time.
+    pub fn factor_revocation(&self, device: u64) -> Result<Option<Revocation>, QueryError> {
+        let query = "SELECT user, revoked_ms FROM devices WHERE id = ?1 AND revoked_ms IS NOT NULL";
+        let found = self.find_one(query, [sql(device)], |row| Ok((u64_at(row, 0)?, u64_at(row, 1)?)))?;
+        let Some((user, revoked_ms)) = found else { return Ok(None) };
+        for (event, revocation) in [
+            (SecurityEvent::FactorEnrolled, Revocation::FactorEnrolled),
+            (SecurityEvent::FactorReset, Revocation::FactorReset),
+        ] {
+            if records::value(&self.connection, user, SecurityEvent::TIMES, event.number())? == revoked_ms {
+                return Ok(Some(revocation));
+            }
+        }
+        Ok(None)
     }
 }

@@ -13,6 +13,7 @@ pub mod records;
 pub(super) mod rooms;
 pub mod roster;
 pub(super) mod rows;
+pub(super) mod sign_in;
 pub mod usage;
 pub(super) mod webhooks;
 pub(super) mod writers;

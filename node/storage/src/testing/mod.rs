@@ -18,7 +18,7 @@ use wire::limits::{ITEMS_PER_REQUEST_MAX, RUN_COMMANDS_MAX};
 use wire::replication::command::{Batch, CLUSTER_VERSION, Command, Outcome, Run, Writer};
 use wire::replication::encode;
 use wire::replication::entry::{Entry, LogId, Payload};
-use wire::replication::op::{Auth, RawOp};
+use wire::replication::op::{Auth, RawOp, tag_of};
 use wire::v2::request::REQUESTS;
 use wire::v2::room::{Role, Room};
 use wire::v2::rule::Effect;
@@ -73,6 +73,10 @@ pub fn encode_commands(commands: &[Command<'_>]) -> Vec<u8> {
 
 /// Encodes a batch with one run per item, as an entry carries it.
 pub fn encode_batch(time_ms: u64, runs: &[(Writer, u64, &[Command<'_>])]) -> Vec<u8> {
+    encode_batch_at(CLUSTER_VERSION, time_ms, runs)
+}
+
+fn encode_batch_at(cluster_version: u16, time_ms: u64, runs: &[(Writer, u64, &[Command<'_>])]) -> Vec<u8> {
     let encoded: Vec<Vec<u8>> = runs.iter().map(|(_, _, commands)| encode_commands(commands)).collect();
     let runs = runs
         .iter()
@@ -84,7 +88,7 @@ pub fn encode_batch(time_ms: u64, runs: &[(Writer, u64, &[Command<'_>])]) -> Vec
             commands: bytes,
         })
         .collect();
-    encode(&Batch { cluster_version: CLUSTER_VERSION, time_ms, runs })
+    encode(&Batch { cluster_version, time_ms, runs })
 }
 
 /// Encodes a batch of one run from number 1, at the given cluster version.
@@ -112,6 +116,8 @@ pub fn tamper(path: &Path, sql: &str) {
 pub struct Machine {
     pub db: StateDb,
     pub next_index: u64,
+    /// Cluster version of the next entries.
+    pub cluster_version: u16,
     next_seq: u64,
     /// Last sequence number that [`Machine::write`] has used, by user.
     last_seqs: BTreeMap<u64, u64>,
@@ -126,7 +132,14 @@ impl Machine {
     }
 
     pub fn on(db: StateDb) -> Machine {
-        Machine { db, next_index: 0, next_seq: 1, last_seqs: BTreeMap::new(), ahead_ms: 0 }
+        Machine {
+            db,
+            next_index: 0,
+            cluster_version: CLUSTER_VERSION,
+            next_seq: 1,
+            last_seqs: BTreeMap::new(),
+            ahead_ms: 0,
+        }
     }
 
     /// A state in memory in which these users have signed up, and their ids.
@@ -155,7 +168,7 @@ impl Machine {
 
     /// Applies one batch of one run.
     pub fn run(&mut self, writer: Writer, first_seq: u64, commands: &[Command<'_>]) -> Vec<Outcome> {
-        let batch = encode_batch(self.time_ms(), &[(writer, first_seq, commands)]);
+        let batch = encode_batch_at(self.cluster_version, self.time_ms(), &[(writer, first_seq, commands)]);
         self.payload(Payload::Batch(&batch)).unwrap().outcomes.remove(0)
     }
 
@@ -178,7 +191,9 @@ impl Machine {
     /// Applies a write from the device of `user` as a v2 client makes it: with the next sequence number if it is an
     /// idempotent write.
     pub fn write(&mut self, user: u64, op: EncodedOp) -> Outcome {
-        let row = REQUESTS.iter().find(|row| row.log == Some(op.raw().tag));
+        // The request `administer` has two ops.
+        let tag = if op.raw().tag == tag_of("restore_access") { tag_of("administer") } else { op.raw().tag };
+        let row = REQUESTS.iter().find(|row| row.log == Some(tag));
         if row.is_none_or(|row| row.rule.effect != Effect::IdempotentWrite) {
             return self.apply(as_device(user, op));
         }

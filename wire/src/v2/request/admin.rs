@@ -72,7 +72,7 @@ messages! {
 
     /// Content of [`Request::Administer`].
     Administer {
-        /// The [`AdminAct`](crate::v2::admin::AdminAct) to perform, as its number from 1 to 8.
+        /// The [`AdminAct`](crate::v2::admin::AdminAct) to perform, as its number: 1 to 8, 32 or 38.
         act: u64,
         /// Id of the affected account, if `act` applies to an account.
         user: u64,

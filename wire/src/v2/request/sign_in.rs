@@ -21,6 +21,30 @@ numbered! {
     }
 }
 
+numbered! {
+    /// Something that has happened to the second factor of an account, and that its owner should know about.
+    SecurityEvent {
+        /// Somebody has entered the right password, and then a wrong code.
+        WrongCode = 1,
+        /// The second factor was turned on or replaced. All other devices were logged out.
+        FactorEnrolled = 2,
+        /// The second factor was turned off with a right code.
+        FactorRemoved = 3,
+        /// An administrator or operator has removed the second factor. All devices were logged out.
+        FactorReset = 4,
+    }
+}
+
+impl SecurityEvent {
+    /// Name of the synced table whose [`Record`](crate::v2::item::Record)s map the number of each event to the time at
+    /// which it last happened, in milliseconds since 1970, UTC.
+    pub const TIMES: &'static str = "security_events";
+
+    /// Name of the synced table that maps the number of each event to the id of the device that has caused it, if that
+    /// is known. That device need not warn its user. It changes before [`SecurityEvent::TIMES`] does.
+    pub const DEVICES: &'static str = "security_event_devices";
+}
+
 messages! {
     /// Content of [`Request::SignIn`].
     SignIn<'a> as OwnedSignIn {

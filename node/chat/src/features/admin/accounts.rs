@@ -8,15 +8,14 @@ use wire::replication::command::{AdminRefusal, Outcome, Refusal};
 use wire::replication::op::Auth;
 use wire::v2::admin::AdminAct;
 use wire::v2::room::Act;
-use wire::v2::{Code, request};
 
 use crate::admin::{Flags, InvitationFilter, Subject};
 use crate::features::accounts::{self, change_flags, require_other_admin};
 use crate::features::annotations::delete_message;
-use crate::features::audit::{self, may_administer, require_admin};
-use crate::features::reauthentication::require_recent_password;
+use crate::features::audit;
+use crate::features::powers::{may_administer, require_admin, require_password_in_0_1};
 use crate::features::rooms::timeline::add_notice;
-use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
+use crate::op::{Cost, Op};
 use crate::room::{RoomState, WebhookFilter};
 use crate::rule::{Context, Rejection, RuleResult, refuse, require};
 use crate::state::{Change, Lookup, MessageLocation, Rows, State, User};
@@ -54,23 +53,6 @@ pub enum Administer {
     },
 }
 
-impl Prepare for request::Administer {
-    fn prepare(&self) -> Result<EncodedOp, Invalid> {
-        let &request::Administer { user, report, .. } = self;
-        Ok(EncodedOp::new(&match AdminAct::from_number(self.act) {
-            Some(AdminAct::Promote) => Administer::SetAdmin { user, admin: true },
-            Some(AdminAct::Demote) => Administer::SetAdmin { user, admin: false },
-            Some(AdminAct::Suspend) => Administer::SetSuspended { user, suspended: true },
-            Some(AdminAct::Unsuspend) => Administer::SetSuspended { user, suspended: false },
-            Some(AdminAct::DeleteAccount) => Administer::Delete { user, with_messages: false },
-            Some(AdminAct::EraseAccount) => Administer::Delete { user, with_messages: true },
-            Some(AdminAct::DismissReport) => Administer::Resolve { report, delete: false },
-            Some(AdminAct::DeleteReported) => Administer::Resolve { report, delete: true },
-            Some(_) | None => return Err(Invalid::new(Code::Malformed, "act must be from 1 to 8")),
-        }))
-    }
-}
-
 impl Op for Administer {
     fn cost(&self) -> Cost {
         Cost::SMALL
@@ -92,7 +74,7 @@ impl Op for Administer {
             Administer::Delete { user, with_messages } => {
                 require_other_admin(state, user)?;
                 target(state, at, user)?;
-                require_recent_password(state, at)?;
+                require_password_in_0_1(state, at)?;
                 accounts::delete(state, at, user)?;
                 for sender in [user].into_iter().chain(state.webhooks(WebhookFilter::EverMadeBy(user))?) {
                     change_flags(state, sender, |flags| flags.erasing |= with_messages)?;
@@ -143,14 +125,14 @@ fn set_admin<S: State>(state: &mut S, at: Context, user: u64, admin: bool) -> Re
     }
     if admin {
         require(!flags.bot, AdminRefusal::IsBot)?;
-        require_recent_password(state, at)?;
+        require_password_in_0_1(state, at)?;
         // Whoever holds one of these links would become an administrator.
         state.write(&Change::InvitationsDropped(InvitationFilter::ResetOf(user)))?;
         state.write(&Change::InvitationsDropped(InvitationFilter::FirstAdmin))?;
     } else {
         require(at.user == user || outranks(state, at.user, flags)?, AdminRefusal::NeedsOperator)?;
         require_other_admin(state, user)?;
-        require_recent_password(state, at)?;
+        require_password_in_0_1(state, at)?;
         state.write(&Change::InvitationsDropped(InvitationFilter::MadeBy(user)))?;
     }
     let promoted_ms = if admin { next_promotion_ms(state, at)? } else { 0 };
@@ -166,7 +148,7 @@ fn set_suspended<S: State>(state: &mut S, at: Context, user: u64, suspended: boo
         return Ok(());
     }
     if flags.admin {
-        require_recent_password(state, at)?;
+        require_password_in_0_1(state, at)?;
     }
     accounts::set_suspended(state, at, user, suspended)?;
     Ok(audit::record(state, at, if suspended { AdminAct::Suspend } else { AdminAct::Unsuspend }, Subject::user(user))?)

@@ -20,8 +20,10 @@ use super::accounts::target;
 use crate::admin::{Invitation, InvitationFilter, Subject};
 use crate::credential::StoredCredential;
 use crate::features::accounts::{require_local, set_password};
-use crate::features::audit::{self, may_administer, require_admin};
-use crate::features::reauthentication::require_recent_password;
+use crate::features::audit;
+use crate::features::powers::{
+    Harmless, Power, may_administer, require_admin, require_admin_for, require_password_in_0_1,
+};
 use crate::features::rooms::roles;
 use crate::features::rooms::settings::Settings;
 use crate::features::signup::may_invite;
@@ -103,15 +105,16 @@ impl Op for Invite {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        require_admin(state, at)?;
         let Invite { ref digest, uses, mut valid_ms, user, .. } = *self;
         if uses == 0 {
+            require_admin_for(state, at, Power::Harmless(Harmless::RevokeInvitation), AdminRefusal::NeedsAdmin)?;
             if let Some(found) = state.invitation(digest)?.filter(|found| found.uses > 0) {
                 state.write(&Change::InvitationsDropped(InvitationFilter::Digest(digest)))?;
                 audit::record(state, at, AdminAct::RevokeInvitation, Subject::user(found.user))?;
             }
             return Ok(Outcome::Done);
         }
+        require_admin(state, at)?;
         require(state.invitation(digest)?.is_none(), Refusal::Malformed)?;
         if user == 0 {
             self.check_invitation(state, at)?;
@@ -120,7 +123,7 @@ impl Op for Invite {
             let flags = target(state, at, user)?.flags;
             require(!flags.bot, AdminRefusal::IsBot)?;
             require_local(state, user)?;
-            require_recent_password(state, at)?;
+            require_password_in_0_1(state, at)?;
             if at.user != 0 {
                 valid_ms = valid_ms.min(RESET_VALID_MS_MAX);
             }

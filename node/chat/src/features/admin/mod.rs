@@ -1,5 +1,6 @@
 //! Administration (docs/adr/0049).
 //!
+//! * [`access`]: resets of second factors, and the end of paused logins.
 //! * [`accounts`]: promotion, suspension and deletion of accounts, and the resolution of reports.
 //! * [`bots`]: accounts with a token in place of a password.
 //! * [`invitations`]: invitations, password reset links, and the link that creates the first administrator.
@@ -9,13 +10,16 @@
 //! Invariants: every write of an administrator or operator that changes something adds a row to the audit log. No
 //! administrator can take over, suspend or remove another one. An invitation is void once its maker has lost the role.
 
+pub mod access;
 pub mod accounts;
 pub mod bots;
 pub mod invitations;
 pub mod names;
 pub mod policy;
 pub mod reports;
+mod request;
 
+pub use access::RestoreAccess;
 pub use accounts::Administer;
 pub use bots::SetBot;
 pub use invitations::{AcceptInvitation, Invite, ResetPassword, SetUp};

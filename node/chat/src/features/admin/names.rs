@@ -11,8 +11,8 @@ use wire::v2::{Code, request};
 use super::accounts::{account, outranks};
 use crate::admin::Subject;
 use crate::features::accounts::refuse_webhook;
-use crate::features::audit::{self, may_administer, require_admin};
-use crate::features::reauthentication::require_recent_password;
+use crate::features::audit;
+use crate::features::powers::{may_administer, require_admin, require_password_in_0_1};
 use crate::features::settings::SetNickname;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::rule::{Context, Rejection, RuleResult, key_is_bounded, name_is_bounded, require};
@@ -84,7 +84,7 @@ impl Op for Rename<'_> {
             Rename::Account { user, username, keys, ref nickname } => {
                 let before = account(state, user)?;
                 require(at.user == user || outranks(state, at.user, before.flags)?, AdminRefusal::NeedsOperator)?;
-                require_recent_password(state, at)?;
+                require_password_in_0_1(state, at)?;
 
                 if before.name != username {
                     set_username(state, at, user, username, keys)?;
@@ -103,7 +103,7 @@ impl Op for Rename<'_> {
 }
 
 /// Changes the user name of an account, unless another account has or has recently had a colliding name.
-fn set_username<S: State>(
+pub(crate) fn set_username<S: State>(
     state: &mut S,
     at: Context,
     user: u64,

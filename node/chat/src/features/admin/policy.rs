@@ -7,8 +7,8 @@ use wire::v2::admin::{AdminAct, Setting, shortens_retention};
 use wire::v2::{Code, request};
 
 use crate::admin::Subject;
-use crate::features::audit::{self, may_administer, require_admin};
-use crate::features::reauthentication::require_recent_password;
+use crate::features::audit;
+use crate::features::powers::{may_administer, require_admin, require_password_in_0_1};
 use crate::features::rooms::settings::set_retention;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::room::RoomState;
@@ -59,7 +59,7 @@ impl Op for SetPolicy {
         }
         require_admin(state, at)?;
         if setting == Setting::MessageDays && shortens_retention(state.setting(setting)?, value) {
-            require_recent_password(state, at)?;
+            require_password_in_0_1(state, at)?;
         }
         let room = if setting == Setting::DefaultRoom { value } else { 0 };
         if room != 0 {

@@ -12,9 +12,10 @@ use super::members::{is_small, new_member, pass_ownership, resize};
 use super::timeline::{add_notice, set_membership};
 use crate::admin::Subject;
 use crate::features::accounts;
-use crate::features::audit::{self, is_admin};
+use crate::features::audit;
 use crate::features::blocks::refuse_if_blocked;
 use crate::features::pins::UNREAD;
+use crate::features::powers::{Power, require_admin_for, sees_all_rooms};
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
 use crate::room::{Membership, Room, RoomState};
 use crate::rule::{Context, Rejection, RuleResult, require};
@@ -60,8 +61,8 @@ impl Op for SetRole {
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         let id = self.room;
         let own = state.membership(self.room, at.user)?;
-        let is_admin = is_admin(state, at.user)?;
-        let Some(room) = state.room(id)?.filter(|room| room.public || own.is_some() || is_admin) else {
+        let sees_all_rooms = sees_all_rooms(state, at.user)?;
+        let Some(room) = state.room(id)?.filter(|room| room.public || own.is_some() || sees_all_rooms) else {
             return Err(Rejection::Refused(Refusal::NoSuchConversation));
         };
         require(room.state != RoomState::Gone, RoomRefusal::Deleted)?;
@@ -80,7 +81,8 @@ impl Op for SetRole {
                 self.check_other(state, &room, (at.user, own), (user, was.role))
             };
             let changes = match checked {
-                Err(Rejection::Refused(Refusal::Room(why))) if is_admin && is_missing_role(&why) => {
+                Err(Rejection::Refused(Refusal::Room(why))) if is_missing_role(&why) => {
+                    require_admin_for(state, at, Power::Sensitive, why)?;
                     let changes = self.check_as_admin(state, &room, at.user, (user, was.role))?;
                     overruled.extend(changes.then_some(user));
                     changes

@@ -17,9 +17,10 @@ use super::roles::check_new_member;
 use super::timeline::{add_notice, enter, set_membership};
 use crate::admin::Subject;
 use crate::features::accounts;
-use crate::features::audit::{self, is_admin};
+use crate::features::audit;
 use crate::features::blocks::refuse_if_blocked;
 use crate::features::pins::UNREAD;
+use crate::features::powers::{Harmless, Power, require_admin_for, sees_all_rooms};
 use crate::features::reauthentication::require_recent_password;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
 use crate::room::{Membership, Retention, Room, RoomState};
@@ -119,8 +120,9 @@ impl Op for CreateRoom<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        let may_create = state.setting(Setting::RoomCreation)? == 0 || is_admin(state, at.user)?;
-        require(may_create, AdminRefusal::RoomCreation)?;
+        if state.setting(Setting::RoomCreation)? != 0 {
+            require_admin_for(state, at, Power::Harmless(Harmless::CreateRoom), AdminRefusal::RoomCreation)?;
+        }
         let mut others: Vec<u64> = self.users.iter().copied().filter(|user| *user != at.user).collect();
         others.sort_unstable();
         others.dedup();
@@ -187,8 +189,10 @@ impl Op for ConfigureRoom<'_> {
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         let id = self.room;
-        let (was, own, is_admin) = manage(state, id, at.user)?;
-        require(own >= Role::Moderator || is_admin, RoomRefusal::NeedsModerator)?;
+        let (was, own) = manage(state, id, at.user)?;
+        if own < Role::Moderator {
+            require_admin_for(state, at, Power::Sensitive, RoomRefusal::NeedsModerator)?;
+        }
         require(self.seen == was.changed, RoomRefusal::Outdated)?;
         let last_number = state.last_number(id)?;
         let mut room = self.settings.map_or_else(Room::default, |settings| settings.replace(&was, last_number));
@@ -201,7 +205,9 @@ impl Op for ConfigureRoom<'_> {
         }
         let only_topic = room == Room { topic: room.topic.clone(), ..Room::clone(&was) };
         let is_own_right = own == Role::Owner || (own == Role::Moderator && only_topic);
-        require(is_own_right || is_admin, RoomRefusal::NeedsOwner)?;
+        if !is_own_right {
+            require_admin_for(state, at, Power::Sensitive, RoomRefusal::NeedsOwner)?;
+        }
         require(was.state == RoomState::Live || room.state != RoomState::Archived, RoomRefusal::Archived)?;
 
         if !is_own_right {
@@ -235,20 +241,22 @@ impl Op for ConfigureRoom<'_> {
     }
 }
 
-/// A room, the role of `user` in it, and whether the user is an administrator. Only administrators need not be members.
-pub(crate) fn manage<S: State>(state: &S, id: u64, user: u64) -> Result<(Arc<Room>, Role, bool), Rejection<S::Error>> {
-    if !is_admin(state, user)? {
-        return enter(state, id, user).map(|(room, own)| (room, own.role, false));
+/// A room, and the role of `user` in it. Only administrators need not be members.
+pub(crate) fn manage<S: State>(state: &S, id: u64, user: u64) -> Result<(Arc<Room>, Role), Rejection<S::Error>> {
+    if !sees_all_rooms(state, user)? {
+        return enter(state, id, user).map(|(room, own)| (room, own.role));
     }
     let room = state.room(id)?.ok_or(Rejection::Refused(Refusal::NoSuchConversation))?;
     require(room.state != RoomState::Gone, RoomRefusal::Deleted)?;
-    Ok((room, state.membership(id, user)?.map_or(Role::Out, |own| own.role), true))
+    Ok((room, state.membership(id, user)?.map_or(Role::Out, |own| own.role)))
 }
 
 /// Sets the retention period of a room. It deletes other people's messages, so it is always audited.
 pub(crate) fn set_retention<S: State>(state: &mut S, at: Context, id: u64, days: u64) -> RuleResult<S> {
-    let (was, own, is_admin) = manage(state, id, at.user)?;
-    require(own == Role::Owner || is_admin, RoomRefusal::NeedsOwner)?;
+    let (was, own) = manage(state, id, at.user)?;
+    if own != Role::Owner {
+        require_admin_for(state, at, Power::Sensitive, RoomRefusal::NeedsOwner)?;
+    }
     if was.retention.days == days {
         return Ok(Outcome::Done);
     }

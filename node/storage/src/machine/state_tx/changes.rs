@@ -13,11 +13,12 @@ use wire::v2::room::Act;
 use super::Tx;
 use crate::tables::rows::{Prepared as _, sql};
 use crate::tables::usage::{CHARGE, charge_at};
-use crate::tables::{admin, details, expiry, files, imports, records, rooms, webhooks};
+use crate::tables::{admin, details, expiry, files, imports, records, rooms, sign_in, webhooks};
 
 impl Tx<'_> {
     pub(super) fn delete_user(&mut self, id: u64, time_ms: u64, changed: u64) -> rusqlite::Result<()> {
         webhooks::remove(self.connection, id)?;
+        sign_in::forget_source(self.connection, id)?;
         self.connection.write(
             "UPDATE users SET deleted_ms = ?2, password_hash = NULL, second_factor = NULL, picture = 0, status = '',
              changed = max(changed, ?3), shown = max(shown, ?3)

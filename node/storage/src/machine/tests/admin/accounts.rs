@@ -151,7 +151,6 @@ fn takeover_and_destruction_need_a_recent_password() {
     for write in &writes {
         assert_eq!(f.write(ann, write.clone()), no(AdminRefusal::NeedsPassword), "{write:?}");
     }
-    f.accept(ann, op(Administer::SetSuspended { user: cat, suspended: true }));
     f.apply(with_password(ann, prove));
     writes.into_iter().for_each(|write| f.accept(ann, write));
 }

@@ -29,6 +29,9 @@ const CREDENTIALS: [(&str, &str); 10] = [
     ("join_codes.hash", "true"),
 ];
 
+/// A reservation ends with any new credential of its account, so it lasts exactly as long as passwords do.
+const RESERVATIONS: &str = "directory_reservations.key";
+
 /// Keys of servers, which `members remove`, `ca rotate` and `web rotate` replace.
 const SERVER_KEYS: &str = "node_keys.key authorities.certificate cluster_records.value";
 
@@ -41,7 +44,8 @@ const NO_CREDENTIALS: &str = "audit.room_name conversations.legacy_id details.co
     removed_nodes.by removed_nodes.name reports.reason reports.text reports.webhook rooms.name rooms.search rooms.topic
     skipped_numbers.life users.fold users.name users.nickname users.nickname_search users.search users.skeleton
     users.status pictures.jpeg details.new_mentions
-    webhook_keys.key";
+    webhook_keys.key failed_logins.target failed_logins.network known_networks.identity known_networks.network
+    source_names.login source_names.username source_names.nickname";
 
 /// A state with every kind of credential.
 fn with_credentials() -> Fixture {
@@ -94,8 +98,10 @@ fn revoke_all_leaves_no_credential() {
                  WHERE t.type = 'table' AND t.name NOT LIKE 'sqlite%' AND c.type <> 'INTEGER'";
     let columns: BTreeSet<String> =
         state.prepare(query).unwrap().query_map([], |row| row.get(0)).unwrap().flatten().collect();
-    let known =
-        [SERVER_KEYS, NO_CREDENTIALS].into_iter().flat_map(str::split_whitespace).chain(CREDENTIALS.map(|it| it.0));
+    let known = [RESERVATIONS, SERVER_KEYS, NO_CREDENTIALS]
+        .into_iter()
+        .flat_map(str::split_whitespace)
+        .chain(CREDENTIALS.map(|it| it.0));
     assert_eq!(columns, known.map(str::to_owned).collect(), "add a new column to one of the lists above");
 
     m.apply(Command::RevokeAll { keep_passwords: true });

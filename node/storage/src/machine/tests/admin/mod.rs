@@ -2,9 +2,12 @@
 
 mod accounts;
 mod credentials;
+mod directory;
 mod invitations;
 mod moderation;
+mod powers;
 mod retention;
+mod second_factors;
 
 use chat_state::features::{Administer, SetPolicy};
 use chat_state::op::{EncodedOp, Op};
@@ -36,6 +39,10 @@ impl Fixture {
 
     fn operate(&mut self, op: EncodedOp) -> Outcome {
         self.apply(as_operator(op))
+    }
+
+    fn reader(&self) -> StateReader {
+        StateReader::open(&self.directory.path().join("state.db")).unwrap()
     }
 
     /// Act, actor and affected user of the newest row of the audit log.

@@ -1,0 +1,44 @@
+-- What release 0.2.0 adds to the baseline schema. It follows the conventions of schema.sql.
+
+---- Sign-in (docs/adr/0070) ----
+
+-- Attempts at directory passwords that have failed, or whose result is not known yet.
+CREATE TABLE failed_logins (
+    -- The person's identity as in `users.password_hash`, or a short digest of a name that the directory does not know.
+    target    TEXT    NOT NULL,
+    -- 0 for the first attempt since the count was last reset.
+    position  INTEGER NOT NULL,
+    -- IPv4 address or IPv6 prefix of the client.
+    network   TEXT    NOT NULL,
+    time_ms   INTEGER NOT NULL,
+    -- Time of the target's newest attempt. All its rows expire together, as the count of a directory does.
+    last_ms   INTEGER NOT NULL,
+    -- 1 if no attempt is left for strangers after this one.
+    pauses    INTEGER NOT NULL,
+    PRIMARY KEY (target, position)
+) WITHOUT ROWID;
+CREATE INDEX failed_logins_by_network ON failed_logins (network, position);
+CREATE INDEX failed_logins_by_age ON failed_logins (last_ms);
+
+-- The last few networks from which the directory has accepted a person's password.
+CREATE TABLE known_networks (
+    identity  TEXT    NOT NULL,
+    network   TEXT    NOT NULL,
+    time_ms   INTEGER NOT NULL,
+    PRIMARY KEY (identity, network)
+) WITHOUT ROWID;
+
+-- A `chat_state::sign_in::SourceNames` for each external account whose names are known.
+CREATE TABLE source_names (
+    user      INTEGER PRIMARY KEY REFERENCES users (id),
+    login     TEXT    NOT NULL,
+    username  TEXT    NOT NULL,
+    nickname  TEXT    NOT NULL
+);
+
+-- Imported accounts that wait for the first directory login of their owners.
+CREATE TABLE directory_reservations (
+    -- The owner's id or login name in the directory, in lower case.
+    key   TEXT    PRIMARY KEY,
+    user  INTEGER NOT NULL UNIQUE REFERENCES users (id)
+) WITHOUT ROWID;
