@@ -269,7 +269,9 @@ impl Cluster {
         let is_old = rng.u8(..8) == 0 && !has_everything;
         // Races need a dense workload, so half of the clusters have all of it. Alternating puts some into any 100 seeds.
         let rooms = seed.is_multiple_of(2);
-        let cluster_version = CLUSTER_VERSION - u16::from(is_old);
+        // An old cluster runs the previous release, or else version 0, which also lacks some writes of ordinary users.
+        let old_version = if seed % 16 < 8 { 0 } else { CLUSTER_VERSION - 1 };
+        let cluster_version = if is_old { old_version } else { CLUSTER_VERSION };
         let admin = has_everything || (rooms && is_old);
         // In the other half, a run has time for files. The scrub then reads all of them every second or two.
         let (files, scale) = (!rooms, small_tunables(rng, admin));

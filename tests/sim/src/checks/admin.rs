@@ -9,7 +9,8 @@ use anyhow::{Context, Result, ensure};
 use chat_state::admin::{Flags, Invitation};
 use chat_state::features::accounts::Rehash;
 use chat_state::features::{
-    AddWebhook, DeleteAccount, DeleteMessages, Forward, Register, ResetPassword, SetPassword, SetRole, Signup,
+    AddWebhook, ClaimReservation, DeleteAccount, DeleteMessages, Forward, Register, ResetPassword, SetPassword,
+    SetRole, Signup,
 };
 use wire::replication::command::Command;
 use wire::replication::op::Auth;
@@ -19,6 +20,7 @@ use wire::v2::room::Role;
 use super::messages::Position;
 use super::rooms::Rooms;
 use super::rows::{Audit, Commands, Login, Posted, Row, audits, has_import};
+use super::sign_in::SignIns;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
@@ -65,6 +67,7 @@ pub(crate) struct Administration {
     devices: BTreeMap<u64, u64>,
     policy: BTreeMap<Setting, u64>,
     imports: BTreeSet<[u8; 32]>,
+    sign_ins: SignIns,
 }
 
 /// The rows of whole commands ([`super::rows::groups`]), and what is known about their origin.
@@ -216,11 +219,12 @@ impl Administration {
                 group.require_audit(&[AdminAct::DismissReport, AdminAct::DeleteReported], 0, &self.admins())?;
             }
             Row::Audit(audit) => {
-                if audit.act == AdminAct::Rename {
+                if matches!(audit.act, AdminAct::Rename | AdminAct::ResumeLogins) {
                     group.require_audit(&[audit.act], 0, &self.admins())?;
                 }
                 self.audit.push(audit);
             }
+            Row::SignIn(ref row) => self.sign_ins.record(row, group.commands)?,
             Row::ImportBatch { digest } if self.imports.insert(digest) => {
                 group.require_audit(&[AdminAct::Import], 0, &[])?
             }
@@ -269,7 +273,11 @@ impl Administration {
             let owners = Vec::from_iter(members.filter(|(_, role)| *role == Role::Owner).map(|(user, _)| user));
             return group.require_audit(&[AdminAct::AddWebhook], id, &owners);
         } else {
-            return group.require_audit(&[AdminAct::AddAccount, AdminAct::AddBot], id, &self.admins());
+            return group.require_audit(
+                &[AdminAct::AddAccount, AdminAct::AddBot, AdminAct::Provision],
+                id,
+                &self.admins(),
+            );
         };
         ensure!(is_permitted, "sign-up follows the policy: {name} has an account, and the mode is {mode:?}");
         Ok(())
@@ -340,6 +348,9 @@ impl Administration {
         {
             ensure!(self.is_own(auth, id), "only its owner's login rehashes a password: user {id}");
             return Ok(());
+        } else if commands.writes::<ClaimReservation<'_>>().any(|(_, op)| op.identity.encode() == hash) {
+            self.sign_ins.claim(id)?;
+            group.require_audit(&[AdminAct::LinkAccount], id, &[])?;
         } else if !commands.writes::<SetPassword<'_>>().any(|(auth, _)| self.is_own(auth, id)) {
             group.require_audit(&[AdminAct::ReplaceBotToken, AdminAct::RevokeBotToken], id, &self.admins())?;
         }

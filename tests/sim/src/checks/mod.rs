@@ -13,5 +13,6 @@ pub(crate) mod push;
 pub(crate) mod revisions;
 pub(crate) mod rooms;
 pub(crate) mod rows;
+pub(crate) mod sign_in;
 pub(crate) mod visibility;
 pub(crate) mod web;

@@ -14,6 +14,7 @@ use wire::v2::admin::{AdminAct, Setting};
 use wire::v2::request::Block;
 
 use super::messages::Position;
+use super::sign_in::SignInRow;
 
 /// The commands of a log entry, whether or not they were refused.
 #[derive(Debug, Default)]
@@ -106,6 +107,7 @@ pub(crate) enum Row {
     ReportDropped { id: u64 },
     InvitationUsed { digest: [u8; 32], user: u64 },
     Audit(Audit),
+    SignIn(SignInRow),
     ImportBatch { digest: [u8; 32] },
     // The last row of a device's idempotent write, or of a node's run of commands.
     End { writer: u64 },
@@ -168,6 +170,10 @@ impl Row {
             Change::InvitationUsed { digest, user } => Row::InvitationUsed { digest: *digest, user },
             Change::ReportDropped(id) => Row::ReportDropped { id },
             Change::Audited(AuditRow { by, act, subject, .. }) => Row::Audit(Audit { by, act, subject }),
+            Change::LoginFailed { target, .. } => Row::SignIn(SignInRow::Attempt { target: target.into() }),
+            Change::FailedLoginsCleared(target) => Row::SignIn(SignInRow::Cleared { target: target.map(Into::into) }),
+            Change::ReservedForDirectory { user, .. } => Row::SignIn(SignInRow::Reserved { user }),
+            Change::PasswordEntered { device, time_ms } => Row::SignIn(SignInRow::PasswordEntered { device, time_ms }),
             Change::ImportAdvanced { digest, .. } => Row::ImportBatch { digest: *digest },
             Change::WriterMoved { writer, .. } => Row::End { writer: writer.device },
             _ => return None,

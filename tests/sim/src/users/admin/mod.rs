@@ -5,6 +5,7 @@
 //! * [`import`]: the batches of an import, whose old messages can expire.
 //! * [`actions`]: what administrators and other users try to do.
 //! * [`session`]: a raw session that does it, and checks who is refused.
+//! * [`sources`]: the writes that follow logins at a directory or provider.
 //! * [`links`]: guests who race for invitations and reset links.
 
 mod accounts;
@@ -13,6 +14,7 @@ mod import;
 mod links;
 mod operator;
 mod session;
+mod sources;
 
 use anyhow::{Result, anyhow, ensure};
 use client_core::command::Command;
@@ -63,6 +65,7 @@ pub(crate) fn start(seed: u64, cluster: Cluster) -> Vec<Process> {
         ("user", session::visit_as_user),
         ("guest", links::visit),
         ("operator", operator::visit),
+        ("sources", sources::visit),
     ];
     let start = |(name, visit)| {
         let mut rng = rng.fork();
