@@ -9,31 +9,16 @@ import { createServer } from "node:tls";
 
 import { generateKeyPair } from "jose";
 
-import { Client, PASSWORD, PHONE, conversations, defer, logIn, look, passwordHash, program, run, signUp, startBrowser, startCluster, temporaryDirectory, waitFor } from "./harness.js";
+import { Client, PASSWORD, PHONE, conversations, defer, logIn, look, passwordHash, program, signUp, startBrowser, startCluster, temporaryDirectory, waitFor } from "./harness.js";
 import { startWindow } from "./support/desktop.js";
 import { enterLan, setNames } from "./support/lan.js";
+import { ENROLMENT_NEEDED, OTP_NEEDED, PASSWORD_NEEDED, WRONG, account, bind, button, enter, newChat, otp, signIn } from "./support/sign_in.js";
 import { BASE, SECRET, makeFiles, startProvider, startSamba, startSlapd } from "./support/sources.js";
 
 await enterLan();
 await setNames([]);
 
-const [WRONG, OTP_NEEDED, ENROLMENT_NEEDED] = [{ code: 101 }, { code: 236 }, { code: 237 }];
 const password = passwordHash(PASSWORD);
-const button = (page, name) => page.getByRole("button", { name, exact: true });
-const otp = async (secret, steps = 0) => (await run("oathtool", ["--totp", "--base32", `--now=${steps * 30} seconds`, secret])).trim();
-const account = async (node, name) => (await node.command("account", "list")).accounts.find(({ username }) => username === name);
-const signIn = async (t, node, content, how = "sign_in") => Client.connect(t, node).then(async (client) => Object.assign(client, await client.ask(how, content)));
-const bind = (t, node, username, more) => signIn(t, node, { method: 1, username, password: SECRET, ...more });
-
-async function newChat(t, link) {
-  const profile = await temporaryDirectory(t);
-  return async (words, input) => JSON.parse(await run(program("chat"), ["--data-dir", profile, "--connect", link, "--json", "--password-stdin", ...words], { input }));
-}
-
-async function enter(page, label, text) {
-  await page.getByLabel(label, { exact: true }).and(page.locator("input")).fill(text);
-  await page.keyboard.press("Enter");
-}
 
 async function legacyRefusal(node, username) {
   const socket = connect(node.port, node.listenHost);
@@ -89,7 +74,7 @@ test("OpenLDAP", async (t) => {
     await Promise.all([["ann", { password: "" }], ["*"], ["an*"], ["a)(uid=*"], ["ann\0"]].map((args) => assert.rejects(bind(t, node, ...args), WRONG)));
     await Promise.allSettled(["cy", "CY", " cy", "Cy", "cY", "x\\cy"].map((name) => bind(t, node, name, { password: "guess" })));
     await assert.rejects(bind(t, other, "cy"), /too many wrong passwords/);
-    await assert.rejects(bind(t, other, "cy  "), WRONG);
+    await assert.rejects(bind(t, other, "cy  "), /too many wrong passwords/);
     assert.equal(slapd.process.stderrText.match(/BIND dn="uid=cy/g).length, 3);
   });
 
@@ -215,6 +200,31 @@ test("OpenID Connect", async (t) => {
     await waitFor("three devices", async () => (await window.press("Return"), await account(node, "annie")).devices === 3);
   });
 
+  await t.test("the provider's cookie does not confirm a password", async (t) => {
+    await node.command("account", "promote", "annie");
+    const client = await Client.connect(t, node);
+    const logIn = async (forged, reauthenticate) => {
+      provider.forged = forged;
+      const challenge = await client.ask("challenge", { url: `${cluster.url}/`, reauthenticate });
+      const url = new URL(challenge.url);
+      assert.equal(url.searchParams.get("max_age") === "0", reauthenticate);
+      // Whoever sits at the browser can remove the parameters that make the provider ask.
+      if (reauthenticate) ["max_age", "prompt"].forEach((name) => url.searchParams.delete(name));
+      const back = new URL((await page.request.get(url.href, { maxRedirects: 0, ignoreHTTPSErrors: true })).headers().location);
+      return signIn(t, node, { method: 2, password: back.searchParams.get("code"), verifier: challenge.secret, url: `${cluster.url}/` });
+    };
+    const anHourAgo = Math.floor(Date.now() / 1000) - 3600;
+    for (const [forged, reauthenticate] of [[undefined, true], [{ auth_time: anHourAgo }, false]]) {
+      const session = await logIn(forged, reauthenticate);
+      await assert.rejects(session.ask("login_link"), PASSWORD_NEEDED);
+      await assert.rejects(session.write("administer", { act: 1, user: 1 }), PASSWORD_NEEDED);
+      await session.ask("logout");
+    }
+    const session = await logIn(undefined, false);
+    await session.write("administer", { act: 1, user: 1 });
+    await session.ask("logout");
+  });
+
   await t.test("logins expire only while the provider answers", async () => {
     let [{ handle }, requests] = [provider, 0];
     provider.handle = (_, response) => response.writeHead(503).end(`${requests++}`);
@@ -245,6 +255,7 @@ test("two-factor authentication", async (t) => {
   await enter(page, "Password", PASSWORD);
   const { secret, codes } = await enrol(page);
   await assert.rejects(earlier.ask("devices"));
+  assert.match(JSON.stringify(await node.command("audit")), /ann turned on two-factor authentication/);
 
   await t.test("a code that is sent to two nodes at once logs in once", async () => {
     for (const code of [await otp(secret, 1), codes.pop().toUpperCase()]) {

@@ -23,13 +23,14 @@ export class Client {
   #lastSeq = 0;
   #pipeline;
 
-  /** Connects to a node and greets it. */
-  static async connect(t, node) {
+  /** Connects to a node and greets it. `localAddress` is the loopback address to come from, if it matters. */
+  static async connect(t, node, localAddress) {
     const client = new Client();
-    client.#socket = connect({ host: node.listenHost, port: node.port, noDelay: true });
+    client.#socket = connect({ host: node.listenHost, port: node.port, localAddress, noDelay: true });
     defer(t, () => client.close());
     await once(client.#socket, "connect");
     // `close` follows every error, and fails the pending requests.
+    client.#socket.on("error", () => {});
     const lines = createInterface({ input: client.#socket }).on("error", () => {});
     lines.on("line", (line) => client.#receive(JSON.parse(line)));
     client.#socket.on("close", () => {

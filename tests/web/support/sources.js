@@ -29,15 +29,21 @@ export async function makeFiles(t) {
 const setter = (source, defaults) => (node, changes) =>
   node.command("sign-in", source, "set", ...Object.entries({ ...defaults, ...changes }).flatMap(([name, values]) => [values].flat().map((value) => `--${name}=${value}`)));
 
-/** Starts OpenLDAP with these people. Like Active Directory, it accepts an empty password as an anonymous bind. */
+/**
+ * Starts OpenLDAP with these people. Like Active Directory, it accepts an empty password as an anonymous bind, and locks an
+ * account after eight wrong passwords. Its own certificate also works as a client certificate.
+ */
 export async function startSlapd(t, names) {
   const file = await makeFiles(t);
   const lines = ["core", "cosine", "inetorgperson"].map((schema) => `include /etc/ldap/schema/${schema}.schema`);
   lines.push(`TLSCertificateFile ${file("cert")}`, `TLSCertificateKeyFile ${file("key")}`, "allow bind_anon_dn", "modulepath /usr/lib/ldap", "moduleload back_mdb");
-  await writeFile(file("conf"), [...lines, "database mdb", `suffix ${BASE}`, `directory ${file()}`, `rootdn cn=root,${BASE}`, "rootpw root", "dbnosync\n"].join("\n"));
+  lines.push(`TLSCACertificateFile ${file("ca")}`, "TLSVerifyClient try", "moduleload ppolicy");
+  const policy = `cn=policy,${BASE}`;
+  await writeFile(file("conf"), [...lines, "database mdb", `suffix ${BASE}`, `directory ${file()}`, `rootdn cn=root,${BASE}`, "rootpw root", "dbnosync", "overlay ppolicy", `ppolicy_default ${policy}\n`].join("\n"));
   const process = start(t, "slapd", ["-d", "stats", "-f", file("conf"), "-h", "ldap://127.0.0.1 ldaps://127.0.0.1"]);
   const modify = (input) => run("ldapmodify", ["-ax", "-H", "ldap://127.0.0.1", "-D", `cn=root,${BASE}`, "-w", "root"], { input });
   await waitFor("slapd", () => modify(`dn: ${BASE}\nobjectClass: domain`).catch(() => {}));
+  await modify(`dn: ${policy}\nobjectClass: device\nobjectClass: pwdPolicy\npwdAttribute: userPassword\npwdLockout: TRUE\npwdMaxFailure: 8`);
   const person = (name) => `dn: uid=${name},${BASE}\nobjectClass: inetOrgPerson\ncn: Dr ${name}\nsn: x\nuserPassword:: ${Buffer.from(SECRET).toString("base64")}`;
   await modify(["service", ...names].map(person).join("\n\n"));
   const set = setter("ldap", { preset: "openldap", url: "ldap://localhost", base: BASE, "bind-dn": `uid=service,${BASE}`, "password-file": file("secret"), "ca-file": file("ca"), name: "school" });
