@@ -387,15 +387,21 @@ fn export_state(node: RunningNode, file: &Path) -> Outcome {
             std::process::exit(FAILED.into());
         });
         let check_wal = disk.watch();
-        let (_, attached) =
+        let (exported, attached) =
             import_export::export::write(&state, io::stdout().lock(), || disk.check_stdout(1).and(check_wal()))?;
+        if let Some(warning) = exported.warning() {
+            terminal::complain(warning);
+        }
         if !attached.is_empty() {
             terminal::complain("warning: a pipe cannot hold the attached files. Name a file to export them too");
         }
         return Ok(code);
     }
-    let (counts, attached) = import_export::export::write_file(&state, file, &disk)?;
-    let mut text = format!("Exported {counts} to {}.", file.display());
+    let (exported, attached) = import_export::export::write_file(&state, file, &disk)?;
+    if let Some(warning) = exported.warning() {
+        terminal::complain(warning);
+    }
+    let mut text = format!("Exported {} to {}.", exported.counts, file.display());
     let mut missing = 0;
     if !attached.is_empty() {
         let from = Directory::of_node(&data, &identity(&data)?.cluster_id);
@@ -403,7 +409,7 @@ fn export_state(node: RunningNode, file: &Path) -> Outcome {
         missing = import_export::export::write_files(&attached, &from, &to)?;
         text.push_str(&format!(" The attached files are in {}.", to.display()));
     }
-    show(node.json, &counts, |_| text)?;
+    show(node.json, &exported, |_| text)?;
     if missing > 0 {
         let reason =
             format!("the export lacks {}, which this server does not have: see `{NODE} status`", counted(missing));

@@ -11,7 +11,7 @@ use node_storage::free_space::{DataDisk, NoSpace};
 use node_storage::query::StateReader;
 use node_storage::query::export::{ExportError, Line, MessageLine};
 
-use super::report::Counts;
+use super::report::{Counts, Exported};
 use crate::backup::destination::make_private_directory;
 use crate::os::no_follow;
 
@@ -32,14 +32,20 @@ pub fn write(
     state: &StateReader,
     output: impl Write,
     check_space: impl Fn() -> Result<(), NoSpace>,
-) -> Result<(Counts, Attached), ExportError> {
+) -> Result<(Exported, Attached), ExportError> {
     let mut output = BufWriter::new(output);
     let mut counts = Counts::default();
+    let mut second_factors = Vec::new();
     let mut attached = Vec::new();
     let mut lines = 0_u64;
     state.export(|line| {
         match line {
-            Line::Person(_) => counts.people += 1,
+            Line::Person(person) => {
+                counts.people += 1;
+                if person.withheld().is_some() {
+                    second_factors.push(person.name.clone());
+                }
+            }
             Line::Room(_) => counts.rooms += 1,
             Line::Direct { .. } => counts.direct_conversations += 1,
             Line::Message(MessageLine { files, .. }) => {
@@ -57,7 +63,7 @@ pub fn write(
         output.write_all(b"\n")
     })?;
     output.flush()?;
-    Ok((counts, attached))
+    Ok((Exported { counts, second_factors }, attached))
 }
 
 /// Writes an export of `state` to a new file that only its owner can read. After an error there is no such file.
@@ -65,14 +71,14 @@ pub fn write(
 /// # Errors
 /// See [`ExportError`]. It also fails if the attached files would not fit beside it.
 /// An existing file is never replaced, because it may be a key, a database or a backup.
-pub fn write_file(state: &StateReader, path: &Path, disk: &DataDisk) -> Result<(Counts, Attached), ExportError> {
+pub fn write_file(state: &StateReader, path: &Path, disk: &DataDisk) -> Result<(Exported, Attached), ExportError> {
     let file = File::options().write(true).create_new(true).mode(0o600).open(path);
     let file = file.map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))?;
     let check_wal = disk.watch();
-    let written = write(state, &file, || disk.check(path, 1).and(check_wal())).and_then(|(counts, attached)| {
+    let written = write(state, &file, || disk.check(path, 1).and(check_wal())).and_then(|(exported, attached)| {
         disk.check(path, attached.iter().map(|file| file.size).sum()).map_err(io::Error::other)?;
         file.sync_all()?;
-        Ok((counts, attached))
+        Ok((exported, attached))
     });
     if written.is_err() {
         // If the removal fails, the incomplete file normally lacks its last line, so an import rejects it.

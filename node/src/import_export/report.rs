@@ -36,6 +36,30 @@ fn counted(count: u64, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
+/// Result of `node export`.
+#[derive(Debug, Clone, Serialize)]
+pub struct Exported {
+    /// Numbers of the accounts, conversations and messages in the export.
+    #[serde(flatten)]
+    pub counts: Counts,
+    /// User names of the accounts that have a second factor, and whose passwords the export therefore withholds.
+    pub second_factors: Vec<String>,
+}
+
+impl Exported {
+    /// Tells the operator which accounts lose their second factor in an import, if there are any.
+    pub fn warning(&self) -> Option<String> {
+        if self.second_factors.is_empty() {
+            return None;
+        }
+        Some(format!(
+            "warning: an export cannot hold two-factor authentication. These accounts have it, so their passwords and \
+             directory links are left out too, and an import gives them reset links: {}",
+            self.second_factors.join(", ")
+        ))
+    }
+}
+
 /// Counts of the replies, reactions and other details that are imported together with the message texts.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 pub struct Kept {

@@ -189,6 +189,42 @@ pub struct PersonLine {
     pub deleted_ms: Option<u64>,
 }
 
+impl PersonLine {
+    /// The credential that the export has withheld, if the account has a second factor.
+    pub fn withheld(&self) -> Option<Withheld> {
+        let credential = self.password_hash.as_ref()?.as_deref();
+        [Withheld::Password, Withheld::DirectoryLink].into_iter().find(|kind| kind.placeholder() == credential)
+    }
+}
+
+/// The credential of an account with a second factor. An export has no second factors, so it withholds this credential
+/// too, which would otherwise open the imported account on its own.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Withheld {
+    /// The hash of a local password.
+    Password,
+    /// The link to an entry of the LDAP directory.
+    DirectoryLink,
+}
+
+impl Withheld {
+    /// The kind of `credential`.
+    pub fn of(credential: &StoredCredential) -> Withheld {
+        if matches!(credential, StoredCredential::Directory(_)) { Withheld::DirectoryLink } else { Withheld::Password }
+    }
+
+    /// The value that an export has in place of the credential.
+    ///
+    /// A key of its own would be clearer, but 0.1.0 rejects a file with an unknown key or version. It takes these
+    /// values for damaged hashes, so it names the account in its preview and gives it a reset link.
+    fn placeholder(self) -> StoredCredential<&'static str> {
+        StoredCredential::Argon2(match self {
+            Withheld::Password => "$argon2id$withheld$second-factor",
+            Withheld::DirectoryLink => "$argon2id$withheld$second-factor$directory",
+        })
+    }
+}
+
 /// A room that is not deleted.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -373,17 +409,24 @@ impl<'c> Export<'c> {
 
     fn people(&self, emit: Emit<'_>) -> Result<(), ExportError> {
         let query = format!(
-            "SELECT id, name, nickname, password_hash, view_limit, created_ms, deleted_ms, {FLAGS} FROM users ORDER BY id"
+            "SELECT id, name, nickname, password_hash, view_limit, created_ms, deleted_ms, second_factor IS NOT NULL,
+                 {FLAGS} FROM users ORDER BY id"
         );
         self.each(emit, &query, |row| {
-            let flags = flags_at(row, 7)?;
+            let flags = flags_at(row, 8)?;
             let deleted_ms = row.get::<_, Option<i64>>(6)?.map(i64::cast_unsigned);
             let is_live = deleted_ms.is_none();
+            let has_second_factor: bool = row.get(7)?;
+            let password_hash = match credential_at(row, 3)? {
+                Some(credential) if has_second_factor => Some(Withheld::of(&credential).placeholder().into_owned()),
+                Some(StoredCredential::Unset) | None => None,
+                Some(credential) => Some(credential),
+            };
             Ok(Some(Line::Person(PersonLine {
                 id: self.person_at(row, 0)?,
                 name: row.get(1)?,
                 nickname: row.get(2)?,
-                password_hash: credential_at(row, 3)?.filter(|credential| *credential != StoredCredential::Unset),
+                password_hash,
                 admin: is_live && flags.admin,
                 suspended: is_live && flags.suspended,
                 bot: flags.bot,
