@@ -18,6 +18,7 @@ use wire::v2::admin::Setting;
 use wire::{names, text};
 use zeroize::Zeroizing;
 
+use super::logins::{SourceLogin, UnmarkedFactors};
 use super::report::{Changes, Counts, Kept};
 use crate::slack::markup::replace_mentions;
 
@@ -38,6 +39,10 @@ pub(super) struct Dataset {
     /// Unhashed passwords in the form that clients send, by the person's number. Hashing is slow, so it is done only
     /// after the operator has confirmed the import.
     pub(super) passwords: BTreeMap<u64, Zeroizing<String>>,
+    /// The logins at the source that were not with a password alone, by the person's number.
+    pub(super) logins: BTreeMap<u64, SourceLogin>,
+    /// Why `logins` may lack people who had a second factor, if it may.
+    pub(super) unmarked_factors: Option<UnmarkedFactors>,
     pub(super) conversations: Vec<Conversation>,
     /// Stable keys of people and rooms, by their number. The import of a later export uses them to find what already
     /// exists. Only exports of Slack and Mattermost have such keys.

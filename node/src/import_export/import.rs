@@ -22,6 +22,7 @@ use super::attachments::{self, Attachments};
 use super::compare;
 use super::dataset::{Conversation, Dataset};
 use super::export::files_beside;
+use super::logins::Logins;
 use super::malformed::{Malformed, Problem};
 use super::plan::{DatasetKeys, Plan, assign_names};
 use super::readers::workspace::Export;
@@ -119,6 +120,7 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
     let resumed_at_percent = earlier.map(|earlier| earlier.position * 100 / items);
     let mut report = Imported { dry_run: args.dry_run, resumed_at_percent, ..describe(&mut data, had_accounts) };
     compare::subtract_known(&data, state, &mut report)?;
+    report.logins = Logins::of(&data, state, earlier)?;
     let signup = data.policy.get(&Setting::Signup).filter(|_| !had_accounts).copied();
     report.is_open_to_all = signup.unwrap_or(state.setting(Setting::Signup)?) == SignupMode::Open.number()
         && data.conversations.iter().any(|it| matches!(it, Conversation::Room(room) if room.public));

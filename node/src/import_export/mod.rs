@@ -8,6 +8,7 @@
 //! * [`readers`]: one reader for each input format. Each fills a [`dataset`], or fails with an error from [`malformed`].
 //! * [`archive`], [`attachments`]: access to the files in an export of Slack or Mattermost.
 //! * [`compare`]: finds the people, rooms and messages that earlier imports have already added.
+//! * [`logins`]: second factors and other ways of logging in that an import cannot carry over as they are.
 //! * [`plan`]: turns a dataset into the items of the import operation, and splits them into batches.
 //! * [`import`]: the import command, with its preview, its retries and the password reset links.
 //! * [`report`]: the output that the operator sees.
@@ -18,6 +19,7 @@ mod compare;
 mod dataset;
 pub mod export;
 pub mod import;
+pub mod logins;
 mod malformed;
 mod plan;
 mod readers;

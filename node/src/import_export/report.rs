@@ -6,6 +6,8 @@ use std::fmt::{self, Display, Write as _};
 use chat_state::features::import::Item;
 use serde::{Deserialize, Serialize};
 
+use super::logins::Logins;
+
 /// Most names, and most places of messages, that the text report lists for each kind of change. `--json` lists all.
 const NAMES_SHOWN_MAX: usize = 20;
 const MESSAGES_SHOWN_MAX: usize = 3;
@@ -153,6 +155,8 @@ pub struct Imported {
     pub policy: Vec<String>,
     /// Whether there are public rooms, and anybody may sign up.
     pub is_open_to_all: bool,
+    /// The people whose way of logging in changes.
+    pub logins: Logins,
     /// Everything in the file that the import had to change or omit.
     pub changes: Changes,
     /// Password reset links for the imported people who have no password.
@@ -192,6 +196,7 @@ impl Imported {
                 write!(text, "\n  and {} more, which --json lists", places.len() - shown).expect("text grows");
             }
         }
+        text.push_str(&self.logins.text());
         if self.is_open_to_all {
             text.push_str("\nWarning: anybody who reaches a server can sign up and read the public rooms. `policy set signup invitation` prevents that.");
         }
@@ -209,6 +214,7 @@ impl Imported {
             text = format!("Imported {}, with {}.", self.counts, self.kept);
             text.extend(self.changes.0.iter().map(|(kind, places)| format!("\n  {kind}: {}", places.len())));
         }
+        text.push_str(&self.logins.text());
         if !self.reset_links.is_empty() {
             text.push_str("\nThese people have no password. Give each their own link, which works once, for 30 days:");
         }

@@ -7,6 +7,7 @@ use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::Path;
 use std::process::Stdio;
 use std::thread;
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use data_encoding::HEXLOWER;
 use harness::cluster::{Cluster, Node, bare_command, json_answer, run_to_end};
@@ -15,7 +16,10 @@ use harness::{legacy_client, rooms, terminal, v2_client};
 use rusqlite::{Connection, OpenFlags};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
+use sign_in::totp::Secret;
 use wire::codec::Codec;
+use wire::v2::request::SignIn;
+use wire::v2::{Code, Request};
 
 /// A cluster with a default room and a link for the first administrator, as an operator starts it.
 fn new_cluster() -> Cluster {
@@ -78,6 +82,54 @@ fn export_import_and_export_give_the_same_lines() {
     assert_eq!(export(target), lines);
     let mut ann = legacy_client::Client::connect(target.address(), Codec::Json).unwrap();
     ann.login("ann").unwrap();
+}
+
+/// Sends a request that logs in, on a new connection. Returns the code of the refusal, if there is one.
+fn refusal_of(node: &Node, request: Request<'_>) -> Option<Code> {
+    let mut client = v2_client::Client::connect(node.address(), Codec::Samira2).unwrap();
+    client.authenticate(request).unwrap().err()
+}
+
+#[test]
+fn account_with_a_second_factor_is_named_and_gets_a_reset_link_in_place_of_its_password() {
+    let old = Cluster::start(1);
+    let new = Cluster::start(1);
+    let source = &old.nodes[0];
+    let target = &new.nodes[0];
+    let password = v2_client::password("shared");
+    for name in ["ann", "bob"] {
+        assert_eq!(refusal_of(source, v2_client::signup(name, &password)), None);
+    }
+    let secret = Secret([7; 20]);
+    let base32_secret = secret.to_base32();
+    let code = secret.code(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs());
+    let enrol =
+        SignIn { username: "ann", password: &password, otp: &code, secret: &base32_secret, ..SignIn::default() };
+    assert_eq!(refusal_of(source, Request::SignIn(enrol)), None);
+
+    let file = old.profile("export.jsonl");
+    let exported = source.cli(&["export", file.to_str().unwrap(), "--json"]);
+    assert_eq!(json_answer(&exported).unwrap()["second_factors"], json!(["ann"]));
+    let piped = source.cli(&["export"]);
+    for output in [&exported, &piped] {
+        let warning = String::from_utf8_lossy(&output.stderr);
+        assert!(warning.contains("two-factor authentication") && warning.contains(": ann"), "{warning}");
+    }
+
+    // 0.1.0 rejects unknown keys and versions, and treats this value as a damaged hash.
+    let lines = fs::read_to_string(&file).unwrap();
+    assert!(lines.starts_with(r#"{"type":"samira","version":1}"#), "{lines}");
+    assert!(lines.contains(r#""password_hash":"$argon2id$withheld$second-factor","created_ms""#), "{lines}");
+
+    let preview = target.cli_stdout(&["import", file.to_str().unwrap(), "--from", "samira", "--dry-run"]);
+    assert!(preview.contains("must turn it on again (1):\n  ann"), "{preview}");
+    let answer = import(target, &file, &["--from", "samira", "--yes"]).unwrap();
+    assert_eq!(answer["logins"]["second_factors"], json!(["ann"]));
+    assert_eq!(answer["changes"], json!({}));
+    assert_eq!(answer["reset_links"].as_array().unwrap().len(), 1);
+    assert_eq!(answer["reset_links"][0]["username"], "ann");
+    assert_eq!(refusal_of(target, v2_client::login("ann", &password)), Some(Code::BadCredentials));
+    assert_eq!(refusal_of(target, v2_client::login("bob", &password)), None);
 }
 
 #[test]

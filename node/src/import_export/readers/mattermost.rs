@@ -19,6 +19,7 @@ use super::workspace::{
 };
 use crate::import_export::archive::Archive;
 use crate::import_export::attachments::Source;
+use crate::import_export::logins::UnmarkedFactors;
 use crate::import_export::malformed::{Malformed, Problem, RecordError};
 use crate::slack::emoji::replace_names;
 use crate::slack::payload::{Message, items, text_of};
@@ -63,6 +64,7 @@ pub(in crate::import_export) fn read(path: &Path, now_ms: u64) -> Result<Export,
     }
     drop(input);
     reader.add_rooms();
+    reader.workspace.data.unmarked_factors = Some(UnmarkedFactors::Mattermost);
     reader.workspace.attachments.used.insert(main);
     Ok(reader.workspace.finish(&archive))
 }

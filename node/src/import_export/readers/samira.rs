@@ -11,7 +11,7 @@ use chat_state::message::{Details, Message, References};
 use chat_state::room::{Notice, Webhook};
 use data_encoding::HEXLOWER;
 use node_storage::query::export::{
-    BlobLine, FORMAT_VERSION, FileLine, Line, MemberLine, MessageLine, PersonLine, ROLES,
+    BlobLine, FORMAT_VERSION, FileLine, Line, MemberLine, MessageLine, PersonLine, ROLES, Withheld,
 };
 use wire::limits::{BLOCKS_PER_USER_MAX, MENTIONS_MAX, MESSAGE_TEXT_BYTES_MAX, VIEW_LIMIT_MAX};
 use wire::v2::admin::Setting;
@@ -22,6 +22,7 @@ use wire::v2::request::Notify;
 use wire::v2::room::{Act, Role};
 
 use crate::import_export::dataset::{Conversation, Dataset};
+use crate::import_export::logins::{SourceLogin, UnmarkedFactors};
 use crate::import_export::malformed::{LineError, Malformed, Problem};
 
 /// Longest line in bytes. A line holds at most one message, and JSON escaping can turn one byte of its text into six.
@@ -29,6 +30,10 @@ const LINE_BYTES_MAX: u64 = 7 * MESSAGE_TEXT_BYTES_MAX as u64;
 
 /// The first bytes of a file that gzip has compressed (RFC 1952).
 const GZIP_MAGIC: &[u8] = b"\x1f\x8b";
+
+/// The values of [`Setting::TwoFactor`] that require a second factor.
+const TWO_FACTOR_ADMINISTRATORS: u64 = 1;
+const TWO_FACTOR_EVERYBODY: u64 = 2;
 
 /// Reads and validates a whole export. `now_ms` is the time of the import, in milliseconds since 1970.
 pub(in crate::import_export) fn read(mut input: impl BufRead, now_ms: u64) -> Result<Dataset, Malformed> {
@@ -38,7 +43,10 @@ pub(in crate::import_export) fn read(mut input: impl BufRead, now_ms: u64) -> Re
         bytes.clear();
         reader.number += 1;
         let result = match input.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut bytes) {
-            Ok(0) if reader.has_ended => return Ok(reader.data),
+            Ok(0) if reader.has_ended => {
+                assume_required_factors(&mut reader.data);
+                return Ok(reader.data);
+            }
             Ok(0) => Err(LineError::Truncated.into()),
             Ok(length) if length as u64 == LINE_BYTES_MAX => Err(LineError::TooLong.into()),
             Ok(_) if reader.has_ended && bytes.trim_ascii().is_empty() => Ok(()),
@@ -46,6 +54,34 @@ pub(in crate::import_export) fn read(mut input: impl BufRead, now_ms: u64) -> Re
             Err(error) => Err(Problem::Io(error)),
         };
         result.map_err(|problem| Malformed::at(format_args!("line {}", reader.number), problem))?;
+    }
+}
+
+/// Handles an export that marks nobody as having a second factor, and so may be from 0.1.0, which had no such mark.
+///
+/// Everybody of whom the exported policy requires a second factor is assumed to have had one. If they kept their
+/// password, whoever knows it could enrol their own phone at the first login.
+fn assume_required_factors(data: &mut Dataset) {
+    if !data.logins.is_empty() {
+        return;
+    }
+    let level = data.policy.get(&Setting::TwoFactor).copied().unwrap_or(0);
+    for (number, person) in (1..).zip(&mut data.people) {
+        let withheld = match &person.password_hash {
+            Some(credential @ (StoredCredential::Argon2(_) | StoredCredential::Directory(_))) => {
+                Withheld::of(credential)
+            }
+            Some(StoredCredential::Unset | StoredCredential::Token(_) | StoredCredential::Provider(_)) | None => {
+                continue;
+            }
+        };
+        data.unmarked_factors = Some(UnmarkedFactors::MaybeOldExport);
+
+        let is_required = level == TWO_FACTOR_EVERYBODY || (level == TWO_FACTOR_ADMINISTRATORS && person.admin);
+        if is_required && !person.bot {
+            person.password_hash = None;
+            data.logins.insert(number, SourceLogin::SecondFactor(withheld));
+        }
     }
 }
 
@@ -224,7 +260,7 @@ impl Reader {
         )
     }
 
-    fn add_person(&mut self, person: PersonLine) -> Result<(), LineError> {
+    fn add_person(&mut self, mut person: PersonLine) -> Result<(), LineError> {
         require(person.id == self.data.people.len() as u64 + 1, LineError::IdOutOfSequence { kind: "people" })?;
         require(!person.name.is_empty(), LineError::Unnamed { kind: "person" })?;
         require(
@@ -236,6 +272,10 @@ impl Reader {
         require(latest_ms <= TIME_MS_MAX, LineError::OutOfRange { field: "a time" })?;
         if let Some(StoredCredential::Argon2(hash)) = &person.password_hash {
             require(hash.starts_with("$argon2id$"), LineError::InvalidPasswordHash)?;
+        }
+        if let Some(withheld) = person.withheld() {
+            person.password_hash = None;
+            self.data.logins.insert(person.id, SourceLogin::SecondFactor(withheld));
         }
         self.data.add_person(person);
         Ok(())

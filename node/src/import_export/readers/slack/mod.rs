@@ -13,7 +13,7 @@ use std::fmt::{self, Display};
 use std::io::Read as _;
 use std::path::Path;
 
-use node_storage::query::export::{PersonLine, RoomLine};
+use node_storage::query::export::{PersonLine, RoomLine, Withheld};
 use serde::de::{self, Deserializer as _, SeqAccess, Visitor};
 use serde_json::Value;
 use sha2::Digest as _;
@@ -27,6 +27,7 @@ use super::workspace::{
 };
 use crate::import_export::archive::Archive;
 use crate::import_export::attachments::Source;
+use crate::import_export::logins::SourceLogin;
 use crate::import_export::malformed::{ArchiveError, DownloadError, Malformed, RecordError};
 use crate::slack::markup::{Converter, link};
 use crate::slack::payload::{Message, items, text_of};
@@ -281,7 +282,12 @@ impl Reader {
         let team = text_of(&user["team_id"]);
         let is_external = !team.is_empty() && team != self.team;
         let is_guest = flag("is_restricted") || flag("is_ultra_restricted") || is_external;
-        self.workspace.add_user(&self.team, id, person, is_guest)
+        self.workspace.add_user(&self.team, id, person, is_guest)?;
+        if flag("has_2fa") {
+            let number = self.workspace.people[id];
+            self.workspace.data.logins.insert(number, SourceLogin::SecondFactor(Withheld::Password));
+        }
+        Ok(())
     }
 
     /// Returns the number of the person with this Slack id. A person whom `users.json` does not list is added, with the id
