@@ -22,7 +22,7 @@ use super::attachments::{self, Attachments};
 use super::compare;
 use super::dataset::{Conversation, Dataset};
 use super::export::files_beside;
-use super::logins::Logins;
+use super::logins::{self, Logins, Reservation, SourceLogin};
 use super::malformed::{Malformed, Problem};
 use super::plan::{DatasetKeys, Plan, assign_names};
 use super::readers::workspace::Export;
@@ -137,6 +137,15 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
         other => other,
     };
     let finished = target.send(&Plan::new(&data, &keys)).map_err(stopped)?;
+
+    // The reservations come after all items, because an account that a login has linked would not get its flags. They
+    // come before the files, because a person who logs in without a reservation gets a second account.
+    let directory_refused = target.reserve_for_directory(&data, finished).map_err(stopped)?;
+    if directory_refused.is_some() {
+        data.logins.retain(|_, login| !matches!(login, SourceLogin::Directory { .. }));
+    }
+    report.logins = Logins { directory_refused, ..Logins::of(&data, state, Some(finished))? };
+
     if data.kept().files > 0 {
         let from = files_beside(&no_follow::resolve_named(&args.file));
         copy_files(directory, attachments, &from).map_err(stopped)?;
@@ -323,11 +332,35 @@ impl Target<'_> {
         }
     }
 
-    /// Creates a reset link for each imported person who may log in, and has no password.
+    /// Reserves the new accounts of the people who log in through the LDAP directory. Returns the reason if the cluster
+    /// refuses, as it does while one of its servers runs 0.1.0.
+    ///
+    /// A reservation is idempotent, so each run proposes all of them, and thereby completes an interrupted one.
+    fn reserve_for_directory(&self, data: &Dataset, import: ImportProgress) -> Result<Option<String>, ImportError> {
+        let reservations = logins::reservations(data, self.state, import)?;
+        if reservations.is_empty() {
+            return Ok(None);
+        }
+        let bar = ProgressBar::new("Reserving accounts", reservations.len() as u64);
+        for (done, Reservation { user, key }) in (1..).zip(reservations) {
+            let answer: BatchAnswer = self.ask(&Request::ReserveForDirectory { user, key: key.to_owned() })?;
+            if answer.refused.is_some() {
+                return Ok(answer.refused);
+            }
+            bar.set(done);
+        }
+        Ok(None)
+    }
+
+    /// Creates a reset link for each imported person who may log in, has no password, and does not log in through the
+    /// LDAP directory.
     fn reset_links(&self, data: &Dataset, import: ImportProgress) -> Result<Vec<ResetLink>, ImportError> {
         let bar = ProgressBar::new("Creating reset links", import.people);
         let mut links = Vec::new();
         for number in 1..=import.people {
+            if matches!(data.logins.get(&number), Some(SourceLogin::Directory { .. })) {
+                continue;
+            }
             let user =
                 compare::user_id(data, number, self.state, Some(import))?.map_or(Ok(None), |id| self.state.user(id))?;
             let Some(user) = user.filter(|user| user.live && !user.flags.bot && !user.flags.suspended) else {

@@ -123,6 +123,14 @@ pub enum Request {
         /// The op [`chat_state::features::Import`], in postcard and then base64.
         batch: Secret,
     },
+    /// Reserves an imported account for a person of the LDAP directory. The answer is a
+    /// [`BatchAnswer`](crate::service::admin::import::BatchAnswer).
+    ReserveForDirectory {
+        /// Id of the account.
+        user: u64,
+        /// The id or login name by which the directory knows the person, in lower case.
+        key: String,
+    },
     /// Logout of every device of every account. The answer is a [`LoggedOut`].
     LogoutAll {
         /// Whether to log them out. Otherwise they are only counted.

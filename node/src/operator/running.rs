@@ -148,6 +148,9 @@ impl Administration for RunningNode {
             Request::PassphraseFile => Answer::new(self.schedule.as_ref().and_then(Schedule::passphrase_file)),
             Request::Manage(action) => Answer::new(self.manage(action).await?),
             Request::Import { batch } => Answer::new(accounts.import(&batch.0).await?),
+            Request::ReserveForDirectory { user, key } => {
+                Answer::new(accounts.reserve_for_directory(user, &key).await?)
+            }
             Request::LogoutAll { confirm } => Answer::new(LoggedOut { devices: accounts.log_out_all(confirm).await? }),
             Request::RemoveMember { member, now } => {
                 let removal = if now { Removal::Now } else { Removal::Safe };

@@ -4,7 +4,7 @@
 //! * [`protocol`] defines the requests, and [`error`] the reasons why they fail.
 //! * [`accounts`] and [`invitations`] propose the same ops as the requests of an administrator's client.
 //! * [`sources`] manages the LDAP directory, the OpenID Connect provider, login links and second factors.
-//! * [`import`] proposes the batches of `node import`.
+//! * [`import`] proposes the batches and reservations of `node import`.
 
 mod accounts;
 mod error;

@@ -12,11 +12,12 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 use wire::replication::command::Outcome;
 
-use super::{Logins, UnmarkedFactors};
+use super::{Logins, Reservation, UnmarkedFactors, reservations};
 use crate::import_export::dataset::Dataset;
 use crate::import_export::export;
 use crate::import_export::plan::{DatasetKeys, Plan, assign_names};
-use crate::import_export::readers::{samira, slack};
+use crate::import_export::readers::workspace::Export;
+use crate::import_export::readers::{mattermost, samira, slack};
 
 struct Site {
     machine: Machine,
@@ -56,6 +57,19 @@ impl Site {
 
     fn has_credential(&self, name: &str) -> bool {
         self.state.password_hash(self.id_of(name)).unwrap() != Some(StoredCredential::Unset)
+    }
+
+    /// Reads an export of Mattermost that has only these users, each with a name and an `auth_service`.
+    fn mattermost_export(&self, users: &[(&str, &str)]) -> Export {
+        let mut text = format!("{}\n", json!({"type": "version", "version": 1}));
+        for (name, service) in users {
+            let line = json!({"type": "user", "user": {"username": name, "auth_service": service}});
+            text.push_str(&format!("{line}\n"));
+        }
+        let directory = self.directory.path().join("mattermost");
+        std::fs::create_dir_all(&directory).unwrap();
+        std::fs::write(directory.join("import.jsonl"), text).unwrap();
+        mattermost::read(&directory.join("import.jsonl"), START_MS).unwrap()
     }
 
     fn enrol(&mut self, user: u64) {
@@ -147,4 +161,34 @@ fn second_factors_of_slack_are_named() {
 
     let mut export = slack::read(&path, None, START_MS).unwrap();
     assert_eq!(site.import(export.digest, &mut export.data).second_factors, ["ann"]);
+}
+
+#[test]
+fn every_run_reserves_the_accounts_that_the_import_has_created() {
+    let mut site = Site::new();
+    site.machine.add_account("ann");
+    for _run in 0..2 {
+        let Export { digest, mut data, .. } = site.mattermost_export(&[("ann", "ldap"), ("bob", "saml"), ("cy", "")]);
+        let logins = site.import(digest, &mut data);
+        assert_eq!(logins.directory, ["ann-2"]);
+        assert_eq!(logins.other_services, ["bob (saml)"]);
+
+        let found = reservations(&data, &site.state, site.progress(digest).unwrap()).unwrap();
+        assert_eq!(found, [Reservation { user: site.id_of("ann-2"), key: "ann" }]);
+    }
+}
+
+#[test]
+fn later_export_reserves_only_its_new_accounts() {
+    let mut site = Site::new();
+    let mut first = site.mattermost_export(&[("ann", "ldap")]);
+    site.import(first.digest, &mut first.data);
+
+    let Export { digest, mut data, .. } = site.mattermost_export(&[("ann", "ldap"), ("bob", "ldap")]);
+    let logins = site.import(digest, &mut data);
+    assert_eq!(logins.directory, ["bob"]);
+    assert_eq!(logins.directory_imported_earlier, ["ann"]);
+
+    let found = reservations(&data, &site.state, site.progress(digest).unwrap()).unwrap();
+    assert_eq!(found, [Reservation { user: site.id_of("bob"), key: "bob" }]);
 }

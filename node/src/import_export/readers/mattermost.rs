@@ -11,6 +11,7 @@ use std::path::Path;
 use node_storage::query::export::{PersonLine, RoomLine};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
+use wire::limits::NAME_CHARS_MAX;
 use wire::v2::admin::Setting;
 use wire::v2::room::Role;
 
@@ -19,7 +20,8 @@ use super::workspace::{
 };
 use crate::import_export::archive::Archive;
 use crate::import_export::attachments::Source;
-use crate::import_export::logins::UnmarkedFactors;
+use crate::import_export::dataset::printable;
+use crate::import_export::logins::{SourceLogin, UnmarkedFactors};
 use crate::import_export::malformed::{Malformed, Problem, RecordError};
 use crate::slack::emoji::replace_names;
 use crate::slack::payload::{Message, items, text_of};
@@ -36,6 +38,9 @@ const MEDIA_TYPES: [(&str, &str); 8] = [
     (".ogg", "audio/ogg"),
     (".wav", "audio/wav"),
 ];
+
+/// Longest key, in bytes, under which the cluster reserves an account for a person of the LDAP directory.
+const DIRECTORY_KEY_BYTES_MAX: usize = 256;
 
 /// Reads and validates the Mattermost export at `path`. `now_ms` is the time of the import, in milliseconds since 1970.
 pub(in crate::import_export) fn read(path: &Path, now_ms: u64) -> Result<Export, Malformed> {
@@ -64,6 +69,7 @@ pub(in crate::import_export) fn read(path: &Path, now_ms: u64) -> Result<Export,
     }
     drop(input);
     reader.add_rooms();
+    drop_unusable_directory_keys(&mut reader.workspace.data.logins);
     reader.workspace.data.unmarked_factors = Some(UnmarkedFactors::Mattermost);
     reader.workspace.attachments.used.insert(main);
     Ok(reader.workspace.finish(&archive))
@@ -71,6 +77,46 @@ pub(in crate::import_export) fn read(path: &Path, now_ms: u64) -> Result<Export,
 
 fn has_role(holder: &Value, role: &str) -> bool {
     text_of(&holder["roles"]).split(' ').any(|held| held == role)
+}
+
+/// How a user logged in to Mattermost, or `None` if it was with a password of Mattermost's own.
+fn source_login(user: &Value) -> Option<SourceLogin> {
+    let service = text_of(&user["auth_service"]).to_lowercase();
+    match service.as_str() {
+        "" | "email" => None,
+        "ldap" => Some(SourceLogin::Directory { key: directory_key(user) }),
+        other => Some(SourceLogin::Service(printable(other, NAME_CHARS_MAX))),
+    }
+}
+
+/// The value by which the LDAP directory knows a user, in lower case. `auth_data` holds the attribute that Mattermost
+/// was told to use as the id, which may be a login name or a UUID.
+fn directory_key(user: &Value) -> String {
+    let key = first_text(user, &["/auth_data", "/username"]).to_lowercase();
+
+    // Mattermost stores the binary `objectGUID` of Active Directory with a backslash before each byte, as in
+    // `\1e\bc\ff` (mattermost/docs, issue 3135). The cluster expects plain hexadecimal digits.
+    let is_byte = |digits: &str| digits.len() == 2 && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
+    let is_escaped = key.strip_prefix('\\').is_some_and(|bytes| bytes.split('\\').all(is_byte));
+    if is_escaped { key.replace('\\', "") } else { key }
+}
+
+/// Makes the people whose directory key is too long, or is shared with somebody else, use a reset link instead. A
+/// shared key could give one of them the other's account.
+fn drop_unusable_directory_keys(logins: &mut BTreeMap<u64, SourceLogin>) {
+    let mut holders = BTreeMap::<String, u64>::new();
+    for login in logins.values() {
+        if let SourceLogin::Directory { key } = login {
+            *holders.entry(key.clone()).or_default() += 1;
+        }
+    }
+    for login in logins.values_mut() {
+        if let SourceLogin::Directory { key } = login
+            && (key.len() > DIRECTORY_KEY_BYTES_MAX || holders[key.as_str()] > 1)
+        {
+            *login = SourceLogin::Service("ldap, without a usable id".to_owned());
+        }
+    }
 }
 
 fn channel_id(team: &Value, name: &Value) -> String {
@@ -152,6 +198,9 @@ impl Reader {
         let person = PersonLine { name: name.to_owned(), nickname, admin, suspended, bot, ..PersonLine::default() };
         self.workspace.add_user(text_of(&user["email"]), name, person, is_guest)?;
         let person = self.workspace.people[name];
+        if !bot && let Some(login) = source_login(user) {
+            self.workspace.data.logins.insert(person, login);
+        }
         let active = u64::from(!(suspended || is_guest || bot));
         self.active_users += active;
         for team in items(&user["teams"]) {
@@ -351,6 +400,35 @@ mod tests {
         let is_public = |it: &Conversation| matches!(it, Conversation::Room(room) if room.public);
         assert_eq!(Vec::from_iter(data.conversations.iter().map(is_public)), [true, false, false, false]);
         assert!(data.people[0].nickname == "Ann A." && data.people[2].suspended);
+    }
+
+    #[test]
+    fn ldap_users_get_the_key_by_which_the_directory_knows_them() {
+        let ldap = |name: &str, id: &str| ("user", json!({"username": name, "auth_service": "ldap", "auth_data": id}));
+        let lines = [
+            ("version", json!(1)),
+            ldap("ann", " A.Smith "),
+            ldap("Bob", ""),
+            ldap("cy", r"\1E\bc\ff"),
+            ldap("dee", "twin"),
+            ldap("eve", "Twin"),
+            ldap("fay", &"x".repeat(DIRECTORY_KEY_BYTES_MAX + 1)),
+            ("user", json!({"username": "gus", "auth_service": "saml", "auth_data": "gus"})),
+            ("user", json!({"username": "hal", "auth_service": null})),
+        ];
+        let directory = |key: &str| SourceLogin::Directory { key: key.to_owned() };
+        let unusable = || SourceLogin::Service("ldap, without a usable id".to_owned());
+        let expected = [
+            directory("a.smith"),
+            directory("bob"),
+            directory("1ebcff"),
+            unusable(),
+            unusable(),
+            unusable(),
+            SourceLogin::Service("saml".to_owned()),
+        ];
+        let logins = read_lines(&lines).unwrap().data.logins;
+        assert_eq!(Vec::from_iter(logins.into_values()), expected);
     }
 
     #[test]

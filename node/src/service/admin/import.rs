@@ -1,6 +1,6 @@
-//! Proposes the batches that `node import` sends.
+//! Proposes the batches and reservations that `node import` sends.
 
-use chat_state::features::Import;
+use chat_state::features::{Import, ReserveForDirectory};
 use chat_state::op::EncodedOp;
 use data_encoding::BASE64;
 use node_consensus::raft::io::propose::ProposeError;
@@ -13,7 +13,7 @@ use crate::service::backend::{Backend, Cluster};
 /// Maximum size of one batch of an import, in bytes of its postcard encoding.
 pub const BATCH_BYTES_MAX: usize = wire::limits::RUN_BYTES_MAX * 3 / 4;
 
-/// The node's answer to one batch of `node import`.
+/// The node's answer to one batch or reservation of `node import`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BatchAnswer {
     /// `None` if the batch was applied. Otherwise this text says why it was refused; nothing was changed, and sending the
@@ -38,6 +38,21 @@ impl<C: Cluster> Backend<C> {
             Ok(Outcome::Refused(refusal)) => Some(format!("the cluster refused a batch ({refusal:?})")),
             Ok(_) => None,
             Err(error @ (ProposeError::DiskFull | ProposeError::NotYet)) => Some(error.to_string()),
+            Err(error) => return Err(error),
+        };
+        Ok(BatchAnswer { refused })
+    }
+
+    /// Reserves the imported account `user` for the person whom the LDAP directory knows by `key`.
+    ///
+    /// # Errors
+    /// The proposal failed in a way that a retry may fix. The account may nevertheless have been reserved.
+    pub(crate) async fn reserve_for_directory(&self, user: u64, key: &str) -> Result<BatchAnswer, ProposeError> {
+        let op = EncodedOp::new(&ReserveForDirectory { user, key });
+        let refused = match self.propose(&op.command(Auth::Operator)).await {
+            Ok(Outcome::Refused(refusal)) => Some(format!("the cluster refused a reservation ({refusal:?})")),
+            Ok(_) => None,
+            Err(error @ ProposeError::NotYet) => Some(error.to_string()),
             Err(error) => return Err(error),
         };
         Ok(BatchAnswer { refused })
