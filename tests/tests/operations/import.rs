@@ -7,7 +7,6 @@ use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::Path;
 use std::process::Stdio;
 use std::thread;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use data_encoding::HEXLOWER;
 use harness::cluster::{Cluster, Node, bare_command, json_answer, run_to_end};
@@ -102,7 +101,7 @@ fn account_with_a_second_factor_is_named_and_gets_a_reset_link_in_place_of_its_p
     }
     let secret = Secret([7; 20]);
     let base32_secret = secret.to_base32();
-    let code = secret.code(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs());
+    let code = secret.code(harness::faults::clock::true_time().as_secs());
     let enrol =
         SignIn { username: "ann", password: &password, otp: &code, secret: &base32_secret, ..SignIn::default() };
     assert_eq!(refusal_of(source, Request::SignIn(enrol)), None);
