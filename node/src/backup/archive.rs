@@ -36,6 +36,7 @@ use node_storage::files::{Directory, Writer};
 use node_storage::free_space::{self, DataDisk};
 use node_storage::inspect::{Inspector, MessageStamp};
 use node_storage::machine::state::{OpenError, StateFileError, write_snapshot_throttled};
+use node_storage::no_follow;
 use rcgen::{KeyPair, PublicKeyData};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -47,7 +48,6 @@ use super::encryption::Key;
 use super::files::{self, Contents, Transaction};
 use super::sealed::Sealed;
 use super::{BackupError, CHANGED, names};
-use crate::os::no_follow;
 
 /// Last bytes of every backup, with its format version.
 const MAGIC: &[u8; 16] = b"SAMIRA BACKUP 2\n";

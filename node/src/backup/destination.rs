@@ -9,10 +9,10 @@ use std::path::{Path, PathBuf};
 use data_encoding::HEXLOWER;
 use node_base::env::Entropy;
 use node_storage::free_space::is_on_data_disk;
+use node_storage::no_follow;
 use rustix::fs::OFlags;
 
 use super::BackupError;
-use crate::os::no_follow;
 
 /// File in the data directory that lists the mount points of the disks that have received backups, one on each line.
 const MOUNTS: &str = "backup-mounts";

@@ -15,12 +15,12 @@ use node_consensus::cluster::export;
 use node_storage::files::{Directory, WriteError, Writer};
 use node_storage::free_space::DataDisk;
 use node_storage::inspect::Inspector;
+use node_storage::no_follow;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use super::encryption::Key;
 use super::{BackupError, destination};
-use crate::os::no_follow;
 use crate::os::progress::ProgressBar;
 
 /// What a backup holds of the files that its state lists.

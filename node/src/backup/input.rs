@@ -7,13 +7,13 @@ use std::path::{Path, PathBuf};
 
 use node_storage::files::Directory;
 use node_storage::free_space::DataDisk;
+use node_storage::no_follow;
 use zeroize::Zeroizing;
 
 use super::archive::{self, Envelope, Manifest};
 use super::destination::{Temporary, remove_leftovers};
 use super::encryption::Key;
 use super::{BackupError, CHANGED};
-use crate::os::no_follow;
 
 /// A backup that is open for reading. A piped or encrypted backup is first copied to a temporary file, because SQLite
 /// needs an unencrypted, regular file.

@@ -16,6 +16,7 @@ use node_storage::files::{Directory, Writer};
 use node_storage::free_space::DataDisk;
 use node_storage::inspect::Inspector;
 use node_storage::machine::state::StateDb;
+use node_storage::no_follow;
 use node_storage::raft_log::log_store::LogStore;
 use rcgen::KeyPair;
 use rustls::pki_types::CertificateDer;
@@ -29,7 +30,6 @@ use super::input::Input;
 use super::takeover::{self, Successor};
 use super::{BackupError, Takeover, chown_to_directory_owner, files};
 use crate::config::resolved::{PORT_DEFAULT, default_name};
-use crate::os::no_follow;
 use crate::os::service;
 
 /// Name of the state until the restore is confirmed. An operator who presses Ctrl-C at the prompt leaves it behind.

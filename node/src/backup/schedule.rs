@@ -17,13 +17,13 @@ use node_consensus::cluster::passphrase;
 use node_consensus::files::census::counted;
 use node_storage::free_space::{DataDisk, is_on_data_disk};
 use node_storage::lower_thread_priority;
+use node_storage::no_follow;
 use serde::{Deserialize, Serialize};
 
 use super::archive::{self, Manifest, Options, Source};
 use super::destination::{self, Temporary};
 use super::{BackupError, sealed};
 use crate::config::resolved::BackupPlan;
-use crate::os::no_follow;
 
 /// Maximum delay before a failed backup is retried.
 const BACKUP_RETRY: Duration = Duration::from_secs(10 * 60);

@@ -6,10 +6,10 @@ use std::fs::{self, File};
 use std::io::{self, BufReader, Read};
 use std::path::{Path, PathBuf};
 
+use node_storage::no_follow;
 use zip::ZipArchive;
 
 use super::malformed::{ArchiveError, Malformed};
-use crate::os::no_follow;
 
 /// Highest ratio between the unpacked size of all entries and the size of the zip archive. Real exports reach about 20,
 /// and a zip bomb made with deflate about 1,000.

@@ -8,13 +8,13 @@ use std::io::{self, BufRead, BufReader, Cursor, Read};
 use std::path::PathBuf;
 
 use chat_state::file::{Attachment, Blob};
+use node_storage::no_follow;
 use pictures::{Picture, has_picture_signature};
 use sha2::{Digest as _, Sha256};
 use wire::v2::file::{PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX};
 
 use super::archive::Archive;
 use crate::backup::files::FileSource;
-use crate::os::no_follow;
 
 /// Where the bytes of an attached file come from.
 #[derive(Clone)]

@@ -8,12 +8,12 @@ use std::path::{Path, PathBuf};
 use data_encoding::HEXLOWER;
 use node_storage::files::Directory;
 use node_storage::free_space::{DataDisk, NoSpace};
+use node_storage::no_follow;
 use node_storage::query::StateReader;
 use node_storage::query::export::{ExportError, Line, MessageLine};
 
 use super::report::{Counts, Exported};
 use crate::backup::destination::make_private_directory;
-use crate::os::no_follow;
 
 /// Bytes of an attached file that are copied at a time.
 const COPY_BYTES: usize = 1 << 20;

@@ -1,8 +1,6 @@
-//! Operating system integration: the program's name and arguments, signals, systemd, symbolic links and the standard
-//! streams.
+//! Operating system integration: the program's name and arguments, signals, systemd and the standard streams.
 
 pub mod arguments;
-pub(crate) mod no_follow;
 pub(crate) mod progress;
 pub mod service;
 pub mod signals;

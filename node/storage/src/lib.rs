@@ -20,6 +20,7 @@
 //! * [`raft_log`]: the Raft log in `log.db`.
 //! * [`machine`], [`tables`], [`schema`]: the apply thread, and the rows and schema of `state.db`.
 //! * [`files`]: the bytes of attachments, each in a plain file.
+//! * [`no_follow`]: file access that does not follow symbolic links.
 //! * [`original`]: reader of a database of the original system.
 //! * [`query`], [`inspect`], [`query_pool`]: read-only queries, and the threads that run them.
 //! * [`search`]: message search, with its index in a third, disposable file.
@@ -35,6 +36,7 @@ pub mod files;
 pub mod free_space;
 pub mod inspect;
 pub mod machine;
+pub mod no_follow;
 pub mod original;
 pub mod query;
 pub mod query_pool;

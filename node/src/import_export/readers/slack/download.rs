@@ -10,13 +10,14 @@ use std::{env, io};
 use data_encoding::HEXLOWER;
 use http::header::CONTENT_TYPE;
 use http::{StatusCode, Uri};
+use node_storage::no_follow;
 use sha2::{Digest as _, Sha256};
 use tokio::runtime::{self, Runtime};
 
 use crate::import_export::malformed::DownloadError;
 use crate::import_export::readers::workspace::FileOmission;
 use crate::network::outbound::{Outbound, Settings};
-use crate::os::{no_follow, terminal};
+use crate::os::terminal;
 
 /// Largest file that is downloaded. Slack accepts uploads of up to 1 GB.
 const FILE_BYTES_MAX: usize = 1 << 30;

@@ -12,7 +12,7 @@ use rustix::fs::{CWD, Mode, OFlags, openat};
 use rustix::io::Errno;
 
 /// The file that a path of the operator stands for. If it is a link, the attachments lie beside its target.
-pub(crate) fn resolve_named(path: &Path) -> PathBuf {
+pub fn resolve_named(path: &Path) -> PathBuf {
     match path.canonicalize() {
         Ok(target) if path.is_symlink() => target,
         _ => path.to_owned(),
@@ -23,7 +23,7 @@ pub(crate) fn resolve_named(path: &Path) -> PathBuf {
 ///
 /// # Errors
 /// The file cannot be opened, or is a link, a pipe or a device.
-pub(crate) fn open(path: &Path) -> io::Result<File> {
+pub fn open(path: &Path) -> io::Result<File> {
     require_regular(open_at(CWD, path, OFlags::RDONLY)?, path)
 }
 
@@ -31,7 +31,7 @@ pub(crate) fn open(path: &Path) -> io::Result<File> {
 ///
 /// # Errors
 /// As [`open`].
-pub(crate) fn open_beneath(directory: &Path, relative: &Path) -> io::Result<File> {
+pub fn open_beneath(directory: &Path, relative: &Path) -> io::Result<File> {
     // The dot makes an empty path stand for the current directory.
     let mut opened = File::open(directory.join("."))?;
     for name in relative {
@@ -45,7 +45,7 @@ pub(crate) fn open_beneath(directory: &Path, relative: &Path) -> io::Result<File
 ///
 /// # Errors
 /// The directory cannot be written, or somebody has taken the name again meanwhile.
-pub(crate) fn create(path: &Path) -> io::Result<File> {
+pub fn create(path: &Path) -> io::Result<File> {
     match fs::remove_file(path) {
         Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
         _ => open_at(CWD, path, OFlags::WRONLY | OFlags::CREATE | OFlags::EXCL),
@@ -56,12 +56,12 @@ pub(crate) fn create(path: &Path) -> io::Result<File> {
 ///
 /// # Errors
 /// As [`open`].
-pub(crate) fn open_lock_file(path: &Path) -> io::Result<File> {
+pub fn open_lock_file(path: &Path) -> io::Result<File> {
     require_regular(open_at(CWD, path, OFlags::WRONLY | OFlags::CREATE)?, path)
 }
 
 /// Whether `path` is a regular file, and not a link to one.
-pub(crate) fn is_file(path: &Path) -> bool {
+pub fn is_file(path: &Path) -> bool {
     path.symlink_metadata().is_ok_and(|found| found.is_file())
 }
 
@@ -69,7 +69,7 @@ pub(crate) fn is_file(path: &Path) -> bool {
 ///
 /// # Errors
 /// It is a link.
-pub(crate) fn refuse_link(path: &Path) -> io::Result<()> {
+pub fn refuse_link(path: &Path) -> io::Result<()> {
     if path.is_symlink() { Err(link_error(path)) } else { Ok(()) }
 }
 
