@@ -10,7 +10,6 @@ use data_encoding::HEXLOWER;
 use node_base::env::Entropy;
 use node_storage::free_space::is_on_data_disk;
 use node_storage::no_follow;
-use rustix::fs::OFlags;
 
 use super::BackupError;
 
@@ -66,8 +65,7 @@ pub(super) fn remember_mount(directory: &Path, data: &Path) -> io::Result<()> {
         return Ok(());
     }
     // Root may run this in a directory of the server's user, who must be able to read the file, and not to redirect it.
-    let no_link = OFlags::NOFOLLOW.bits().cast_signed();
-    let mut file = OpenOptions::new().append(true).create(true).mode(0o600).custom_flags(no_link).open(list)?;
+    let mut file = no_follow::open_to_append(&list)?;
     file.write_all(format!("{}\n", point.display()).as_bytes())?;
     let owner = fs::metadata(data)?;
     fchown(&file, Some(owner.uid()), Some(owner.gid()))?;

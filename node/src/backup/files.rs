@@ -57,9 +57,6 @@ pub(super) fn beside(directory: &Path, node: u64, key: Option<u32>) -> Directory
 
 /// Whether a backup's directory has an intact copy of a file, which is encrypted if there is a `key`.
 pub(super) fn verify(directory: &Directory, key: Option<&Key>, file: &File) -> bool {
-    if !no_follow::is_file(&directory.path_of(file.id)) {
-        return false;
-    }
     let Some(key) = key else { return directory.verify(file) };
     let mut hash = Sha256::new();
     directory.uncache(file.id);
@@ -78,7 +75,7 @@ fn decrypt(key: &Key, file: &File, directory: &Path, mut take: impl FnMut(&[u8])
 
 /// Writes an encrypted copy, if `from` has the file. One that a crash leaves incomplete fails [`verify`].
 fn encrypt(key: &Key, file: &File, from: &Directory, to: &Directory) -> io::Result<()> {
-    let Ok(plain) = fs::File::open(from.path_of(file.id)) else { return Ok(()) };
+    let Ok(plain) = no_follow::open(&from.path_of(file.id)) else { return Ok(()) };
     let mut copy = fs::File::create_new(to.path_of(file.id))?;
     key.encrypt(&mut plain.take(file.size), &file.sha256, &mut copy)?;
     copy.sync_all()?;
@@ -133,8 +130,6 @@ pub(super) fn copy(
     for file in listed.iter().filter(|file| !verify(to, key, file)) {
         added.extend((!to.has(file.id)).then_some(file.id));
         writer.mark_damaged(file.id).map_err(BackupError::write(to.path()))?;
-        // This also removes a symbolic link that was planted under the name of the partial copy.
-        writer.discard(file.id);
         if key.is_some() || !writer.link(file, &from) {
             uncopied.push(file);
         }
@@ -163,7 +158,7 @@ pub(super) fn copy(
 pub(super) fn lock(directory: &Directory) -> Result<fs::File, BackupError> {
     destination::make_private_directory(directory.path())?;
     let lock =
-        no_follow::open_lock_file(&directory.path().join("lock")).map_err(BackupError::write(directory.path()))?;
+        no_follow::open_to_append(&directory.path().join("lock")).map_err(BackupError::write(directory.path()))?;
     // Some network file systems have no locks.
     let _ = lock.lock();
     Ok(lock)
@@ -241,12 +236,7 @@ pub(super) fn copy_missing(
             }
         }
         for name in [file.id.to_string(), format!("{}.damaged", file.id), HEXLOWER.encode(&file.sha256)] {
-            if writer.progress(file) == file.size {
-                break;
-            }
-            let source = no_follow::open(&from.join(name));
-            // The inner error says that this source is missing or has other bytes. The next name is tried then.
-            _ = writer.copy_from(file, source).map_err(|error| full_or_failed(to, error))?;
+            writer.copy(file, &from.join(name)).map_err(|error| full_or_failed(to, error))?;
         }
         if writer.progress(file) == file.size {
             contents.add(file);

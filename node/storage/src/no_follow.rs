@@ -52,12 +52,21 @@ pub fn create(path: &Path) -> io::Result<File> {
     }
 }
 
-/// Opens a file on which processes take a lock, and creates it if it is missing.
+/// Opens the existing regular file at `path` for writing, and keeps its content.
 ///
 /// # Errors
 /// As [`open`].
-pub fn open_lock_file(path: &Path) -> io::Result<File> {
-    require_regular(open_at(CWD, path, OFlags::WRONLY | OFlags::CREATE)?, path)
+pub fn open_to_write(path: &Path) -> io::Result<File> {
+    require_regular(open_at(CWD, path, OFlags::WRONLY)?, path)
+}
+
+/// Opens the regular file at `path` for appending or locking. If it is missing, it is created so that only this user can
+/// read it.
+///
+/// # Errors
+/// As [`open`].
+pub fn open_to_append(path: &Path) -> io::Result<File> {
+    require_regular(open_at(CWD, path, OFlags::WRONLY | OFlags::CREATE | OFlags::APPEND)?, path)
 }
 
 /// Whether `path` is a regular file, and not a link to one.

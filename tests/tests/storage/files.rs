@@ -306,12 +306,28 @@ fn files_import_follows_no_symbolic_link_in_the_data_directory() {
     let import = || json_answer(&node.cli(&["files", "import", away.to_str().unwrap(), "--json"]));
 
     symlink(&victim, own_copy.with_extension("copy")).unwrap();
-    assert!(import().is_err());
+    import().unwrap();
+    assert!(own_copy.is_file() && !own_copy.is_symlink());
     assert_eq!(fs::read(&victim).unwrap(), b"precious");
 
     // The command would give the target of this link to the owner of the data directory.
     replace_with_link(own_copy.parent().unwrap(), &cluster.profile("moved"));
     assert!(import().unwrap_err().contains("symbolic link"));
+}
+
+#[test]
+fn export_reads_through_no_symbolic_link_in_the_data_directory() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    let [file, ..] = send(node, &Upload::random(1, 1000));
+    let own_copy = copy(node, file).unwrap();
+    let export = |name: &str| json_answer(&node.cli(&["export", cluster.profile(name).to_str().unwrap(), "--json"]));
+    node.stop();
+
+    replace_with_link(&own_copy, &cluster.profile("moved"));
+    assert!(export("first").unwrap_err().contains("the export lacks"));
+    fs::rename(&own_copy, own_copy.with_extension("damaged")).unwrap();
+    assert!(export("second").unwrap_err().contains("the export lacks"));
 }
 
 #[test]

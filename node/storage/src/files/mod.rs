@@ -8,21 +8,23 @@
 //! | `ID.damaged` | a former `ID` with a bad chunk. Its other chunks are still served, until it is repaired |
 //!
 //! The directory is the only index. [`Directory`] reads it from any thread or process, and one [`Writer`] changes it.
+//! Neither follows a symbolic link in it, because root uses them in directories that somebody else can write. A link counts
+//! as a missing copy.
 
 #[cfg(test)]
 mod tests;
 
 use std::collections::BTreeMap;
-use std::fs::{self, DirBuilder, OpenOptions};
-use std::io::{self, ErrorKind};
-use std::os::unix::fs::{DirBuilderExt as _, FileExt as _, OpenOptionsExt as _};
+use std::fs::{self, DirBuilder};
+use std::io::{self, ErrorKind, Write as _};
+use std::os::unix::fs::{DirBuilderExt as _, FileExt as _};
 use std::path::{Path, PathBuf};
 
 use chat_state::file::File;
 // Without SHA instructions, ring's assembly is twice as fast as the crate `sha2`.
 use ring::digest::{Context, SHA256};
 
-use crate::fault;
+use crate::{fault, no_follow};
 
 /// Bytes that one CRC-32 covers, and so the least that a read takes from the disk.
 pub const CHUNK_BYTES: usize = 32 << 10;
@@ -110,7 +112,7 @@ impl Directory {
 
     /// Whether there is a complete copy that is not known to be damaged.
     pub fn has(&self, id: u64) -> bool {
-        self.path_of(id).exists()
+        no_follow::is_file(&self.path_of(id))
     }
 
     /// The id of every copy, and whether it is complete. Other names are ignored.
@@ -120,10 +122,12 @@ impl Directory {
     pub fn list(&self) -> io::Result<Vec<(u64, bool)>> {
         let mut found = Vec::new();
         for entry in unless_missing(fs::read_dir(&self.0))?.into_iter().flatten() {
-            let name = entry?.file_name().into_string().unwrap_or_default();
+            let entry = entry?;
+            let name = entry.file_name().into_string().unwrap_or_default();
             let id =
                 [PARTIAL, DAMAGED, COPYING].into_iter().find_map(|suffix| name.strip_suffix(suffix)).unwrap_or(&name);
-            found.extend(id.parse().ok().map(|number: u64| (number, id == name)));
+            let is_complete = id == name && entry.file_type().is_ok_and(|kind| kind.is_file());
+            found.extend(id.parse().ok().map(|number: u64| (number, is_complete)));
         }
         Ok(found)
     }
@@ -132,10 +136,10 @@ impl Directory {
     pub fn read(&self, file: &File, offset: u64, count: usize) -> Range {
         let wanted = file.size.saturating_sub(offset).min(count as u64) as usize;
         let read = |copy: fs::File| read_verified(&copy, file.size, offset, wanted).unwrap_or_default();
-        match fs::File::open(self.path_of(file.id)).map(read) {
+        match no_follow::open(&self.path_of(file.id)).map(read) {
             Ok(bytes) => Range { is_damaged: bytes.len() < wanted, bytes },
             Err(_) => {
-                let bytes = fs::File::open(self.named(file.id, DAMAGED)).map(read).unwrap_or_default();
+                let bytes = no_follow::open(&self.named(file.id, DAMAGED)).map(read).unwrap_or_default();
                 Range { bytes, is_damaged: false }
             }
         }
@@ -147,14 +151,14 @@ impl Directory {
     /// There is no partial file, or the disk has failed.
     pub fn read_partial(&self, file: &File, offset: u64, count: usize) -> io::Result<Vec<u8>> {
         let mut bytes = vec![0; file.size.saturating_sub(offset).min(count as u64) as usize];
-        let count = fs::File::open(self.named(file.id, PARTIAL))?.read_at(&mut bytes, offset)?;
+        let count = no_follow::open(&self.named(file.id, PARTIAL))?.read_at(&mut bytes, offset)?;
         bytes.truncate(count);
         Ok(bytes)
     }
 
     /// Asks the kernel to drop a copy from the page cache, so that the next read tests the disk.
     pub fn uncache(&self, id: u64) {
-        if let Ok(copy) = fs::File::open(self.path_of(id)) {
+        if let Ok(copy) = no_follow::open(&self.path_of(id)) {
             crate::uncache(&copy);
         }
     }
@@ -175,7 +179,9 @@ impl Directory {
     /// The error of the system.
     pub fn probe(&self) -> io::Result<()> {
         let path = self.0.join("probe");
-        self.create().and_then(|()| fs::write(&path, "x")).and_then(|()| fs::remove_file(path))
+        self.create()?;
+        no_follow::create(&path)?.write_all(b"x")?;
+        fs::remove_file(path)
     }
 
     /// Creates the directory, and its parent, durably.
@@ -203,13 +209,6 @@ fn read_verified(copy: &fs::File, size: u64, offset: u64, count: usize) -> io::R
     bytes.truncate((good * CHUNK_BYTES).min(skipped + count));
     bytes.drain(..skipped.min(bytes.len()));
     Ok(bytes)
-}
-
-/// Opens a partial file for writing, and empties it if it `is_new`.
-fn open_partial(path: &Path, is_new: bool) -> io::Result<fs::File> {
-    // Root writes these during a backup or an import, in directories where somebody else may have planted a symbolic link.
-    let no_follow = rustix::fs::OFlags::NOFOLLOW.bits().cast_signed();
-    OpenOptions::new().write(true).create(is_new).truncate(is_new).mode(0o600).custom_flags(no_follow).open(path)
 }
 
 fn unless_missing<T>(result: io::Result<T>) -> io::Result<Option<T>> {
@@ -290,7 +289,7 @@ impl Writer {
             directory.create()?;
         }
         // No descriptor is kept, because an upload may pause for hours.
-        let copy = open_partial(&path, before == 0)?;
+        let copy = if before == 0 { no_follow::create(&path)? } else { no_follow::open_to_write(&path)? };
         copy.write_all_at(bytes, before)?;
         partial.extend(bytes);
         let after = partial.bytes;
@@ -322,12 +321,12 @@ impl Writer {
     }
 
     /// Copies a file from the beginning of the file at `source`, unless it is here. Returns false if the source is
-    /// missing, unreadable or has other bytes.
+    /// missing, unreadable, a symbolic link, or has other bytes.
     ///
     /// # Errors
     /// The copy cannot be written.
     pub fn copy(&mut self, file: &File, source: &Path) -> Result<bool, WriteError> {
-        Ok(self.progress(file) == file.size || self.copy_from(file, fs::File::open(source))?.is_ok())
+        Ok(self.progress(file) == file.size || self.copy_from(file, no_follow::open(source))?.is_ok())
     }
 
     /// Copies a file from the beginning of `source`. The inner error says why the source is of no use.
@@ -362,8 +361,7 @@ impl Writer {
         if self.directory.create().and_then(|()| fs::hard_link(from.path_of(file.id), &path)).is_err() {
             return false;
         }
-        let is_regular = path.symlink_metadata().is_ok_and(|found| found.is_file());
-        let is_linked = is_regular && self.directory.verify(file) && crate::schema::sync_directory(&path).is_ok();
+        let is_linked = self.directory.verify(file) && crate::schema::sync_directory(&path).is_ok();
         if !is_linked {
             let _ = fs::remove_file(path);
         }

@@ -1,3 +1,5 @@
+use std::os::unix::fs::symlink;
+
 use chat_state::file::Stage;
 use proptest::prelude::*;
 use sha2::{Digest as _, Sha256};
@@ -95,4 +97,49 @@ fn copy_takes_only_a_source_with_the_right_bytes() {
     assert!(!writer.copy(&file, &source).unwrap());
     flip(&source, 3);
     assert!(writer.copy(&file, &source).unwrap() && directory.verify(&file));
+}
+
+#[test]
+fn symbolic_link_counts_as_a_missing_copy() {
+    let (file, bytes) = sample();
+    let (root, directory, mut writer) = empty();
+    let target = root.path().join("target");
+    writer.append(&file, 0, &bytes).unwrap();
+    fs::rename(directory.path_of(7), &target).unwrap();
+    for suffix in [COMPLETE, DAMAGED, PARTIAL] {
+        symlink(&target, directory.named(7, suffix)).unwrap();
+    }
+
+    assert!(!directory.has(7) && !directory.verify(&file));
+    assert_eq!(directory.list().unwrap(), [(7, false); 3]);
+    assert!(directory.read(&file, 0, 10).bytes.is_empty());
+    directory.read_partial(&file, 0, 10).unwrap_err();
+
+    let (other_root, _, mut other_writer) = empty();
+    assert!(!other_writer.copy(&file, &directory.path_of(7)).unwrap());
+    assert!(!other_writer.link(&file, &directory));
+    assert!(Directory::of_node(other_root.path(), "cluster").list().unwrap().is_empty());
+}
+
+#[test]
+fn nothing_is_written_through_a_symbolic_link() {
+    let (file, bytes) = sample();
+    let (root, directory, mut writer) = empty();
+    let victim = root.path().join("victim");
+    fs::write(&victim, "precious").unwrap();
+    let partial = directory.named(7, PARTIAL);
+
+    // The link appears in the middle of an upload.
+    writer.append(&file, 0, &bytes[..10]).unwrap();
+    fs::remove_file(&partial).unwrap();
+    symlink(&victim, &partial).unwrap();
+    writer.append(&file, 0, &bytes).unwrap_err();
+
+    for path in [partial, directory.path_of(7), directory.path().join("probe")] {
+        symlink(&victim, path).unwrap();
+    }
+    directory.probe().unwrap();
+    writer.append(&file, 0, &bytes).unwrap();
+    assert!(directory.verify(&file));
+    assert_eq!(fs::read(victim).unwrap(), b"precious");
 }
