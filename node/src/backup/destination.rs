@@ -3,7 +3,7 @@
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, fchown};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
 
 use data_encoding::HEXLOWER;
@@ -104,33 +104,6 @@ fn deepest(points: impl Iterator<Item = PathBuf>, path: &Path) -> Option<PathBuf
     points.filter(|point| point.is_absolute() && path.starts_with(point)).max_by_key(|point| point.components().count())
 }
 
-/// Creates `directory` if it is missing, and checks that no other user can replace a file while it is being written.
-pub(crate) fn make_private_directory(directory: &Path) -> Result<(), BackupError> {
-    no_follow::refuse_link(directory).map_err(BackupError::file(directory))?;
-    match fs::DirBuilder::new().mode(0o700).create(directory) {
-        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(BackupError::write(directory)(error)),
-        _ => {}
-    }
-    let found = fs::symlink_metadata(directory).map_err(BackupError::file(directory))?;
-    if found.is_dir() {
-        let probe = Temporary::probe(directory)?.file.metadata().map_err(BackupError::file(directory))?;
-        if is_private((found.uid(), found.mode()), (probe.uid(), probe.mode())) {
-            return Ok(());
-        }
-    }
-    let why = "it has another owner, or is writable by other users. Make the server's user its owner, with mode 700";
-    Err(BackupError::unusable(directory, why))
-}
-
-/// Whether a directory is as private as its file system allows. Both arguments are an owner and a mode, and `probe` is
-/// that of a file that this process has created with mode 600.
-///
-/// exFAT, FAT and SMB show the owner and modes of their mount options, and NFS may map this user to another one.
-fn is_private((owner, mode): (u32, u32), probe: (u32, u32)) -> bool {
-    let has_modes = probe.1 & 0o777 == 0o600;
-    owner == probe.0 && (!has_modes || mode & 0o022 == 0)
-}
-
 /// Makes a rename in `directory` durable. Some network and FUSE file systems have no fsync for directories.
 pub(super) fn sync_directory(directory: &Path) -> io::Result<()> {
     match File::open(directory)?.sync_all() {
@@ -198,28 +171,7 @@ impl Drop for Temporary {
 
 #[cfg(test)]
 mod tests {
-    use std::os::unix::fs::PermissionsExt as _;
-
     use super::*;
-
-    #[test]
-    fn rejects_a_directory_that_others_may_change() {
-        let parent = tempfile::tempdir().unwrap();
-        let (own, link) = (parent.path().join("own"), parent.path().join("link"));
-        std::os::unix::fs::symlink(parent.path(), &link).unwrap();
-        assert!(make_private_directory(&link).unwrap_err().to_string().contains("symbolic link"));
-        make_private_directory(&own).unwrap();
-        fs::set_permissions(&own, fs::Permissions::from_mode(0o777)).unwrap();
-        assert!(make_private_directory(&own).unwrap_err().to_string().contains("writable by other users"));
-    }
-
-    #[test]
-    fn accepts_file_systems_without_unix_permissions() {
-        assert!(is_private((0, 0o40777), (0, 0o100_777)), "exFAT");
-        assert!(is_private((1000, 0o40775), (1000, 0o100_664)), "SMB with dir_mode and file_mode");
-        assert!(is_private((65534, 0o40700), (65534, 0o100_600)), "NFS with all_squash");
-        assert!(!is_private((1001, 0o40755), (1000, 0o100_600)), "a directory of another user");
-    }
 
     #[test]
     fn finds_the_mount_point_of_a_path() {

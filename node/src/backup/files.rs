@@ -156,7 +156,7 @@ pub(super) fn copy(
 
 /// Locks the files in `directory` against other backups of the same server, until the result is dropped.
 pub(super) fn lock(directory: &Directory) -> Result<fs::File, BackupError> {
-    destination::make_private_directory(directory.path())?;
+    no_follow::make_private_directory(directory.path()).map_err(BackupError::write(directory.path()))?;
     let lock =
         no_follow::open_to_append(&directory.path().join("lock")).map_err(BackupError::write(directory.path()))?;
     // Some network file systems have no locks.

@@ -220,7 +220,7 @@ impl Inner {
 
     fn back_up(&self) -> Result<CompletedBackup, BackupError> {
         destination::check(&self.plan.directory, self.disk.data())?;
-        destination::make_private_directory(&self.directory)?;
+        no_follow::make_private_directory(&self.directory).map_err(BackupError::write(&self.directory))?;
         let passphrase = self.plan.passphrase_file.as_deref().map(sealed::passphrase).transpose()?;
         let on_data_disk = is_on_data_disk(&self.directory, self.disk.data());
         // Encrypted copies in place of hard links would protect nothing, and halve the space for files.
@@ -379,7 +379,7 @@ mod tests {
         let secret = place.path().join("secret");
         fs::write(&secret, "correct horse").unwrap();
         inner.plan = BackupPlan { keep: 1, passphrase_file: Some(secret), ..inner.plan };
-        destination::make_private_directory(&inner.directory).unwrap();
+        no_follow::make_private_directory(&inner.directory).unwrap();
         let file = |second: u64| inner.directory.join(format!("{}{ENDING}", stamp(second * 1000)));
         let make = |second, data: &Path, passphrase| {
             archive::make(&DataDisk::new(data, None), &file(second), Options { passphrase, ..Options::default() })

@@ -13,7 +13,6 @@ use node_storage::query::StateReader;
 use node_storage::query::export::{ExportError, Line, MessageLine};
 
 use super::report::{Counts, Exported};
-use crate::backup::destination::make_private_directory;
 
 /// Bytes of an attached file that are copied at a time.
 const COPY_BYTES: usize = 1 << 20;
@@ -97,7 +96,7 @@ pub fn files_beside(path: &Path) -> PathBuf {
 /// # Errors
 /// The directory cannot be written, is a symbolic link, or can be changed by other users.
 pub fn write_files(attached: &Attached, from: &Directory, to: &Path) -> io::Result<u64> {
-    make_private_directory(to).map_err(io::Error::other)?;
+    no_follow::make_private_directory(to)?;
     let mut missing = 0;
     for file in attached {
         let path = to.join(HEXLOWER.encode(&file.sha256));

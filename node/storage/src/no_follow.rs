@@ -6,8 +6,11 @@
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::os::fd::{AsFd as _, BorrowedFd};
+use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 
+use data_encoding::HEXLOWER;
+use node_base::env::Entropy;
 use rustix::fs::{CWD, Mode, OFlags, openat};
 use rustix::io::Errno;
 
@@ -82,6 +85,49 @@ pub fn refuse_link(path: &Path) -> io::Result<()> {
     if path.is_symlink() { Err(link_error(path)) } else { Ok(()) }
 }
 
+/// Creates `directory` if it is missing, and checks that no other user can replace a file while it is being written.
+///
+/// # Errors
+/// It cannot be created or written, is a link, has another owner, or is writable by other users.
+pub fn make_private_directory(directory: &Path) -> io::Result<()> {
+    refuse_link(directory)?;
+    match fs::DirBuilder::new().mode(0o700).create(directory) {
+        Err(error) if error.kind() != ErrorKind::AlreadyExists => return Err(error),
+        _ => {}
+    }
+
+    let found = fs::symlink_metadata(directory)?;
+    if found.is_dir() {
+        let probe = metadata_of_new_file(directory)?;
+        if is_private((found.uid(), found.mode()), (probe.uid(), probe.mode())) {
+            return Ok(());
+        }
+    }
+    let directory = directory.display();
+    Err(io::Error::other(format!(
+        "{directory} has another owner, or is writable by other users. Make the server's user its owner, with mode 700"
+    )))
+}
+
+/// Creates and removes a file in `directory`, to see which owner and mode the file system gives it.
+fn metadata_of_new_file(directory: &Path) -> io::Result<fs::Metadata> {
+    let random = Entropy::system().bytes::<8>().map_err(|error| io::Error::other(error.to_string()))?;
+    let path = directory.join(format!(".samira-probe-{}.part", HEXLOWER.encode(&random)));
+    let metadata = create(&path)?.metadata();
+    // An empty file that stays does no harm.
+    let _ = fs::remove_file(path);
+    metadata
+}
+
+/// Whether a directory is as private as its file system allows. Both arguments are an owner and a mode, and `probe` is
+/// that of a file that this process has created with mode 600.
+///
+/// exFAT, FAT and SMB show the owner and modes of their mount options, and NFS may map this user to another one.
+fn is_private((owner, mode): (u32, u32), probe: (u32, u32)) -> bool {
+    let has_modes = probe.1 & 0o777 == 0o600;
+    owner == probe.0 && (!has_modes || mode & 0o022 == 0)
+}
+
 fn open_at(directory: BorrowedFd<'_>, path: &Path, access: OFlags) -> io::Result<File> {
     // Without `NONBLOCK`, opening a named pipe would wait for its other end. The flag has no effect on regular files.
     let flags = access | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
@@ -108,7 +154,7 @@ fn link_error(path: &Path) -> io::Error {
 
 #[cfg(test)]
 mod tests {
-    use std::os::unix::fs::symlink;
+    use std::os::unix::fs::{PermissionsExt as _, symlink};
     use std::process::Command;
 
     use super::*;
@@ -128,6 +174,26 @@ mod tests {
         for relative in ["lab/b", "folder/a"] {
             assert!(read(relative).unwrap_err().to_string().contains("symbolic link"), "{relative}");
         }
+    }
+
+    #[test]
+    fn rejects_a_directory_that_others_may_change() {
+        let parent = tempfile::tempdir().unwrap();
+        let own = parent.path().join("own");
+        let link = parent.path().join("link");
+        symlink(parent.path(), &link).unwrap();
+        assert!(make_private_directory(&link).unwrap_err().to_string().contains("symbolic link"));
+        make_private_directory(&own).unwrap();
+        fs::set_permissions(&own, fs::Permissions::from_mode(0o777)).unwrap();
+        assert!(make_private_directory(&own).unwrap_err().to_string().contains("writable by other users"));
+    }
+
+    #[test]
+    fn accepts_file_systems_without_unix_permissions() {
+        assert!(is_private((0, 0o40777), (0, 0o100_777)), "exFAT");
+        assert!(is_private((1000, 0o40775), (1000, 0o100_664)), "SMB with dir_mode and file_mode");
+        assert!(is_private((65534, 0o40700), (65534, 0o100_600)), "NFS with all_squash");
+        assert!(!is_private((1001, 0o40755), (1000, 0o100_600)), "a directory of another user");
     }
 
     #[test]
