@@ -109,7 +109,8 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
         file: args.file.clone(),
         reason: terminal::sanitize_fields(&malformed.to_string()),
     };
-    let Export { digest, mut data, attachments } = read(args).map_err(rejected)?;
+    let files_directory = files_beside(&no_follow::resolve_named(&args.file));
+    let Export { digest, mut data, attachments } = read(args, &files_directory).map_err(rejected)?;
     let target = Target { directory, state, digest };
     let earlier = target.progress()?;
     assign_names(&mut data, state, earlier)?;
@@ -147,8 +148,7 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
     report.logins = Logins { directory_refused, ..Logins::of(&data, state, Some(finished))? };
 
     if data.kept().files > 0 {
-        let from = files_beside(&no_follow::resolve_named(&args.file));
-        copy_files(directory, attachments, &from).map_err(stopped)?;
+        copy_files(directory, attachments, &files_directory).map_err(stopped)?;
     }
     report.reset_links = target.reset_links(&data, finished).map_err(stopped)?;
     Ok(report)
@@ -181,14 +181,14 @@ fn copy_files(directory: &Path, attachments: Option<Attachments>, from: &Path) -
     Ok(())
 }
 
-fn read(args: &ImportArgs) -> Result<Export, Malformed> {
+fn read(args: &ImportArgs, files_directory: &Path) -> Result<Export, Malformed> {
     let path = &args.file;
     let now_ms = Clock::system().unix_ms();
     let (digest, mut data) = match (args.from, args.zone.as_deref(), args.download_to.as_deref()) {
         (ImportFormat::Slack, None, downloads) => return slack::read(path, downloads, now_ms),
         (ImportFormat::Mattermost, None, None) => return mattermost::read(path, now_ms),
         (ImportFormat::Samira, None, None) => {
-            no_follow::refuse_link(&files_beside(&no_follow::resolve_named(path)))?;
+            no_follow::refuse_link(files_directory)?;
             let (digest, input) = open(path)?;
             (digest, samira::read(input, now_ms)?)
         }
