@@ -156,11 +156,9 @@ fn administer(command: AdminCommand) -> Outcome {
                 let reason = "with `-`, standard input must be the backup, and not a terminal or the passphrase";
                 return Err(Failure { reason: reason.into(), code: USAGE });
             }
-            let input = Input::open(&file, secret(passphrase_file)?)?;
+            let input = Input::open(&file, secret(passphrase_file)?, !without_files)?;
             if check {
-                return show(node.json, &restore::check(input, !without_files)?, |manifest| {
-                    report::backup(manifest, &file)
-                });
+                return show(node.json, &restore::check(input)?, |manifest| report::backup(manifest, &file));
             }
             let ca = match new_ca {
                 true => CaChoice::New,
@@ -174,8 +172,7 @@ fn administer(command: AdminCommand) -> Outcome {
                 );
             }
             let directory = data_dir(node.data_dir);
-            let restored =
-                restore::restore(input, &directory, name, ca, !without_files, |takeover| approve(takeover, yes))?;
+            let restored = restore::restore(input, &directory, name, ca, |takeover| approve(takeover, yes))?;
             show(node.json, &restored, report::restored)
         }
         AdminCommand::Recover { plan: true, node, .. } => {

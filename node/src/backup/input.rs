@@ -24,8 +24,8 @@ pub struct Input {
     pub(super) temporary: Option<Temporary>,
     pub(super) manifest: Manifest,
     pub(super) passphrase: Option<Zeroizing<String>>,
-    /// The directory beside the backup that holds its attached files.
-    pub(super) files_directory: Directory,
+    /// The directory beside the backup that holds its attached files, unless the operator wants them left out.
+    pub(super) files_directory: Option<Directory>,
     /// The key of the attached files, if they are encrypted.
     pub(super) files_key: Option<Key>,
 }
@@ -36,8 +36,13 @@ impl Input {
     ///
     /// # Errors
     /// [`BackupError`] if the file is not a backup, was modified, or is from a pre-release build; if the passphrase is
-    /// missing or wrong; or if the directory for temporary files (`TMPDIR`) cannot be written.
-    pub fn open(given: &Path, mut passphrase: Option<Zeroizing<String>>) -> Result<Input, BackupError> {
+    /// missing or wrong; if the directory for temporary files (`TMPDIR`) cannot be written; or, `with_files`, if the
+    /// directory of the attached files is a symbolic link.
+    pub fn open(
+        given: &Path,
+        mut passphrase: Option<Zeroizing<String>>,
+        with_files: bool,
+    ) -> Result<Input, BackupError> {
         if given.is_dir() {
             let why = match newest_in(given) {
                 Some(newest) => format!("this is a directory, and its newest backup is {}", newest.display()),
@@ -64,7 +69,10 @@ impl Input {
             }
         }
 
-        let files_directory = manifest.files_beside(&no_follow::resolve_named(given));
+        let files_directory = with_files.then(|| manifest.files_beside(&no_follow::resolve_named(given)));
+        if let Some(directory) = &files_directory {
+            no_follow::refuse_link(directory.path()).map_err(BackupError::file(given))?;
+        }
         Ok(Input { path, temporary, manifest, passphrase, files_directory, files_key })
     }
 

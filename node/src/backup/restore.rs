@@ -16,7 +16,6 @@ use node_storage::files::{Directory, Writer};
 use node_storage::free_space::DataDisk;
 use node_storage::inspect::Inspector;
 use node_storage::machine::state::StateDb;
-use node_storage::no_follow;
 use node_storage::raft_log::log_store::LogStore;
 use rcgen::KeyPair;
 use rustls::pki_types::CertificateDer;
@@ -75,10 +74,9 @@ pub fn restore<E: std::error::Error + Send + Sync + 'static>(
     directory: &Path,
     name: Option<String>,
     ca_choice: CaChoice,
-    with_files: bool,
     approve: impl FnOnce(&Takeover) -> Result<(), E>,
 ) -> Result<Restored, BackupError> {
-    let Input { path: ref file, temporary, manifest, passphrase, files_directory: from, files_key } = input;
+    let Input { path: ref file, temporary, manifest, passphrase, files_directory, files_key } = input;
     let name = name.or_else(|| manifest.name.clone()).unwrap_or_else(|| default_name(PORT_DEFAULT));
     let keys = passphrase.as_ref().map(|passphrase| unseal(file, &manifest, passphrase)).transpose()?;
     if matches!(ca_choice, CaChoice::Old) && manifest.keys.is_some() && keys.is_none() {
@@ -116,7 +114,7 @@ pub fn restore<E: std::error::Error + Send + Sync + 'static>(
         survivor: None,
         index: manifest.index,
         complete_until_ms: Some(manifest.time_ms),
-        files_missing: files_missing + files_omitted + if with_files { 0 } else { files },
+        files_missing: files_missing + files_omitted + if files_directory.is_some() { 0 } else { files },
     };
     let drill = matches!(ca_choice, CaChoice::Drill);
     let cluster_id = if drill {
@@ -126,8 +124,7 @@ pub fn restore<E: std::error::Error + Send + Sync + 'static>(
         manifest.cluster_id.clone()
     };
     let attachments = Directory::of_node(data.path(), &cluster_id);
-    if with_files {
-        no_follow::refuse_link(from.path()).map_err(BackupError::file(file))?;
+    if let Some(from) = files_directory {
         let listed = Inspector::of_snapshot(&staged)?.files()?;
         // A drill must not change the owner of a file that it shares with the real server.
         if !drill && files_key.is_none() {
@@ -199,11 +196,10 @@ pub fn restore<E: std::error::Error + Send + Sync + 'static>(
 ///
 /// # Errors
 /// [`BackupError`] if the backup is damaged, or the passphrase is wrong.
-pub fn check(input: Input, with_files: bool) -> Result<Manifest, BackupError> {
-    let Input { path, manifest, passphrase, files_directory: directory, files_key: key, .. } = &input;
+pub fn check(input: Input) -> Result<Manifest, BackupError> {
+    let Input { path, manifest, passphrase, files_directory, files_key: key, .. } = &input;
     archive::verify(path)?;
-    if with_files {
-        no_follow::refuse_link(directory.path()).map_err(BackupError::file(path))?;
+    if let Some(directory) = files_directory {
         let listed = Inspector::of_snapshot(path)?.files()?;
         check_count(
             directory,
