@@ -34,6 +34,7 @@ use node_base::program::NODE;
 use node_consensus::cluster::export::{export, identity};
 use node_consensus::files::census::counted;
 use node_storage::files::Directory;
+use node_storage::no_follow;
 use node_storage::query::StateReader;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -421,6 +422,8 @@ fn back_up(node: RunningNode, file: &Path, passphrase_file: Option<PathBuf>, opt
         let reason = "a backup is not written to a terminal. Redirect standard output, or name a file";
         return Err(Failure { reason: reason.into(), code: USAGE });
     }
+    let resolved = no_follow::resolve_named(file);
+    let file = if is_dash(file) { file } else { resolved.as_path() };
     let data = usable_data_dir(node.data_dir)?;
     let passphrase = secret(passphrase_file.or_else(|| admin::passphrase_file(&data)))?;
     let (doubt, code) = staleness(&data);

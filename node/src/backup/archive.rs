@@ -386,6 +386,12 @@ fn check_replaceable(file: &Path, source: &Source, index: u64, options: Options<
     let existing = match fs::symlink_metadata(file) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         Err(error) => return Err(BackupError::file(file)(error)),
+        // The caller has resolved a link that has a target.
+        Ok(found) if found.is_symlink() => {
+            let why = "it is a symbolic link to something that is missing or is no file. Mount its disk, name the file \
+                       itself, or use `-` for a pipe";
+            return Err(BackupError::unusable(file, why));
+        }
         Ok(found) if found.is_file() && found.len() == 0 => return Ok(()),
         Ok(found) => found.is_file().then(|| manifest(file)),
     };
@@ -469,7 +475,18 @@ impl Keys {
 /// # Errors
 /// [`BackupError::Unusable`] if the file is not a backup.
 pub fn manifest(file: &Path) -> Result<Manifest, BackupError> {
-    let mut backup = File::open(file).map_err(BackupError::file(file))?;
+    read_manifest(File::open(file).map_err(BackupError::file(file))?, file)
+}
+
+/// Reads the manifest of a backup that was found in a backup directory, and that the operator has not named.
+///
+/// # Errors
+/// As [`manifest`], or the entry is a symbolic link.
+pub fn manifest_of_entry(file: &Path) -> Result<Manifest, BackupError> {
+    read_manifest(no_follow::open(file).map_err(BackupError::file(file))?, file)
+}
+
+fn read_manifest(mut backup: File, file: &Path) -> Result<Manifest, BackupError> {
     let mut read = || {
         let end = backup.seek(SeekFrom::End(0))?;
         let mut tail = [0; 24];

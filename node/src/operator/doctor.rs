@@ -420,7 +420,7 @@ fn check_newest_backup(backups: &BackupStatus, now_ms: u64) -> Result<String, Ba
     // A network share that is gone blocks its reader for ever.
     let (done, read) = mpsc::sync_channel(1);
     let path = newest.file.clone();
-    thread::spawn(move || done.send(archive::manifest(&path)).is_ok());
+    thread::spawn(move || done.send(archive::manifest_of_entry(&path)).is_ok());
     match read.recv_timeout(REMOTE_TIMEOUT) {
         Ok(Ok(_)) => archive::verify(&newest.file).map(|_| text).map_err(BackupFault::Damaged),
         Ok(Err(error)) => Err(BackupFault::Unreadable(error)),

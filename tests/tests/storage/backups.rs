@@ -2,7 +2,7 @@
 //! `disaster_recovery.rs`.
 
 use std::io::Write as _;
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, symlink};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::{fs, thread};
@@ -324,4 +324,38 @@ fn backup_and_restore_work_through_pipes() {
     from_stdin(&["-"], &made.stdout).unwrap();
     assert_eq!(fs::read_dir(place.path()).unwrap().count(), 0, "no file named `-`, and no temporary file");
     Client::logged_in(cluster.start_node(restored, None).address(), Codec::Json, "ann").unwrap();
+}
+
+#[test]
+fn a_backup_to_a_named_symbolic_link_replaces_only_a_backup_behind_it() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    let [target, link] = ["target", "link"].map(|name| cluster.profile(name));
+    backup(&node.dir, &target, &[]).unwrap();
+    symlink(&target, &link).unwrap();
+    write_messages(node, "ann", 2);
+    backup(&node.dir, &link, &[]).unwrap();
+    assert!(link.is_symlink());
+    assert_eq!(check(&target).unwrap()["messages"], 2);
+
+    fs::write(&target, "precious").unwrap();
+    assert!(backup(&node.dir, &link, &["--force"]).unwrap_err().contains("not a backup"));
+    fs::remove_file(&target).unwrap();
+    assert!(backup(&node.dir, &link, &[]).unwrap_err().contains("symbolic link"));
+}
+
+#[test]
+fn doctor_follows_no_symbolic_link_in_place_of_the_newest_backup() {
+    // Doctor reads the backup only if it is on another file system than the data.
+    let place = tempfile::tempdir_in("/dev/shm").unwrap();
+    let cluster = Cluster::start_with_args(1, &["--backup-dir", place.path().to_str().unwrap()]);
+    let node = &cluster.nodes[0];
+    wait_until("a good backup", || doctor(node).0);
+
+    let newest = scheduled(place.path()).pop().unwrap();
+    let moved = place.path().join("moved");
+    fs::rename(&newest, &moved).unwrap();
+    symlink(&moved, &newest).unwrap();
+    let (fine, text) = doctor(node);
+    assert!(!fine && text.contains("symbolic link"), "{text}");
 }
