@@ -6,7 +6,7 @@
 use std::fmt;
 
 use fastrand::Rng;
-use node_base::tunables::Tunables;
+use node_base::tunables::{INSECURE_COST, Tunables};
 use serde::{Deserialize, Serialize};
 use wire::replication::command::CLUSTER_VERSION;
 
@@ -409,7 +409,7 @@ fn small_tunables(rng: &mut Rng, has_admin: bool) -> Tunables {
         run_commands_max,
         outcomes_kept: run_commands_max * rng.usize(1..3),
         silence_ms_max: pick(rng, &[2000, 5000, Tunables::DEFAULT.silence_ms_max]),
-        password_cost: (8, 1, 1),
+        password_cost: INSECURE_COST,
         search_batch: run_commands_max as u64,
         push_delay_ms: 150,
         maintenance_poll_ms: if has_admin { 500 } else { Tunables::DEFAULT.maintenance_poll_ms },
