@@ -16,7 +16,7 @@ use clap::FromArgMatches;
 use node::backup::archive::Options;
 use node::backup::input::Input;
 use node::backup::restore::CaChoice;
-use node::backup::{BackupError, Takeover, archive, recover, restore, schedule, sealed};
+use node::backup::{BackupError, Takeover, archive, recover, restore, schedule, sealed, weak_passphrase};
 use node::config::args::{
     AdminCommand, CaCommand, Cli, FilesCommand, MembersCommand, RecordsCommand, RunArgs, RunningNode,
 };
@@ -158,6 +158,9 @@ fn administer(command: AdminCommand) -> Outcome {
                 return Err(Failure { reason: reason.into(), code: USAGE });
             }
             let input = Input::open(&file, secret(passphrase_file)?, !without_files)?;
+            if input.has_weak_passphrase() {
+                terminal::complain(format_args!("warning: {}", weak_passphrase::WARNING));
+            }
             if check {
                 return show(node.json, &restore::check(input)?, |manifest| report::backup(manifest, &file));
             }
@@ -426,6 +429,13 @@ fn back_up(node: RunningNode, file: &Path, passphrase_file: Option<PathBuf>, opt
     let file = if is_dash(file) { file } else { resolved.as_path() };
     let data = usable_data_dir(node.data_dir)?;
     let passphrase = secret(passphrase_file.or_else(|| admin::passphrase_file(&data)))?;
+    if let Some(passphrase) = &passphrase {
+        let destination = if is_dash(file) { None } else { Some(archive::parent(file)) };
+        weak_passphrase::check_manual(passphrase, &data, destination)?;
+        if weak_passphrase::is_weak(passphrase) {
+            terminal::complain(format_args!("warning: {}", weak_passphrase::WARNING));
+        }
+    }
     let (doubt, code) = staleness(&data);
     let disk = admin::data_disk(&data);
     let options = Options { passphrase: passphrase.as_deref().map(String::as_str), stale: doubt.is_some(), ..options };

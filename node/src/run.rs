@@ -205,7 +205,8 @@ impl RunError {
     /// Whether only other settings, or another join code, let the node start.
     pub fn is_configuration(&self) -> bool {
         use BootstrapError::{
-            BootstrapOff, Code, CodeOfAnother, HalfJoined, NoCode, OtherCluster, Refused, WouldBootstrap,
+            BootstrapOff, Code, CodeOfAnother, HalfJoined, NoCode, OtherCluster, Refused, WeakPassphrase,
+            WouldBootstrap,
         };
         match self {
             RunError::Bootstrap(Refused(refusal)) => {
@@ -220,6 +221,7 @@ impl RunError {
                     | BootstrapOff { .. }
                     | OtherCluster { .. }
                     | HalfJoined { .. }
+                    | WeakPassphrase { .. }
             ),
             // A port may become free, and an address may come late from DHCP.
             RunError::Listen(error) => error.source.kind() == io::ErrorKind::PermissionDenied,

@@ -21,7 +21,7 @@ use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, BufReader, Read, Seek, SeekFrom, Write};
 use std::os::unix::fs::FileExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use data_encoding::HEXLOWER;
 use node_base::causes::causes;
@@ -486,6 +486,25 @@ pub fn manifest_of_entry(file: &Path) -> Result<Manifest, BackupError> {
     read_manifest(no_follow::open(file).map_err(BackupError::file(file))?, file)
 }
 
+/// The files named `*.backup` in `directory` and in its direct subdirectories, where each server keeps its scheduled
+/// backups. Those without a readable manifest are left out.
+pub(super) fn backups_in(directory: &Path) -> Vec<(PathBuf, Manifest)> {
+    let list = |directory: PathBuf| {
+        let entries = fs::read_dir(directory).into_iter().flatten().flatten();
+        entries.map(|entry| entry.path()).filter(|path| !path.is_symlink())
+    };
+
+    let mut backups = Vec::new();
+    for path in list(directory.to_owned()).flat_map(|path| list(path.clone()).chain([path])) {
+        if path.extension().is_some_and(|extension| extension == "backup")
+            && let Ok(manifest) = manifest_of_entry(&path)
+        {
+            backups.push((path, manifest));
+        }
+    }
+    backups
+}
+
 fn read_manifest(mut backup: File, file: &Path) -> Result<Manifest, BackupError> {
     let mut read = || {
         let end = backup.seek(SeekFrom::End(0))?;
@@ -614,6 +633,7 @@ pub(super) fn release(file: &Path, remove: impl FnOnce() -> Result<(), BackupErr
     unused.into_iter().try_for_each(|id| writer.remove(id)).map_err(BackupError::file(directory))
 }
 
-fn parent(file: &Path) -> &Path {
+/// The directory that holds `file`, which is `.` for a bare name.
+pub fn parent(file: &Path) -> &Path {
     file.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."))
 }

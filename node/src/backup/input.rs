@@ -13,7 +13,7 @@ use zeroize::Zeroizing;
 use super::archive::{self, Envelope, Manifest};
 use super::destination::{Temporary, remove_leftovers};
 use super::encryption::Key;
-use super::{BackupError, CHANGED};
+use super::{BackupError, CHANGED, weak_passphrase};
 
 /// A backup that is open for reading. A piped or encrypted backup is first copied to a temporary file, because SQLite
 /// needs an unencrypted, regular file.
@@ -80,18 +80,17 @@ impl Input {
     pub fn has_keys(&self) -> bool {
         self.manifest.keys.is_some()
     }
+
+    /// Whether the backup has a passphrase that would be refused as a new one.
+    pub fn has_weak_passphrase(&self) -> bool {
+        self.has_keys() && self.passphrase.as_ref().is_some_and(|passphrase| weak_passphrase::is_weak(passphrase))
+    }
 }
 
-/// The most recent backup in `directory` or in its direct subdirectories, where each server keeps its scheduled
-/// backups.
+/// The most recent backup in `directory` or in its direct subdirectories.
 fn newest_in(directory: &Path) -> Option<PathBuf> {
-    let list = |directory: PathBuf| {
-        let entries = fs::read_dir(directory).into_iter().flatten().flatten();
-        entries.map(|entry| entry.path()).filter(|path| !path.is_symlink())
-    };
-    let paths = list(directory.to_owned()).flat_map(|path| list(path.clone()).chain([path]));
-    let backups = paths.filter(|path| path.extension().is_some_and(|it| it == "backup") && path.is_file());
-    backups.filter_map(|path| Some((archive::manifest(&path).ok()?.time_ms, path))).max().map(|(_, path)| path)
+    let backups = archive::backups_in(directory).into_iter();
+    backups.map(|(path, manifest)| (manifest.time_ms, path)).max().map(|(_, path)| path)
 }
 
 fn ask_for_passphrase() -> Result<Zeroizing<String>, BackupError> {

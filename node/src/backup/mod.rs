@@ -5,6 +5,7 @@
 //! * [`schedule`]: scheduled backups and their retention.
 //! * [`destination`]: the backup directory, on a removable disk or a network share.
 //! * [`sealed`]: passphrase encryption of the keys in a backup.
+//! * [`weak_passphrase`]: refuses a new passphrase that is easy to guess.
 //! * [`encryption`]: encryption of a whole backup, and of its attachments.
 //! * [`input`]: opens a backup that is piped or encrypted.
 //! * [`restore`]: creates a new server from a backup.
@@ -37,6 +38,7 @@ pub mod restore;
 pub mod schedule;
 pub mod sealed;
 mod takeover;
+pub mod weak_passphrase;
 
 /// Fault of a backup that fails its checksum or its authentication.
 const CHANGED: &str = "its content has changed since it was made: use another backup";
@@ -157,7 +159,7 @@ pub enum BackupError {
     /// This server is not a voter yet, so it has no CA key.
     #[error("this server is not a voter, so it has no CA key: use another server")]
     NoVote,
-    /// The passphrase is missing or wrong.
+    /// The passphrase is missing or wrong, or is new and too weak.
     #[error("{0}")]
     Passphrase(&'static str),
     /// The caller did not approve the [`Takeover`], and returned this error.

@@ -76,6 +76,7 @@ pub fn restore<E: std::error::Error + Send + Sync + 'static>(
     ca_choice: CaChoice,
     approve: impl FnOnce(&Takeover) -> Result<(), E>,
 ) -> Result<Restored, BackupError> {
+    let refuses_weak_passphrase = !input.has_weak_passphrase();
     let Input { path: ref file, temporary, manifest, passphrase, files_directory, files_key } = input;
     let name = name.or_else(|| manifest.name.clone()).unwrap_or_else(|| default_name(PORT_DEFAULT));
     let keys = passphrase.as_ref().map(|passphrase| unseal(file, &manifest, passphrase)).transpose()?;
@@ -175,7 +176,15 @@ pub fn restore<E: std::error::Error + Send + Sync + 'static>(
     if is_loopback(host_of(&identity.address)) {
         identity.address.clear();
     }
-    data.keep(&Identity { bootstrapped: false, begun: true, restored_ms, former_pins, superseded, ..identity })?;
+    data.keep(&Identity {
+        bootstrapped: false,
+        begun: true,
+        restored_ms,
+        former_pins,
+        superseded,
+        refuses_weak_passphrase,
+        ..identity
+    })?;
     // Whoever stole the old CA has the old passphrase too.
     if let Some(passphrase) = passphrase.filter(|_| same_ca && service::runs_in(directory)) {
         data.save_passphrase(&passphrase)?;

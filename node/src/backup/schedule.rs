@@ -13,6 +13,7 @@ use std::{fs, io, thread};
 
 use node_base::causes::causes;
 use node_base::env::{Clock, day, utc};
+use node_consensus::cluster::identity::IDENTITY;
 use node_consensus::cluster::passphrase;
 use node_consensus::files::census::counted;
 use node_storage::free_space::{DataDisk, is_on_data_disk};
@@ -22,7 +23,7 @@ use serde::{Deserialize, Serialize};
 
 use super::archive::{self, Manifest, Options, Source};
 use super::destination::{self, Temporary};
-use super::{BackupError, sealed};
+use super::{BackupError, sealed, weak_passphrase};
 use crate::config::resolved::BackupPlan;
 
 /// Maximum delay before a failed backup is retried.
@@ -67,6 +68,9 @@ pub struct BackupStatus {
     /// Whether backups are encrypted, and hold the keys.
     #[serde(default)]
     pub has_passphrase: bool,
+    /// Whether that passphrase was easy to guess when its file was last read.
+    #[serde(default)]
+    pub has_weak_passphrase: bool,
 }
 
 /// Warning for backups that would be lost together with the data.
@@ -151,8 +155,21 @@ impl Schedule {
         std::path::absolute(self.0.plan.passphrase_file.as_ref()?).ok()
     }
 
+    /// Reads the passphrase again, for [`BackupStatus::has_weak_passphrase`]. The status itself reads no file, because it
+    /// must answer while a disk hangs.
+    pub fn review_passphrase(&self) {
+        let is_weak = self.0.plan.passphrase_file.as_deref().is_some_and(weak_passphrase::is_in);
+        self.lock().has_weak_passphrase = is_weak;
+    }
+
+    /// A warning if the passphrase is easy to guess. It is apart from [`BackupStatus::warning`], because the backups work.
+    pub fn passphrase_warning(&self) -> Option<String> {
+        self.lock().has_weak_passphrase.then(|| weak_passphrase::WARNING.to_owned())
+    }
+
     fn run(&self, barrier: &dyn Fn(bool) -> Result<(), BackupError>) {
         lower_thread_priority(BACKUP_NICE);
+        self.review_passphrase();
         let newest = self.0.superseded(None).ok().and_then(|mut backups| backups.pop());
         let mut wait = self.0.until_due(newest.as_ref());
         if let Some(newest) = newest {
@@ -161,6 +178,7 @@ impl Schedule {
         let started = self.0.clock.monotonic();
         loop {
             sleep(self.0.clock, wait);
+            self.review_passphrase();
             let waits_for_files =
                 self.lock().newest.is_none() && self.0.clock.monotonic() - started < self.0.plan.every;
             wait = match barrier(waits_for_files).and_then(|()| self.0.back_up()) {
@@ -203,11 +221,17 @@ impl Schedule {
 /// Checks that backups of the node in the directory `data` can be made as planned.
 ///
 /// # Errors
-/// The planned directory is missing, unmounted or not writable, or the passphrase cannot be read.
+/// The planned directory is missing, unmounted or not writable, or the passphrase cannot be read, or is new and weak.
 pub fn check(plan: &BackupPlan, data: &Path) -> Result<(), BackupError> {
     destination::check(&plan.directory, data)?;
     Temporary::probe(&plan.directory)?;
-    plan.passphrase_file.as_deref().map(sealed::passphrase).transpose().map(drop)
+    let Some(file) = &plan.passphrase_file else { return Ok(()) };
+    let passphrase = sealed::passphrase(file)?;
+    // Without a server it is not known yet whether the passphrase is new, because it may be that of a cluster to join.
+    if data.join(IDENTITY).exists() {
+        weak_passphrase::check_scheduled(&passphrase, data, &plan.directory)?;
+    }
+    Ok(())
 }
 
 impl Inner {
@@ -222,6 +246,9 @@ impl Inner {
         destination::check(&self.plan.directory, self.disk.data())?;
         no_follow::make_private_directory(&self.directory).map_err(BackupError::write(&self.directory))?;
         let passphrase = self.plan.passphrase_file.as_deref().map(sealed::passphrase).transpose()?;
+        if let Some(passphrase) = &passphrase {
+            weak_passphrase::check_scheduled(passphrase, self.disk.data(), &self.plan.directory)?;
+        }
         let on_data_disk = is_on_data_disk(&self.directory, self.disk.data());
         // Encrypted copies in place of hard links would protect nothing, and halve the space for files.
         let plain_files = on_data_disk && destination::is_same_mount(&self.directory, self.disk.data());
@@ -235,6 +262,11 @@ impl Inner {
             }
             made => (made?, self.plan.keep),
         };
+        if let Some(envelope) = &manifest.envelope
+            && let Err(error) = weak_passphrase::remember_scheduled_key(self.disk.data(), envelope.key)
+        {
+            tracing::warn!(%error, "cannot record which passphrase the scheduled backups use");
+        }
         let made = CompletedBackup::new(file, &manifest);
         if manifest.contents.files_missing > 0 {
             // It stays, but replaces no older backup, which may have those files.

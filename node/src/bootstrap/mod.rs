@@ -14,7 +14,7 @@ use node_base::program::NODE;
 use node_base::trace_hooks::{self, Step};
 use node_consensus::cluster::addresses::{address_now, interfaces, joiner_address, own_address};
 use node_consensus::cluster::identity::{DataDir, Identity, IdentityError, Names};
-use node_consensus::cluster::takes_place_of;
+use node_consensus::cluster::{passphrase, takes_place_of};
 use node_consensus::quic::join_client::{JoinError, ask_to_join};
 use node_consensus::quic::probe;
 use node_consensus::trust::WRONG_SERVER;
@@ -24,6 +24,7 @@ use rustls::pki_types::CertificateDer;
 use wire::replication::entry::Member;
 use wire::replication::join::{JoinRefusal, JoinReply, JoinRequest, KnownPeers};
 
+use crate::backup::weak_passphrase;
 use crate::config::error::ConfigError;
 use crate::config::resolved::{CodeSource, Config};
 
@@ -74,6 +75,12 @@ pub enum BootstrapError {
     BootstrapOff {
         /// The data directory.
         directory: PathBuf,
+    },
+    /// A new cluster would get a backup passphrase that is easy to guess.
+    #[error("no cluster was created, because of {}: {}", .file.display(), weak_passphrase::REFUSAL)]
+    WeakPassphrase {
+        /// The file with the passphrase.
+        file: PathBuf,
     },
     /// The directory belongs to another cluster than `--expect-cluster` names.
     #[error(
@@ -323,13 +330,21 @@ fn bootstrapped(identity: &Identity, data: &DataDir) -> Progress {
 /// Bootstraps a new cluster in a data directory that holds no server.
 ///
 /// # Errors
-/// The directory is of a server that was joining, the settings name another cluster, or a file cannot be written.
+/// The directory is of a server that was joining, the settings name another cluster, the backup passphrase
+/// is weak, or a file cannot be written.
 pub fn bootstrap(config: &Config, data: &DataDir, listen: SocketAddr) -> Result<Identity, BootstrapError> {
     if data.is_joining()? {
         return Err(BootstrapError::HalfJoined { directory: data.path().to_owned() });
     }
     if let Some(expected) = &config.expect_cluster {
         return Err(BootstrapError::WouldBootstrap { expected: expected.clone(), directory: data.path().to_owned() });
+    }
+    // A passphrase that cannot be read is left to the backups to report, because `node setup` creates it only later.
+    if let Some(plan) = &config.backups
+        && let Some(file) = plan.passphrase_file.clone().or_else(|| passphrase::file(data.path()))
+        && weak_passphrase::is_in(&file)
+    {
+        return Err(BootstrapError::WeakPassphrase { file });
     }
     let address = config.advertise.clone().unwrap_or_else(|| own_address(listen));
     let advertise = config.advertise.clone();
@@ -393,6 +408,7 @@ pub(super) async fn join(
                 address,
                 advertise: advertise.cloned(),
                 former_pins,
+                refuses_weak_passphrase: !passphrase.as_deref().is_some_and(weak_passphrase::is_weak),
                 known_peers: known_peers.keys.into_iter().map(|(node, key)| (node, Fingerprint(key))).collect(),
                 ..Identity::default()
             };

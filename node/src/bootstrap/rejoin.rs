@@ -138,7 +138,7 @@ pub async fn rejoin(
         error => error,
     })?;
     former_pins.extend_from_slice(&identity.former_pins);
-    staged.keep(&Identity { former_pins, ..identity })?;
+    staged.keep(&Identity { former_pins, refuses_weak_passphrase: old.refuses_weak_passphrase, ..identity })?;
     drop(staged);
     if let Some(lost_dir) = finish(&data)? {
         report(Progress::Rejoined { lost_dir });

@@ -22,6 +22,7 @@ use crate::backup::files::Contents;
 use crate::backup::recover::{Recovered, RecoveryPlan};
 use crate::backup::restore::Restored;
 use crate::backup::schedule::{BackupStatus, CompletedBackup, ON_DATA_DISK};
+use crate::backup::weak_passphrase;
 use crate::config::listed::{Setting, settings, unknown_variables};
 use crate::config::resolved::Config;
 use crate::operator::admin::{
@@ -478,6 +479,10 @@ pub fn config(config: &Config) -> String {
     }
     if config.backups.as_ref().is_some_and(|plan| is_on_data_disk(&plan.directory, &config.data_dir)) {
         writeln!(text, "WARNING: {ON_DATA_DISK}").expect("text grows");
+    }
+    let passphrase_file = config.backups.as_ref().and_then(|plan| plan.passphrase_file.as_deref());
+    if passphrase_file.is_some_and(weak_passphrase::is_in) {
+        writeln!(text, "WARNING: {}", weak_passphrase::WARNING).expect("text grows");
     }
     text
 }

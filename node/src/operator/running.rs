@@ -260,6 +260,7 @@ impl RunningNode {
                 .chain(self.managed.source_warnings())
                 .chain(settings_warnings)
                 .chain(self.schedule.as_ref().and_then(|schedule| schedule.status().warning()))
+                .chain(self.schedule.as_ref().and_then(Schedule::passphrase_warning))
                 .collect(),
             forks,
             leader_id: leader.map(|id| format!("{id:016x}")),

@@ -31,7 +31,7 @@ use wire::v2::file::Size;
 use super::admin::{self, NewCode, Readiness, Request, Status};
 use super::notice::Notice;
 use super::{banner, doctor, manual, push, remote, report, web};
-use crate::backup::chown_to_directory_owner;
+use crate::backup::{chown_to_directory_owner, weak_passphrase};
 use crate::bootstrap::bootstrap_or_join;
 use crate::config::args::{RunArgs, SetupArgs};
 use crate::config::push_command::contact;
@@ -132,6 +132,9 @@ pub fn run(args: &SetupArgs) -> Result<Ready, Failure> {
     let passphrase_file = configured.unwrap_or_else(|| config.data_dir.join(passphrase::FILE));
     let is_missing = passphrase_file.starts_with(DATA_DIR) && !passphrase_file.exists();
     let recovery_passphrase = is_missing.then(|| create_passphrase(&passphrase_file)).transpose()?;
+    if weak_passphrase::is_in(&passphrase_file) {
+        terminal::complain(format_args!("warning: {}", weak_passphrase::WARNING));
+    }
     let configure = |is_public| write_config(args, &config, &identity, &passphrase_file, is_public);
     let has_changed = configure(args.domain.is_some())? || is_missing;
     fs::DirBuilder::new().recursive(true).mode(0o700).create(BACKUP_DIR)?;

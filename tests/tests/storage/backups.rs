@@ -359,3 +359,126 @@ fn doctor_follows_no_symbolic_link_in_place_of_the_newest_backup() {
     let (fine, text) = doctor(node);
     assert!(!fine && text.contains("symbolic link"), "{text}");
 }
+
+/// Part of the warning about a weak passphrase that is in use.
+const WEAK_WARNING: &str = "passphrase is easy to guess";
+
+/// Part of the error for a weak passphrase that is new.
+const WEAK_REFUSAL: &str = "passphrase is too easy to guess";
+
+/// Makes the data directory of a stopped node look as release 0.1.0 left it, which accepted any passphrase.
+fn pretend_upgrade_from_0_1_0(node: &Node) {
+    let path = node.dir.join("node.json");
+    let mut identity: Value = fs::read_to_string(&path).unwrap().parse().unwrap();
+    identity.as_object_mut().unwrap().remove("refuses_weak_passphrase");
+    fs::write(path, identity.to_string()).unwrap();
+}
+
+/// Replaces the passphrase atomically, because a scheduled backup may be reading it.
+fn write_passphrase(file: &Path, passphrase: &str) {
+    let new = file.with_extension("new");
+    fs::write(&new, passphrase).unwrap();
+    fs::rename(new, file).unwrap();
+}
+
+fn schedule_with_passphrase(node: &mut Node, directory: &Path, passphrase_file: &Path) {
+    schedule(node, directory);
+    node.args.extend(["--backup-passphrase-file".to_owned(), passphrase_file.display().to_string()]);
+}
+
+#[track_caller]
+fn assert_succeeds_with_weak_warning(node: &Node, words: &[&str]) {
+    let output = node.cli(words);
+    let printed = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success() && printed.contains(WEAK_WARNING), "{words:?}: {printed}");
+}
+
+#[test]
+fn a_new_weak_passphrase_is_refused_by_the_backup_command_on_every_server() {
+    let cluster = Cluster::start(2);
+    let [file, secret] = ["lab.backup", "secret"].map(|name| cluster.profile(name));
+    let flags = ["--force", "--passphrase-file", secret.to_str().unwrap()];
+    for node in &cluster.nodes {
+        for passphrase in ["x", "password1234", "aaaaaaaaaaaaaaaa"] {
+            write_passphrase(&secret, passphrase);
+            let refused = backup(&node.dir, &file, &flags).unwrap_err();
+            assert!(refused.contains(WEAK_REFUSAL) && refused.contains("12 characters"), "{refused}");
+        }
+        let piped = node.cli(&["backup", "-", "--passphrase-file", secret.to_str().unwrap()]);
+        assert!(!piped.status.success() && piped.stdout.is_empty());
+    }
+    assert!(!file.exists());
+}
+
+#[test]
+fn a_new_weak_passphrase_is_refused_for_scheduled_backups() {
+    let place = tempfile::tempdir().unwrap();
+    let mut cluster = Cluster::empty();
+    let secret = cluster.profile("secret");
+    let mut node = cluster.new_node("first");
+    schedule_with_passphrase(&mut node, place.path(), &secret);
+    write_passphrase(&secret, "x");
+    assert!(node.fails(None, 2).contains(WEAK_REFUSAL));
+
+    write_passphrase(&secret, "correct horse");
+    let node = cluster.start_node(node, None);
+    wait_until("a backup", || !scheduled(place.path()).is_empty());
+    assert!(!node.warnings().contains(WEAK_WARNING));
+
+    write_passphrase(&secret, "x");
+    wait_for_failure(node, WEAK_REFUSAL);
+    let directory = place.path().to_str().unwrap();
+    let checked = node.cli(&["check", "--backup-dir", directory, "--backup-passphrase-file", secret.to_str().unwrap()]);
+    assert!(String::from_utf8_lossy(&checked.stderr).contains(WEAK_REFUSAL), "{checked:?}");
+}
+
+#[test]
+fn an_existing_weak_passphrase_keeps_scheduled_backups_going_with_a_warning() {
+    let place = tempfile::tempdir().unwrap();
+    let mut cluster = Cluster::start(1);
+    let secret = cluster.profile("secret");
+    let node = &mut cluster.nodes[0];
+    node.stop();
+    pretend_upgrade_from_0_1_0(node);
+    write_passphrase(&secret, "x");
+    schedule_with_passphrase(node, place.path(), &secret);
+    node.start(None);
+    wait_until("two backups", || scheduled(place.path()).len() >= 2);
+    assert!(node.cli_stdout(&["status"]).contains(WEAK_WARNING));
+    assert!(node.cli_stdout(&["doctor"]).contains(WEAK_WARNING));
+
+    // The exception covers only the passphrase that the server had.
+    write_passphrase(&secret, "y");
+    wait_for_failure(node, WEAK_REFUSAL);
+    write_passphrase(&secret, "correct horse");
+    wait_until("the warnings to end", || !node.warnings().contains("easy to guess"));
+}
+
+#[test]
+fn an_existing_weak_passphrase_works_for_manual_backups_and_restores_with_a_warning() {
+    let mut cluster = Cluster::start(1);
+    let [file, secret] = ["lab.backup", "secret"].map(|name| cluster.profile(name).display().to_string());
+    fs::write(&secret, "x").unwrap();
+    let to_pipe = ["backup", "-", "--passphrase-file", &secret];
+    let to_file = ["backup", &file, "--passphrase-file", &secret];
+    let old = &cluster.nodes[0];
+    old.stop();
+    pretend_upgrade_from_0_1_0(old);
+    old.start(None);
+    assert_succeeds_with_weak_warning(old, &to_file);
+
+    // A server that joins later recognises the passphrase by the backup at the destination.
+    let joined = cluster.add_node();
+    assert!(!joined.cli(&to_pipe).status.success());
+    cluster.wait_voters(2);
+    cluster.settle();
+    assert_succeeds_with_weak_warning(&cluster.nodes[1], &[&to_file[..], &["--force"]].concat());
+    cluster.stop();
+
+    let restored = cluster.new_node("restored");
+    assert_succeeds_with_weak_warning(&restored, &["restore", &file, "--passphrase-file", &secret, "--yes"]);
+    let restored = cluster.start_node(restored, None);
+    // A backup is larger than the buffer of a pipe, so the output must be read while the command runs.
+    let piped = bare_command().args(to_pipe).arg("--data-dir").arg(&restored.dir).output().unwrap();
+    assert!(piped.status.success() && String::from_utf8_lossy(&piped.stderr).contains(WEAK_WARNING));
+}

@@ -160,6 +160,19 @@ fn backup_restores() {
 }
 
 #[test]
+fn weak_backup_passphrase_of_0_1_0_keeps_working() {
+    for release in releases("data") {
+        // Later releases never accepted one.
+        if fs::read_to_string(release.path("data/node.json")).unwrap().contains("refuses_weak_passphrase") {
+            continue;
+        }
+        fs::write(release.path("weak"), "x").unwrap();
+        release.server().start(None);
+        release.node("backup weak.backup --passphrase-file weak");
+    }
+}
+
+#[test]
 fn export_imports() {
     for release in releases("new") {
         release.server().start(None);

@@ -241,6 +241,10 @@ pub struct Identity {
     /// Pins of CAs that are retired. Old join codes stay in many unit files and are still recognised.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub former_pins: Vec<String>,
+    /// Whether this server has no reason to expect a weak backup passphrase, which release 0.1.0 accepted. It is false if
+    /// that release has written this file, or if the server received a weak passphrase when it joined or was restored.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub refuses_weak_passphrase: bool,
 }
 
 /// Names and address of a cluster's first node.
@@ -414,6 +418,7 @@ impl DataDir {
             address: names.address,
             advertise: names.advertise,
             bootstrapped: true,
+            refuses_weak_passphrase: true,
             ..Identity::default()
         })
     }

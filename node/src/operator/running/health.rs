@@ -50,11 +50,14 @@ impl RunningNode {
 
     /// Runs the checks of `node doctor` that need the running node, and collects the alerts of the other members.
     ///
-    /// It also measures the members' clocks and counts the attached files again, so that the status which
-    /// `node doctor` requests next is up to date.
+    /// It also measures the members' clocks, counts the attached files and reads the backup passphrase again, so that the
+    /// status which `node doctor` requests next is up to date.
     pub(super) async fn examine(&self) -> Examined {
         let consensus = &self.consensus;
         consensus.files.rescan();
+        if let Some(schedule) = &self.schedule {
+            schedule.review_passphrase();
+        }
         let ((), census, alerts_of_others) = tokio::join!(
             consensus.clocks.measure(),
             consensus.files.census(None),
