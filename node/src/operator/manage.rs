@@ -54,6 +54,12 @@ pub enum CommandError {
         /// The error message from the node's answer. It may quote the directory, so it is escaped for display.
         message: String,
     },
+    /// `node account revoke-all` has revoked the credentials, but could not replace the VAPID key.
+    #[error(
+        "all credentials are revoked, but the key for Web Push was not replaced, so a thief can still send notifications: \
+         {0}. Once `{NODE} push` works, run this command again. Hand out no reset link before that, because it makes new ones"
+    )]
+    VapidKeyKept(#[source] AskError),
 }
 
 /// The external system to which `node account link` links accounts.
@@ -89,16 +95,21 @@ impl Manager {
         command: fn(&mut Self, A) -> Result<Output, CommandError>,
         args: A,
     ) -> Result<String, CommandError> {
-        let Output { text, note, objects, list } = command(&mut self, args)?;
+        let output = command(&mut self, args)?;
+        Ok(self.render(output))
+    }
+
+    fn render(&self, output: Output) -> String {
+        let Output { text, note, objects, list } = output;
         if self.json {
-            return Ok(match list {
+            return match list {
                 Some(list_name) => terminal::json(&json!({ list_name: objects })),
                 None => terminal::json(&objects[0]),
-            });
+            };
         }
 
         note.lines().for_each(terminal::print_error);
-        Ok(text)
+        text
     }
 
     /// Runs `node account`.
@@ -172,12 +183,7 @@ impl Manager {
         confirm::ask(&revocation_warning(&self.accounts("")?, keep_passwords), yes)?;
         self.ask::<()>(Action::RevokeAll { keep_passwords })?;
         // The passwords are gone by now, so a failure here must not keep the operator from getting the reset links.
-        if let Err(error) = push::replace_vapid_key(&self.directory) {
-            terminal::complain(format_args!(
-                "warning: the key for Web Push was not replaced, so a thief can still send notifications: {error}. \
-                 Once `{NODE} push` works, and before you hand out any link, run this command again"
-            ));
-        }
+        let vapid_replacement = push::replace_vapid_key(&self.directory);
 
         let mut report = RevocationReport::default();
         for Account { person: Person { username, bot, .. }, admin, suspended, .. } in self.accounts("")? {
@@ -191,7 +197,14 @@ impl Manager {
                 report.reset_links.push(ResetLink { username, link });
             }
         }
-        Ok(report.into_output())
+
+        let output = report.into_output();
+        if let Err(error) = vapid_replacement {
+            // The command fails anyway, and the next run prints a new report.
+            let _ = terminal::answer(self.render(output).trim_end());
+            return Err(CommandError::VapidKeyKept(error));
+        }
+        Ok(output)
     }
 
     /// Sends `action` to the node's admin socket, and parses the answer as a `T`.

@@ -98,3 +98,25 @@ fn device_unsubscribes_while_the_push_record_is_unreadable() {
     assert!(set_push(true).is_err());
     set_push(false).unwrap();
 }
+
+#[test]
+fn revoke_all_fails_and_still_prints_the_reset_links_if_the_vapid_key_stays() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    Client::logged_in(node.address(), Codec::Samira2, "ann").unwrap();
+    node.cli_stdout(&TURN_PUSH_ON);
+    node.stop();
+    append_byte(node, PUSH_ID);
+    node.start(None);
+
+    let revoke_all = ["account", "revoke-all", "--yes", "--json"];
+    let output = node.cli(&revoke_all);
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(1), "{error}");
+    assert!(error.contains("records discard push") && error.contains("run this command again"), "{error}");
+    let report: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(report["reset_links"][0]["username"], "ann");
+
+    node.cli_stdout(&["records", "discard", "push", "--yes"]);
+    assert!(node.cli(&revoke_all).status.success());
+}
