@@ -27,6 +27,7 @@ use super::remote::{self, RemoteError};
 use super::web;
 use crate::backup::schedule::BackupStatus;
 use crate::backup::{BackupError, archive};
+use crate::os::disk_encryption::{self, Encryption};
 use crate::push::PushStatus;
 use crate::service::admin::protocol::{Action, SignIn, Steps};
 use crate::web_identity::WebStatus;
@@ -45,6 +46,9 @@ pub struct Finding {
     pub what: String,
     /// Whether the check passed.
     pub fine: bool,
+    /// Whether the text is a recommendation. Such a finding is always fine, so it does not change the exit code.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub advice: bool,
     /// Description of its state, with the remedy if it is not fine.
     pub text: String,
 }
@@ -178,11 +182,15 @@ struct Findings(Vec<Finding>);
 
 impl Findings {
     fn pass(&mut self, what: &str, text: impl Into<String>) {
-        self.0.push(Finding { what: what.into(), fine: true, text: text.into() });
+        self.0.push(Finding { what: what.into(), fine: true, advice: false, text: text.into() });
     }
 
     fn fail(&mut self, what: &str, text: impl Into<String>) {
-        self.0.push(Finding { what: what.into(), fine: false, text: text.into() });
+        self.0.push(Finding { what: what.into(), fine: false, advice: false, text: text.into() });
+    }
+
+    fn advise(&mut self, what: &str, text: impl Into<String>) {
+        self.0.push(Finding { what: what.into(), fine: true, advice: true, text: text.into() });
     }
 
     /// Adds the result of a check that returns a description when it passes.
@@ -306,6 +314,11 @@ impl Findings {
             self.add("space", result);
         }
         self.add("fsync", fsync(directory, DOCTOR_FSYNC_SLOW));
+        let encryption = disk_encryption::of_directory(directory);
+        match encryption {
+            Encryption::DmCrypt => self.pass("encryption", describe_encryption(encryption)),
+            Encryption::Unknown | Encryption::NoDmCrypt => self.advise("encryption", describe_encryption(encryption)),
+        }
     }
 
     fn of_clock(&mut self) {
@@ -355,6 +368,19 @@ pub(super) fn fsync(directory: &Path, limit: Duration) -> Result<String, DiskFau
         Ok(latency) => Err(DiskFault::Slow { latency }),
         Err(error) => Err(DiskFault::NotWritable { directory: directory.to_owned(), error }),
     }
+}
+
+/// Describes the encryption of the data directory, and recommends it unless it was found.
+pub(super) fn describe_encryption(encryption: Encryption) -> String {
+    let found = match encryption {
+        Encryption::DmCrypt => return "the data directory is on a volume that dm-crypt (LUKS) encrypts".to_owned(),
+        Encryption::Unknown => "cannot tell whether the data directory is encrypted",
+        Encryption::NoDmCrypt => "the data directory is not on a LUKS volume",
+    };
+    format!(
+        "{found}. Without disk encryption, a thief gets all messages, the cluster's keys and the backup passphrase: see \
+         docs/operations/disk-encryption.md"
+    )
 }
 
 fn milliseconds(time: Duration) -> f64 {
@@ -455,8 +481,12 @@ fn fsync_latency(directory: &Path) -> io::Result<Duration> {
 /// Output of `node doctor`.
 pub fn report(examination: &Examination) -> String {
     let mut text = String::new();
-    for Finding { what, fine, text: found } in &examination.findings {
-        let mark = if *fine { "fine    " } else { "LOOK AT " };
+    for Finding { what, fine, advice, text: found } in &examination.findings {
+        let mark = match (fine, advice) {
+            (false, _) => "LOOK AT ",
+            (true, true) => "advice  ",
+            (true, false) => "fine    ",
+        };
         writeln!(text, "{mark}  {what}: {found}").expect("text grows");
     }
     text

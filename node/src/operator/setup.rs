@@ -38,6 +38,7 @@ use crate::config::push_command::contact;
 use crate::config::resolved::{CodeSource, Config};
 use crate::config::web_command::{AcmeCommand, WebCommand};
 use crate::network::listen::{self, Bound};
+use crate::os::disk_encryption::{self, Encryption};
 use crate::os::service::{self, BACKUP_DIR, CONFIG, DATA_DIR};
 use crate::os::terminal;
 use crate::push::{Change, PushStatus, WebPush};
@@ -128,6 +129,8 @@ pub fn run(args: &SetupArgs) -> Result<Ready, Failure> {
     };
     let identity = identity.map_err(|error| if error.is::<NoAnswer>() { error } else { unchanged(error).into() })?;
 
+    report_encryption(&config.data_dir);
+
     let configured = config.backups.as_ref().and_then(|plan| plan.passphrase_file.clone());
     let passphrase_file = configured.unwrap_or_else(|| config.data_dir.join(passphrase::FILE));
     let is_missing = passphrase_file.starts_with(DATA_DIR) && !passphrase_file.exists();
@@ -192,6 +195,16 @@ pub fn run(args: &SetupArgs) -> Result<Ready, Failure> {
 
 fn done(text: impl Display) {
     terminal::print_error(format_args!("ok  {text}"));
+}
+
+/// Prints whether the data directory is encrypted. Setup goes on either way, because not every site needs encryption.
+fn report_encryption(data: &Path) {
+    let encryption = disk_encryption::of_directory(data);
+    let text = doctor::describe_encryption(encryption);
+    match encryption {
+        Encryption::DmCrypt => done(text),
+        Encryption::Unknown | Encryption::NoDmCrypt => terminal::print_error(format_args!("advice: {text}")),
+    }
 }
 
 fn require_system() -> Result<(), &'static str> {

@@ -140,3 +140,18 @@ fn administrator_is_alerted_to_the_problems_of_other_servers() {
         });
     }
 }
+
+#[test]
+fn doctor_mentions_disk_encryption_and_never_fails_for_it() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    let report: Value = serde_json::from_slice(&node.cli(&["doctor", "--json"]).stdout).unwrap();
+    let findings = report["findings"].as_array().unwrap();
+    let finding = findings.iter().find(|finding| finding["what"] == "encryption").expect("a finding about encryption");
+    assert_eq!(finding["fine"], true);
+
+    // The machine that runs this test may have an encrypted disk.
+    let text = finding["text"].as_str().unwrap();
+    let expected = if finding["advice"] == true { "disk-encryption.md" } else { "dm-crypt" };
+    assert!(text.contains(expected), "{text}");
+}
