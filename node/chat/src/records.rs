@@ -3,7 +3,7 @@
 //! A feature declares a [`Table`] as a constant, and its rules call [`Table::put`] and [`Table::delete`]. Storage, the
 //! state hash, push and sync handle all tables alike, so they need no code for a new one.
 
-use crate::state::{Change, Rows, State};
+use crate::state::{Change, Lookup, Rows, State};
 
 /// Longest name of a table in bytes. With it, one record fits the smallest frame.
 pub const NAME_BYTES_MAX: usize = 32;

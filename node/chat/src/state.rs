@@ -111,6 +111,12 @@ pub trait Lookup {
     /// Ids of the live administrators who are not suspended, in ascending order.
     fn admins(&self) -> Result<Vec<u64>, Self::Error>;
 
+    /// Value of a user's key in the small table `name`, or 0 if it has none. Rules use [`crate::records::Table`].
+    fn record(&self, owner: u64, name: &str, key: u64) -> Result<u64, Self::Error>;
+
+    /// Id of the user who has added the webhook with this account, even if it is revoked; `None` for other accounts.
+    fn webhook_creator(&self, user: u64) -> Result<Option<u64>, Self::Error>;
+
     /// The webhook with this digest.
     fn webhook(&self, digest: &[u8; 32]) -> Result<Option<Webhook>, Self::Error>;
 }
@@ -212,9 +218,6 @@ pub trait Rows: Lookup + Sized {
 
     /// Revision of a cluster record, 0 if there is none.
     fn cluster_record_revision(&self, id: u8) -> Result<u64, Self::Error>;
-
-    /// Value of a user's key in the small table `name`, or 0 if it has none. Rules use [`crate::records::Table`].
-    fn record(&self, owner: u64, name: &str, key: u64) -> Result<u64, Self::Error>;
 
     /// Number of a user's keys in the small table `name` that have a value.
     fn record_count(&self, owner: u64, name: &str) -> Result<u64, Self::Error>;

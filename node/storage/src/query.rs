@@ -377,6 +377,14 @@ impl Lookup for StateReader {
         Ok(super::tables::admin::invitation(&self.connection, digest)?)
     }
 
+    fn record(&self, owner: u64, name: &str, key: u64) -> Result<u64, QueryError> {
+        Ok(super::tables::records::value(&self.connection, owner, name, key)?)
+    }
+
+    fn webhook_creator(&self, user: u64) -> Result<Option<u64>, QueryError> {
+        Ok(super::tables::webhooks::creator(&self.connection, user)?)
+    }
+
     fn webhook(&self, digest: &[u8; 32]) -> Result<Option<chat_state::room::Webhook>, QueryError> {
         Ok(super::tables::webhooks::webhook(&self.connection, digest)?)
     }

@@ -7,7 +7,7 @@ use wire::replication::command::{Outcome, RoomRefusal};
 use wire::replication::op::Auth;
 use wire::v2::request;
 
-use super::blocks::refuse_if_blocked;
+use super::blocks::{Contact, require_reach};
 use super::revisions::{find_message, is_outcome_of_revision, may_mention_all};
 use super::rooms::timeline;
 use crate::message::Details;
@@ -49,7 +49,7 @@ impl Op for PinMessage {
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         let &PinMessage { conversation, number, pinned } = self;
         let (sender, outcome) = find_message(state, conversation, number, at.user)?;
-        refuse_if_blocked(state, at.user, sender)?;
+        require_reach(state, at.user, sender, Contact::Annotation)?;
 
         let is_room = state.conversation(conversation)?.is_none();
         if is_room {

@@ -1,4 +1,4 @@
-//! Blocking: a user refuses direct messages from another, and cannot be added to rooms by them.
+//! Blocking, and the decision whether something from one account may reach a user (docs/security.md).
 
 use serde::{Deserialize, Serialize};
 use wire::limits::BLOCKS_PER_USER_MAX;
@@ -56,18 +56,80 @@ impl Op for SetBlocked {
     }
 }
 
-/// Refuses a write of `user` that would reach the live account `other`, if that account has blocked `user`.
-pub(crate) fn refuse_if_blocked<S: State>(state: &S, user: u64, other: u64) -> Result<(), Rejection<S::Error>> {
-    if BLOCKS.get(state, other, user)? == 0 {
-        return Ok(());
-    }
-    refuse(AdminRefusal::BlockedBy(live(state, other)?.name.clone()))
+/// The ways in which something from one account can reach a particular user.
+///
+/// The messages of a room are not among them. Servers deliver those to all members alike, and clients collapse them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Contact {
+    /// Any write in a direct conversation: a message, a forward, an edit, a reaction or a pin.
+    Direct,
+    /// A sign that somebody is there: being online, typing in a direct conversation, or having read a message in a room.
+    Presence,
+    /// Adding the user to a room, or giving them a higher role in it. Removals, bans and demotions are no contact,
+    /// because a member could otherwise escape moderation by blocking the moderators.
+    Appointment,
+    /// A reaction to a message of the user, or a change of its pin.
+    Annotation,
+    /// A message that asks for the user's attention: by a push notification, or in the count or the list of mentions.
+    Alert,
 }
 
-/// Refuses a direct message from `user` to the live account `other`, if either has blocked the other.
-pub(crate) fn refuse_if_either_blocks<S: State>(state: &S, user: u64, other: u64) -> Result<(), Rejection<S::Error>> {
-    if BLOCKS.get(state, user, other)? != 0 {
-        return refuse(AdminRefusal::Blocking(live(state, other)?.name.clone()));
+/// The answer of [`decide`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Verdict {
+    /// No block is in the way.
+    Allowed,
+    /// The sender has blocked the recipient, and this kind of contact stops in both directions.
+    SenderBlocks,
+    /// The recipient has blocked the sender, or the person who has added the sending webhook.
+    RecipientBlocks,
+}
+
+/// Decides whether a contact from the account `sender` may reach the user `recipient`.
+///
+/// This is the only place on a server that interprets blocks. Rules call it through `require_reach`, and queries call it
+/// directly. It has no exception for administrators or bots. A forwarded message counts as one of whoever forwarded it.
+///
+/// # Errors
+/// Only if storage fails.
+pub fn decide<L: Lookup>(rows: &L, sender: u64, recipient: u64, contact: Contact) -> Result<Verdict, L::Error> {
+    let has_blocked = |owner, other| rows.record(owner, request::Block::TABLE, other).map(|value| value != 0);
+
+    let is_mutual = match contact {
+        Contact::Direct | Contact::Presence => true,
+        Contact::Appointment | Contact::Annotation | Contact::Alert => false,
+    };
+    if is_mutual && has_blocked(sender, recipient)? {
+        return Ok(Verdict::SenderBlocks);
     }
-    refuse_if_blocked(state, user, other)
+    if has_blocked(recipient, sender)? {
+        return Ok(Verdict::RecipientBlocks);
+    }
+
+    // A webhook can only post in its room. Leaving out the other contacts saves a query for each direct message.
+    let may_be_webhook = match contact {
+        Contact::Alert => true,
+        Contact::Direct | Contact::Presence | Contact::Appointment | Contact::Annotation => false,
+    };
+    if may_be_webhook
+        && let Some(creator) = rows.webhook_creator(sender)?
+        && has_blocked(recipient, creator)?
+    {
+        return Ok(Verdict::RecipientBlocks);
+    }
+    Ok(Verdict::Allowed)
+}
+
+/// Refuses a write of `sender` if a block keeps it from reaching the live account `recipient`.
+pub(crate) fn require_reach<S: State>(
+    state: &S,
+    sender: u64,
+    recipient: u64,
+    contact: Contact,
+) -> Result<(), Rejection<S::Error>> {
+    match decide(&**state, sender, recipient, contact)? {
+        Verdict::Allowed => Ok(()),
+        Verdict::SenderBlocks => refuse(AdminRefusal::Blocking(live(state, recipient)?.name.clone())),
+        Verdict::RecipientBlocks => refuse(AdminRefusal::BlockedBy(live(state, recipient)?.name.clone())),
+    }
 }

@@ -7,7 +7,7 @@ use wire::replication::op::Auth;
 use wire::v2::Code;
 use wire::v2::admin::Setting;
 
-use super::blocks::refuse_if_either_blocks;
+use super::blocks::{Contact, require_reach};
 use crate::op::{Cost, Invalid, Op};
 use crate::resolve::free_id;
 use crate::rule::{Context, Rejection, RuleResult, change_number, live, name_is_bounded, require};
@@ -98,5 +98,5 @@ fn check_direct<S: State>(state: &S, user: u64, other: u64) -> Result<(), Reject
         let flags = [live(state, user)?.flags, live(state, other)?.flags];
         require(flags.iter().any(|flags| flags.admin || flags.bot), AdminRefusal::DirectMessages)?;
     }
-    refuse_if_either_blocks(state, user, other)
+    require_reach(state, user, other, Contact::Direct)
 }

@@ -11,7 +11,7 @@ use wire::v2::item::MENTION_ALL;
 use wire::v2::room::Role;
 use wire::v2::{Code, request};
 
-use super::blocks::refuse_if_blocked;
+use super::blocks::{Contact, require_reach};
 use super::conversations::check_peer;
 use super::rooms::timeline;
 use crate::message::References;
@@ -136,7 +136,7 @@ impl Op for React<'_> {
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         let (sender, outcome) = find_message(state, self.conversation, self.number, at.user)?;
         if self.on {
-            refuse_if_blocked(state, at.user, sender)?;
+            require_reach(state, at.user, sender, Contact::Annotation)?;
         }
         Ok(if self.store(state, at.user)? { outcome } else { Outcome::Done })
     }

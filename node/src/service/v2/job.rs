@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use chat_state::features::blocks::Contact;
 use chat_state::features::messages::Recipient;
 use chat_state::features::{OpenConversation, SendMessage};
 use chat_state::op::EncodedOp;
@@ -411,7 +412,8 @@ async fn typing<C: Cluster>(
                     Some(direct) if direct.members.contains(&user) => {
                         let other = direct.members.iter().copied().find(|&member| member != user).unwrap_or(user);
                         let event = GossipEvent::Typing { conversation, user, on, audience: direct.members.clone() };
-                        Some(if reader.is_blocked(user, other)? { Update::Nothing } else { Update::Types(event) })
+                        let is_shown = reader.may_reach(user, other, Contact::Presence)?;
+                        Some(if is_shown { Update::Types(event) } else { Update::Nothing })
                     }
                     _ => {
                         let event = GossipEvent::RoomTyping { room: conversation, user, on };
@@ -442,7 +444,7 @@ async fn watch<C: Cluster>(backend: &Backend<C>, requester: Requester, users: Bo
         let mut known = Vec::new();
         for &other in &users {
             let is_known = contacts.binary_search(&other).is_ok() || reader.shares_room(user, other)?;
-            if is_known && !reader.is_blocked(user, other)? {
+            if is_known && reader.may_reach(other, user, Contact::Presence)? {
                 known.push(other);
             }
         }

@@ -228,6 +228,19 @@ impl Lookup for Tx<'_> {
         admin::invitation(self.connection, digest)
     }
 
+    fn record(&self, owner: u64, name: &str, key: u64) -> rusqlite::Result<u64> {
+        if let Some(&value) = self.cache.records.borrow().get(name).and_then(|table| table.get(&(owner, key))) {
+            return Ok(value);
+        }
+        let value = records::value(self.connection, owner, name, key)?;
+        self.cache.records.borrow_mut().entry(name.to_owned()).or_default().insert((owner, key), value);
+        Ok(value)
+    }
+
+    fn webhook_creator(&self, user: u64) -> rusqlite::Result<Option<u64>> {
+        webhooks::creator(self.connection, user)
+    }
+
     fn webhook(&self, digest: &[u8; 32]) -> rusqlite::Result<Option<Webhook>> {
         webhooks::webhook(self.connection, digest)
     }
@@ -423,15 +436,6 @@ impl Rows for Tx<'_> {
 
     fn cluster_record_revision(&self, id: u8) -> rusqlite::Result<u64> {
         Ok(roster::cluster_records(self.connection)?.get(&id).map_or(0, |record| record.0))
-    }
-
-    fn record(&self, owner: u64, name: &str, key: u64) -> rusqlite::Result<u64> {
-        if let Some(&value) = self.cache.records.borrow().get(name).and_then(|table| table.get(&(owner, key))) {
-            return Ok(value);
-        }
-        let value = records::value(self.connection, owner, name, key)?;
-        self.cache.records.borrow_mut().entry(name.to_owned()).or_default().insert((owner, key), value);
-        Ok(value)
     }
 
     fn record_count(&self, owner: u64, name: &str) -> rusqlite::Result<u64> {

@@ -3,19 +3,18 @@
 //! None of them checks who asks. The caller does, with [`StateReader::admin_refusal`].
 
 use chat_state::admin::{Invitation, Report};
+use chat_state::features::blocks::{self, Contact, Verdict};
 use chat_state::features::powers::{self, Power};
 use chat_state::state::Lookup;
 use data_encoding::HEXLOWER;
 use wire::limits::{PEOPLE_COUNTED_MAX, REPLY_CONTENT_BYTES_MAX};
 use wire::names::Pattern;
 use wire::replication::command::AdminRefusal;
-use wire::v2::request::Block;
 
 use super::people::{Person, Search};
 use super::sign_in::LoginStatus;
 use super::{QueryError, StateReader};
 use crate::tables::admin::{self, INVITATION, REPORT, WAS_USED, invitation_at, report_at};
-use crate::tables::records;
 use crate::tables::rows::{Prepared as _, capped, person_at, sql, u64_at};
 
 /// Upper bound of an attachment in a reply.
@@ -135,10 +134,9 @@ impl StateReader {
         Ok(admin::organisation(&self.connection)?)
     }
 
-    /// Whether either of two users has blocked the other.
-    pub fn is_blocked(&self, one: u64, other: u64) -> Result<bool, QueryError> {
-        let blocks = |owner, key| records::value(&self.connection, owner, Block::TABLE, key).map(|value| value != 0);
-        Ok(blocks(one, other)? || blocks(other, one)?)
+    /// Whether no block keeps a contact from the account `sender` from reaching the user `recipient`.
+    pub fn may_reach(&self, sender: u64, recipient: u64, contact: Contact) -> Result<bool, QueryError> {
+        Ok(blocks::decide(self, sender, recipient, contact)? == Verdict::Allowed)
     }
 
     /// The live account with this id, as of `now_ms` in milliseconds since 1970.

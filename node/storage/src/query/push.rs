@@ -4,17 +4,18 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
+use chat_state::features::blocks::Contact;
 use chat_state::message::Message;
 use chat_state::push::Subscription;
 use chat_state::state::Person;
 use rusqlite::{Connection, Row};
 use wire::v2::item::is_mentioned;
 use wire::v2::notify::NotifyLevel;
-use wire::v2::request::{Block, Notify, QuietHours};
+use wire::v2::request::{Notify, QuietHours};
 
 use super::{QueryError, StateReader};
+use crate::tables::details;
 use crate::tables::rows::{self, Prepared as _, sql, u64_at};
-use crate::tables::{details, records};
 
 /// Number of messages after which one call of [`StateReader::activity`] stops, so that each call takes a bounded time.
 const BATCH_MESSAGES_MAX: u64 = 16_384;
@@ -208,14 +209,14 @@ impl StateReader {
     }
 
     /// Returns the sender of a message if the message may notify `user`. Returns `None` for a deleted message, a notice,
-    /// the user's own message, and a message from somebody whom the user has blocked.
+    /// the user's own message, and a message that a block keeps from the user.
     fn notifying_sender(&self, user: u64, conversation: u64, number: u64) -> Result<Option<Person>, QueryError> {
         let db = &self.connection;
         let query = "SELECT sender FROM messages WHERE conversation = ?1 AND number = ?2 AND deleted = 0";
         let Some(sender) = db.find_one(query, [conversation, number].map(sql), |row| u64_at(row, 0))? else {
             return Ok(None);
         };
-        if sender == 0 || sender == user || records::value(db, user, Block::TABLE, sender)? != 0 {
+        if sender == 0 || sender == user || !self.may_reach(sender, user, Contact::Alert)? {
             return Ok(None);
         }
         Ok(rows::person(db, sender)?)

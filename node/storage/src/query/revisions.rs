@@ -1,15 +1,15 @@
 //! Queries of revisions and mentions, in rooms and direct conversations (docs/adr/0053).
 
+use chat_state::features::blocks::Contact;
 use chat_state::message::Message;
 use rusqlite::params;
 use wire::limits::{REPLY_CONTENT_BYTES_MAX, UNREAD_MENTIONS_MAX};
 use wire::v2::item::is_mentioned;
-use wire::v2::request::Block;
 
 use super::rooms::SCANNED_MAX;
 use super::{QueryError, StateReader};
+use crate::tables::details;
 use crate::tables::rows::{self, Prepared as _, capped, sql, u64_at};
-use crate::tables::{details, records};
 
 /// Tombstone of a deleted message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -124,9 +124,7 @@ impl StateReader {
             let number = u64_at(row, 0)?;
             let query = "SELECT sender FROM messages WHERE conversation = ?1 AND number = ?2 AND deleted = 0";
             let sender = self.count(query, [conversation, number].map(sql))?;
-            let creator = self.person(sender)?.map_or(0, |person| person.creator);
-            let blocks = |other| records::value(&self.connection, user, Block::TABLE, other).map(|value| value != 0);
-            if sender != user && !blocks(sender)? && !blocks(creator)? {
+            if sender != user && self.may_reach(sender, user, Contact::Alert)? {
                 numbers.push(number);
             }
         }

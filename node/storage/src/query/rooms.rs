@@ -2,6 +2,7 @@
 //!
 //! Every query about the content of a room begins with [`StateReader::joined`], and reads only above the user's floor.
 
+use chat_state::features::blocks::Contact;
 use chat_state::room::{Membership, Room, RoomState};
 use rusqlite::params;
 use wire::limits::ROOM_UNREAD_MAX;
@@ -165,7 +166,8 @@ impl StateReader {
         Ok((listed, false))
     }
 
-    /// The members of a room who pass a filter, for `user`. Among readers the user is left out.
+    /// The members of a room who pass a filter, for `user`. Among readers the user is left out, and so is
+    /// anybody whose presence a block hides.
     pub fn room_members(
         &self,
         user: u64,
@@ -213,8 +215,12 @@ impl StateReader {
             if !fits(&filter.pattern, row)? {
                 continue;
             }
+            let member = u64_at(row, 0)?;
+            if filter.read.is_some() && !self.may_reach(member, user, Contact::Presence)? {
+                continue;
+            }
             page.total += 1;
-            if u64_at(row, 0)? > filter.after {
+            if member > filter.after {
                 page.more = page.members.len() == filter.count;
                 if !page.more {
                     page.members.push((person_at(row, 0)?, role_at(row, 7)?));

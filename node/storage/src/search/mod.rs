@@ -18,6 +18,7 @@ mod tests;
 use std::collections::{BTreeMap, BinaryHeap};
 use std::ops::Range;
 
+use chat_state::features::blocks::Contact;
 use chat_state::message::Message;
 use rusqlite::Row;
 use wire::limits::REPLY_CONTENT_BYTES_MAX;
@@ -70,7 +71,7 @@ pub struct DetailFilter {
     pub pinned: bool,
     /// Only messages with an attachment.
     pub has_file: bool,
-    /// Only messages of others that mention the user.
+    /// Only messages of others that mention the user, except those that a block keeps from the user.
     pub mentioned: bool,
     /// Only replies to the message with this number.
     pub reply_to: Option<u64>,
@@ -147,6 +148,7 @@ impl Hits<'_> {
             if self.search.query.matches_folded(&folded)
                 && let message = self.state.message(self.user, conversation, number)?
                 && self.search.details.admits(&message, self.user)
+                && (!self.search.details.mentioned || self.state.may_reach(sender, self.user, Contact::Alert)?)
             {
                 self.bytes += message.content_bytes();
                 self.found.messages.push(message);

@@ -27,6 +27,10 @@ pub(crate) fn add(connection: &Connection, digest: &[u8; 32], webhook: Webhook) 
     connection.write("INSERT INTO webhooks (user, digest, room, by) VALUES (?1, ?2, ?3, ?4)", row)
 }
 
+pub(crate) fn creator(connection: &Connection, user: u64) -> rusqlite::Result<Option<u64>> {
+    connection.find_one("SELECT creator FROM users WHERE id = ?1 AND creator > 0", [sql(user)], |row| u64_at(row, 0))
+}
+
 pub(crate) fn set_creator(connection: &Connection, user: u64, by: u64) -> rusqlite::Result<()> {
     super::usage::set_payer(connection, user, by)?;
     connection.write("UPDATE users SET creator = ?2 WHERE id = ?1", [user, by].map(sql))

@@ -116,7 +116,7 @@ pub fn tamper(path: &Path, sql: &str) {
 pub struct Machine {
     pub db: StateDb,
     pub next_index: u64,
-    /// Cluster version of the next entries.
+    /// Cluster version of the next batches.
     pub cluster_version: u16,
     next_seq: u64,
     /// Last sequence number that [`Machine::write`] has used, by user.

@@ -13,7 +13,7 @@ use super::timeline::{add_notice, set_membership};
 use crate::admin::Subject;
 use crate::features::accounts;
 use crate::features::audit;
-use crate::features::blocks::refuse_if_blocked;
+use crate::features::blocks::{Contact, require_reach};
 use crate::features::pins::UNREAD;
 use crate::features::powers::{Power, require_admin_for, sees_all_rooms};
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
@@ -91,6 +91,10 @@ impl Op for SetRole {
             };
             if self.role == Role::Owner {
                 accounts::refuse_webhook(state, user)?;
+            }
+            let is_promotion = was.role.is_member() && self.role > was.role;
+            if is_promotion && at.has_0_2_rules() {
+                require_reach(state, at.user, user, Contact::Appointment)?;
             }
             if changes {
                 changing.push((user, was));
@@ -189,7 +193,7 @@ impl SetRole {
         }
         if self.role.is_member() && !was.is_member() {
             require(self.role == Role::Member && !self.demote, RoomRefusal::NotAdded(name))?;
-            refuse_if_blocked(state, by, user)?;
+            require_reach(state, by, user, Contact::Appointment)?;
             return check_new_member(state, room, user, was).map(|()| true);
         }
         require(own > was, RoomRefusal::NeedsHigherRole).map(|()| true)
@@ -205,7 +209,7 @@ impl SetRole {
     ) -> Result<bool, Rejection<S::Error>> {
         live_name(state, user)?;
         if self.role.is_member() && !was.is_member() {
-            refuse_if_blocked(state, by, user)?;
+            require_reach(state, by, user, Contact::Appointment)?;
             check_new_member(state, room, user, Role::Out)?;
         }
         Ok(!self.skips(was))

@@ -18,7 +18,7 @@ use super::timeline::{add_notice, enter, set_membership};
 use crate::admin::Subject;
 use crate::features::accounts;
 use crate::features::audit;
-use crate::features::blocks::refuse_if_blocked;
+use crate::features::blocks::{Contact, require_reach};
 use crate::features::pins::UNREAD;
 use crate::features::powers::{Harmless, Power, require_admin_for, sees_all_rooms};
 use crate::features::reauthentication::require_recent_password;
@@ -133,7 +133,7 @@ impl Op for CreateRoom<'_> {
         let members = || [(at.user, Role::Owner)].into_iter().chain(others.iter().map(|&user| (user, Role::Member)));
         for (user, _) in members() {
             check_new_member(state, &room, user, Role::Out)?;
-            refuse_if_blocked(state, at.user, user)?;
+            require_reach(state, at.user, user, Contact::Appointment)?;
         }
 
         state.write(&Change::RoomSet { id, room: &room, touched: Some(changed) })?;

@@ -6,6 +6,7 @@ mod directory;
 mod invitations;
 mod moderation;
 mod powers;
+mod reach;
 mod retention;
 mod second_factors;
 
