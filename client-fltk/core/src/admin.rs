@@ -6,6 +6,7 @@ pub use wire::v2::admin::{
     OwnedNodeHealth as NodeHealth, OwnedReport as Report, Setting, SignupMode, shortens_retention,
 };
 pub use wire::v2::reply::{OwnedAbout as About, OwnedHealth as Health, OwnedPolicy as Policy};
+use wire::v2::room::Act;
 
 /// Part of a list.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -44,6 +45,13 @@ pub fn report_notes(report: &Report) -> Vec<String> {
     let notes = [
         (!report.webhook.is_empty()).then(|| {
             format!("This is from the webhook “{}”, which @{} added.", report.webhook, report.person.username)
+        }),
+        report
+            .forwarded
+            .then(|| format!("@{} forwarded this message. Somebody else may have written it.", report.person.username)),
+        Act::from_number(report.act).map(|act| {
+            let what = if act == Act::SetTopic { "topic" } else { "name" };
+            format!("This is a {what} that @{} gave the room.", report.person.username)
         }),
         report.edited.then(|| "The message was edited before it was reported. Earlier texts are not kept.".to_owned()),
         report.deleted.then(|| deleted.to_owned()),

@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 use wire::v2::admin::{AdminAct, Setting};
+use wire::v2::room::Act;
 
 use crate::file::Attachment;
 
@@ -94,7 +95,8 @@ pub struct Report {
     pub conversation: u64,
     /// Number of the message in it; 0 for a room or a person.
     pub number: u64,
-    /// Id of the user who is responsible: the sender, the creator of a webhook, whoever named the room, or the person.
+    /// Id of the user who is responsible: the sender, the creator of a webhook, whoever last set the name, the
+    /// topic or the picture of the room, or the person.
     pub sender: u64,
     /// Text of the message, which is empty if it was deleted; the name and topic of the room; or the display name.
     pub text: String,
@@ -128,6 +130,20 @@ impl std::fmt::Debug for Report {
         let Report { by, conversation, number, .. } = self;
         write!(f, "Report({by}, {conversation}, {number})")
     }
+}
+
+/// The parts of a report's copy that were added in release 0.2.0. They are a row of their own, because the fields of
+/// [`Report`] cannot change. A report from before that release has the default.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct ReportContext {
+    /// Whether the sender has forwarded the message, so that somebody else may have written it.
+    pub forwarded: bool,
+    /// What the reported notice announces; `None` for anything but a notice.
+    pub act: Option<Act>,
+    /// Id of the picture that the person or the room had; 0 for none. Storage keeps a copy of its bytes.
+    pub picture: u64,
+    /// Name of the room, which a deleted room does not keep; empty for a direct conversation or a person.
+    pub room_name: String,
 }
 
 /// What an administrative action has affected; see [`wire::v2::admin::AuditEntry`]. 0 stands for nothing.

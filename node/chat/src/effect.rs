@@ -360,6 +360,8 @@ impl Effects {
             | Change::InvitationSet { .. }
             | Change::InvitationsDropped(_)
             | Change::ReportAdded(_)
+            | Change::ReportContextAdded(_)
+            | Change::RoomAttributed { .. }
             | Change::ReportDropped(_)
             | Change::Audited(_)
             | Change::ImportKeySet { .. }

@@ -20,7 +20,7 @@ use crate::admin::{ImportKey, ImportProgress, Invitation, Report};
 use crate::credential::StoredCredential;
 use crate::file::File;
 use crate::message::Details;
-use crate::room::{Membership, Room, Webhook, WebhookFilter};
+use crate::room::{Membership, Notice, Room, Webhook, WebhookFilter};
 use crate::sign_in::{FailedLogin, RepeatedFailures, SecondFactor, SourceNames};
 
 /// Lookups that both the rules and queries need. They return an error only if storage fails.
@@ -234,7 +234,7 @@ pub trait Rows: Lookup + Sized {
     /// Whether `user` has used the invitation with this digest.
     fn has_used(&self, digest: &[u8; 32], user: u64) -> Result<bool, Self::Error>;
 
-    /// Id of the user who has last set the name or the topic of a room; 0 if that is not known.
+    /// Id of the user who has last set the name, the topic or the picture of a room; 0 if that is not known.
     fn named_by(&self, room: u64) -> Result<u64, Self::Error>;
 
     /// The open report with this id.
@@ -242,6 +242,12 @@ pub trait Rows: Lookup + Sized {
 
     /// Reporter, conversation and message number of each open report.
     fn reported(&self) -> Result<Vec<(u64, u64, u64)>, Self::Error>;
+
+    /// Whether an open report has the same reporter, message and text as `report`.
+    fn has_report_of_same_text(&self, report: &Report) -> Result<bool, Self::Error>;
+
+    /// The notice with this number; `None` if it was deleted or never sent, or is an ordinary message.
+    fn notice(&self, room: u64, number: u64) -> Result<Option<Notice>, Self::Error>;
 
     /// Whether a message of a room was visible to `user` during a membership that has ended.
     fn was_visible(&self, room: u64, user: u64, number: u64) -> Result<bool, Self::Error>;

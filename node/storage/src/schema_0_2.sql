@@ -42,3 +42,19 @@ CREATE TABLE directory_reservations (
     key   TEXT    PRIMARY KEY,
     user  INTEGER NOT NULL UNIQUE REFERENCES users (id)
 ) WITHOUT ROWID;
+
+---- Reports ----
+
+-- A `chat_state::admin::ReportContext`. It is deleted with its report. A report from release 0.1.0 has no row.
+CREATE TABLE report_contexts (
+    report     INTEGER PRIMARY KEY REFERENCES reports (id),
+    forwarded  INTEGER NOT NULL,
+    -- Number of a `wire::v2::room::Act` for a notice; otherwise 0.
+    act        INTEGER NOT NULL,
+    -- The id that the picture has, or had, in `pictures`; 0 for none.
+    picture    INTEGER NOT NULL,
+    room_name  TEXT    NOT NULL,
+    -- A copy of the picture; NULL for none.
+    jpeg       BLOB
+);
+CREATE INDEX report_contexts_by_picture ON report_contexts (picture) WHERE picture > 0;

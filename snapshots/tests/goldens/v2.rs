@@ -479,6 +479,9 @@ fn admin_replies() -> Vec<Reply<'static>> {
         number: 9,
         text: "Buy now!",
         reason: "spam",
+        forwarded: true,
+        picture: 12,
+        act: wire::v2::room::Act::SetTopic.number(),
     };
     let entry = AuditEntry { time_ms: NOON_MS, ..AuditEntry::default() };
     let (act, key) = (AdminAct::SetPolicy.number(), Setting::MessageDays.number());

@@ -73,15 +73,17 @@ messages! {
         time_ms: u64,
         /// The user who reported the message.
         by: Person<'a>,
-        /// The sender of the message, whoever last set the room's name or topic (user 0 if unknown), or the reported person.
+        /// The sender of the message, whoever last set the room's name, topic or picture (user 0 if unknown), or the
+        /// reported person.
         person: Person<'a>,
         /// Id of the conversation; 0 if a person is reported.
         conversation: u64,
-        /// Name of the room; empty for a direct conversation or a deleted room.
+        /// Name of the room, or the name that a deleted room had at the time of the report; empty for a direct
+        /// conversation.
         name: &'a str => public,
         /// Number of the message; 0 if a room or a person is reported.
         number: u64,
-        /// Copy of the message's text, of the room's name and topic, or of the person's nickname.
+        /// Copy of the message's text, of the room's name and topic, or of the person's nickname and status line.
         text: &'a str => private,
         /// The reason that the reporter gave; may be empty.
         reason: &'a str => private,
@@ -95,6 +97,13 @@ messages! {
         files: List<'a, Attachment<'a>>,
         /// Files that the reporter has added.
         screenshots: List<'a, Attachment<'a>>,
+        /// Whether `person` has forwarded the message, so that somebody else may have written it.
+        forwarded: bool,
+        /// Id of the picture that the person or the room had, which can be fetched until the report is resolved; 0 for
+        /// none.
+        picture: u64,
+        /// Number of the room act if the message is a notice, whose `text` is a name or a topic; otherwise 0.
+        act: u64,
     }
 
     /// A row of the audit log. Its [`Display`](fmt::Display) is an English sentence without the time.

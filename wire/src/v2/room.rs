@@ -83,6 +83,14 @@ impl Role {
     }
 }
 
+impl Act {
+    /// Whether the text of a notice with this act is a name or a topic that the acting user has chosen.
+    #[must_use]
+    pub const fn has_free_text(self) -> bool {
+        matches!(self, Act::Created | Act::Renamed | Act::SetTopic)
+    }
+}
+
 numbered! {
     /// What a [`Notice`] reports.
     Act {

@@ -91,6 +91,9 @@ fn list_reports(client: &mut Client, out: &mut Output) -> Result<(), CliError> {
             webhook,
             files,
             screenshots,
+            forwarded,
+            picture,
+            act,
         } = report;
         let [files, screenshots] = [files, screenshots].map(|list| Vec::from_iter(list.iter().map(|one| &one.name)));
         let value = json!({
@@ -98,7 +101,8 @@ fn list_reports(client: &mut Client, out: &mut Output) -> Result<(), CliError> {
             "sender": sender.username, "sender_id": sender.user, "conversation": conversation,
             "room": (!room.is_empty()).then_some(room), "number": number, "text": &**text, "reason": &**reason,
             "edited": edited, "deleted": deleted, "webhook": (!webhook.is_empty()).then_some(webhook),
-            "files": files, "screenshots": screenshots,
+            "files": files, "screenshots": screenshots, "forwarded": forwarded, "notice": *act != 0,
+            "has_picture": *picture != 0,
         });
         let reason = if reason.is_empty() { String::new() } else { format!("\n      reason: {}", for_line(reason)) };
         let time = date_and_time(*time_ms);
@@ -118,11 +122,14 @@ fn quote(report @ Report { person: sender, name: room, text, .. }: &Report) -> S
     let mut lines: Vec<_> = for_terminal(text).split('\n').map(|line| format!("      > {line}")).collect();
     lines.extend(report_notes(report).iter().map(|note| format!("      {}", for_line(note))));
     lines.extend(report.screenshots.iter().map(|one| format!("      added by the reporter: {}", for_line(&one.name))));
+    if report.picture != 0 {
+        lines.push("      The report has a picture. Open it in the desktop or browser client.".to_owned());
+    }
     let name = for_line(&sender.username);
     let subject = match (report.conversation, report.number) {
         (0, _) => format!("the person {name}"),
         (id, 0) if sender.user == 0 => format!("the room {id}"),
-        (id, 0) => format!("the room {id}, whose name or topic {name} set last"),
+        (id, 0) => format!("the room {id}, whose name, topic or picture {name} set last"),
         _ => format!("a message of {name}{place}"),
     };
     format!("{subject}:\n{}", lines.join("\n"))

@@ -156,6 +156,15 @@ impl Details {
 }
 
 impl Message {
+    /// Id of the user who has written the text: the sender, or whoever chose the name or the topic in a notice. Other
+    /// notices have none.
+    #[must_use]
+    pub fn author(&self) -> Option<u64> {
+        let Some(notice) = self.notice else { return Some(self.sender) };
+        let has_free_text = wire::v2::room::Act::from_number(notice.act)?.has_free_text() && !self.text.is_empty();
+        has_free_text.then_some(notice.by)
+    }
+
     /// The local copy of a stored message whose echo will not arrive. It only names its files, whose ids are not known.
     pub(crate) fn from_outbox(number: u64, sender: u64, time_ms: u64, text: &str, references: &References) -> Message {
         let text = Text(references.text_with(text));

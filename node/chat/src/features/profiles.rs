@@ -153,6 +153,9 @@ fn change_room_picture<S: State>(state: &mut S, at: Context, id: u64, jpeg: &[u8
         audit::record(state, at, AdminAct::ConfigureRoom, Subject { room: id, ..Subject::default() })?;
     }
     set_room_picture(state, id, &room, jpeg)?;
+    if at.has_0_2_rules() && !jpeg.is_empty() {
+        state.write(&Change::RoomAttributed { room: id, by: at.user })?;
+    }
     if room.state == RoomState::Live {
         timeline::add_notice(state, at, id, (Act::SetPicture, &[], ""))?;
     }

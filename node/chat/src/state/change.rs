@@ -5,7 +5,7 @@ use wire::replication::command::{CaStage, Writer};
 use wire::v2::admin::Setting;
 
 use super::rows::{NameKeys, NextIds, Revocation, TokenRole};
-use crate::admin::{AuditRow, Flags, ImportKey, ImportProgress, Invitation, InvitationFilter, Report};
+use crate::admin::{AuditRow, Flags, ImportKey, ImportProgress, Invitation, InvitationFilter, Report, ReportContext};
 use crate::credential::StoredCredential;
 use crate::message::References;
 use crate::push::Subscription;
@@ -662,5 +662,16 @@ pub enum Change<'a> {
         user: u64,
         /// The person's id or login name in the directory, in lower case.
         key: &'a str,
+    },
+    /// The report of the preceding [`Change::ReportAdded`] gets the rest of its copy. Only the rules of release 0.2.0
+    /// make this change.
+    ReportContextAdded(&'a ReportContext),
+    /// A user who has given a room a picture becomes the one who is responsible in reports about the room. Only the
+    /// rules of release 0.2.0 make this change.
+    RoomAttributed {
+        /// Id of the room.
+        room: u64,
+        /// Id of the user.
+        by: u64,
     },
 }

@@ -214,6 +214,9 @@ pub(crate) fn report(row: &ListedReport) -> Report<'_> {
         webhook: &row.report.webhook,
         files: attachments(&row.report.files),
         screenshots: attachments(&row.report.screenshots),
+        forwarded: row.context.forwarded,
+        picture: row.context.picture,
+        act: row.context.act.map_or(0, wire::v2::room::Act::number),
     }
 }
 

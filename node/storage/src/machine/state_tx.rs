@@ -473,6 +473,16 @@ impl Rows for Tx<'_> {
         admin::reported(self.connection)
     }
 
+    fn has_report_of_same_text(&self, report: &Report) -> rusqlite::Result<bool> {
+        admin::has_report_of_same_text(self.connection, report)
+    }
+
+    fn notice(&self, room: u64, number: u64) -> rusqlite::Result<Option<room::Notice>> {
+        let query = "SELECT notice FROM messages
+                     WHERE conversation = ?1 AND number = ?2 AND deleted = 0 AND notice IS NOT NULL";
+        self.messages()?.find_one(query, [room, number].map(sql), |row| rows::postcard_at(row, 0))
+    }
+
     fn expired_upto(&self, conversation: u64, before_ms: u64, count_max: u32) -> rusqlite::Result<Option<u64>> {
         expiry::expired_upto(self.messages()?, conversation, before_ms, count_max)
     }
@@ -609,8 +619,13 @@ impl Rows for Tx<'_> {
             Change::InvitationSet { digest, invitation } => admin::set_invitation(db, digest, invitation)?,
             Change::InvitationsDropped(which) => admin::drop_invitations(db, which)?,
             Change::ReportAdded(report) => admin::add_report(db, report)?,
+            Change::ReportContextAdded(context) => admin::add_report_context(db, context)?,
+            Change::RoomAttributed { room, by } => {
+                db.write("UPDATE rooms SET named_by = ?2 WHERE id = ?1", [room, by].map(sql))?
+            }
             Change::ReportDropped(id) => {
                 db.write("DELETE FROM reports WHERE id = ?1", [sql(id)])?;
+                db.write("DELETE FROM report_contexts WHERE report = ?1", [sql(id)])?;
                 self.files.extend(files::detach(db, "conversation = 0 AND number = 0 AND report = ?1", [sql(id)])?);
                 self.deleted = true;
             }

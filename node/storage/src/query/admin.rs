@@ -2,7 +2,7 @@
 //!
 //! None of them checks who asks. The caller does, with [`StateReader::admin_refusal`].
 
-use chat_state::admin::{Invitation, Report};
+use chat_state::admin::{Invitation, Report, ReportContext};
 use chat_state::features::blocks::{self, Contact, Verdict};
 use chat_state::features::powers::{self, Power};
 use chat_state::state::Lookup;
@@ -71,10 +71,12 @@ pub struct ListedReport {
     pub sender: Option<Person>,
     /// Whether the message is deleted by now.
     pub is_deleted: bool,
-    /// Name of the room; empty for a direct conversation or a deleted room.
+    /// Name of the room, or the one that a deleted room had at the time of the report; empty for a direct conversation.
     pub room_name: String,
     /// The stored row.
     pub report: Report,
+    /// The rest of the copy.
+    pub context: ReportContext,
 }
 
 /// A row of the audit log, with the people whom it names. See [`wire::v2::admin::AuditEntry`].
@@ -251,16 +253,35 @@ impl StateReader {
             }
             // A deleted account keeps its row.
             let (Some(by), sender) = (self.person(report.by)?, self.person(report.sender)?) else { continue };
-            listed.push(ListedReport {
-                id: u64_at(row, 0)?,
-                by,
-                sender,
-                room_name: row.get(1)?,
-                is_deleted: row.get(2)?,
-                report,
-            });
+            let id = u64_at(row, 0)?;
+            let context = admin::report_context(&self.connection, id)?;
+            let mut room_name: String = row.get(1)?;
+            if room_name.is_empty() {
+                room_name.clone_from(&context.room_name);
+            }
+            listed.push(ListedReport { id, by, sender, room_name, is_deleted: row.get(2)?, report, context });
         }
         Ok((listed, false))
+    }
+
+    /// The copy of the picture with this id, if it belongs to a report that `user` may see.
+    pub(super) fn reported_picture(&self, user: u64, id: u64) -> Result<Option<Vec<u8>>, QueryError> {
+        let query = "SELECT report FROM report_contexts WHERE picture > 0 AND picture = ?1";
+        for report in self.find_all(query, [sql(id)], |row| u64_at(row, 0))? {
+            if self.visible_report(user, report)?.is_some() {
+                let query = "SELECT jpeg FROM report_contexts WHERE report = ?1 AND jpeg IS NOT NULL";
+                return Ok(self.find_one(query, [sql(report)], |row| row.get(0))?);
+            }
+        }
+        Ok(None)
+    }
+
+    /// The open report with this id, if `user` is an administrator and it is not about them.
+    pub(super) fn visible_report(&self, user: u64, id: u64) -> Result<Option<Report>, QueryError> {
+        if !self.is_admin(user)? {
+            return Ok(None);
+        }
+        Ok(admin::report(&self.connection, id)?.filter(|report| report.is_open_to(user)))
     }
 
     /// At most `count` rows of the audit log with an id below `before`, the newest first. 0 begins with the newest.

@@ -1,5 +1,6 @@
 //! Files: who may transfer one, and which ones a node should have.
 
+use chat_state::admin::Report;
 use chat_state::features::powers::Power;
 use chat_state::file::{Attachment, File};
 use rusqlite::params;
@@ -7,7 +8,7 @@ use wire::replication::command::AdminRefusal;
 
 use super::{QueryError, StateReader};
 use crate::tables::rows::{self, Prepared as _, capped, sql, u64_at};
-use crate::tables::{admin, details, files};
+use crate::tables::{details, files};
 
 impl StateReader {
     /// The file with this id.
@@ -55,9 +56,9 @@ impl StateReader {
         user: u64,
         [conversation, number, report]: [u64; 3],
     ) -> Result<Vec<Attachment>, QueryError> {
-        if let Some(report) = admin::report(&self.connection, report)? {
-            let is_visible = self.is_admin(user)? && report.is_open_to(user);
-            return Ok(report.attachments().filter(|_| is_visible).cloned().collect());
+        if report != 0 {
+            let visible = self.visible_report(user, report)?;
+            return Ok(visible.iter().flat_map(Report::attachments).cloned().collect());
         }
         let floor = match rows::member_receipts(&self.connection, conversation, user)? {
             Some(own) => own.cleared,

@@ -112,13 +112,14 @@ impl StateReader {
         Ok((people, total))
     }
 
-    /// The picture with this id. That of a private room is only for its members and for administrators.
+    /// The picture with this id. That of a private room is only for its members and for administrators. One that
+    /// was replaced or removed exists only as the copy in a report.
     pub fn picture(&self, user: u64, id: u64) -> Result<Option<Vec<u8>>, QueryError> {
         let query =
             "SELECT jpeg, iif(public, 0, room) FROM pictures LEFT JOIN rooms ON rooms.id = room WHERE pictures.id = ?1";
         let Some((jpeg, room)) = self.find_one(query, [sql(id)], |row| Ok((row.get(0)?, rows::u64_at(row, 1)?)))?
         else {
-            return Ok(None);
+            return self.reported_picture(user, id);
         };
         Ok((room == 0 || self.is_in_room(user, room)? || self.is_admin(user)?).then_some(jpeg))
     }

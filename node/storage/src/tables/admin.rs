@@ -1,10 +1,11 @@
-//! The tables `policy`, `invitations`, `reports` and `audit`, and the flags in `users`.
+//! The tables `policy`, `invitations`, `reports`, `report_contexts` and `audit`, and the flags in `users`.
 
-use chat_state::admin::{AuditRow, Flags, Invitation, InvitationFilter, Report, Subject};
+use chat_state::admin::{AuditRow, Flags, Invitation, InvitationFilter, Report, ReportContext, Subject};
 use rusqlite::types::Value;
 use rusqlite::{Connection, Row, params};
 use wire::limits::{AUDIT_ROWS_MAX, INVITATION_KEPT_MS};
 use wire::v2::admin::Setting;
+use wire::v2::room::Act;
 
 use super::details::{encode, list_at};
 use super::rows::{Prepared as _, capped, postcard_at, sql, u64_at};
@@ -173,6 +174,37 @@ pub(crate) fn add_report(connection: &Connection, report: &Report) -> rusqlite::
         ],
     )?;
     super::files::attach(connection, [0, 0, connection.last_insert_rowid().cast_unsigned(), 0], report.attachments())
+}
+
+/// See [`chat_state::state::Rows::has_report_of_same_text`].
+pub(crate) fn has_report_of_same_text(connection: &Connection, report: &Report) -> rusqlite::Result<bool> {
+    let query = "SELECT count(*) FROM reports WHERE by = ?1 AND conversation = ?2 AND number = ?3 AND text = ?4";
+    let values = params![sql(report.by), sql(report.conversation), sql(report.number), report.text];
+    Ok(connection.count(query, values)? > 0)
+}
+
+/// Stores the context of the newest report, with a copy of the picture that it names.
+pub(crate) fn add_report_context(connection: &Connection, context: &ReportContext) -> rusqlite::Result<()> {
+    let &ReportContext { forwarded, act, picture, ref room_name } = context;
+    connection.write(
+        "INSERT INTO report_contexts (report, forwarded, act, picture, room_name, jpeg)
+         VALUES ((SELECT max(id) FROM reports), ?1, ?2, ?3, ?4, (SELECT jpeg FROM pictures WHERE id = ?3))",
+        params![forwarded, sql(act.map_or(0, Act::number)), sql(picture), room_name],
+    )
+}
+
+/// Returns the context of the report with this id. A report that was made by the rules of release 0.1.0 has the default.
+pub(crate) fn report_context(connection: &Connection, report: u64) -> rusqlite::Result<ReportContext> {
+    let query = "SELECT forwarded, act, picture, room_name FROM report_contexts WHERE report = ?1";
+    let context = connection.find_one(query, [sql(report)], |row| {
+        Ok(ReportContext {
+            forwarded: row.get(0)?,
+            act: Act::from_number(u64_at(row, 1)?),
+            picture: u64_at(row, 2)?,
+            room_name: row.get(3)?,
+        })
+    })?;
+    Ok(context.unwrap_or_default())
 }
 
 pub(crate) fn add_audit_row(connection: &Connection, row: AuditRow<'_>) -> rusqlite::Result<()> {

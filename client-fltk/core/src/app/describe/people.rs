@@ -81,7 +81,7 @@ pub fn toggle_block(model: &Model, user: u64) -> Option<(&'static str, Action)> 
 
 /// The screen that reports a message of the open conversation; `None` if it cannot be reported.
 pub fn report(model: &Model, conversation: u64, message: &Message) -> Option<Screen> {
-    let is_others = message.notice.is_none() && !message.deleted && message.sender != model.me();
+    let is_others = !message.deleted && message.author().is_some_and(|author| author != model.me());
     (is_others && is_on_cluster(conversation)).then_some(Screen::Report(Reportable::Message(message.number)))
 }
 

@@ -125,7 +125,7 @@ pub const DONE_RENAMED: &str = "was renamed";
 pub const DISPLAY_NAME: &str = "Display name";
 pub const ORGANISATION: &str = "Organisation";
 pub const ORGANISATION_ABOUT: &str = "The name on the first page";
-pub const NAMED_IT: &str = "Last set the name or topic";
+pub const NAMED_IT: &str = "Last set the name, topic or picture";
 pub const ACTIONS: &str = "Actions";
 pub const SAVE_FILES_FIRST: &str =
     "The files in the report are deleted too. To keep one, go back, open it and press Save.";
@@ -223,6 +223,7 @@ pub const RETENTION_PREVIEW_ABOUT: &str = "Before anything is deleted, you see h
 pub const NO_REPORTS: &str = "There are no open reports.";
 pub const REPORTED_DIRECT: &str = "a direct conversation (or a room that was deleted since)";
 pub const SENDER: &str = "Sender";
+pub const REPORTED_PICTURE: &str = "Picture at the time of the report";
 pub const REPORTED_MESSAGE: &str = "Reported message";
 pub const COPY_REPORT: &str = "Copy report";
 pub const DISMISS_REPORT_ITEM: &str = "Dismiss report…";
@@ -419,7 +420,7 @@ pub fn sent_in(place: &dyn Display, reported: &dyn Display) -> String {
 }
 
 pub fn about_a_room(reported: &dyn Display) -> String {
-    format!("This report is about the room, and shows its name and topic at that time. {reported}")
+    format!("This report is about the room, and shows its name, topic and picture at that time. {reported}")
 }
 
 pub fn about_a_person(reported: &dyn Display) -> String {

@@ -44,6 +44,15 @@ fn at_report() -> Window {
     at_item("Reports", Answer::Reports(page(vec![report], false)), "@u2")
 }
 
+#[test]
+fn report_shows_its_copy_of_a_picture_and_says_what_was_forwarded() {
+    let report = Report { id: 4, person: person(BO), picture: 12, forwarded: true, ..Report::default() };
+    let window = at_item("Reports", Answer::Reports(page(vec![report], false)), "@u2");
+    let has_copy = |kind: &crate::app::panel::RowKind| matches!(kind, crate::app::panel::RowKind::Portrait(avatar) if avatar.picture() == Some(12));
+    assert!(window.form().rows.iter().any(|row| has_copy(&row.kind)));
+    assert!(window.has("@u2 forwarded this message. Somebody else may have written it."));
+}
+
 fn bo() -> AccountInfo {
     AccountInfo { person: person(BO), ..AccountInfo::default() }
 }
@@ -310,7 +319,7 @@ fn direct_conversation_is_reported_blocked_and_unblocked() {
 fn administrator_sees_server_problems_until_they_have_read_them() {
     let banner_for = |window: &mut Window, problems: &[&str]| {
         let problems = problems.iter().map(|&problem| problem.into()).collect();
-        let health = Ok(Answer::Health(Health { problems, nodes: Vec::new(), stale: false }));
+        let health = Ok(Answer::Health(Health { problems, ..Health::default() }));
         window.answer_all(|command| *command == Command::health(), &health).app.banner()
     };
     let down = "Server n2 is down. Start it again";

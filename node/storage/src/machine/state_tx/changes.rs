@@ -8,7 +8,6 @@ use chat_state::features::revisions::REACTION_QUOTA_BYTES;
 use chat_state::room::{Membership, Notice, Room};
 use chat_state::state::NameKeys;
 use rusqlite::params;
-use wire::v2::room::Act;
 
 use super::Tx;
 use crate::tables::rows::{Prepared as _, sql};
@@ -136,7 +135,7 @@ impl Tx<'_> {
         text: &str,
     ) -> rusqlite::Result<()> {
         *self.texts.entry(notice.by).or_default() += text.len() as i64;
-        if matches!(notice.act, Act::Created | Act::Renamed | Act::SetTopic) && !text.is_empty() {
+        if notice.act.has_free_text() && !text.is_empty() {
             self.connection.write("UPDATE rooms SET named_by = ?2 WHERE id = ?1", [room, notice.by].map(sql))?;
         }
         let notice = postcard::to_allocvec(&notice).expect("a notice always encodes");

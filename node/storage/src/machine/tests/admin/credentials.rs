@@ -39,7 +39,7 @@ const SERVER_KEYS: &str = "node_keys.key authorities.certificate cluster_records
 const NO_CREDENTIALS: &str = "audit.room_name conversations.legacy_id details.counts details.files details.mentions
     devices.name files.sha256 imports.digest invitations.rooms kept_runs.outcomes messages.notice messages.text
     former_names.fold former_names.name former_names.skeleton invitation_uses.digest invitations.label organisation.name
-    reports.files reports.screenshots
+    reports.files reports.screenshots report_contexts.jpeg report_contexts.room_name
     progress.applied progress.membership progress.membership_log_id progress.state_hash reactions.emoji records.name
     removed_nodes.by removed_nodes.name reports.reason reports.text reports.webhook rooms.name rooms.search rooms.topic
     skipped_numbers.life users.fold users.name users.nickname users.nickname_search users.search users.skeleton

@@ -7,6 +7,7 @@ mod invitations;
 mod moderation;
 mod powers;
 mod reach;
+mod reports;
 mod retention;
 mod second_factors;
 

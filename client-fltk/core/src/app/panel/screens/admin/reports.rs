@@ -6,7 +6,9 @@ use super::accounts::suspend;
 use crate::admin::{Report, report_notes};
 use crate::app::base::{Action, CacheUpdate, Output, Reply};
 use crate::app::context::Context;
+use crate::app::describe::Avatar;
 use crate::app::panel::common::{Confirm, Listing, PAGE};
+use crate::app::panel::form::RowKind;
 use crate::app::panel::page::{Content, Event, List, Page, Press, Row, Write};
 use crate::app::strings;
 use crate::command::Command;
@@ -138,6 +140,7 @@ impl Details {
         if report.person.user != 0 {
             rows.push(Row::person(cx.model, &report.person, tag));
         }
+        rows.extend(self.picture_row());
         rows.extend(report.files.iter().map(|file| Row::file(file, cx)));
         let caption = wire::v2::file::caption(report.files.iter().map(Attachment::fallback_line), &report.text);
         if !caption.is_empty() {
@@ -151,6 +154,29 @@ impl Details {
             rows.extend(report.screenshots.iter().map(|file| Row::file(file, cx)));
         }
         rows
+    }
+
+    /// The picture that the person or the room had at the time of the report. It is shown even if the administrator has
+    /// blocked that person.
+    fn picture_row(&self) -> Option<Row> {
+        let Report { conversation, picture, ref person, ref name, .. } = self.0;
+        if picture == 0 {
+            return None;
+        }
+        let avatar = if conversation == 0 {
+            let username = person.username.clone();
+            Avatar::Person {
+                name: username.clone(),
+                username,
+                is_gone: false,
+                is_online: false,
+                is_bot: false,
+                picture,
+            }
+        } else {
+            Avatar::Room { name: name.clone(), is_public: false, is_inactive: false, picture }
+        };
+        Some(Row::new(RowKind::Portrait(avatar), strings::REPORTED_PICTURE))
     }
 
     /// Asks whether to remove the report and its files. With `deletes_message`, the reported message is deleted too.

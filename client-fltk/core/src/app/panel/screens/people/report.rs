@@ -32,7 +32,7 @@ impl Subject {
     fn user(self, model: &Model) -> Option<u64> {
         let user = match self {
             Self::Message { conversation, number } => {
-                model.conversations.get(&conversation)?.messages.get(&number)?.sender
+                model.conversations.get(&conversation)?.messages.get(&number)?.author()?
             }
             Self::Room(_) => return None,
             Self::Person(user) => user,
@@ -45,8 +45,9 @@ impl Subject {
         match self {
             Self::Message { conversation, number } => match messages::find(model, conversation, number) {
                 Some(message) => {
+                    let author = message.author().unwrap_or(message.sender);
                     vec![
-                        Row::heading(strings::message_from(&model.name(message.sender))),
+                        Row::heading(strings::message_from(&model.name(author))),
                         quote(&message.text, strings::MESSAGE),
                     ]
                 }
