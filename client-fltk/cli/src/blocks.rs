@@ -47,7 +47,7 @@ pub(crate) fn unblock(mut client: Client, name: &str, out: &mut Output) -> Resul
 pub(crate) fn list(mut client: Client, out: &mut Output) -> Result<(), CliError> {
     let people = blocked(&mut client)?;
     client.warn_if_stale(client.model.link.stale);
-    people.iter().for_each(|person| out.either(&json::person(person), &listed(person)));
+    people.iter().for_each(|person| out.either(&json::person(person), &listed(&client.model.profile(person))));
     if people.is_empty() && !out.json {
         warn("you have blocked nobody");
     }

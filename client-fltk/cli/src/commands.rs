@@ -165,8 +165,9 @@ pub(crate) fn run(
         ChatCommand::History { who, number, before } => history(open()?, &who, number, before, out)?,
         ChatCommand::Messaging(command) => messaging::run(connected()?, command, out)?,
         ChatCommand::Users { pattern } => {
-            for person in connected()?.users(&pattern)? {
-                out.either(&json::person(&person), &listed(&person));
+            let mut client = connected()?;
+            for person in client.users(&pattern)? {
+                out.either(&json::person(&person), &listed(&client.model.profile(&person)));
             }
         }
         ChatCommand::Room { command } => room::run(command, open()?, out)?,

@@ -3,8 +3,8 @@
 use client_core::app::describe::conversations::is_pinned;
 use client_core::command::{ListedDevice, ListedMember};
 use client_core::model::{
-    Act, Attachment, Conversation, Delivery, Details, LinkState, Message, Model, Notice, Person, Reaction, Revision,
-    Role, RoomSettings,
+    Act, Attachment, Conversation, Delivery, Details, Exposure, LinkState, Message, Model, Notice, Person, Reaction,
+    Revision, Role, RoomSettings,
 };
 use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
@@ -105,7 +105,7 @@ pub(crate) fn notice(model: &Model, conversation: u64, message: &Message, notice
         Act::DeletedMessages => "deleted_messages",
         Act::SetPicture => "set_picture",
     };
-    Some(json!({
+    let mut value = json!({
         "type": "notice",
         "conversation": conversation,
         "room": model.room(conversation).map(|room| &room.settings.name),
@@ -119,7 +119,11 @@ pub(crate) fn notice(model: &Model, conversation: u64, message: &Message, notice
         "count": notice.count,
         "value": &*message.text,
         "text": client_core::sanitize::for_line(&model.named_notice_text(message)?),
-    }))
+    });
+    if !model.may_reach(notice.by, Exposure::Notice) {
+        value["blocked"] = json!(true);
+    }
+    Some(value)
 }
 
 pub(crate) fn room(id: u64, settings: &RoomSettings, own_role: Role) -> Value {
@@ -171,7 +175,8 @@ pub(crate) fn revision(model: &Model, conversation: u64, revision: &Revision) ->
     match revision {
         Revision::Edited(OwnedEdited { number, sender, text, length, mentions, edited_ms, .. }) => Some(json!({
             "type": "edited", "conversation": conversation, "number": number, "text": &**text, "mentions": mentions,
-            "sender": username(model, *sender), "sender_id": sender, "blocked": model.is_blocked(*sender),
+            "sender": username(model, *sender), "sender_id": sender,
+            "blocked": !model.may_reach(*sender, Exposure::Message(conversation)),
             "length": if *length == 0 { text.len() as u64 } else { *length }, "edited_ms": edited_ms,
         })),
         Revision::Reacted(OwnedReacted { number, user, emoji, on, count, .. }) => Some(json!({

@@ -6,7 +6,7 @@ use std::thread;
 use std::time::Duration;
 
 use client_core::command::{Answer, Command, Ticket};
-use client_core::model::{Conversation, Delta, Link, LinkState, Message, Revision, Room, is_orphaned};
+use client_core::model::{Conversation, Delta, Exposure, Link, LinkState, Message, Revision, Room, is_orphaned};
 use client_core::sanitize::for_line;
 use wire::v2::Code;
 use wire::v2::event::OwnedEdited;
@@ -346,7 +346,7 @@ impl Tail<'_> {
                 match (revision, json::revision(model, *conversation, revision)) {
                     (_, Some(value)) if self.out.json => self.out.object(&value),
                     (Revision::Edited(OwnedEdited { number, sender, text, length, .. }), _)
-                        if !model.is_blocked(*sender) =>
+                        if model.may_reach(*sender, Exposure::Message(*conversation)) =>
                     {
                         let cut = if *length == 0 { "" } else { "…" };
                         self.out.line(&format!("      #{number} in {title} was edited: {}{cut}", for_line(text)));

@@ -324,7 +324,7 @@ fn draw(widget: &Widget, ui: &Ui, state: &ListState) {
             Listed::Conversation(id) => conversation(&app, id, rect, palette),
             Listed::Person(person) => found(
                 &Avatar::of_person(&app.model, person),
-                &person.shown(),
+                &app.model.profile(person).shown(),
                 &strings::dotted([&*format!("@{}", person.username), app.model.status(person)]),
                 rect,
                 palette,

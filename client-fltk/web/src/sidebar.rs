@@ -179,7 +179,10 @@ impl FoundRow {
             Listed::Person(person) => {
                 let picture = Avatar::of_person(&app.model, person);
                 let detail = format!("@{}", person.username);
-                (key_of("person", person.user), Found::Entry { picture, name: person.shown(), detail })
+                (
+                    key_of("person", person.user),
+                    Found::Entry { picture, name: app.model.profile(person).shown(), detail },
+                )
             }
             Listed::Room(room) => {
                 let picture = Avatar::of_room(&room.settings, false);

@@ -288,7 +288,7 @@ fn members(client: &mut Client, room: &str, filter: &request::Members<'_>, out: 
         let ask = Command::read(Request::Members(request::Members { conversation, after, ..*filter }));
         let Answer::Members { members, more, .. } = client.ask(ask)? else { return Ok(()) };
         for member in &members {
-            let text = format!("{:<10} {}", json::role(member.role), listed(&member.person));
+            let text = format!("{:<10} {}", json::role(member.role), listed(&client.model.profile(&member.person)));
             out.either(&json::member(conversation, member), &text);
         }
         match members.last() {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use wire::limits::LINK_ADDRESSES_MAX;
 use wire::v2::request::Block;
 
-use super::{Message, Model};
+use super::Model;
 use crate::link::{Address, Origin, WebLink};
 use crate::secret::Secret;
 
@@ -25,7 +25,8 @@ impl Model {
         self.account.as_ref().is_some_and(|account| account.admin)
     }
 
-    /// Whether the user has blocked `user`. A pending write counts.
+    /// Whether the user has blocked `user`. A pending write counts. What a block hides is decided by
+    /// [`Model::may_reach`].
     #[must_use]
     pub fn is_blocked(&self, user: u64) -> bool {
         [user, self.responsible_for(user)].into_iter().any(|one| self.record(Block::TABLE, one) != 0)
@@ -37,25 +38,13 @@ impl Model {
         self.people.get(&user).map(|person| person.creator).filter(|&creator| creator != 0).unwrap_or(user)
     }
 
-    /// Ids of all users for whom [`Model::is_blocked`] holds. [`Model::people`] may lack their names.
+    /// Ids of the users whom the user has blocked. [`Model::people`] may lack their names.
     #[must_use]
     pub fn blocked(&self) -> BTreeSet<u64> {
         let pending = self.outbox.values().filter_map(|outgoing| outgoing.write.record());
-        let keys = self.records.iter().map(|(_, key, _)| key).chain(pending.map(|record| record.key));
-        keys.filter(|&user| self.is_blocked(user)).collect()
-    }
-
-    /// Whether programs hide the text of a message, because a blocked user wrote it in a room. A direct conversation
-    /// stays readable, since it gets no new messages.
-    #[must_use]
-    pub fn is_collapsed(&self, conversation: u64, message: &Message) -> bool {
-        self.room(conversation).is_some() && self.is_blocked(message.sender)
-    }
-
-    /// The status line of a person. That of a blocked one is not shown.
-    #[must_use]
-    pub fn status<'p>(&self, person: &'p super::Person) -> &'p str {
-        if self.is_blocked(person.user) { "" } else { &person.status }
+        let pending = pending.map(|record| (record.table.as_str(), record.key, record.value));
+        let blocks = self.records.iter().chain(pending).filter(|&(table, ..)| table == Block::TABLE);
+        blocks.map(|(_, user, _)| user).filter(|&user| self.is_blocked(user)).collect()
     }
 
     /// Addresses of the nodes. A browser may depend on the first, so that is of one that is known to run.

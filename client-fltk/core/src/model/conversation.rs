@@ -88,8 +88,14 @@ impl Conversation {
     /// Number of messages that `me` has not read. A room counts up to [`ROOM_UNREAD_MAX`], and 0 once it is left.
     #[must_use]
     pub fn unread(&self, me: u64) -> u64 {
+        self.unread_among(me, |_| true)
+    }
+
+    /// Like [`Self::unread`], but a message in memory is counted only if `counts` holds for it.
+    pub(super) fn unread_among(&self, me: u64, counts: impl Fn(&Message) -> bool) -> u64 {
         let read = self.read(me);
-        let count = self.held_unread(read, me).saturating_add(if read >= self.last_number { 0 } else { self.unheld });
+        let held = self.unread_above(read, me).filter(|message| counts(message)).count() as u64;
+        let count = held.saturating_add(if read >= self.last_number { 0 } else { self.unheld });
         match &self.room {
             None => count,
             Some(room) if room.role.is_member() => count.min(ROOM_UNREAD_MAX),

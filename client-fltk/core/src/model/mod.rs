@@ -14,6 +14,7 @@
 //! * [`provisional`]: direct conversations for which the cluster has no id yet.
 //! * [`outgoing`]: outbox entries, this device's pending writes.
 //! * [`records`]: small synced tables, with the pending writes to them. `admin` reads the blocks from them.
+//! * `reach`: what a block hides.
 //! * [`link`]: state of the connection.
 //! * [`delta`]: changes, and how they come from the node's frames.
 //! * This file: the model, its queries, and how it applies a change.
@@ -38,6 +39,7 @@ mod notice;
 pub mod orphaned;
 pub mod outgoing;
 pub mod provisional;
+mod reach;
 pub mod records;
 pub mod revisions;
 pub mod room;
@@ -57,6 +59,7 @@ pub use link::{Link, LinkState, Outage};
 pub use orphaned::is_orphaned;
 pub use outgoing::{EncodedRequest, Outgoing, Refusal, Target, Write, WriteState};
 pub use provisional::{Contact, Renumbered, is_provisional};
+pub use reach::Exposure;
 pub use records::Records;
 pub use revisions::{Revision, Revisions};
 pub use room::{ReadOnly, Room, RoomChange, RoomSettings};
@@ -128,17 +131,16 @@ impl Model {
         self.account.as_ref().is_some_and(|account| account.revoked)
     }
 
-    /// Number of unread messages in a conversation; 0 if there is none of that id.
+    /// Number of unread messages in a conversation, without collapsed ones; 0 if there is none of that id.
     #[must_use]
     pub fn unread(&self, conversation: u64) -> u64 {
-        self.conversations.get(&conversation).map_or(0, |conversation| conversation.unread(self.me()))
+        self.conversations.get(&conversation).map_or(0, |conversation| self.unread_shown(conversation))
     }
 
     /// Number of unread messages in all conversations.
     #[must_use]
     pub fn unread_total(&self) -> u64 {
-        let me = self.me();
-        self.conversations.values().map(|conversation| conversation.unread(me)).sum()
+        self.conversations.values().map(|conversation| self.unread_shown(conversation)).sum()
     }
 
     /// Delivery status of a sent message.
@@ -255,7 +257,7 @@ impl Model {
             // An orphaned person usually also exists under the normal id, and would count as a name collision.
             (_, Some(person)) if is_orphaned(user) => return person.shown(),
             // A nickname would be a way around the block.
-            (_, Some(person)) if self.is_blocked(user) => (&person.username, &person.username),
+            (_, Some(person)) if !self.may_reach(user, Exposure::Profile) => (&person.username, &person.username),
             (_, Some(person)) => (&person.username, &person.nickname),
             (_, None) => return format!("user {user}"),
         };
@@ -296,7 +298,7 @@ impl Model {
             .range((conversation, 0)..=(conversation, u64::MAX))
             .filter(move |&(_, &until_ms)| now_ms < until_ms)
             .map(|(&(_, user), _)| user)
-            .filter(|&user| !self.is_blocked(user))
+            .filter(|&user| self.may_reach(user, Exposure::Typing))
     }
 
     /// Receipts that the node does not know yet, by conversation.

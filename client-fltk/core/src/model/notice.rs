@@ -2,7 +2,7 @@
 
 use wire::v2::room::Act;
 
-use super::{BLOCKED_MESSAGE, Message, Model, Notice};
+use super::{BLOCKED_MESSAGE, Exposure, Message, Model, Notice};
 use crate::sanitize::isolated;
 
 impl Model {
@@ -24,8 +24,7 @@ impl Model {
         let text = &*isolated(&message.text);
         let name = |user| isolated(&self.name(user));
         // A name or topic would be a way around the block.
-        let is_free_text = matches!(Act::from_number(act)?, Act::Renamed | Act::SetTopic);
-        if is_free_text && self.is_blocked(by) {
+        if Act::from_number(act)?.has_free_text() && !self.may_reach(by, Exposure::Notice) {
             return Some(BLOCKED_MESSAGE.to_owned());
         }
         let (subject, is) = if is_by_you { ("You".to_owned(), "are") } else { (name(by), "is") };

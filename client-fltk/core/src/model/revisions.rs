@@ -203,7 +203,9 @@ impl Model {
     /// Records whether a message counts as an unread mention, by the same rule as on the node.
     pub(super) fn note_mention(&mut self, conversation: u64, number: u64, sender: u64, mentions: &[u64]) {
         let me = self.me();
-        let counts = is_mentioned(mentions, me) && sender != me && !self.is_blocked(sender);
+        let counts = is_mentioned(mentions, me)
+            && sender != me
+            && self.may_reach(sender, super::Exposure::Message(conversation));
         let Some(found) = self.conversations.get_mut(&conversation) else { return };
         if !counts {
             found.mentions.remove(&number);
@@ -222,7 +224,7 @@ impl Model {
     #[must_use]
     pub fn mention_count(&self, conversation: u64) -> usize {
         let found = self.conversations.get(&conversation);
-        found.map_or(0, |found| found.unread_mentions(self.me()).take(UNREAD_MENTIONS_MAX).count())
+        found.map_or(0, |found| self.unread_mentions(found).take(UNREAD_MENTIONS_MAX).count())
     }
 
     /// Requests in the outbox, other than messages, that were not refused.

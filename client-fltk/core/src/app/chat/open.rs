@@ -14,7 +14,7 @@ use crate::app::describe::{conversations, notifications, people, rooms};
 use crate::app::strings;
 use crate::command::Command;
 use crate::format::Formatted;
-use crate::model::{Composing, Conversation, ReadOnly, Role, Room, RoomSettings, WriteState};
+use crate::model::{Composing, Conversation, Exposure, ReadOnly, Role, Room, RoomSettings, WriteState};
 
 /// The open conversation with its composer, and everything that is needed to describe them.
 #[derive(Debug, Clone, Copy)]
@@ -125,7 +125,7 @@ impl<'a> OpenChat<'a> {
         let model = self.cx.model;
         let newest = self.conversation()?.newest()?;
         let is_held_back = self.chat.backlog.is_some_and(|backlog| backlog.contains(newest.number));
-        if newest.sender == model.me() || model.is_blocked(newest.sender) || is_held_back {
+        if newest.sender == model.me() || !model.may_reach(newest.sender, Exposure::Alert) || is_held_back {
             return None;
         }
         Some(format!("{}: {}", model.name(newest.sender), Formatted::parse(&newest.text).text))
@@ -133,7 +133,7 @@ impl<'a> OpenChat<'a> {
 
     /// Label and action of the button that jumps to the first unread mention.
     pub fn first_mention(self) -> Option<(String, Action)> {
-        let number = self.conversation()?.unread_mentions(self.cx.model.me()).next()?;
+        let number = self.cx.model.unread_mentions(self.conversation()?).next()?;
         let badge = messages::mention_badge(self.cx.model, self.id())?;
         Some((badge, Destination::Message { conversation: self.id(), number }.into()))
     }

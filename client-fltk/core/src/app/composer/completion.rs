@@ -89,6 +89,7 @@ pub(super) struct Completer {
 
 impl Candidate {
     fn of_person(model: &Model, person: &Person, typed: &str) -> Self {
+        let person = model.profile(person);
         let typed = found_by(typed);
         let username = found_by(&person.username);
         let nickname = found_by(&person.nickname);

@@ -50,7 +50,7 @@ impl Composer {
             Check::NoBetterMatch => strings::somebody_else_is_called(&name, &isolated(&model.title(self.conversation))),
         };
         let button = doubt.suggestion.as_ref().map(|person| {
-            let label = strings::write_to(&isolated(&person.shown()), &isolated(&person.username));
+            let label = strings::write_to(&isolated(&model.profile(person).shown()), &isolated(&person.username));
             (label, Compose::WriteTo(Box::new(person.clone())))
         });
         Some(Offer { text, button })

@@ -78,19 +78,20 @@ impl Avatar {
             is_gone: person.is_some_and(|person| person.gone),
             is_online: model.is_online(user),
             is_bot: person.is_some_and(|person| person.bot),
-            picture: person.filter(|_| !model.is_blocked(user)).map_or(0, |person| person.picture),
+            picture: person.map_or(0, |person| model.profile(person).picture),
         }
     }
 
     /// Avatar of a person whom a search has found, and whom the model may not know.
     pub fn of_person(model: &Model, person: &Person) -> Self {
+        let person = model.profile(person);
         Self::Person {
             username: person.username.clone(),
             name: person.shown(),
             is_gone: person.gone,
             is_online: model.is_online(person.user),
             is_bot: person.bot,
-            picture: if model.is_blocked(person.user) { 0 } else { person.picture },
+            picture: person.picture,
         }
     }
 

@@ -5,7 +5,7 @@ use wire::limits::{PEOPLE_PER_REPLY_MAX, UNREAD_MENTIONS_MAX};
 use crate::app::strings;
 use crate::command::Command;
 use crate::format::Formatted;
-use crate::model::{BLOCKED_MESSAGE, Message, Model};
+use crate::model::{BLOCKED_MESSAGE, Exposure, Message, Model};
 use crate::sanitize::isolated;
 
 /// Bytes of a message that are parsed for a quote or a preview.
@@ -68,7 +68,7 @@ pub fn excerpt(text: &str) -> String {
 /// Text of a message on one line, for the list. In a room it begins with the name of the `sender`.
 pub fn preview(model: &Model, conversation: u64, sender: Option<u64>, text: &str) -> String {
     match sender.filter(|&user| user != model.me() && model.room(conversation).is_some()) {
-        Some(user) if model.is_blocked(user) => BLOCKED_MESSAGE.to_owned(),
+        Some(user) if !model.may_reach(user, Exposure::Message(conversation)) => BLOCKED_MESSAGE.to_owned(),
         Some(user) => format!("{}: {}", isolated(&model.name(user)), excerpt(text)),
         None => excerpt(text),
     }

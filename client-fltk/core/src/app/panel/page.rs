@@ -381,7 +381,7 @@ impl Row {
             *shown = is_online;
         }
         let detail = strings::dotted([&format!("@{}", person.username), presence, model.status(person)]);
-        Self::entry(avatar, person.shown(), tag).with_detail(detail)
+        Self::entry(avatar, model.profile(person).shown(), tag).with_detail(detail)
     }
 
     /// A person or a room, with a word at the right end.

@@ -12,7 +12,7 @@ use crate::app::base::{Cmd, Notification, Output};
 use crate::app::context::Context;
 use crate::app::describe::{messages, notifications};
 use crate::app::strings;
-use crate::model::{Conversation, Delta, Model, Revision};
+use crate::model::{Conversation, Delta, Exposure, Model, Revision};
 
 /// Number of remembered mentions above which those that have been read are forgotten.
 const MENTIONS_KEPT: usize = 4096;
@@ -111,7 +111,7 @@ impl Notifier {
                 self.newest.insert(found.id, number);
                 due.insert(found.id, Due::new(number, false));
             }
-            for number in found.unread_mentions(model.me()) {
+            for number in model.unread_mentions(found) {
                 if self.mentions.insert((found.id, number)) {
                     due.insert(found.id, Due::new(number, true));
                 }
@@ -143,7 +143,7 @@ impl Notifier {
         let me = model.me();
         let earlier = Vec::from_iter(edit.mentions.iter().copied().filter(|user| !edit.new_mentions.contains(user)));
         let is_added = is_mentioned(&edit.new_mentions, me) && !is_mentioned(&earlier, me);
-        let is_wanted = edit.sender != me && !model.is_blocked(edit.sender);
+        let is_wanted = edit.sender != me && model.may_reach(edit.sender, Exposure::Message(conversation));
         if is_added && is_wanted && self.mentions.insert((conversation, edit.number)) {
             let is_correction = due.get(&conversation).is_some_and(|earlier| earlier.is_correction);
             due.insert(conversation, Due { number: edit.number, is_mention: true, is_correction });
@@ -233,7 +233,7 @@ fn outdated(delta: &Delta) -> Option<(u64, u64)> {
     }
 }
 
-/// Number of the newest unread message, unless the user has blocked its sender.
+/// Number of the newest unread message whose sender the user has not blocked.
 fn newest_unread(model: &Model, found: &Conversation) -> Option<u64> {
     let me = model.me();
     if found.unread(me) == 0 {
@@ -242,6 +242,7 @@ fn newest_unread(model: &Model, found: &Conversation) -> Option<u64> {
     if found.lacks_newest() {
         return Some(found.last_number);
     }
-    let newest = found.newest()?;
-    (newest.sender != me && newest.number > found.read(me) && !model.is_blocked(newest.sender)).then_some(newest.number)
+    let newest = model.newest_shown(found)?;
+    let is_unread = newest.sender != me && newest.number > found.read(me);
+    (is_unread && model.may_reach(newest.sender, Exposure::Alert)).then_some(newest.number)
 }

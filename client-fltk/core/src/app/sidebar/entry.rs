@@ -53,7 +53,7 @@ impl LastMessage {
             let preview = messages::excerpt(&references.text_with(text));
             return Some(Self { preview, time_ms: outgoing.created_ms, delivery: Some(Delivery::Queued) });
         }
-        let message = found.newest()?;
+        let message = model.newest_shown(found)?;
         let delivery = (message.sender == model.me()).then(|| model.delivery(found.id, message.number));
         let preview = messages::preview(model, found.id, Some(message.sender), &message.text);
         Some(Self { preview, time_ms: message.time_ms, delivery })
@@ -117,9 +117,9 @@ impl SidebarView<'_> {
             Listed::Conversation(id) => self.conversation_label(id),
             Listed::Heading(words) => words.to_owned(),
             Listed::Person(person) if self.cx.model.is_online(person.user) => {
-                format!("{}, @{}, {}", person.shown(), person.username, strings::ONLINE_LOWER)
+                format!("{}, @{}, {}", self.cx.model.profile(person).shown(), person.username, strings::ONLINE_LOWER)
             }
-            Listed::Person(person) => format!("{}, @{}", person.shown(), person.username),
+            Listed::Person(person) => format!("{}, @{}", self.cx.model.profile(person).shown(), person.username),
             Listed::More(more) => strings::show_more(more),
             Listed::Room(room) => format!("{}, {}", room.settings.name, strings::NOT_JOINED),
             Listed::Messages(text) => strings::search_messages_for(&text),

@@ -8,6 +8,7 @@ mod forward;
 mod login;
 mod navigation;
 mod notifications;
+mod reach;
 mod recipients;
 mod rooms;
 mod search;

@@ -54,8 +54,13 @@ impl Recipient {
         match self {
             Self::Notes => strings::NOTES_TO_SELF.to_owned(),
             Self::Room(room) => format!("#{}", isolated(&model.title(*room))),
-            Self::Person(person) if person.nickname == person.username => person.shown(),
-            Self::Person(person) => format!("{} (@{})", isolated(&person.shown()), person.username),
+            Self::Person(person) => {
+                let person = model.profile(person);
+                if person.nickname == person.username {
+                    return person.shown();
+                }
+                format!("{} (@{})", isolated(&person.shown()), person.username)
+            }
         }
     }
 
@@ -66,7 +71,7 @@ impl Recipient {
                 let summary = model.room(*id).map(|room| rooms::summary(&room.settings)).unwrap_or_default();
                 Row::entry(Avatar::of_conversation(model, *id), model.title(*id), tag).with_detail(summary)
             }
-            Self::Person(person) => Row::entry(Avatar::of_person(model, person), person.shown(), tag)
+            Self::Person(person) => Row::entry(Avatar::of_person(model, person), model.profile(person).shown(), tag)
                 .with_detail(format!("@{}", person.username)),
         }
     }

@@ -12,7 +12,7 @@ use crate::app::panel::form::RowKind;
 use crate::app::panel::page::{Content, Event, Page, Press, Row, Update};
 use crate::app::strings;
 use crate::command::{Command, ListedRoom, MessageSearch};
-use crate::model::{Attachment, Delta, MessageSource, Model, Revision, Role};
+use crate::model::{Attachment, Delta, Exposure, MessageSource, Model, Revision, Role};
 
 pub(in crate::app::panel) struct MessageList {
     list: List,
@@ -49,7 +49,7 @@ impl MessageList {
 
     fn file_rows(&self, cx: Context<'_>) -> Vec<Row> {
         let mut rows = Vec::new();
-        for hit in self.hits.visible(cx.model).filter(|hit| !cx.model.is_blocked(hit.message.sender)) {
+        for hit in self.hits.visible(cx.model) {
             rows.push(Row::heading(self.hits.entry(hit, false, cx).label));
             rows.extend(hit.message.files().iter().map(|file| Row::file(file, cx)));
         }
@@ -80,7 +80,8 @@ impl MessageList {
             Row::button(strings::JOIN, Press::push(opening)),
             Row::heading(strings::LATEST_MESSAGES),
         ];
-        let shown = self.hits.all().iter().filter(|hit| !cx.model.is_blocked(hit.message.sender));
+        let is_shown = |hit: &&Hit| cx.model.may_reach(hit.message.sender, Exposure::Preview);
+        let shown = self.hits.all().iter().filter(is_shown);
         let entries = shown.map(|hit| Row { press: None, ..self.hits.entry(hit, false, cx) });
         let if_empty = if room.settings.history { strings::NO_MESSAGES_YET } else { strings::HISTORY_NOT_SHARED };
         rows.extend(self.with_state(entries, if_empty).into_iter().rev());
@@ -147,7 +148,7 @@ impl Page for MessageList {
     }
 
     fn attachments(&self, model: &Model) -> Vec<&Attachment> {
-        let is_shown = |hit: &&Hit| self.list == List::Files && !model.is_blocked(hit.message.sender);
+        let is_shown = |hit: &&Hit| self.list == List::Files && !model.is_collapsed(hit.conversation, &hit.message);
         self.hits.all().iter().filter(is_shown).flat_map(|hit| hit.message.files()).collect()
     }
 }

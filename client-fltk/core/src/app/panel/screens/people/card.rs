@@ -45,7 +45,7 @@ pub(in crate::app::panel) fn card_rows(
     let user = person.user;
     let names = strings::dotted([&*format!("@{}", person.username), role]);
     let detail = [&*names, model.status(person)].join("\n");
-    let name = if model.is_blocked(user) { person.username.clone() } else { person.shown() };
+    let name = model.profile(person).shown();
     let mut rows =
         vec![Row::new(RowKind::Portrait(Avatar::of_person(model, person)), name).with_detail(detail.trim_end())];
     if user == model.me() {

@@ -33,7 +33,8 @@ impl NewGroup {
 
     fn name(&self, model: &Model) -> String {
         let own = model.account.as_ref().map(|own| &*own.nickname);
-        strings::group_name(self.chosen.iter().map(|person| &*person.nickname).chain(own))
+        let chosen = Vec::from_iter(self.chosen.iter().map(|person| model.profile(person)));
+        strings::group_name(chosen.iter().map(|person| &*person.nickname).chain(own))
     }
 
     fn handle_pick(&mut self, pick: Pick) -> Option<Event> {
@@ -47,12 +48,13 @@ impl NewGroup {
     }
 
     /// The rows above the people. There are always two, so that the list does not shift between two clicks.
-    fn summary_rows(&self) -> [Row; 2] {
+    fn summary_rows(&self, model: &Model) -> [Row; 2] {
         let start = Row::new(RowKind::Button { is_danger: false }, strings::START_GROUP);
         if self.chosen.is_empty() {
             return [Row::text(strings::GROUP_ABOUT), start];
         }
-        let names = Row::text(Vec::from_iter(self.chosen.iter().map(Person::shown)).join(", "));
+        let names = Vec::from_iter(self.chosen.iter().map(|person| model.profile(person).shown()));
+        let names = Row::text(names.join(", "));
         // A group must not start without somebody whose name is still being looked up.
         [names, if self.picker.is_looking_up() { start } else { start.on(Self::press(Input::Start)) }]
     }
@@ -67,7 +69,7 @@ impl Page for NewGroup {
         let people = &self.picker.people;
         let mut rows = Vec::new();
         if people.filter().is_empty() {
-            rows.extend(self.summary_rows());
+            rows.extend(self.summary_rows(cx.model));
             // An existing group with the same name is offered but not opened automatically, because its name does not
             // prove who is in it.
             let name = self.name(cx.model);

@@ -52,7 +52,11 @@ fn member_rows(room: u64, members: &Listing<ListedMember>, if_empty: &str, model
     }
     let entries = sorted.into_iter().map(|ListedMember { person, role }| {
         let tag = if *role > Role::Member { rooms::role_name(*role) } else { "" };
-        Row::person(model, person, tag).on(Press::push(Member { room, person: person.clone(), role: *role }))
+        Row::person(model, person, tag).on(Press::push(Member {
+            room,
+            person: model.profile(person).into_owned(),
+            role: *role,
+        }))
     });
     members.rows(entries, if_empty)
 }
