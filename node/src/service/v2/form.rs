@@ -233,6 +233,7 @@ fn leave_out_names(message: &mut FromNode<'_>) {
         reply!(Reply::Reports(page)) => page.reports.iter_mut().for_each(|report| {
             [&mut report.by, &mut report.person].into_iter().for_each(person);
             (report.name, report.webhook, report.files, report.screenshots) = Default::default();
+            (report.forwarded, report.picture, report.act) = Default::default();
         }),
         reply!(Reply::Audit(page)) => page.audit.iter_mut().for_each(|entry| {
             [&mut entry.by, &mut entry.person].into_iter().flatten().for_each(person);
@@ -405,6 +406,9 @@ mod tests {
             edited: true,
             deleted: true,
             webhook: name,
+            forwarded: true,
+            picture: big,
+            act: 1,
         };
         let entry =
             AuditEntry { id: big, time_ms, act: 23, by, person: by, conversation: big, name, key: 5, value: big };

@@ -6,7 +6,7 @@ use super::chat::block_bo;
 use super::window::{START_MS, Window, lab, offline, page, refused, secret};
 use crate::admin::{AccountInfo, AdminAct, AuditEntry, Health, Invitation, Policy, Report, Setting, SignupMode};
 use crate::app::cache::ask_policy;
-use crate::app::panel::{Field, Input};
+use crate::app::panel::{Field, Input, RowKind};
 use crate::app::{Cmd, Destination, Screen, Tab};
 use crate::command::{Answer, Command, ListedRoom};
 use crate::limits::DAY_MS;
@@ -48,7 +48,7 @@ fn at_report() -> Window {
 fn report_shows_its_copy_of_a_picture_and_says_what_was_forwarded() {
     let report = Report { id: 4, person: person(BO), picture: 12, forwarded: true, ..Report::default() };
     let window = at_item("Reports", Answer::Reports(page(vec![report], false)), "@u2");
-    let has_copy = |kind: &crate::app::panel::RowKind| matches!(kind, crate::app::panel::RowKind::Portrait(avatar) if avatar.picture() == Some(12));
+    let has_copy = |kind: &RowKind| matches!(kind, RowKind::Portrait(avatar) if avatar.picture() == Some(12));
     assert!(window.form().rows.iter().any(|row| has_copy(&row.kind)));
     assert!(window.has("@u2 forwarded this message. Somebody else may have written it."));
 }
