@@ -1049,6 +1049,12 @@ pub struct Report {
     pub files: ::prost::alloc::vec::Vec<Attachment>,
     #[prost(message, repeated, tag = "14")]
     pub screenshots: ::prost::alloc::vec::Vec<Attachment>,
+    #[prost(bool, tag = "15")]
+    pub forwarded: bool,
+    #[prost(uint64, tag = "16")]
+    pub picture: u64,
+    #[prost(uint64, tag = "17")]
+    pub act: u64,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1197,6 +1203,14 @@ pub struct AccountInfo {
     pub devices: u64,
     #[prost(string, repeated, tag = "7")]
     pub webhooks: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    #[prost(uint64, tag = "8")]
+    pub method: u64,
+    #[prost(string, tag = "9")]
+    pub name: ::prost::alloc::string::String,
+    #[prost(bool, tag = "10")]
+    pub second_factor: bool,
+    #[prost(bool, tag = "11")]
+    pub paused: bool,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1456,6 +1470,10 @@ pub struct Health {
     pub problems: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
     #[prost(bool, tag = "3")]
     pub stale: bool,
+    #[prost(uint64, tag = "4")]
+    pub count: u64,
+    #[prost(bool, tag = "5")]
+    pub paused: bool,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -2066,6 +2084,11 @@ pub enum AdminAct {
     LeaveDirectory = 33,
     ReturnToDirectory = 34,
     SetSource = 35,
+    EnrolSecondFactor = 36,
+    RemoveSecondFactor = 37,
+    ResumeLogins = 38,
+    Provision = 39,
+    RenameAtSource = 40,
 }
 impl AdminAct {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -2110,6 +2133,11 @@ impl AdminAct {
             Self::LeaveDirectory => "ADMIN_ACT_LEAVE_DIRECTORY",
             Self::ReturnToDirectory => "ADMIN_ACT_RETURN_TO_DIRECTORY",
             Self::SetSource => "ADMIN_ACT_SET_SOURCE",
+            Self::EnrolSecondFactor => "ADMIN_ACT_ENROL_SECOND_FACTOR",
+            Self::RemoveSecondFactor => "ADMIN_ACT_REMOVE_SECOND_FACTOR",
+            Self::ResumeLogins => "ADMIN_ACT_RESUME_LOGINS",
+            Self::Provision => "ADMIN_ACT_PROVISION",
+            Self::RenameAtSource => "ADMIN_ACT_RENAME_AT_SOURCE",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -2151,6 +2179,11 @@ impl AdminAct {
             "ADMIN_ACT_LEAVE_DIRECTORY" => Some(Self::LeaveDirectory),
             "ADMIN_ACT_RETURN_TO_DIRECTORY" => Some(Self::ReturnToDirectory),
             "ADMIN_ACT_SET_SOURCE" => Some(Self::SetSource),
+            "ADMIN_ACT_ENROL_SECOND_FACTOR" => Some(Self::EnrolSecondFactor),
+            "ADMIN_ACT_REMOVE_SECOND_FACTOR" => Some(Self::RemoveSecondFactor),
+            "ADMIN_ACT_RESUME_LOGINS" => Some(Self::ResumeLogins),
+            "ADMIN_ACT_PROVISION" => Some(Self::Provision),
+            "ADMIN_ACT_RENAME_AT_SOURCE" => Some(Self::RenameAtSource),
             _ => None,
         }
     }

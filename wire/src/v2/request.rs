@@ -206,7 +206,7 @@ requests! {
     policy: Policy(Policy) => policy, LoggedIn open None, GetPolicy;
     /// Changes a setting of the cluster (administrators), or the retention period of a room (its owners).
     set_policy: SetPolicy(SetPolicy) => done, LoggedIn open IdempotentWrite, SetPolicy, log 21;
-    /// For administrators: promotes, suspends or deletes an account, or resolves a report.
+    /// For administrators: promotes, suspends or deletes an account, restores access to one, or resolves a report.
     administer: Administer(Administer) => done, LoggedIn open IdempotentWrite, Administer, log 22;
     /// For administrators: creates or revokes an invitation or a password reset link.
     invite: Invite(Invite<'a>) => done, LoggedIn open IdempotentWrite, Invite, log 23;

@@ -126,9 +126,8 @@ impl StateReader {
 
     /// Number of the open reports that the administrator `reader` may see.
     pub fn report_count(&self, reader: u64) -> Result<u64, QueryError> {
-        let reports = self
-            .find_all(&format!("SELECT {REPORT} FROM reports"), [], |row| Ok(report_at(row, 0)?.is_open_to(reader)))?;
-        Ok(reports.into_iter().filter(|&is_open| is_open).count() as u64)
+        // The condition is that of `Report::is_open_to`.
+        Ok(self.count("SELECT count(*) FROM reports WHERE sender <> ?1", [sql(reader)])?)
     }
 
     /// Name of the organisation; empty until one is set.
