@@ -7,6 +7,8 @@ use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundK
 use ring::digest::{SHA256, digest};
 use ring::hmac;
 use totp_rs::{Algorithm, TOTP};
+use unicode_normalization::UnicodeNormalization;
+use unicode_properties::{GeneralCategory, GeneralCategoryGroup, UnicodeGeneralCategory};
 
 /// Length of a time step in seconds. Each time step has its own one-time code.
 const STEP_S: u64 = 30;
@@ -88,15 +90,43 @@ impl Secret {
 /// six-digit one-time code, so callers can use this function to tell the two kinds of code apart.
 pub fn recovery_digest(typed: &str) -> Option<[u8; 32]> {
     let code = normalize(typed);
-    if code.len() <= DIGITS {
+    if code.chars().count() <= DIGITS {
         return None;
     }
+    // Base32 lacks these digits, so they are misread letters in a code that was copied by hand.
+    let code = code.replace('0', "o").replace('1', "l").replace('8', "b");
     digest(&SHA256, code.as_bytes()).as_ref().try_into().ok()
 }
 
-/// Converts a typed code to lowercase, and removes whitespace and hyphens.
+/// Reduces a code to lowercase ASCII letters and digits, whatever keyboard it was typed on or text it was pasted from.
+///
+/// Separators of any kind and invisible characters are removed. Other letters stay, so that a wrong code stays wrong.
 fn normalize(typed: &str) -> String {
-    typed.to_lowercase().replace(|c: char| c.is_whitespace() || c == '-', "")
+    // NFKD turns full-width forms into ASCII, and splits the Turkish capital İ into an I and a mark.
+    typed.nfkd().filter_map(plain_character).collect()
+}
+
+/// Returns what a character stands for in a code, or `None` if it has no meaning there.
+fn plain_character(character: char) -> Option<char> {
+    match character {
+        'ı' => Some('i'),
+        // Japanese and Arabic keyboards type these for a hyphen, but Unicode classifies them as letters.
+        'ー' | 'ـ' => None,
+        _ if is_decimal_digit(character) => ascii_digit(character),
+        _ if character.general_category_group() == GeneralCategoryGroup::Letter => Some(character.to_ascii_lowercase()),
+        _ => None,
+    }
+}
+
+fn is_decimal_digit(character: char) -> bool {
+    character.general_category() == GeneralCategory::DecimalNumber
+}
+
+/// Converts a decimal digit of any script. Unicode encodes each set of digits contiguously from 0 to 9 (The Unicode Standard,
+/// section 4.6), so the value follows from the number of digits directly before it.
+fn ascii_digit(digit: char) -> Option<char> {
+    let digits_before = ('\0'..digit).rev().take_while(|&earlier| is_decimal_digit(earlier)).count();
+    char::from_digit((digits_before % 10) as u32, 10)
 }
 
 fn cipher(key: &[u8; 32]) -> LessSafeKey {
@@ -113,6 +143,46 @@ mod tests {
     fn code_of_rfc_6238_is_valid_for_three_steps() {
         let steps = [0, 1, 2, 3, 4].map(|at| SECRET.step_of("081 804", 1_111_111_049 + at * STEP_S));
         assert_eq!(steps, [None, Some(0x23523ec), Some(0x23523ec), Some(0x23523ec), None]);
+    }
+
+    #[test]
+    fn code_is_accepted_from_any_keyboard() {
+        let typed_codes = [
+            "０８１\u{3000}８０４",
+            "٠٨١٨٠٤",
+            "۰۸۱\u{200c}۸۰۴",
+            "०८१८०४",
+            "০৮১৮০৪",
+            "๐๘๑๘๐๔",
+            "\u{202a}081\u{a0}804\u{202c}\u{200f}",
+            "\u{feff}081\u{202f}804\n",
+            "081–804",
+            "081ー804",
+            "081.804",
+        ];
+        for typed in typed_codes {
+            assert_eq!(SECRET.step_of(typed, 1_111_111_109), Some(0x23523ec), "{typed:?}");
+            assert_eq!(recovery_digest(typed), None, "{typed:?}");
+        }
+        for wrong in ["٠٨١٨٠٥", "081804ж", "---"] {
+            assert_eq!(SECRET.step_of(wrong, 1_111_111_109), None, "{wrong:?}");
+        }
+    }
+
+    #[test]
+    fn recovery_code_has_the_digest_of_release_0_1_0_however_it_is_typed() {
+        let stored = digest(&SHA256, b"kilobi234567");
+        let typed_codes = [
+            "kilobi-234567",
+            "KİLOBİ\u{2011}234567",
+            "kılobı\u{2212}234567",
+            "ｋｉｌｏｂｉー２３４５６７",
+            "\u{2066}`kilobi — ۲۳۴۵۶۷`\u{2069}",
+            "ki108i\u{ad}234567",
+        ];
+        for typed in typed_codes {
+            assert_eq!(recovery_digest(typed).unwrap(), stored.as_ref(), "{typed:?}");
+        }
     }
 
     #[test]

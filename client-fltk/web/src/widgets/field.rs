@@ -102,6 +102,7 @@ impl Field {
             .attr("dir", "auto")
             .attr("autocomplete", autocomplete)
             .attr("autocapitalize", if is_prose { "sentences" } else { "none" })
+            .attr("autocorrect", if is_prose || is_search { "on" } else { "off" })
             .attr("spellcheck", if is_prose { "true" } else { "false" })
             .attr("inputmode", if self.kind == Kind::Number { "numeric" } else { "text" })
             .attr("aria-describedby", feedback_id.clone())
