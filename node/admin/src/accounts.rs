@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 use wire::v2::admin::{AdminAct, OwnedAccountInfo as Account};
+use wire::v2::request::Method;
 
 use crate::args::AccountCommand;
 use crate::cluster::{Cluster, Credential};
@@ -9,7 +10,7 @@ use crate::invitations::link_object;
 use crate::terminal::{Output, count, date, escaped, moment, table};
 
 /// Column titles of the table of accounts, in the order of [`cells`].
-const TITLES: [&str; 6] = ["name", "role", "created", "last seen", "devices", "nickname"];
+const TITLES: [&str; 7] = ["name", "role", "created", "last seen", "devices", "login", "nickname"];
 
 /// Runs a subcommand of `account`, and returns what the program should print.
 ///
@@ -50,6 +51,15 @@ pub fn run<C: Cluster>(cluster: &mut C, command: AccountCommand) -> Result<Outpu
             let new_credential = cluster.reset(&person, valid)?;
             Ok(credential(&person.username, &new_credential))
         }
+        AccountCommand::ResetTwoFactor { user, yes } => reset_second_factor(cluster, &user.name, yes),
+        AccountCommand::ResumeLogins { name: Some(name) } => {
+            let account = administer(cluster, &name, AdminAct::ResumeLogins)?;
+            Ok(sentence(&Account { paused: false, ..account }, "can log in on new devices"))
+        }
+        AccountCommand::ResumeLogins { name: None } => {
+            cluster.administer(AdminAct::ResumeLogins, 0)?;
+            Ok(Output::line(json!({ "type": "done" }), "Logins are no longer paused."))
+        }
         AccountCommand::Delete { user, with_messages, yes } => delete(cluster, &user.name, with_messages, yes),
     }
 }
@@ -87,6 +97,19 @@ fn rename<C: Cluster>(
 
     cluster.rename(person.user, &person.username, &person.nickname)?;
     Ok(sentence(&account, &format!("is the user name of {}", account.person.nickname)))
+}
+
+fn reset_second_factor<C: Cluster>(cluster: &mut C, name: &str, yes: bool) -> Result<Output, C::Error> {
+    let account = cluster.account(name)?;
+    let consequences = format!(
+        "This removes the second factor of {}, and logs out all its devices. Make sure that its owner has asked.",
+        escaped(&account.person.username)
+    );
+    cluster.confirm(&consequences, yes)?;
+
+    cluster.administer(AdminAct::ResetSecondFactor, account.person.user)?;
+    let reset = Account { second_factor: false, devices: 0, seen_ms: 0, ..account };
+    Ok(sentence(&reset, "is logged out on all devices, and two-factor authentication is off"))
 }
 
 fn delete<C: Cluster>(cluster: &mut C, name: &str, with_messages: bool, yes: bool) -> Result<Output, C::Error> {
@@ -144,16 +167,55 @@ pub fn credential(username: &str, credential: &Credential) -> Output {
 }
 
 /// Describes an account as the JSON object that `--json` prints.
-fn object(Account { person, admin, suspended, created_ms, seen_ms, devices, webhooks, .. }: &Account) -> Value {
+fn object(account: &Account) -> Value {
+    let Account {
+        person,
+        admin,
+        suspended,
+        created_ms,
+        seen_ms,
+        devices,
+        webhooks,
+        method,
+        name,
+        second_factor,
+        paused,
+    } = account;
     json!({
         "type": "account", "user_id": person.user, "username": person.username, "nickname": person.nickname,
         "bot": person.bot, "admin": admin, "suspended": suspended, "created_ms": created_ms, "seen_ms": seen_ms,
-        "devices": devices, "webhooks": webhooks,
+        "devices": devices, "webhooks": webhooks, "method": method_name(*method),
+        "source_name": (!name.is_empty()).then_some(name), "second_factor": second_factor, "paused": paused,
     })
 }
 
+fn method_name(number: u64) -> &'static str {
+    match Method::from_number(number) {
+        Some(Method::Password) => "password",
+        Some(Method::Directory) => "directory",
+        Some(Method::Provider) => "provider",
+        Some(Method::Link) | None => "unknown",
+    }
+}
+
+/// Says how an account logs in, as in `directory as "rsmith" (differs), two-factor, paused`.
+fn login_cell(account: &Account) -> String {
+    let mut cell = if account.person.bot { "token" } else { method_name(account.method) }.to_owned();
+    if account.has_other_name_at_source() {
+        cell += &format!(" as \"{}\" (differs)", account.name);
+    }
+    if account.second_factor {
+        cell += ", two-factor";
+    }
+    if account.paused {
+        cell += ", paused";
+    }
+    cell
+}
+
 /// Describes an account as a table row, with one cell for each of the [`TITLES`].
-fn cells(Account { person, admin, suspended, created_ms, seen_ms, devices, .. }: &Account) -> [String; 6] {
+fn cells(account: &Account) -> [String; 7] {
+    let Account { person, admin, suspended, created_ms, seen_ms, devices, .. } = account;
     let role = if *admin {
         "administrator"
     } else if person.bot {
@@ -163,5 +225,31 @@ fn cells(Account { person, admin, suspended, created_ms, seen_ms, devices, .. }:
     };
     let role = if *suspended { format!("{role}, suspended") } else { role.to_owned() };
     let last_seen = if *seen_ms == 0 { "-".to_owned() } else { date(*seen_ms) };
-    [person.username.clone(), role, date(*created_ms), last_seen, devices.to_string(), person.nickname.clone()]
+    [
+        person.username.clone(),
+        role,
+        date(*created_ms),
+        last_seen,
+        devices.to_string(),
+        login_cell(account),
+        person.nickname.clone(),
+    ]
+}
+
+#[cfg(test)]
+mod tests {
+    use wire::v2::item::OwnedPerson;
+
+    use super::*;
+
+    #[test]
+    fn login_cell_marks_another_name_in_the_directory() {
+        let person = OwnedPerson { username: "bob".into(), ..OwnedPerson::default() };
+        let bob = Account { person, method: Method::Directory.number(), name: "Bob".into(), ..Account::default() };
+        assert_eq!(login_cell(&bob), "directory");
+
+        let other = Account { name: "rsmith".into(), second_factor: true, paused: true, ..bob };
+        assert_eq!(login_cell(&other), "directory as \"rsmith\" (differs), two-factor, paused");
+        assert_eq!(object(&other)["source_name"], "rsmith");
+    }
 }

@@ -49,6 +49,19 @@ pub enum AccountCommand {
         #[arg(long, value_name = "TIME", default_value = "4h", value_parser = lifetime)]
         valid: Duration,
     },
+    /// Turn off two-factor authentication for somebody who has lost their phone, and log them out
+    ResetTwoFactor {
+        #[command(flatten)]
+        user: UserArg,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
+    /// End the pause of directory logins that follows too many wrong passwords
+    ResumeLogins {
+        /// The user name. Without one, the logins of everybody are resumed
+        name: Option<String>,
+    },
     /// Permanently delete an account. By default its messages stay in the conversations of others
     Delete {
         #[command(flatten)]

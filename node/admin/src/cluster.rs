@@ -33,7 +33,8 @@ pub trait Cluster {
     fn accounts(&mut self, pattern: &str) -> Result<Vec<OwnedAccountInfo>, Self::Error>;
     /// Returns the account with the user name `name`, and fails if there is none.
     fn account(&mut self, name: &str) -> Result<OwnedAccountInfo, Self::Error>;
-    /// Promotes, demotes, suspends, unsuspends, deletes or erases the account with the id `user`, as `act` says.
+    /// Applies `act`, such as a promotion or a suspension, to the account with the id `user`. For
+    /// [`AdminAct::ResumeLogins`], 0 stands for everybody.
     fn administer(&mut self, act: AdminAct, user: u64) -> Result<(), Self::Error>;
     /// Sets the user name and the display name (`name`) of the account with the id `user`. If `user` is 0, `name` becomes the
     /// name of the organisation instead.

@@ -59,15 +59,6 @@ pub enum AccountCommand {
         #[arg(value_name = "NAME")]
         account: String,
     },
-    /// Turn off two-factor authentication for somebody who has lost their phone, and log them out
-    ResetTwoFactor {
-        /// User name of the account
-        #[arg(value_name = "NAME")]
-        account: String,
-        /// Do not ask for confirmation
-        #[arg(long)]
-        yes: bool,
-    },
     /// After a theft: revoke all logins, passwords, links, bot tokens, webhooks and join codes, and print reset links
     RevokeAll {
         /// Keep the passwords of people. The thief has their hashes, and may have set some

@@ -134,7 +134,6 @@ impl Manager {
             }
             AccountCommand::Unlink { account, yes } => self.unlink(&account, yes),
             AccountCommand::LoginLink { account } => self.run_steps(SignIn::LoginLink(account)),
-            AccountCommand::ResetTwoFactor { account, yes } => self.reset_second_factor(account, yes),
             AccountCommand::RevokeAll { keep_passwords, yes } => self.revoke_all(keep_passwords, yes),
             AccountCommand::LogoutAll { yes } => self.log_out_all(yes),
         }
@@ -156,15 +155,6 @@ impl Manager {
         self.run_steps(SignIn::Unlink(username.to_owned()))?;
         let reset_link = self.ask(Action::Reset { account: username.to_owned(), valid_s: WEEK_S })?;
         Ok(accounts::credential(username, &reset_link))
-    }
-
-    fn reset_second_factor(&self, username: String, yes: bool) -> Result<Output, CommandError> {
-        let consequences = format!(
-            "This removes the second factor of {}, and logs out all its devices. Make sure that its owner has asked.",
-            escaped(&username)
-        );
-        confirm::ask(&consequences, yes)?;
-        self.run_steps(SignIn::ResetSecondFactor(username))
     }
 
     fn log_out_all(&self, yes: bool) -> Result<Output, CommandError> {

@@ -145,6 +145,15 @@ messages! {
     }
 }
 
+#[cfg(feature = "alloc")]
+impl OwnedAccountInfo {
+    /// Whether the owner has another name in the directory or at the provider than in the chat.
+    pub fn has_other_name_at_source(&self) -> bool {
+        // Names that merely look alike must count as different, so only the case is ignored.
+        !self.name.is_empty() && self.name.to_lowercase() != self.person.username.to_lowercase()
+    }
+}
+
 numbered! {
     /// An action that the audit log records. The request `administer` performs those up to
     /// [`AdminAct::DeleteReported`], and [`AdminAct::ResetSecondFactor`] and [`AdminAct::ResumeLogins`].

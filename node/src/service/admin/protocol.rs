@@ -173,8 +173,6 @@ pub enum SignIn {
     Unlink(String),
     /// Creates a link that logs one device in to this account, without a password or a second factor.
     LoginLink(String),
-    /// Removes the second factor of an account, and logs out all its devices.
-    ResetSecondFactor(String),
 }
 
 /// The settings of the LDAP directory, with the credentials by which the servers authenticate themselves there.

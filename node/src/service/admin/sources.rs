@@ -2,7 +2,7 @@
 
 use chat_state::credential::StoredCredential;
 use chat_state::features::admin::invitations::code_digest;
-use chat_state::features::{External, MakeLoginLink, ResetSecondFactor, SetPolicy};
+use chat_state::features::{External, MakeLoginLink, SetPolicy};
 use chat_state::op::EncodedOp;
 use chat_state::state::Lookup as _;
 use node_consensus::raft::io::propose::ProposeError;
@@ -69,12 +69,6 @@ impl Operator<'_> {
                 self.write(EncodedOp::new(&External::Unlink(user))).await
             }
             SignIn::LoginLink(account) => self.create_login_link(&account, steps).await,
-            SignIn::ResetSecondFactor(account) => {
-                let user = self.user_id(&account).await?;
-                self.write(EncodedOp::new(&ResetSecondFactor(user))).await?;
-                steps.add(&account, "two-factor authentication is off");
-                Ok(())
-            }
         }
     }
 
