@@ -13,7 +13,9 @@ use zeroize::Zeroizing;
 use crate::admin::{About, AccountInfo, AuditEntry, Health, Invitation, Page, Policy, Report};
 use crate::files::Location;
 use crate::model::Draft;
-use crate::model::{Delta, EncodedRequest, Message, Model, Person, Refusal, Role, RoomSettings, Target, Text, Write};
+use crate::model::{
+    Delta, EncodedRequest, Message, Model, Person, Refusal, Role, RoomSettings, SecurityWarning, Target, Text, Write,
+};
 use crate::secret::{Secret, hex_sha256};
 
 /// Lowercase hex SHA-256 of a password, as sent on the wire. Redacted in debug output and zeroized on drop.
@@ -214,6 +216,14 @@ pub enum Command {
         /// The draft.
         draft: Draft,
     },
+    /// Ends the warning about a [`SecurityEvent`](wire::v2::request::SecurityEvent) on this device alone. Answered with
+    /// [`Answer::Done`] once that is on disk.
+    DismissWarning {
+        /// Number of the event.
+        event: u64,
+        /// Time of the event that the user has seen, in Unix milliseconds. A later one is warned of again.
+        time_ms: u64,
+    },
     /// Fetches the next unread messages from the backlog. Answered with [`Answer::Messages`].
     Next {
         /// Id of the conversation.
@@ -255,7 +265,7 @@ pub enum Command {
         /// New password.
         new: Password,
     },
-    /// Proves the password again, after a write was refused for lack of a recent one. It holds [`Password::wire`], because
+    /// Proves the password again, after a request was refused for lack of a recent one. It holds [`Password::wire`], because
     /// programs that are attached to a profile need it too.
     Reauthenticate(Text),
     /// Deletes the account, or only asks what that would lose. Answered with [`Answer::Lost`].
@@ -296,6 +306,12 @@ impl Command {
     #[must_use]
     pub fn devices() -> Self {
         Self::read(Request::Devices(Default::default()))
+    }
+
+    /// Ends a warning on this device.
+    #[must_use]
+    pub fn dismiss(warning: SecurityWarning) -> Self {
+        Self::DismissWarning { event: warning.event.number(), time_ms: warning.time_ms }
     }
 
     /// The request, if the command is a read.

@@ -5,6 +5,7 @@ use wire::v2::request::Method;
 use super::base::Device;
 use super::cache::Cache;
 use super::files::{Cards, Downloads};
+use super::held::HeldRequests;
 use super::{quiet_hours, strings};
 use crate::admin::{About, Policy, Setting};
 use crate::model::Model;
@@ -23,6 +24,7 @@ pub struct Context<'a> {
     /// What the session has fetched beside the model.
     pub cache: &'a Cache,
     pub(super) downloads: &'a Downloads,
+    pub(super) held: &'a HeldRequests,
 }
 
 impl<'a> Context<'a> {

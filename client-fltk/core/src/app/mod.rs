@@ -9,6 +9,7 @@
 //! | `base` | Requests, actions, destinations and questions, which all parts are built on. |
 //! | [`describe`], [`quiet_hours`] | Pure functions that describe the model. |
 //! | [`files`], [`cache`] | Attachments, and what a session fetches beside the model. |
+//! | `held` | Requests that wait until the user has proved who they are. |
 //! | `context` | What every part may read. |
 //! | [`login`], [`settings`], [`composer`], [`panel`] | Parts that know no other part. |
 //! | [`sidebar`], [`chat`] | Parts that also read the composers. |
@@ -43,6 +44,7 @@ pub mod composer;
 mod context;
 pub mod describe;
 pub mod files;
+mod held;
 pub mod login;
 pub mod panel;
 pub mod quiet_hours;
@@ -54,8 +56,8 @@ pub mod strings;
 mod tests;
 
 pub use base::{
-    Action, AvatarOwner, CacheUpdate, Cmd, Compose, Destination, Device, Ended, FileAction, Intent, Job, List,
-    Notification, Outcome, Place, Position, Preferences, PushSubscription, Question, QuitLoss, RandomnessError,
+    Action, AvatarOwner, CacheUpdate, Cmd, Compose, Confirmation, Destination, Device, Ended, FileAction, Intent, Job,
+    List, Notification, Outcome, Place, Position, Preferences, PushSubscription, Question, QuitLoss, RandomnessError,
     Reportable, RequestId, Route, Scope, Screen, SecretSource, Tab, Task, Theme, TypeAhead, Use, Wording,
 };
 pub use context::Context;

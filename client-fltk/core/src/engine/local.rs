@@ -10,14 +10,15 @@ use wire::limits::MESSAGES_PER_REPLY_MAX;
 use wire::time::Millis;
 use wire::v2::event::OwnedEdited;
 use wire::v2::reply;
+use wire::v2::request::SecurityEvent;
 
 use crate::command::{Answer, Command, Event, Failure, MessageSearch, Ticket};
 use crate::files::Location;
 use crate::limits::DELTAS_PER_EVENT_MAX;
 use crate::model::delta::of_history;
 use crate::model::{
-    Conversation, Delta, Link, LinkState, Message, MessageSource, Model, Outage, Person, Revision, RoomChange,
-    is_orphaned,
+    Conversation, Delta, Link, LinkState, Message, MessageSource, Model, Outage, Person, Record, Revision, RoomChange,
+    is_orphaned, security,
 };
 use crate::store::{Batch, Identity, Storage, Touched};
 
@@ -103,7 +104,29 @@ impl Local {
             Delta::Wipe | Delta::OrphanHistory => self.unnamed.clear(),
             _ => {}
         }
+        let own_event = self.own_security_event(&delta);
         self.deltas.push(delta);
+        if let Some(record) = own_event {
+            self.dismiss_warning(record.key, record.value);
+        }
+    }
+
+    /// Returns the record in `delta` if it has the time of a [`SecurityEvent`] that this device has caused.
+    fn own_security_event(&self, delta: &Delta) -> Option<Record> {
+        let Delta::Record(record) = delta else { return None };
+        if record.table != SecurityEvent::TIMES {
+            return None;
+        }
+        let device = self.model.records.get(SecurityEvent::DEVICES, record.key);
+        let is_own = device != 0 && [self.identity.device, self.identity.former_device].contains(&device);
+        is_own.then(|| record.clone())
+    }
+
+    /// Ends the warning about the [`SecurityEvent`] with this number and time.
+    pub(super) fn dismiss_warning(&mut self, event: u64, time_ms: u64) {
+        if self.model.account.is_some() {
+            self.change(Delta::Record(security::dismissal(event, time_ms)));
+        }
     }
 
     /// Returns where to upload or download a file: the URL in `transfer`, on the node that the client is connected to.

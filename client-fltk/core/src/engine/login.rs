@@ -186,6 +186,8 @@ impl Login {
             (Some(LoginRequest { kind: LoginKind::SignIn(credentials), .. }), _, _) => {
                 let Credentials { method, username, password, verifier, url, name, invitation, otp, secret, remove } =
                     &**credentials;
+                let has_logged_out = identity.device == 0 && *method == request::Method::Directory;
+                let device = if has_logged_out { identity.former_device } else { identity.device };
                 return Some(Request::SignIn(request::SignIn {
                     method: method.number(),
                     username,
@@ -198,7 +200,7 @@ impl Login {
                     secret,
                     remove: *remove,
                     user: own.map_or(0, |own| own.user),
-                    device: identity.device,
+                    device,
                     device_name,
                 }));
             }
@@ -327,9 +329,10 @@ pub(super) fn profile_in_use_error(model: &Model) -> Option<String> {
 }
 
 /// Login prompt for a profile without credentials.
-pub(super) fn login_prompt(model: &Model) -> String {
+pub(super) fn login_prompt(model: &Model, identity: &Identity) -> String {
     match &model.account {
         None => NOT_LOGGED_IN.to_owned(),
+        Some(_) if !identity.logout_reason.is_empty() => identity.logout_reason.clone(),
         Some(account) => format!("this device is no longer logged in: log in again as {}", account.username),
     }
 }

@@ -260,7 +260,7 @@ impl Outbox {
         // Check for an account and not for a device id: a login without a majority gets no device id, but the user may
         // already queue writes.
         if local.model.account.is_none() || local.model.is_revoked() {
-            return Err(Failure::LogInNeeded(login_prompt(&local.model)));
+            return Err(Failure::LogInNeeded(login_prompt(&local.model, local.identity())));
         }
         if self.queued.len() >= OUTBOX_MAX {
             let text = "the outbox is full: wait for queued messages to be sent";

@@ -56,7 +56,7 @@ impl Engine {
                 let why = format!("{address} belongs to another cluster than this profile: use another profile");
                 return self.wire.hang_up(&why);
             }
-            self.local.set_identity(Identity { cluster: welcome.cluster.to_owned(), ..known });
+            self.local.set_identity(Identity { cluster: welcome.cluster.to_owned(), former_device: 0, ..known });
         }
         let node = welcome.node.to_owned();
         let address = address.unwrap_or_default().to_owned();
@@ -110,7 +110,15 @@ impl Engine {
         let is_kept = session.stale && before.device != 0;
         let same_device = is_kept || session.device == before.device;
         if !is_kept {
-            self.local.set_identity(Identity { device: session.device, token: session.token, ..before });
+            let former_device = if same_device || before.device == 0 { before.former_device } else { before.device };
+            let logout_reason = String::new();
+            self.local.set_identity(Identity {
+                device: session.device,
+                token: session.token,
+                former_device,
+                logout_reason,
+                ..before
+            });
         }
         // Tell the user about a password reset only at a login with an existing password. A user who has just used the
         // reset link knows about it, and a `resume` would repeat the warning at every start.
@@ -219,7 +227,9 @@ impl Engine {
             self.wire.hang_up(&why);
             self.erase();
         }
-        self.local.set_identity(Identity { token: None, ..self.local.identity().clone() });
+        // The cluster tells a revoked device only once, and the user may not look before the next start.
+        let logout_reason = if code == Code::Revoked { why.clone() } else { String::new() };
+        self.local.set_identity(Identity { token: None, logout_reason, ..self.local.identity().clone() });
         self.need_login(&why);
     }
 
@@ -256,7 +266,15 @@ impl Engine {
     /// Deletes all data of the account from this profile, and closes the connection.
     pub(super) fn leave(&mut self, why: &str) {
         self.login.forget_password();
-        self.local.set_identity(Identity { device: 0, token: None, ..self.local.identity().clone() });
+        let before = self.local.identity().clone();
+        let former_device = if before.device == 0 { before.former_device } else { before.device };
+        self.local.set_identity(Identity {
+            device: 0,
+            token: None,
+            former_device,
+            logout_reason: String::new(),
+            ..before
+        });
         self.local.change(Delta::Wipe);
         self.outbox.forget(&mut self.local);
         self.wire.hang_up(why);
@@ -270,7 +288,7 @@ impl Engine {
 
     /// Asks the user to log in, with the prompt for a profile that has no credentials.
     pub(super) fn need_account(&mut self) {
-        let why = login::login_prompt(&self.local.model);
+        let why = login::login_prompt(&self.local.model, self.local.identity());
         self.need_login(&why);
     }
 

@@ -103,7 +103,7 @@ impl Model {
                 }
             }
         }
-        for (table, key, value) in self.records.iter() {
+        for (table, key, value) in self.records.iter().filter(|&(table, ..)| table != super::security::DISMISSED) {
             hash.text(table);
             hash.number(key);
             hash.number(value);

@@ -15,6 +15,7 @@
 //! * [`outgoing`]: outbox entries, this device's pending writes.
 //! * [`records`]: small synced tables, with the pending writes to them. `admin` reads the blocks from them.
 //! * `reach`: what a block hides.
+//! * `security`: warnings about the second factor, which are records too.
 //! * [`link`]: state of the connection.
 //! * [`delta`]: changes, and how they come from the node's frames.
 //! * This file: the model, its queries, and how it applies a change.
@@ -43,6 +44,7 @@ mod reach;
 pub mod records;
 pub mod revisions;
 pub mod room;
+pub(crate) mod security;
 pub mod spans;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -63,6 +65,7 @@ pub use reach::Exposure;
 pub use records::Records;
 pub use revisions::{Revision, Revisions};
 pub use room::{ReadOnly, Room, RoomChange, RoomSettings};
+pub use security::SecurityWarning;
 pub use spans::Spans;
 pub use wire::v2::room::{Act, Role};
 

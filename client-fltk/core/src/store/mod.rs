@@ -32,6 +32,13 @@ pub struct Identity {
     pub device: u64,
     /// Token for the next `resume`; `None` if a password is needed.
     pub token: Option<Token>,
+    /// The id that this device had before its last logout; otherwise 0. By it, the cluster tells the owner's directory
+    /// login from a stranger's guesses.
+    #[serde(default)]
+    pub former_device: u64,
+    /// Why the cluster has logged this device out, in words for the user; empty while it is logged in.
+    #[serde(default)]
+    pub logout_reason: String,
 }
 
 /// What a store holds when it is opened.

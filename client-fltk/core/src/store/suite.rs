@@ -165,7 +165,15 @@ async fn identity_and_token_survive_reopen<S: Subject>() {
     let pin = Some(Pin([7; 16]));
     let former_pins = vec![Pin([6; 16])];
     let token = Some(Token([9; 24]));
-    let identity = Identity { cluster: "c1".into(), pin, former_pins, device: u64::MAX >> 1, token };
+    let identity = Identity {
+        cluster: "c1".into(),
+        pin,
+        former_pins,
+        device: u64::MAX >> 1,
+        token,
+        former_device: 3,
+        logout_reason: "it was lost".into(),
+    };
     let texts = ["b:1".to_owned(), "[::1]:2".to_owned()];
     let batch = Batch { identity: Some(&identity), addresses: Some(&texts), deltas: &[], model: &db.model };
     db.store.persist(batch).await.expect("the store can be written");

@@ -55,6 +55,8 @@ pub enum Action {
     SetNotifications(Preferences),
     /// Shows the login page to a user who is logged in, for something that needs a recent login.
     Reauthenticate(Intent),
+    /// Takes a step towards the proof of identity that the cluster has demanded.
+    Confirm(Confirmation),
     /// Shows the login page for the user's own password reset link or login link, which has this code.
     UseLink(Secret, Box<Invitation>),
 }
@@ -167,7 +169,9 @@ pub enum CacheUpdate {
     /// A page has fetched this policy.
     Policy(Policy),
     /// A page has counted this number of open reports.
-    ReportCount(usize),
+    ReportCount(u64),
+    /// Fetches the state of the servers again, with the number of open reports.
+    RefreshHealth,
     /// An administrator is looking at this state of the servers.
     HealthRead(Health),
     /// The code of a new link, so that the link can be shown again.
@@ -191,4 +195,22 @@ pub enum Intent {
     Link,
     /// To turn the second factor on (true) or off.
     TwoFactor(bool),
+}
+
+/// A step of proving who the user is, for requests that the cluster has refused until then.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Confirmation {
+    /// Opens the page that asks for the proof.
+    Open,
+    /// Goes on from that page to the provider, or to the enrolment of a second factor.
+    LogIn,
+    /// The cluster has accepted the password that was entered on that page.
+    PasswordAccepted,
+    /// The login page has finished a login.
+    LoggedIn {
+        /// True if the user was logged in already, and has been asked for the credentials again.
+        is_again: bool,
+        /// What the browser has kept during its visit to the provider, in order to carry on; otherwise empty.
+        resumption: Text,
+    },
 }

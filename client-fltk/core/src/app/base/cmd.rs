@@ -6,7 +6,8 @@ use super::transfer::Task;
 use crate::command::Command;
 use crate::model::Text;
 
-/// Number that matches a reply with its request. It is never reused, not even after a logout.
+/// Number that matches a reply with its request. It is never used for another request, not even after a logout.
+/// A request that the cluster has refused for lack of a password is sent again under the same number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestId(pub(super) u64);
 

@@ -13,7 +13,7 @@ mod request;
 mod route;
 mod transfer;
 
-pub use action::{Action, CacheUpdate, Compose, FileAction, Intent, TypeAhead};
+pub use action::{Action, CacheUpdate, Compose, Confirmation, FileAction, Intent, TypeAhead};
 pub use cmd::{Cmd, Notification, RequestId};
 pub use device::{Device, Preferences, PushSubscription, Theme};
 pub(super) use fetch::{Fetch, list_failure};

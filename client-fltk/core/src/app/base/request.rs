@@ -4,6 +4,8 @@
 //! only the holder of the matching request can claim it. A late reply therefore needs no other check: it is ignored
 //! once the part has been dropped or has replaced its request.
 
+use wire::v2::Code;
+
 use super::cmd::RequestId;
 use super::output::Output;
 use crate::command::{Answer, Command, Failure};
@@ -22,6 +24,11 @@ pub(in crate::app) struct Reply {
 impl Reply {
     pub(in crate::app) fn new(id: RequestId, outcome: Outcome) -> Self {
         Self { id, outcome: Some(outcome) }
+    }
+
+    /// The code with which the cluster has refused the request, unless a part has claimed the reply.
+    pub(in crate::app) fn refusal_code(&self) -> Option<Code> {
+        if let Some(Err(Failure::Refused(refusal))) = &self.outcome { Some(refusal.code) } else { None }
     }
 
     /// The outcome, if no part has claimed it.

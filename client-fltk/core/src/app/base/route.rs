@@ -167,6 +167,8 @@ pub enum Screen {
     LinkDevice,
     /// Warning that the user's password was reset with a link at this time, in Unix milliseconds.
     PasswordReset(u64),
+    /// Asks for the password, or whatever else the cluster has demanded before it accepts a request.
+    ConfirmIdentity,
     /// Formatting and keyboard shortcuts.
     Help,
 
@@ -174,6 +176,8 @@ pub enum Screen {
     Admin,
     /// State of the servers.
     Health,
+    /// The open reports.
+    Reports,
     /// Form for a new invitation.
     NewInvitation,
 
@@ -271,6 +275,7 @@ impl Screen {
                 | Self::RecoveryCodes(_)
                 | Self::LinkDevice
                 | Self::PasswordReset(_)
+                | Self::ConfirmIdentity
                 | Self::NewInvitation
                 | Self::Link(_)
                 | Self::InvitedRooms(_)

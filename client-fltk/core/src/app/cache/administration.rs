@@ -1,22 +1,21 @@
 //! What an administrator's client polls: the problems of the servers, and the number of open reports. Nodes push neither,
 //! and most sites have no other monitoring.
 
-use wire::v2::request;
+use wire::v2::Code;
 
 use crate::admin::Health;
-use crate::app::base::{Fetch, Output, Reply, Request};
+use crate::app::base::{Fetch, Output, Reply};
 use crate::app::strings;
-use crate::command::{Answer, Command};
+use crate::command::Command;
 use crate::model::Model;
 
 const HEALTH_POLL_MS: u64 = 30 * 1000;
-const REPORTS_POLL_MS: u64 = 3 * 60 * 1000;
 
 /// How long the banner stays away after the administrator has read the details, unless another problem arises.
 const SNOOZE_MS: u64 = 24 * 60 * 60 * 1000;
 
-/// Highest number of reports that is shown. The tab is narrow, and each report comes with its message.
-const REPORT_COUNT_MAX: usize = 9;
+/// Highest number of reports that the narrow tab shows.
+const REPORT_COUNT_MAX: u64 = 9;
 
 #[derive(Debug, Default)]
 pub(in crate::app) struct Administration {
@@ -24,17 +23,10 @@ pub(in crate::app) struct Administration {
     /// The [`identity`] of each current problem that the administrator has read.
     read_problems: Vec<String>,
     read_ms: u64,
-    report_count: usize,
-    reports: Request,
-    /// `None` unless an administrator is connected.
-    schedule: Option<Schedule>,
-}
-
-/// Times of the next requests, in Unix milliseconds.
-#[derive(Debug, Default)]
-struct Schedule {
-    health_ms: u64,
-    reports_ms: u64,
+    report_count: u64,
+    needs_enrolment: bool,
+    /// Time of the next request, in Unix milliseconds; `None` unless an administrator is connected.
+    next_poll_ms: Option<u64>,
 }
 
 impl Administration {
@@ -45,7 +37,7 @@ impl Administration {
 
     /// Text of the banner: the first sentence of the most urgent problem.
     pub(in crate::app) fn banner(&self, now_ms: u64) -> Option<String> {
-        self.schedule.as_ref()?;
+        self.next_poll_ms?;
         let problems = &self.health()?.problems;
         let (first, others) = problems.split_first()?;
         let are_all_read = problems.iter().all(|problem| self.read_problems.contains(&identity(problem)));
@@ -53,6 +45,16 @@ impl Administration {
             return None;
         }
         Some(strings::server_problems(&strings::sentence(title(first)), others.len() as u64))
+    }
+
+    /// Whether the user is an administrator who lacks a second factor that the policy requires.
+    pub(in crate::app) fn needs_enrolment(&self) -> bool {
+        self.needs_enrolment && self.next_poll_ms.is_some()
+    }
+
+    /// Number of open reports.
+    pub(in crate::app) fn report_count(&self) -> u64 {
+        self.report_count
     }
 
     pub(super) fn report_badge(&self) -> Option<String> {
@@ -63,47 +65,56 @@ impl Administration {
         }
     }
 
-    pub(super) fn set_report_count(&mut self, count: usize) {
+    pub(super) fn set_report_count(&mut self, count: u64) {
         self.report_count = count;
-        self.reports = Request::default();
     }
 
     /// Stores the health report that the administrator is viewing, and hides the banner for the problems in it.
     pub(super) fn mark_read(&mut self, health: Health, now_ms: u64) {
         self.read_problems = health.problems.iter().map(|problem| identity(problem)).collect();
         self.read_ms = now_ms;
+        self.report_count = health.count;
+        self.needs_enrolment = false;
         self.health.set(health);
     }
 
     pub(super) fn handle_reply(&mut self, reply: &mut Reply) {
+        let refusal_code = reply.refusal_code();
+        let was_loading = self.health.is_loading();
         if let Some(health) = self.health.handle_reply(reply) {
             self.read_problems.retain(|read| health.problems.iter().any(|problem| identity(problem) == *read));
-        }
-        if let Some(Ok(Answer::Reports(page))) = self.reports.claim(reply) {
-            self.report_count = page.items.len();
+            self.report_count = health.count;
+            self.needs_enrolment = false;
+        } else if was_loading && !self.health.is_loading() && refusal_code == Some(Code::EnrolmentNeeded) {
+            self.needs_enrolment = true;
         }
     }
 
-    /// Sends the requests, if an administrator has just connected or their interval has passed.
+    /// Sends the request, if an administrator has just connected or its interval has passed.
     pub(super) fn poll(&mut self, model: &Model, now_ms: u64, out: &mut Output) {
         if !model.is_admin() || !model.link.has_majority() {
-            self.schedule = None;
+            self.next_poll_ms = None;
             return;
         }
-        let schedule = self.schedule.get_or_insert_default();
-        if schedule.reports_ms <= now_ms {
-            schedule.reports_ms = now_ms + REPORTS_POLL_MS;
-            let newest = request::Before { before: 0, limit: REPORT_COUNT_MAX as u64 + 1 };
-            self.reports.ask(Command::read(wire::v2::Request::Reports(newest)), out);
-        }
-        if schedule.health_ms <= now_ms {
-            schedule.health_ms = now_ms + HEALTH_POLL_MS;
+        if self.next_poll_ms.is_none_or(|time_ms| time_ms <= now_ms) {
+            self.next_poll_ms = Some(now_ms + HEALTH_POLL_MS);
             self.health.ask(Command::health(), out);
         }
     }
 
+    /// Makes the next request due at once.
+    pub(super) fn refresh(&mut self) {
+        self.next_poll_ms = self.next_poll_ms.map(|_| 0);
+    }
+
+    /// Asks again after a login, which may have included the enrolment of a second factor.
+    pub(super) fn handle_login(&mut self) {
+        self.needs_enrolment = false;
+        self.refresh();
+    }
+
     pub(super) fn poll_timeout(&self) -> Option<u64> {
-        self.schedule.as_ref().map(|schedule| schedule.health_ms.min(schedule.reports_ms))
+        self.next_poll_ms
     }
 }
 

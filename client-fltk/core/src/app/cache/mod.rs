@@ -78,7 +78,9 @@ impl Cache {
             CacheUpdate::RefreshSecurity => {
                 self.security = Fetch::default();
                 self.security.ask(Command::security(), out);
+                self.administration.handle_login();
             }
+            CacheUpdate::RefreshHealth => self.administration.refresh(),
             CacheUpdate::Policy(policy) => self.policy.set(policy),
             CacheUpdate::ReportCount(count) => self.administration.set_report_count(count),
             CacheUpdate::HealthRead(health) => self.administration.mark_read(health, now_ms),

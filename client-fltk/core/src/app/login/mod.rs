@@ -3,12 +3,14 @@
 //!
 //! * `state`: the form, its inputs and its requests.
 //! * `steps`: the choice of a method, and what may follow the password.
+//! * `authenticator`: the URI with which an app takes a new second factor.
 //! * `view`: the texts and fields that follow from the state.
 
+mod authenticator;
 mod state;
 mod steps;
 mod view;
 
+pub use authenticator::authenticator_uri;
 pub use state::{Input, Login, LoginError, LoginField};
-pub use steps::authenticator_uri;
 pub use view::LoginView;

@@ -6,7 +6,7 @@ use wire::v2::reply::OwnedChallenge;
 use wire::v2::request::Method;
 
 use crate::admin::{Invitation, SignupMode, password_too_short};
-use crate::app::base::{Action, CacheUpdate, Cmd, Intent, Outcome, Output, Reply, Request, Screen};
+use crate::app::base::{Action, CacheUpdate, Cmd, Confirmation, Intent, Outcome, Output, Reply, Request, Screen};
 use crate::app::context::Context;
 use crate::app::describe::invitations;
 use crate::app::strings;
@@ -28,6 +28,8 @@ pub struct Login {
     pub(in crate::app) is_wanted: bool,
     /// Why a user who is logged in sees the page.
     pub(super) intent: Option<Intent>,
+    /// What the root needs in order to carry on after a visit to the provider. The form only passes it along.
+    pub(super) resumption: Text,
     pub(super) link: Link,
     pub(super) chosen_method: Option<Method>,
     pub(super) step: Step,
@@ -141,6 +143,13 @@ impl Login {
     /// The form in which a user who is logged in proves again who they are.
     pub(in crate::app) fn again(intent: Intent) -> Self {
         Self { intent: Some(intent), ..Self::default() }
+    }
+
+    /// Like [`Login::again`], but goes to the provider at once. `resumption` must be a single line.
+    pub(in crate::app) fn again_at_provider(resumption: String, cx: Context<'_>, out: &mut Output) -> Self {
+        let mut login = Self { resumption: resumption.into(), ..Self::again(Intent::Confirm) };
+        login.choose(Method::Provider, cx, out);
+        login
     }
 
     /// The form for the user's own password reset link or login link.
@@ -340,6 +349,10 @@ impl Login {
         }
         out.act(Action::Cache(CacheUpdate::RefreshSecurity));
         let creates_admin = finished.creates_admin();
+        out.act(Action::Confirm(Confirmation::LoggedIn {
+            is_again: finished.intent.is_some(),
+            resumption: finished.resumption,
+        }));
         let next = match (finished.step, finished.intent, finished.link) {
             (Step::Enrol(challenge, _), ..) => Screen::RecoveryCodes(challenge.recovery_codes.join("\n").into()),
             (_, Some(Intent::TwoFactor(_)), _) => Screen::TwoFactor,

@@ -4,6 +4,7 @@ use wire::v2::Code;
 use wire::v2::reply::OwnedChallenge;
 use wire::v2::request::Method;
 
+use super::authenticator::authenticator_uri;
 use super::state::{Login, LoginError, LoginField, Step};
 use crate::app::base::{Cmd, Intent, Outcome, Output};
 use crate::app::context::Context;
@@ -23,6 +24,8 @@ struct ProviderVisit {
     name: String,
     /// True if the user logs in again in order to create a login link.
     wants_link: bool,
+    /// What the user was doing when the cluster demanded a new login; empty for any other login.
+    resumption: String,
 }
 
 impl ProviderVisit {
@@ -31,8 +34,8 @@ impl ProviderVisit {
     /// During an upgrade, the browser may return from the provider to a node that serves the page of another release. The
     /// order of the lines must therefore stay that of release 0.1.0, and a new field must go at the end.
     fn encode(&self) -> String {
-        let ProviderVisit { state, verifier, invitation, name, wants_link } = self;
-        format!("{state}\n{verifier}\n{invitation}\n{wants_link}\n{name}")
+        let ProviderVisit { state, verifier, invitation, name, wants_link, resumption } = self;
+        format!("{state}\n{verifier}\n{invitation}\n{wants_link}\n{name}\n{resumption}")
     }
 
     /// Parses the output of [`ProviderVisit::encode`]. A missing line gives an empty field.
@@ -45,6 +48,7 @@ impl ProviderVisit {
             invitation: next_line(),
             wants_link: next_line() == "true",
             name: next_line(),
+            resumption: next_line(),
         }
     }
 }
@@ -125,12 +129,14 @@ impl Login {
                 invitation: self.entered.invitation.clone(),
                 name: self.entered.name.clone(),
                 wants_link: self.intent == Some(Intent::Link),
+                resumption: self.resumption.0.clone(),
             };
             return out.push(Cmd::Redirect(challenge.url.to_string(), visit.encode()));
         }
         self.entered.secret = challenge.secret.to_string();
         self.entered.remove = false;
-        self.step = Step::Enrol(challenge, QrCode::of(&authenticator_uri(cx.organisation(), &self.entered)));
+        let uri = authenticator_uri(cx.organisation(), &self.entered.username, &self.entered.secret);
+        self.step = Step::Enrol(challenge, QrCode::of(&uri));
         out.push(Cmd::FocusTop);
     }
 
@@ -150,6 +156,7 @@ impl Login {
             intent: cx.model.account.as_ref().map(|_| intent),
             chosen_method: Some(Method::Provider),
             entered: Box::new(entered),
+            resumption: visit.resumption.into(),
             ..Self::default()
         };
         if visit.state.is_empty() || visit.state != state {
@@ -190,13 +197,6 @@ impl Login {
     }
 }
 
-/// The URI from which an authenticator app takes the secret of a new second factor.
-pub fn authenticator_uri(organisation: &str, Credentials { username, secret, .. }: &Credentials) -> String {
-    let escape = |byte: u8| if byte.is_ascii_alphanumeric() { char::from(byte).into() } else { format!("%{byte:02X}") };
-    let [issuer, name] = [organisation, username].map(|text| String::from_iter(text.bytes().map(escape)));
-    format!("otpauth://totp/{issuer}:{name}?secret={secret}&issuer={issuer}")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -209,6 +209,6 @@ mod tests {
         assert_eq!([&visit.state, &visit.verifier], ["state", "verifier"]);
         assert_eq!([&visit.invitation, &visit.name], ["invitation", "ann"]);
         assert!(visit.wants_link);
-        assert_eq!(visit.encode(), stored);
+        assert_eq!(visit.encode(), format!("{stored}\n"));
     }
 }

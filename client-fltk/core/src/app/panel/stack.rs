@@ -11,6 +11,7 @@ use crate::app::context::Context;
 use crate::app::describe::conversations::is_on_cluster;
 use crate::app::describe::rooms;
 use crate::app::files::Staging;
+use crate::app::held::Stage;
 use crate::app::strings;
 use crate::command::Command;
 use crate::model::{Attachment, Delta, Model, Text};
@@ -117,10 +118,6 @@ impl Entry {
 
     fn type_text(&mut self, field: Field, text: String, cx: Context<'_>, out: &mut Output) -> Option<Event> {
         self.status = None;
-        if field == Field::Password {
-            self.writer.type_password(text);
-            return None;
-        }
         self.is_submitted = false;
         if let Some(list) = self.page.list().filter(|_| field == Field::Filter) {
             list.set_filter(text.clone(), out);
@@ -129,10 +126,6 @@ impl Entry {
     }
 
     fn submit(&mut self, field: Option<Field>, cx: Context<'_>, out: &mut Output) -> Option<Event> {
-        if self.writer.password_field().is_some() {
-            self.writer.submit_password(cx, out);
-            return None;
-        }
         if self.is_submitted && self.writer.is_busy() {
             return None;
         }
@@ -195,9 +188,39 @@ impl Panel {
         self.is_open() && !self.is_of_chat()
     }
 
-    /// Name of the page on top, or else of the one that has led to it.
+    /// Name of the page on top, or else of the one that has led to it. The prompt for a password stays where the page
+    /// below it is.
     fn nearest_screen(&self) -> Option<&Screen> {
-        self.entries.iter().rev().find_map(|entry| entry.screen.as_ref())
+        let mut screens = self.entries.iter().rev().filter_map(|entry| entry.screen.as_ref());
+        screens.find(|&screen| *screen != Screen::ConfirmIdentity)
+    }
+
+    /// Whether one of the pages is this screen.
+    pub(in crate::app) fn is_showing(&self, screen: &Screen) -> bool {
+        self.entries.iter().any(|entry| entry.screen.as_ref() == Some(screen))
+    }
+
+    /// Whether one of the pages asks the user to prove who they are.
+    pub(in crate::app) fn has_prompt(&self) -> bool {
+        self.is_showing(&Screen::ConfirmIdentity)
+    }
+
+    /// Closes that page. The one below is not loaded again, because its requests are still in flight.
+    pub(in crate::app) fn close_prompt(&mut self, cx: Context<'_>, out: &mut Output) {
+        let had_focus = self.screen() == Some(&Screen::ConfirmIdentity) && !self.is_blurred;
+        self.entries.retain(|entry| entry.screen != Some(Screen::ConfirmIdentity));
+        if had_focus {
+            out.push(Cmd::FocusTop);
+            self.handle_focus(cx, out);
+        }
+    }
+
+    /// Reports on the page on top that a write of a page that is gone has succeeded.
+    pub(in crate::app) fn report_success(&mut self, text: &str, cx: Context<'_>, out: &mut Output) {
+        if let Some(top) = self.entries.last_mut() {
+            top.status = Some(Status::info(text));
+        }
+        self.reload_top(cx, out);
     }
 
     /// Text of the header; `None` if the panel is closed.
@@ -208,11 +231,7 @@ impl Panel {
     /// Describes the page on top; `None` if the panel is closed.
     pub fn form(&self, cx: Context<'_>) -> Option<Form<Input>> {
         let entry = self.entries.last()?;
-        let Content { mut fields, mut submits, mut rows, status } = entry.page.describe(cx);
-        if let Some(password) = entry.writer.password_field() {
-            fields = vec![password];
-            submits = true;
-        }
+        let Content { fields, submits, mut rows, status } = entry.page.describe(cx);
         if entry.writer.is_busy() {
             // Leaving the page does not take the write out of the outbox.
             for row in rows.iter_mut().filter(|row| row.kind == RowKind::Cancel) {
@@ -289,7 +308,10 @@ impl Panel {
     /// What would be lost if only the lowest `kept` pages stayed. Saving is offered only for the page on top.
     pub(in crate::app) fn unsaved_above(&self, kept: usize, cx: Context<'_>) -> Option<Unsaved> {
         let (top, below) = self.entries.get(kept..)?.split_last()?;
-        if below.iter().any(|entry| entry.unsaved(cx).is_some()) { Some(Unsaved::Entry) } else { top.unsaved(cx) }
+        // Closing the prompt for a password cancels the write of a form, whose input is then not saved after all.
+        let cancels_writes = cx.held.stage == Stage::Prompt;
+        let is_unsaved = |entry: &Entry| entry.page.unsaved(cx).is_some() && (cancels_writes || !entry.is_submitted);
+        if below.iter().any(is_unsaved) { Some(Unsaved::Entry) } else { top.unsaved(cx) }
     }
 
     /// The files that the page on top shows.
@@ -316,7 +338,7 @@ impl Panel {
     pub(in crate::app) fn is_possible(screen: &Screen, conversation: Option<u64>, model: &Model) -> bool {
         let is_member = |id| rooms::joined(model, id).is_some();
         match (screen, conversation) {
-            (Screen::Admin | Screen::Health | Screen::NewInvitation, _) => model.is_admin(),
+            (Screen::Admin | Screen::Health | Screen::Reports | Screen::NewInvitation, _) => model.is_admin(),
             (_, _) if !screen.is_of_chat() => true,
             (_, None) => false,
             (_, Some(id)) if screen.needs_membership() => is_member(id),
@@ -473,15 +495,13 @@ impl Panel {
 
     pub(in crate::app) fn handle_reply(&mut self, reply: &mut Reply, cx: Context<'_>, out: &mut Output) {
         for index in (0..self.depth()).rev() {
-            let has_focus = self.has_focus(index);
             let Some(entry) = self.entries.get_mut(index) else { continue };
-            match entry.writer.handle_reply(reply, has_focus, cx, out) {
+            match entry.writer.handle_reply(reply, out) {
                 Some(Written::Succeeded(write)) => return self.handle_success(index, *write, cx, out),
                 Some(Written::Failed(status)) => {
                     entry.is_submitted = false;
                     return self.report(index, Some(status), out);
                 }
-                Some(Written::Continues) => return self.report(index, None, out),
                 None => {}
             }
             if let Some(list) = entry.page.list() {

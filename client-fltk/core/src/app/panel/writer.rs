@@ -1,57 +1,33 @@
-//! Sends the writes of one page, and asks for the user's password if the cluster wants a recent one.
+//! Sends the writes of one page.
 
 use wire::v2::Code;
-use wire::v2::request::Method;
 
-use super::form::{Field, FormField, Status};
+use super::form::{Field, Status};
 use super::page::Write;
-use crate::app::base::{Action, CacheUpdate, Cmd, Intent, Output, Reply, Request, Requests};
+use crate::app::base::{Action, CacheUpdate, Output, Reply, Requests};
 use crate::app::context::Context;
 use crate::app::strings;
-use crate::command::{Command, Failure, Password};
-use crate::model::Text;
+use crate::command::Failure;
 
 #[derive(Default)]
 pub(super) struct Writer {
     writes: Requests<Write>,
-    challenge: Option<PasswordChallenge>,
-}
-
-/// A write that was refused for lack of a recent password.
-struct PasswordChallenge {
-    write: Write,
-    typed: Text,
-    request: Request,
 }
 
 /// What a reply means for the page.
 pub(super) enum Written {
     Succeeded(Box<Write>),
-    /// The write has failed, or needs the user's password first.
     Failed(Status),
-    /// The password was right, and the write is sent again.
-    Continues,
 }
 
 impl Writer {
     pub(super) fn is_busy(&self) -> bool {
-        self.writes.is_waiting() || self.challenge.as_ref().is_some_and(|challenge| challenge.request.is_waiting())
+        self.writes.is_waiting()
     }
 
     /// Whether a write is in flight whose success closes the page.
     pub(super) fn is_closing(&self) -> bool {
         self.writes.purposes().any(|sent| sent.closes > 0)
-    }
-
-    /// The field for the user's password, while that is needed.
-    pub(super) fn password_field(&self) -> Option<FormField> {
-        Some(FormField::new(Field::Password, strings::OWN_PASSWORD, &*self.challenge.as_ref()?.typed))
-    }
-
-    pub(super) fn type_password(&mut self, text: String) {
-        if let Some(challenge) = &mut self.challenge {
-            challenge.typed = text.into();
-        }
     }
 
     /// Sends a write. The error says why that is not possible now.
@@ -66,40 +42,12 @@ impl Writer {
         if write.needs_majority && !cx.model.link.has_majority() {
             return Err(Status::error(strings::NO_MAJORITY));
         }
-        match &mut self.challenge {
-            Some(challenge) => {
-                challenge.write = write;
-                self.submit_password(cx, out);
-            }
-            None => self.writes.add(write.command.clone(), write, out),
-        }
+        self.writes.add(write.command.clone(), write, out);
         Ok(())
     }
 
-    pub(super) fn submit_password(&mut self, cx: Context<'_>, out: &mut Output) {
-        let Some(challenge) = &mut self.challenge else { return };
-        if challenge.typed.is_empty() || challenge.request.is_waiting() {
-            return;
-        }
-        let password = Password::for_method(cx.method(), &std::mem::take(&mut challenge.typed));
-        challenge.request.ask(Command::Reauthenticate(password.wire().into()), out);
-    }
-
-    /// Claims a reply. `may_interrupt` is true if the page has focus, and so may ask for a password.
-    pub(super) fn handle_reply(
-        &mut self,
-        reply: &mut Reply,
-        may_interrupt: bool,
-        cx: Context<'_>,
-        out: &mut Output,
-    ) -> Option<Written> {
-        if let Some(outcome) = self.challenge.as_mut().and_then(|challenge| challenge.request.claim(reply)) {
-            if let Err(failure) = outcome {
-                return Some(Written::Failed(Status::error_in(Field::Password, strings::password_failure(&failure))));
-            }
-            let write = self.challenge.take()?.write;
-            return Some(self.start(write, cx, out).map_or_else(Written::Failed, |()| Written::Continues));
-        }
+    /// Claims a reply if it is to one of the writes.
+    pub(super) fn handle_reply(&mut self, reply: &mut Reply, out: &mut Output) -> Option<Written> {
         let (write, outcome) = self.writes.claim(reply)?;
         Some(match outcome {
             Ok(_) => {
@@ -108,21 +56,8 @@ impl Writer {
                 }
                 Written::Succeeded(Box::new(write))
             }
-            Err(Failure::Refused(refusal)) if refusal.code == Code::PasswordNeeded && may_interrupt => {
-                self.ask_for_password(write, cx, out)
-            }
             Err(failure) => Written::Failed(failure_status(&failure, write.if_failed)),
         })
-    }
-
-    fn ask_for_password(&mut self, write: Write, cx: Context<'_>, out: &mut Output) -> Written {
-        if cx.method() == Method::Provider {
-            out.act(Action::Reauthenticate(Intent::Confirm));
-            return Written::Failed(Status::info(strings::REPEAT_AFTER_LOGIN));
-        }
-        self.challenge = Some(PasswordChallenge { write, typed: Text::default(), request: Request::default() });
-        out.push(Cmd::FocusTop);
-        Written::Failed(Status::info(strings::PASSWORD_NEEDED))
     }
 
     /// Tells the user of results that will not be shown, because the page is closed before they have come.

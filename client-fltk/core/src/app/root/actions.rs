@@ -59,6 +59,7 @@ impl App {
                 self.out.act(CacheUpdate::CheckPush);
             }
             Action::Reauthenticate(intent) => *login = Login::again(intent),
+            Action::Confirm(step) => self.handle_confirmation(step),
             Action::UseLink(code, invitation) => *login = Login::with_link(code, invitation),
         }
     }

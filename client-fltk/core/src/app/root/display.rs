@@ -4,9 +4,10 @@ use super::gallery::Gallery;
 use super::msg::Msg;
 use super::state::{App, DriverState, Page};
 use super::workspace::Top;
-use crate::app::base::{Action, Destination, Intent, Place, Position, Question, Route, Screen, Tab};
+use crate::app::base::{Action, Confirmation, Destination, Intent, Place, Position, Question, Route, Screen, Tab};
 use crate::app::chat::{OpenChat, RowId};
 use crate::app::describe::notifications;
+use crate::app::held::Demand;
 use crate::app::login::{self, Login, LoginView};
 use crate::app::panel::{Form, Panel};
 use crate::app::settings::Settings;
@@ -173,10 +174,22 @@ impl App {
 
     /// The most urgent warning, if something is wrong.
     pub fn banner(&self) -> Option<Banner> {
+        if strings::connection_warning(&self.model.link, self.now_ms).is_none()
+            && let Some(banner) = self.held_requests_banner().or_else(|| self.security_banner())
+        {
+            return Some(banner);
+        }
         if let Some(text) = strings::banner(&self.model, self.now_ms) {
             return Some(Banner { text, button: self.remedy() });
         }
         let cache = &self.session.cache;
+        if cache.administration.needs_enrolment() && !self.panel().has_prompt() {
+            let enrol = Action::Reauthenticate(Intent::TwoFactor(true));
+            return Some(Banner {
+                text: strings::ENROLMENT_NEEDED.to_owned(),
+                button: Some((strings::SET_UP, enrol.into())),
+            });
+        }
         if let Some(text) = cache.administration.banner(self.now_ms) {
             return Some(Banner { text, button: Some((strings::PROBLEM_DETAILS, Screen::Health.into())) });
         }
@@ -184,6 +197,27 @@ impl App {
             text: strings::LOGIN_EXPIRES.to_owned(),
             button: Some((strings::LOG_IN, Action::Reauthenticate(Intent::Confirm).into())),
         })
+    }
+
+    /// Asks for the proof that a request waits for, if the user had turned to something else when it was refused.
+    fn held_requests_banner(&self) -> Option<Banner> {
+        if self.panel().has_prompt() {
+            return None;
+        }
+        let text = match self.session.held.demand()? {
+            Demand::Password => strings::CHANGE_NEEDS_CONFIRMATION,
+            Demand::SecondFactor => strings::ENROLMENT_NEEDED,
+        };
+        Some(Banner {
+            text: text.to_owned(),
+            button: Some((strings::CONTINUE, Action::Confirm(Confirmation::Open).into())),
+        })
+    }
+
+    fn security_banner(&self) -> Option<Banner> {
+        let warning = self.model.security_warnings(self.now_ms).next()?;
+        let text = strings::security_warning(warning, self.cx().method());
+        Some(Banner { text, button: Some((strings::DISMISS, Action::Send(Command::dismiss(warning)).into())) })
     }
 
     /// Label and input of the button beside the text of [`strings::banner`]; `None` if the user can do nothing about
@@ -240,6 +274,7 @@ impl App {
         let is_anybody_typing = self.conversation().is_some_and(|id| model.typing(id, self.now_ms).next().is_some());
         let deadlines = [
             self.session.cache.poll_timeout(),
+            self.session.held.poll_timeout(),
             self.session.workspace.composers.poll_timeout(),
             model.presence_grace_until_ms,
             model.link.outage.as_ref().map(|outage| outage.since_ms.saturating_add(strings::GRACE_MS)).filter(is_ahead),

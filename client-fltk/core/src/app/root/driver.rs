@@ -135,8 +135,14 @@ impl App {
         workspace.handle_connected(cx, out);
     }
 
-    /// Offers an answer to all parts. At most one of them holds its request.
     pub(super) fn handle_answer(&mut self, id: RequestId, outcome: Outcome) {
+        if let Some(outcome) = self.intercept(id, outcome) {
+            self.deliver(id, outcome);
+        }
+    }
+
+    /// Offers an answer to all parts. At most one of them holds its request.
+    pub(super) fn deliver(&mut self, id: RequestId, outcome: Outcome) {
         let is_write = self.out.finish(id);
         let mut reply = Reply::new(id, outcome);
         let was_login_loading = self.is_login_loading();
@@ -146,6 +152,7 @@ impl App {
         }
         self.session.cache.handle_reply(&mut reply, &self.device, &mut self.out);
         self.session.downloads.handle_reply(&mut reply, &self.model, &mut self.out);
+        self.handle_resumed_write(&mut reply);
 
         let Parts { cx, login, workspace, out, .. } = self.parts();
         if has_new_about {

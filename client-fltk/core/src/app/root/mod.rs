@@ -4,11 +4,13 @@
 //! * `msg`: the inputs. `update` routes them, `driver` handles the events of the driver, and `actions` the requests of parts.
 //! * `display`: the getters that views use.
 //! * `workspace`: the parts of the main page. `navigation` opens and closes them.
+//! * `confirmation`: the prompt for a password that the cluster demands, and the requests that wait for it.
 //! * `quit`: the question before the program ends, and the wait for the driver.
 //! * `gallery`: the pictures that are shown, and the viewer.
 //! * `notifier`: system notifications. `subscriptions`: the presence and room events that the driver is asked for.
 
 mod actions;
+mod confirmation;
 mod display;
 mod driver;
 mod gallery;

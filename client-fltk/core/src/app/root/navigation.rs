@@ -103,6 +103,10 @@ impl Workspace {
             Destination::Search if self.settings.is_some() => Kept::NOTHING,
             Destination::Search => Kept { pages: all_pages, settings: false },
             Destination::Tab(tab) => Kept { pages: 0, settings: *tab == Tab::Settings },
+            // An administrator who had to enrol returns from the codes to the page that has demanded it.
+            Destination::Screen(Screen::RecoveryCodes(_)) if !self.panel.is_showing(&Screen::TwoFactor) => {
+                Kept { pages: all_pages, settings: true }
+            }
             Destination::Screen(screen) => {
                 let is_open = self.panel.first_screen() == Some(screen) && screen.is_restorable();
                 Kept { pages: is_open.into(), settings: screen.is_of_settings() }
@@ -182,7 +186,7 @@ impl Workspace {
             }
             Destination::Screen(screen) => {
                 self.sidebar.end_search(cx.model, out);
-                if !self.panel.is_open() {
+                if !self.panel.is_open() || matches!(screen, Screen::RecoveryCodes(_)) {
                     self.panel.open(screen, self.conversation(), cx, out);
                 }
             }

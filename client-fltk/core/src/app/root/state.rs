@@ -4,10 +4,11 @@ use super::notifier::Notifier;
 use super::subscriptions::Subscriptions;
 use super::workspace::Workspace;
 use crate::admin::About;
-use crate::app::base::{Device, Fetch, Output, SecretSource};
+use crate::app::base::{Device, Fetch, Output, Requests, SecretSource};
 use crate::app::cache::Cache;
 use crate::app::context::Context;
 use crate::app::files::Downloads;
+use crate::app::held::HeldRequests;
 use crate::app::login::Login;
 use crate::model::{LinkState, Model};
 
@@ -46,6 +47,9 @@ pub(super) enum DriverState {
 pub(super) struct Session {
     pub(super) cache: Cache,
     pub(super) downloads: Downloads,
+    pub(super) held: HeldRequests,
+    /// The writes that were sent after the browser has returned from the provider.
+    pub(super) resumed_writes: Requests<()>,
     pub(super) workspace: Workspace,
     pub(super) notifier: Notifier,
     pub(super) subscriptions: Subscriptions,
@@ -101,13 +105,15 @@ impl App {
             about: self.about.value(),
             cache: &self.session.cache,
             downloads: &self.session.downloads,
+            held: &self.session.held,
         }
     }
 
     pub(super) fn parts(&mut self) -> Parts<'_> {
-        let Session { cache, downloads, workspace, notifier, subscriptions } = &mut self.session;
+        let Session { cache, downloads, held, workspace, notifier, subscriptions, .. } = &mut self.session;
         let about = self.about.value();
-        let cx = Context { model: &self.model, now_ms: self.now_ms, device: &self.device, about, cache, downloads };
+        let cx =
+            Context { model: &self.model, now_ms: self.now_ms, device: &self.device, about, cache, downloads, held };
         Parts { cx, login: &mut self.login, workspace, notifier, subscriptions, out: &mut self.out }
     }
 

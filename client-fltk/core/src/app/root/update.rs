@@ -15,16 +15,24 @@ impl App {
         self.now_ms = now_ms;
         self.expire_presence();
         let page = self.page();
-        self.handle(msg.into());
+        let msg = msg.into();
+        self.note_input(&msg);
+        self.handle(msg);
         self.rescue_drafts_of_deleted_rooms();
-        while let Some(action) = self.out.poll_action() {
-            self.act(action);
-        }
+        self.run_actions();
+        self.give_up_held_requests();
+        self.run_actions();
         if self.page() != page {
             self.handle_page_change();
         }
         self.poll();
-        self.out.take_cmds()
+        self.take_cmds()
+    }
+
+    fn run_actions(&mut self) {
+        while let Some(action) = self.out.poll_action() {
+            self.act(action);
+        }
     }
 
     fn handle(&mut self, msg: Msg) {

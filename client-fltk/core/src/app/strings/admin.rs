@@ -255,8 +255,8 @@ pub const THE_REPORT_WAS_DISMISSED: &str = "The report was dismissed.";
 pub const THE_MESSAGE_WAS_DELETED: &str = "The message was deleted.";
 pub const SIGNUP_RESTRICTED: &str = "Sign-up needs an invitation now.";
 
-pub fn open_reports(count: &dyn Display, more: &dyn Display) -> String {
-    format!("{count}{more} open")
+pub fn open_reports(count: &dyn Display) -> String {
+    format!("{count} open")
 }
 
 pub fn health_unreachable(down: &dyn Display, all: &dyn Display) -> String {

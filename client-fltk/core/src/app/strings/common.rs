@@ -37,7 +37,6 @@ pub const ON: &str = "On";
 pub const OFF: &str = "Off";
 pub const STILL_SAVING: &str = "Your last change is still being saved. Try again in a moment.";
 pub const SAVED_IN_PART: &str = "Saved, but not what you have changed since.";
-pub const REPEAT_AFTER_LOGIN: &str = "This needs a recent login. Try again once you have logged in.";
 pub const DISCARD_AND_GO_BACK: &str = "Discard this text and go back";
 pub const ONE_MOMENT: &str = "One moment…";
 pub const DISCARD_INPUT_PROMPT: &str = "Discard what you have entered?";

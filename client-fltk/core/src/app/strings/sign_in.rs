@@ -3,6 +3,11 @@
 
 use std::fmt::Display;
 
+use wire::v2::request::Method;
+
+use super::day_and_time;
+use crate::model::SecurityWarning;
+
 pub const TWO_FACTOR: &str = "Two-factor authentication";
 pub const TWO_FACTOR_ABOUT: &str = "A login then also needs a code from an authenticator app on your phone. Turning it on logs out your other devices.";
 pub const TWO_FACTOR_AT_PROVIDER: &str = "Your organisation's sign-in provider takes care of this.";
@@ -32,6 +37,89 @@ pub const PROVIDER_STATE_WRONG: &str = "This login was not started in this tab. 
 pub const MANAGED_ACCOUNT: &str = "Your organisation manages your account and its password.";
 pub const LOGIN_EXPIRES: &str = "Your login expires soon. Log in again to renew it; your messages stay.";
 pub const NEW_USERNAME: &str = "Username for this chat";
+
+pub const CONFIRM_IDENTITY_TITLE: &str = "Confirm that it is you";
+pub const LOG_IN_AGAIN: &str = "Log in again";
+pub const CHANGE_NEEDS_CONFIRMATION: &str = "Your last change is not saved yet. Confirm that it is you.";
+pub const NOT_CONFIRMED: &str = "Cancelled, because you have not confirmed that it is you.";
+pub const SAVED_AFTER_LOGIN: &str = "Your change was saved.";
+pub const REPEAT_AFTER_LOGIN: &str = "You are logged in again. Now repeat your last step.";
+pub const PROVIDER_DID_NOT_CONFIRM: &str = "Your sign-in provider did not confirm that you have entered your password. Ask whoever runs the servers for a login link.";
+pub const ENROLMENT_NEEDED: &str = "Administrators need two-factor authentication here. Set it up to continue.";
+pub const SET_UP: &str = "Set up";
+
+// These say what a request does that waits for the user's password.
+pub const TO_ADMINISTER: &str = "Act as an administrator";
+pub const TO_READ_REPORTS: &str = "Read reports";
+pub const TO_CHANGE_POLICY: &str = "Change the policy";
+pub const TO_RESET_PASSWORD: &str = "Create a password reset link";
+pub const TO_CHANGE_INVITATION: &str = "Create or revoke an invitation";
+pub const TO_CHANGE_BOT: &str = "Add a bot or change its token";
+pub const TO_RENAME: &str = "Change a name";
+pub const TO_CHANGE_PICTURE: &str = "Change or remove a picture";
+pub const TO_CHANGE_MEMBERS: &str = "Join a room or change its members";
+pub const TO_CHANGE_ROOM: &str = "Change room settings";
+pub const TO_CHANGE_WEBHOOK: &str = "Add a webhook";
+pub const TO_DELETE_MESSAGES: &str = "Delete messages";
+
+pub const RECENT_ACTIVITY: &str = "Recent activity";
+pub const EVENT_WRONG_CODE: &str = "Right password, but wrong code";
+pub const EVENT_ENROLLED: &str = "Turned on";
+pub const EVENT_REMOVED: &str = "Turned off";
+pub const EVENT_RESET: &str = "Reset by an administrator";
+
+pub const DIRECTORY_LOWER: &str = "directory";
+pub const PROVIDER_LOWER: &str = "single sign-on";
+pub const TWO_FACTOR_LOWER: &str = "two-factor";
+pub const LOGINS_PAUSED: &str = "Logins paused";
+pub const LOGINS_PAUSED_ABOUT: &str = "Logins on new devices are paused, because of too many wrong passwords.";
+pub const RESUME_LOGINS: &str = "Resume logins";
+pub const LOGINS_RESUMED: &str = "Logins are no longer paused.";
+pub const RESET_TWO_FACTOR: &str = "Reset two-factor authentication";
+pub const RESET_TWO_FACTOR_ITEM: &str = "Reset two-factor authentication…";
+pub const RESET_TWO_FACTOR_TITLE: &str = "Reset two-factor authentication?";
+pub const DONE_TWO_FACTOR_RESET: &str = "no longer has two-factor authentication, and is logged out";
+
+pub fn reset_two_factor_question(name: &dyn Display) -> String {
+    format!(
+        "This turns off two-factor authentication for {name}, and logs out all their devices. Their password alone is \
+         then enough to log in, so make sure that they have asked for this."
+    )
+}
+
+pub fn name_in_directory_lower(name: &dyn Display) -> String {
+    format!("“{name}” in the directory")
+}
+
+pub fn name_at_provider_lower(name: &dyn Display) -> String {
+    format!("“{name}” at the provider")
+}
+
+pub fn other_name_at_source(username: &dyn Display, name: &dyn Display) -> String {
+    format!("The names differ: @{username} is “{name}” in your organisation.")
+}
+
+/// Tells an administrator how an account logs in. `name` is its name in the directory or at the provider, or empty.
+pub fn account_login(method: Method, name: &str, has_second_factor: bool) -> String {
+    let as_name = if name.is_empty() { String::new() } else { format!(" as “{name}”") };
+    let state = if has_second_factor { "on" } else { "off" };
+    match method {
+        Method::Provider => format!("Logs in with single sign-on{as_name}."),
+        Method::Directory => format!("Logs in with the directory{as_name}. Two-factor authentication is {state}."),
+        Method::Password | Method::Link => format!("Logs in with a password. Two-factor authentication is {state}."),
+    }
+}
+
+/// Warns the owner of an account, who logs in by `method`.
+pub fn security_warning(warning: SecurityWarning, method: Method) -> String {
+    let advice = match method {
+        Method::Directory | Method::Provider => {
+            "change the password of your organisation account, and check your devices in Settings"
+        }
+        Method::Password | Method::Link => "change your password and check your devices in Settings",
+    };
+    format!("{} If that was not you, {advice}.", warning.describe(&day_and_time(warning.time_ms)))
+}
 
 pub fn two_factor_is_on(count: &dyn Display) -> String {
     format!("It is on. Recovery codes left: {count}. For new ones, turn it off and on.")

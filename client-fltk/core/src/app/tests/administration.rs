@@ -1,5 +1,6 @@
 //! Administration, webhooks, blocks and reports.
 
+use wire::v2::request::Method;
 use wire::v2::{Code, Request, request};
 
 use super::chat::block_bo;
@@ -13,13 +14,13 @@ use crate::limits::DAY_MS;
 use crate::model::tests::{BO, CHAT, ME, person};
 use crate::model::{Account, Delta, Link, LinkState, Person, Role, RoomSettings};
 
-fn set_admin(window: &mut Window, admin: bool) -> &mut Window {
+pub(super) fn set_admin(window: &mut Window, admin: bool) -> &mut Window {
     let account = Account { admin, ..window.app.model.account.clone().unwrap() };
     window.receive([Delta::Account(account)])
 }
 
 /// An administrator who has chosen a row of the first page.
-fn at(label: &str) -> Window {
+pub(super) fn at(label: &str) -> Window {
     let mut window = Window::in_room(Role::Owner);
     window.app.model.link.address = "school:5555".into();
     set_admin(&mut window, true).input(Screen::Admin).choose(label);
@@ -33,7 +34,7 @@ fn at_item(label: &str, list: Answer, row: &str) -> Window {
     window
 }
 
-fn at_account(account: AccountInfo) -> Window {
+pub(super) fn at_account(account: AccountInfo) -> Window {
     let name = account.person.shown();
     at_item("People", Answer::Accounts(page(vec![account], false)), &name)
 }
@@ -53,7 +54,7 @@ fn report_shows_its_copy_of_a_picture_and_says_what_was_forwarded() {
     assert!(window.has("@u2 forwarded this message. Somebody else may have written it."));
 }
 
-fn bo() -> AccountInfo {
+pub(super) fn bo() -> AccountInfo {
     AccountInfo { person: person(BO), ..AccountInfo::default() }
 }
 
@@ -333,30 +334,47 @@ fn administrator_sees_server_problems_until_they_have_read_them() {
 }
 
 #[test]
-fn open_reports_are_polled_only_for_administrators() {
-    let lists_reports = |command: &Command| matches!(command.as_read(), Some(Request::Reports(_)));
-    let polls = |window: &mut Window| window.all_asked().any(lists_reports);
+fn number_of_reports_comes_with_the_health_that_only_administrators_poll() {
+    let asks_health = |command: &Command| *command == Command::health();
     let mut window = Window::logged_in();
-    assert!(!polls(window.wait(1)));
-    assert!(polls(set_admin(&mut window, true)));
-    assert!(!polls(window.wait(1_000)));
-    for (count, badge) in [(2, Some("2")), (10, Some("9+")), (0, None)] {
-        window.wait(3 * 60_000).answer(lists_reports, Ok(Answer::Reports(page(vec![Report::default(); count], false))));
+    assert!(!window.wait(1).all_asked().any(asks_health));
+    assert!(set_admin(&mut window, true).reads().is_empty());
+    for (count, badge) in [(10, Some("9+")), (0, None), (2, Some("2"))] {
+        window.wait(60_000).answer(asks_health, Ok(Answer::Health(Health { count, ..Health::default() })));
         assert_eq!(window.app.cx().cache.report_badge().as_deref(), badge);
     }
+    assert!(window.input(Screen::Admin).reads().is_empty(), "the first page must not need the password");
 }
 
 #[test]
-fn action_is_repeated_after_the_password_was_entered() {
-    let mut window = at_account(bo());
-    window.choose("Make administrator…").read_question().choose("Make administrator");
-    window.answer_write(refused(Code::PasswordNeeded, ""));
-    window.fill(Field::Password, "wrong").submit(Field::Password).answer_last(refused(Code::WrongPassword, ""));
-    let form = window.form();
-    assert!(form.fields[0].value.is_empty() && form.status.unwrap().field == Some(Field::Password));
-    assert!(matches!(
-        window.fill(Field::Password, "right").submit(Field::Password).asked()[..],
-        [Command::Reauthenticate(_)]
-    ));
-    assert_eq!(window.answer_last(Ok(Answer::Done)).asked(), [&Command::administer(AdminAct::Promote, BO)]);
+fn account_shows_its_source_and_warns_of_another_name_there() {
+    let from_directory = |name: &str| AccountInfo { method: Method::Directory.number(), name: name.into(), ..bo() };
+    let warning = "The names differ: @u2 is “mallory” in your organisation.";
+    assert!(at_account(from_directory("mallory")).has(warning));
+
+    let labels = at_account(from_directory("U2")).labels();
+    assert!(labels.contains(&"Logs in with the directory as “U2”. Two-factor authentication is off.".to_owned()));
+    assert!(!labels.iter().any(|label| label.starts_with("The names differ")));
+}
+
+#[test]
+fn second_factor_is_reset_for_anybody_but_an_administrator() {
+    let rows = ["Reset two-factor authentication…", "Reset two-factor authentication"];
+    let enrolled = AccountInfo { second_factor: true, ..bo() };
+    assert!(!at_account(bo()).has(rows[0]));
+    assert!(!at_account(AccountInfo { admin: true, ..enrolled.clone() }).has(rows[0]));
+
+    let reset = Command::administer(AdminAct::ResetSecondFactor, BO);
+    assert!(result_of(at_account(enrolled), &rows, &reset).contains("logged out"));
+}
+
+#[test]
+fn paused_logins_are_resumed_for_one_account_or_for_all() {
+    let mut window = at_account(AccountInfo { paused: true, ..bo() });
+    assert_eq!(window.choose("Resume logins").writes(), [&Command::administer(AdminAct::ResumeLogins, BO)]);
+
+    let mut window = at("Cluster health");
+    let health = Health { paused: true, ..Health::default() };
+    window.answer_all(|command| *command == Command::health(), &Ok(Answer::Health(health)));
+    assert_eq!(window.choose("Resume logins").writes(), [&Command::administer(AdminAct::ResumeLogins, 0)]);
 }

@@ -3,6 +3,7 @@
 mod administration;
 mod chat;
 mod composer;
+mod confirmation;
 mod files;
 mod forward;
 mod login;

@@ -278,7 +278,6 @@ impl Window {
 fn is_background(command: &Command) -> bool {
     match command.as_read() {
         Some(Request::Policy(policy)) => policy.days == 0,
-        Some(Request::Reports(reports)) => reports.limit <= 10,
         Some(Request::Push(_)) => true,
         _ => {
             let is_polled = [Command::About, Command::security(), Command::health()].contains(command);

@@ -1,12 +1,13 @@
 //! Invitations, resets, blocks and retention, as the engine handles them.
 
 use ::wire::limits::REPLY_TIMEOUT_MS;
+use ::wire::v2::request::{Method, SecurityEvent};
 use serde_json::{Value, json};
 
 use super::rooms::{BO, Client, ME, ROOM, message, summary};
 use super::*;
 use crate::admin::Setting;
-use crate::command::Answer;
+use crate::command::{Answer, Credentials};
 use crate::model::{self, Account, ReadOnly, Refusal};
 use crate::secret::{Secret, hex_sha256};
 
@@ -263,4 +264,57 @@ fn read_cannot_change_the_login_and_is_not_done_by_an_unknown_reply() {
     client.command(Command::devices());
     client.answer("devices", "from_the_future", json!({}));
     assert!(matches!(client.answers[..], [Err(Failure::NotNow(_)), Err(Failure::NotNow(_))]), "{:?}", client.answers);
+}
+
+#[test]
+fn reason_of_a_revocation_while_offline_outlasts_a_restart() {
+    let mut client = logged_in();
+    let token = Some(::wire::v2::item::Token([1; 24]));
+    client.engine.local.set_identity(Identity { token, ..client.engine.identity().clone() });
+    client.disconnect();
+    client.greet();
+    client.answer("resume", "error", json!({"code": Code::Revoked.number(), "text": "the reason"}));
+    let logged_out = LinkState::LogInNeeded { why: "the reason".into() };
+    assert_eq!(client.model.link.state, logged_out);
+
+    // The login page connects in order to ask for the organisation's name, which must not replace the reason.
+    let mut restarted = Client::with_identity(client.engine.identity().clone(), client.model.clone());
+    restarted.command(Command::About);
+    assert_eq!(restarted.engine.local.model.link.state, logged_out);
+}
+
+#[test]
+fn directory_login_names_the_device_that_has_logged_out() {
+    let mut client = logged_in();
+    let device = client.engine.identity().device;
+    client.command(Command::LogOut);
+    client.answer("logout", "done", json!({}));
+    assert_eq!(client.engine.identity().device, 0);
+
+    let identity = client.engine.identity().clone();
+    let mut login = Login::default();
+    let credentials = Credentials::new(Method::Directory, "al", "secret");
+    login.want(Ticket(1), "al".into(), Password::default(), login::LoginKind::SignIn(credentials));
+    let Some(Request::SignIn(sent)) = login.credentials(&identity, None) else { panic!("no login") };
+    assert_eq!(sent.device, device);
+}
+
+#[test]
+fn security_event_is_warned_of_unless_this_device_has_caused_or_dismissed_it() {
+    let mut client = logged_in();
+    let own_device = client.engine.identity().device;
+    let key = SecurityEvent::WrongCode.number();
+    for (time_ms, device, warnings) in [(1000, own_device, 0), (2000, own_device + 1, 1)] {
+        let records = json!([
+            {"table": SecurityEvent::DEVICES, "key": key, "value": device},
+            {"table": SecurityEvent::TIMES, "key": key, "value": time_ms},
+        ]);
+        client.push(json!({"update": {"cursor": time_ms, "records": records}}));
+        assert_eq!(client.model.security_warnings(time_ms).count(), warnings);
+    }
+
+    let hash = client.model.hash();
+    client.command(Command::DismissWarning { event: key, time_ms: 2000 });
+    assert_eq!(client.model.security_warnings(2000).count(), 0);
+    assert_eq!(client.model.hash(), hash, "other devices know nothing of it");
 }

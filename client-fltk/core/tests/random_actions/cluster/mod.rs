@@ -3,6 +3,7 @@
 //! Each login gets a cluster of its own, whose names, texts and ids carry its [`Mark`]. A client cannot tell that from
 //! another account on the same servers, and whatever is left of an earlier login is easy to recognise.
 
+mod powers;
 mod reads;
 mod writes;
 
@@ -15,6 +16,7 @@ use client_core::model::{
 };
 use fastrand::Rng;
 
+pub(crate) use powers::PASSWORD;
 pub(crate) use reads::Reply;
 
 /// User names, many of which are a part of another.
@@ -91,6 +93,7 @@ pub(crate) struct Cluster {
     /// The highest id of a user, a conversation or a device.
     pub(crate) last_id: u64,
     last_change: u64,
+    uses_of_powers_left: u32,
 }
 
 impl Cluster {
@@ -116,6 +119,7 @@ impl Cluster {
             unsent: Vec::new(),
             last_id: me - 1,
             last_change: 0,
+            uses_of_powers_left: 0,
         };
         cluster.add_person(&mark.username(), format!("Typist {word}"));
         let mut others = Vec::new();

@@ -53,7 +53,10 @@ impl Cluster {
     /// Executes a command that the engine sends as one request.
     pub(crate) fn execute(&mut self, command: &Command) -> Reply {
         match *command {
-            Command::Read(ref request) => self.read(&request.decode().expect("the view model encoded it")),
+            Command::Read(ref request) => {
+                let request = request.decode().expect("the view model encoded it");
+                self.check_password(&request).map_or_else(Reply::from, |()| self.read(&request))
+            }
             Command::OpenConversation { ref username } => {
                 let Some(user) = self.user_named(username) else { return Code::NoSuchUser.into() };
                 let id = self.direct_with(user);
@@ -79,10 +82,11 @@ impl Cluster {
                 Answer::Challenge(Box::new(challenge)).into()
             }
             Command::DeleteAccount { confirm: false, .. } => Answer::Lost(Lost::default()).into(),
-            // The typist enters random words, and never the password.
-            Command::DeleteAccount { .. } | Command::ChangePassword { .. } | Command::Reauthenticate(_) => {
-                Code::WrongPassword.into()
+            Command::Reauthenticate(ref digest) => {
+                self.reauthenticate(digest).map_or_else(Reply::from, |()| Answer::Done.into())
             }
+            // In the settings, the typist enters random words and never the password.
+            Command::DeleteAccount { .. } | Command::ChangePassword { .. } => Code::WrongPassword.into(),
             Command::SignIn(_) => Code::BadCredentials.into(),
             Command::Invitation(_) => Code::BadInvitation.into(),
             Command::Fetch { .. } => Code::NoSuchFile.into(),
@@ -173,7 +177,7 @@ impl Cluster {
             Request::Health(_) => {
                 let name = format!("node-{word}");
                 let node = NodeHealth { name, leader: true, voter: true, online: true, ..NodeHealth::default() };
-                Answer::Health(Health { nodes: vec![node], ..Health::default() })
+                Answer::Health(Health { nodes: vec![node], count: 1, ..Health::default() })
             }
             other => panic!("the cluster does not simulate the read {}", other.name()),
         }

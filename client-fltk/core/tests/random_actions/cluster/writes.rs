@@ -34,6 +34,7 @@ impl Cluster {
     }
 
     fn apply_request(&mut self, request: &Request<'_>) -> Result<Answer, Code> {
+        self.check_password(request)?;
         match request {
             Request::Forward(forward) => {
                 let text = self.message(forward.source, forward.number)?.text.clone();

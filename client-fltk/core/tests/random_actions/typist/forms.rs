@@ -4,6 +4,7 @@ use client_core::app::strings;
 
 use super::people::OWN_ROOM;
 use super::{Abandoned, Outcome, Typist};
+use crate::cluster::PASSWORD;
 use crate::invariants::Invariant;
 use crate::screen::{Action, Area, FieldId, Kind, Shortcut};
 
@@ -77,6 +78,35 @@ impl Typist {
             self.act(Action::Click(Area::Settings, index))?;
         }
         self.settle()
+    }
+
+    /// Creates an invitation, which needs the password, and either enters that or turns to something else.
+    pub(super) fn invite_people(&mut self) -> Outcome {
+        self.open_form(Form::Invitation)?;
+        self.click(Area::Panel, strings::CREATE_LINK)?;
+        if self.rng.bool() {
+            self.go_elsewhere()?;
+        }
+        self.settle()?;
+        if !self.is_asked_for_password() {
+            self.click(Area::Frame, strings::CONTINUE)?;
+        }
+        self.enter_password()
+    }
+
+    pub(super) fn is_asked_for_password(&self) -> bool {
+        self.world.window.items(Area::Panel).iter().any(|item| item.label == strings::PASSWORD_NEEDED)
+    }
+
+    pub(super) fn enter_password(&mut self) -> Outcome {
+        if !self.is_asked_for_password() || self.layout().place.question.is_some() {
+            return Err(Abandoned);
+        }
+        let field = FieldId::Panel(0);
+        self.act(Action::ClickField(field))?;
+        self.act(Action::ClearField)?;
+        self.type_text(&mut self.aim_at(field), PASSWORD)?;
+        self.act(Action::Enter)
     }
 
     /// Turns to another conversation, tab or screen.

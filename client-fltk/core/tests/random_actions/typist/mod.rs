@@ -39,7 +39,7 @@ const fn intent(name: &'static str, weight: usize, pursue: fn(&mut Typist) -> Ou
     Intent { name, weight, pursue }
 }
 
-const REPERTOIRE: [Intent; 17] = [
+const REPERTOIRE: [Intent; 18] = [
     intent("write to a name", 3, Typist::write_to_a_name),
     intent("write messages", 2, Typist::write_messages),
     intent("leave a draft", 1, Typist::leave_a_draft),
@@ -53,6 +53,7 @@ const REPERTOIRE: [Intent; 17] = [
     intent("create a room", 1, Typist::create_a_room),
     intent("fill in a form and leave", 2, Typist::fill_in_a_form_and_leave),
     intent("change settings", 1, Typist::change_settings),
+    intent("invite people", 1, Typist::invite_people),
     intent("follow a link", 1, Typist::follow_a_link),
     intent("restart", 1, Typist::restart),
     intent("log out", 1, Typist::log_out),

@@ -45,6 +45,9 @@ impl Typist {
                 _ => self.answer(Kind::Confirm),
             };
         }
+        if self.is_asked_for_password() && self.rng.bool() {
+            return self.enter_password();
+        }
         if place.panel.is_some() && self.rng.bool() {
             return self.click_anything(Area::Panel);
         }

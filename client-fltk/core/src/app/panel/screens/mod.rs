@@ -46,10 +46,12 @@ pub(super) fn page_of(screen: &Screen, open: Option<u64>, cx: Context<'_>) -> Op
         Screen::RecoveryCodes(codes) => Box::new(account::RecoveryCodes(codes)),
         Screen::LinkDevice => Box::new(account::LinkDevice::default()),
         Screen::PasswordReset(time_ms) => Box::new(account::ResetWarning { time_ms }),
+        Screen::ConfirmIdentity => Box::new(account::ConfirmIdentity::default()),
         Screen::Help => Box::new(account::Help),
 
-        Screen::Admin => Box::new(admin::Home::new()),
+        Screen::Admin => Box::new(admin::Home),
         Screen::Health => Box::new(admin::Health::default()),
+        Screen::Reports => Box::new(admin::Reports::new()),
         Screen::NewInvitation => Box::new(admin::NewInvitation::default()),
 
         Screen::Link(place) => Box::new(links::ConversationLink::new(place)),

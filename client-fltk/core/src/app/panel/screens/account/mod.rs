@@ -1,11 +1,13 @@
 //! The pages that the settings lead to: the user's profile, notifications and login.
 
 mod help;
+mod identity;
 mod notifications;
 mod profile;
 mod security;
 
 pub(super) use help::Help;
+pub(super) use identity::ConfirmIdentity;
 pub(super) use notifications::{LockedPhone, Notifications, QuietHours};
 pub(super) use profile::Profile;
 pub(super) use security::{LinkDevice, RecoveryCodes, ResetWarning, TwoFactor};

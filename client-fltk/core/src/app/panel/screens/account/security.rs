@@ -1,7 +1,7 @@
 //! The pages about the user's login.
 
 use wire::v2::Code;
-use wire::v2::request::Method;
+use wire::v2::request::{Method, SecurityEvent};
 
 use crate::app::base::{Action, Destination, Intent, Output, Reply, Request, Tab};
 use crate::app::context::Context;
@@ -9,7 +9,7 @@ use crate::app::panel::form::RowKind;
 use crate::app::panel::page::{Content, Event, Page, Row};
 use crate::app::strings;
 use crate::command::{Answer, Command, Failure};
-use crate::model::{self, Text};
+use crate::model::{self, Model, Text};
 use crate::qr::QrCode;
 
 /// Whether the account has a second factor.
@@ -22,15 +22,39 @@ impl Page for TwoFactor {
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let turn = |label, is_on| Row::button(label, Action::Reauthenticate(Intent::TwoFactor(is_on)));
-        Content::rows(match cx.cache.security() {
+        let mut rows = match cx.cache.security() {
             None => vec![Row::text(cx.cache.security.placeholder())],
             Some(_) if cx.method() == Method::Provider => vec![Row::text(strings::TWO_FACTOR_AT_PROVIDER)],
             Some(own) if own.second_factor => {
                 vec![Row::text(strings::two_factor_is_on(&own.count)), turn(strings::TURN_OFF, false)]
             }
             Some(_) => vec![Row::text(strings::TWO_FACTOR_ABOUT), turn(strings::TURN_ON, true)],
-        })
+        };
+        rows.extend(event_rows(cx.model));
+        Content::rows(rows)
     }
+}
+
+/// Lists when each [`SecurityEvent`] last happened, the latest first.
+fn event_rows(model: &Model) -> Vec<Row> {
+    let labels = [
+        (SecurityEvent::WrongCode, strings::EVENT_WRONG_CODE),
+        (SecurityEvent::FactorEnrolled, strings::EVENT_ENROLLED),
+        (SecurityEvent::FactorRemoved, strings::EVENT_REMOVED),
+        (SecurityEvent::FactorReset, strings::EVENT_RESET),
+    ];
+    let happened = labels.into_iter().filter_map(|(event, label)| Some((model.security_event_ms(event)?, label)));
+    let mut events = Vec::from_iter(happened);
+    if events.is_empty() {
+        return Vec::new();
+    }
+    events.sort_unstable();
+
+    let mut rows = vec![Row::heading(strings::RECENT_ACTIVITY)];
+    for (time_ms, label) in events.into_iter().rev() {
+        rows.push(Row::text(label).with_detail(strings::day_and_time(time_ms)).tagged("", false));
+    }
+    rows
 }
 
 /// New recovery codes, one in each line.

@@ -1,5 +1,6 @@
 //! The pages about accounts and bots.
 
+use wire::v2::request::Method;
 use wire::v2::{Request, request};
 
 use super::super::people::remove_profile_link;
@@ -20,12 +21,29 @@ const CONFIRMATION_AND_ACCOUNT: usize = 2;
 fn entry(account: &AccountInfo, model: &Model) -> Row {
     let tag = if account.suspended {
         strings::SUSPENDED
+    } else if account.paused {
+        strings::LOGINS_PAUSED
     } else if account.admin {
         strings::ADMINISTRATOR
     } else {
         ""
     };
     Row::person(model, &account.person, tag)
+}
+
+/// The entry of an account in the list, which also says how it logs in unless that is with a local password alone.
+fn list_entry(account: &AccountInfo, model: &Model) -> Row {
+    let source = match (Method::from_number(account.method), account.has_other_name_at_source()) {
+        (Some(Method::Directory), true) => strings::name_in_directory_lower(&account.name),
+        (Some(Method::Directory), false) => strings::DIRECTORY_LOWER.to_owned(),
+        (Some(Method::Provider), true) => strings::name_at_provider_lower(&account.name),
+        (Some(Method::Provider), false) => strings::PROVIDER_LOWER.to_owned(),
+        (Some(Method::Password | Method::Link) | None, _) => String::new(),
+    };
+    let second_factor = if account.second_factor { strings::TWO_FACTOR_LOWER } else { "" };
+    let row = entry(account, model);
+    let detail = strings::dotted([&*row.detail, &source, second_factor]);
+    row.with_detail(detail)
 }
 
 /// The search for accounts.
@@ -54,7 +72,8 @@ impl Page for Accounts {
             rows.push(Row::link(strings::ADD_A_BOT, Press::push(NewBot { username: String::new() })));
             rows.push(Row::heading(strings::ACCOUNTS));
         }
-        let entries = self.accounts.items().iter().map(|it| entry(it, cx.model).on(Press::push(Account(it.clone()))));
+        let entries =
+            self.accounts.items().iter().map(|it| list_entry(it, cx.model).on(Press::push(Account(it.clone()))));
         rows.extend(self.accounts.rows(entries, strings::NO_SUCH_PERSON));
         Content::searchable(self.accounts.search_field(strings::SEARCH_ACCOUNTS), rows)
     }
@@ -77,6 +96,42 @@ impl Account {
             ),
         };
         strings::account_facts(&strings::calendar_day(self.0.created_ms), &devices)
+    }
+
+    /// How the account logs in, and what an administrator can do about that.
+    fn login_rows(&self) -> Vec<Row> {
+        let account = &self.0;
+        if account.person.bot {
+            return Vec::new();
+        }
+        let method = Method::from_number(account.method).unwrap_or_default();
+        let mut rows = vec![Row::text(strings::account_login(method, &account.name, account.second_factor))];
+        if account.has_other_name_at_source() {
+            rows.push(Row::warning(strings::other_name_at_source(&account.person.username, &account.name)));
+        }
+        if account.paused {
+            let resume = Command::administer(AdminAct::ResumeLogins, account.person.user);
+            rows.push(Row::warning(strings::LOGINS_PAUSED_ABOUT));
+            rows.push(Row::link(
+                strings::RESUME_LOGINS,
+                Write::admin(resume).closing(1).reporting(strings::LOGINS_RESUMED),
+            ));
+        }
+        // An administrator who could reset the factor of another one would only need that one's password.
+        if account.second_factor && !account.admin {
+            rows.push(self.reset_two_factor_link());
+        }
+        rows
+    }
+
+    fn reset_two_factor_link(&self) -> Row {
+        let person = &self.0.person;
+        let change =
+            administer(AdminAct::ResetSecondFactor, person, strings::DONE_TWO_FACTOR_RESET, CONFIRMATION_AND_ACCOUNT);
+        let question = strings::reset_two_factor_question(&handle(person));
+        Confirm::new(strings::RESET_TWO_FACTOR_TITLE, question, strings::RESET_TWO_FACTOR, change)
+            .dangerous()
+            .link(strings::RESET_TWO_FACTOR_ITEM)
     }
 
     fn suspension_link(&self) -> Row {
@@ -175,6 +230,7 @@ impl Page for Account {
     fn describe(&self, cx: Context<'_>) -> Content {
         let account = &self.0;
         let mut rows = vec![entry(account, cx.model), Row::text(self.facts())];
+        rows.extend(self.login_rows());
         rows.extend(remove_profile_link(&account.person, cx.model));
         let rename = Row::link(strings::RENAME_ITEM, Press::push(Rename::of(&account.person)));
         if account.person.user == cx.model.me() {

@@ -1,9 +1,9 @@
 //! The state of the servers.
 
-use crate::admin;
+use crate::admin::{self, AdminAct};
 use crate::app::base::{Action, CacheUpdate, Fetch, Output, Reply};
 use crate::app::context::Context;
-use crate::app::panel::page::{Content, Event, Page, Row};
+use crate::app::panel::page::{Content, Event, Page, Row, Write};
 use crate::app::strings;
 use crate::command::Command;
 use crate::model::LinkState;
@@ -48,6 +48,10 @@ fn rows(health: &admin::Health) -> Vec<Row> {
     let mut rows = Vec::from_iter(health.problems.iter().map(|problem| Row::warning(strings::sentence(problem))));
     if rows.is_empty() {
         rows.push(summary(health));
+    }
+    if health.paused {
+        let resume = Write::admin(Command::administer(AdminAct::ResumeLogins, 0)).reporting(strings::LOGINS_RESUMED);
+        rows.push(Row::link(strings::RESUME_LOGINS, resume));
     }
     let mut nodes = Vec::from_iter(&health.nodes);
     nodes.sort_by_key(|node| &node.name);

@@ -4,25 +4,16 @@ use super::accounts::Accounts;
 use super::audit::AuditLog;
 use super::invitations::Invitations;
 use super::policy::PolicyPage;
-use super::reports::{OpenReports, Reports};
 use super::rooms::AllRooms;
-use crate::app::base::{Action, CacheUpdate, Output, Reply, Screen};
+use crate::app::base::{Action, CacheUpdate, Output, Screen};
 use crate::app::context::Context;
 use crate::app::panel::common::signup_switch;
 use crate::app::panel::form::{Field, FormField};
-use crate::app::panel::page::{Content, Event, List, Page, Press, Row, Unsaved, Write};
+use crate::app::panel::page::{Content, Event, Page, Press, Row, Unsaved, Write};
 use crate::app::strings;
 use crate::command::Command;
 
-pub(in crate::app::panel) struct Home {
-    reports: OpenReports,
-}
-
-impl Home {
-    pub(in crate::app::panel) fn new() -> Self {
-        Self { reports: OpenReports::new() }
-    }
-}
+pub(in crate::app::panel) struct Home;
 
 impl Page for Home {
     fn title(&self, _: Context<'_>) -> String {
@@ -30,6 +21,10 @@ impl Page for Home {
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
+        let open_reports = match cx.cache.administration.report_count() {
+            0 => String::new(),
+            count => strings::open_reports(&count),
+        };
         let mut rows = vec![Row::button(strings::INVITE_PEOPLE, Screen::NewInvitation)];
         rows.extend(signup_switch(cx));
         rows.extend([
@@ -37,8 +32,7 @@ impl Page for Home {
             Row::item(strings::INVITATIONS, strings::LINKS_AND_USES, Press::push(Invitations::new())),
             Row::item(strings::ROOMS, strings::ALL_ROOMS_ABOUT, Press::push(AllRooms::new())),
             Row::item(strings::POLICY, strings::POLICY_ABOUT, Press::push(PolicyPage::default())),
-            Row::item(strings::REPORTS, strings::REPORTS_ABOUT, Press::push(Reports::new()))
-                .tagged(self.reports.tag(), true),
+            Row::item(strings::REPORTS, strings::REPORTS_ABOUT, Screen::Reports).tagged(open_reports, true),
             Row::item(strings::AUDIT_LOG, strings::AUDIT_ABOUT, Press::push(AuditLog::new())),
             Row::item(strings::CLUSTER_HEALTH, strings::HEALTH_ABOUT, Screen::Health),
             Row::item(strings::ORGANISATION, strings::ORGANISATION_ABOUT, Press::push(Organisation { name: None }))
@@ -47,17 +41,9 @@ impl Page for Home {
         Content::rows(rows)
     }
 
-    fn list(&mut self) -> Option<&mut dyn List> {
-        Some(&mut self.reports.listing)
-    }
-
     fn load(&mut self, _: Context<'_>, out: &mut Output) -> Option<Event> {
         out.act(Action::Cache(CacheUpdate::Refresh));
-        None
-    }
-
-    fn handle_reply(&mut self, _: &mut Reply, _: Context<'_>, out: &mut Output) -> Option<Event> {
-        self.reports.update_badge(out);
+        out.act(Action::Cache(CacheUpdate::RefreshHealth));
         None
     }
 }

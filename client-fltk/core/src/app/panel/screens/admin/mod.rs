@@ -14,3 +14,4 @@ pub(super) use health::Health;
 pub(super) use home::Home;
 pub(super) use invitations::NewInvitation;
 pub(super) use period::{Period, period_item};
+pub(super) use reports::Reports;

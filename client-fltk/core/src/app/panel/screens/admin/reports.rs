@@ -18,14 +18,14 @@ use crate::model::{Attachment, Model};
 const EXCERPT_CHARS: usize = 80;
 
 /// The list of open reports, which also keeps the badge of the tab current.
-pub(super) struct OpenReports {
-    pub(super) listing: Listing<Report>,
+pub(in crate::app::panel) struct Reports {
+    listing: Listing<Report>,
     /// The count that the cache was last told.
-    reported: Option<usize>,
+    reported: Option<u64>,
 }
 
-impl OpenReports {
-    pub(super) fn new() -> Self {
+impl Reports {
+    pub(in crate::app::panel) fn new() -> Self {
         let listing = Listing::new(|_, held: &[Report]| {
             Command::read(Request::Reports(request::Before {
                 before: held.last().map_or(0, |last| last.id),
@@ -35,28 +35,13 @@ impl OpenReports {
         Self { listing, reported: None }
     }
 
-    /// `3 open`; empty if there is none.
-    pub(super) fn tag(&self) -> String {
-        match self.listing.items().len() {
-            0 => String::new(),
-            count => strings::open_reports(&count, &if self.listing.has_more() { "+" } else { "" }),
-        }
-    }
-
-    pub(super) fn update_badge(&mut self, out: &mut Output) {
-        let count = self.listing.is_current().then(|| self.listing.items().len());
+    fn update_badge(&mut self, out: &mut Output) {
+        let is_complete = self.listing.is_current() && !self.listing.has_more();
+        let count = is_complete.then(|| self.listing.items().len() as u64);
         if let Some(count) = count.filter(|&count| self.reported != Some(count)) {
             self.reported = Some(count);
             out.act(Action::Cache(CacheUpdate::ReportCount(count)));
         }
-    }
-}
-
-pub(super) struct Reports(OpenReports);
-
-impl Reports {
-    pub(super) fn new() -> Self {
-        Self(OpenReports::new())
     }
 }
 
@@ -66,19 +51,19 @@ impl Page for Reports {
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
-        let entries = self.0.listing.items().iter().map(|report| {
+        let entries = self.listing.items().iter().map(|report| {
             let item = Row::item(origin(report), excerpt(report), Press::push(Details(report.clone())));
             item.tagged(strings::short(report.time_ms, cx.now_ms), false)
         });
-        Content::rows(self.0.listing.rows(entries, strings::NO_REPORTS))
+        Content::rows(self.listing.rows(entries, strings::NO_REPORTS))
     }
 
     fn list(&mut self) -> Option<&mut dyn List> {
-        Some(&mut self.0.listing)
+        Some(&mut self.listing)
     }
 
     fn handle_reply(&mut self, _: &mut Reply, _: Context<'_>, out: &mut Output) -> Option<Event> {
-        self.0.update_badge(out);
+        self.update_badge(out);
         None
     }
 }
