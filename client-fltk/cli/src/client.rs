@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use client_core::admin::Page;
 use client_core::command::{Answer, Command, Credentials, Event, Failure, Ticket};
-use client_core::model::{Conversation, Delta, LinkState, Message, Model, Person, Target};
+use client_core::model::{Conversation, Delta, LinkState, Message, Model, Person, SecurityWarning, Target};
 use client_core::sanitize::for_line;
 use client_native::env::Clock;
 use client_native::net::driver::{Driver, Settings, StartError};
@@ -22,6 +22,7 @@ use crate::CliError;
 use crate::output::CHAT;
 use crate::output::warn;
 use crate::password;
+use crate::show::date_and_time;
 use crate::who::{Who, own_room, room_hint};
 
 /// Time to wait for a server when the profile holds what was asked for.
@@ -49,9 +50,11 @@ pub(crate) struct Client {
     /// Outbox keys of this program's writes. Other programs may write to the same outbox.
     keys: HashMap<Ticket, u64>,
     pub(crate) timeout: Duration,
-    /// Where the password comes from if a write needs it again.
+    /// Where the password comes from if a request needs it again.
     pub(crate) passwords: password::Source,
     has_warned_stale: bool,
+    /// The warnings that were printed, of which the model may not know yet.
+    shown_warnings: Vec<SecurityWarning>,
 }
 
 impl Client {
@@ -106,6 +109,7 @@ impl Client {
             timeout,
             passwords: password::Source { stdin: false },
             has_warned_stale: false,
+            shown_warnings: Vec::new(),
         }
     }
 
@@ -182,7 +186,31 @@ impl Client {
         if self.model.failed_logins > 0 && !self.is_attached() {
             warn(failed_logins(self.model.failed_logins));
         }
+        for dismissal in self.warn_of_security_events()? {
+            self.answer(dismissal)?;
+        }
         Ok(())
+    }
+
+    /// Prints the warnings about the second factor that this profile has not shown yet. Returns the tickets of the commands
+    /// that note this in the profile.
+    ///
+    /// An attached program prints none, because the owner of the profile shows them.
+    pub(crate) fn warn_of_security_events(&mut self) -> Result<Vec<Ticket>, CliError> {
+        let mut tickets = Vec::new();
+        for warning in Vec::from_iter(self.model.security_warnings(Clock::start().unix_ms())) {
+            if self.is_attached() || self.shown_warnings.contains(&warning) {
+                continue;
+            }
+            warn(format_args!(
+                "{} If that was not you, change your password (`{CHAT} passwd`, or in your organisation's directory), and \
+                 check `{CHAT} devices`",
+                warning.describe(&date_and_time(warning.time_ms))
+            ));
+            self.shown_warnings.push(warning);
+            tickets.push(self.send(Command::dismiss(warning))?);
+        }
+        Ok(tickets)
     }
 
     /// Connects as [`Client::connect`] does. If the data on disk `is_enough`, a missing server or login is no error,
@@ -268,14 +296,26 @@ impl Client {
 
     /// Sends a write and waits until it is stored. Without an answer in time it is cancelled, if that is possible.
     pub(crate) fn write(&mut self, command: Command) -> Result<Answer, CliError> {
-        let mut ticket = self.write_unchecked(command.clone())?;
-        if self.is_refused_with(ticket, Code::PasswordNeeded) {
-            warn("this needs your password again");
-            let password = self.own_credentials()?.password;
-            self.ask(Command::Reauthenticate(password.wire().into()))?;
-            ticket = self.write_unchecked(command)?;
-        }
+        let ticket = self.write_unchecked(command)?;
         self.answer(ticket)
+    }
+
+    /// Runs `attempt`, which sends a command and waits for the answer. If the cluster wants a recent password first, asks
+    /// for that and runs `attempt` once more.
+    fn with_recent_password(
+        &mut self,
+        attempt: impl Fn(&mut Self) -> Result<Ticket, CliError>,
+    ) -> Result<Ticket, CliError> {
+        let ticket = attempt(self)?;
+        if !self.is_refused_with(ticket, Code::PasswordNeeded) {
+            return Ok(ticket);
+        }
+        self.take_answer(ticket);
+        warn("this needs your password again");
+        let password = self.own_credentials()?.password;
+        let confirmation = self.send(Command::Reauthenticate(password.wire().into()))?;
+        self.answer(confirmation)?;
+        attempt(self)
     }
 
     /// How the user logs in.
@@ -288,7 +328,8 @@ impl Client {
         let method = Method::from_number(self.security()?.method).unwrap_or_default();
         if method == Method::Provider {
             return Err(CliError::Refused(format!(
-                "this account has no password here. For a recent login, run `{CHAT} login` with a new link from your browser"
+                "this account has no password here. In your browser, choose Settings, Link a device. Then run `{CHAT} login` \
+                 with that link, and repeat this command. If the browser makes no link, ask an operator for a login link"
             )));
         }
         Ok(Credentials::new(
@@ -300,8 +341,10 @@ impl Client {
 
     /// Like [`Client::write`], but leaves the answer, which may be a refusal, for [`Client::answer`].
     pub(crate) fn write_unchecked(&mut self, command: Command) -> Result<Ticket, CliError> {
-        let ticket = self.send(command)?;
-        if self.wait(|client| Ok(client.has_answer(ticket)))? { Ok(ticket) } else { Err(self.give_up(ticket)) }
+        self.with_recent_password(|client| {
+            let ticket = client.send(command.clone())?;
+            if client.wait(|client| Ok(client.has_answer(ticket)))? { Ok(ticket) } else { Err(client.give_up(ticket)) }
+        })
     }
 
     /// Cancels a write that timed out, unless it may have been sent.
@@ -335,7 +378,7 @@ impl Client {
     /// Sends a command and waits for its answer.
     pub(crate) fn ask(&mut self, command: Command) -> Result<Answer, CliError> {
         let is_read = command.as_read().is_some();
-        let ticket = self.send(command)?;
+        let ticket = self.ask_unchecked(command)?;
         let answer = self.answer(ticket)?;
         self.warn_if_stale(match &answer {
             Answer::Found { is_local: true, .. } => false,
@@ -355,8 +398,10 @@ impl Client {
 
     /// Like [`Client::ask`], but leaves the answer, which may be a refusal, for [`Client::answer`].
     pub(crate) fn ask_unchecked(&mut self, command: Command) -> Result<Ticket, CliError> {
-        let ticket = self.send(command)?;
-        self.wait_for_answer(ticket).map(|()| ticket)
+        self.with_recent_password(|client| {
+            let ticket = client.send(command.clone())?;
+            client.wait_for_answer(ticket).map(|()| ticket)
+        })
     }
 
     fn wait_for_answer(&mut self, ticket: Ticket) -> Result<(), CliError> {
@@ -505,6 +550,10 @@ fn error_of(failure: Failure) -> CliError {
         Failure::Offline(_) => CliError::Unreachable(text),
         Failure::Unknown => CliError::OutcomeUnknown(text),
         Failure::LogInNeeded(why) => CliError::NotLoggedIn(hint(&why)),
+        Failure::Refused(refusal) if refusal.code == Code::EnrolmentNeeded => CliError::RefusedWith(
+            refusal.code,
+            format!("this needs two-factor authentication: run `{CHAT} two-factor on`, and then repeat this command"),
+        ),
         Failure::Refused(refusal) if refusal.text.is_empty() => {
             CliError::RefusedWith(refusal.code, format!("refused by the node ({:?})", refusal.code))
         }

@@ -16,6 +16,7 @@ use client_core::sanitize::{for_line, for_terminal};
 use client_native::net::driver::Settings;
 use client_native::net::files::Outbox;
 use wire::limits::{MESSAGES_PER_REPLY_MAX, VIEW_LIMIT_MAX};
+use wire::names::collide;
 use wire::v2::Code;
 use wire::v2::request::Method;
 
@@ -50,10 +51,13 @@ pub(crate) fn run(
     if settings.plaintext_any && settings.link.as_ref().is_some_and(is_readable_by_others) {
         warn("WARNING: without TLS, anybody on the network path can read the password and every message");
     }
-    let open = || Client::open(settings.clone(), timeout);
+    let open = || {
+        let mut client = Client::open(settings.clone(), timeout)?;
+        client.passwords.stdin = secrets.stdin;
+        Ok::<_, CliError>(client)
+    };
     let connected = || {
         let mut client = open()?;
-        client.passwords.stdin = secrets.stdin;
         client.connect()?;
         Ok::<_, CliError>(client)
     };
@@ -335,6 +339,7 @@ fn is_readable_by_others(link: &Link) -> bool {
 
 fn enter(mut client: Client, ask: Command, out: &mut Output) -> Result<(), CliError> {
     let before = client.model.account.as_ref().map(|account| account.user);
+    let chosen_name = if let Command::SignIn(credentials) = &ask { credentials.name.clone() } else { String::new() };
     let signs_up = matches!(ask, Command::SignUp { .. });
     sign_in::log_in(&mut client, ask, out).map_err(|error| match error {
         // A node was reached, so the request may still commit.
@@ -347,6 +352,10 @@ fn enter(mut client: Client, ask: Command, out: &mut Output) -> Result<(), CliEr
         warn(reset_warning(&show::date_and_time(client.model.reset_ms)));
     }
     client.connect()?;
+    if !chosen_name.is_empty() && client.model.account.as_ref().is_some_and(|own| !collide(&chosen_name, &own.username))
+    {
+        warn("--as was ignored: it applies only to a first login whose usual user name is not available");
+    }
     let waiting = client.model.outbox.values().filter(|outgoing| outgoing.needs_confirmation()).count();
     if waiting > 0 {
         warn(format_args!(

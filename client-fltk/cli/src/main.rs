@@ -85,7 +85,7 @@ enum ChatCommand {
         /// Use your account in the organisation's directory
         #[arg(long, requires = "name")]
         directory: bool,
-        /// User name for this chat, if that of the directory is taken
+        /// User name for this chat, if that of the directory is taken. Otherwise it is ignored
         #[arg(long = "as", value_name = "NAME", requires = "directory")]
         own_name: Option<String>,
     },

@@ -80,7 +80,8 @@ fn enrol(client: &mut Client, mut credentials: Box<Credentials>, out: &mut Outpu
         challenge(client.ask(Command::Challenge { url: String::new(), reauthenticate: false })?)?;
     credentials.secret = for_line(&secret).to_string();
     credentials.remove = false;
-    let uri = authenticator_uri("Samira", &credentials);
+    let organisation = if let Answer::About(about) = client.ask(Command::About)? { about.name } else { String::new() };
+    let uri = authenticator_uri(&organisation, &credentials.username, &credentials.secret);
     warn("add this to an authenticator app, and enter its code");
     out.either(
         &json!({ "type": "totp", "secret": secret, "uri": uri }),

@@ -141,6 +141,7 @@ impl Tail<'_> {
         if client_native::platform::is_stdout_closed() {
             return Err(CliError::OutputClosed);
         }
+        client.warn_of_security_events()?;
         client.next_changes(CLOSED_CHECK_INTERVAL)?.iter().try_for_each(|delta| self.print_change(client, delta))
     }
 

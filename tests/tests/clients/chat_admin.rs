@@ -1,8 +1,9 @@
 //! Administration in the `chat` command line, with the real binaries.
 
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use harness::cluster::{bare_command, run_to_end};
+use harness::faults::clock::cluster_with_clocks;
 use harness::wait_until;
 use serde_json::Value;
 
@@ -191,4 +192,53 @@ fn class_joins_reports_and_is_renamed() {
     run(&bob, "room leave abandoned --yes").done();
     run(&ann, "room unarchive abandoned").done();
     run(&ann, "admin owner abandoned eve").done();
+}
+
+#[test]
+fn administrator_sees_how_accounts_log_in_and_resumes_logins() {
+    let (cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
+    cluster.nodes[0].cli_stdout(&["account", "promote", "ann"]);
+    assert_eq!(column(&ann, "admin account list", "account", "method"), ["password", "password"]);
+    assert_eq!(column(&ann, "admin account show bob", "account", "second_factor"), [false]);
+    assert_eq!(column(&ann, "admin health", "health", "paused"), [false]);
+
+    run(&ann, "admin account resume-logins").done();
+    run(&bob, "admin account resume-logins").failed(REFUSED, "administrator");
+    run(&ann, "admin account reset-two-factor bob").failed(USAGE, "logs out all its devices");
+}
+
+#[test]
+fn administrator_without_a_required_second_factor_is_told_how_to_enrol() {
+    let (cluster, [ann]) = signed_up(1, ["ann"]);
+    cluster.nodes[0].cli_stdout(&["account", "promote", "ann"]);
+    cluster.nodes[0].cli_stdout(&["policy", "set", "two-factor", "administrators"]);
+
+    for command in ["admin health", "admin account list", "admin policy set signup closed"] {
+        run(&ann, command).failed(REFUSED, "two-factor on");
+    }
+    run(&ann, "send ann hello").done();
+}
+
+#[test]
+fn reads_and_room_commands_ask_for_a_password_that_is_no_longer_recent() {
+    let (cluster, clocks) = cluster_with_clocks(1);
+    let [ann, bob] = ["ann", "bob"].map(|name| Terminal::new(&cluster, name, 0));
+    run(&ann, "signup ann").done();
+    run(&bob, "signup bob").done();
+    cluster.nodes[0].cli_stdout(&["account", "promote", "ann"]);
+    run(&bob, "room create abandoned").done();
+    run(&bob, "room leave abandoned --yes").done();
+
+    let without_password = |command: &str| {
+        let words = Vec::from_iter(command.split(' '));
+        Ran::of(ann.command(&words).env_remove("SAMIRA_PASSWORD").stdin(Stdio::null()))
+    };
+    for (hours, command) in [(1, "admin reports"), (2, "room unarchive abandoned")] {
+        clocks[0].move_by(hours * 3600);
+        without_password("admin account list").done();
+        without_password(command).failed(USAGE, "--password-stdin");
+        without_password(&format!("--password-stdin {command}")).failed(USAGE, "no password on standard input");
+        run(&ann, command).done();
+        without_password("admin reports").done();
+    }
 }

@@ -164,7 +164,13 @@ fn health(client: &mut Client, out: &mut Output) -> Result<(), CliError> {
         lines.push("problem: the cluster has no majority, so writes fail".to_owned());
     }
     lines.extend(health.problems.iter().map(|problem| format!("problem: {}", for_line(problem))));
-    let value = json!({"type": "health", "nodes": nodes, "problems": health.problems, "stale": health.stale});
+    if health.paused {
+        lines.push(format!("some logins are paused: `{CHAT} admin account resume-logins` ends that"));
+    }
+    let value = json!({
+        "type": "health", "nodes": nodes, "problems": health.problems, "stale": health.stale,
+        "reports": health.count, "paused": health.paused,
+    });
     out.either(&value, &lines.join("\n"));
     Ok(())
 }
