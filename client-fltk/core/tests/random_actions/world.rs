@@ -332,7 +332,8 @@ impl World {
             match output {
                 Output::Command(ticket, command) => {
                     self.note(|| format!("    > {} {}", ticket.0, describe_command(&command)));
-                    self.replies.handle_command(ticket, cause);
+                    let place = self.layout().place.clone();
+                    self.replies.handle_command(ticket, &command, cause, place);
                     self.lists.handle_command(ticket, &command);
                     self.record(logins::check_command(&command, &self.ended));
                     let result = self.intents.check_command(&command, &self.driver);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use client_core::command::Ticket;
+use client_core::command::{Command, Ticket};
 
 use super::{Invariant, Violation};
 use crate::driver::Cause;
@@ -21,6 +21,8 @@ pub(crate) struct Replies {
     now: Moment,
     /// When the user did what has led to each command.
     origins: BTreeMap<Ticket, Moment>,
+    /// Each write, with the place where the user has made it.
+    writes: Vec<(Command, Place)>,
     /// When the user opened the last link.
     link: Option<Moment>,
     /// True from choosing a field or typing until Enter or a click.
@@ -48,12 +50,21 @@ impl Replies {
         }
     }
 
-    /// Notes a command. One that follows from a reply continues the request of that reply.
-    pub(crate) fn handle_command(&mut self, ticket: Ticket, cause: Cause) {
-        let origin = match cause {
+    /// Notes a command that was sent while `place` is shown. One that follows from a reply continues the request of that reply.
+    pub(crate) fn handle_command(&mut self, ticket: Ticket, command: &Command, cause: Cause, place: Place) {
+        let mut origin = match cause {
             Cause::Command(earlier) => self.origins[&earlier].clone(),
             Cause::Sync | Cause::Elsewhere => self.now.clone(),
         };
+        if matches!(command, Command::Write(_)) {
+            // A write that is sent again after the password still belongs to its form, and not to the prompt.
+            let first = self.writes.iter().rfind(|(earlier, _)| earlier == command);
+            if let (Cause::Command(_), Some((_, first_place))) = (cause, first) {
+                origin.place.clone_from(first_place);
+                self.now.place = place;
+            }
+            self.writes.push((command.clone(), origin.place.clone()));
+        }
         self.origins.insert(ticket, origin);
     }
 
