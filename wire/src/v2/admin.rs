@@ -149,8 +149,11 @@ messages! {
 impl OwnedAccountInfo {
     /// Whether the owner has another name in the directory or at the provider than in the chat.
     pub fn has_other_name_at_source(&self) -> bool {
-        // Names that merely look alike must count as different, so only the case is ignored.
-        !self.name.is_empty() && self.name.to_lowercase() != self.person.username.to_lowercase()
+        // Names that merely look alike must count as different, so only the case and a provider's domain are ignored.
+        let at_source = self.name.to_lowercase();
+        let in_chat = self.person.username.to_lowercase();
+        let without_domain = at_source.split('@').next().unwrap_or_default();
+        !at_source.is_empty() && at_source != in_chat && without_domain != in_chat
     }
 }
 

@@ -10,11 +10,12 @@ use fastrand::Rng;
 use serde_json::json;
 use sign_in::totp::Secret;
 use wire::v2::Request;
+use wire::v2::admin::AdminAct;
 use wire::v2::request::{Method, Nothing, SignIn};
 
 use super::lifecycle::{check, enter, is_served, next_node};
 use crate::plan::pick;
-use crate::servers;
+use crate::{servers, watch};
 
 pub(crate) fn visit(address: SocketAddr, rng: &mut Rng) -> Result<()> {
     let (username, password, secret) =
@@ -40,10 +41,11 @@ pub(crate) fn visit(address: SocketAddr, rng: &mut Rng) -> Result<()> {
     }
 
     // There is no directory here, so unlinking must change nothing.
-    for step in ["unlink", "reset-second-factor"] {
-        let request = json!({ "command": "manage", "action": "sign-in", "request": { step: username } });
-        ensure!(pick(rng, &servers::all()).ask(request)?["failure"].is_null(), "the outcome is unknown");
-    }
+    let unlink = json!({ "command": "manage", "action": "sign-in", "request": { "unlink": username } });
+    ensure!(pick(rng, &servers::all()).ask(unlink)?["failure"].is_null(), "the outcome is unknown");
+    let user = watch::rooms().users[username];
+    let act = AdminAct::ResetSecondFactor.number();
+    pick(rng, &servers::all()).ask(json!({ "command": "manage", "action": "administer", "act": act, "user": user }))?;
     check(!is_served(owner), "a reset of the second factor logs all devices out");
     enter(next_node(rng)?, login(username, password)).map(drop)
 }
