@@ -51,7 +51,7 @@ test("guessing at OpenLDAP", async (t) => {
   await t.test("no reply shows which names exist, and no unchecked password is called wrong", async (t) => {
     await bind(t, node, "ann", { from: HOME });
     const replies = async (name) => {
-      const spellings = [name, name.toUpperCase(), ` ${name}`, `SCHOOL\\${name}`, `${name}  `];
+      const spellings = [name, `${name}@nowhere`, ` ${name.toUpperCase()}`, `SCHOOL\\${name}`, `${name}  `];
       const texts = [];
       for (const [at, spelling] of spellings.entries()) {
         const { code, text } = await guess(t, node, spelling, { from: at < 3 ? CAFE : HOME });
@@ -117,8 +117,8 @@ test("following OpenLDAP", async (t) => {
     for (const name of ["bob", "BOB", "ｂｏｂ"]) await assert.rejects(bind(t, node, "eve", { name }), /name/);
     assert.equal((await bind(t, node, "eve", { name: "evelyn" })).username, "evelyn");
     assert.equal((await bind(t, node, "bob")).username, "bob");
-    assert.match(await audit(), /evelyn logged in for the first time, as eve/);
-    assert.match(JSON.stringify(await account(node, "evelyn")), /"eve"/);
+    assert.match(await audit(), /evelyn logged in for the first time, with the organisation account eve/);
+    assert.equal((await account(node, "evelyn")).source_name, "eve");
   });
 
   await t.test("locked and expired accounts lose their sessions, and return", async (t) => {
@@ -136,7 +136,7 @@ test("following OpenLDAP", async (t) => {
   await t.test("a lockout that somebody has caused at the directory logs nobody out", async (t) => {
     const session = await bind(t, node, "fay");
     for (let count = 0; count < 8; count++) await run("ldapwhoami", ["-x", "-H", "ldap://127.0.0.1", "-D", `uid=fay,${BASE}`, "-w", "guess"]).catch(() => {});
-    await assert.rejects(bind(t, node, "fay"), /may have locked this account/);
+    await assert.rejects(bind(t, node, "fay", { device: session.device }), /may have locked this account/);
     await sync();
     await session.send("fay", "still here");
   });
@@ -149,7 +149,7 @@ test("following OpenLDAP", async (t) => {
     await slapd.modify(`dn: uid=gus,${BASE}\nchangetype: modrdn\nnewrdn: uid=gdahl\ndeleteoldrdn: 1`);
     await sync();
     const renamed = await account(node, "gdahl");
-    assert.deepEqual([renamed.user, renamed.nickname], [user, "Gustav Dahl"]);
+    assert.deepEqual([renamed.user_id, renamed.nickname], [user, "Gustav Dahl"]);
   });
 
   await t.test("the search may be anonymous, or use a client certificate", async (t) => {
@@ -201,7 +201,7 @@ test("Samba", { skip: !/4294967295/.test(await readFile("/proc/self/uid_map")) &
     const [bob, cy] = [await bind(t, node, "bob"), await bind(t, node, "cy")];
     await samba.tool("user", "setexpiry", "bob", "--days=0");
     for (let count = 0; count < 5; count++) await bindDirectly("cy", "guess").catch(() => {});
-    await assert.rejects(bind(t, node, "cy"), /may have locked this account/);
+    await assert.rejects(bind(t, node, "cy", { device: cy.device }), /may have locked this account/);
 
     await node.command("sign-in", "ldap", "sync", "--yes");
     await assert.rejects(bob.ask("devices"));

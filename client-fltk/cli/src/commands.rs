@@ -558,7 +558,7 @@ fn conversations(mut client: Client, out: &mut Output) -> Result<(), CliError> {
             _ if let count @ 1.. = model.mention_count(id) => format!(" ({} unread, @{count})", model.unread_label(id)),
             _ => format!(" ({} unread)", model.unread_label(id)),
         };
-        let newest = found.newest().map_or_else(String::new, |newest| match found.room {
+        let newest = model.newest_shown(found).map_or_else(String::new, |newest| match found.room {
             Some(_) if model.is_collapsed(id, newest) => format!("  [{BLOCKED_MESSAGE}]"),
             Some(_) => {
                 format!("  {}: {}", show::quoted(&for_line(&model.name(newest.sender))), beginning(&newest.text))

@@ -177,7 +177,7 @@ fn object(account: &Account) -> Value {
         devices,
         webhooks,
         method,
-        name,
+        source_name,
         second_factor,
         paused,
     } = account;
@@ -185,7 +185,7 @@ fn object(account: &Account) -> Value {
         "type": "account", "user_id": person.user, "username": person.username, "nickname": person.nickname,
         "bot": person.bot, "admin": admin, "suspended": suspended, "created_ms": created_ms, "seen_ms": seen_ms,
         "devices": devices, "webhooks": webhooks, "method": method_name(*method),
-        "source_name": (!name.is_empty()).then_some(name), "second_factor": second_factor, "paused": paused,
+        "source_name": (!source_name.is_empty()).then_some(source_name), "second_factor": second_factor, "paused": paused,
     })
 }
 
@@ -202,7 +202,7 @@ fn method_name(number: u64) -> &'static str {
 fn login_cell(account: &Account) -> String {
     let mut cell = if account.person.bot { "token" } else { method_name(account.method) }.to_owned();
     if account.has_other_name_at_source() {
-        cell += &format!(" as \"{}\" (differs)", account.name);
+        cell += &format!(" as \"{}\" (differs)", account.source_name);
     }
     if account.second_factor {
         cell += ", two-factor";
@@ -245,10 +245,11 @@ mod tests {
     #[test]
     fn login_cell_marks_another_name_in_the_directory() {
         let person = OwnedPerson { username: "bob".into(), ..OwnedPerson::default() };
-        let bob = Account { person, method: Method::Directory.number(), name: "Bob".into(), ..Account::default() };
+        let bob =
+            Account { person, method: Method::Directory.number(), source_name: "Bob".into(), ..Account::default() };
         assert_eq!(login_cell(&bob), "directory");
 
-        let other = Account { name: "rsmith".into(), second_factor: true, paused: true, ..bob };
+        let other = Account { source_name: "rsmith".into(), second_factor: true, paused: true, ..bob };
         assert_eq!(login_cell(&other), "directory as \"rsmith\" (differs), two-factor, paused");
         assert_eq!(object(&other)["source_name"], "rsmith");
     }

@@ -4,7 +4,10 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
 use wire::limits::RECENT_PASSWORD_MS;
+
+use crate::credential::StoredCredential;
 
 /// Number of consecutive wrong codes after which TOTP logins are locked for a while.
 const FAILURES_MAX: u32 = 5;
@@ -34,11 +37,47 @@ pub const WINDOW_MS: u64 = 30 * 60 * 1000;
 /// Number of networks that are remembered for each person in the directory.
 pub const KNOWN_NETWORKS_MAX: u32 = 8;
 
+/// Whose directory password an attempt tries. Attempts count together if they have the same name or the same person.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Target<'a> {
+    /// The first 20 bits of the SHA-256 of the typed name. So few bits bound the number of rows, and reveal little if
+    /// somebody has typed their password in place of their name.
+    pub name: u32,
+    /// The person whom the name has found in the directory, if any. They need not have an account yet.
+    #[serde(borrow)]
+    pub person: Option<StoredCredential<&'a str>>,
+}
+
+impl<'a> Target<'a> {
+    /// Makes the target for a typed `name`, which must be free of the differences that a directory ignores.
+    pub fn new(name: &str, person: Option<StoredCredential<&'a str>>) -> Target<'a> {
+        let digest = Sha256::digest(name);
+        Target { name: u32::from_be_bytes([digest[0], digest[1], digest[2], digest[3]]) >> 12, person }
+    }
+
+    pub(crate) fn is_bounded(self) -> bool {
+        self.person.is_none_or(|identity| identity.is_external() && identity.is_bounded())
+    }
+}
+
+/// Selects failed directory logins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub enum FailureFilter<'a> {
+    /// Those that count against this target.
+    Target(Target<'a>),
+    /// Those for this person, and for all names by which they have been tried.
+    Person(StoredCredential<&'a str>),
+    /// All of them.
+    All,
+}
+
 /// An attempt at a directory password that has failed, or whose result is not known yet.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct FailedLogin {
     /// The client's IPv4 address or IPv6 prefix.
     pub network: String,
+    /// Id of the logged-in device on which the password was to be confirmed; `None` for a login.
+    pub session: Option<u64>,
     /// Time of the attempt in milliseconds since 1970.
     pub time_ms: u64,
 }

@@ -21,7 +21,7 @@ use crate::credential::StoredCredential;
 use crate::file::File;
 use crate::message::Details;
 use crate::room::{Membership, Notice, Room, Webhook, WebhookFilter};
-use crate::sign_in::{FailedLogin, RepeatedFailures, SecondFactor, SourceNames};
+use crate::sign_in::{FailedLogin, RepeatedFailures, SecondFactor, SourceNames, Target};
 
 /// Lookups that both the rules and queries need. They return an error only if storage fails.
 pub trait Lookup {
@@ -49,9 +49,8 @@ pub trait Lookup {
     /// Id of the imported account that is reserved for the person whom the directory knows by `key`.
     fn user_reserved(&self, key: &str) -> Result<Option<u64>, Self::Error>;
 
-    /// The failed directory logins that count against `target` at `now_ms`, oldest first. See
-    /// [`crate::features::guesses::Target::key`].
-    fn failed_logins(&self, target: &str, now_ms: u64) -> Result<Vec<FailedLogin>, Self::Error>;
+    /// The failed directory logins that count against `target` at `now_ms`, oldest first.
+    fn failed_logins(&self, target: Target<'_>, now_ms: u64) -> Result<Vec<FailedLogin>, Self::Error>;
 
     /// The repeated failures from `network` that count at `now_ms`.
     fn repeated_failures(&self, network: &str, now_ms: u64) -> Result<RepeatedFailures, Self::Error>;

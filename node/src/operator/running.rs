@@ -184,6 +184,7 @@ fn set_log_filter(filter: String) -> Result<Logged, FilterError> {
 
 impl RunningNode {
     async fn status(&self) -> Result<Status, StatusError> {
+        let source_warnings = self.managed.source_warnings().await;
         let leadership = &self.consensus.leadership;
         let (role, term) = leadership.role();
         let leader = leadership.leader();
@@ -257,7 +258,7 @@ impl RunningNode {
                 .chain(self.records.unreadable().iter().map(ToString::to_string))
                 .chain(self.web.warnings())
                 .chain(self.push.warnings())
-                .chain(self.managed.source_warnings())
+                .chain(source_warnings)
                 .chain(settings_warnings)
                 .chain(self.schedule.as_ref().and_then(|schedule| schedule.status().warning()))
                 .chain(self.schedule.as_ref().and_then(Schedule::passphrase_warning))

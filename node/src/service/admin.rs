@@ -33,6 +33,7 @@ use super::v2::render;
 use super::{LoginFailureCounts, RealCluster};
 use crate::cluster_records::RecordId;
 use crate::service::auth::codes::random_code;
+use crate::service::auth::sources::{Source, guessing_warning};
 
 /// Maximum number of rows in one page of a list. It keeps an answer far below the admin socket's size limit.
 const PAGE_ROWS_MAX: usize = 1000;
@@ -51,9 +52,18 @@ impl AdminHandle {
         self.0.login_throttle.counts()
     }
 
-    /// Returns warnings about recent failures of the LDAP directory and the OpenID Connect provider.
-    pub(crate) fn source_warnings(&self) -> Vec<String> {
-        self.0.cluster.sources.warnings()
+    /// Returns warnings about recent failures of the LDAP directory and the OpenID Connect provider, and about
+    /// networks that are guessing directory passwords.
+    pub(crate) async fn source_warnings(&self) -> Vec<String> {
+        let sources = &self.0.cluster.sources;
+        let mut warnings = sources.warnings();
+        if sources.is_configured(Source::Directory) {
+            let now_ms = self.0.cluster.now_ms();
+            // The rest of the status is needed most when queries fail.
+            let guessing = self.0.queries.run(move |reader| reader.guessing_networks(now_ms)).await.unwrap_or_default();
+            warnings.extend(guessing.iter().map(guessing_warning));
+        }
+        warnings
     }
 
     /// Replaces the rate limits for clients, after the configuration has been reloaded.

@@ -29,7 +29,7 @@ use std::sync::Arc;
 
 use chat_state::admin::Invitation;
 use chat_state::credential::StoredCredential;
-use chat_state::sign_in::{FailedLogin, RepeatedFailures, SecondFactor, SourceNames};
+use chat_state::sign_in::{FailedLogin, RepeatedFailures, SecondFactor, SourceNames, Target};
 use chat_state::state::{Conversation, Lookup, User};
 use rusqlite::{Connection, params};
 use wire::replication::entry::LogId;
@@ -413,7 +413,7 @@ impl Lookup for StateReader {
         Ok(super::tables::sign_in::user_reserved(&self.connection, key)?)
     }
 
-    fn failed_logins(&self, target: &str, now_ms: u64) -> Result<Vec<FailedLogin>, QueryError> {
+    fn failed_logins(&self, target: Target<'_>, now_ms: u64) -> Result<Vec<FailedLogin>, QueryError> {
         Ok(super::tables::sign_in::failed_logins(&self.connection, target, now_ms)?)
     }
 

@@ -4,20 +4,23 @@
 
 -- Attempts at directory passwords that have failed, or whose result is not known yet.
 CREATE TABLE failed_logins (
-    -- The person's identity as in `users.password_hash`, or a short digest of a name that the directory does not know.
-    target    TEXT    NOT NULL,
-    -- 0 for the first attempt since the count was last reset.
-    position  INTEGER NOT NULL,
-    -- IPv4 address or IPv6 prefix of the client.
-    network   TEXT    NOT NULL,
-    time_ms   INTEGER NOT NULL,
+    id         INTEGER PRIMARY KEY,
+    -- A `chat_state::sign_in::Target`. The person is as in `users.password_hash`, and NULL for an unknown name.
+    name       INTEGER NOT NULL,
+    person     TEXT,
+    -- A `chat_state::sign_in::FailedLogin`.
+    network    TEXT    NOT NULL,
+    session    INTEGER,
+    time_ms    INTEGER NOT NULL,
     -- Time of the target's newest attempt. All its rows expire together, as the count of a directory does.
-    last_ms   INTEGER NOT NULL,
+    last_ms    INTEGER NOT NULL,
+    is_repeat  INTEGER NOT NULL,
     -- 1 if no attempt is left for strangers after this one.
-    pauses    INTEGER NOT NULL,
-    PRIMARY KEY (target, position)
-) WITHOUT ROWID;
-CREATE INDEX failed_logins_by_network ON failed_logins (network, position);
+    pauses     INTEGER NOT NULL
+);
+CREATE INDEX failed_logins_by_name ON failed_logins (name);
+CREATE INDEX failed_logins_by_person ON failed_logins (person) WHERE person IS NOT NULL;
+CREATE INDEX failed_logins_by_network ON failed_logins (network, is_repeat, last_ms);
 CREATE INDEX failed_logins_by_age ON failed_logins (last_ms);
 
 -- The last few networks from which the directory has accepted a person's password.

@@ -1206,7 +1206,7 @@ pub struct AccountInfo {
     #[prost(uint64, tag = "8")]
     pub method: u64,
     #[prost(string, tag = "9")]
-    pub name: ::prost::alloc::string::String,
+    pub source_name: ::prost::alloc::string::String,
     #[prost(bool, tag = "10")]
     pub second_factor: bool,
     #[prost(bool, tag = "11")]
@@ -1471,7 +1471,7 @@ pub struct Health {
     #[prost(bool, tag = "3")]
     pub stale: bool,
     #[prost(uint64, tag = "4")]
-    pub count: u64,
+    pub open_reports: u64,
     #[prost(bool, tag = "5")]
     pub paused: bool,
 }

@@ -11,7 +11,7 @@ use chat_state::op::EncodedOp;
 use chat_state::push::Subscription;
 use chat_state::resolve::Chat;
 use chat_state::room::Notice;
-use chat_state::sign_in::SourceNames;
+use chat_state::sign_in::{SourceNames, Target};
 use chat_state::state::NameKeys;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -112,6 +112,7 @@ fn ops_match_the_goldens() {
     let with_files =
         Item::Message { message: Message { details, ..Message::new(9, 2, 300, "hello") }, hashes: vec![HASH; 2] };
     let identity = StoredCredential::Directory("0a0b");
+    let target = Target::new("alice", Some(identity));
     let names = SourceNames { login: "alice@example.org".into(), username: "alice".into(), nickname: "Al".into() };
     goldens! {
             signup: signup,
@@ -131,9 +132,9 @@ fn ops_match_the_goldens() {
         reset_second_factor: ResetSecondFactor(300),
         external: External::Link(300, StoredCredential::Directory("0a0b")),
         restore_access: RestoreAccess::ResumeLogins(300),
-        count_attempt: CountAttempt { target: guesses::Target::Person(identity), network: "192.0.2.7", familiarity: guesses::Familiarity::Network, budget: 5 },
-        count_attempt_unknown: CountAttempt { target: guesses::Target::unknown("nobody"), network: "192.0.2.7", familiarity: guesses::Familiarity::Stranger, budget: 5 },
-        accept_attempt: AcceptAttempt { identity, network: "192.0.2.7" },
+        count_attempt: CountAttempt { target, network: "192.0.2.7", familiarity: guesses::Familiarity::Network, budget: 5 },
+        count_attempt_unknown: CountAttempt { target: Target::new("nobody", None), network: "192.0.2.7", familiarity: guesses::Familiarity::Stranger, budget: 5 },
+        accept_attempt: AcceptAttempt { target, network: "192.0.2.7" },
         follow_source: FollowSource { identity, names, username_keys: signup.keys, nickname_search: "al", signup: None },
         reserve_for_directory: ReserveForDirectory { user: 300, key: "alice" },
         claim_reservation: ClaimReservation { key: "alice", identity },

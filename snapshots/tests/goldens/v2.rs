@@ -459,7 +459,7 @@ fn admin_replies() -> Vec<Reply<'static>> {
         seen_ms: NOON_MS,
         devices: 2,
         method: 1,
-        name: "asmith",
+        source_name: "asmith",
         second_factor: true,
         paused: true,
     };
@@ -542,7 +542,7 @@ fn admin_replies() -> Vec<Reply<'static>> {
             ]),
             problems: list(["node2 is unreachable"]),
             stale: true,
-            count: 3,
+            open_reports: 3,
             paused: true,
         }),
     ]

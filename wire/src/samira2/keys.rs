@@ -293,6 +293,8 @@ pub const KEYS: &[&str] = &[
     "directory",
     "provider",
     "two_factor",
+    "source_name",
+    "open_reports",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

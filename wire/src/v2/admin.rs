@@ -29,7 +29,7 @@ messages! {
         method: u64,
         /// The person's name in the directory or at the provider, which may differ from their user name. Empty for a
         /// local account, and until the name is known.
-        name: &'a str => public,
+        source_name: &'a str => public,
         /// Whether the account has a second factor.
         second_factor: bool,
         /// Whether logins on new devices are paused, because of wrong directory passwords. See
@@ -150,7 +150,7 @@ impl OwnedAccountInfo {
     /// Whether the owner has another name in the directory or at the provider than in the chat.
     pub fn has_other_name_at_source(&self) -> bool {
         // Names that merely look alike must count as different, so only the case and a provider's domain are ignored.
-        let at_source = self.name.to_lowercase();
+        let at_source = self.source_name.to_lowercase();
         let in_chat = self.person.username.to_lowercase();
         let without_domain = at_source.split('@').next().unwrap_or_default();
         !at_source.is_empty() && at_source != in_chat && without_domain != in_chat
@@ -493,9 +493,11 @@ impl fmt::Display for AuditEntry<'_> {
             AdminAct::RemoveSecondFactor => write!(f, "{by} turned off their two-factor authentication"),
             AdminAct::ResumeLogins if user.is_empty() => write!(f, "{by} resumed all paused logins"),
             AdminAct::ResumeLogins => write!(f, "{by} resumed the logins of {user}"),
-            AdminAct::Provision => write!(f, "{user} logged in for the first time, as {room} of the organisation"),
+            AdminAct::Provision => {
+                write!(f, "{user} logged in for the first time, with the organisation account {}", self.name)
+            }
             AdminAct::RenameAtSource => {
-                write!(f, "{user} was renamed in the organisation, and is no longer {room} there")
+                write!(f, "The organisation account of {user} was renamed from {}", self.name)
             }
             AdminAct::LeaveDirectory => write!(f, "{user} left the directory or was locked there, and was suspended"),
             AdminAct::ReturnToDirectory => write!(f, "{user} is in the directory again, and no longer suspended"),

@@ -411,7 +411,7 @@ messages! {
         /// Whether no majority answers.
         stale: bool,
         /// Number of open reports that this administrator may read.
-        count: u64,
+        open_reports: u64,
         /// Whether some directory logins are paused, which
         /// [`AdminAct::ResumeLogins`](super::admin::AdminAct::ResumeLogins) ends.
         paused: bool,

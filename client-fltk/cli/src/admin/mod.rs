@@ -169,7 +169,7 @@ fn health(client: &mut Client, out: &mut Output) -> Result<(), CliError> {
     }
     let value = json!({
         "type": "health", "nodes": nodes, "problems": health.problems, "stale": health.stale,
-        "reports": health.count, "paused": health.paused,
+        "reports": health.open_reports, "paused": health.paused,
     });
     out.either(&value, &lines.join("\n"));
     Ok(())

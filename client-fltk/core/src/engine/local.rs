@@ -104,22 +104,19 @@ impl Local {
             Delta::Wipe | Delta::OrphanHistory => self.unnamed.clear(),
             _ => {}
         }
-        let own_event = self.own_security_event(&delta);
+        let changed_event = security_event_in(&delta);
         self.deltas.push(delta);
-        if let Some(record) = own_event {
-            self.dismiss_warning(record.key, record.value);
+        if let Some(event) = changed_event {
+            self.dismiss_if_own(event);
         }
     }
 
-    /// Returns the record in `delta` if it has the time of a [`SecurityEvent`] that this device has caused.
-    fn own_security_event(&self, delta: &Delta) -> Option<Record> {
-        let Delta::Record(record) = delta else { return None };
-        if record.table != SecurityEvent::TIMES {
-            return None;
+    /// Ends the warning about the [`SecurityEvent`] with this number, if this device has caused it.
+    fn dismiss_if_own(&mut self, event: u64) {
+        let device = self.model.records.get(SecurityEvent::DEVICES, event);
+        if device != 0 && [self.identity.device, self.identity.former_device].contains(&device) {
+            self.dismiss_warning(event, self.model.records.get(SecurityEvent::TIMES, event));
         }
-        let device = self.model.records.get(SecurityEvent::DEVICES, record.key);
-        let is_own = device != 0 && [self.identity.device, self.identity.former_device].contains(&device);
-        is_own.then(|| record.clone())
     }
 
     /// Ends the warning about the [`SecurityEvent`] with this number and time.
@@ -384,6 +381,11 @@ impl Local {
     }
 }
 
+/// Returns the number of the [`SecurityEvent`] whose time or device `delta` changes.
+fn security_event_in(delta: &Delta) -> Option<u64> {
+    let Delta::Record(Record { table, key, .. }) = delta else { return None };
+    [SecurityEvent::TIMES, SecurityEvent::DEVICES].contains(&table.as_str()).then_some(*key)
+}
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;

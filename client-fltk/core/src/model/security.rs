@@ -31,7 +31,7 @@ impl SecurityWarning {
     pub fn describe(self, date: &str) -> String {
         match self.event {
             SecurityEvent::WrongCode => format!("Somebody entered your password, but a wrong code, on {date}."),
-            SecurityEvent::FactorEnrolled => format!("Two-factor authentication was turned on on {date}."),
+            SecurityEvent::FactorEnrolled => format!("On {date}, two-factor authentication was turned on."),
             SecurityEvent::FactorRemoved | SecurityEvent::FactorReset => {
                 format!("Two-factor authentication was turned off on {date}.")
             }

@@ -106,7 +106,7 @@ pub(super) fn add_account<S: State>(
 }
 
 /// Replaces the credential of an account with an external identity, and logs out all devices of the account.
-pub(super) fn link<S: State>(
+fn link<S: State>(
     state: &mut S,
     at: Context,
     user: u64,
@@ -118,7 +118,16 @@ pub(super) fn link<S: State>(
     require(!live(state, user)?.flags.bot, AdminRefusal::IsBot)?;
     // One administrator must still be able to log in while the directory or provider is down.
     require(local_admins(state)? != [user], AdminRefusal::LastLocalAdmin)?;
+    set_identity(state, at, user, identity)
+}
 
+/// Does the work of [`link`] without its checks. No account may have `identity` yet.
+pub(super) fn set_identity<S: State>(
+    state: &mut S,
+    at: Context,
+    user: u64,
+    identity: StoredCredential<&str>,
+) -> Result<(), Rejection<S::Error>> {
     // An OpenID Connect provider checks second factors itself.
     if identity.method() == Method::Provider {
         state.write(&Change::SecondFactorSet(user, None))?;

@@ -10,17 +10,16 @@
 //! * A network that has failed repeatedly for many people may repeat an attempt only every [`REPEAT_INTERVAL_MS`]. The
 //!   first attempt for a person is never delayed, because a whole school may share the guesser's address.
 //!
-//! Names that the directory does not know are counted in the same way, so the replies do not reveal which names exist.
+//! An attempt counts against the typed name as well as against the person whom it finds. Names that the directory does not
+//! know are therefore paused in the same way, and the replies do not reveal which names exist.
 
 use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
 use wire::replication::command::{AdminRefusal, Outcome};
 use wire::replication::op::Auth;
 
-use crate::credential::StoredCredential;
 use crate::op::{Cost, Op};
 use crate::rule::{Context, RuleResult, refuse};
-use crate::sign_in::{FailedLogin, WINDOW_MS};
+use crate::sign_in::{FailedLogin, FailureFilter, Target, WINDOW_MS};
 use crate::state::{Change, Lookup, Rows, State};
 
 /// Number of repeated failures that a network may have before it is throttled.
@@ -32,33 +31,8 @@ const REPEAT_INTERVAL_MS: u64 = 10_000;
 /// Maximum length of a network in text form. An IPv6 prefix takes at most 24 bytes.
 const NETWORK_BYTES_MAX: usize = 48;
 
-/// Whose budget an attempt uses.
-#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Target<'a> {
-    /// A person in the directory, who need not have an account yet.
-    Person(#[serde(borrow)] StoredCredential<&'a str>),
-    /// A name that the directory does not know; see [`Target::unknown`].
-    Unknown(u32),
-}
-
-impl Target<'_> {
-    /// The target for a name that the directory does not know.
-    ///
-    /// It keeps only 20 bits of the name's digest. That bounds the number of rows, and reveals little if somebody has
-    /// typed their password in place of their name.
-    pub fn unknown(name: &str) -> Target<'static> {
-        let digest = Sha256::digest(name);
-        Target::Unknown(u32::from_be_bytes([0, digest[0] & 0x0f, digest[1], digest[2]]))
-    }
-
-    /// The text under which the failures are stored. For a person it equals the credential of their account.
-    pub fn key(self) -> String {
-        match self {
-            Target::Person(identity) => identity.encode(),
-            Target::Unknown(digest) => format!("unknown {digest}"),
-        }
-    }
-}
+/// Time within which a counted attempt normally has its result.
+const RESULT_MS: u64 = 2000;
 
 /// What connects an attempt with earlier logins of the same person.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,18 +43,20 @@ pub enum Familiarity {
     Network,
     /// The client knows the random id of a device on which the person is or was logged in.
     Device,
+    /// The person is logged in on the device with this id, and confirms their password there.
+    Session(u64),
 }
 
 impl Familiarity {
     /// How many attempts of a `budget` may have failed before this one is refused. Of the default budget of five, a
     /// stranger gets three, a known network the fourth, and a known device the fifth.
-    fn share(self, budget: u8) -> usize {
+    fn attempts_max(self, budget: u8) -> usize {
         let budget = usize::from(budget);
         let for_strangers = budget.saturating_sub(2).max(budget.div_ceil(2));
         match self {
             Familiarity::Stranger => for_strangers,
             Familiarity::Network => budget.min(for_strangers + 1),
-            Familiarity::Device => budget,
+            Familiarity::Device | Familiarity::Session(_) => budget,
         }
     }
 }
@@ -107,9 +83,16 @@ pub enum Verdict {
     Check,
     /// The password may be checked with a reserved attempt. If it is wrong, the client gets the refusal that a stranger
     /// would get. Otherwise anybody on a known network could tell that the name exists.
-    CheckOrRefuse(AdminRefusal),
+    CheckButHideFailure(AdminRefusal),
     /// The password must not be checked.
     Refuse(AdminRefusal),
+}
+
+/// Whether a refusal may be due only to attempts that have no result yet, so that the node should wait and ask again.
+///
+/// After an attack, every login of a class is a repeated attempt. Each counts as failed until the directory has answered.
+pub fn may_end_soon(refusal: &AdminRefusal) -> bool {
+    matches!(*refusal, AdminRefusal::NetworkThrottled { retry_ms } if retry_ms > REPEAT_INTERVAL_MS - RESULT_MS)
 }
 
 impl CountAttempt<'_> {
@@ -119,32 +102,41 @@ impl CountAttempt<'_> {
     /// # Errors
     /// The error of storage.
     pub fn verdict<L: Lookup>(&self, rows: &L, now_ms: u64) -> Result<Verdict, L::Error> {
-        let failures = rows.failed_logins(&self.target.key(), now_ms)?;
-        if failures.is_empty() {
-            return Ok(Verdict::Check);
-        }
+        let failures = rows.failed_logins(self.target, now_ms)?;
         let pause = self.pause_for_strangers(&failures, now_ms);
-        if self.familiarity == Familiarity::Device {
-            let has_attempt = failures.len() < Familiarity::Device.share(self.budget);
-            return Ok(pause.filter(|_| !has_attempt).map_or(Verdict::Check, Verdict::Refuse));
+        let is_within_budget = failures.len() < self.familiarity.attempts_max(self.budget);
+
+        let has_reserved_attempt = match self.familiarity {
+            Familiarity::Stranger => false,
+            // The guesser may be on a network that the person uses too. That network has had its share then.
+            Familiarity::Network => is_within_budget && failures.iter().all(|failure| failure.network != self.network),
+            Familiarity::Device => is_within_budget,
+            // No guesser can take this attempt, so an administrator can always confirm their password and end the pause.
+            Familiarity::Session(id) => is_within_budget || failures.iter().all(|failure| failure.session != Some(id)),
+        };
+        if matches!(self.familiarity, Familiarity::Device | Familiarity::Session(_)) {
+            return Ok(match pause {
+                Some(pause) if !has_reserved_attempt => Verdict::Refuse(pause),
+                Some(_) | None => Verdict::Check,
+            });
         }
 
-        let throttle = self.throttle(rows, now_ms)?;
-        let Some(pause) = pause else { return Ok(throttle.map_or(Verdict::Check, Verdict::Refuse)) };
-        // The guesser may be on a network that the person uses too. That network has had its share then.
-        let has_failed_here = failures.iter().any(|failure| failure.network == self.network);
-        let has_reserved_attempt = failures.len() < self.familiarity.share(self.budget);
-        if has_reserved_attempt && !has_failed_here && throttle.is_none() {
-            return Ok(Verdict::CheckOrRefuse(pause));
-        }
-        Ok(Verdict::Refuse(pause))
+        let throttle = if failures.is_empty() { None } else { self.throttle(rows, now_ms)? };
+        Ok(match (pause, throttle) {
+            (None, None) => Verdict::Check,
+            (Some(pause), None) if has_reserved_attempt => Verdict::CheckButHideFailure(pause),
+            (Some(refusal), _) | (None, Some(refusal)) => Verdict::Refuse(refusal),
+        })
     }
 
     /// The refusal that a stranger gets, if the strangers' share of the budget is used up.
     fn pause_for_strangers(&self, failures: &[FailedLogin], now_ms: u64) -> Option<AdminRefusal> {
-        let last_of_share = failures.get(Familiarity::Stranger.share(self.budget).saturating_sub(1))?;
-        let until_ms = last_of_share.time_ms.saturating_add(WINDOW_MS);
-        Some(AdminRefusal::LoginPaused { retry_ms: until_ms.saturating_sub(now_ms).min(WINDOW_MS) })
+        // The wait is counted from the strangers' last attempt for as long as that is possible. A wait that has started
+        // again would show that a reserved attempt was made, and so that the name exists.
+        let pausing = failures.get(Familiarity::Stranger.attempts_max(self.budget).saturating_sub(1)..)?;
+        let waits_ms = pausing.iter().map(|failure| failure.time_ms.saturating_add(WINDOW_MS).saturating_sub(now_ms));
+        let retry_ms = waits_ms.reduce(|first, next| if first > 0 { first } else { next })?;
+        Some(AdminRefusal::LoginPaused { retry_ms: retry_ms.min(WINDOW_MS) })
     }
 
     /// The refusal for a repeated attempt, if the client's network has made too many of them.
@@ -166,25 +158,20 @@ impl Op for CountAttempt<'_> {
     }
 
     fn validate(&self) -> bool {
-        let is_valid_target = match self.target {
-            Target::Person(identity) => identity.is_external() && identity.is_bounded(),
-            Target::Unknown(_) => true,
-        };
-        is_valid_target && self.network.len() <= NETWORK_BYTES_MAX && self.budget > 0
+        self.target.is_bounded() && self.network.len() <= NETWORK_BYTES_MAX && self.budget > 0
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         if let Verdict::Refuse(refusal) = self.verdict(&**state, at.time_ms)? {
             return refuse(refusal);
         }
-        let target = &self.target.key();
-        let position = state.failed_logins(target, at.time_ms)?.len();
+        let earlier = state.failed_logins(self.target, at.time_ms)?.len();
+        let session = if let Familiarity::Session(device) = self.familiarity { Some(device) } else { None };
         state.write(&Change::LoginFailed {
-            target,
-            position: position as u64,
-            network: self.network,
-            time_ms: at.time_ms,
-            pauses: position + 1 >= Familiarity::Stranger.share(self.budget),
+            target: self.target,
+            failure: &FailedLogin { network: self.network.to_owned(), session, time_ms: at.time_ms },
+            is_repeat: earlier > 0,
+            pauses: earlier + 1 >= Familiarity::Stranger.attempts_max(self.budget),
         })?;
         Ok(Outcome::Done)
     }
@@ -197,9 +184,9 @@ impl Op for CountAttempt<'_> {
 /// Records that the directory has accepted a person's password. That resets their count, and makes the network known.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AcceptAttempt<'a> {
-    /// The person in the directory.
+    /// The target of the attempt, which must have a person.
     #[serde(borrow)]
-    pub identity: StoredCredential<&'a str>,
+    pub target: Target<'a>,
     /// The client's IPv4 address or IPv6 prefix, as text.
     pub network: &'a str,
 }
@@ -214,13 +201,15 @@ impl Op for AcceptAttempt<'_> {
     }
 
     fn validate(&self) -> bool {
-        self.identity.is_external() && self.identity.is_bounded() && self.network.len() <= NETWORK_BYTES_MAX
+        self.target.person.is_some() && self.target.is_bounded() && self.network.len() <= NETWORK_BYTES_MAX
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        let AcceptAttempt { identity, network } = *self;
-        state.write(&Change::FailedLoginsCleared(Some(&Target::Person(identity).key())))?;
-        state.write(&Change::NetworkUsed { identity, network, time_ms: at.time_ms })?;
+        let AcceptAttempt { target, network } = *self;
+        state.write(&Change::FailedLoginsCleared(FailureFilter::Target(target)))?;
+        if let Some(identity) = target.person {
+            state.write(&Change::NetworkUsed { identity, network, time_ms: at.time_ms })?;
+        }
         Ok(Outcome::Done)
     }
 

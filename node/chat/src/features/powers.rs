@@ -1,7 +1,7 @@
 //! The powers of administrators, and the conditions for using them (docs/adr/0070).
 //!
 //! Somebody else may be sitting at a session that an administrator has left open (NIST SP 800-63B, section 7.2). Every
-//! use of a power therefore needs a recently entered password, unless [`Harmless`] lists it. A rule cannot forget that,
+//! use of a power therefore needs a recently entered password, unless [`Power`] lists it as harmless. A rule cannot forget that,
 //! because the only way to ask whether its user is an administrator is to call one of the `require_admin` functions.
 
 use wire::replication::command::{AdminRefusal, Refusal};
@@ -12,17 +12,13 @@ use crate::rule::{Context, Rejection, refuse, require};
 use crate::state::{Lookup, Rows, State};
 
 /// What an administrator is about to do.
+///
+/// All variants but [`Power::Sensitive`] need no recent password. Add one only for something that admits nobody, destroys
+/// nothing and shows no message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Power {
-    /// Anything that is not known to be harmless. It needs a recent password.
+    /// Anything that is not known to be harmless.
     Sensitive,
-    /// One of the few things that need no recent password.
-    Harmless(Harmless),
-}
-
-/// The powers that need no recent password. None of them admits anybody, destroys anything, or shows a message.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Harmless {
     /// Listing accounts, invitations, rooms, the audit log or the state of the servers.
     Overview,
     /// Revoking an invitation or a reset link.

@@ -203,8 +203,11 @@ impl Op for ClaimReservation<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        if let Some(user) = state.user_reserved(self.key)? {
-            external::link(state, at, user, self.identity)?;
+        // The account has no password, so even the last administrator loses no way to log in.
+        if let Some(user) = state.user_reserved(self.key)?
+            && state.user_linked(self.identity)?.is_none()
+        {
+            external::set_identity(state, at, user, self.identity)?;
         }
         Ok(Outcome::Done)
     }

@@ -10,7 +10,7 @@ use crate::credential::StoredCredential;
 use crate::message::References;
 use crate::push::Subscription;
 use crate::room::{Membership, Notice, Room, Webhook};
-use crate::sign_in::{SecondFactor, SourceNames};
+use crate::sign_in::{FailedLogin, FailureFilter, SecondFactor, SourceNames, Target};
 
 /// One change to the replicated state. Its fields hold the new values of the changed row.
 ///
@@ -626,19 +626,17 @@ pub enum Change<'a> {
     },
     /// An attempt at a directory password is counted. This change also removes some expired attempts.
     LoginFailed {
-        /// Whose password is tried; see [`crate::features::guesses::Target::key`].
-        target: &'a str,
-        /// Number of the target's earlier attempts that still count.
-        position: u64,
-        /// The client's IPv4 address or IPv6 prefix.
-        network: &'a str,
-        /// Time of the attempt in milliseconds since 1970.
-        time_ms: u64,
+        /// Whose password is tried.
+        target: Target<'a>,
+        /// The attempt.
+        failure: &'a FailedLogin,
+        /// Whether earlier attempts still count against the target.
+        is_repeat: bool,
         /// Whether no attempt is left for strangers after this one.
         pauses: bool,
     },
-    /// The failed directory logins of this target are forgotten, or with `None` those of all targets.
-    FailedLoginsCleared(Option<&'a str>),
+    /// The selected failed directory logins are forgotten.
+    FailedLoginsCleared(FailureFilter<'a>),
     /// A person has logged in from a network. Only their newest [`crate::sign_in::KNOWN_NETWORKS_MAX`] networks are kept.
     NetworkUsed {
         /// The person in the directory.

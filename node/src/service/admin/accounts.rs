@@ -58,15 +58,11 @@ impl Operator<'_> {
 
     /// Carries out an act that an administrator could also request.
     pub(super) async fn administer(&self, request: request::Administer) -> Result<(), OperatorError> {
-        match AdminAct::from_number(request.act) {
+        if request.act == AdminAct::ResetSecondFactor.number() {
             // This op also works while a voter runs release 0.1.0.
-            Some(AdminAct::ResetSecondFactor) => self.write(EncodedOp::new(&ResetSecondFactor(request.user))).await,
-            Some(AdminAct::ResumeLogins) if request.user == 0 => {
-                self.sources().clear_guessing_warning();
-                self.request(request).await
-            }
-            _ => self.request(request).await,
+            return self.write(EncodedOp::new(&ResetSecondFactor(request.user))).await;
         }
+        self.request(request).await
     }
 
     /// Creates an account. Returns the token of a bot, a reset link for a person without a password, and otherwise `None`.

@@ -86,6 +86,7 @@ impl Operator<'_> {
             Some(certificate) => {
                 let revision = records.read::<DirectoryCertificate>()?.revision;
                 records.write(revision, &DirectoryCertificate, &certificate).await?;
+                steps.add("certificate", "saved");
             }
             None => records.revoke(RecordId::DirectoryCertificate).await?,
         }

@@ -103,6 +103,8 @@ pub(crate) enum LoginClient {
     Network(Network),
     /// A client that knows the id of a device of the user with this id.
     User(u64),
+    /// The logged-in device with this id.
+    Session(u64),
 }
 
 /// Creates clients for the directory and the provider, and holds this node's rate limits and warnings for them.
@@ -241,18 +243,11 @@ impl Sources {
         }
     }
 
-    /// Reports in the log and in `node status` that a network is trying many names.
-    pub(crate) fn warn_of_guessing(&self, guessing: &GuessingNetwork) {
+    /// Logs that `network` is trying many names.
+    pub(crate) fn log_guessing(&self, network: Network) {
         if self.may_log(LogLine::Guessing) {
-            tracing::warn!(network = guessing.network, names = guessing.names, "many wrong directory passwords");
+            tracing::warn!(%network, "many wrong directory passwords");
         }
-        let text = printable(&guessing_warning(guessing));
-        self.state().warnings.guessing = Some(Warning { text, raised_at: self.clock.monotonic() });
-    }
-
-    /// Removes the warning of [`Sources::warn_of_guessing`] from `node status`.
-    pub(crate) fn clear_guessing_warning(&self) {
-        self.state().warnings.guessing = None;
     }
 
     fn may_log(&self, line: LogLine) -> bool {
@@ -336,12 +331,11 @@ enum LogLine {
     Guessing,
 }
 
-/// The latest warning for operators about each [`Source`], and about password guessing.
+/// The latest warning for operators about each [`Source`].
 #[derive(Debug, Default)]
 struct Warnings {
     directory: Option<Warning>,
     provider: Option<Warning>,
-    guessing: Option<Warning>,
 }
 
 #[derive(Debug)]
@@ -360,7 +354,7 @@ impl Warnings {
     }
 
     fn recent(&self, now: Instant) -> Vec<String> {
-        let all = self.directory.iter().chain(&self.provider).chain(&self.guessing);
+        let all = self.directory.iter().chain(&self.provider);
         all.filter(|warning| now - warning.raised_at < WARNING_LIFETIME).map(|warning| warning.text.clone()).collect()
     }
 

@@ -125,26 +125,27 @@ pub(in crate::service) async fn sync_directory<C: Cluster>(
         return Err(SyncError::SettingsChanged);
     }
 
-    for AccountLookup { account, person, .. } in &lookups {
-        if let Some(person) = person {
-            source_names::follow(backend, account.identity.as_deref(), account.source_names.as_ref(), person).await?;
-        }
-    }
-
-    let changes = Vec::from_iter(lookups.into_iter().filter(|lookup| lookup.account.flags.follows(lookup.is_listed)));
+    let changes = Vec::from_iter(lookups.iter().filter(|lookup| lookup.account.flags.follows(lookup.is_listed)));
     let missing =
         Vec::from_iter(changes.iter().filter(|change| !change.is_listed).map(|change| change.account.name.clone()));
     let active_count = accounts.iter().filter(|account| !account.flags.suspended).count();
     let is_plausible = missing.len() < active_count && missing.len() <= SUSPENSIONS_MAX.max(active_count / 10);
     let may_suspend = is_plausible || missing == confirmed;
 
-    for AccountLookup { account, is_listed, .. } in changes {
+    for &AccountLookup { account, is_listed, .. } in changes {
         if is_listed || may_suspend {
             backend
                 .write(Auth::Operator, &EncodedOp::new(&External::Listed(account.identity.as_deref(), is_listed)))
                 .await?;
         }
     }
+
+    for AccountLookup { account, person, .. } in &lookups {
+        if let Some(person) = person {
+            source_names::follow(backend, account.identity.as_deref(), account.source_names.as_ref(), person).await?;
+        }
+    }
+
     Ok(if may_suspend { SyncOutcome::Done { suspended: missing } } else { SyncOutcome::NeedsConfirmation { missing } })
 }
 

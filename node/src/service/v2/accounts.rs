@@ -19,7 +19,7 @@ use wire::v2::request::Method;
 use wire::v2::{Code, Reply};
 
 use super::admin::{CodeDigest, find_code};
-use super::external::directory::{self, Attempt};
+use super::external::directory::{self, Attempt, Checked, Client};
 use super::rejection::Rejection;
 use super::requester::{Done, Requester, Update};
 use super::{answer, checks, render};
@@ -368,9 +368,7 @@ pub(super) async fn run<C: Cluster>(
             let hash = backend.read(who, move |reader, _| reader.password_hash(user)).await?.value.unwrap_or_default();
             let auth = match hash.subject() {
                 Some(subject) if hash.method() == Method::Directory => {
-                    let attempt =
-                        Attempt { name: &hash.encode(), key: Key::Subject(subject), password: &password, device };
-                    directory::check_password(backend, attempt).await?.ok_or_else(wrong_password)?;
+                    confirm_at_directory(backend, device, subject, &password).await?;
                     Auth::Password { user, digest: password_digest(&hash) }
                 }
                 _ => prove(backend, who, password, true).await?,
@@ -391,6 +389,23 @@ pub(super) async fn run<C: Cluster>(
             let webhooks = account.iter().flat_map(|own| &own.webhooks).map(String::as_str).collect();
             Ok(Done { update, ..requester.reply(Reply::Lost(Lost { count, stale, webhooks })) })
         }
+    }
+}
+
+/// Checks the password of the person `subject` at the directory, for their logged-in `device`.
+async fn confirm_at_directory<C: Cluster>(
+    backend: &Backend<C>,
+    device: u64,
+    subject: Vec<u8>,
+    password: &str,
+) -> Result<(), Rejection> {
+    // No name was typed, so the attempt is counted under one that only this person has.
+    let name = &data_encoding::HEXLOWER.encode(&subject);
+    let attempt = Attempt { key: Some(Key::Subject(subject)), name, password, client: Client::LoggedIn { device } };
+    match directory::check_password(backend, attempt).await? {
+        Checked::Accepted(_) => Ok(()),
+        Checked::Refused => Err(wrong_password()),
+        Checked::NotActive => Err(Rejection::new(Code::NotAllowed, "your organisation has disabled this account")),
     }
 }
 

@@ -2,7 +2,7 @@
 //! because apply authorizes them.
 
 use chat_state::features::admin::invitations::code_digest;
-use chat_state::features::powers::{Harmless, Power};
+use chat_state::features::powers::Power;
 use chat_state::state::Lookup as _;
 use node_base::limits::AUTH_FAILURE_DELAY;
 use node_consensus::raft::io::read::Freshness;
@@ -49,7 +49,7 @@ impl AdminJob {
             | AdminJob::Invitations { .. }
             | AdminJob::Audit(_)
             | AdminJob::AllRooms { .. }
-            | AdminJob::Health => Power::Harmless(Harmless::Overview),
+            | AdminJob::Health => Power::Overview,
             // A report holds a copy of a private message, and says who has made it.
             AdminJob::Reports(_) => Power::Sensitive,
         }
@@ -140,7 +140,7 @@ fn health(
         nodes: nodes.collect(),
         problems: warnings.iter().chain(&guessing).map(String::as_str).collect(),
         stale,
-        count: reader.report_count(requester.who.user)?,
+        open_reports: reader.report_count(requester.who.user)?,
         paused: reader.has_paused_logins(now_ms)?,
     })))
 }
@@ -186,7 +186,7 @@ fn retention_refusal(
     now_ms: u64,
     stale: bool,
 ) -> Result<Option<Rejection>, QueryError> {
-    let admin_refusal = reader.admin_refusal(who.user, who.device, Power::Harmless(Harmless::Overview), now_ms)?;
+    let admin_refusal = reader.admin_refusal(who.user, who.device, Power::Overview, now_ms)?;
     if room == 0 {
         return Ok(admin_refusal.map(|refusal| rejection_of(&refusal, stale)));
     }

@@ -225,6 +225,7 @@ fn leave_out_names(message: &mut FromNode<'_>) {
         reply!(Reply::Accounts(page)) => page.accounts.iter_mut().for_each(|account| {
             person(&mut account.person);
             account.webhooks.clear();
+            (account.method, account.source_name, account.second_factor, account.paused) = Default::default();
         }),
         reply!(Reply::Invitations(page)) => {
             page.invitations.iter_mut().flat_map(|one| [&mut one.by, &mut one.person]).flatten().for_each(person);
@@ -372,7 +373,7 @@ mod tests {
             devices: big,
             webhooks: vec![name; 3],
             method: 2,
-            name,
+            source_name: name,
             second_factor: true,
             paused: true,
         };
@@ -433,7 +434,13 @@ mod tests {
             Reply::Invitations(Invitations { invitations: vec![link; 3], more, stale }),
             Reply::Reports(Reports { reports: vec![report; 3], more, stale }),
             Reply::Audit(Audit { audit: vec![entry; 3], more, stale }),
-            Reply::Health(Health { nodes: vec![node; 9], problems: vec![text; 99], stale, count: big, paused: true }),
+            Reply::Health(Health {
+                nodes: vec![node; 9],
+                problems: vec![text; 99],
+                stale,
+                open_reports: big,
+                paused: true,
+            }),
             Reply::Welcome(Welcome {
                 nodes: vec![Node { name, address: name, leader: true }; 9],
                 ..Welcome::default()

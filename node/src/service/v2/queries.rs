@@ -93,6 +93,7 @@ pub(super) async fn run<C: Cluster>(
     requester: Requester,
 ) -> Result<Done, Rejection> {
     let Identity { user, device, .. } = requester.who;
+    let now_ms = backend.cluster.now_ms();
     let read = backend.read(requester.who, move |reader, stale| {
         Ok(match job {
             QueryJob::Directory { pattern, skip, limit } => {
@@ -105,7 +106,12 @@ pub(super) async fn run<C: Cluster>(
                 page.map(|page| requester.reply(Reply::Members(render::members(&page, stale))))
             }
             QueryJob::Picture(id) => {
-                let jpeg = &data_encoding::BASE64.encode(&reader.picture(user, id)?.unwrap_or_default());
+                let may_see = match reader.power_for_picture(user, id)? {
+                    Some(power) => reader.admin_refusal(user, device, power, now_ms)?.is_none(),
+                    None => true,
+                };
+                let picture = if may_see { reader.picture(user, id)? } else { None };
+                let jpeg = &data_encoding::BASE64.encode(&picture.unwrap_or_default());
                 Ok(requester.reply(Reply::Image(wire::v2::reply::Image { jpeg })))
             }
             QueryJob::People(users) => {

@@ -175,7 +175,7 @@ pub(crate) fn account_info(row: &ListedAccount) -> AccountInfo<'_> {
         devices,
         webhooks: row.webhooks.iter().map(String::as_str).collect(),
         method: row.login.method.number(),
-        name: &row.login.source_name,
+        source_name: &row.login.source_name,
         second_factor: row.login.has_second_factor,
         paused: row.login.is_paused,
     }

@@ -28,7 +28,7 @@ use super::accounts::{Authenticated, no_randomness, open_session, token_where};
 use super::admin::{CodeDigest, find_code};
 use super::external::access::{CREDENTIALS_BYTES_MAX, read_barrier, sources, unconfirmed};
 use super::external::accounts::{self, Verified, require_expected_account};
-use super::external::directory::{self, Attempt};
+use super::external::directory::{self, Attempt, Checked, Client};
 use super::external::provider::{self, Admitted};
 use super::rejection::Rejection;
 use super::requester::{Done, Requester};
@@ -38,9 +38,6 @@ use crate::service::auth::bearer::new_device_id;
 use crate::service::auth::codes::random_code;
 use crate::service::auth::sources::FactorKey;
 use crate::service::backend::{Backend, Cluster};
-
-/// A subject that no entry of a directory has.
-const NO_SUBJECT: [u8; 16] = [0; 16];
 
 /// A request that this module handles.
 pub(super) enum SignInJob {
@@ -287,9 +284,16 @@ async fn verify_directory_password<C: Cluster>(
     if request.username.is_empty() {
         return Err(wrong_credentials());
     }
-    let key = directory_key(backend, request).await?;
-    let attempt = Attempt { key, name: &request.username, password: &request.password, device: request.device };
-    let entry = directory::check_password(backend, attempt).await?.ok_or_else(wrong_credentials)?;
+    let attempt = Attempt {
+        key: directory_key(backend, request).await?,
+        name: &request.username,
+        password: &request.password,
+        client: Client::LoggingIn { device: request.device },
+    };
+    let Checked::Accepted(entry) = directory::check_password(backend, attempt).await? else {
+        let text = "unknown user name or wrong password, or your organisation has locked the account";
+        return Err(Rejection::new(Code::BadCredentials, text));
+    };
 
     let credential = StoredCredential::directory(&entry.identity.subject);
     let reservation_keys = entry.foreign_keys();
@@ -311,7 +315,7 @@ async fn verify_authorization_code<C: Cluster>(
 
 /// Chooses what to search the LDAP directory for: usually the typed name, but the stored subject if the request names a
 /// linked account by both its id and its user name.
-async fn directory_key<C: Cluster>(backend: &Backend<C>, request: &OwnedSignIn) -> Result<Key, Rejection> {
+async fn directory_key<C: Cluster>(backend: &Backend<C>, request: &OwnedSignIn) -> Result<Option<Key>, Rejection> {
     let user = request.user;
     let expected = backend.queries.run(move |reader| Ok(reader.user(user)?.zip(reader.password_hash(user)?))).await?;
 
@@ -320,18 +324,18 @@ async fn directory_key<C: Cluster>(backend: &Backend<C>, request: &OwnedSignIn) 
         && account.name == *request.username
     {
         if let (Method::Directory, Some(subject)) = (credential.method(), credential.subject()) {
-            return Ok(Key::Subject(subject));
+            return Ok(Some(Key::Subject(subject)));
         }
         // The password of a local account must not be sent to the directory, unless the user is linking that account with
         // a reset link. The name then counts as unknown, so that the reply does not reveal which accounts are local.
         if request.invitation.is_empty() {
-            return Ok(Key::Subject(NO_SUBJECT.to_vec()));
+            return Ok(None);
         }
     }
 
     // Windows users often type their name as DOMAIN\name, but the directory stores the name without the domain.
     let name = request.username.rsplit_once('\\').map_or(&*request.username, |(_domain, name)| name);
-    Ok(Key::Name(name.to_owned()))
+    Ok(Some(Key::Name(name.to_owned())))
 }
 
 /// Checks the one-time code or recovery code in `request`, and returns the proof to include in the login's write.

@@ -17,7 +17,7 @@ use chat_state::features::revisions::REACTION_QUOTA_BYTES;
 use chat_state::file::File;
 use chat_state::message::Details;
 use chat_state::room::{self, Room, Webhook, WebhookFilter};
-use chat_state::sign_in::{FailedLogin, RepeatedFailures, SecondFactor, SourceNames};
+use chat_state::sign_in::{FailedLogin, RepeatedFailures, SecondFactor, SourceNames, Target};
 use chat_state::state::{
     Change, Conversation, Device, JoinCode, KeptRun, KnownCa, Lookup, MemberReceipts, MessageLocation, NextIds, Person,
     Position, Rows, Token, User,
@@ -269,7 +269,7 @@ impl Lookup for Tx<'_> {
         sign_in::user_reserved(self.connection, key)
     }
 
-    fn failed_logins(&self, target: &str, now_ms: u64) -> rusqlite::Result<Vec<FailedLogin>> {
+    fn failed_logins(&self, target: Target<'_>, now_ms: u64) -> rusqlite::Result<Vec<FailedLogin>> {
         sign_in::failed_logins(self.connection, target, now_ms)
     }
 
@@ -644,10 +644,10 @@ impl Rows for Tx<'_> {
             Change::PushSet { device, subscription: None, .. } => push::remove(db, device)?,
             Change::PushExpired(subscription) => push::expire(db, &subscription.endpoint)?,
             Change::SecondFactorSet(user, new) => device_rows::set_second_factor(db, user, new)?,
-            Change::LoginFailed { target, position, network, time_ms, pauses } => {
-                sign_in::add_failure(db, target, position, network, time_ms, pauses)?
+            Change::LoginFailed { target, failure, is_repeat, pauses } => {
+                sign_in::add_failure(db, target, failure, is_repeat, pauses)?
             }
-            Change::FailedLoginsCleared(target) => sign_in::clear_failures(db, target)?,
+            Change::FailedLoginsCleared(which) => sign_in::clear_failures(db, which)?,
             Change::NetworkUsed { identity, network, time_ms } => {
                 sign_in::use_network(db, &identity.encode(), network, time_ms)?
             }

@@ -1,5 +1,6 @@
 //! Queries of accounts, and user search.
 
+use chat_state::features::powers::Power;
 use chat_state::state::Lookup;
 use memchr::memmem::Finder;
 use rusqlite::Row;
@@ -122,6 +123,17 @@ impl StateReader {
             return self.reported_picture(user, id);
         };
         Ok((room == 0 || self.is_in_room(user, room)? || self.is_admin(user)?).then_some(jpeg))
+    }
+
+    /// The power of an administrator that `user` needs for [`StateReader::picture`]; `None` if they need none.
+    pub fn power_for_picture(&self, user: u64, id: u64) -> Result<Option<Power>, QueryError> {
+        let query =
+            "SELECT iif(public, 0, room) FROM pictures LEFT JOIN rooms ON rooms.id = room WHERE pictures.id = ?1";
+        Ok(match self.find_one(query, [sql(id)], |row| rows::u64_at(row, 0))? {
+            Some(room) if room == 0 || self.is_in_room(user, room)? => None,
+            Some(_) => Some(Power::Overview),
+            None => Some(Power::Sensitive),
+        })
     }
 
     /// A live account as its owner sees it.

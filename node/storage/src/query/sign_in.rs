@@ -2,7 +2,7 @@
 
 use chat_state::admin::Flags;
 use chat_state::credential::StoredCredential;
-use chat_state::features::guesses::{Familiarity, Target};
+use chat_state::features::guesses::Familiarity;
 use chat_state::sign_in::SourceNames;
 use chat_state::state::{Lookup as _, Revocation};
 use wire::v2::request::{Method, SecurityEvent};
@@ -95,13 +95,12 @@ impl StateReader {
     pub fn login_status(&self, user: u64, now_ms: u64) -> Result<LoginStatus, QueryError> {
         let credential = self.password_hash(user)?.unwrap_or_default();
         let (after, before) = window(now_ms);
-        let pausing = format!("SELECT count(*) FROM failed_logins WHERE {IN_WINDOW} AND target = ?3 AND pauses");
-        let target = Target::Person(credential.as_deref()).key();
+        let pausing = format!("SELECT count(*) FROM failed_logins WHERE {IN_WINDOW} AND person = ?3 AND pauses");
         Ok(LoginStatus {
             method: credential.method(),
             source_name: self.source_names(user)?.map(|names| names.login).unwrap_or_default(),
             has_second_factor: self.second_factor(user)?.is_some(),
-            is_paused: self.count(&pausing, (after, before, target))? > 0,
+            is_paused: self.count(&pausing, (after, before, credential.encode()))? > 0,
         })
     }
 
@@ -129,11 +128,21 @@ impl StateReader {
         Ok(self.count(&query, window(now_ms))? > 0)
     }
 
+    /// Whether `network` is guessing at `now_ms`. Unlike [`StateReader::guessing_networks`], this reads only a few rows.
+    pub fn is_guessing(&self, network: &str, now_ms: u64) -> Result<bool, QueryError> {
+        let (after, before) = window(now_ms);
+        let query = format!(
+            "SELECT count(*) FROM (SELECT DISTINCT name FROM failed_logins INDEXED BY failed_logins_by_network
+                                   WHERE {IN_WINDOW} AND network = ?3 AND is_repeat IN (0, 1) LIMIT ?4)"
+        );
+        Ok(self.count(&query, (after, before, network, GUESSED_NAMES_MIN))? >= GUESSED_NAMES_MIN.into())
+    }
+
     /// The networks that are guessing at `now_ms`, the worst first.
     pub fn guessing_networks(&self, now_ms: u64) -> Result<Vec<GuessingNetwork>, QueryError> {
         let (after, before) = window(now_ms);
         let query = format!(
-            "SELECT network, count(DISTINCT target) AS names FROM failed_logins WHERE {IN_WINDOW}
+            "SELECT network, count(DISTINCT name) AS names FROM failed_logins WHERE {IN_WINDOW}
              GROUP BY network HAVING names >= ?3 ORDER BY names DESC, network LIMIT ?4"
         );
         Ok(self.find_all(&query, (after, before, GUESSED_NAMES_MIN, GUESSING_NETWORKS_MAX), |row| {

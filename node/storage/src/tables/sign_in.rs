@@ -1,7 +1,9 @@
 //! The tables `failed_logins`, `known_networks`, `source_names` and `directory_reservations`.
 //! [`chat_state::state::Lookup`] describes the lookups.
 
-use chat_state::sign_in::{FailedLogin, KNOWN_NETWORKS_MAX, RepeatedFailures, SourceNames, WINDOW_MS};
+use chat_state::sign_in::{
+    FailedLogin, FailureFilter, KNOWN_NETWORKS_MAX, RepeatedFailures, SourceNames, Target, WINDOW_MS,
+};
 use rusqlite::{Connection, params};
 
 use super::rows::{Prepared as _, capped, sql, u64_at};
@@ -10,19 +12,32 @@ use super::rows::{Prepared as _, capped, sql, u64_at};
 pub(crate) const IN_WINDOW: &str = "last_ms > ?1 AND last_ms < ?2";
 
 /// Expired rows that each new failure removes. More than one, so that the table shrinks after an attack.
-const PRUNED_AT_ONCE: u32 = 16;
+const PRUNED_AT_ONCE: u32 = 32;
 
 /// The exclusive bounds for [`IN_WINDOW`] at `now_ms`. The upper one ends a pause after the clocks were set back.
 pub(crate) fn window(now_ms: u64) -> (i64, i64) {
     (capped(now_ms.saturating_sub(WINDOW_MS)), capped(now_ms.saturating_add(WINDOW_MS)))
 }
 
-pub(crate) fn failed_logins(connection: &Connection, target: &str, now_ms: u64) -> rusqlite::Result<Vec<FailedLogin>> {
+/// Condition for the rows that count against a target, with the parameters of [`window`] and then those of [`columns`].
+/// The unary plus keeps SQLite from scanning the whole window by its index.
+const OF_TARGET: &str = "+last_ms > ?1 AND +last_ms < ?2 AND (name = ?3 OR person = ?4)";
+
+fn columns(target: Target<'_>) -> (u32, Option<String>) {
+    (target.name, target.person.map(|identity| identity.encode()))
+}
+
+pub(crate) fn failed_logins(
+    connection: &Connection,
+    target: Target<'_>,
+    now_ms: u64,
+) -> rusqlite::Result<Vec<FailedLogin>> {
     let (after, before) = window(now_ms);
-    let query =
-        format!("SELECT network, time_ms FROM failed_logins WHERE {IN_WINDOW} AND target = ?3 ORDER BY position");
-    connection.find_all(&query, (after, before, target), |row| {
-        Ok(FailedLogin { network: row.get(0)?, time_ms: u64_at(row, 1)? })
+    let (name, person) = columns(target);
+    let query = format!("SELECT network, session, time_ms FROM failed_logins WHERE {OF_TARGET} ORDER BY +id");
+    connection.find_all(&query, (after, before, name, person), |row| {
+        let session: Option<i64> = row.get(1)?;
+        Ok(FailedLogin { network: row.get(0)?, session: session.map(i64::cast_unsigned), time_ms: u64_at(row, 2)? })
     })
 }
 
@@ -33,8 +48,7 @@ pub(crate) fn repeated_failures(
 ) -> rusqlite::Result<RepeatedFailures> {
     let (after, before) = window(now_ms);
     let query = format!(
-        "SELECT count(*), ifnull(max(time_ms), 0) FROM failed_logins INDEXED BY failed_logins_by_network
-         WHERE {IN_WINDOW} AND network = ?3 AND position > 0"
+        "SELECT count(*), ifnull(max(time_ms), 0) FROM failed_logins WHERE {IN_WINDOW} AND network = ?3 AND is_repeat = 1"
     );
     let found = connection.find_one(&query, (after, before, network), |row| {
         Ok(RepeatedFailures { count: u64_at(row, 0)?, newest_ms: u64_at(row, 1)? })
@@ -45,29 +59,35 @@ pub(crate) fn repeated_failures(
 /// Stores [`chat_state::state::Change::LoginFailed`].
 pub(crate) fn add_failure(
     connection: &Connection,
-    target: &str,
-    position: u64,
-    network: &str,
-    time_ms: u64,
+    target: Target<'_>,
+    failure: &FailedLogin,
+    is_repeat: bool,
     pauses: bool,
 ) -> rusqlite::Result<()> {
-    let (expired_ms, _) = window(time_ms);
-    let prune = "DELETE FROM failed_logins WHERE target IN
-                 (SELECT target FROM failed_logins WHERE last_ms <= ?1 ORDER BY last_ms, target LIMIT ?2)";
-    connection.write(prune, (expired_ms, PRUNED_AT_ONCE))?;
+    let (after, before) = window(failure.time_ms);
+    let (name, person) = columns(target);
+    let time_ms = capped(failure.time_ms);
 
-    // A first attempt may find the expired rows of an earlier count.
-    connection.write("DELETE FROM failed_logins WHERE target = ?1 AND position >= ?2", (target, sql(position)))?;
-    connection.write("UPDATE failed_logins SET last_ms = ?2 WHERE target = ?1", (target, capped(time_ms)))?;
-    let row = params![target, sql(position), network, capped(time_ms), pauses];
-    connection.write("INSERT INTO failed_logins VALUES (?1, ?2, ?3, ?4, ?4, ?5)", row)
+    let prune = "DELETE FROM failed_logins WHERE id IN
+                 (SELECT id FROM failed_logins WHERE last_ms <= ?1 ORDER BY last_ms, id LIMIT ?2)";
+    connection.write(prune, (after, PRUNED_AT_ONCE))?;
+
+    let extend = format!("UPDATE failed_logins SET last_ms = ?5 WHERE {OF_TARGET}");
+    connection.write(&extend, (after, before, name, &person, time_ms))?;
+    let row = params![name, person, failure.network, failure.session.map(sql), time_ms, is_repeat, pauses];
+    connection.write("INSERT INTO failed_logins VALUES (NULL, ?1, ?2, ?3, ?4, ?5, ?5, ?6, ?7)", row)
 }
 
-/// Removes the failures of one target, or of all.
-pub(crate) fn clear_failures(connection: &Connection, target: Option<&str>) -> rusqlite::Result<()> {
-    match target {
-        Some(target) => connection.write("DELETE FROM failed_logins WHERE target = ?1", [target]),
-        None => connection.write("DELETE FROM failed_logins", []),
+pub(crate) fn clear_failures(connection: &Connection, which: FailureFilter<'_>) -> rusqlite::Result<()> {
+    match which {
+        FailureFilter::Target(target) => {
+            connection.write("DELETE FROM failed_logins WHERE name = ?1 OR person = ?2", columns(target))
+        }
+        FailureFilter::Person(identity) => connection.write(
+            "DELETE FROM failed_logins WHERE name IN (SELECT name FROM failed_logins WHERE person = ?1)",
+            [identity.encode()],
+        ),
+        FailureFilter::All => connection.write("DELETE FROM failed_logins", []),
     }
 }
 

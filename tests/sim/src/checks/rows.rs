@@ -4,6 +4,7 @@ use chat_state::admin::{AuditRow, Flags, Invitation, InvitationFilter, Subject};
 use chat_state::message::References;
 use chat_state::op::Tagged;
 use chat_state::room::{Membership, Room};
+use chat_state::sign_in::FailureFilter;
 use chat_state::state::Change;
 use serde::Deserialize;
 use wire::replication::command::{Batch, Command};
@@ -170,8 +171,11 @@ impl Row {
             Change::InvitationUsed { digest, user } => Row::InvitationUsed { digest: *digest, user },
             Change::ReportDropped(id) => Row::ReportDropped { id },
             Change::Audited(AuditRow { by, act, subject, .. }) => Row::Audit(Audit { by, act, subject }),
-            Change::LoginFailed { target, .. } => Row::SignIn(SignInRow::Attempt { target: target.into() }),
-            Change::FailedLoginsCleared(target) => Row::SignIn(SignInRow::Cleared { target: target.map(Into::into) }),
+            Change::LoginFailed { target, .. } => Row::SignIn(SignInRow::Attempt { person: target.person?.encode() }),
+            Change::FailedLoginsCleared(FailureFilter::Target(target)) => {
+                Row::SignIn(SignInRow::Accepted { person: target.person?.encode() })
+            }
+            Change::FailedLoginsCleared(_) => Row::SignIn(SignInRow::Resumed),
             Change::ReservedForDirectory { user, .. } => Row::SignIn(SignInRow::Reserved { user }),
             Change::PasswordEntered { device, time_ms } => Row::SignIn(SignInRow::PasswordEntered { device, time_ms }),
             Change::ImportAdvanced { digest, .. } => Row::ImportBatch { digest: *digest },

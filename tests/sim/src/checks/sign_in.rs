@@ -17,8 +17,9 @@ const RESET_MS: u64 = 30 * 60 * 1000;
 /// The part of a change that concerns these invariants.
 #[derive(Debug)]
 pub(crate) enum SignInRow {
-    Attempt { target: String },
-    Cleared { target: Option<String> },
+    Attempt { person: String },
+    Accepted { person: String },
+    Resumed,
     Reserved { user: u64 },
     PasswordEntered { device: u64, time_ms: u64 },
 }
@@ -36,16 +37,16 @@ impl SignIns {
     pub(crate) fn record(&mut self, row: &SignInRow, commands: &Commands<'_>) -> Result<()> {
         let now_ms = commands.time_ms;
         match *row {
-            SignInRow::Attempt { ref target } => {
-                let attempts = self.attempts.entry(target.clone()).or_default();
+            SignInRow::Attempt { ref person } => {
+                let attempts = self.attempts.entry(person.clone()).or_default();
                 if attempts.last().is_some_and(|last_ms| last_ms.abs_diff(now_ms) >= RESET_MS) {
                     attempts.clear();
                 }
                 attempts.push(now_ms);
-                ensure!(attempts.len() <= BUDGET.into(), "guesses stay within the budget: {target} has {attempts:?}");
+                ensure!(attempts.len() <= BUDGET.into(), "guesses stay within the budget: {person} has {attempts:?}");
             }
-            SignInRow::Cleared { target: Some(ref target) } => _ = self.attempts.remove(target),
-            SignInRow::Cleared { target: None } => self.attempts.clear(),
+            SignInRow::Accepted { ref person } => _ = self.attempts.remove(person),
+            SignInRow::Resumed => self.attempts.clear(),
             SignInRow::Reserved { user } => _ = self.reserved.insert(user),
             SignInRow::PasswordEntered { device, time_ms } => {
                 let mut logins = commands.writes::<ProviderSignIn<'_>>().map(|(_, login)| login);

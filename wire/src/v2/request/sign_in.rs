@@ -41,7 +41,7 @@ impl SecurityEvent {
     pub const TIMES: &'static str = "security_events";
 
     /// Name of the synced table that maps the number of each event to the id of the device that has caused it, if that
-    /// is known. That device need not warn its user. It changes before [`SecurityEvent::TIMES`] does.
+    /// is known. That device need not warn its user. The two tables may change in either order.
     pub const DEVICES: &'static str = "security_event_devices";
 }
 

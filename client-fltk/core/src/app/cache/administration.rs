@@ -73,7 +73,7 @@ impl Administration {
     pub(super) fn mark_read(&mut self, health: Health, now_ms: u64) {
         self.read_problems = health.problems.iter().map(|problem| identity(problem)).collect();
         self.read_ms = now_ms;
-        self.report_count = health.count;
+        self.report_count = health.open_reports;
         self.needs_enrolment = false;
         self.health.set(health);
     }
@@ -83,7 +83,7 @@ impl Administration {
         let was_loading = self.health.is_loading();
         if let Some(health) = self.health.handle_reply(reply) {
             self.read_problems.retain(|read| health.problems.iter().any(|problem| identity(problem) == *read));
-            self.report_count = health.count;
+            self.report_count = health.open_reports;
             self.needs_enrolment = false;
         } else if was_loading && !self.health.is_loading() && refusal_code == Some(Code::EnrolmentNeeded) {
             self.needs_enrolment = true;

@@ -311,13 +311,13 @@ impl Login {
         }
         match self.challenge_request.claim(reply) {
             Some(Ok(Answer::Challenge(challenge))) => self.handle_challenge(challenge, cx, out),
-            Some(Err(failure)) => self.show_refusal(&failure),
+            Some(Err(failure)) => self.show_refusal(&failure, self.method(cx)),
             Some(Ok(_)) | None => {}
         }
         match self.login_request.claim(reply) {
             Some(outcome) if self.begin_next_step(&outcome, out) => {}
             Some(Ok(_)) => self.finish(out),
-            Some(Err(failure)) => self.show_refusal(&failure),
+            Some(Err(failure)) => self.show_refusal(&failure, self.method(cx)),
             None => {}
         }
     }
@@ -369,12 +369,14 @@ impl Login {
     }
 
     /// Shows a refusal at the field that it belongs to.
-    fn show_refusal(&mut self, failure: &Failure) {
+    fn show_refusal(&mut self, failure: &Failure, method: Method) {
         let own_words = strings::sentence(&failure.to_string());
         let code = if let Failure::Refused(refusal) = failure { Some(refusal.code) } else { None };
         let (field, text) = match code {
             Some(Code::NameTaken) => (LoginField::Username, strings::USERNAME_TAKEN),
             Some(Code::NameRefused | Code::NoSuchUser) => (LoginField::Username, &*own_words),
+            // A directory does not check the password of a locked account, and the server's words allow for that.
+            Some(Code::BadCredentials) if method == Method::Directory => (LoginField::Password, &*own_words),
             Some(Code::BadCredentials) if self.intent.is_some() => (LoginField::Password, strings::INCORRECT_PASSWORD),
             Some(Code::BadCredentials | Code::WrongPassword) => {
                 (LoginField::Password, strings::WRONG_USERNAME_OR_PASSWORD)

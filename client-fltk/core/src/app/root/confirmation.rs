@@ -8,7 +8,7 @@ use crate::app::base::{CacheUpdate, Cmd, Confirmation, Destination, Intent, Outc
 use crate::app::describe::conversations;
 use crate::app::held::{Demand, Resumption, Stage};
 use crate::app::login::{self, Login};
-use crate::app::{composer, panel, sidebar, strings};
+use crate::app::{chat, composer, panel, sidebar, strings};
 use crate::command::{Command, Failure};
 
 impl App {
@@ -21,7 +21,9 @@ impl App {
             | Msg::Panel(panel::Input::Type { .. })
             | Msg::Settings(_) => held.handle_input(true),
             Msg::Login(login::Input::Close) if held.stage == Stage::Login => held.stage = Stage::Prompt,
+            Msg::Chat(chat::Input::Seen(_) | chat::Input::Need { .. }) => {}
             Msg::Composer(_)
+            | Msg::Chat(_)
             | Msg::Sidebar(_)
             | Msg::Panel(_)
             | Msg::Act(_)

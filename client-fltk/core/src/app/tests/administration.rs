@@ -340,7 +340,9 @@ fn number_of_reports_comes_with_the_health_that_only_administrators_poll() {
     assert!(!window.wait(1).all_asked().any(asks_health));
     assert!(set_admin(&mut window, true).reads().is_empty());
     for (count, badge) in [(10, Some("9+")), (0, None), (2, Some("2"))] {
-        window.wait(60_000).answer(asks_health, Ok(Answer::Health(Health { count, ..Health::default() })));
+        window
+            .wait(60_000)
+            .answer(asks_health, Ok(Answer::Health(Health { open_reports: count, ..Health::default() })));
         assert_eq!(window.app.cx().cache.report_badge().as_deref(), badge);
     }
     assert!(window.input(Screen::Admin).reads().is_empty(), "the first page must not need the password");
@@ -348,7 +350,8 @@ fn number_of_reports_comes_with_the_health_that_only_administrators_poll() {
 
 #[test]
 fn account_shows_its_source_and_warns_of_another_name_there() {
-    let from_directory = |name: &str| AccountInfo { method: Method::Directory.number(), name: name.into(), ..bo() };
+    let from_directory =
+        |name: &str| AccountInfo { method: Method::Directory.number(), source_name: name.into(), ..bo() };
     let warning = "The names differ: @u2 is “mallory” in your organisation.";
     assert!(at_account(from_directory("mallory")).has(warning));
 

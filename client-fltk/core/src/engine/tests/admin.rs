@@ -313,6 +313,14 @@ fn security_event_is_warned_of_unless_this_device_has_caused_or_dismissed_it() {
         assert_eq!(client.model.security_warnings(time_ms).count(), warnings);
     }
 
+    // A typo is attributed only by the login that follows it.
+    let records = json!([
+        {"table": SecurityEvent::TIMES, "key": SecurityEvent::FactorRemoved.number(), "value": 2000},
+        {"table": SecurityEvent::DEVICES, "key": SecurityEvent::FactorRemoved.number(), "value": own_device},
+    ]);
+    client.push(json!({"update": {"cursor": 2001, "records": records}}));
+    assert_eq!(client.model.security_warnings(2000).count(), 1);
+
     let hash = client.model.hash();
     client.command(Command::DismissWarning { event: key, time_ms: 2000 });
     assert_eq!(client.model.security_warnings(2000).count(), 0);

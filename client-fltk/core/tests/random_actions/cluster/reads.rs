@@ -177,7 +177,7 @@ impl Cluster {
             Request::Health(_) => {
                 let name = format!("node-{word}");
                 let node = NodeHealth { name, leader: true, voter: true, online: true, ..NodeHealth::default() };
-                Answer::Health(Health { nodes: vec![node], count: 1, ..Health::default() })
+                Answer::Health(Health { nodes: vec![node], open_reports: 1, ..Health::default() })
             }
             other => panic!("the cluster does not simulate the read {}", other.name()),
         }

@@ -8,11 +8,11 @@ use wire::v2::admin::AdminAct;
 
 use super::accounts::{account, target};
 use crate::admin::Subject;
-use crate::features::guesses::Target;
 use crate::features::powers::{may_administer, require_admin};
 use crate::features::{audit, sign_in};
 use crate::op::{Cost, Op};
 use crate::rule::{Context, RuleResult};
+use crate::sign_in::FailureFilter;
 use crate::state::{Change, Lookup, Rows, State};
 
 /// The acts of the request `administer` that restore access to an account.
@@ -51,12 +51,12 @@ impl Op for RestoreAccess {
                 account(state, user)?;
                 let credential = state.password_hash(user)?.unwrap_or_default();
                 if credential.is_external() {
-                    state.write(&Change::FailedLoginsCleared(Some(&Target::Person(credential.as_deref()).key())))?;
+                    state.write(&Change::FailedLoginsCleared(FailureFilter::Person(credential.as_deref())))?;
                     audit::record(state, at, AdminAct::ResumeLogins, Subject::user(user))?;
                 }
             }
             RestoreAccess::ResumeAllLogins => {
-                state.write(&Change::FailedLoginsCleared(None))?;
+                state.write(&Change::FailedLoginsCleared(FailureFilter::All))?;
                 audit::record(state, at, AdminAct::ResumeLogins, Subject::default())?;
             }
         }

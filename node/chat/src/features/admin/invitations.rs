@@ -21,9 +21,7 @@ use crate::admin::{Invitation, InvitationFilter, Subject};
 use crate::credential::StoredCredential;
 use crate::features::accounts::{require_local, set_password};
 use crate::features::audit;
-use crate::features::powers::{
-    Harmless, Power, may_administer, require_admin, require_admin_for, require_password_in_0_1,
-};
+use crate::features::powers::{Power, may_administer, require_admin, require_admin_for, require_password_in_0_1};
 use crate::features::rooms::roles;
 use crate::features::rooms::settings::Settings;
 use crate::features::signup::may_invite;
@@ -107,7 +105,7 @@ impl Op for Invite {
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         let Invite { ref digest, uses, mut valid_ms, user, .. } = *self;
         if uses == 0 {
-            require_admin_for(state, at, Power::Harmless(Harmless::RevokeInvitation), AdminRefusal::NeedsAdmin)?;
+            require_admin_for(state, at, Power::RevokeInvitation, AdminRefusal::NeedsAdmin)?;
             if let Some(found) = state.invitation(digest)?.filter(|found| found.uses > 0) {
                 state.write(&Change::InvitationsDropped(InvitationFilter::Digest(digest)))?;
                 audit::record(state, at, AdminAct::RevokeInvitation, Subject::user(found.user))?;

@@ -20,7 +20,7 @@ use crate::features::accounts;
 use crate::features::audit;
 use crate::features::blocks::{Contact, require_reach};
 use crate::features::pins::UNREAD;
-use crate::features::powers::{Harmless, Power, require_admin_for, sees_all_rooms};
+use crate::features::powers::{Power, require_admin_for, sees_all_rooms};
 use crate::features::reauthentication::require_recent_password;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
 use crate::room::{Membership, Retention, Room, RoomState};
@@ -121,7 +121,7 @@ impl Op for CreateRoom<'_> {
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         if state.setting(Setting::RoomCreation)? != 0 {
-            require_admin_for(state, at, Power::Harmless(Harmless::CreateRoom), AdminRefusal::RoomCreation)?;
+            require_admin_for(state, at, Power::CreateRoom, AdminRefusal::RoomCreation)?;
         }
         let mut others: Vec<u64> = self.users.iter().copied().filter(|user| *user != at.user).collect();
         others.sort_unstable();

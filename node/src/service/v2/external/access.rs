@@ -31,15 +31,8 @@ pub(super) fn configured_sources<C: Cluster>(backend: &Backend<C>, source: Sourc
     Ok(sources)
 }
 
-/// Waits for the client's turn within the rate limit on logins. `device` is the device id that it claims, or 0.
-///
-/// A client that knows the id of a real device counts towards its owner's limit, and any other towards its network's. So a
-/// flood from a school's address does not hold up those who have logged in before.
-pub(super) async fn admit<C: Cluster>(backend: &Backend<C>, device: u64) -> Result<(), Rejection> {
-    let client = match backend.queries.run(move |reader| reader.device(device)).await? {
-        Some(known) => LoginClient::User(known.user),
-        None => LoginClient::Network(backend.origin.network),
-    };
+/// Waits for the turn of `client` within the rate limit on logins.
+pub(super) async fn admit<C: Cluster>(backend: &Backend<C>, client: LoginClient) -> Result<(), Rejection> {
     let Some(wait) = sources(backend)?.reserve_turn(client) else {
         return Err(Rejection::new(Code::LimitReached, "too many logins from your network: try again in a minute"));
     };

@@ -5,7 +5,7 @@ use sign_in::oidc::{Prompt, Redeemed};
 use wire::v2::Code;
 
 use super::access::{admit, ask_source, configured_sources};
-use crate::service::auth::sources::{Source, Sources};
+use crate::service::auth::sources::{LoginClient, Source, Sources};
 use crate::service::backend::{Backend, Cluster};
 use crate::service::v2::rejection::Rejection;
 
@@ -34,7 +34,7 @@ pub(in crate::service::v2) async fn begin<C: Cluster>(
 ) -> Result<String, Rejection> {
     let sources = configured_sources(backend, Source::Provider)?;
     check_redirect_uri(sources, redirect_uri)?;
-    admit(backend, 0).await?;
+    admit(backend, LoginClient::Network(backend.origin.network)).await?;
 
     let request = async { Ok(sources.oidc_client()?.begin(redirect_uri, state.into(), verifier, prompt).await?) };
     ask_source(backend, Source::Provider, request).await
@@ -52,7 +52,7 @@ pub(in crate::service::v2) async fn redeem<C: Cluster>(
 ) -> Result<Admitted, Rejection> {
     let sources = configured_sources(backend, Source::Provider)?;
     check_redirect_uri(sources, redirect_uri)?;
-    admit(backend, 0).await?;
+    admit(backend, LoginClient::Network(backend.origin.network)).await?;
 
     let request = async { Ok(sources.oidc_client()?.redeem(redirect_uri, code, verifier).await?) };
     match ask_source(backend, Source::Provider, request).await? {

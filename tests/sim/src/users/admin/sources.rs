@@ -7,14 +7,14 @@ use std::thread;
 use anyhow::{Context, Result};
 use chat_state::credential::StoredCredential;
 use chat_state::features::accounts::password_digest;
-use chat_state::features::guesses::{Familiarity, Target};
+use chat_state::features::guesses::Familiarity;
 use chat_state::features::sign_in::Proof;
 use chat_state::features::{
     AcceptAttempt, AddDevice, ClaimReservation, CountAttempt, FollowSource, ProviderSignIn, ReserveForDirectory,
     SignIn, Signup,
 };
 use chat_state::op::{EncodedOp, Op};
-use chat_state::sign_in::SourceNames;
+use chat_state::sign_in::{SourceNames, Target};
 use fastrand::Rng;
 use serde_json::json;
 use wire::replication::op::Auth;
@@ -41,12 +41,14 @@ pub(super) fn visit(_: SocketAddr, rng: &mut Rng) -> Result<()> {
 
 /// Tries the password of one of two people at several nodes at once. Sometimes the owner logs in afterwards.
 fn guess(rng: &mut Rng) -> Result<()> {
-    let person = StoredCredential::directory(&[rng.u8(..2)]);
-    let identity = person.as_deref();
+    let number = rng.u8(..2);
+    let person = StoredCredential::directory(&[number]);
+    let name = format!("{} {number}", pick(rng, &["uid", "address"]));
+    let target = Target::new(&name, Some(person.as_deref()));
     thread::scope(|scope| {
         for _ in 0..3 {
             let attempt = CountAttempt {
-                target: Target::Person(identity),
+                target,
                 network: pick(rng, &NETWORKS),
                 familiarity: pick(rng, &[Familiarity::Stranger, Familiarity::Network, Familiarity::Device]),
                 budget: BUDGET,
@@ -56,7 +58,7 @@ fn guess(rng: &mut Rng) -> Result<()> {
         }
     });
     if rng.u8(..3) == 0 {
-        propose(Auth::Operator, &AcceptAttempt { identity, network: pick(rng, &NETWORKS) }, rng)?;
+        propose(Auth::Operator, &AcceptAttempt { target, network: pick(rng, &NETWORKS) }, rng)?;
     }
     Ok(())
 }

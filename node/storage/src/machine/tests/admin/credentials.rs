@@ -44,7 +44,7 @@ const NO_CREDENTIALS: &str = "audit.room_name conversations.legacy_id details.co
     removed_nodes.by removed_nodes.name reports.reason reports.text reports.webhook rooms.name rooms.search rooms.topic
     skipped_numbers.life users.fold users.name users.nickname users.nickname_search users.search users.skeleton
     users.status pictures.jpeg details.new_mentions
-    webhook_keys.key failed_logins.target failed_logins.network known_networks.identity known_networks.network
+    webhook_keys.key failed_logins.person failed_logins.network known_networks.identity known_networks.network
     source_names.login source_names.username source_names.nickname";
 
 /// A state with every kind of credential.

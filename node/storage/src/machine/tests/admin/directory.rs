@@ -1,12 +1,12 @@
 //! Tests of the budget of wrong directory passwords, and of the names of external accounts.
 
 use chat_state::credential::StoredCredential;
-use chat_state::features::guesses::Familiarity::{self, Device, Network, Stranger};
-use chat_state::features::guesses::{Target, Verdict};
+use chat_state::features::guesses::Familiarity::{self, Device, Network, Session, Stranger};
+use chat_state::features::guesses::Verdict;
 use chat_state::features::{
     AcceptAttempt, ClaimReservation, CountAttempt, FollowSource, Register, ReserveForDirectory, RestoreAccess, Signup,
 };
-use chat_state::sign_in::{KNOWN_NETWORKS_MAX, SourceNames, WINDOW_MS};
+use chat_state::sign_in::{KNOWN_NETWORKS_MAX, SourceNames, Target, WINDOW_MS};
 use chat_state::state::Lookup as _;
 use wire::replication::command::Command;
 
@@ -16,6 +16,10 @@ const ANN: StoredCredential<&str> = StoredCredential::Directory("0a");
 const SCHOOL: &str = "192.0.2.1";
 const HOME: &str = "192.0.2.2";
 const CAFE: &str = "192.0.2.3";
+
+fn as_ann() -> Target<'static> {
+    Target::new("ann", Some(ANN))
+}
 
 fn attempt<'a>(target: Target<'a>, network: &'a str, familiarity: Familiarity) -> CountAttempt<'a> {
     CountAttempt { target, network, familiarity, budget: 5 }
@@ -60,22 +64,38 @@ fn part_of_each_budget_is_kept_for_known_networks_and_devices() {
     for (budget, expected) in [(1, [1, 0, 0]), (2, [1, 1, 0]), (3, [2, 1, 0]), (4, [2, 1, 1]), (5, [3, 1, 1])] {
         let (mut f, []) = Fixture::with_users([]);
         let counted = [(CAFE, Stranger), (HOME, Network), (CAFE, Device)].map(|(network, familiarity)| {
-            f.exhaust(CountAttempt { budget, ..attempt(Target::Person(ANN), network, familiarity) })
+            f.exhaust(CountAttempt { budget, ..attempt(as_ann(), network, familiarity) })
         });
         assert_eq!(counted, expected, "a budget of {budget}");
     }
 }
 
 #[test]
+fn logged_in_device_has_one_attempt_that_nobody_can_take() {
+    let (mut f, []) = Fixture::with_users([]);
+    assert_eq!(f.exhaust(attempt(as_ann(), CAFE, Device)), 5);
+    assert_eq!(f.exhaust(attempt(as_ann(), SCHOOL, Session(7))), 1);
+}
+
+#[test]
+fn attempts_count_together_by_name_and_by_person() {
+    for first in [Target::new("ann", None), Target::new("a.berg", Some(ANN))] {
+        let (mut f, []) = Fixture::with_users([]);
+        assert_eq!(f.exhaust(attempt(first, CAFE, Stranger)), 3);
+        assert_eq!(f.exhaust(attempt(as_ann(), CAFE, Stranger)), 0, "{first:?}");
+    }
+}
+
+#[test]
 fn guesser_on_a_known_network_leaves_the_attempt_for_another_one() {
     let (mut f, []) = Fixture::with_users([]);
-    assert_eq!(f.exhaust(attempt(Target::Person(ANN), SCHOOL, Network)), 3);
+    assert_eq!(f.exhaust(attempt(as_ann(), SCHOOL, Network)), 3);
 
     // A wrong password from home gets the same answer as one for a name that does not exist.
-    let from_home = attempt(Target::Person(ANN), HOME, Network).verdict(&f.reader(), f.time_ms()).unwrap();
-    let from_cafe = attempt(Target::Person(ANN), CAFE, Stranger).verdict(&f.reader(), f.time_ms()).unwrap();
+    let from_home = attempt(as_ann(), HOME, Network).verdict(&f.reader(), f.time_ms()).unwrap();
+    let from_cafe = attempt(as_ann(), CAFE, Stranger).verdict(&f.reader(), f.time_ms()).unwrap();
     let Verdict::Refuse(pause @ AdminRefusal::LoginPaused { .. }) = from_cafe else { panic!("{from_cafe:?}") };
-    assert_eq!(from_home, Verdict::CheckOrRefuse(pause));
+    assert_eq!(from_home, Verdict::CheckButHideFailure(pause));
 }
 
 #[test]
@@ -87,26 +107,26 @@ fn pause_ends_with_time_a_right_password_or_an_administrator() {
     let ways: [&dyn Fn(&mut Fixture); 4] = [
         &|f| f.accept(admin, op(RestoreAccess::ResumeLogins(ann))),
         &|f| f.accept(admin, op(RestoreAccess::ResumeAllLogins)),
-        &|f| _ = f.operate(op(AcceptAttempt { identity: ANN, network: HOME })),
+        &|f| _ = f.operate(op(AcceptAttempt { target: as_ann(), network: HOME })),
         &|f| {
             let until_ms = f.time_ms() + WINDOW_MS;
             f.later_than(until_ms);
         },
     ];
     for end_pause in ways {
-        assert_eq!(f.exhaust(attempt(Target::Person(ANN), CAFE, Stranger)), 3);
+        assert_eq!(f.exhaust(attempt(as_ann(), CAFE, Stranger)), 3);
         assert!(is_paused(&f));
         end_pause(&mut f);
         assert!(!is_paused(&f));
     }
-    assert_eq!(f.exhaust(attempt(Target::Person(ANN), CAFE, Stranger)), 3);
+    assert_eq!(f.exhaust(attempt(as_ann(), CAFE, Stranger)), 3);
 }
 
 #[test]
 fn network_that_tries_many_names_pauses_few_and_is_reported() {
     let (mut f, []) = Fixture::with_users([]);
     let names = Vec::from_iter((0..60).map(|number| format!("pupil{number}")));
-    let guesses = names.iter().flat_map(|name| [attempt(Target::unknown(name), SCHOOL, Stranger); 3]);
+    let guesses = names.iter().flat_map(|name| [attempt(Target::new(name, None), SCHOOL, Stranger); 3]);
     f.apply_all(&Vec::from_iter(guesses.map(|guess| as_operator(op(guess)))));
 
     assert_eq!(f.number("SELECT count(*) FROM failed_logins WHERE pauses"), 5);
@@ -114,8 +134,8 @@ fn network_that_tries_many_names_pauses_few_and_is_reported() {
     assert_eq!((&*guessing[0].network, guessing[0].names, guessing.len()), (SCHOOL, 60, 1));
 
     // Behind that address, a first attempt and a known device never wait, and a repeated attempt only briefly.
-    let victim = Target::unknown(&names[59]);
-    assert_eq!(f.operate(op(attempt(Target::Person(ANN), SCHOOL, Stranger))), Outcome::Done);
+    let victim = Target::new(&names[59], None);
+    assert_eq!(f.operate(op(attempt(as_ann(), SCHOOL, Stranger))), Outcome::Done);
     let outcome = f.operate(op(attempt(victim, SCHOOL, Stranger)));
     let Outcome::Refused(Refusal::Admin(AdminRefusal::NetworkThrottled { retry_ms })) = outcome else {
         panic!("{outcome:?}")
@@ -132,8 +152,8 @@ fn expired_failures_and_old_networks_are_removed() {
     f.follow("ann", "Ann", Some("ann"));
     for number in 0..20 {
         let network = &format!("198.51.100.{number}");
-        f.operate(op(attempt(Target::unknown(network), network, Stranger)));
-        f.operate(op(AcceptAttempt { identity: ANN, network }));
+        f.operate(op(attempt(Target::new(network, None), network, Stranger)));
+        f.operate(op(AcceptAttempt { target: as_ann(), network }));
     }
     assert_eq!(f.number("SELECT count(*) FROM known_networks"), u64::from(KNOWN_NETWORKS_MAX));
     let familiarity = |network| f.reader().familiarity(ANN, 0, network).unwrap();
@@ -141,7 +161,7 @@ fn expired_failures_and_old_networks_are_removed() {
 
     let until_ms = f.time_ms() + WINDOW_MS;
     f.later_than(until_ms);
-    assert_eq!(f.exhaust(attempt(Target::Person(ANN), CAFE, Stranger)), 3);
+    assert_eq!(f.exhaust(attempt(as_ann(), CAFE, Stranger)), 3);
     assert_eq!(f.number("SELECT count(*) FROM failed_logins"), 3);
 
     let ann = f.ann();

@@ -63,12 +63,12 @@ fn policy_overrides_the_flags_and_a_room_can_only_shorten_it() {
     f.days_later(20);
     let second = f.post(bob, room, "second");
     f.days_later(20);
-    f.accept(ann, policy(Setting::MessageDays, 0));
-    assert_eq!(f.expire(room), 0);
-
     for user in [ann, bob] {
         f.apply(with_password(user, op(chat_state::features::Reauthenticate { device: device_of(user) })));
     }
+    f.accept(ann, policy(Setting::MessageDays, 0));
+    assert_eq!(f.expire(room), 0);
+
     f.accept(ann, policy(Setting::MessageDays, 30));
     let (_, cursor) = f.synced_floor(cat, 0);
     assert_eq!((f.expire(room), f.synced_floor(cat, cursor).0), (1, Some(first)));

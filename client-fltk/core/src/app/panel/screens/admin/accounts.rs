@@ -34,9 +34,9 @@ fn entry(account: &AccountInfo, model: &Model) -> Row {
 /// The entry of an account in the list, which also says how it logs in unless that is with a local password alone.
 fn list_entry(account: &AccountInfo, model: &Model) -> Row {
     let source = match (Method::from_number(account.method), account.has_other_name_at_source()) {
-        (Some(Method::Directory), true) => strings::name_in_directory_lower(&account.name),
+        (Some(Method::Directory), true) => strings::name_in_directory_lower(&account.source_name),
         (Some(Method::Directory), false) => strings::DIRECTORY_LOWER.to_owned(),
-        (Some(Method::Provider), true) => strings::name_at_provider_lower(&account.name),
+        (Some(Method::Provider), true) => strings::name_at_provider_lower(&account.source_name),
         (Some(Method::Provider), false) => strings::PROVIDER_LOWER.to_owned(),
         (Some(Method::Password | Method::Link) | None, _) => String::new(),
     };
@@ -105,9 +105,9 @@ impl Account {
             return Vec::new();
         }
         let method = Method::from_number(account.method).unwrap_or_default();
-        let mut rows = vec![Row::text(strings::account_login(method, &account.name, account.second_factor))];
+        let mut rows = vec![Row::text(strings::account_login(method, &account.source_name, account.second_factor))];
         if account.has_other_name_at_source() {
-            rows.push(Row::warning(strings::other_name_at_source(&account.person.username, &account.name)));
+            rows.push(Row::warning(strings::other_name_at_source(&account.person.username, &account.source_name)));
         }
         if account.paused {
             let resume = Command::administer(AdminAct::ResumeLogins, account.person.user);
