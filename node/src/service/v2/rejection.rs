@@ -78,7 +78,9 @@ impl Rejection {
                         .into()
                 }
                 Revocation::FactorReset => {
-                    "an administrator has turned off two-factor authentication for your account: log in again".into()
+                    "an administrator has turned off two-factor authentication for your account. Log in again, and \
+                     change your password if somebody else may know it"
+                        .into()
                 }
                 Revocation::Expired => "this login has expired: log in again".into(),
                 Revocation::TokenReused => {
