@@ -311,7 +311,9 @@ impl Client {
             return Ok(ticket);
         }
         self.take_answer(ticket);
-        warn("this needs your password again");
+        if self.passwords.prompts("SAMIRA_PASSWORD") {
+            warn("this needs your password again");
+        }
         let password = self.own_credentials()?.password;
         let confirmation = self.send(Command::Reauthenticate(password.wire().into()))?;
         self.answer(confirmation)?;

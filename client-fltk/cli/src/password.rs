@@ -32,6 +32,11 @@ impl Source {
         Ok(Password::of(&typed))
     }
 
+    /// Whether [`Source::read`] would ask at the terminal.
+    pub(crate) fn prompts(&self, variable: &str) -> bool {
+        !self.stdin && std::env::var(variable).is_err()
+    }
+
     /// Reads any secret as it is typed.
     pub(crate) fn read(&self, prompt: &str, variable: &str) -> Result<Zeroizing<String>, CliError> {
         if self.stdin {

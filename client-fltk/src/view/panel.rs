@@ -24,6 +24,8 @@ use crate::look::paint::{Face, Rect, SMALL, SMALL_BOLD, fill, height_of_lines, h
 use crate::look::sizes;
 use rows::Rows;
 
+const LEAD: Face = Face { bold: true, size: 16 };
+
 /// Distance between the edge of the panel and its content.
 const MARGIN: i32 = 16;
 
@@ -51,6 +53,7 @@ struct Layout {
     title_rect: Rect,
     /// Name of the room, shown below the title while the panel covers that room.
     room: Option<String>,
+    lead: Option<(String, Rect)>,
     /// Each field with its label, and the place of that.
     fields: Vec<(panel::Field, &'static str, Rect)>,
     status: Option<(Status, Rect)>,
@@ -100,7 +103,9 @@ impl Panel {
     }
 
     pub(super) fn sync(&mut self, ui: &Ui) {
-        let Some(Form { id, title, room, is_nested, fields, submits, status, rows }) = ui.app().form() else { return };
+        let Some(Form { id, title, room, is_nested, lead, fields, submits, status, rows }) = ui.app().form() else {
+            return;
+        };
         let missing = ui.app().gallery().missing_previews(std::iter::empty(), |id| ui.images().preview(id).is_some());
         missing.into_iter().for_each(|msg| ui.post(msg));
         self.group.set_color(ui.palette().surface.into());
@@ -124,6 +129,11 @@ impl Panel {
         let width = rows::column_width(&rows, w) - 2 * MARGIN;
         let left = x + (w - width) / 2;
         let mut top = y + header + 12;
+        if let Some(lead) = lead {
+            let rect = Rect::new(left, top, width, height_of_lines(&lead, width, LEAD));
+            top += rect.h + 12;
+            layout.lead = Some((lead, rect));
+        }
         let wrong = status.as_ref().and_then(|status| status.field);
         let mut status = status;
         let mut place_status = |top: &mut i32| {
@@ -202,6 +212,9 @@ fn draw(top: &Widget, layout: &Layout, ui: &Ui) {
         line(room, Rect { y: title_rect.y + title_rect.h, h: 20, ..title_rect }, SMALL, palette.text_dim);
     }
     line(&layout.title, title_rect, Face { bold: true, size: 16 }, palette.text);
+    if let Some((lead, rect)) = &layout.lead {
+        lines(lead, (rect.x, rect.y), rect.w, LEAD, palette.text);
+    }
     for &(_, label, rect) in &layout.fields {
         line(label, Rect { h: sizes::LINE, ..rect }, SMALL_BOLD, palette.text_dim);
     }

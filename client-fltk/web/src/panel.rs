@@ -21,6 +21,7 @@ struct Form {
     title: String,
     room: Option<String>,
     is_nested: bool,
+    lead: Option<String>,
     fields: Vec<FormField>,
     status: Option<Status>,
     rows: Vec<Row>,
@@ -39,7 +40,7 @@ struct Row {
 
 impl Form {
     fn of(app: &App) -> Self {
-        let Some(panel::Form { title, room, is_nested, fields, status, rows, .. }) = app.form() else {
+        let Some(panel::Form { title, room, is_nested, lead, fields, status, rows, .. }) = app.form() else {
             return Self::default();
         };
         let keys = keys(&rows);
@@ -50,7 +51,7 @@ impl Form {
             detail,
             is_enabled: press.is_some(),
         };
-        Self { title, room, is_nested, fields, status, rows: rows.into_iter().zip(keys).map(row).collect() }
+        Self { title, room, is_nested, lead, fields, status, rows: rows.into_iter().zip(keys).map(row).collect() }
     }
 
     fn field(&self, key: u64) -> Option<&FormField> {
@@ -115,7 +116,9 @@ fn screen(ui: Ui, page: u64) -> AnyView {
     });
     // A hidden submit button is needed, because Enter submits a form with several fields only if it has one.
     let default_button = html::button().attr("hidden", true).into_any();
+    let lead = show_some(Memo::new(move |_| shown.read().lead.clone()), |lead| text("form-lead", lead));
     let content = vec![
+        lead,
         field::form("stack", move || submit(ui, page), vec![fields, default_button]),
         field::result("panel-status".to_owned(), status),
         block("rows", vec![rows]),

@@ -102,14 +102,19 @@ fn rename<C: Cluster>(
 fn reset_second_factor<C: Cluster>(cluster: &mut C, name: &str, yes: bool) -> Result<Output, C::Error> {
     let account = cluster.account(name)?;
     let consequences = format!(
-        "This removes the second factor of {}, and logs out all its devices. Make sure that its owner has asked.",
+        "This removes the second factor of {}, and logs out all its devices. Make sure that its owner has asked. \
+         If somebody else had turned it on, that person knows the password, so it must be changed too.",
         escaped(&account.person.username)
     );
     cluster.confirm(&consequences, yes)?;
 
     cluster.administer(AdminAct::ResetSecondFactor, account.person.user)?;
     let reset = Account { second_factor: false, devices: 0, seen_ms: 0, ..account };
-    Ok(sentence(&reset, "is logged out on all devices, and two-factor authentication is off"))
+    Ok(sentence(
+        &reset,
+        "is logged out on all devices, and two-factor authentication is off. If somebody else had turned it on, the \
+         password must be changed too",
+    ))
 }
 
 fn delete<C: Cluster>(cluster: &mut C, name: &str, with_messages: bool, yes: bool) -> Result<Output, C::Error> {

@@ -42,8 +42,14 @@ fn set<C: Cluster>(
         cluster.set_policy(setting, value, 0)?;
     }
 
+    let requires_second_factor = setting == Setting::TwoFactor && value != 0;
     let [name, value] = cells(setting, value, room.map(|(_, room)| room), &rooms);
-    Ok(Output::line(json!({ "type": "done" }), &format!("{name} is {value} on all servers.")))
+    let mut text = format!("{name} is {value} on all servers.");
+    if requires_second_factor {
+        text += " From now on, an administrator without two-factor authentication cannot administer. If you have none, \
+                 run `chat two-factor on`.";
+    }
+    Ok(Output::line(json!({ "type": "done" }), &text))
 }
 
 /// Converts the typed value of a setting into the number that the cluster stores. Depending on the setting, `text` is a

@@ -162,7 +162,7 @@ impl Settings {
             Input::ChangePassword { .. } if self.is_saving(Setting::Password) => {}
             Input::ChangePassword { old, new, again } => self.change_password(&old, &new, &again, cx, out),
             Input::Revoke(device) if self.is_revoking(device) => {}
-            Input::Revoke(device) => self.revocations.add(Command::Revoke { device }, device, out),
+            Input::Revoke(device) => _ = self.revocations.add(Command::Revoke { device }, device, out),
             Input::DeleteAccount(password) => self.delete_account(&password, cx.now_ms, out),
         }
     }

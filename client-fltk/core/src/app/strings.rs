@@ -11,6 +11,7 @@ mod files;
 mod login;
 mod messaging;
 mod people;
+pub mod purpose;
 mod push;
 mod rooms;
 mod settings;

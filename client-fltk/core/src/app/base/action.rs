@@ -200,11 +200,9 @@ pub enum Intent {
 /// A step of proving who the user is, for requests that the cluster has refused until then.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Confirmation {
-    /// Opens the page that asks for the proof.
-    Open,
-    /// Goes on from that page to the provider, or to the enrolment of a second factor.
+    /// Goes on from the prompt to the provider.
     LogIn,
-    /// The cluster has accepted the password that was entered on that page.
+    /// The cluster has accepted the password that was entered in the prompt.
     PasswordAccepted,
     /// The login page has finished a login.
     LoggedIn {

@@ -1,5 +1,6 @@
 //! A value that is fetched from the cluster, with the states in which it is not there.
 
+use wire::v2::Code;
 use wire::v2::reply::OwnedSecurity;
 
 use super::output::Output;
@@ -13,7 +14,7 @@ use crate::command::{Answer, Command, Failure, ListedDevice};
 #[derive(Debug)]
 pub(in crate::app) struct Fetch<T> {
     value: Option<T>,
-    failure: Option<String>,
+    failure: Option<LoadFailure>,
     request: Request,
 }
 
@@ -35,7 +36,7 @@ impl<T: FromAnswer> Fetch<T> {
         match self.request.claim(reply)? {
             Ok(answer) => Some(self.value.insert(T::from_answer(answer)?)),
             Err(failure) => {
-                self.failure = Some(list_failure(&failure));
+                self.failure = Some(LoadFailure::new(&failure));
                 None
             }
         }
@@ -60,7 +61,12 @@ impl<T: FromAnswer> Fetch<T> {
 
     /// Why the latest request has failed.
     pub(in crate::app) fn failure(&self) -> Option<&str> {
-        self.failure.as_deref()
+        self.failure.as_ref().map(|failure| &*failure.text)
+    }
+
+    /// Like [`Fetch::failure`], for a page that offers a remedy.
+    pub(in crate::app) fn load_failure(&self) -> Option<&LoadFailure> {
+        self.failure.as_ref()
     }
 
     /// Text that stands in for a missing value.
@@ -69,12 +75,24 @@ impl<T: FromAnswer> Fetch<T> {
     }
 }
 
-/// The text to show in place of a value that could not be fetched. After a connection failure, it says that the value
-/// needs a connection.
-pub(in crate::app) fn list_failure(failure: &Failure) -> String {
-    match failure {
-        Failure::Offline(_) | Failure::Unknown => strings::LIST_OFFLINE.to_owned(),
-        other => strings::failure(other),
+/// Why a value or a list could not be fetched.
+#[derive(Debug)]
+pub(in crate::app) struct LoadFailure {
+    /// The text to show in its place.
+    pub(in crate::app) text: String,
+    /// True if trying again cannot help before the user has set up a second factor.
+    pub(in crate::app) needs_enrolment: bool,
+}
+
+impl LoadFailure {
+    pub(in crate::app) fn new(failure: &Failure) -> Self {
+        let needs_enrolment = matches!(failure, Failure::Refused(refusal) if refusal.code == Code::EnrolmentNeeded);
+        let text = match failure {
+            _ if needs_enrolment => strings::ENROLMENT_NEEDED.to_owned(),
+            Failure::Offline(_) | Failure::Unknown => strings::LIST_OFFLINE.to_owned(),
+            other => strings::failure(other),
+        };
+        Self { text, needs_enrolment }
     }
 }
 

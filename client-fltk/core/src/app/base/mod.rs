@@ -16,7 +16,7 @@ mod transfer;
 pub use action::{Action, CacheUpdate, Compose, Confirmation, FileAction, Intent, TypeAhead};
 pub use cmd::{Cmd, Notification, RequestId};
 pub use device::{Device, Preferences, PushSubscription, Theme};
-pub(super) use fetch::{Fetch, list_failure};
+pub(super) use fetch::{Fetch, LoadFailure};
 pub(super) use output::Output;
 pub use output::{RandomnessError, SecretSource};
 pub(super) use question::CONFIRM_DELAY_MS;

@@ -1,6 +1,6 @@
 //! [`Output`], the only way in which a part can affect anything outside its own state.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::{io, mem};
 
 use super::action::Action;
@@ -30,13 +30,22 @@ pub(in crate::app) struct Output {
     actions: VecDeque<Action>,
     /// Requests in flight whose failure the user must learn of, even if the part that made them is gone.
     writes: BTreeSet<RequestId>,
+    /// What the requests among `cmds` do, as far as their senders have said so.
+    purposes: BTreeMap<RequestId, String>,
     last_id: u64,
     secret_source: SecretSource,
 }
 
 impl Output {
     pub(in crate::app) fn new(secret_source: SecretSource) -> Self {
-        Self { cmds: Vec::new(), actions: VecDeque::new(), writes: BTreeSet::new(), last_id: 0, secret_source }
+        Self {
+            cmds: Vec::new(),
+            actions: VecDeque::new(),
+            writes: BTreeSet::new(),
+            purposes: BTreeMap::new(),
+            last_id: 0,
+            secret_source,
+        }
     }
 
     /// Adds work for the program.
@@ -66,6 +75,15 @@ impl Output {
         let id = RequestId(self.new_id());
         self.cmds.push(Cmd::Ask(command, id));
         id
+    }
+
+    /// Says what a request that was just sent does, in case it needs the user's password.
+    pub(in crate::app) fn set_purpose(&mut self, id: RequestId, purpose: String) {
+        self.purposes.insert(id, purpose);
+    }
+
+    pub(in crate::app) fn take_purpose(&mut self, id: RequestId) -> Option<String> {
+        self.purposes.remove(&id)
     }
 
     /// Returns a number that no request, page or download has had since the program started.

@@ -51,9 +51,10 @@ impl<T> Default for Requests<T> {
 
 impl<T> Requests<T> {
     /// Sends a command, and keeps waiting for the earlier ones too.
-    pub(in crate::app) fn add(&mut self, command: Command, purpose: T, out: &mut Output) {
+    pub(in crate::app) fn add(&mut self, command: Command, purpose: T, out: &mut Output) -> RequestId {
         let id = if is_users_write(&command) { out.send(command) } else { out.send_quietly(command) };
         self.in_flight.push((id, purpose));
+        id
     }
 
     /// Sends a command. Replies to the earlier ones will be ignored.

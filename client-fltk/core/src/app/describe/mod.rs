@@ -8,6 +8,7 @@ pub(super) mod invitations;
 pub mod messages;
 pub mod notifications;
 pub mod people;
+pub(super) mod purposes;
 pub mod rooms;
 
 pub use avatar::Avatar;

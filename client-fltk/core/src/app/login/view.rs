@@ -67,10 +67,14 @@ impl Login {
         let has_username = is_first && self.intent.is_none() && asks_name;
         let problem = self.problem(cx);
         let is_cancellable = !is_first || is_reset || self.intent.is_some();
+        let is_problem = problem.is_some();
+        let head = problem.unwrap_or_else(|| self.purpose(method, cx));
+        // The reason for a logout may be that somebody else has the password.
+        let explains_logout = strings::why_logged_out(cx.model).is_some_and(|why| head.starts_with(&why));
         LoginView {
             title: cx.organisation().to_owned(),
-            is_error: problem.is_some(),
-            head: problem.unwrap_or_else(|| self.purpose(method, cx)),
+            is_error: is_problem || explains_logout,
+            head,
             method,
             has_username,
             has_nickname: is_first && self.is_signup,

@@ -21,6 +21,8 @@ pub struct Form<P> {
     pub room: Option<String>,
     /// True if Back leads to another page.
     pub is_nested: bool,
+    /// Text in bold above the fields, which may take several lines.
+    pub lead: Option<String>,
     /// Fields at the top, which do not scroll.
     pub fields: Vec<FormField>,
     /// True if Enter in a field submits the form. Otherwise it moves focus to the rows.

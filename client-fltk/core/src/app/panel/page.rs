@@ -3,7 +3,7 @@
 use std::any::Any;
 
 use super::form::{self, Field, FormField, RowKind, Status};
-use crate::app::base::{Action, Destination, Output, Reply, Screen};
+use crate::app::base::{Action, Destination, Intent, LoadFailure, Output, Reply, Screen};
 use crate::app::context::Context;
 use crate::app::describe::Avatar;
 use crate::app::files::Staging;
@@ -21,6 +21,11 @@ pub(super) trait Page: Any {
 
     /// The fields and rows. It is called after every input, and must not take long.
     fn describe(&self, cx: Context<'_>) -> Content;
+
+    /// A text that the user must read before filling in the fields.
+    fn lead(&self, _cx: Context<'_>) -> Option<String> {
+        None
+    }
 
     /// The page's paged list. The stack loads it, and passes it the search text and the replies.
     fn list(&mut self) -> Option<&mut dyn List> {
@@ -194,6 +199,8 @@ impl From<Write> for Event {
 /// A write, and what follows when it has succeeded. A failure is shown on the page that sent it.
 pub(super) struct Write {
     pub(super) command: Command,
+    /// What it does, from [`strings::purpose`]. The prompt for a password shows this.
+    pub(super) purpose: Option<String>,
     /// True for administration, which must not wait in the outbox for a connection: it would apply at an unknown time,
     /// and to a state that the user has not seen.
     pub(super) needs_majority: bool,
@@ -216,6 +223,7 @@ impl Write {
     pub(super) fn new(command: Command) -> Self {
         Self {
             command,
+            purpose: None,
             needs_majority: false,
             closes: 0,
             success: None,
@@ -227,8 +235,12 @@ impl Write {
     }
 
     /// A write of administration.
-    pub(super) fn admin(command: Command) -> Self {
-        Self { needs_majority: true, ..Self::new(command) }
+    pub(super) fn admin(command: Command, purpose: impl Into<String>) -> Self {
+        Self { needs_majority: true, ..Self::new(command).with_purpose(purpose) }
+    }
+
+    pub(super) fn with_purpose(self, purpose: impl Into<String>) -> Self {
+        Self { purpose: Some(purpose.into()), ..self }
     }
 
     pub(super) fn closing(self, pages: usize) -> Self {
@@ -335,6 +347,16 @@ impl Row {
 
     pub(super) fn button(label: impl Into<String>, press: impl Into<Press>) -> Self {
         Self::new(RowKind::Button { is_danger: false }, label).on(press)
+    }
+
+    /// Says why something could not be loaded, and offers the remedy.
+    pub(super) fn failure(failure: &LoadFailure) -> [Self; 2] {
+        let remedy = if failure.needs_enrolment {
+            Self::button(strings::SET_UP, Action::Reauthenticate(Intent::TwoFactor(true)))
+        } else {
+            Self::link(strings::TRY_AGAIN, Event::Reload)
+        };
+        [Self::text(&failure.text), remedy]
     }
 
     /// The button that goes back.

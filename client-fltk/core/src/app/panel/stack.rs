@@ -11,7 +11,6 @@ use crate::app::context::Context;
 use crate::app::describe::conversations::is_on_cluster;
 use crate::app::describe::rooms;
 use crate::app::files::Staging;
-use crate::app::held::Stage;
 use crate::app::strings;
 use crate::command::Command;
 use crate::model::{Attachment, Delta, Model, Text};
@@ -200,12 +199,16 @@ impl Panel {
         self.entries.iter().any(|entry| entry.screen.as_ref() == Some(screen))
     }
 
-    /// Whether one of the pages asks the user to prove who they are.
-    pub(in crate::app) fn has_prompt(&self) -> bool {
-        self.is_showing(&Screen::ConfirmIdentity)
+    /// Whether an input only sends a write from a page that already waits for one, as a double click does.
+    pub(in crate::app) fn writes_again(&self, input: &Input) -> bool {
+        let is_write = matches!(
+            input,
+            Input::Submit { .. } | Input::Choose(Chosen { press: Press::Submit | Press::Event(Event::Write(_)), .. })
+        );
+        is_write && self.entries.last().is_some_and(|top| top.writer.is_busy())
     }
 
-    /// Closes that page. The one below is not loaded again, because its requests are still in flight.
+    /// Closes the prompt for a password. The page below is not loaded again, because its requests are still in flight.
     pub(in crate::app) fn close_prompt(&mut self, cx: Context<'_>, out: &mut Output) {
         let had_focus = self.screen() == Some(&Screen::ConfirmIdentity) && !self.is_blurred;
         self.entries.retain(|entry| entry.screen != Some(Screen::ConfirmIdentity));
@@ -213,14 +216,6 @@ impl Panel {
             out.push(Cmd::FocusTop);
             self.handle_focus(cx, out);
         }
-    }
-
-    /// Reports on the page on top that a write of a page that is gone has succeeded.
-    pub(in crate::app) fn report_success(&mut self, text: &str, cx: Context<'_>, out: &mut Output) {
-        if let Some(top) = self.entries.last_mut() {
-            top.status = Some(Status::info(text));
-        }
-        self.reload_top(cx, out);
     }
 
     /// Text of the header; `None` if the panel is closed.
@@ -247,6 +242,7 @@ impl Panel {
             title: entry.page.title(cx),
             room: entry.conversation.filter(|_| self.names_its_conversation()).map(|id| cx.model.title(id)),
             is_nested: self.depth() > 1,
+            lead: entry.page.lead(cx),
             fields,
             submits,
             status: entry.status.clone().or(status).or_else(|| self.progress(entry, cx.model)),
@@ -309,7 +305,7 @@ impl Panel {
     pub(in crate::app) fn unsaved_above(&self, kept: usize, cx: Context<'_>) -> Option<Unsaved> {
         let (top, below) = self.entries.get(kept..)?.split_last()?;
         // Closing the prompt for a password cancels the write of a form, whose input is then not saved after all.
-        let cancels_writes = cx.held.stage == Stage::Prompt;
+        let cancels_writes = cx.held.request().is_some();
         let is_unsaved = |entry: &Entry| entry.page.unsaved(cx).is_some() && (cancels_writes || !entry.is_submitted);
         if below.iter().any(is_unsaved) { Some(Unsaved::Entry) } else { top.unsaved(cx) }
     }

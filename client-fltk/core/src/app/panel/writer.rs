@@ -42,7 +42,11 @@ impl Writer {
         if write.needs_majority && !cx.model.link.has_majority() {
             return Err(Status::error(strings::NO_MAJORITY));
         }
-        self.writes.add(write.command.clone(), write, out);
+        let purpose = write.purpose.clone();
+        let id = self.writes.add(write.command.clone(), write, out);
+        if let Some(purpose) = purpose {
+            out.set_purpose(id, purpose);
+        }
         Ok(())
     }
 

@@ -4,10 +4,9 @@ use super::gallery::Gallery;
 use super::msg::Msg;
 use super::state::{App, DriverState, Page};
 use super::workspace::Top;
-use crate::app::base::{Action, Confirmation, Destination, Intent, Place, Position, Question, Route, Screen, Tab};
+use crate::app::base::{Action, Destination, Intent, Place, Position, Question, Route, Screen, Tab};
 use crate::app::chat::{OpenChat, RowId};
 use crate::app::describe::notifications;
-use crate::app::held::Demand;
 use crate::app::login::{self, Login, LoginView};
 use crate::app::panel::{Form, Panel};
 use crate::app::settings::Settings;
@@ -175,7 +174,7 @@ impl App {
     /// The most urgent warning, if something is wrong.
     pub fn banner(&self) -> Option<Banner> {
         if strings::connection_warning(&self.model.link, self.now_ms).is_none()
-            && let Some(banner) = self.held_requests_banner().or_else(|| self.security_banner())
+            && let Some(banner) = self.security_banner()
         {
             return Some(banner);
         }
@@ -183,7 +182,7 @@ impl App {
             return Some(Banner { text, button: self.remedy() });
         }
         let cache = &self.session.cache;
-        if cache.administration.needs_enrolment() && !self.panel().has_prompt() {
+        if cache.administration.needs_enrolment() {
             let enrol = Action::Reauthenticate(Intent::TwoFactor(true));
             return Some(Banner {
                 text: strings::ENROLMENT_NEEDED.to_owned(),
@@ -196,21 +195,6 @@ impl App {
         cache.expires_soon(self.now_ms).then(|| Banner {
             text: strings::LOGIN_EXPIRES.to_owned(),
             button: Some((strings::LOG_IN, Action::Reauthenticate(Intent::Confirm).into())),
-        })
-    }
-
-    /// Asks for the proof that a request waits for, if the user had turned to something else when it was refused.
-    fn held_requests_banner(&self) -> Option<Banner> {
-        if self.panel().has_prompt() {
-            return None;
-        }
-        let text = match self.session.held.demand()? {
-            Demand::Password => strings::CHANGE_NEEDS_CONFIRMATION,
-            Demand::SecondFactor => strings::ENROLMENT_NEEDED,
-        };
-        Some(Banner {
-            text: text.to_owned(),
-            button: Some((strings::CONTINUE, Action::Confirm(Confirmation::Open).into())),
         })
     }
 

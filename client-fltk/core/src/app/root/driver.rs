@@ -152,7 +152,6 @@ impl App {
         }
         self.session.cache.handle_reply(&mut reply, &self.device, &mut self.out);
         self.session.downloads.handle_reply(&mut reply, &self.model, &mut self.out);
-        self.handle_resumed_write(&mut reply);
 
         let Parts { cx, login, workspace, out, .. } = self.parts();
         if has_new_about {

@@ -4,7 +4,7 @@ use super::notifier::Notifier;
 use super::subscriptions::Subscriptions;
 use super::workspace::Workspace;
 use crate::admin::About;
-use crate::app::base::{Device, Fetch, Output, Requests, SecretSource};
+use crate::app::base::{Device, Fetch, Output, SecretSource};
 use crate::app::cache::Cache;
 use crate::app::context::Context;
 use crate::app::files::Downloads;
@@ -48,8 +48,6 @@ pub(super) struct Session {
     pub(super) cache: Cache,
     pub(super) downloads: Downloads,
     pub(super) held: HeldRequests,
-    /// The writes that were sent after the browser has returned from the provider.
-    pub(super) resumed_writes: Requests<()>,
     pub(super) workspace: Workspace,
     pub(super) notifier: Notifier,
     pub(super) subscriptions: Subscriptions,

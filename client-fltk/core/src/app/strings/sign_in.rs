@@ -11,7 +11,9 @@ use crate::model::SecurityWarning;
 pub const TWO_FACTOR: &str = "Two-factor authentication";
 pub const TWO_FACTOR_ABOUT: &str = "A login then also needs a code from an authenticator app on your phone. Turning it on logs out your other devices.";
 pub const TWO_FACTOR_AT_PROVIDER: &str = "Your organisation's sign-in provider takes care of this.";
-pub const TWO_FACTOR_LEVEL_ABOUT: &str = "From their next login on.";
+pub const TWO_FACTOR_ADMINS_ABOUT: &str = "At once: no administration without it.";
+pub const TWO_FACTOR_ALL_ABOUT: &str = "Administrators at once, others at next login.";
+pub const OWN_TWO_FACTOR_MISSING: &str = "You have no two-factor authentication yourself. As soon as it is required, you cannot administer until you set it up.";
 pub const TWO_FACTOR_OPTIONAL: &str = "Optional";
 pub const TWO_FACTOR_ADMINS: &str = "Required of administrators";
 pub const TWO_FACTOR_ALL: &str = "Required of everybody";
@@ -40,27 +42,13 @@ pub const NEW_USERNAME: &str = "Username for this chat";
 
 pub const CONFIRM_IDENTITY_TITLE: &str = "Confirm that it is you";
 pub const LOG_IN_AGAIN: &str = "Log in again";
-pub const CHANGE_NEEDS_CONFIRMATION: &str = "Your last change is not saved yet. Confirm that it is you.";
-pub const NOT_CONFIRMED: &str = "Cancelled, because you have not confirmed that it is you.";
-pub const SAVED_AFTER_LOGIN: &str = "Your change was saved.";
-pub const REPEAT_AFTER_LOGIN: &str = "You are logged in again. Now repeat your last step.";
+pub const PROVIDER_LOGIN_NEEDED: &str = "This needs a recent login. Log in again, and then repeat this step.";
+pub const WRITE_NEEDS_PASSWORD: &str = "It needs your password, so try again.";
+pub const READ_NEEDS_PASSWORD: &str = "This needs your password. Try again to enter it.";
+pub const REPEAT_AFTER_LOGIN: &str = "You are logged in again, so you can repeat it now.";
 pub const PROVIDER_DID_NOT_CONFIRM: &str = "Your sign-in provider did not confirm that you have entered your password. Ask whoever runs the servers for a login link.";
 pub const ENROLMENT_NEEDED: &str = "Administrators need two-factor authentication here. Set it up to continue.";
 pub const SET_UP: &str = "Set up";
-
-// These say what a request does that waits for the user's password.
-pub const TO_ADMINISTER: &str = "Act as an administrator";
-pub const TO_READ_REPORTS: &str = "Read reports";
-pub const TO_CHANGE_POLICY: &str = "Change the policy";
-pub const TO_RESET_PASSWORD: &str = "Create a password reset link";
-pub const TO_CHANGE_INVITATION: &str = "Create or revoke an invitation";
-pub const TO_CHANGE_BOT: &str = "Add a bot or change its token";
-pub const TO_RENAME: &str = "Change a name";
-pub const TO_CHANGE_PICTURE: &str = "Change or remove a picture";
-pub const TO_CHANGE_MEMBERS: &str = "Join a room or change its members";
-pub const TO_CHANGE_ROOM: &str = "Change room settings";
-pub const TO_CHANGE_WEBHOOK: &str = "Add a webhook";
-pub const TO_DELETE_MESSAGES: &str = "Delete messages";
 
 pub const RECENT_ACTIVITY: &str = "Recent activity";
 pub const EVENT_WRONG_CODE: &str = "Right password, but wrong code";
@@ -80,10 +68,16 @@ pub const RESET_TWO_FACTOR_ITEM: &str = "Reset two-factor authentication…";
 pub const RESET_TWO_FACTOR_TITLE: &str = "Reset two-factor authentication?";
 pub const DONE_TWO_FACTOR_RESET: &str = "no longer has two-factor authentication, and is logged out";
 
+/// Reports a write that was not made. `purpose` is from [`purpose`](super::purpose).
+pub fn not_saved(purpose: &str, advice: &str) -> String {
+    format!("Not saved: {purpose}. {advice}")
+}
+
 pub fn reset_two_factor_question(name: &dyn Display) -> String {
     format!(
         "This turns off two-factor authentication for {name}, and logs out all their devices. Their password alone is \
-         then enough to log in, so make sure that they have asked for this."
+         then enough to log in, so make sure that they have asked for this. If somebody else had turned it on, \
+         that person knows the password, so it must be changed too."
     )
 }
 
@@ -126,7 +120,7 @@ pub fn two_factor_is_on(count: &dyn Display) -> String {
 }
 
 pub fn scan_or_enter_key(key: &dyn Display) -> String {
-    format!("Set up two-factor authentication. Scan this with an authenticator app, or enter the key {key}")
+    format!("Set up two-factor authentication. Scan this with an authenticator app, or enter the key:\n{key}")
 }
 
 pub fn with_directory(name: &dyn Display) -> String {

@@ -6,7 +6,8 @@ use wire::v2::{Code, Request};
 
 use super::administration::{at, at_account, bo, set_admin};
 use super::window::{START_MS, Window, page, refused};
-use crate::admin::{AdminAct, Health, Report};
+use crate::admin::{AccountInfo, AdminAct, Health, Policy, Report};
+use crate::app::cache::ask_policy;
 use crate::app::panel::{Field, Input};
 use crate::app::{Action, Cmd, Page, Screen, login, strings};
 use crate::command::{Answer, Command};
@@ -18,8 +19,14 @@ fn promote_bo() -> Command {
     Command::administer(AdminAct::Promote, BO)
 }
 
-fn take_room() -> Command {
-    Command::set_role(CHAT, Vec::new(), Role::Owner)
+fn join_room() -> Command {
+    Command::set_role(CHAT, Vec::new(), Role::Member)
+}
+
+const NOT_PROMOTED: &str = "Not saved: make @u2 an administrator. It needs your password, so try again.";
+
+fn lead(window: &Window) -> String {
+    window.form().lead.unwrap_or_default()
 }
 
 fn is_prompting(window: &Window) -> bool {
@@ -59,7 +66,7 @@ fn submit_login(window: &mut Window, password: &str) {
 fn page_carries_on_after_the_password_was_entered() {
     let mut window = promoting();
     refuse(&mut window, &promote_bo());
-    assert!(window.has("Promote U2?") && window.has("Make administrator · @u2"), "{:?}", window.labels());
+    assert_eq!(lead(&window), "Make @u2 an administrator.");
 
     window.fill(Field::Password, "wrong").submit(Field::Password).answer_last(refused(Code::WrongPassword, ""));
     let form = window.form();
@@ -81,49 +88,106 @@ fn paused_password_is_not_called_wrong() {
 }
 
 #[test]
-fn one_password_serves_all_writes_in_flight() {
-    let mut window = Window::in_room(Role::Member);
-    let late = Command::remove_picture(BO);
-    for command in [late.clone(), take_room(), promote_bo()] {
-        window.input(Action::Send(command));
-    }
+fn abandoned_write_fails_and_is_not_released_by_the_next_password() {
+    let mut window = promoting();
+    window.input(Input::Close);
     refuse(&mut window, &promote_bo());
-    refuse(&mut window, &take_room());
-    assert_eq!(enter_password(&mut window).asked(), [&take_room(), &promote_bo()]);
+    assert_eq!(window.app.notice(), Some(NOT_PROMOTED));
+    assert!(!is_prompting(&window) && window.app.banner().is_none());
 
-    refuse(&mut window, &late);
-    assert_eq!(window.asked(), [&late]);
-    assert!(!window.app.panel().is_open());
+    window.input(Screen::Admin).choose("Invite people").choose("Create link");
+    window.answer_write(refused(Code::PasswordNeeded, ""));
+    assert_eq!(lead(&window), "Create an invitation link for 40 people, valid for 7 days.");
+    assert!(matches!(enter_password(&mut window).writes()[..], [write] if *write != promote_bo()));
 }
 
 #[test]
-fn late_refusal_takes_no_keys_and_waits_behind_a_banner() {
-    let mut window = Window::in_room(Role::Member);
-    window.input(Action::Send(take_room())).type_text("hel");
-    refuse(&mut window, &take_room());
-    assert!(!is_prompting(&window) && !window.cmds.contains(&Cmd::FocusTop));
+fn refusal_during_or_after_another_prompt_is_not_sent_again() {
+    for is_prompt_open in [true, false] {
+        let mut window = promoting();
+        window.input(Input::Close).input(Action::Send(join_room()));
+        refuse(&mut window, &join_room());
+        if is_prompt_open {
+            refuse(&mut window, &promote_bo());
+            assert_eq!(lead(&window), "Join “Lab”.");
+        }
+        assert_eq!(enter_password(&mut window).writes(), [&join_room()]);
+        if !is_prompt_open {
+            refuse(&mut window, &promote_bo());
+            assert!(window.writes().is_empty());
+            assert_eq!(window.app.notice(), Some(NOT_PROMOTED));
+        }
+    }
+}
 
-    assert!(press_banner(&mut window).has("Join a room or change its members · Lab"));
-    assert_eq!(enter_password(&mut window).writes(), [&take_room()]);
-    assert!(window.app.banner().is_none());
+#[test]
+fn new_write_replaces_a_prompt_that_was_left_open() {
+    let mut window = promoting();
+    refuse(&mut window, &promote_bo());
+    window.input(Action::Send(join_room()));
+    refuse(&mut window, &join_room());
+    assert_eq!(lead(&window), "Join “Lab”.");
+    assert_eq!(enter_password(&mut window).writes(), [&join_room()]);
+}
+
+#[test]
+fn double_click_still_leads_to_the_prompt() {
+    let mut window = promoting();
+    window.choose("Make administrator");
+    refuse(&mut window, &promote_bo());
+    assert!(is_prompting(&window));
+}
+
+#[test]
+fn late_refusal_takes_no_keys_and_keeps_the_form() {
+    let mut window = at("Invite people");
+    window.choose("Create link").fill(Field::Name, "7b").answer_write(refused(Code::PasswordNeeded, ""));
+    assert!(!is_prompting(&window) && !window.cmds.contains(&Cmd::FocusTop));
+    assert!(window.status().starts_with("Not saved: create an invitation link"));
+    assert_eq!(window.form().fields[2].value.to_string(), "7b");
 }
 
 #[test]
 fn cancelled_or_expired_write_is_reported_and_never_sent() {
     for is_cancelled in [true, false] {
-        let mut window = Window::in_room(Role::Member);
-        window.input(Action::Send(promote_bo()));
+        let mut window = promoting();
         refuse(&mut window, &promote_bo());
         if is_cancelled {
             window.choose("Cancel");
         } else {
-            window.wait(10 * 60_000);
+            window.wait(2 * 60_000);
         }
-        assert_eq!(window.app.notice(), Some(strings::NOT_CONFIRMED));
+        assert_eq!(window.status(), NOT_PROMOTED);
 
-        window.input(Action::Send(take_room()));
-        refuse(&mut window, &take_room());
-        assert_eq!(enter_password(&mut window).writes(), [&take_room()]);
+        window.input(Action::Send(join_room()));
+        refuse(&mut window, &join_room());
+        assert_eq!(enter_password(&mut window).writes(), [&join_room()]);
+    }
+}
+
+#[test]
+fn requiring_a_factor_without_one_warns_and_shows_the_banner_at_once() {
+    let asks_health = |command: &Command| *command == Command::health();
+    let mut window = at("Policy");
+    set_method(&mut window, Method::Password);
+    window.answer_all(asks_health, &Ok(Answer::Health(Health::default())));
+    window.answer_all(|command| *command == ask_policy(), &Ok(Answer::Policy(Policy::default())));
+    assert!(window.has(strings::OWN_TWO_FACTOR_MISSING));
+
+    window.choose("Required of administrators").answer_write(refused(Code::PasswordNeeded, ""));
+    assert_eq!(lead(&window), "Set “Two-factor authentication” to “Required of administrators”.");
+    enter_password(&mut window).answer_write(Ok(Answer::Done));
+    let policy = Policy { two_factor: 1, ..Policy::default() };
+    window.answer_all(|command| *command == ask_policy(), &Ok(Answer::Policy(policy)));
+    window.answer(asks_health, refused(Code::EnrolmentNeeded, ""));
+    assert_eq!(window.app.banner().unwrap().text, strings::ENROLMENT_NEEDED);
+}
+
+#[test]
+fn only_local_passwords_can_be_reset() {
+    for method in [Method::Password, Method::Directory, Method::Provider] {
+        let window = at_account(AccountInfo { method: method.number(), ..bo() });
+        assert_eq!(window.has("Reset password…"), method == Method::Password);
     }
 }
 
@@ -132,7 +196,7 @@ fn reports_are_listed_after_the_password_and_a_cancel_does_not_ask_again() {
     let mut window = at("Reports");
     window.answer_last(refused(Code::PasswordNeeded, "enter your password again"));
     window.input(Input::Back).answer_last(refused(Code::PasswordNeeded, "enter your password again"));
-    assert_eq!(window.form().title, "Reports");
+    assert_eq!(window.labels(), [strings::READ_NEEDS_PASSWORD, "Try again"]);
 
     window.choose("Try again").answer_last(refused(Code::PasswordNeeded, ""));
     assert!(matches!(enter_password(&mut window).reads()[..], [Request::Reports(_)]));
@@ -156,15 +220,15 @@ fn visit_provider(window: &mut Window) -> Window {
 }
 
 #[test]
-fn browser_returns_from_the_provider_to_its_page_and_repeats_the_write() {
+fn browser_returns_from_the_provider_to_its_page_and_sends_no_write() {
     let mut window = promoting();
     set_method(&mut window, Method::Provider);
     refuse(&mut window, &promote_bo());
 
-    let mut window = visit_provider(&mut window);
-    assert_eq!(window.writes(), [&promote_bo()]);
+    let window = visit_provider(&mut window);
+    assert!(window.writes().is_empty());
     assert_eq!(window.app.panel().screen(), Some(&Screen::Admin));
-    assert_eq!(window.answer_write(Ok(Answer::Done)).status(), strings::SAVED_AFTER_LOGIN);
+    assert!(window.app.notice().unwrap().starts_with("Not saved: make @u2 an administrator."));
 }
 
 #[test]
@@ -180,17 +244,6 @@ fn provider_that_does_not_confirm_the_password_is_not_visited_again() {
 }
 
 #[test]
-fn write_with_a_secret_is_not_repeated_after_the_provider() {
-    let mut window = at("Invite people");
-    set_method(&mut window, Method::Provider);
-    window.choose("Create link").answer_write(refused(Code::PasswordNeeded, ""));
-
-    let window = visit_provider(&mut window);
-    assert!(window.writes().is_empty());
-    assert_eq!(window.app.notice(), Some(strings::REPEAT_AFTER_LOGIN));
-}
-
-#[test]
 fn administrator_without_a_required_factor_enrols_and_carries_on() {
     let asks_health = |command: &Command| *command == Command::health();
     let mut window = Window::logged_in();
@@ -199,16 +252,17 @@ fn administrator_without_a_required_factor_enrols_and_carries_on() {
     assert!(!is_prompting(&window));
 
     window.input(Screen::Admin).choose("People").answer_last(refused(Code::EnrolmentNeeded, ""));
+    assert!(window.has(strings::ENROLMENT_NEEDED) && !window.has("Try again"));
     assert_eq!(window.choose("Set up").app.page(), Page::Login);
     submit_login(&mut window, "right");
     window.answer_last(refused(Code::EnrolmentNeeded, "")).answer_last(Ok(Answer::Challenge(Box::default())));
     submit_login(&mut window, "123456");
     window.answer_last(Ok(Answer::Done));
 
-    assert!(matches!(window.reads()[..], [Request::Accounts(_)]));
     assert!(window.app.banner().is_none());
     assert_eq!(window.form().title, "Recovery codes");
     assert_eq!(window.input(Input::Back).form().title, "People");
+    assert!(matches!(window.reads()[..], [Request::Accounts(_)]));
     window.answer(asks_health, Ok(Answer::Health(Health::default())));
 }
 

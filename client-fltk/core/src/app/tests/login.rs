@@ -228,3 +228,11 @@ fn refused_link_leaves_a_way_back_to_the_conversations() {
     assert!(window.app.page() == Page::Main && window.app.tab() == Tab::Chats);
     assert_eq!(window.app.notice(), Some("Forged."));
 }
+
+#[test]
+fn reason_for_a_logout_is_a_warning() {
+    let why = "two-factor authentication was turned on from another device";
+    let state = LinkState::LogInNeeded { why: why.into() };
+    let view = Window::logged_in().receive([Delta::Link(Link { state, ..Link::default() })]).app.login_view();
+    assert!(view.is_error && view.head.contains("another device"), "{view:?}");
+}

@@ -3,7 +3,7 @@
 use wire::names::Pattern;
 
 use crate::admin::{self, AccountInfo, AuditEntry, Invitation, Report};
-use crate::app::base::{Output, Reply, Requests, list_failure};
+use crate::app::base::{LoadFailure, Output, Reply, Requests};
 use crate::app::describe::people;
 use crate::app::panel::form::FormField;
 use crate::app::panel::page::{Event, List, Press, Row};
@@ -25,7 +25,7 @@ pub(in crate::app::panel) struct Listing<T> {
     items: Vec<T>,
     total: u64,
     has_more: bool,
-    failure: Option<String>,
+    failure: Option<LoadFailure>,
     request: Requests<Part>,
 }
 
@@ -75,7 +75,7 @@ impl<T: Item> Listing<T> {
     /// Adds rows for the state of the list (failed, loading, empty, or more pages) to the rows of its items.
     pub(in crate::app::panel) fn rows(&self, entries: impl IntoIterator<Item = Row>, if_empty: &str) -> Vec<Row> {
         let more = self.has_more.then(|| Event::LoadMore.into());
-        list_rows(entries, self.is_loading(), self.failure.as_deref(), more, if_empty)
+        list_rows(entries, self.is_loading(), self.failure.as_ref(), more, if_empty)
     }
 }
 
@@ -84,13 +84,13 @@ impl<T: Item> Listing<T> {
 pub(in crate::app::panel) fn list_rows(
     entries: impl IntoIterator<Item = Row>,
     is_loading: bool,
-    failure: Option<&str>,
+    failure: Option<&LoadFailure>,
     more: Option<Press>,
     if_empty: &str,
 ) -> Vec<Row> {
     let mut rows = Vec::from_iter(entries);
     match (failure, more) {
-        (Some(failure), _) => rows.extend([Row::text(failure), Row::link(strings::TRY_AGAIN, Event::Reload)]),
+        (Some(failure), _) => rows.extend(Row::failure(failure)),
         (None, _) if rows.is_empty() && is_loading => rows.push(Row::text(strings::LOADING)),
         (None, Some(more)) => rows.push(Row::link(strings::SHOW_MORE, more)),
         (None, None) if rows.is_empty() => rows.push(Row::text(if_empty)),
@@ -134,7 +134,7 @@ impl<T: Item> List for Listing<T> {
                 self.has_more = has_more;
             }
             Ok(None) => self.has_more = false,
-            Err(failure) => self.failure = Some(list_failure(&failure)),
+            Err(failure) => self.failure = Some(LoadFailure::new(&failure)),
         }
     }
 }

@@ -31,6 +31,7 @@ impl Grant {
     pub(in crate::app::panel) fn create(
         self,
         command: impl FnOnce(&Secret) -> Command,
+        purpose: String,
         closes: usize,
         cx: Context<'_>,
         out: &mut Output,
@@ -48,7 +49,8 @@ impl Grant {
             Self::Token { .. } => Some(strings::TOKEN_NOT_SHOWN),
             Self::Webhook => Some(strings::WEBHOOK_NOT_SHOWN),
         };
-        let write = Write::admin(command(&secret)).closing(closes).showing(SecretPage::new(self, &secret, cx.model));
+        let write =
+            Write::admin(command(&secret), purpose).closing(closes).showing(SecretPage::new(self, &secret, cx.model));
         Write { if_abandoned, ..write }.into()
     }
 }
@@ -147,5 +149,6 @@ pub(in crate::app::panel) fn signup_switch(cx: Context<'_>) -> Vec<Row> {
         None => return Vec::new(),
     };
     let restrict = Command::set_policy(Setting::Signup, SignupMode::Invitation.number());
-    vec![Row::warning(text), Row::link(label, Write::admin(restrict).reporting(strings::SIGNUP_RESTRICTED))]
+    let purpose = strings::purpose::set(strings::SIGNUP_HEADING, strings::BY_INVITATION);
+    vec![Row::warning(text), Row::link(label, Write::admin(restrict, purpose).reporting(strings::SIGNUP_RESTRICTED))]
 }

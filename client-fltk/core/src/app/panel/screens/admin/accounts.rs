@@ -10,7 +10,7 @@ use crate::app::context::Context;
 use crate::app::panel::common::{Confirm, Grant, Listing, PAGE};
 use crate::app::panel::form::{Field, FormField, Status};
 use crate::app::panel::page::{Content, Event, List, Page, Press, Row, Unsaved, Write};
-use crate::app::strings;
+use crate::app::strings::{self, purpose};
 use crate::command::Command;
 use crate::model::{Model, Person};
 
@@ -114,7 +114,9 @@ impl Account {
             rows.push(Row::warning(strings::LOGINS_PAUSED_ABOUT));
             rows.push(Row::link(
                 strings::RESUME_LOGINS,
-                Write::admin(resume).closing(1).reporting(strings::LOGINS_RESUMED),
+                Write::admin(resume, purpose::administer(AdminAct::ResumeLogins, &account.person.username))
+                    .closing(1)
+                    .reporting(strings::LOGINS_RESUMED),
             ));
         }
         // An administrator who could reset the factor of another one would only need that one's password.
@@ -176,7 +178,13 @@ impl Account {
         let confirm =
             Confirm::new(strings::RESET_PASSWORD_TITLE, question, strings::CREATE_RESET_LINK, move |cx, out| {
                 let grant = Grant::reset(&person.username, cx.now_ms);
-                Some(grant.create(|code| Command::reset_link(code, person.user), CONFIRMATION_AND_ACCOUNT, cx, out))
+                Some(grant.create(
+                    |code| Command::reset_link(code, person.user),
+                    purpose::reset_password(&person.username),
+                    CONFIRMATION_AND_ACCOUNT,
+                    cx,
+                    out,
+                ))
             });
         confirm.link(strings::RESET_PASSWORD_ITEM)
     }
@@ -186,15 +194,26 @@ impl Account {
         let question = strings::replace_token_question(&handle(&bot));
         let confirm = Confirm::new(strings::REPLACE_TOKEN_TITLE, question, strings::REPLACE_TOKEN, move |cx, out| {
             let grant = Grant::Token { username: bot.username.clone() };
-            Some(grant.create(|token| Command::set_bot_token(bot.user, Some(token)), CONFIRMATION_AND_ACCOUNT, cx, out))
+            Some(grant.create(
+                |token| Command::set_bot_token(bot.user, Some(token)),
+                purpose::replace_token(&bot.username),
+                CONFIRMATION_AND_ACCOUNT,
+                cx,
+                out,
+            ))
         });
         confirm.link(strings::REPLACE_TOKEN_ITEM)
     }
 
     fn revoke_token_link(&self) -> Row {
         let bot = &self.0.person;
-        let change =
-            change(Command::set_bot_token(bot.user, None), bot, strings::DONE_NO_TOKEN, CONFIRMATION_AND_ACCOUNT);
+        let change = change(
+            Command::set_bot_token(bot.user, None),
+            purpose::revoke_token(&bot.username),
+            bot,
+            strings::DONE_NO_TOKEN,
+            CONFIRMATION_AND_ACCOUNT,
+        );
         let question = strings::revoke_token_question(&handle(bot));
         Confirm::new(strings::REVOKE_TOKEN_TITLE, question, strings::REVOKE_TOKEN, change)
             .dangerous()
@@ -243,7 +262,11 @@ impl Page for Account {
             } else if account.person.bot {
                 rows.extend([self.replace_token_link(), self.revoke_token_link(), rename, self.suspension_link()]);
             } else {
-                rows.extend([self.reset_link(), self.promote_link(), rename, self.suspension_link()]);
+                // The password of any other account is kept by the directory or the provider.
+                if !matches!(Method::from_number(account.method), Some(Method::Directory | Method::Provider)) {
+                    rows.push(self.reset_link());
+                }
+                rows.extend([self.promote_link(), rename, self.suspension_link()]);
             }
             rows.extend(self.deletion_links());
         }
@@ -260,12 +283,13 @@ fn handle(person: &Person) -> String {
 /// name followed by `done`.
 fn change(
     command: Command,
+    purpose: String,
     person: &Person,
     done: &str,
     closes: usize,
 ) -> impl Fn(Context<'_>, &mut Output) -> Option<Event> + use<> {
     let success = format!("{} {done}.", person.nickname);
-    move |_, _| Some(Write::admin(command.clone()).closing(closes).reporting(&success).into())
+    move |_, _| Some(Write::admin(command.clone(), &purpose).closing(closes).reporting(&success).into())
 }
 
 fn administer(
@@ -274,7 +298,7 @@ fn administer(
     done: &str,
     closes: usize,
 ) -> impl Fn(Context<'_>, &mut Output) -> Option<Event> + use<> {
-    change(Command::administer(act, person.user), person, done, closes)
+    change(Command::administer(act, person.user), purpose::administer(act, &person.username), person, done, closes)
 }
 
 /// Asks whether to suspend an account. Suspending it closes `closes` pages.
@@ -325,7 +349,8 @@ impl Page for Rename {
         let nickname = if self.nickname.trim() == self.old.username { &username } else { self.nickname.trim() };
         let renamed = Person { nickname: nickname.to_owned(), username, ..self.old.clone() };
         let command = Command::rename(renamed.user, &renamed.username, &renamed.nickname);
-        let change = change(command, &renamed, strings::DONE_RENAMED, CONFIRMATION_AND_ACCOUNT + 1);
+        let purpose = purpose::rename(&self.old.username, &renamed.username, &renamed.nickname);
+        let change = change(command, purpose, &renamed, strings::DONE_RENAMED, CONFIRMATION_AND_ACCOUNT + 1);
         let question = strings::rename_question(&renamed.nickname, &handle(&renamed));
         Some(Event::push(Confirm::new(format!("{}?", strings::RENAME), question, strings::RENAME, change)))
     }
@@ -360,7 +385,7 @@ impl Page for NewBot {
             return Some(Status::error_in(Field::Name, strings::ENTER_A_USERNAME).into());
         }
         let grant = Grant::Token { username: username.to_owned() };
-        Some(grant.create(|token| Command::add_bot(username, "", token), 1, cx, out))
+        Some(grant.create(|token| Command::add_bot(username, "", token), purpose::add_bot(username), 1, cx, out))
     }
 
     fn unsaved(&self, _: Context<'_>) -> Option<Unsaved> {

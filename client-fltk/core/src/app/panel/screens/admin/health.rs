@@ -24,8 +24,8 @@ impl Page for Health {
         }
         // After the page's own request, the cache has the same state, and keeps it current.
         let health = self.health.value().and(cx.cache.administration.health());
-        Content::rows(match (self.health.failure(), health) {
-            (Some(failure), _) => vec![Row::text(failure), Row::link(strings::TRY_AGAIN, Event::Reload)],
+        Content::rows(match (self.health.load_failure(), health) {
+            (Some(failure), _) => Row::failure(failure).into(),
             (None, Some(health)) => rows(health),
             (None, None) => vec![Row::text(strings::LOADING)],
         })
@@ -50,8 +50,10 @@ fn rows(health: &admin::Health) -> Vec<Row> {
         rows.push(summary(health));
     }
     if health.paused {
-        let resume = Write::admin(Command::administer(AdminAct::ResumeLogins, 0)).reporting(strings::LOGINS_RESUMED);
+        let resume = Write::admin(Command::administer(AdminAct::ResumeLogins, 0), strings::purpose::RESUME_ALL_LOGINS)
+            .reporting(strings::LOGINS_RESUMED);
         rows.push(Row::link(strings::RESUME_LOGINS, resume));
+        rows.push(Row::heading(strings::SERVERS_HEADING));
     }
     let mut nodes = Vec::from_iter(&health.nodes);
     nodes.sort_by_key(|node| &node.name);

@@ -70,7 +70,15 @@ impl Page for Organisation {
 
     fn submit(&mut self, _: Option<Field>, _: Context<'_>, _: &mut Output) -> Option<Event> {
         let Some(name) = &self.name else { return Some(Event::Finish(None)) };
-        Some(Write::admin(Command::rename(0, "", name.trim())).closing(1).reporting(strings::SAVED).into())
+        Some(
+            Write::admin(
+                Command::rename(0, "", name.trim()),
+                strings::purpose::set(strings::ORGANISATION, name.trim()),
+            )
+            .closing(1)
+            .reporting(strings::SAVED)
+            .into(),
+        )
     }
 
     fn unsaved(&self, cx: Context<'_>) -> Option<Unsaved> {

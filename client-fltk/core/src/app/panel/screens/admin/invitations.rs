@@ -13,7 +13,7 @@ use crate::app::describe::rooms;
 use crate::app::panel::common::{Confirm, Grant, Listing, SecretPage, signup_switch};
 use crate::app::panel::form::{Field, FormField, Status};
 use crate::app::panel::page::{Content, Event, List, Page, Press, Row, Unsaved, Update, Write};
-use crate::app::strings;
+use crate::app::strings::{self, purpose};
 use crate::command::Command;
 use crate::limits::DAY_MS;
 use crate::model::{Role, Room};
@@ -84,13 +84,14 @@ struct ShowLink;
 impl Details {
     fn revoke(&self) -> Confirm {
         let digest = self.0.digest.clone();
+        let purpose = purpose::revoke_link(&summary(&self.0).label);
         let confirm = Confirm::new(
             strings::REVOKE_LINK_TITLE,
             strings::REVOKE_LINK_QUESTION,
             strings::REVOKE_LINK,
             move |_, _| {
                 Some(
-                    Write::admin(Command::revoke_invitation(&digest))
+                    Write::admin(Command::revoke_invitation(&digest), &purpose)
                         .closing(2)
                         .reporting(strings::LINK_REVOKED)
                         .into(),
@@ -190,8 +191,10 @@ impl NewInvitation {
         let uses = parse_number(&self.uses, 1..=INVITATION_USES_MAX, Field::Uses)?;
         let valid_ms = parse_number(&self.days, 1..=INVITATION_VALID_MS_MAX / DAY_MS, Field::Days)? * DAY_MS;
         let rooms = self.rooms.iter().copied().collect();
+        let room_names = Vec::from_iter(self.rooms.iter().map(|&room| cx.model.title(room)));
+        let purpose = purpose::invite(uses, valid_ms / DAY_MS, &room_names);
         let grant = Grant::Invitation { uses, expires_ms: cx.now_ms + valid_ms };
-        Ok(grant.create(|code| Command::invite(code, uses, valid_ms, rooms, self.label.trim()), 1, cx, out))
+        Ok(grant.create(|code| Command::invite(code, uses, valid_ms, rooms, self.label.trim()), purpose, 1, cx, out))
     }
 }
 

@@ -12,7 +12,7 @@ use crate::app::context::Context;
 use crate::app::panel::common::confirmation_rows;
 use crate::app::panel::form::{Field, FormField, Status};
 use crate::app::panel::page::{Content, Event, Page, Press, Row, Unsaved, Write};
-use crate::app::strings;
+use crate::app::strings::{self, purpose};
 use crate::command::Command;
 
 /// Shortest period that nodes accept for [`Setting::DeviceDays`].
@@ -39,14 +39,26 @@ impl Period {
         }
     }
 
+    fn label(self, days: u64) -> String {
+        if days == 0 { self.unset().to_owned() } else { strings::count(days, strings::DAY_NOUN) }
+    }
+
     /// The write that sets the period to `days`, and then closes `closes` pages.
-    fn write(self, days: u64, closes: usize) -> Event {
+    fn write(self, days: u64, closes: usize, cx: Context<'_>) -> Event {
         let command = match self {
             Self::Messages => Command::set_policy(Setting::MessageDays, days),
             Self::Room(room) => Command::set_room_days(room, days),
             Self::Devices => Command::set_policy(Setting::DeviceDays, days),
         };
-        Write::admin(command).closing(closes).reporting(strings::SAVED).into()
+        let value = self.label(days);
+        let purpose = match self {
+            Self::Messages => purpose::set(strings::MESSAGE_RETENTION, &value),
+            Self::Room(room) => {
+                purpose::in_room(&purpose::set(strings::MESSAGE_RETENTION, &value), &cx.model.title(room))
+            }
+            Self::Devices => purpose::set(strings::DEVICE_EXPIRY, &value),
+        };
+        Write::admin(command, purpose).closing(closes).reporting(strings::SAVED).into()
     }
 }
 
@@ -57,7 +69,7 @@ pub(in crate::app::panel) fn period_item(period: Period, days: u64) -> Row {
         Period::Room(_) => (strings::MESSAGE_RETENTION, strings::ROOM_RETENTION_DETAIL),
         Period::Devices => (strings::DEVICE_EXPIRY, strings::DEVICE_EXPIRY_DETAIL),
     };
-    let tag = if days == 0 { period.unset().to_owned() } else { strings::count(days, strings::DAY_NOUN) };
+    let tag = period.label(days);
     let form = PeriodForm { period, shown_days: days, typed: None, policy: Fetch::default() };
     Row::item(label, detail, Press::push(form)).tagged(tag, false)
 }
@@ -151,7 +163,7 @@ impl Page for PeriodForm {
             Ok(days) if self.deletes_sooner(days, cx) => {
                 Event::push(ConfirmRetention { period: self.period, days, preview: Fetch::default(), counted_ms: 0 })
             }
-            Ok(days) => self.period.write(days, 1),
+            Ok(days) => self.period.write(days, 1, cx),
             Err(error) => error.into(),
         })
     }
@@ -224,6 +236,6 @@ impl Page for ConfirmRetention {
     fn submit(&mut self, _: Option<Field>, cx: Context<'_>, _: &mut Output) -> Option<Event> {
         // The button appears with the count, and must not take a click that was meant for something else.
         let is_seen = self.count().is_some() && cx.now_ms >= self.counted_ms + CONFIRM_DELAY_MS;
-        is_seen.then(|| self.period.write(self.days, 2))
+        is_seen.then(|| self.period.write(self.days, 2, cx))
     }
 }

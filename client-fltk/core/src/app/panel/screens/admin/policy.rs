@@ -1,5 +1,7 @@
 //! The settings of the cluster, and the choice of the room that new accounts join.
 
+use wire::v2::request::Method;
+
 use super::period::{Period, period_item};
 use crate::admin::{Policy, Setting, SignupMode};
 use crate::app::base::{Action, CacheUpdate, Fetch, Output, Reply};
@@ -8,28 +10,28 @@ use crate::app::context::Context;
 use crate::app::panel::common::{Listing, PAGE};
 use crate::app::panel::form::RowKind;
 use crate::app::panel::page::{Content, Event, List, Page, Press, Row, Write};
-use crate::app::strings;
+use crate::app::strings::{self, purpose};
 use crate::command::{Command, ListedRoom};
-use crate::model::Model;
 
 /// The values that are offered. `chat admin policy` can set any other.
 const PASSWORD_LENGTHS: [u64; 4] = [6, 8, 12, 15];
 const FILE_SIZES_MB: [u64; 4] = [0, 100, 1 << 10, 16 << 10];
 const QUOTAS_MB: [u64; 4] = [1 << 10, 4 << 10, 32 << 10, 0];
 
-fn set(setting: Setting, value: u64) -> Write {
+fn set(setting: Setting, value: u64, purpose: String) -> Write {
     let is_restriction = setting == Setting::Signup && value == SignupMode::Invitation.number();
     let success = if is_restriction { strings::SIGNUP_RESTRICTED } else { strings::SAVED };
-    Write::admin(Command::set_policy(setting, value)).reporting(success)
+    Write::admin(Command::set_policy(setting, value), purpose).reporting(success)
 }
 
-fn choice(label: impl Into<String>, detail: &str, setting: Setting, value: u64, policy: &Policy) -> Row {
-    Row::new(RowKind::Choice(value == policy.value(setting)), label).with_detail(detail).on(set(setting, value))
+fn choice(heading: &str, label: &str, detail: &str, setting: Setting, value: u64, policy: &Policy) -> Row {
+    let write = set(setting, value, purpose::set(heading, label));
+    Row::new(RowKind::Choice(value == policy.value(setting)), label).with_detail(detail).on(write)
 }
 
 fn restriction(label: &str, detail: &str, setting: Setting, policy: &Policy) -> Row {
     let is_on = policy.value(setting) != 0;
-    Row::switch(label, detail, is_on, set(setting, (!is_on).into()))
+    Row::switch(label, detail, is_on, set(setting, (!is_on).into(), purpose::switch(label, !is_on)))
 }
 
 /// A heading, and a choice for each `offered` value and the present one.
@@ -41,7 +43,8 @@ fn sizes(
     policy: &Policy,
 ) -> Vec<Row> {
     let present = Some(policy.value(setting)).filter(|present| !offered.contains(present));
-    let choices = offered.into_iter().chain(present).map(|value| choice(label(value), "", setting, value, policy));
+    let choices =
+        offered.into_iter().chain(present).map(|value| choice(heading, &label(value), "", setting, value, policy));
     [Row::heading(heading)].into_iter().chain(choices).collect()
 }
 
@@ -50,11 +53,19 @@ pub(super) struct PolicyPage {
     policy: Fetch<Policy>,
 }
 
-fn policy_rows(policy: &Policy, model: &Model) -> Vec<Row> {
-    let signup = |label, detail, mode: SignupMode| choice(label, detail, Setting::Signup, mode.number(), policy);
-    let two_factor = |label, detail, level| choice(label, detail, Setting::TwoFactor, level, policy);
+/// Whether requiring a second factor takes the user's own powers away.
+fn lacks_second_factor(cx: Context<'_>) -> bool {
+    cx.method() != Method::Provider && cx.cache.security().is_some_and(|security| !security.second_factor)
+}
+
+fn policy_rows(policy: &Policy, cx: Context<'_>) -> Vec<Row> {
+    let signup = |label, detail, mode: SignupMode| {
+        choice(strings::SIGNUP_HEADING, label, detail, Setting::Signup, mode.number(), policy)
+    };
+    let two_factor =
+        |label, detail, level| choice(strings::TWO_FACTOR, label, detail, Setting::TwoFactor, level, policy);
     let default_room = policy.value(Setting::DefaultRoom);
-    let default_room_name = match model.room(default_room) {
+    let default_room_name = match cx.model.room(default_room) {
         Some(room) => room.settings.name.clone(),
         None if default_room == 0 => strings::NONE.to_owned(),
         None => strings::unknown_room(&default_room),
@@ -86,9 +97,12 @@ fn policy_rows(policy: &Policy, model: &Model) -> Vec<Row> {
         restriction(strings::LIMIT_WEBHOOKS, strings::LIMIT_WEBHOOKS_ABOUT, Setting::Webhooks, policy),
         Row::heading(strings::TWO_FACTOR),
         two_factor(strings::TWO_FACTOR_OPTIONAL, "", 0),
-        two_factor(strings::TWO_FACTOR_ADMINS, strings::TWO_FACTOR_LEVEL_ABOUT, 1),
-        two_factor(strings::TWO_FACTOR_ALL, strings::TWO_FACTOR_LEVEL_ABOUT, 2),
+        two_factor(strings::TWO_FACTOR_ADMINS, strings::TWO_FACTOR_ADMINS_ABOUT, 1),
+        two_factor(strings::TWO_FACTOR_ALL, strings::TWO_FACTOR_ALL_ABOUT, 2),
     ];
+    if lacks_second_factor(cx) {
+        rows.push(Row::warning(strings::OWN_TWO_FACTOR_MISSING));
+    }
     let characters = |count| strings::count(count, strings::CHARACTER_NOUN);
     let size_or = |zero: &'static str| move |size| if size == 0 { zero.to_owned() } else { strings::mebibytes(size) };
     rows.extend(sizes(strings::PASSWORD_LENGTH_HEADING, Setting::PasswordLength, PASSWORD_LENGTHS, characters, policy));
@@ -109,9 +123,9 @@ impl Page for PolicyPage {
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
-        Content::rows(match (self.policy.failure(), self.policy.value()) {
-            (Some(failure), _) => vec![Row::text(failure), Row::link(strings::TRY_AGAIN, Event::Reload)],
-            (None, Some(policy)) => policy_rows(policy, cx.model),
+        Content::rows(match (self.policy.load_failure(), self.policy.value()) {
+            (Some(failure), _) => Row::failure(failure).into(),
+            (None, Some(policy)) => policy_rows(policy, cx),
             (None, None) => vec![Row::text(strings::LOADING)],
         })
     }
@@ -121,9 +135,13 @@ impl Page for PolicyPage {
         None
     }
 
-    fn handle_reply(&mut self, reply: &mut Reply, _: Context<'_>, out: &mut Output) -> Option<Event> {
+    fn handle_reply(&mut self, reply: &mut Reply, cx: Context<'_>, out: &mut Output) -> Option<Event> {
         let policy = self.policy.handle_reply(reply)?;
         out.act(Action::Cache(CacheUpdate::Policy(*policy)));
+        if policy.value(Setting::TwoFactor) != 0 && lacks_second_factor(cx) {
+            // The refusal of that request shows the banner that leads to the enrolment.
+            out.act(Action::Cache(CacheUpdate::RefreshHealth));
+        }
         None
     }
 }
@@ -143,9 +161,12 @@ impl DefaultRoom {
     }
 
     fn choice(&self, label: &str, detail: &str, room: u64) -> Row {
-        Row::new(RowKind::Choice(room == self.present), label)
-            .with_detail(detail)
-            .on(set(Setting::DefaultRoom, room).closing(1))
+        Row::new(RowKind::Choice(room == self.present), label).with_detail(detail).on(set(
+            Setting::DefaultRoom,
+            room,
+            purpose::set(strings::DEFAULT_ROOM, label),
+        )
+        .closing(1))
     }
 }
 

@@ -3,14 +3,14 @@
 use wire::v2::{Request, request};
 
 use super::accounts::suspend;
-use crate::admin::{Report, report_notes};
+use crate::admin::{AdminAct, Report, report_notes};
 use crate::app::base::{Action, CacheUpdate, Output, Reply};
 use crate::app::context::Context;
 use crate::app::describe::Avatar;
 use crate::app::panel::common::{Confirm, Listing, PAGE};
 use crate::app::panel::form::RowKind;
 use crate::app::panel::page::{Content, Event, List, Page, Press, Row, Write};
-use crate::app::strings;
+use crate::app::strings::{self, purpose};
 use crate::command::Command;
 use crate::model::{Attachment, Model};
 
@@ -169,8 +169,18 @@ impl Details {
         let id = self.0.id;
         let success =
             if deletes_message { strings::THE_MESSAGE_WAS_DELETED } else { strings::THE_REPORT_WAS_DISMISSED };
+        let purpose = match self.0 {
+            _ if deletes_message => purpose::administer(AdminAct::DeleteReported, &self.0.person.username),
+            Report { conversation: 1.., number: 0, .. } => purpose::dismiss_room_report(&self.0.name),
+            _ => purpose::administer(AdminAct::DismissReport, &self.0.person.username),
+        };
         let change = move |_: Context<'_>, _: &mut Output| {
-            Some(Write::admin(Command::resolve_report(id, deletes_message)).closing(2).reporting(success).into())
+            Some(
+                Write::admin(Command::resolve_report(id, deletes_message), &purpose)
+                    .closing(2)
+                    .reporting(success)
+                    .into(),
+            )
         };
         let confirm = if deletes_message {
             Confirm::new(

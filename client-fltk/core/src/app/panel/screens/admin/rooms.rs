@@ -7,7 +7,7 @@ use crate::app::context::Context;
 use crate::app::describe::{Avatar, rooms};
 use crate::app::panel::common::{Confirm, Listing, PAGE};
 use crate::app::panel::page::{Content, Event, List, Page, Press, Row, Write};
-use crate::app::strings;
+use crate::app::strings::{self, purpose};
 use crate::command::{Command, ListedRoom};
 use crate::model::{Role, RoomSettings};
 
@@ -52,8 +52,8 @@ impl Page for AllRooms {
 struct Details(ListedRoom);
 
 /// The change of a [`Confirm`] that sends a command, and returns to the list of rooms.
-fn change(command: Command, success: String) -> impl Fn(Context<'_>, &mut Output) -> Option<Event> {
-    move |_, _| Some(Write::admin(command.clone()).closing(2).reporting(&success).into())
+fn change(command: Command, purpose: String, success: String) -> impl Fn(Context<'_>, &mut Output) -> Option<Event> {
+    move |_, _| Some(Write::admin(command.clone(), &purpose).closing(2).reporting(&success).into())
 }
 
 impl Details {
@@ -63,8 +63,11 @@ impl Details {
 
     fn take_ownership(&self) -> Confirm {
         let name = &self.0.settings.name;
-        let change =
-            change(Command::set_role(self.0.conversation, Vec::new(), Role::Owner), strings::ownership_taken(name));
+        let change = change(
+            Command::set_role(self.0.conversation, Vec::new(), Role::Owner),
+            purpose::take_ownership(name),
+            strings::ownership_taken(name),
+        );
         Confirm::new(
             strings::TAKE_OWNERSHIP_TITLE,
             strings::take_ownership_question(name),
@@ -75,7 +78,7 @@ impl Details {
 
     fn archive(&self) -> Confirm {
         let name = &self.0.settings.name;
-        let change = change(self.set_archived(true), strings::room_archived(name));
+        let change = change(self.set_archived(true), purpose::set_archived(name, true), strings::room_archived(name));
         Confirm::new(strings::ARCHIVE_ROOM_TITLE, strings::archive_room_question(name), strings::ARCHIVE_ROOM, change)
     }
 
@@ -83,7 +86,11 @@ impl Details {
         let settings = &self.0.settings;
         let question =
             strings::delete_any_room_question(&settings.name, &strings::count(settings.size, strings::MEMBER_NOUN));
-        let change = change(Command::delete_room(self.0.conversation, settings), strings::room_deleted(&settings.name));
+        let change = change(
+            Command::delete_room(self.0.conversation, settings),
+            purpose::delete_room(&settings.name),
+            strings::room_deleted(&settings.name),
+        );
         Confirm::new(strings::DELETE_ROOM_TITLE, question, strings::DELETE_ROOM, change).dangerous()
     }
 }
@@ -100,7 +107,8 @@ impl Page for Details {
             rows.push(Row::link(strings::OPEN_ROOM, Action::Go(Destination::Conversation(room.conversation))));
         }
         if room.settings.archived {
-            let unarchive = Write::admin(self.set_archived(false)).closing(1);
+            let unarchive =
+                Write::admin(self.set_archived(false), purpose::set_archived(&room.settings.name, false)).closing(1);
             rows.push(Row::link(
                 strings::UNARCHIVE_ROOM,
                 unarchive.reporting(strings::room_unarchived(&room.settings.name)),

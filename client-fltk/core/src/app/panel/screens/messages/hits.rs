@@ -5,7 +5,7 @@ use wire::search::Query;
 use wire::v2::Request;
 use wire::v2::event::OwnedEdited;
 
-use crate::app::base::{Action, Destination, Output, Reply, Requests, list_failure};
+use crate::app::base::{Action, Destination, LoadFailure, Output, Reply, Requests};
 use crate::app::context::Context;
 use crate::app::panel::common::list_rows;
 use crate::app::panel::form::{RowKind, Status};
@@ -35,7 +35,7 @@ pub(super) struct Hits {
     pub(super) indexing: u64,
     /// True if only the messages on this device were searched.
     is_local: bool,
-    failure: Option<String>,
+    failure: Option<LoadFailure>,
     /// The request in flight, with whether it is for the first part.
     request: Requests<bool>,
 }
@@ -112,7 +112,7 @@ impl Hits {
 
     /// Completes the rows of the hits with the state of the search. `more` fetches its next part.
     pub(super) fn rows(&self, entries: impl IntoIterator<Item = Row>, more: Press, if_empty: &str) -> Vec<Row> {
-        list_rows(entries, self.is_loading(), self.failure.as_deref(), (self.before != 0).then_some(more), if_empty)
+        list_rows(entries, self.is_loading(), self.failure.as_ref(), (self.before != 0).then_some(more), if_empty)
     }
 
     pub(super) fn handle_reply(&mut self, reply: &mut Reply, out: &mut Output) {
@@ -124,7 +124,7 @@ impl Hits {
             Ok(Answer::Found { hits, before, indexing, is_local, .. }) => (hits, before, indexing, is_local),
             Ok(_) => return,
             Err(failure) => {
-                self.failure = Some(list_failure(&failure));
+                self.failure = Some(LoadFailure::new(&failure));
                 return;
             }
         };

@@ -73,7 +73,9 @@ pub(in crate::app::panel) fn remove_profile_link(person: &Person, model: &Model)
     if !model.is_admin() || (picture == 0 && status.is_empty()) {
         return None;
     }
-    let remove = move |_: Context<'_>, _: &mut _| Some(Write::new(Command::remove_picture(user)).closing(1).into());
+    let purpose = strings::purpose::remove_profile(&person.username);
+    let remove =
+        move |_: Context<'_>, _: &mut _| Some(Write::admin(Command::remove_picture(user), &purpose).closing(1).into());
     let confirm =
         Confirm::new(strings::REMOVE_PROFILE_TITLE, strings::REMOVE_PROFILE_QUESTION, strings::REMOVE, remove);
     Some(confirm.dangerous().link(strings::REMOVE_PROFILE_ITEM))

@@ -30,15 +30,16 @@ impl AddPeople {
         }
     }
 
-    fn add(&self, person: &Person) -> Event {
+    fn add(&self, person: &Person, cx: Context<'_>) -> Event {
         let command = Command::set_role(self.room, vec![person.user], Role::Member);
-        Write::new(command).reporting(strings::member_added(&person.nickname)).into()
+        let purpose = strings::purpose::add_member(&person.username, &cx.model.title(self.room));
+        Write::new(command).with_purpose(purpose).reporting(strings::member_added(&person.nickname)).into()
     }
 
-    fn handle_pick(&mut self, pick: Option<Pick>, out: &mut Output) -> Option<Event> {
+    fn handle_pick(&mut self, pick: Option<Pick>, cx: Context<'_>, out: &mut Output) -> Option<Event> {
         self.follow_filter(out);
         Some(match pick? {
-            Pick::Named(person) | Pick::OnlyMatch(person) => self.add(&person),
+            Pick::Named(person) | Pick::OnlyMatch(person) => self.add(&person, cx),
             Pick::Unclear(status) => status.into(),
             Pick::Failed => return None,
         })
@@ -88,13 +89,13 @@ impl Page for AddPeople {
 
     fn submit(&mut self, _: Option<Field>, cx: Context<'_>, out: &mut Output) -> Option<Event> {
         let pick = self.picker.submit(cx.model, out);
-        self.handle_pick(pick, out)
+        self.handle_pick(pick, cx, out)
     }
 
     fn handle_reply(&mut self, reply: &mut Reply, cx: Context<'_>, out: &mut Output) -> Option<Event> {
         self.members.handle_reply(reply);
         let pick = self.picker.handle_reply(reply, cx.model, out);
-        self.handle_pick(pick, out)
+        self.handle_pick(pick, cx, out)
     }
 
     fn handle_changes(&mut self, _: &[Delta], cx: Context<'_>, _: &mut Output) -> Option<Event> {
@@ -109,12 +110,12 @@ impl Page for AddPeople {
 impl Update for AddPeople {
     type Input = Add;
 
-    fn update(&mut self, Add(person): Add, _: Context<'_>, out: &mut Output) -> Option<Event> {
+    fn update(&mut self, Add(person): Add, cx: Context<'_>, out: &mut Output) -> Option<Event> {
         if !self.picker.people.filter().is_empty() {
             self.picker.clear(out);
             self.follow_filter(out);
             out.push(Cmd::FocusTop);
         }
-        Some(self.add(&person))
+        Some(self.add(&person, cx))
     }
 }

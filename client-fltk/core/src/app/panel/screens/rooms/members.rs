@@ -199,7 +199,7 @@ struct Member {
 
 impl Member {
     /// The write that gives the member a role, and then closes `closes` pages to return to the list.
-    fn set_role(room: u64, person: &Person, role: Role, closes: usize) -> Write {
+    fn set_role(room: u64, room_name: &str, person: &Person, role: Role, closes: usize) -> Write {
         let users = vec![person.user];
         let command =
             if role == Role::Member { Command::demote(room, users) } else { Command::set_role(room, users, role) };
@@ -210,14 +210,18 @@ impl Member {
             Role::Moderator => strings::member_is_moderator(&person.nickname),
             Role::Owner => strings::member_is_owner(&person.nickname),
         };
-        Write::new(command).closing(closes).reporting(success)
+        Write::new(command)
+            .with_purpose(strings::purpose::set_role(&person.username, role, room_name))
+            .closing(closes)
+            .reporting(success)
     }
 
     fn confirm(&self, role: Role, title: String, question: String, button: &'static str) -> Confirm {
         let room = self.room;
         let person = self.person.clone();
-        let confirm =
-            Confirm::new(title, question, button, move |_, _| Some(Self::set_role(room, &person, role, 2).into()));
+        let confirm = Confirm::new(title, question, button, move |cx, _| {
+            Some(Self::set_role(room, &cx.model.title(room), &person, role, 2).into())
+        });
         if role.is_member() { confirm } else { confirm.dangerous() }
     }
 
@@ -236,8 +240,10 @@ impl Member {
     fn moderation_rows(&self, room: &Room) -> Vec<Row> {
         let name = &self.person.nickname;
         if self.role == Role::Banned {
-            let lift = Self::set_role(self.room, &self.person, Role::Out, 1).reporting(strings::member_unbanned(name));
-            return vec![Row::link(strings::LIFT_BAN, lift)];
+            let lift = Self::set_role(self.room, &room.settings.name, &self.person, Role::Out, 1)
+                .reporting(strings::member_unbanned(name));
+            let purpose = strings::purpose::lift_ban(&self.person.username, &room.settings.name);
+            return vec![Row::link(strings::LIFT_BAN, lift.with_purpose(purpose))];
         }
         let mut rows = Vec::new();
         if room.role == Role::Owner {
@@ -245,7 +251,7 @@ impl Member {
                 Role::Moderator => (strings::DEMOTE_TO_MEMBER, Role::Member),
                 _ => (strings::MAKE_MODERATOR, Role::Moderator),
             };
-            rows.push(Row::link(label, Self::set_role(self.room, &self.person, role, 1)));
+            rows.push(Row::link(label, Self::set_role(self.room, &room.settings.name, &self.person, role, 1)));
         }
         if self.person.is_webhook() {
             let title = format!("{}?", strings::REVOKE_WEBHOOK);

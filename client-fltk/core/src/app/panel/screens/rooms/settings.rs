@@ -289,7 +289,10 @@ impl Page for NewWebhook {
     fn submit(&mut self, _: Option<Field>, cx: Context<'_>, out: &mut Output) -> Option<Event> {
         Some(match self.name.trim() {
             "" => Status::error_in(Field::Name, strings::ENTER_A_WEBHOOK_NAME).into(),
-            name => Grant::Webhook.create(|code| Command::add_webhook(self.room, name, code), 1, cx, out),
+            name => {
+                let purpose = strings::purpose::add_webhook(name, &cx.model.title(self.room));
+                Grant::Webhook.create(|code| Command::add_webhook(self.room, name, code), purpose, 1, cx, out)
+            }
         })
     }
 
