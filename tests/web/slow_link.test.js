@@ -1,11 +1,14 @@
 // The browser client on a link with a round trip of one second, which is sometimes cut.
 
 import assert from "node:assert/strict";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { composer, logIn, message, messages, openConversation, startBrowser, startCluster } from "./harness.js";
-import { button, chooseInMenu } from "./support/tour.js";
+import { PASSWORD, composer, logIn, look, message, messages, openConversation, program, startBrowser, startCluster, temporaryDirectory } from "./harness.js";
+import { account, enter } from "./support/sign_in.js";
+import { button, choose, chooseInMenu, openTab } from "./support/tour.js";
 
 const ROUND_TRIP_MS = 1000;
 
@@ -105,4 +108,39 @@ test("every key of a fast typist goes where it was aimed", async (t) => {
     assert.deepEqual(await zoe.waitForText("ann", "hello"), ["hello"]);
     assert.deepEqual(await bob.texts("ann"), ["hello"]);
   });
+});
+
+test("an administrator's password releases her own change, and none that a pupil has left behind", async (t) => {
+  const clock = join(await temporaryDirectory(t), "clock");
+  await writeFile(clock, new BigInt64Array(1));
+  const cluster = await startCluster(t, { env: { LD_PRELOAD: program("libclockfaults.so"), CLOCKFAULTS_FILE: clock } });
+  const [node] = cluster.nodes;
+  for (const name of ["ann", "eve"]) await cluster.user(name);
+  await node.command("account", "promote", "ann");
+  const browser = await startBrowser(t, { proxy: true });
+  const page = await browser.open(cluster.url);
+  const main = page.getByRole("main");
+  await logIn(page, "ann");
+  await openTab(page, "Admin");
+  await choose(page, "People");
+  await main.getByRole("button", { name: "eve @eve" }).click();
+
+  // Eleven minutes pass on the server.
+  await writeFile(clock, BigInt64Array.of(660n * 10n ** 9n), { flag: "r+" });
+  browser.proxy.setDelay(ROUND_TRIP_MS);
+  await choose(page, "Make administrator…");
+  await button(main, "Make administrator").click();
+  await openTab(page, "Chats");
+  await page.getByText("Not saved: make @eve an administrator").waitFor();
+
+  browser.proxy.setDelay(ROUND_TRIP_MS / 2);
+  await openTab(page, "Admin");
+  await choose(page, "Invite people");
+  await button(page, "Create link").click();
+  await enter(page, "Your password", "wrong");
+  await page.getByText("Incorrect password.").waitFor();
+  await look(page, "confirm-password");
+  await enter(page, "Your password", PASSWORD);
+  await page.getByRole("region", { name: "Invitation link" }).waitFor();
+  assert.equal((await account(node, "eve")).admin, false);
 });

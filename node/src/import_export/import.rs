@@ -23,12 +23,13 @@ use super::attachments::{self, Attachments};
 use super::compare;
 use super::dataset::{Conversation, Dataset};
 use super::export::files_beside;
-use super::logins::{self, Logins, Reservation, SourceLogin};
+use super::logins::{Logins, SourceLogin};
 use super::malformed::{Malformed, Problem};
 use super::plan::{DatasetKeys, Plan, assign_names};
 use super::readers::workspace::Export;
 use super::readers::{mattermost, original, samira, slack};
 use super::report::{Imported, ResetLink};
+use super::unclaimed::{self, Reservation};
 use crate::backup;
 use crate::config::import::{ImportArgs, ImportFormat};
 use crate::operator::admin::{self, AskError, Barrier, Request};
@@ -337,7 +338,7 @@ impl Target<'_> {
     ///
     /// A reservation is idempotent, so each run proposes all of them, and thereby completes an interrupted one.
     fn reserve_for_directory(&self, data: &Dataset, import: ImportProgress) -> Result<Option<String>, ImportError> {
-        let reservations = logins::reservations(data, self.state, import)?;
+        let reservations = unclaimed::reservations(data, self.state, import)?;
         if reservations.is_empty() {
             return Ok(None);
         }

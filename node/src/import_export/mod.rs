@@ -26,3 +26,4 @@ mod readers;
 pub mod report;
 #[cfg(test)]
 mod tests;
+mod unclaimed;

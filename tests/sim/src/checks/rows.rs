@@ -15,7 +15,6 @@ use wire::v2::admin::{AdminAct, Setting};
 use wire::v2::request::Block;
 
 use super::messages::Position;
-use super::sign_in::SignInRow;
 
 /// The commands of a log entry, whether or not they were refused.
 #[derive(Debug, Default)]
@@ -77,6 +76,16 @@ pub(crate) struct Audit {
 pub(crate) enum Login {
     Device(u64),
     Address([u8; 16]),
+}
+
+/// The part of a [`Change`] that concerns logins at a directory or provider.
+#[derive(Debug)]
+pub(crate) enum SignInRow {
+    Attempt { person: String },
+    Accepted { person: String },
+    Resumed,
+    Reserved { user: u64 },
+    PasswordEntered { device: u64, time_ms: u64 },
 }
 
 /// The part of a [`Change`] that an oracle needs.

@@ -6,23 +6,13 @@ use anyhow::{Result, ensure};
 use chat_state::features::ProviderSignIn;
 use wire::limits::RECENT_PASSWORD_MS;
 
-use super::rows::Commands;
+use super::rows::{Commands, SignInRow};
 
 /// The budget of wrong passwords that the simulated directory has for each person.
 pub(crate) const BUDGET: u8 = 5;
 
 /// The directory forgets wrong passwords after this long without one.
 const RESET_MS: u64 = 30 * 60 * 1000;
-
-/// The part of a change that concerns these invariants.
-#[derive(Debug)]
-pub(crate) enum SignInRow {
-    Attempt { person: String },
-    Accepted { person: String },
-    Resumed,
-    Reserved { user: u64 },
-    PasswordEntered { device: u64, time_ms: u64 },
-}
 
 /// The state of external logins, as of the newest applied entry.
 #[derive(Debug, Clone, Default)]

@@ -12,9 +12,10 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 use wire::replication::command::Outcome;
 
-use super::{Logins, Reservation, UnmarkedFactors, reservations};
+use super::{Reservation, reservations};
 use crate::import_export::dataset::Dataset;
 use crate::import_export::export;
+use crate::import_export::logins::{Logins, UnmarkedFactors};
 use crate::import_export::plan::{DatasetKeys, Plan, assign_names};
 use crate::import_export::readers::workspace::Export;
 use crate::import_export::readers::{mattermost, samira, slack};
