@@ -356,7 +356,8 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
         let mut pin = self.backend.cluster.pin();
         let mut ticks = tokio::time::interval(PROCESS_STALL_CHECK_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut device_expiry = tokio::time::interval(DEVICE_EXPIRY_INTERVAL);
+        let first_report = self.backend.clock.now() + DEVICE_EXPIRY_INTERVAL;
+        let mut device_expiry = tokio::time::interval_at(first_report, DEVICE_EXPIRY_INTERVAL);
         loop {
             let deadline = self.v2.deadline();
             let clock = self.backend.clock;
