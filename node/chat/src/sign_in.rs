@@ -61,11 +61,14 @@ impl<'a> Target<'a> {
 }
 
 /// Selects failed directory logins.
+///
+/// A filter for one person never selects the failures of another, even under the same name. Otherwise a guesser whose own
+/// name has the same digest could reset a victim's count by logging in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub enum FailureFilter<'a> {
-    /// Those that count against this target.
+    /// Those for the person of this target, and those under its name that have found nobody.
     Target(Target<'a>),
-    /// Those for this person, and for all names by which they have been tried.
+    /// Those for this person, and those that have found nobody under a name by which the person was tried.
     Person(StoredCredential<&'a str>),
     /// All of them.
     All,

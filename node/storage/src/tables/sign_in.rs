@@ -81,12 +81,14 @@ pub(crate) fn add_failure(
 pub(crate) fn clear_failures(connection: &Connection, which: FailureFilter<'_>) -> rusqlite::Result<()> {
     match which {
         FailureFilter::Target(target) => {
-            connection.write("DELETE FROM failed_logins WHERE name = ?1 OR person = ?2", columns(target))
+            let delete = "DELETE FROM failed_logins WHERE person = ?2 OR (name = ?1 AND person IS NULL)";
+            connection.write(delete, columns(target))
         }
-        FailureFilter::Person(identity) => connection.write(
-            "DELETE FROM failed_logins WHERE name IN (SELECT name FROM failed_logins WHERE person = ?1)",
-            [identity.encode()],
-        ),
+        FailureFilter::Person(identity) => {
+            let delete = "DELETE FROM failed_logins WHERE person = ?1
+                          OR (name IN (SELECT name FROM failed_logins WHERE person = ?1) AND person IS NULL)";
+            connection.write(delete, [identity.encode()])
+        }
         FailureFilter::All => connection.write("DELETE FROM failed_logins", []),
     }
 }

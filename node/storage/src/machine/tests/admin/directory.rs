@@ -87,6 +87,15 @@ fn attempts_count_together_by_name_and_by_person() {
 }
 
 #[test]
+fn login_of_a_namesake_does_not_reset_the_count() {
+    let (mut f, []) = Fixture::with_users([]);
+    f.exhaust(attempt(as_ann(), CAFE, Stranger));
+    let namesake = Target::new("ann", Some(StoredCredential::Directory("0b")));
+    f.operate(op(AcceptAttempt { target: namesake, network: CAFE }));
+    assert_eq!(f.exhaust(attempt(as_ann(), CAFE, Stranger)), 0);
+}
+
+#[test]
 fn guesser_on_a_known_network_leaves_the_attempt_for_another_one() {
     let (mut f, []) = Fixture::with_users([]);
     assert_eq!(f.exhaust(attempt(as_ann(), SCHOOL, Network)), 3);
