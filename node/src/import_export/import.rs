@@ -9,8 +9,9 @@ use std::time::Duration;
 use chat_state::admin::ImportProgress;
 use chat_state::credential::StoredCredential;
 use chat_state::features::Import;
+use chat_state::features::import::Item;
 use chat_state::state::Lookup as _;
-use data_encoding::BASE64;
+use data_encoding::{BASE64, HEXLOWER};
 use node_base::env::{Clock, Entropy};
 use node_base::program::NODE;
 use node_consensus::files::census::counted;
@@ -51,6 +52,9 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(250);
 /// How long the password reset link of an imported person is valid, in seconds. It is 30 days, because people have not
 /// asked for the link and may learn of the migration late.
 const RESET_VALID_S: u64 = 30 * 24 * 60 * 60;
+
+/// Heading in the report for attached files that an export of Samira lacks, as every piped one does.
+const FILES_MISSING: &str = "Files not imported, because they are missing; add them later with `files import`";
 
 /// Reasons why an import has failed.
 #[derive(Debug, thiserror::Error)]
@@ -122,6 +126,9 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
     let resumed_at_percent = earlier.map(|earlier| earlier.position * 100 / items);
     let mut report = Imported { dry_run: args.dry_run, resumed_at_percent, ..describe(&mut data, had_accounts) };
     compare::subtract_known(&data, state, &mut report)?;
+    if attachments.is_none() {
+        subtract_missing_files(&data, &files_directory, &mut report);
+    }
     report.logins = Logins::of(&data, state, earlier)?;
     let signup = data.policy.get(&Setting::Signup).filter(|_| !had_accounts).copied();
     report.is_open_to_all = signup.unwrap_or(state.setting(Setting::Signup)?) == SignupMode::Open.number()
@@ -252,6 +259,28 @@ fn describe(data: &mut Dataset, had_accounts: bool) -> Imported {
     let admins = data.people.iter().filter(|person| person.admin && !person.bot && person.deleted_ms.is_none());
     let administrators = admins.map(|person| person.name.clone()).collect();
     Imported { counts: data.counts(), kept: data.kept(), administrators, policy, changes, ..Imported::default() }
+}
+
+/// Moves the attached files that `directory` lacks from the counts of `report` to its changes. Their messages still list
+/// them, so that the bytes can be added later.
+fn subtract_missing_files(data: &Dataset, directory: &Path, report: &mut Imported) {
+    for item in data.timeline(0) {
+        let Item::Message { message, hashes } = item else { continue };
+        let mut hashes = hashes.iter();
+        for file in &message.details.references.files {
+            let Some(sha256) = hashes.next() else { break };
+            // The hash of a preview follows that of its picture.
+            if file.preview.is_some() {
+                hashes.next();
+            }
+            let path = directory.join(HEXLOWER.encode(sha256));
+            let is_complete = path.symlink_metadata().is_ok_and(|it| it.is_file() && it.len() >= file.content.size);
+            if !is_complete {
+                report.kept.files = report.kept.files.saturating_sub(1);
+                report.changes.note(FILES_MISSING, path.display());
+            }
+        }
+    }
 }
 
 /// Hashes the imported passwords. This is done in the command's process, so that the node's password thread stays free

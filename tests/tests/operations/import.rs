@@ -10,6 +10,7 @@ use std::thread;
 
 use data_encoding::HEXLOWER;
 use harness::cluster::{Cluster, Node, bare_command, json_answer, run_to_end};
+use harness::files::Upload;
 use harness::impostor::server_config;
 use harness::{legacy_client, rooms, terminal, v2_client};
 use rusqlite::{Connection, OpenFlags};
@@ -81,6 +82,31 @@ fn export_import_and_export_give_the_same_lines() {
     assert_eq!(export(target), lines);
     let mut ann = legacy_client::Client::connect(target.address(), Codec::Json).unwrap();
     ann.login("ann").unwrap();
+}
+
+#[test]
+fn dry_run_and_import_both_report_the_files_that_a_piped_export_lacks() {
+    let old = Cluster::start(1);
+    let new = Cluster::start(1);
+    let source = &old.nodes[0];
+    let target = &new.nodes[0];
+    let mut ann = v2_client::Client::logged_in(source.address(), Codec::Samira2, "ann").unwrap();
+    Upload::random(1, 5000).send(&mut ann, source.address(), "ann", "a.bin", "").unwrap();
+
+    let complete = old.profile("complete.jsonl");
+    json_answer(&source.cli(&["export", complete.to_str().unwrap(), "--json"])).unwrap();
+    let preview = import(target, &complete, &["--from", "samira", "--dry-run"]).unwrap();
+    assert_eq!(preview["kept"]["files"], 1, "{preview}");
+
+    let piped = old.profile("piped.jsonl");
+    fs::write(&piped, export(source)).unwrap();
+    let preview = import(target, &piped, &["--from", "samira", "--dry-run"]).unwrap();
+    assert_eq!(preview["kept"]["files"], 0, "{preview}");
+    assert!(preview["changes"].to_string().contains("Files not imported"), "{preview}");
+
+    let imported = import(target, &piped, &["--from", "samira", "--yes"]).unwrap();
+    assert_eq!(imported["kept"], preview["kept"]);
+    assert_eq!(imported["changes"], preview["changes"]);
 }
 
 /// Sends a request that logs in, on a new connection. Returns the code of the refusal, if there is one.
