@@ -23,9 +23,10 @@ use node::config::args::{
 use node::config::resolved::{Config, data_dir};
 use node::config::web_command::WebCommand;
 use node::import_export::report::Imported;
+use node::network::remote;
 use node::operator::admin::{self, AskError, Barrier, Readiness, Request, Rotated, Status};
 use node::operator::manage::Manager;
-use node::operator::{commands, confirm, doctor, files, logging, manual, push, records, remote, report, setup, web};
+use node::operator::{commands, confirm, date, doctor, files, logging, manual, push, records, report, setup, web};
 use node::os::{arguments, service, terminal};
 use node::{import_export, run};
 use node_base::env::Clock;
@@ -48,7 +49,7 @@ const FAILED: u8 = 1;
 const USAGE: u8 = 2;
 /// Exit code of a server that was removed from its cluster, so that starting it again is of no use.
 const REMOVED: u8 = 3;
-/// Exit code of `node status` and `node backup` without a majority, and of the former with full disks.
+/// Exit code of `node status` and `node backup` without a majority, and of the former with full disks or a fork.
 const CANNOT_WRITE: u8 = 4;
 /// Exit code of a server that has fenced itself, because its data directory is stale, duplicated or gone. The systemd
 /// unit does not restart it.
@@ -199,7 +200,8 @@ fn administer(command: AdminCommand) -> Outcome {
         AdminCommand::Status { connect: None, node } => {
             let status: Status = ask(&node, &Request::Status)?;
             show_sanitized(node.json, &status, report::status)?;
-            Ok(if status.waiting_for.is_none() && !status.disks_full { DONE } else { CANNOT_WRITE })
+            let is_fine = status.waiting_for.is_none() && !status.disks_full && status.forks.is_empty();
+            Ok(if is_fine { DONE } else { CANNOT_WRITE })
         }
         AdminCommand::Ready { node } => {
             let readiness: Readiness = ask(&node, &Request::Readiness)?;
@@ -209,6 +211,9 @@ fn administer(command: AdminCommand) -> Outcome {
             Ok(if readiness.failures.is_empty() { DONE } else { FAILED })
         }
         AdminCommand::Doctor { node, bundle } => examine(node, bundle),
+        AdminCommand::ConfirmDate { node, yes } => {
+            show(node.json, &date::confirm(&data_dir(node.data_dir), yes)?, date::report)
+        }
         AdminCommand::Manual { directory } => Ok(manual::write(&directory, program::PACKAGED).map(|()| DONE)?),
         AdminCommand::LogLevel { filter, node } => ask_and_show(&node, &Request::Log { filter }, report::logged),
         AdminCommand::Reload { node } => ask_and_show(&node, &Request::Reload, report::reloaded),

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use chat_state::state::Lookup as _;
@@ -30,22 +30,24 @@ use node_storage::machine::state::OpenError;
 use node_storage::query::StateReader;
 use node_storage::raft_log::log_store;
 use node_storage::search::start_indexer;
+use node_storage::tables::roster::Roster;
 use node_storage::tables::usage::Quota;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use wire::replication::command::Command;
 use wire::replication::join::JoinRefusal;
 
-use crate::backup::BackupError;
-use crate::backup::schedule::Schedule;
+use crate::backup::schedule::{Pruning, Schedule};
+use crate::backup::{BackupError, advice, download};
 use crate::bootstrap::rejoin::{self, rejoin};
-use crate::bootstrap::{BootstrapError, Progress, RemovedError, bootstrap_or_join};
+use crate::bootstrap::{BootstrapError, Progress, RemovedError, bootstrap_or_join, replaced, wait_for_disk};
 use crate::cluster_records::Records;
 use crate::config::listed::cluster_wide;
 use crate::config::resolved::Config;
 use crate::connection::bridge::{self, CallReplies};
 use crate::network::listen::{self, Bound, ListenError};
 use crate::network::outbound::Outbound;
+use crate::operator::checks::Checks;
 use crate::operator::monitoring::Joining;
 use crate::operator::notice::{Notice, say};
 use crate::operator::running::RunningNode;
@@ -170,6 +172,14 @@ pub enum RunError {
     RejoinDisabled {
         /// Description of the damage.
         damage: Damage,
+    },
+    /// The databases are missing or damaged, and the cluster has no other server.
+    #[error("{problem}. This is the only server of its cluster, so only a backup can repair it. {instructions}")]
+    OnlyServerDamaged {
+        /// Description of the damage.
+        problem: String,
+        /// The newest good backup, and the commands that restore it.
+        instructions: String,
     },
     /// The node stopped to compact its database, and could not re-execute itself.
     #[error("this server stopped cleanly but could not restart itself ({0}); start it manually")]
@@ -303,6 +313,11 @@ pub async fn run_until(config: Config, mut signals: Signals) -> Result<(), RunEr
             tracing::error!(%error, "automatic restart failed");
         }
         let Some(damage) = ended.lost_database() else { return Err(ended) };
+        if let Some(identity) = rejoin::only_server(&config, Entropy::system()) {
+            rejoin::forget_damage(&config.data_dir);
+            let instructions = advice::restore_instructions(&config, &identity);
+            return Err(RunError::OnlyServerDamaged { problem: damage.to_string(), instructions });
+        }
         if !config.auto_rejoin {
             return Err(RunError::RejoinDisabled { damage });
         }
@@ -341,7 +356,18 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
     if let Some(version) = tunables::test_switch("CLUSTER_VERSION").and_then(|version| version.parse().ok()) {
         tunables::set_cluster_version(version);
     }
+    let announce = |progress: Progress| say(config.log, &Notice::Progress(progress));
+    tokio::select! {
+        biased;
+        () = wait_for_disk(&config.data_dir, announce) => {}
+        signal = signals.stop() => {
+            tracing::info!(signal, "stopped before its disk was mounted");
+            return Ok(Next::Exit);
+        }
+    }
     let data = Arc::new(DataDir::open(&config.data_dir, entropy)?);
+    data.note_waiting("");
+    download::remove_leftovers(data.path());
     rejoin::finish(&data)?;
     if config.auto_rejoin
         && let Some(found) = rejoin::noted_damage(&data)
@@ -358,16 +384,26 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
     let admin_http = admin_http.transpose()?;
     let listeners = [listener].into_iter().chain(listen::bind_web(&config.web.listen)?).collect();
     let serial_links = serial::SerialLinks::bind(&config.serial)?;
-    let report = |progress: Progress| say(config.log, &Notice::Progress(progress));
+    let report = |progress: Progress| {
+        if let Progress::Waiting { reason } | Progress::Joining { missing: reason } = &progress {
+            data.note_waiting(reason);
+        }
+        announce(progress);
+    };
+    let become_member = async {
+        replaced::set_aside(&config, &data, &probe_socket, entropy, report).await?;
+        bootstrap_or_join(&config, &data, entropy, listen, &probe_socket, report).await
+    };
     let token = config.admin_http_token.as_ref();
     let identity = tokio::select! {
-        begun = bootstrap_or_join(&config, &data, entropy, listen, &probe_socket, report) => Arc::new(begun?),
+        begun = become_member => Arc::new(begun?),
         never = monitoring::serve(admin_http.as_ref(), token, Arc::new(Joining)) => match never {},
         signal = signals.stop() => {
             tracing::info!(signal, "stopped before it was a member");
             return Ok(Next::Exit);
         }
     };
+    data.note_waiting("");
     let sockets = Sockets { listen, listeners, socket, admin_http, serial_links };
     serve(config, signals, (clock, entropy), data, identity, sockets).await
 }
@@ -426,7 +462,12 @@ async fn serve(
             .await
             .map_err(|error| fault_latch.first().map_or(RunError::Policy(error), RunError::from))?;
     }
+    // A single server needs nobody for this, and the first clients must find a jump of the clock already recorded.
+    if consensus.leadership.members().len() == 1 {
+        consensus.date.check().await;
+    }
     let consensus = Arc::new(consensus);
+    let downloads = downloads(&config, &consensus, &data);
     let records = Records::start(consensus.clone(), data.clone(), &fault_latch);
     let outbound = Outbound::new(config.outbound.clone());
     let parts = web_identity::Parts {
@@ -488,6 +529,7 @@ async fn serve(
         node_names: node_names.clone(),
         answers: answers.clone(),
         rates: config.rates,
+        downloads: downloads.clone().map(|downloads| downloads as _),
     };
     let inputs = service::Inputs { batches, called: calls, completions, applied, gossip_rx };
     let service::Started { task: service, legacy_calls, verifier, managed, webhooks } =
@@ -515,6 +557,7 @@ async fn serve(
         queries: queries.clone(),
         clock,
         webhooks,
+        downloads,
     });
     let parts = grpc::Parts {
         clock,
@@ -538,6 +581,9 @@ async fn serve(
         Schedule::start(clock, plan, consensus.space.disk().clone(), &name, backup_barrier(&consensus))
     });
     let schedule = schedule.transpose().map_err(RunError::Thread)?;
+    if let Some(schedule) = &schedule {
+        task::spawn(follow_backup_requests(consensus.watch_roster(), schedule.clone()));
+    }
     let running = RunningNode {
         clock,
         consensus: consensus.clone(),
@@ -556,10 +602,10 @@ async fn serve(
         schedule,
         admin_http: admin_http.as_ref().and_then(|listener| listener.local_addr().ok()),
         leaving: AtomicBool::new(false),
+        checks: Checks::default(),
     };
     let running = Arc::new(running);
-    let weak = Arc::downgrade(&running);
-    consensus.alerts.set_source(move || weak.upgrade().map(|running| running.alerts()).unwrap_or_default());
+    consensus.alerts.set_source(Arc::<RunningNode>::downgrade(&running));
     if let Some(listener) = admin_http {
         let running = running.clone();
         task::spawn(async move { monitoring::serve(Some(&listener), token.as_ref(), running).await });
@@ -623,7 +669,12 @@ async fn supervise(
             let _ = std::fs::remove_file(running.data.file(passphrase::FILE));
             // The removal may have been requested over this node's socket, whose client still waits for the answer.
             administered.idle().await;
-            Err(RemovedError::new(&running.identity, &by, &running.data).into())
+            let config = running.config.lock().unwrap_or_else(PoisonError::into_inner).clone();
+            if replaced::may_rejoin(&config, &running.identity).await {
+                Ok(Next::StartAgain)
+            } else {
+                Err(RemovedError::new(&running.identity, &by, &running.data).into())
+            }
         }
         Ok(End::Compaction) => {
             tracing::info!("restarting to reclaim the disk space of deleted messages");
@@ -707,22 +758,50 @@ async fn wait_for_end(
     }
 }
 
+/// Sets up the download of backups, if the operator allows it.
+fn downloads(config: &Config, consensus: &Arc<Consensus>, data: &DataDir) -> Option<Arc<http::Downloads>> {
+    let plan = config.backups.as_ref().filter(|plan| plan.allows_download)?;
+    let Some(passphrase_file) = plan.passphrase_file.clone().or_else(|| passphrase::file(data.path())) else {
+        tracing::warn!(
+            "--backup-download has no effect, because a download must be encrypted: set --backup-passphrase-file"
+        );
+        return None;
+    };
+    Some(http::Downloads::new(consensus.clone(), passphrase_file))
+}
+
+/// Makes a backup whenever an administrator asks for one.
+async fn follow_backup_requests(mut roster: watch::Receiver<Roster>, schedule: Schedule) {
+    let mut served = roster.borrow().backup_requests;
+    while let Ok(requests) =
+        roster.wait_for(|roster| roster.backup_requests > served).await.map(|it| it.backup_requests)
+    {
+        served = requests;
+        schedule.request();
+    }
+}
+
 /// The barrier of [`Schedule::start`], for a thread outside of the runtime.
-fn backup_barrier(consensus: &Arc<Consensus>) -> impl Fn(bool) -> Result<(), BackupError> + Send + use<> {
+fn backup_barrier(consensus: &Arc<Consensus>) -> impl Fn(bool) -> Result<Pruning, BackupError> + Send + use<> {
     let runtime = tokio::runtime::Handle::current();
     let consensus = Arc::downgrade(consensus);
     move |needs_files| {
         let consensus = consensus.upgrade().ok_or(BackupError::Stale)?;
         let (done, answer) = tokio::sync::oneshot::channel();
-        runtime.spawn(async move {
-            done.send(match consensus.is_current().await {
-                false => Err(BackupError::Stale),
-                true if needs_files => consensus.files.check_caught_up().await.map_err(BackupError::Copying),
-                true => Ok(()),
-            })
-        });
+        runtime.spawn(async move { done.send(prepare_backup(&consensus, needs_files).await) });
         answer.blocking_recv().unwrap_or(Err(BackupError::Stale))
     }
+}
+
+async fn prepare_backup(consensus: &Consensus, needs_files: bool) -> Result<Pruning, BackupError> {
+    if !consensus.is_current().await {
+        return Err(BackupError::Stale);
+    }
+    if needs_files {
+        consensus.files.check_caught_up().await.map_err(BackupError::Copying)?;
+    }
+    consensus.date.check().await;
+    Ok(if consensus.date.expiry_ms().await.is_some() { Pruning::Allowed } else { Pruning::Paused })
 }
 
 /// Transfers leadership while this node still serves its clients.

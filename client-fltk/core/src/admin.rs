@@ -2,8 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 pub use wire::v2::admin::{
-    AdminAct, OwnedAccountInfo as AccountInfo, OwnedAuditEntry as AuditEntry, OwnedInvitation as Invitation,
-    OwnedNodeHealth as NodeHealth, OwnedReport as Report, Setting, SignupMode, shortens_retention,
+    AdminAct, BackupState, OwnedAccountInfo as AccountInfo, OwnedAuditEntry as AuditEntry, OwnedFinding as Finding,
+    OwnedInvitation as Invitation, OwnedNodeHealth as NodeHealth, OwnedReport as Report, Setting, Severity, SignupMode,
+    shortens_retention,
 };
 pub use wire::v2::reply::{OwnedAbout as About, OwnedHealth as Health, OwnedPolicy as Policy};
 use wire::v2::room::Act;

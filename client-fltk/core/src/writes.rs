@@ -112,17 +112,25 @@ impl Command {
         Self::write(Request::Report(request::Report { user, reason, ..Default::default() }), None)
     }
 
-    /// Applies an act from [`AdminAct::Promote`] to [`AdminAct::EraseAccount`] to an account.
+    /// Applies an act from [`AdminAct::Promote`] to [`AdminAct::EraseAccount`] to an account. `user` is 0 for an act
+    /// that concerns none, such as [`AdminAct::BackUp`].
     #[must_use]
     pub fn administer(act: AdminAct, user: u64) -> Self {
-        Self::write(Request::Administer(request::Administer { act: act.number(), user, report: 0, seq: 0 }), None)
+        Self::write(Request::Administer(request::Administer { act: act.number(), user, ..Default::default() }), None)
+    }
+
+    /// Confirms the date to which the servers' clocks have jumped. `time_ms` is from [`Health`](crate::admin::Health).
+    #[must_use]
+    pub fn confirm_date(time_ms: u64) -> Self {
+        let act = AdminAct::ConfirmDate.number();
+        Self::write(Request::Administer(request::Administer { act, time_ms, ..Default::default() }), None)
     }
 
     /// Removes a report, and with `delete` also the reported message.
     #[must_use]
     pub fn resolve_report(report: u64, delete: bool) -> Self {
         let act = if delete { AdminAct::DeleteReported } else { AdminAct::DismissReport }.number();
-        Self::write(Request::Administer(request::Administer { act, user: 0, report, seq: 0 }), None)
+        Self::write(Request::Administer(request::Administer { act, report, ..Default::default() }), None)
     }
 
     /// Creates an invitation whose accounts join `rooms`. [`request::Invite`] has the bounds.
@@ -261,7 +269,19 @@ impl Command {
     /// Asks for the state of the servers.
     #[must_use]
     pub fn health() -> Self {
-        Self::read(Request::Health(request::Nothing {}))
+        Self::read(Request::Health(request::Health { examine: false }))
+    }
+
+    /// Like [`Command::health`], and makes every server run the checks of `node doctor`. The answer does not wait for them.
+    #[must_use]
+    pub fn examine() -> Self {
+        Self::read(Request::Health(request::Health { examine: true }))
+    }
+
+    /// Asks where a new backup can be downloaded. The location in the answer has neither a size nor a digest.
+    #[must_use]
+    pub fn locate_backup() -> Self {
+        Self::read(Request::Backup(request::Nothing {}))
     }
 
     /// Asks how the user logs in.

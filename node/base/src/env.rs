@@ -162,6 +162,14 @@ pub fn day(ms: u64) -> String {
     utc(ms).format("%F %R UTC").to_string()
 }
 
+/// Formats the difference between two clocks in a unit that suits its size, like `90 s` or `400 days`.
+pub fn rough_duration(ms: u64) -> String {
+    let seconds = ms.saturating_add(500) / 1000;
+    let units = [(24 * 60 * 60, "days"), (60 * 60, "hours"), (60, "min")];
+    let (length, unit) = units.into_iter().find(|(length, _)| seconds >= 3 * length).unwrap_or((1, "s"));
+    format!("{} {unit}", (seconds + length / 2) / length)
+}
+
 /// Converts milliseconds since 1970. Times after the year 9999 become its last moment, so a year has four digits.
 pub fn utc(ms: u64) -> DateTime<Utc> {
     const LAST_MS: u64 = 253_402_300_799_999;
@@ -199,6 +207,12 @@ mod tests {
         let later = now + Duration::from_secs(3600);
         assert!((stamped + 3_599_000..=stamped + 3_601_000).contains(&time.at(5, later)));
         assert_eq!(time.at(WRITTEN_MS, later), WRITTEN_MS, "a clock that may be right is believed");
+    }
+
+    #[test]
+    fn formats_durations_in_a_fitting_unit() {
+        let texts = [89_600, 600_000, 5 * 3_600_000, 400 * 86_400_000 - 1].map(rough_duration);
+        assert_eq!(texts, ["90 s", "10 min", "5 hours", "400 days"]);
     }
 
     #[test]

@@ -10,6 +10,8 @@ use serde::{Deserialize, Serialize};
 use wire::limits::{IDLE_TIMEOUT_MS_MAX, OUTCOMES_KEPT, RUN_COMMANDS_MAX};
 use wire::replication::command::CLUSTER_VERSION;
 
+use crate::limits::DEVICE_EXPIRY_INTERVAL;
+
 /// Bytes of entries at which a job of the apply thread is full. Further ones stay in the log until it is done.
 pub const APPLY_BYTES_MAX: usize = 8 << 20;
 
@@ -57,6 +59,8 @@ pub struct Tunables {
     pub silence_ms_max: u64,
     /// Interval at which the background tasks look for a new policy, deleted rooms and accounts, and old log entries.
     pub maintenance_poll_ms: u64,
+    /// Interval at which a node looks for idle devices to log out.
+    pub device_scan_interval_ms: u64,
     /// Changes that wait before the search index is updated, and the most messages in one of its transactions.
     pub search_batch: u64,
     /// Milliseconds from a commit to its push, in which it may be read elsewhere. The other times of push are multiples of it.
@@ -124,6 +128,7 @@ impl Tunables {
         silence_ms_max: IDLE_TIMEOUT_MS_MAX,
         // Each time takes three lookups in small indexes.
         maintenance_poll_ms: 5_000,
+        device_scan_interval_ms: DEVICE_EXPIRY_INTERVAL.as_millis() as u64,
         // A search scans so many unindexed messages in about a millisecond.
         search_batch: 2048,
         push_delay_ms: 3000,

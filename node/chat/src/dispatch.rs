@@ -38,7 +38,7 @@ pub(crate) fn apply<S: State>(state: &mut S, at: Context, command: &Command<'_>)
         Command::Restored => credentials::restored(state),
         Command::SeedPolicy(ref values) => admin::policy::seed(state, values),
         Command::PurgeRoom { room } => rooms::settings::purge(state, room),
-        Command::Expire { conversation, now_ms } => retention::expire(state, conversation, now_ms.min(at.time_ms)),
+        Command::Expire { conversation, now_ms } => retention::expire(state, at, conversation, now_ms),
         Command::EraseMessages { user, ref messages, is_last } => {
             admin::accounts::erase(state, user, messages, is_last)
         }

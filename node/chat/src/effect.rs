@@ -399,6 +399,9 @@ impl Effects {
             | Change::NodeKeySet { .. }
             | Change::CaSet { .. }
             | Change::ClusterRecordSet { .. }
+            | Change::DateSet(_)
+            | Change::CredentialsRedated { .. }
+            | Change::BackupRequested
             | Change::FileBegun { .. }
             | Change::FileStored(_)
             | Change::FileDropped(_)

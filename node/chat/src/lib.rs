@@ -11,6 +11,7 @@
 //!
 //! * [`state`]: the lookups and changes that the rules need. Storage implements them.
 //! * [`message`], [`room`], [`admin`], [`file`](mod@file): the rows of messages, rooms, administration and files.
+//! * [`time`]: the verified date, and the times by which messages expire.
 //! * [`credential`]: the password hash, token digest or external identity of an account.
 //! * [`apply`]: from an entry to its outcomes, the changed rows and the next hash.
 //! * [`dispatch`]: from a command to its rule, with the authentication of writes.
@@ -55,3 +56,4 @@ pub mod room;
 pub mod rule;
 pub mod sign_in;
 pub mod state;
+pub mod time;

@@ -22,6 +22,7 @@ use crate::file::File;
 use crate::message::Details;
 use crate::room::{Membership, Notice, Room, Webhook, WebhookFilter};
 use crate::sign_in::{FailedLogin, RepeatedFailures, SecondFactor, SourceNames, Target};
+use crate::time::{Cutoff, VerifiedDate};
 
 /// Lookups that both the rules and queries need. They return an error only if storage fails.
 pub trait Lookup {
@@ -254,9 +255,12 @@ pub trait Rows: Lookup + Sized {
     /// Sender of a deleted message, as long as its tombstone exists.
     fn deleted_sender(&self, conversation: u64, number: u64) -> Result<Option<u64>, Self::Error>;
 
-    /// The highest number up to which a conversation's messages were stored before `before_ms`, with at most `count_max`
-    /// undeleted ones. `None` if no row, message or tombstone, is that old.
-    fn expired_upto(&self, conversation: u64, before_ms: u64, count_max: u32) -> Result<Option<u64>, Self::Error>;
+    /// The highest number up to which a conversation's messages have expired, with at most `count_max` undeleted ones.
+    /// `None` if no row, message or tombstone, has expired.
+    fn expired_upto(&self, conversation: u64, cutoff: Cutoff, count_max: u32) -> Result<Option<u64>, Self::Error>;
+
+    /// The latest checkpoint of the cluster's time; `None` before the first.
+    fn verified_date(&self) -> Result<Option<VerifiedDate>, Self::Error>;
 
     /// The import of the file with this digest, if it has begun.
     fn import(&self, digest: &[u8; 32]) -> Result<Option<ImportProgress>, Self::Error>;

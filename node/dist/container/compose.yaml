@@ -8,6 +8,7 @@ x-server: &server
   security_opt: [no-new-privileges]
   secrets: [cluster-secret, admin-password]
   environment:
+    # Before you shorten this list, run `samira-node members remove` for the servers that go.
     SAMIRA_PEERS: n1:5555,n2:5555,n3:5555
     SAMIRA_BOOTSTRAP_EXPECT: "3"
     SAMIRA_CLUSTER_SECRET_FILE: /run/secrets/cluster-secret

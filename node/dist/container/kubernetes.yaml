@@ -5,6 +5,7 @@ kind: StatefulSet
 metadata:
   name: samira
 spec:
+  # Before you lower this, run `samira-node members remove` for the pods that go. Delete their volumes afterwards.
   replicas: 3
   serviceName: samira-peers
   # No server is ready until all three have found each other.

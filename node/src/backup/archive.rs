@@ -195,6 +195,30 @@ impl Source {
     }
 }
 
+/// How an encrypted backup treats its attached files.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum FileEncryption {
+    /// The backup has encrypted copies.
+    #[default]
+    Encrypted,
+    /// The files stay unencrypted, so that they can be hard links.
+    Plain,
+    /// The files are hard links, which the caller encrypts when it sends them. The manifest says that they are encrypted.
+    Deferred,
+}
+
+/// A complete backup under a temporary name. Dropping it removes what it has added to its directory.
+pub(super) struct Written {
+    pub(super) part: Temporary,
+    pub(super) manifest: Manifest,
+    /// The attached files that the state lists.
+    pub(super) listed: Vec<chat_state::file::File>,
+    /// The directory with their copies, unless there are none.
+    pub(super) files: Option<Transaction>,
+    /// The key of the backup, if it is encrypted.
+    pub(super) key: Option<Key>,
+}
+
 /// Options of one backup.
 #[derive(Clone, Copy, Default)]
 pub struct Options<'p> {
@@ -206,8 +230,8 @@ pub struct Options<'p> {
     pub stale: bool,
     /// Whether to leave out the attached files.
     pub without_files: bool,
-    /// Whether the attached files stay unencrypted, so that they can be linked.
-    pub plain_files: bool,
+    /// Whether and when the attached files are encrypted, if there is a passphrase.
+    pub file_encryption: FileEncryption,
     /// Whether the caller then deletes an older backup on the data disk, so that this one needs its space only for a while.
     pub replaces: bool,
 }
@@ -224,7 +248,7 @@ pub fn make(disk: &DataDisk, file: &Path, options: Options<'_>) -> Result<Manife
     destination::check(directory, data)?;
     // Checked before the snapshot, to refuse early, and after it, because another backup may have finished meanwhile.
     check_replaceable(file, &source, source.index()?, options)?;
-    let (part, manifest, files) = write(disk, directory, options)?;
+    let Written { part, manifest, files, .. } = write(disk, directory, options)?;
     check_replaceable(file, &source, manifest.index, options)?;
     release(file, || {
         fs::rename(&part.path, file).map_err(BackupError::write(file))?;
@@ -243,7 +267,7 @@ pub fn make(disk: &DataDisk, file: &Path, options: Options<'_>) -> Result<Manife
 /// # Errors
 /// [`BackupError`] if there is no node, if its state cannot be read, or if the snapshot or `output` cannot be written.
 pub fn stream(disk: &DataDisk, mut output: File, options: Options<'_>) -> Result<Manifest, BackupError> {
-    let (part, manifest, _) = write(disk, disk.data(), Options { without_files: true, ..options })?;
+    let Written { part, manifest, .. } = write(disk, disk.data(), Options { without_files: true, ..options })?;
     let mut backup = File::open(&part.path).map_err(BackupError::file(&part.path))?;
     // Unlinked first, so that nothing is left if the pipeline is killed.
     drop(part);
@@ -258,11 +282,7 @@ pub fn stream(disk: &DataDisk, mut output: File, options: Options<'_>) -> Result
 }
 
 /// Writes a backup to a temporary file in `directory`, and checks it.
-fn write(
-    disk: &DataDisk,
-    directory: &Path,
-    options: Options<'_>,
-) -> Result<(Temporary, Manifest, Option<Transaction>), BackupError> {
+pub(super) fn write(disk: &DataDisk, directory: &Path, options: Options<'_>) -> Result<Written, BackupError> {
     let data = disk.data();
     let identity = export::identity(data)?;
     let exported = export::export(data)?;
@@ -294,12 +314,13 @@ fn write(
     if let Some(keys) = &keys {
         keys.check_complete(&snapshot)?;
     }
-    let files_key = key.as_ref().filter(|_| !options.plain_files);
+    let files_key = key.as_ref().filter(|_| options.file_encryption != FileEncryption::Plain);
+    let copies_key = key.as_ref().filter(|_| options.file_encryption == FileEncryption::Encrypted);
     let listed = snapshot.files().map_err(unreadable)?;
     let to = files::beside(directory, identity.node, files_key.map(Key::id));
     let mut files = (!options.without_files && !listed.is_empty()).then(|| Transaction::begin(to)).transpose()?;
     let contents = match &mut files {
-        Some(files) => files::copy(&listed, disk, files, files_key)?,
+        Some(files) => files::copy(&listed, disk, files, copies_key)?,
         None => Contents { files_omitted: listed.len() as u64, ..Contents::default() },
     };
     let (bytes, sha256) = digest(&part.path, u64::MAX, |_| Ok(()))?;
@@ -338,7 +359,7 @@ fn write(
         manifest.envelope = Some(encrypt(&plain.path, &ids, key, &mut part).map_err(BackupError::write(directory))?);
         finish(&mut part, &manifest).map_err(BackupError::write(directory))?;
     }
-    Ok((part, manifest, files))
+    Ok(Written { part, manifest, listed, files, key })
 }
 
 /// Appends the manifest, and checks the file.
@@ -523,7 +544,16 @@ fn read_manifest(mut backup: File, file: &Path) -> Result<Manifest, BackupError>
         Ok(manifest.filter(|manifest| manifest.offset() == tail_at - length && manifest.has_valid_names()))
     };
     let manifest = read().map_err(BackupError::file(file))?;
-    manifest.ok_or_else(|| BackupError::unusable(file, "it is not a Samira backup, or it is truncated or damaged"))
+    manifest.ok_or_else(|| {
+        let mut start = [0; 4];
+        let why = match backup.read_exact_at(&mut start, 0) {
+            Ok(()) if start == *b"PK\x03\x04" => {
+                "it is a ZIP archive. Unpack it, and name the file in it that ends with .backup"
+            }
+            _ => "it is not a Samira backup, or it is truncated or damaged",
+        };
+        BackupError::unusable(file, why)
+    })
 }
 
 /// The bytes before their SHA-256, if it is right.

@@ -12,13 +12,14 @@ use node_storage::free_space::is_on_data_disk;
 use node_storage::no_follow;
 
 use super::BackupError;
+use crate::os::mounts::{self, deepest, mount_point, top_of_device};
 
 /// File in the data directory that lists the mount points of the disks that have received backups, one on each line.
 const MOUNTS: &str = "backup-mounts";
 
 /// Checks that `directory` exists, is outside of the data directory, and is not below an unmounted disk.
 ///
-/// An unmounted disk leaves a directory that takes files like any other. It is recognised by its entry in `/etc/fstab`,
+/// An unmounted disk leaves a directory that takes files like any other. It is recognised by the system's configuration,
 /// or because an earlier backup was written there ([`remember_mount`]).
 pub(super) fn check(directory: &Path, data: &Path) -> Result<(), BackupError> {
     let directory = directory.canonicalize().map_err(|error| match error.kind() {
@@ -40,12 +41,10 @@ pub(super) fn check(directory: &Path, data: &Path) -> Result<(), BackupError> {
             format!("the disk at {point} is not mounted. Mount it. If it is permanently lost, remove it from {list}");
         Err(BackupError::unusable(&directory, &why))
     };
-    let fstab = Path::new("/etc/fstab");
-    let list = data.join(MOUNTS);
-    let configured = deepest(mount_points(&fs::read_to_string(fstab).unwrap_or_default()), &directory);
-    if let Some(point) = configured.filter(|point| !actual.starts_with(point)) {
-        return unmounted(&point, fstab);
+    if let Some(missing) = mounts::missing_above(&directory) {
+        return unmounted(&missing.point, &missing.listed_in);
     }
+    let list = data.join(MOUNTS);
     let remembered = deepest(fs::read_to_string(&list).unwrap_or_default().lines().map(PathBuf::from), &directory);
     // systemd bind-mounts a service's directories, which are then mount points with or without their disk.
     match remembered.filter(|point| !actual.starts_with(point) || is_on_data_disk(&directory, data)) {
@@ -72,36 +71,10 @@ pub(super) fn remember_mount(directory: &Path, data: &Path) -> io::Result<()> {
     file.sync_all()
 }
 
-/// Mount point of the file system that holds a canonical path; `None` if the system does not tell.
-fn mount_point(path: &Path) -> Option<PathBuf> {
-    match fs::read("/proc/self/mounts") {
-        Ok(table) => deepest(mount_points(&String::from_utf8_lossy(&table)), path),
-        // macOS has no such table, and no bind mounts either.
-        Err(_) => Some(top_of_device(path).to_owned()),
-    }
-}
-
 /// Whether no bind mount, such as a container's volume, prevents hard links between two directories of one file system.
 pub(super) fn is_same_mount(a: &Path, b: &Path) -> bool {
     // rename(2) has the same restriction, and checks it before it refuses to move `..`.
     !fs::rename(a.join(".."), b.join("..")).is_err_and(|error| error.kind() == io::ErrorKind::CrossesDevices)
-}
-
-/// The highest ancestor of a canonical path that is on the same device.
-fn top_of_device(path: &Path) -> &Path {
-    let device = |path: &Path| fs::metadata(path).ok().map(|metadata| metadata.dev());
-    path.ancestors().take_while(|above| device(above) == device(path)).last().unwrap_or(path)
-}
-
-/// Mount points of a table in the format of `fstab(5)`.
-fn mount_points(table: &str) -> impl Iterator<Item = PathBuf> {
-    let entries = table.lines().filter(|line| !line.trim_start().starts_with('#'));
-    entries.filter_map(|line| line.split_whitespace().nth(1)).map(|point| point.replace("\\040", " ").into())
-}
-
-/// The longest of these mount points that contains `path`.
-fn deepest(points: impl Iterator<Item = PathBuf>, path: &Path) -> Option<PathBuf> {
-    points.filter(|point| point.is_absolute() && path.starts_with(point)).max_by_key(|point| point.components().count())
 }
 
 /// Makes a rename in `directory` durable. Some network and FUSE file systems have no fsync for directories.
@@ -148,8 +121,15 @@ impl Temporary {
     }
 }
 
+const TEMPORARY_PREFIX: &str = ".samira-backup-";
+
 fn prefix(node: u64) -> String {
-    format!(".samira-backup-{node:016x}-")
+    format!("{TEMPORARY_PREFIX}{node:016x}-")
+}
+
+/// Whether this is the name of a file from [`Temporary::for_backup`].
+pub(super) fn is_temporary(name: &str) -> bool {
+    name.starts_with(TEMPORARY_PREFIX)
 }
 
 /// Removes the temporary files that killed backups of `node` have left in these directories.
@@ -172,16 +152,6 @@ impl Drop for Temporary {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn finds_the_mount_point_of_a_path() {
-        let fstab = "# /dev/sdc /mnt/usb/old\nUUID=1 / ext4 rw 0 1\n/dev/sdb\t/mnt/usb exfat nofail\n/swap none swap\n\
-                     nas:/x /mnt/my\\040nas nfs";
-        let point = |path: &str| deepest(mount_points(fstab), Path::new(path)).unwrap();
-        assert_eq!(point("/mnt/usb/old/samira"), Path::new("/mnt/usb"));
-        assert_eq!(point("/mnt/usb2"), Path::new("/"));
-        assert_eq!(point("/mnt/my nas"), Path::new("/mnt/my nas"));
-    }
 
     #[test]
     fn keeps_the_temporary_file_of_a_running_backup() {

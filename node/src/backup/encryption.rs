@@ -48,13 +48,25 @@ impl Key {
     /// Encrypts `input` into `output`. `context` is authenticated as associated data, so decryption needs the same
     /// bytes.
     pub(super) fn encrypt(&self, input: &mut dyn Read, context: &[u8], output: &mut File) -> io::Result<()> {
+        self.encrypt_chunks(input, context, |position, bytes| {
+            output.write_all(bytes)?;
+            if (position + 1).is_multiple_of(FSYNC_CHUNKS) { output.sync_data() } else { Ok(()) }
+        })
+    }
+
+    /// Like [`Key::encrypt`], but passes the output to `take`, in pieces and with the index of the chunk.
+    pub(super) fn encrypt_chunks(
+        &self,
+        input: &mut dyn Read,
+        context: &[u8],
+        mut take: impl FnMut(u32, &[u8]) -> io::Result<()>,
+    ) -> io::Result<()> {
         let nonce = Entropy::system().bytes()?;
-        output.write_all(&nonce)?;
+        take(0, &nonce)?;
         let stream = self.stream(nonce);
         for_each_chunk(input, CHUNK_BYTES, |position, is_last, chunk| {
             stream.encrypt_in_place(position, is_last, context, chunk).expect("a vector grows");
-            output.write_all(chunk)?;
-            if (position + 1).is_multiple_of(FSYNC_CHUNKS) { output.sync_data() } else { Ok(()) }
+            take(position, chunk)
         })
     }
 

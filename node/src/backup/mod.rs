@@ -22,14 +22,17 @@ use node_base::causes::causes;
 use node_base::program::NODE;
 use node_consensus::cluster::identity::IdentityError;
 use node_consensus::files::census::CatchUpError;
+use node_consensus::files::census::counted;
 use node_consensus::trust::ca::CaError;
 use node_storage::free_space::NoSpace;
 use node_storage::machine::state;
 use node_storage::raft_log::log_store;
 use wire::replication::entry::{Member, Membership};
 
+pub mod advice;
 pub mod archive;
 pub mod destination;
+pub mod download;
 mod encryption;
 pub mod files;
 pub mod input;
@@ -65,6 +68,12 @@ pub struct Takeover {
 /// Errors of a backup, a restore or a recovery.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
+    /// A download would lack attached files, which no browser could tell its user.
+    #[error("this server lacks {}. Try again when it has copied them from the others", counted(*.files_missing))]
+    Incomplete {
+        /// Number of those files.
+        files_missing: u64,
+    },
     /// The data directory cannot be used.
     #[error(transparent)]
     Identity(#[from] IdentityError),
@@ -148,8 +157,10 @@ pub enum BackupError {
     #[error(transparent)]
     Copying(CatchUpError),
     /// The target directory is in use.
-    #[error("{path} is not empty: nothing was changed. Choose an empty directory with --data-dir")]
+    #[error("{path} is not empty (it has {entry:?}): nothing was changed. Choose an empty directory with --data-dir")]
     NotEmpty {
+        /// Name of one thing that is in the way.
+        entry: String,
         /// Directory that was to be filled.
         path: PathBuf,
     },

@@ -1,8 +1,8 @@
 //! Restore: creates a new server from a backup. It is the only member of its cluster, which others can then join.
 
 use std::collections::BTreeSet;
+use std::fs;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use data_encoding::HEXLOWER;
 use node_base::env::{Clock, Entropy};
@@ -27,7 +27,7 @@ use super::archive::{self, Manifest};
 use super::files::Contents;
 use super::input::Input;
 use super::takeover::{self, Successor};
-use super::{BackupError, Takeover, chown_to_directory_owner, files};
+use super::{BackupError, Takeover, chown_to_directory_owner, destination, files};
 use crate::config::resolved::{PORT_DEFAULT, default_name};
 use crate::os::service;
 
@@ -89,15 +89,16 @@ pub fn restore<E: std::error::Error + Send + Sync + 'static>(
     let old = keys.filter(|_| matches!(ca_choice, CaChoice::Old));
     // The root of a fresh file system has `lost+found`, and an interrupted restore leaves the others.
     let attachments = if directory.join(STAGED).exists() { "files" } else { STAGED };
-    let is_used = |entry: io::Result<fs::DirEntry>| {
-        entry.is_ok_and(|entry| {
-            ["lost+found", LOCK, STAGED, attachments].iter().all(|ignored| entry.file_name() != *ignored)
-        })
-    };
-    if fs::read_dir(directory).is_ok_and(|mut files| files.any(is_used)) {
-        return Err(BackupError::NotEmpty { path: directory.to_owned() });
+    // A killed backup leaves a hidden file, which `mv DIR/*` skips.
+    let is_ignored =
+        |name: &str| ["lost+found", LOCK, STAGED, attachments].contains(&name) || destination::is_temporary(name);
+    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
+    let mut names = entries.map(|entry| entry.file_name().to_string_lossy().into_owned());
+    if let Some(entry) = names.find(|name| !is_ignored(name)) {
+        return Err(BackupError::NotEmpty { path: directory.to_owned(), entry });
     }
     let data = DataDir::open(directory, Entropy::system())?;
+    destination::remove_leftovers(&[data.path()], data.path(), manifest.node);
     let mut undo = Undo(Some(data.path()));
     let staged = data.file(STAGED);
     let state_path = data.file("state.db");
@@ -179,6 +180,7 @@ pub fn restore<E: std::error::Error + Send + Sync + 'static>(
     data.keep(&Identity {
         bootstrapped: false,
         begun: true,
+        recovered: true,
         restored_ms,
         former_pins,
         superseded,

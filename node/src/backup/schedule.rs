@@ -7,6 +7,7 @@
 //! counted and deleted: never a damaged one, nor one of another history.
 
 use std::path::{Path, PathBuf};
+use std::sync::mpsc::{self, Receiver, SyncSender};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use std::{fs, io, thread};
@@ -20,8 +21,9 @@ use node_storage::free_space::{DataDisk, is_on_data_disk};
 use node_storage::lower_thread_priority;
 use node_storage::no_follow;
 use serde::{Deserialize, Serialize};
+use wire::v2::admin::BackupState;
 
-use super::archive::{self, Manifest, Options, Source};
+use super::archive::{self, FileEncryption, Manifest, Options, Source};
 use super::destination::{self, Temporary};
 use super::{BackupError, sealed, weak_passphrase};
 use crate::config::resolved::BackupPlan;
@@ -34,14 +36,30 @@ const BACKUP_FIRST_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Niceness of the thread that makes backups in a server, the same as for queries. It holds a snapshot open, and at 15
 /// even a tiny backup took half a minute on a busy machine.
-const BACKUP_NICE: i32 = 7;
+pub(crate) const BACKUP_NICE: i32 = 7;
 
 /// End of a backup's name. The rest is its time.
 const ENDING: &str = "Z.backup";
 
+/// File in the data directory with the number of postponed deletions. The next scheduled backup may prune that many more.
+const DEFERRED: &str = "backups-to-prune";
+
 /// Handle to the backup scheduler of a running server.
 #[derive(Debug, Clone)]
-pub struct Schedule(Arc<Inner>);
+pub struct Schedule {
+    inner: Arc<Inner>,
+    /// Wakes the thread for a backup. It holds one request, so those that come during a backup cause one more.
+    requests: SyncSender<()>,
+}
+
+/// Whether a new backup may replace an older one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Pruning {
+    /// The number of backups stays as planned.
+    Allowed,
+    /// All backups are kept, because the date is in doubt.
+    Paused,
+}
 
 #[derive(Debug)]
 struct Inner {
@@ -71,6 +89,12 @@ pub struct BackupStatus {
     /// Whether that passphrase was easy to guess when its file was last read.
     #[serde(default)]
     pub has_weak_passphrase: bool,
+    /// Whether a backup is being made, or an administrator has asked for one that has not begun.
+    #[serde(default)]
+    pub is_running: bool,
+    /// Whether the next backup is not due yet by the monotonic clock. After a jump of the date, the newest one only looks old.
+    #[serde(default)]
+    pub is_on_schedule: bool,
 }
 
 /// Warning for backups that would be lost together with the data.
@@ -80,12 +104,23 @@ pub const ON_DATA_DISK: &str = "backups are on the same file system as the data 
 impl BackupStatus {
     /// Why there is no recent and complete backup at the time `now_ms`, if that is not because the first is being made.
     pub fn problem(&self, now_ms: u64) -> Option<String> {
-        let overdue =
-            self.newest.as_ref().filter(|it| now_ms.saturating_sub(it.time_ms) / 1000 > self.every_s.saturating_mul(2));
+        let is_old = |it: &&CompletedBackup| now_ms.saturating_sub(it.time_ms) / 1000 > self.every_s.saturating_mul(2);
+        let overdue = self.newest.as_ref().filter(is_old).filter(|_| !self.is_on_schedule);
         let advice = |it: &CompletedBackup| {
             format!("the newest backup is from {}. Check the clock, and whether the backup disk hangs", day(it.time_ms))
         };
         self.warning().filter(|warning| warning != ON_DATA_DISK).or_else(|| overdue.map(advice))
+    }
+
+    /// What the backups are doing at the time `now_ms`.
+    pub fn state(&self, now_ms: u64) -> BackupState {
+        if self.is_running {
+            BackupState::Running
+        } else if self.problem(now_ms).is_some() {
+            BackupState::Failing
+        } else {
+            BackupState::Idle
+        }
     }
 
     /// A warning for an operator if the last attempt has failed, or if the backups do not protect the data.
@@ -120,7 +155,8 @@ impl Schedule {
     /// Starts a thread that makes backups of the node on `disk`. `name` is its directory for them.
     ///
     /// `barrier` blocks until `state.db` has everything that the cluster has acknowledged. With `true` it also fails while
-    /// the node copies files, because the first backup of a new server would otherwise lack them for a day.
+    /// the node copies files, because the first backup of a new server would otherwise lack them for a day. It returns
+    /// whether an older backup may be deleted.
     ///
     /// # Errors
     /// The system refused the thread.
@@ -129,7 +165,7 @@ impl Schedule {
         mut plan: BackupPlan,
         disk: DataDisk,
         name: &str,
-        barrier: impl Fn(bool) -> Result<(), BackupError> + Send + 'static,
+        barrier: impl Fn(bool) -> Result<Pruning, BackupError> + Send + 'static,
     ) -> io::Result<Schedule> {
         // `node doctor` looks for the newest file, from another working directory.
         let directory = std::path::absolute(plan.directory.join(name))?;
@@ -139,10 +175,18 @@ impl Schedule {
             has_passphrase: plan.passphrase_file.is_some(),
             ..BackupStatus::default()
         });
-        let schedule = Schedule(Arc::new(Inner { clock, plan, disk, directory, state }));
+        let (requests, requested) = mpsc::sync_channel(1);
+        let schedule = Schedule { inner: Arc::new(Inner { clock, plan, disk, directory, state }), requests };
         let own = schedule.clone();
-        thread::Builder::new().name("backup".into()).spawn(move || own.run(&barrier))?;
+        thread::Builder::new().name("backup".into()).spawn(move || own.run(&barrier, &requested))?;
         Ok(schedule)
+    }
+
+    /// Makes a backup now, or after the one that is being made.
+    pub fn request(&self) {
+        self.lock().is_running = true;
+        // If the queue is full, the request in it serves this one too.
+        let _ = self.requests.try_send(());
     }
 
     /// State of the backups now.
@@ -152,13 +196,13 @@ impl Schedule {
 
     /// Absolute path of the file with the passphrase, if the backups have one.
     pub fn passphrase_file(&self) -> Option<PathBuf> {
-        std::path::absolute(self.0.plan.passphrase_file.as_ref()?).ok()
+        std::path::absolute(self.inner.plan.passphrase_file.as_ref()?).ok()
     }
 
     /// Reads the passphrase again, for [`BackupStatus::has_weak_passphrase`]. The status itself reads no file, because it
     /// must answer while a disk hangs.
     pub fn review_passphrase(&self) {
-        let is_weak = self.0.plan.passphrase_file.as_deref().is_some_and(weak_passphrase::is_in);
+        let is_weak = self.inner.plan.passphrase_file.as_deref().is_some_and(weak_passphrase::is_in);
         self.lock().has_weak_passphrase = is_weak;
     }
 
@@ -167,25 +211,43 @@ impl Schedule {
         self.lock().has_weak_passphrase.then(|| weak_passphrase::WARNING.to_owned())
     }
 
-    fn run(&self, barrier: &dyn Fn(bool) -> Result<(), BackupError>) {
+    fn run(&self, barrier: &dyn Fn(bool) -> Result<Pruning, BackupError>, requested: &Receiver<()>) {
         lower_thread_priority(BACKUP_NICE);
         self.review_passphrase();
-        let newest = self.0.superseded(None).ok().and_then(|mut backups| backups.pop());
-        let mut wait = self.0.until_due(newest.as_ref());
+        let newest = self.inner.superseded(None).ok().and_then(|mut backups| backups.pop());
+        let mut wait = self.inner.until_due(newest.as_ref());
         if let Some(newest) = newest {
             self.record(newest);
         }
-        let started = self.0.clock.monotonic();
+        let started = self.inner.clock.monotonic();
+        let mut due = started + wait;
+        // The backup that an administrator has asked for since the last scheduled one.
+        let mut extra = None;
         loop {
-            sleep(self.0.clock, wait);
+            self.lock().is_on_schedule = self.inner.clock.monotonic() < due;
+            // This thread has a sender itself, so an error is the timeout.
+            let _ = requested.recv_timeout(wait);
+            self.lock().is_on_schedule = false;
+            // Before a backup is due, only an administrator's request or its retry ends the wait.
+            let is_requested = self.inner.clock.monotonic() < due;
             self.review_passphrase();
             let waits_for_files =
-                self.lock().newest.is_none() && self.0.clock.monotonic() - started < self.0.plan.every;
-            wait = match barrier(waits_for_files).and_then(|()| self.0.back_up()) {
+                self.lock().newest.is_none() && self.inner.clock.monotonic() - started < self.inner.plan.every;
+            let made = barrier(waits_for_files).and_then(|pruning| {
+                self.lock().is_running = true;
+                if is_requested {
+                    return self.inner.back_up_on_request(&mut extra);
+                }
+                let backup = self.inner.back_up_as_scheduled(pruning)?;
+                due = self.inner.clock.monotonic() + self.inner.plan.every;
+                extra = None;
+                Ok(backup)
+            });
+            wait = match made {
                 Ok(backup) => {
                     tracing::info!(file = %backup.file.display(), bytes = backup.bytes, "backup made");
                     self.record(backup);
-                    self.0.plan.every
+                    due.saturating_duration_since(self.inner.clock.monotonic())
                 }
                 // A server that has just joined has no state, vote or files yet.
                 Err(BackupError::Empty { .. } | BackupError::NoVote | BackupError::Copying(_)) => {
@@ -200,21 +262,22 @@ impl Schedule {
                     }
                     // Waiting for a majority is cheap, and usual for some seconds after a start.
                     let is_stale = matches!(error, BackupError::Stale);
-                    if is_stale { BACKUP_FIRST_CHECK_INTERVAL } else { BACKUP_RETRY.min(self.0.plan.every) }
+                    if is_stale { BACKUP_FIRST_CHECK_INTERVAL } else { BACKUP_RETRY.min(self.inner.plan.every) }
                 }
             };
+            self.lock().is_running = false;
         }
     }
 
     fn record(&self, newest: CompletedBackup) {
         // Not under the lock, which `node status` needs: a network share may hang.
-        let on_data_disk = is_on_data_disk(&newest.file, self.0.disk.data());
+        let on_data_disk = is_on_data_disk(&newest.file, self.inner.disk.data());
         let mut status = self.lock();
         *status = BackupStatus { newest: Some(newest), failure: None, on_data_disk, ..*status };
     }
 
     fn lock(&self) -> MutexGuard<'_, BackupStatus> {
-        self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.inner.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -242,7 +305,39 @@ impl Inner {
         self.plan.every.saturating_sub(age.map_or(Duration::MAX, Duration::from_millis))
     }
 
-    fn back_up(&self) -> Result<CompletedBackup, BackupError> {
+    fn back_up_as_scheduled(&self, pruning: Pruning) -> Result<CompletedBackup, BackupError> {
+        let owed = self.deferred_deletions() + 1;
+        let deletions_max = if pruning == Pruning::Allowed { owed } else { 0 };
+        let backup = self.back_up(deletions_max)?;
+        self.defer_deletions(owed - deletions_max);
+        Ok(backup)
+    }
+
+    /// Makes a backup that replaces only `extra`, the previous one of its kind. An administrator may ask for a backup right
+    /// after a mistake, which the last scheduled one can undo.
+    fn back_up_on_request(&self, extra: &mut Option<PathBuf>) -> Result<CompletedBackup, BackupError> {
+        let backup = self.back_up(0)?;
+        let replaced = extra.replace(backup.file.clone()).filter(|_| backup.files_missing == 0);
+        let is_replaced = replaced.is_some_and(|file| file == backup.file || delete(&file).is_ok());
+        if !is_replaced {
+            self.defer_deletions(self.deferred_deletions() + 1);
+        }
+        Ok(backup)
+    }
+
+    fn deferred_deletions(&self) -> usize {
+        let text = fs::read_to_string(self.disk.data().join(DEFERRED)).unwrap_or_default();
+        text.parse::<u16>().map_or(0, usize::from)
+    }
+
+    fn defer_deletions(&self, count: usize) {
+        let file = self.disk.data().join(DEFERRED);
+        // If this fails, some old backups stay.
+        let _ = if count == 0 { fs::remove_file(file) } else { fs::write(file, count.to_string()) };
+    }
+
+    /// Makes a backup, and deletes up to `deletions_max` older ones that exceed the planned number.
+    fn back_up(&self, deletions_max: usize) -> Result<CompletedBackup, BackupError> {
         destination::check(&self.plan.directory, self.disk.data())?;
         no_follow::make_private_directory(&self.directory).map_err(BackupError::write(&self.directory))?;
         let passphrase = self.plan.passphrase_file.as_deref().map(sealed::passphrase).transpose()?;
@@ -252,12 +347,13 @@ impl Inner {
         let on_data_disk = is_on_data_disk(&self.directory, self.disk.data());
         // Encrypted copies in place of hard links would protect nothing, and halve the space for files.
         let plain_files = on_data_disk && destination::is_same_mount(&self.directory, self.disk.data());
+        let file_encryption = if plain_files { FileEncryption::Plain } else { FileEncryption::Encrypted };
         let options =
-            Options { passphrase: passphrase.as_deref().map(String::as_str), plain_files, ..Options::default() };
+            Options { passphrase: passphrase.as_deref().map(String::as_str), file_encryption, ..Options::default() };
         let file = self.directory.join(format!("{}{ENDING}", stamp(self.clock.unix_ms())));
         let (manifest, keep) = match archive::make(&self.disk, &file, options) {
             // Old backups hold the space of deleted files, so they must go on rotating when uploads have filled the disk.
-            Err(BackupError::NoSpace(_)) if on_data_disk && !self.superseded(None)?.is_empty() => {
+            Err(BackupError::NoSpace(_)) if on_data_disk && deletions_max > 0 && !self.superseded(None)?.is_empty() => {
                 (archive::make(&self.disk, &file, Options { replaces: true, ..options })?, 1)
             }
             made => (made?, self.plan.keep),
@@ -272,7 +368,8 @@ impl Inner {
             // It stays, but replaces no older backup, which may have those files.
             return Ok(made);
         }
-        if let Err(error) = self.prune(&made, manifest.index, options.passphrase, keep) {
+        let prune_one = |_| self.prune(&made, manifest.index, options.passphrase, keep);
+        if let Err(error) = (0..deletions_max).try_for_each(prune_one) {
             tracing::warn!(error = causes(&error), "an old backup cannot be deleted");
         }
         Ok(made)
@@ -291,13 +388,12 @@ impl Inner {
         let opens =
             |file: &Path| archive::manifest(file).is_ok_and(|manifest| !manifest.has_other_passphrase(passphrase));
         backups.retain(|backup| backup.file != new.file && opens(&backup.file));
-        let remove = |file: &Path| archive::release(file, || fs::remove_file(file).map_err(BackupError::file(file)));
         // These have replaced no other, so they would add up.
-        backups.extract_if(.., |backup| backup.files_missing > 0).try_for_each(|backup| remove(&backup.file))?;
+        backups.extract_if(.., |backup| backup.files_missing > 0).try_for_each(|backup| delete(&backup.file))?;
         backups.push(new.clone());
         let times: Vec<u64> = backups.iter().map(|backup| backup.time_ms).collect();
         surplus(&times, &BackupPlan { keep, ..self.plan.clone() })
-            .map_or(Ok(()), |surplus| remove(&backups[surplus].file))
+            .map_or(Ok(()), |surplus| delete(&backups[surplus].file))
     }
 
     /// Backups that have nothing that a backup up to the log `index` lacks, or one that is made now. The oldest is first.
@@ -327,6 +423,11 @@ impl Inner {
     }
 }
 
+/// Deletes a backup, and the attached files that no other backup needs.
+fn delete(file: &Path) -> Result<(), BackupError> {
+    archive::release(file, || fs::remove_file(file).map_err(BackupError::file(file)))
+}
+
 /// Position of the backup to delete, given the times of all backups in log order. It is never the last one.
 ///
 /// A new backup replaces at most one other, so that a lower `backup-keep` deletes nothing by itself. Normally that is
@@ -345,13 +446,6 @@ impl CompletedBackup {
             bytes: manifest.bytes,
             files_missing: manifest.contents.files_missing,
         }
-    }
-}
-
-fn sleep(clock: Clock, length: Duration) {
-    let began = clock.monotonic();
-    while let Some(rest) = length.checked_sub(clock.monotonic() - began).filter(|rest| !rest.is_zero()) {
-        thread::park_timeout(rest);
     }
 }
 
@@ -375,6 +469,7 @@ mod tests {
             every: Duration::from_secs(3600),
             keep: 2,
             passphrase_file: None,
+            allows_download: false,
         };
         let clock = Clock::manual(1_797_759_000_000);
         Inner {
@@ -427,7 +522,7 @@ mod tests {
         // The node's own backup is the newest, so any other that counted would be deleted in its place.
         make(5, own.path(), Some("correct horse"));
 
-        inner.back_up().unwrap();
+        inner.back_up(1).unwrap();
         let kinds = ["damaged", "another passphrase", "another cluster", "another CA", "own"];
         let deleted: Vec<_> = (1..).zip(kinds).filter(|&(second, _)| !file(second).exists()).collect();
         assert_eq!(deleted, [(5, "own")]);

@@ -10,31 +10,42 @@ use std::io;
 use std::net::{SocketAddr, UdpSocket};
 use std::path::Path;
 
-use futures_util::future::join_all;
 use node_base::env::Entropy;
 use node_base::host::literal;
+use node_base::program::NODE;
 use node_consensus::cluster::identity::{DataDir, Identity, IdentityError, Names};
 use node_consensus::quic::discovery;
 use node_consensus::quic::join_client::JoinError;
-use node_consensus::quic::responder::Responder;
-use node_consensus::trust::ca;
 use node_consensus::trust::join_code::{CodeError, JoinCode};
 use wire::replication::join::{JoinRefusal, PeerState};
 
-use super::{BootstrapError, JOIN_RETRY_INTERVAL, JoiningNode, Progress, about, bootstrapped, explain, join};
+use super::peers::{Poll, Poller, Retry, is_own_address, may_be_outdated};
+use super::{BootstrapError, JoiningNode, Progress, about, bootstrapped, explain, join};
 use crate::config::resolved::Config;
 
-/// For each address in `--peers`, the state that the server there has reported, or the error of the request.
-type Poll<'a> = BTreeMap<&'a String, io::Result<PeerState>>;
+/// Times that a node tries again if a running member has its name or address. Such a conflict can be brief: a restored
+/// server is listed under the name in its backup for a moment. But a node with a copied `--name` must give up, or it would
+/// replace the other server at that one's next restart.
+const CONFLICTS_MAX: usize = 5;
 
 /// What a node without data does next.
 #[derive(Debug, PartialEq)]
 enum Action {
     /// Create a new cluster. `address` is this node's entry in `--peers`.
     Bootstrap { address: String },
-    /// Join the cluster of the servers at the addresses in `members`. `listed_address` is this node's entry in `--peers`,
-    /// if it has found one.
-    Join { members: Vec<String>, listed_address: Option<String> },
+    /// Join the cluster of the servers at the addresses in `members`.
+    Join { members: Vec<String>, place: Place },
+}
+
+/// How a joining node finds the member that it was before it lost its data, if it was one.
+#[derive(Debug, PartialEq)]
+enum Place {
+    /// By this address, which is the node's entry in `--peers`.
+    Listed(String),
+    /// By its name, because the addresses in `--peers` are outdated, and no member has the node's present one.
+    Named,
+    /// By its present address.
+    Unlisted,
 }
 
 /// Reasons why a node can neither create a cluster nor join one yet. The text is shown to the operator.
@@ -62,6 +73,8 @@ enum Obstacle<'a> {
     NoAnswer { peer: &'a str, error: &'a io::Error },
     #[error("{peer}: it is in cluster {cluster_id}, which is not --expect-cluster")]
     OtherCluster { peer: &'a str, cluster_id: &'a str },
+    #[error("{peer}: it was restored or recovered, and waits for the others; see its output")]
+    Waiting { peer: &'a str },
     #[error("{peer}: unexpected reply")]
     UnexpectedReply { peer: &'a str },
     #[error("{peer}: its --peers, --bootstrap-expect or --expect-cluster differs")]
@@ -76,7 +89,10 @@ enum CodeRequestError {
     #[error("it is no longer a member")]
     NotAMember,
     /// The member replied that it cannot issue a code, for this reason.
-    #[error("{reason}")]
+    #[error(
+        "{reason}. If half of the servers or more have started without their disks, bring those back. Only if they \
+         are lost for good, stop a server that has data, and run `{NODE} recover` there"
+    )]
     Refused { reason: String },
     #[error(transparent)]
     Malformed(#[from] CodeError),
@@ -99,27 +115,20 @@ impl EmptyNode<'_> {
     pub(super) async fn start(&self, entropy: Entropy, report: impl Fn(Progress)) -> Result<Identity, BootstrapError> {
         let instance = u64::from_le_bytes(entropy.bytes().map_err(IdentityError::from)?);
         let own_state = PeerState::Empty { instance, expected: expected_peers(self.config) };
+        let poller = Poller { config: self.config, secret_file: self.secret_file, own_state };
+        let mut retry = Retry::new(&report);
         let mut code = None;
-
-        // A reason for waiting is reported only when it differs from the previous reason.
-        let mut last_reason = String::new();
-        let mut report_and_wait = |reason: String| {
-            if reason != last_reason {
-                last_reason.clone_from(&reason);
-                report(Progress::Joining { missing: reason });
-            }
-            tokio::time::sleep(JOIN_RETRY_INTERVAL)
-        };
+        let mut conflicts = 0;
 
         loop {
-            let responder = self.answer_peers(&own_state)?;
+            let responder = poller.answer_on(self.socket)?;
             let action = loop {
-                let poll = self.poll(&own_state).await;
-                let reason = match decide(self.config, &poll, &own_state) {
+                let poll = poller.poll().await;
+                let missing = match decide(self.config, &poll, &poller.own_state) {
                     Ok(action) => break action,
                     Err(undecided) => undecided.to_string(),
                 };
-                report_and_wait(reason).await;
+                retry.after(Progress::Joining { missing }).await;
             };
             // The next step may make this node a member, so it must stop telling its peers that it has no data.
             responder.stop().await;
@@ -130,14 +139,16 @@ impl EmptyNode<'_> {
                     report(bootstrapped(&identity, self.data));
                     return Ok(identity);
                 }
-                Action::Join { members, listed_address } => {
-                    self.join(&members, listed_address, &mut code, &report).await
-                }
+                Action::Join { members, place } => self.join(&members, place, &mut code, &report).await,
             };
 
-            use JoinRefusal::{Busy, CodeExpired, CodeUnknown, OneWay, Unreached};
-            let reason = match joined {
+            use JoinRefusal::{Busy, CodeExpired, CodeUnknown, OneWay, Taken, Unreached};
+            let missing = match joined {
                 Err(BootstrapError::Refused(why @ (Busy { .. } | Unreached { .. } | OneWay { .. }))) => explain(&why),
+                Err(BootstrapError::Refused(why @ Taken { .. })) if conflicts < CONFLICTS_MAX => {
+                    conflicts += 1;
+                    explain(&why)
+                }
                 Err(
                     BootstrapError::Refused(CodeExpired | CodeUnknown)
                     | BootstrapError::Join(JoinError::WrongCluster(_)),
@@ -147,29 +158,8 @@ impl EmptyNode<'_> {
                 }
                 result => return result,
             };
-            report_and_wait(reason).await;
+            retry.after(Progress::Joining { missing }).await;
         }
-    }
-
-    /// Starts answering the peers' requests with `own_state`.
-    fn answer_peers(&self, own_state: &PeerState) -> Result<Responder, BootstrapError> {
-        // The TLS key stays in memory. A waiting node writes no files, so that a backup can still be restored into its
-        // data directory.
-        let key = ca::new_key().map_err(IdentityError::from)?;
-        let certificate = ca::self_signed(&key).map_err(IdentityError::from)?;
-        Ok(discovery::respond(self.socket, (certificate, key.into()), self.secret_file.into(), own_state.clone())?)
-    }
-
-    /// Asks all servers in `--peers` for their state, concurrently.
-    async fn poll(&self, own_state: &PeerState) -> Poll<'_> {
-        let states = self.config.peers.iter().map(|peer| async move {
-            // This node does not dial its own advertised address, which may be unreachable from behind NAT.
-            if self.config.advertise.as_ref() == Some(peer) {
-                return Ok(own_state.clone());
-            }
-            discovery::ask(peer, self.secret_file, false).await
-        });
-        self.config.peers.iter().zip(join_all(states).await).collect()
     }
 
     /// Creates a cluster with this node as its only member. `--advertise` takes precedence over `listed_address`.
@@ -186,7 +176,7 @@ impl EmptyNode<'_> {
     async fn join(
         &self,
         members: &[String],
-        listed_address: Option<String>,
+        place: Place,
         cached_code: &mut Option<JoinCode>,
         report: &impl Fn(Progress),
     ) -> Result<Identity, BootstrapError> {
@@ -195,10 +185,14 @@ impl EmptyNode<'_> {
             None => cached_code.insert(self.code_from_any(members).await?),
         };
         let config = self.config;
-        let advertise = config.advertise.clone().or(listed_address);
+        let named = config.named || place == Place::Named;
+        let advertise = match place {
+            Place::Listed(address) => Some(config.advertise.clone().unwrap_or(address)),
+            Place::Named | Place::Unlisted => config.advertise.clone(),
+        };
         let joiner = JoiningNode {
             name: &config.name,
-            named: config.named,
+            named,
             advertise: advertise.as_ref(),
             peers: members,
             expect_cluster: config.expect_cluster.as_deref(),
@@ -221,10 +215,12 @@ impl EmptyNode<'_> {
     }
 
     async fn code_from(&self, member: &str) -> Result<JoinCode, CodeRequestError> {
-        match discovery::ask(member, self.secret_file, true).await? {
+        match discovery::ask(member, self.secret_file, true).await?.state {
             PeerState::Code(Ok(code)) => Ok(code.parse()?),
             PeerState::Code(Err(reason)) => Err(CodeRequestError::Refused { reason }),
-            PeerState::Empty { .. } | PeerState::Member { .. } => Err(CodeRequestError::NotAMember),
+            PeerState::Empty { .. } | PeerState::Member { .. } | PeerState::Waiting { .. } => {
+                Err(CodeRequestError::NotAMember)
+            }
         }
     }
 }
@@ -274,15 +270,15 @@ struct Survey<'a> {
 
 impl<'a> Survey<'a> {
     /// Sorts the answers. Fails if they show that `--peers` names two clusters, or one server twice.
-    fn of(config: &'a Config, poll: &'a Poll<'_>) -> Result<Survey<'a>, Undecided<'a>> {
+    fn of(config: &'a Config, poll: &'a Poll) -> Result<Survey<'a>, Undecided<'a>> {
         let own_list = expected_peers(config);
         // Without `--expect-cluster`, the first member that is found determines the cluster.
         let mut wanted_cluster = config.expect_cluster.as_ref();
         let mut peers_by_instance = BTreeMap::new();
         let mut survey = Survey::default();
 
-        for (&peer, state) in poll {
-            match state {
+        for (peer, answer) in &poll.0 {
+            match answer.as_ref().map(|answer| &answer.state) {
                 Ok(PeerState::Member { cluster_id }) => {
                     let wanted = *wanted_cluster.get_or_insert(cluster_id);
                     if wanted == cluster_id {
@@ -301,6 +297,7 @@ impl<'a> Survey<'a> {
                         survey.obstacles.push(Obstacle::OtherSettings { peer });
                     }
                 }
+                Ok(PeerState::Waiting { .. }) => survey.obstacles.push(Obstacle::Waiting { peer }),
                 Ok(PeerState::Code(_)) => survey.obstacles.push(Obstacle::UnexpectedReply { peer }),
                 Err(error) => survey.obstacles.push(Obstacle::NoAnswer { peer, error }),
             }
@@ -310,22 +307,27 @@ impl<'a> Survey<'a> {
 }
 
 /// Chooses this node's next action from the answers of its peers, or returns the reason to wait and poll again.
-fn decide<'a>(config: &'a Config, poll: &'a Poll<'_>, own_state: &PeerState) -> Result<Action, Undecided<'a>> {
+fn decide<'a>(config: &'a Config, poll: &'a Poll, own_state: &PeerState) -> Result<Action, Undecided<'a>> {
     let Survey { members, obstacles } = Survey::of(config, poll)?;
 
-    // This node recognises its own entry in `--peers` by the random instance id in the answer.
-    let own_entry = poll.iter().find(|(_, state)| state.as_ref().is_ok_and(|state| state == own_state));
-    let listed_address = own_entry.map(|(&peer, _)| peer.clone());
+    let listed_address = poll.own_address(own_state).cloned();
 
     // A node that has lost its data must join under its address in `--peers`, so that it replaces the member that it was
     // before. If it has not found that address, a peer that does not answer may be this node under a name that does not
     // resolve yet, so it waits.
-    let may_be_unanswered_peer = config.bootstrap_with_peers
-        && listed_address.is_none()
-        && config.advertise.is_none()
-        && poll.values().any(Result::is_err);
+    let is_listed = config.bootstrap_with_peers && config.advertise.is_none();
+    let is_list_outdated = is_listed && listed_address.is_none() && may_be_outdated(&config.peers);
+    let may_be_unanswered_peer =
+        is_listed && listed_address.is_none() && !is_list_outdated && poll.0.values().any(Result::is_err);
     if !members.is_empty() && !may_be_unanswered_peer {
-        return Ok(Action::Join { members, listed_address });
+        // If the members are still where the list says, this machine is an additional one that may share a name with them.
+        let has_moved = members.iter().all(|member| !config.peers.contains(member));
+        let place = match listed_address {
+            Some(address) => Place::Listed(address),
+            None if is_list_outdated && has_moved && !lists_this_machine(poll, config.listen) => Place::Named,
+            None => Place::Unlisted,
+        };
+        return Ok(Action::Join { members, place });
     }
     if !obstacles.is_empty() {
         return Err(Undecided::Obstacles(obstacles));
@@ -337,6 +339,12 @@ fn decide<'a>(config: &'a Config, poll: &'a Poll<'_>, own_state: &PeerState) -> 
     } else {
         Err(Undecided::AnotherBootstraps { peer: first })
     }
+}
+
+/// Whether the cluster has a member at one of this machine's addresses.
+fn lists_this_machine(poll: &Poll, listen: SocketAddr) -> bool {
+    let mut members = poll.answers().filter_map(|(_, answer)| answer.view.as_ref()).flat_map(|view| &view.members);
+    members.any(|member| is_own_address(&member.address, listen))
 }
 
 #[cfg(test)]
@@ -354,12 +362,13 @@ mod tests {
             ..Config::resolve(Default::default()).unwrap()
         };
         let state = |state| match state {
-            '-' => Err(io::ErrorKind::TimedOut.into()),
+            '-' => Err(io::Error::from(io::ErrorKind::TimedOut)),
             'm' | 'n' => Ok(PeerState::Member { cluster_id: state.into() }),
             'x' => Ok(PeerState::Empty { instance: 0, expected: peers[1..].into() }),
             _ => Ok(PeerState::Empty { instance: state.into(), expected: expected_peers(&config) }),
         };
-        let poll = peers.iter().zip(states.chars().map(state)).collect();
+        let answers = states.chars().map(|peer| state(peer).map(PeerState::into));
+        let poll = Poll(peers.iter().cloned().zip(answers).collect());
         decide(&config, &poll, &state('0').unwrap()).ok()
     }
 
@@ -393,8 +402,8 @@ mod tests {
     #[test]
     fn node_joins_any_member_once_it_knows_its_own_address() {
         for (states, may_bootstrap) in [("01m", true), ("0-m", true), ("12m", true), ("--m", false)] {
-            let listed_address = states.starts_with('0').then(|| "a".into());
-            let expected = Action::Join { members: vec!["c".into()], listed_address };
+            let place = if states.starts_with('0') { Place::Listed("a".into()) } else { Place::Unlisted };
+            let expected = Action::Join { members: vec!["c".into()], place };
             assert_eq!(decision(states, may_bootstrap), Some(expected), "{states}");
         }
         assert_eq!((decision("-mm", true), decision("0mn", true)), (None, None));

@@ -1,18 +1,26 @@
-//! Startup as a member: bootstrap a new cluster, join an existing one, or restart. A node that has lost its data uses [`rejoin`].
+//! Startup as a member: bootstrap a new cluster, join an existing one, or restart.
+//!
+//! * `declarative`: a node without data, with a cluster secret. It asks the other servers through `peers`.
+//! * [`rejoin`]: a node whose databases are lost.
+//! * [`replaced`]: a node whose machine has replaced it while its disk was not mounted.
+//! * `old_servers`: a node that was restored or recovered.
 
 mod declarative;
+mod old_servers;
+mod peers;
 pub mod rejoin;
+pub mod replaced;
 
 use std::fmt::Display;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use node_base::env::Entropy;
 use node_base::limits::LOSSES_MAX;
 use node_base::program::NODE;
 use node_base::trace_hooks::{self, Step};
-use node_consensus::cluster::addresses::{address_now, interfaces, joiner_address, own_address};
+use node_consensus::cluster::addresses::{address_now, joiner_address, own_address};
 use node_consensus::cluster::identity::{DataDir, Identity, IdentityError, Names};
 use node_consensus::cluster::{passphrase, takes_place_of};
 use node_consensus::quic::join_client::{JoinError, ask_to_join};
@@ -27,6 +35,9 @@ use wire::replication::join::{JoinRefusal, JoinReply, JoinRequest, KnownPeers};
 use crate::backup::weak_passphrase;
 use crate::config::error::ConfigError;
 use crate::config::resolved::{CodeSource, Config};
+use crate::os::mounts::{self, MissingMount};
+use crate::web_identity;
+use peers::{Retry, is_own_address, may_be_outdated};
 
 /// Interval between rounds of join requests.
 const JOIN_RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -160,7 +171,7 @@ pub enum BootstrapError {
     "this server ({name}, id {node:016x}) was removed from cluster {cluster} on {by}, and has deleted its copy of the \
      CA key. Its data directory {directory} still holds the messages: move it away, and delete it when they are no \
      longer needed. To join as a new server, run `{NODE} join-code` on a server of the cluster, and run the printed \
-     command here",
+     command here. With a cluster secret, just start this server with an empty directory",
     directory = .directory.display()
 )]
 pub struct RemovedError {
@@ -223,6 +234,33 @@ pub enum Progress {
         /// Answer or error of each peer, separated by semicolons.
         missing: String,
     },
+    /// The node may not use its data directory yet.
+    Waiting {
+        /// The reason, and what the operator can do.
+        reason: String,
+    },
+    /// The data directory held a member that this machine had replaced, and the node joins as a new member.
+    SetAside {
+        /// Directory with the old files.
+        lost_dir: PathBuf,
+    },
+}
+
+/// Waits while the file system of `directory` is not mounted. The node would otherwise take the empty mount point for a
+/// lost disk, and replace itself or create a second cluster.
+///
+/// It also waits if the unmounted directory holds a server, because that was written at an earlier boot without the disk.
+pub async fn wait_for_disk(directory: &Path, report: impl Fn(Progress)) {
+    let mut retry = Retry::new(report);
+    while let Some(MissingMount { point, listed_in }) = mounts::missing_above(directory) {
+        let reason = format!(
+            "the disk at {} is not mounted, and the data directory belongs on it. Mount it. If it is permanently lost, \
+             remove it from {}",
+            point.display(),
+            listed_in.display()
+        );
+        retry.after(Progress::Waiting { reason }).await;
+    }
 }
 
 /// Restarts as an existing member, joins a cluster, or bootstraps a new one.
@@ -269,6 +307,12 @@ pub async fn bootstrap_or_join(
             let directory = data.path().to_owned();
             return Err(BootstrapError::CodeOfAnother { found, directory });
         }
+        if identity.recovered && !config.peers.is_empty() {
+            let listed = old_servers::wait_until_gone(config, &identity, socket, entropy, &report).await?;
+            if identity.restored_ms.is_some() && config.cluster_secret_file.is_some() {
+                take_place_of_machine(&mut identity, config, listed, listen);
+            }
+        }
         if config.named && config.name != identity.name {
             let name = &identity.name;
             let given = &config.name;
@@ -296,8 +340,7 @@ pub async fn bootstrap_or_join(
         let mut identity =
             declarative::EmptyNode { config, secret_file, data, listen, socket }.start(entropy, report).await?;
         // An address of this machine is followed when it changes, unless an operator has chosen it.
-        let is_own = |at: SocketAddr| at.port() == listen.port() && interfaces().contains(&at.ip());
-        if config.advertise.is_none() && identity.address.parse().is_ok_and(is_own) {
+        if config.advertise.is_none() && is_own_address(&identity.address, listen) {
             identity.advertise = None;
             data.keep(&identity)?;
         }
@@ -316,6 +359,16 @@ pub async fn bootstrap_or_join(
         code: &read.await.expect("reading does not panic")?,
     };
     join(&joiner, data, listen, socket, &report).await
+}
+
+/// Gives a restored server the name of this machine, and its address in `--peers` if that is `listed`. The backup may be
+/// from another machine, which will join under its own name again.
+fn take_place_of_machine(identity: &mut Identity, config: &Config, listed: Option<String>, listen: SocketAddr) {
+    identity.name.clone_from(&config.name);
+    if let Some(address) = listed {
+        identity.advertise = (!is_own_address(&address, listen)).then(|| address.clone());
+        identity.address = address;
+    }
 }
 
 /// Logs a new cluster, and returns the notice for the operator.
@@ -394,7 +447,9 @@ pub(super) async fn join(
     match reply {
         JoinReply::Admitted { cluster_id, cluster_name, certificate, address, members, passphrase } => {
             let me = Member { id: node, address: address.clone(), name: name.to_owned() };
-            for old in members.into_iter().filter(|old| takes_place_of(&me, named, old)) {
+            // Of several members with this node's name, only the leader knows which one is replaced.
+            let has_unique_name = members.iter().filter(|old| old.name == name && old.id != node).count() == 1;
+            for old in members.into_iter().filter(|old| takes_place_of(&me, named && has_unique_name, old)) {
                 report(Progress::Replaces { id: format!("{:016x}", old.id), name: old.name, address: old.address });
             }
             // The code may carry the pin of a CA that has been replaced.
@@ -427,7 +482,7 @@ async fn ask_all(
     request: &impl Fn(IpAddr) -> Option<JoinRequest>,
     report: &impl Fn(Progress),
 ) -> Result<(JoinReply, CertificateDer<'static>, KnownPeers), BootstrapError> {
-    let mut reported = String::new();
+    let mut retry = Retry::new(report);
     loop {
         let mut waiting = Vec::new();
         for peer in joiner.peers {
@@ -442,12 +497,22 @@ async fn ask_all(
         if !joiner.retries {
             return Err(BootstrapError::Refused(JoinRefusal::Busy { reason: missing }));
         }
-        if missing != reported {
-            report(Progress::Joining { missing: missing.clone() });
-            reported = missing;
+        for peer in moved_members(joiner).await {
+            // Anybody on the network can claim the cluster's name, so an error there means nothing.
+            match ask_to_join(&peer.to_string(), joiner.code.pin, joiner.expect_cluster, request).await {
+                Ok((JoinReply::Refused(JoinRefusal::Busy { .. }), ..)) | Err(_) => {}
+                Ok(decided) => return Ok(decided),
+            }
         }
-        tokio::time::sleep(JOIN_RETRY_INTERVAL).await;
+        retry.after(Progress::Joining { missing }).await;
     }
+}
+
+/// Searches the local network for the members of the expected cluster, whose addresses a new router may have changed.
+async fn moved_members(joiner: &JoiningNode<'_>) -> Vec<SocketAddr> {
+    let Some(cluster_id) = joiner.expect_cluster.filter(|_| may_be_outdated(joiner.peers)) else { return Vec::new() };
+    let name = web_identity::local_name(cluster_id);
+    tokio::task::spawn_blocking(move || lan_discovery::find(&name)).await.unwrap_or_default()
 }
 
 /// Names the peer in an error, which may quote that peer.

@@ -88,9 +88,7 @@ pub async fn rejoin(
     if peers.is_empty() {
         return Ok(None);
     }
-    if losses(&data) >= LOSSES_MAX {
-        return Err(BootstrapError::TooManyLosses { lost: data.file(&format!("{LOST}*")) });
-    }
+    refuse_too_many_losses(&data)?;
     // Before it admits the new node, the cluster checks that other nodes and clients can connect.
     let Ok(bound) = listen::bind(config.listen) else { return Ok(None) };
     report(Progress::Lost { why: why.to_owned() });
@@ -182,9 +180,42 @@ fn reject_clients(listener: &TcpListener) -> Option<AbortHandle> {
     Some(task::spawn(async move { while listener.accept().await.is_ok() {} }).abort_handle())
 }
 
-fn losses(data: &DataDir) -> usize {
+fn refuse_too_many_losses(data: &DataDir) -> Result<(), BootstrapError> {
     let entries = fs::read_dir(data.path()).into_iter().flatten().flatten();
-    entries.filter(|entry| entry.file_name().to_string_lossy().starts_with(LOST)).count()
+    if entries.filter(|entry| entry.file_name().to_string_lossy().starts_with(LOST)).count() >= LOSSES_MAX {
+        return Err(BootstrapError::TooManyLosses { lost: data.file(&format!("{LOST}*")) });
+    }
+    Ok(())
+}
+
+/// Moves the files of the member `old` into a subdirectory, and returns that. The directory then holds no server.
+pub(super) fn set_aside(data: &DataDir, old: &Identity) -> Result<PathBuf, BootstrapError> {
+    // The subdirectory exists already if a crash has interrupted this.
+    if !lost_directory(data, old).exists() {
+        refuse_too_many_losses(data)?;
+    }
+    Ok(move_to_lost(data, old)?)
+}
+
+fn lost_directory(data: &DataDir, old: &Identity) -> PathBuf {
+    data.file(&format!("{LOST}{:016x}", old.node))
+}
+
+fn move_to_lost(data: &DataDir, old: &Identity) -> Result<PathBuf, IdentityError> {
+    let lost = lost_directory(data, old);
+    let made = fs::DirBuilder::new().recursive(true).mode(0o700).create(&lost);
+    made.and_then(|()| move_files(data.path(), &lost)).map_err(|source| failed(&lost, source))?;
+    Ok(lost)
+}
+
+/// The identity of the server in the configured directory, if it is the only one of its cluster and so cannot rejoin.
+pub fn only_server(config: &Config, entropy: Entropy) -> Option<Identity> {
+    let data = DataDir::open(&config.data_dir, entropy).ok()?;
+    let identity = data.node_json().ok()??;
+    // An empty list of peers is not enough, because a server that has joined may have failed before it wrote that list.
+    // The server must also have created its cluster, or been restored or recovered.
+    let began_alone = config.peers.is_empty() || identity.restored_ms.is_some() || !identity.superseded.is_empty();
+    (data.peers().ok()?.is_empty() && began_alone && identity.removed_by.is_none()).then_some(identity)
 }
 
 /// Activates a staged identity that the cluster has admitted, if any. Returns the directory with the old files.
@@ -198,13 +229,7 @@ pub fn finish(data: &DataDir) -> Result<Option<PathBuf>, IdentityError> {
     if !staged.join("node.json").exists() {
         return Ok(None);
     }
-    let mut lost_dir = None;
-    if let Some(old) = data.node_json()? {
-        let lost = data.file(&format!("{LOST}{:016x}", old.node));
-        let made = fs::DirBuilder::new().recursive(true).mode(0o700).create(&lost);
-        made.and_then(|()| move_files(data.path(), &lost)).map_err(|source| failed(&lost, source))?;
-        lost_dir = Some(lost);
-    }
+    let lost_dir = data.node_json()?.map(|old| move_to_lost(data, &old)).transpose()?;
     let finish = || {
         move_files(&staged, data.path())?;
         fs::remove_dir_all(&staged)

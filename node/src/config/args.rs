@@ -80,6 +80,15 @@ pub enum AdminCommand {
         #[arg(long, value_name = "FILE")]
         bundle: Option<PathBuf>,
     },
+    /// Confirm that the date is right after the clocks have jumped, so that old messages and unused devices expire again
+    ConfirmDate {
+        /// Data directory of the node to ask.
+        #[command(flatten)]
+        node: RunningNode,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
     /// Change the log filter until the next restart
     LogLevel {
         /// A level with optional per-module levels, like info,node_consensus::quic=debug; or `default`
@@ -630,6 +639,9 @@ pub struct RunArgs {
     /// restore
     #[arg(long, env = "SAMIRA_BACKUP_PASSPHRASE_FILE", value_name = "FILE", help_heading = "Backups")]
     pub backup_passphrase_file: Option<PathBuf>,
+    /// Whether administrators may download an encrypted backup, which holds everybody's messages [default: false]
+    #[arg(long, env = "SAMIRA_BACKUP_DOWNLOAD", value_name = "BOOL", help_heading = "Backups")]
+    pub backup_download: Option<bool>,
     /// Address for monitoring over HTTP, like 127.0.0.1:9555: /livez, /readyz and /metrics. Other machines need
     /// --admin-http-token-file for the metrics [default: none]
     #[arg(long, env = "SAMIRA_ADMIN_HTTP", value_name = "ADDR:PORT", help_heading = "Monitoring")]
@@ -637,7 +649,7 @@ pub struct RunArgs {
     /// File with a bearer token of at least 16 characters, which every request for metrics must then have [default: none]
     #[arg(long, env = "SAMIRA_ADMIN_HTTP_TOKEN_FILE", value_name = "FILE", help_heading = "Monitoring")]
     pub admin_http_token_file: Option<PathBuf>,
-    /// Whether a server whose databases are lost or damaged rejoins its cluster automatically [default: true]
+    /// Whether a server whose databases are lost, damaged or replaced rejoins its cluster automatically [default: true]
     #[arg(long, env = "SAMIRA_AUTO_REJOIN", value_name = "BOOL", help_heading = "Recovery")]
     pub auto_rejoin: Option<bool>,
     /// Start although the data directory looks like an older copy, and give up what it lacks of what this server has

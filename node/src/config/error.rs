@@ -138,7 +138,7 @@ pub enum ConfigError {
     Policy(Setting),
     /// Backup settings are given without `--backup-dir`.
     #[error(
-        "--backup-every, --backup-keep and --backup-passphrase-file need --backup-dir DIR, the place for the backups"
+        "--backup-every, --backup-keep, --backup-passphrase-file and --backup-download need --backup-dir DIR, the place for the backups"
     )]
     BackupDirMissing,
     /// `--backup-every` or `--backup-keep` is 0.

@@ -10,6 +10,9 @@ use super::args::{Cli, LOG_FILTER};
 use super::resolved::{BackupPlan, CodeSource, Config};
 use super::size::Size;
 
+/// Name of the setting with the number of servers in `--peers`.
+pub const BOOTSTRAP_EXPECT: &str = "bootstrap-expect";
+
 /// One setting with its value as text.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Setting {
@@ -76,9 +79,10 @@ pub fn settings(config: &Config) -> Vec<Setting> {
     });
     let reserve =
         disk_reserve.map_or("256M, or an eighth of a small disk".to_owned(), |size| Size::Bytes(size).to_string());
+    let allows_download = backups.as_ref().is_some_and(|plan| plan.allows_download);
     let backups = match backups {
         None => none(),
-        Some(BackupPlan { directory, every, keep, passphrase_file }) => format!(
+        Some(BackupPlan { directory, every, keep, passphrase_file, allows_download: _ }) => format!(
             "{}, every {}, {keep} are kept, {} the CA key",
             directory.display(),
             Time(*every),
@@ -95,7 +99,7 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         ("peers", peers),
         ("join-code", code),
         ("cluster-secret-file", joined(cluster_secret_file.as_ref().map(|file| file.display()))),
-        ("bootstrap-expect", bootstrap_expect),
+        (BOOTSTRAP_EXPECT, bootstrap_expect),
         ("expect-cluster", expect_cluster.clone().unwrap_or_else(|| "any".to_owned())),
         ("bootstrap", bootstrap.to_string()),
         ("plaintext", written(plaintext)),
@@ -120,6 +124,7 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         ("disk-reserve", reserve),
         ("account-quota", account_quota.map_or(Size::Off, Size::Bytes).to_string()),
         ("backup-dir", backups),
+        ("backup-download", allows_download.to_string()),
         ("admin-http", admin_http.map_or_else(none, |address| address.to_string())),
         ("admin-http-token-file", joined(admin_http_token.as_ref().map(|token| token.file.display()))),
         ("admin-password-file", joined(admin_password_file.as_ref().map(|file| file.display()))),
@@ -132,8 +137,13 @@ pub fn settings(config: &Config) -> Vec<Setting> {
 
 /// The settings that should be the same on all nodes. Rates and `plaintext` may differ on purpose, and are left out.
 pub fn cluster_wide(config: &Config) -> NodeSettings {
-    let compared =
-        settings(config).into_iter().filter(|setting| matches!(&*setting.name, "legacy-grpc" | "account-quota"));
+    let is_compared = |setting: &Setting| match &*setting.name {
+        "legacy-grpc" | "account-quota" => true,
+        // A server may join without this flag, and then has no number to compare.
+        BOOTSTRAP_EXPECT => config.bootstrap_with_peers,
+        _ => false,
+    };
+    let compared = settings(config).into_iter().filter(is_compared);
     NodeSettings {
         release: env!("CARGO_PKG_VERSION").to_owned(),
         flags: compared.map(|Setting { name, value }| (name, value)).collect(),

@@ -174,6 +174,8 @@ pub struct BackupPlan {
     pub keep: usize,
     /// File with a passphrase, if the backups include the CA key.
     pub passphrase_file: Option<PathBuf>,
+    /// Whether administrators may download a backup from this server.
+    pub allows_download: bool,
 }
 
 impl BackupPlan {
@@ -181,8 +183,9 @@ impl BackupPlan {
         let every = args.backup_every.or(file.backup_every);
         let keep = args.backup_keep.or(file.backup_keep);
         let passphrase_file = args.backup_passphrase_file.take().or(file.backup_passphrase_file.take());
+        let allows_download = args.backup_download.or(file.backup_download).unwrap_or(false);
         let Some(directory) = args.backup_dir.take().or(file.backup_dir.take()) else {
-            let is_set = every.is_some() || keep.is_some() || passphrase_file.is_some();
+            let is_set = every.is_some() || keep.is_some() || passphrase_file.is_some() || allows_download;
             return if is_set { Err(ConfigError::BackupDirMissing) } else { Ok(None) };
         };
         let every = every.map_or(BACKUP_EVERY, |Time(every)| every);
@@ -193,7 +196,7 @@ impl BackupPlan {
         if passphrase_file.as_ref().is_some_and(|file| file.as_os_str() == "-") {
             return Err(ConfigError::PassphraseTyped);
         }
-        Ok(Some(BackupPlan { directory, every, keep, passphrase_file }))
+        Ok(Some(BackupPlan { directory, every, keep, passphrase_file, allows_download }))
     }
 }
 

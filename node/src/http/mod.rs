@@ -9,10 +9,12 @@
 //! * `guard`: the checks that every request passes, and the headers of every response.
 //! * `assets`, `node_json`, `trust`: the pages.
 //! * `files`: uploads and downloads of attachments, also for native clients.
+//! * `backup`: the download of a backup.
 //! * `webhooks`: messages from other programs.
 //! * `websocket`: relays a WebSocket to the poll thread, which serves it like any other client.
 
 mod assets;
+mod backup;
 mod client;
 mod files;
 mod guard;
@@ -46,6 +48,7 @@ use tokio::net::TcpStream;
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio_rustls::TlsAcceptor;
 
+pub use self::backup::Downloads;
 use self::client::Connection;
 use self::guard::Guard;
 use crate::config::args::Plaintext;
@@ -92,6 +95,8 @@ pub struct Parts {
     pub clock: Clock,
     /// Posts the messages of incoming webhooks.
     pub webhooks: Webhooks,
+    /// Serves backups to administrators; `None` unless the operator allows that.
+    pub downloads: Option<Arc<Downloads>>,
 }
 
 /// Serves connections until the poll thread has ended. Then closes them, and returns when all are closed.
@@ -111,11 +116,13 @@ pub async fn serve(parts: Parts) {
         reads,
         clock,
         webhooks,
+        downloads,
     } = parts;
     // Every task holds a receiver, so the channel closes when the last task ends.
     let stop = watch::Sender::new(());
     let pages = Router::new()
         .merge(assets::routes(files))
+        .merge(backup::routes(downloads))
         .merge(files::routes(attachments, queries, reads, clock))
         .merge(node_json::routes(site.clone(), leadership, node_names))
         .merge(webhooks::routes(webhooks))

@@ -29,12 +29,13 @@ use super::{export, readers};
 
 const NAMES: [&str; 4] = ["ann", "bob", "cat", "dan"];
 
-/// Ops that set the cluster up, or whose state an export omits: devices, invitations, reports and unsent files.
+/// Ops that concern the servers, or whose state an export omits: devices, invitations, reports and unsent files.
 const NOT_DRAWN: &str =
     "reauthenticate signup register set_up import void login login_legacy add_device resume revoke bind_address \
     password rehash reset invite accept report upload discard forget_files
     quiet_hours set_push sign_in login_link reset_second_factor external restore_access count_attempt accept_attempt
-    follow_source reserve_for_directory claim_reservation provider_sign_in";
+    follow_source reserve_for_directory claim_reservation provider_sign_in
+    checkpoint_date confirm_date request_backup download_backup record_replacement";
 
 /// A write of any kind that changes what users see. Many are refused, which does no harm.
 fn draw([kind, conversation, number, other, bits]: [u64; 5], changed: u64) -> EncodedOp {

@@ -37,6 +37,7 @@ use wire::replication::entry::Member;
 use crate::backup::schedule::BackupStatus;
 use crate::cluster_records::{RecordId, UnreadableRecord};
 use crate::config::listed::Setting;
+use crate::os::terminal;
 use crate::service::LoginFailureCounts;
 use crate::service::admin::import::BATCH_BYTES_MAX;
 use crate::service::admin::protocol::{Action, Secret};
@@ -433,6 +434,9 @@ pub struct Readiness {
 pub struct Examined {
     /// Faults of this node, and the alerts of the others.
     pub faults: Vec<String>,
+    /// Recommendations, which are no faults.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub advice: Vec<String>,
 }
 
 /// Answer to [`Request::Barrier`].
@@ -579,6 +583,9 @@ pub(super) const DISK_HANGS: &str = "a write to state.db has been stalled for se
      other programs that use it; if this persists, stop this server";
 
 fn how_to_start(directory: &Path) -> String {
+    if let Some(missing) = crate::os::mounts::missing_above(directory) {
+        return format!("mount the disk at {}, for which a server that was started waits", missing.point.display());
+    }
     match crate::os::service::runs_in(directory) {
         true => format!("on a new machine run `sudo {NODE} setup`, and otherwise `sudo systemctl start samira`"),
         false => "start one, or pass its --data-dir".into(),
@@ -602,11 +609,8 @@ pub enum AskError {
         /// The data directory that was given.
         directory: PathBuf,
     },
-    /// A node has the data directory open, but is no member of a cluster yet.
-    #[error(
-        "the node on {directory} (process {pid}) is waiting to join its cluster. Its output names the servers that it \
-         needs"
-    )]
+    /// A node has the data directory open, but does not serve yet.
+    #[error("the node on {directory} (process {pid}) is waiting to join its cluster{}", reason_to_wait(.directory))]
     Waiting {
         /// The data directory that was given.
         directory: PathBuf,
@@ -647,6 +651,14 @@ pub enum AskError {
     /// The node refused the request for this reason.
     #[error("{0}")]
     Refused(String),
+}
+
+/// The end of the sentence about a waiting node, with the reason that it has left in its lock file.
+fn reason_to_wait(directory: &Path) -> String {
+    match std::fs::read_to_string(directory.join(LOCK)) {
+        Ok(reason) if !reason.is_empty() => format!(": {}", terminal::sanitize(&reason)),
+        _ => ". Its output names the servers that it needs".to_owned(),
+    }
 }
 
 /// Names the process in words.

@@ -7,6 +7,7 @@ use admin_cli::qr;
 use node_base::program::NODE;
 use serde_json::{Value, json};
 
+use crate::os::terminal::shell_word;
 use crate::web_identity::WebStatus;
 
 /// Facts about a node that has started.
@@ -128,16 +129,6 @@ pub(super) fn no_administrator(program: &str, data_dir: &Path) -> String {
     let program = shell_word(program);
     let data = shell_word(&data_dir.display().to_string());
     format!("none yet; `{program} invite create --admin --data-dir {data}` prints a link that creates one")
-}
-
-/// Quotes `word` unless a shell reads it as one word anyway.
-pub(super) fn shell_word(word: &str) -> String {
-    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"/._-+:@".contains(&byte);
-    if !word.is_empty() && word.bytes().all(plain) {
-        word.to_owned()
-    } else {
-        format!("'{}'", word.replace('\'', r"'\''"))
-    }
 }
 
 /// Labelled lines with the trust page and the root's fingerprint, if there is a root.

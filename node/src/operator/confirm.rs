@@ -9,9 +9,9 @@ use node_consensus::files::census::counted;
 use wire::replication::entry::Member;
 
 use super::admin::Status;
-use super::remote::{self, PublicStatus};
 use super::report::moment;
 use crate::backup::Takeover;
+use crate::network::remote::{self, PublicStatus};
 use crate::os::terminal;
 
 /// Consequences of `--trust-data`.
@@ -151,7 +151,7 @@ mod tests {
     use wire::replication::entry::Membership;
 
     use super::*;
-    use crate::operator::remote::PublicMember;
+    use crate::network::remote::PublicMember;
 
     /// Judges a cluster with one voter for each letter: `-` is silent, `f` answers without a leader, `L` with one, and `x`
     /// belongs to another cluster.

@@ -23,10 +23,10 @@ use wire::replication::command::CLUSTER_VERSION;
 
 use super::admin::{self, AskError, Examined, MemberStatus, Members, Request, Status, WriteChecked};
 use super::banner::no_administrator;
-use super::remote::{self, RemoteError};
 use super::web;
 use crate::backup::schedule::BackupStatus;
 use crate::backup::{BackupError, archive};
+use crate::network::remote::{self, RemoteError};
 use crate::os::disk_encryption::{self, Encryption};
 use crate::push::PushStatus;
 use crate::service::admin::protocol::{Action, SignIn, Steps};
@@ -38,6 +38,10 @@ const FSYNC_SAMPLES: usize = 15;
 /// Fsync latency above which `node doctor` reports a slow disk. A message waits for two fsyncs, and people notice 100
 /// ms.
 const DOCTOR_FSYNC_SLOW: Duration = Duration::from_millis(50);
+
+/// Advice for a single server without scheduled backups.
+pub(super) const NO_BACKUPS: &str =
+    "none are scheduled, so all messages are lost with this server's disk. Set --backup-dir to a place on another disk";
 
 /// Result of one check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -204,10 +208,13 @@ impl Findings {
     /// Has the server examine itself, and returns its status. Faults that the status repeats are left to
     /// [`Findings::of_cluster`].
     fn of_server(&mut self, directory: &Path) -> Result<Status, AskError> {
-        let Examined { faults } = admin::ask(directory, &Request::Examine)?;
+        let Examined { faults, advice } = admin::ask(directory, &Request::Examine)?;
         let status: Status = admin::ask(directory, &Request::Status)?;
         for fault in faults.into_iter().filter(|fault| !status.warnings.contains(fault)) {
             self.fail("warning", fault);
+        }
+        for text in advice {
+            self.advise("servers", text);
         }
         Ok(status)
     }
@@ -265,7 +272,10 @@ impl Findings {
 
     fn of_backups(&mut self, status: &Status) {
         let Some(backups) = &status.backups else {
-            return self.pass("backup", "not scheduled on this server. Set --backup-dir on at least one server");
+            return match status.members.len() {
+                1 => self.advise("backup", NO_BACKUPS),
+                _ => self.pass("backup", "not scheduled on this server. Set --backup-dir on at least one server"),
+            };
         };
         let now_ms = Clock::system().unix_ms();
         match backups.problem(now_ms).or_else(|| backups.warning()) {
@@ -281,8 +291,8 @@ impl Findings {
             Err(error) => return self.fail("push", causes(&error)),
         }
         match admin::ask(directory, &Request::CheckPush) {
-            Ok(Examined { faults }) if faults.is_empty() => self.pass("push", "this server reaches the services"),
-            Ok(Examined { faults }) => self.fail("push", faults.join("; ")),
+            Ok(Examined { faults, .. }) if faults.is_empty() => self.pass("push", "this server reaches the services"),
+            Ok(Examined { faults, .. }) => self.fail("push", faults.join("; ")),
             Err(error) => self.fail("push", causes(&error)),
         }
     }

@@ -20,7 +20,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
     ("People and policy", &["account", "invite", "policy", "sign-in", "push", "audit"]),
     ("Monitor", &["status", "ready", "doctor", "log-level"]),
     ("Servers and certificates", &["join-code", "members", "reload", "ca", "web"]),
-    ("Data", &["backup", "restore", "recover", "files", "records", "export", "import"]),
+    ("Data", &["backup", "restore", "recover", "files", "records", "export", "import", "confirm-date"]),
 ];
 
 const EXAMPLES: &str = "\
@@ -43,7 +43,7 @@ pub fn command() -> Command {
         writeln!(commands, "{heading}:").expect("a string grows");
         for name in names {
             let about = command.find_subcommand(name).and_then(Command::get_about).expect("a documented command");
-            writeln!(commands, "  {name:10} {about}").expect("a string grows");
+            writeln!(commands, "  {name:12} {about}").expect("a string grows");
         }
         commands.push('\n');
     }

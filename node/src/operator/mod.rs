@@ -7,10 +7,10 @@
 //! * [`files`]: the commands for attached files.
 //! * [`web`]: the commands for the web certificate.
 //! * [`records`]: the command that discards an unreadable cluster record.
+//! * [`date`]: the command that confirms the date after the clocks have jumped.
 //! * [`running`]: a running node's implementation of the admin and monitoring interfaces.
-//! * [`remote`]: public status of a remote server.
 //! * [`confirm`]: checks, warnings and the prompt before a destructive command.
-//! * [`doctor`]: health checks with remedies.
+//! * [`doctor`]: health checks with remedies. `checks` runs them for administrators' clients.
 //! * [`monitoring`], [`metrics`]: HTTP liveness, readiness and Prometheus endpoints.
 //! * [`logging`]: the log on standard error, and its filter.
 //! * [`manual`]: man pages, completions and an example configuration.
@@ -20,9 +20,11 @@
 
 pub mod admin;
 pub mod banner;
+pub(crate) mod checks;
 pub mod commands;
 mod compaction;
 pub mod confirm;
+pub mod date;
 pub mod doctor;
 pub mod files;
 pub mod logging;
@@ -33,7 +35,6 @@ pub mod monitoring;
 pub mod notice;
 pub mod push;
 pub mod records;
-pub mod remote;
 pub mod report;
 pub mod running;
 pub mod setup;

@@ -69,11 +69,19 @@ impl Notice {
             Notice::Progress(Progress::Joining { missing }) => {
                 format!("waiting for a server to join through; {missing}\n")
             }
+            Notice::Progress(Progress::SetAside { lost_dir }) => format!(
+                "This data directory is outdated, because the server once started without it and replaced itself. It joins its \
+                 cluster again now.\n  The old files are in {}: delete them once you have checked that nothing is missing. Find \
+                 out why the disk was not there.\n",
+                shown(lost_dir)
+            ),
             Notice::Ready { name, address, role, cluster_id, directory } => format!(
                 "ready name={name} address={address} role={role} cluster={cluster_id} data_dir={}\n",
                 shown(directory)
             ),
-            Notice::Waiting { missing } => format!("waiting: {missing}\n"),
+            Notice::Waiting { missing } | Notice::Progress(Progress::Waiting { reason: missing }) => {
+                format!("waiting: {missing}\n")
+            }
             Notice::Started(banner) => banner.text(),
             Notice::Welcome(new) => format!(
                 "\nWelcome to Samira. Open this link in a browser or a Samira client to create the administrator's account:\n{}\
@@ -99,7 +107,10 @@ impl Notice {
                 "event": "ready", "name": name, "address": address, "role": role, "cluster_id": cluster_id,
                 "data_dir": directory,
             }),
-            Notice::Waiting { missing } => json!({ "event": "waiting", "missing": missing }),
+            Notice::Progress(Progress::SetAside { lost_dir }) => json!({ "event": "set_aside", "lost_dir": lost_dir }),
+            Notice::Waiting { missing } | Notice::Progress(Progress::Waiting { reason: missing }) => {
+                json!({ "event": "waiting", "missing": missing })
+            }
             Notice::Started(banner) => banner.json(),
             Notice::Welcome(new) => {
                 json!({ "event": "welcome", "link": new.link, "expires_ms": new.expires_ms })
@@ -133,6 +144,7 @@ mod tests {
             Notice::Progress(Progress::Joining { missing: "h:1: no answer".into() }),
             Notice::Progress(Progress::Lost { why: "log.db is missing".into() }),
             Notice::Progress(Progress::Rejoined { lost_dir: directory.clone() }),
+            Notice::Progress(Progress::SetAside { lost_dir: directory.clone() }),
             Notice::Ready {
                 name: "n1".into(),
                 address: ([127, 0, 0, 1], 5555).into(),

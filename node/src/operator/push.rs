@@ -50,7 +50,7 @@ pub fn run(directory: &Path, command: Option<PushCommand>) -> Result<PushStatus,
 
     let mut status: PushStatus = admin::ask(directory, &Request::Push { change })?;
     if turns_on {
-        let Examined { faults } = admin::ask(directory, &Request::CheckPush)?;
+        let Examined { faults, .. } = admin::ask(directory, &Request::CheckPush)?;
         status.warnings.extend(faults);
     }
     if let Some(ntfy) = &status.settings.ntfy {

@@ -25,12 +25,13 @@ use crate::backup::schedule::{BackupStatus, CompletedBackup, ON_DATA_DISK};
 use crate::backup::weak_passphrase;
 use crate::config::listed::{Setting, settings, unknown_variables};
 use crate::config::resolved::Config;
+use crate::network::remote::{PublicMember, PublicStatus};
 use crate::operator::admin::{
     FormerMember, Logged, MemberRemoved, MemberStatus, Members, NewCode, QuorumStatus, Reloaded, Rotated, Status,
 };
-use crate::operator::banner::{no_administrator, shell_word};
-use crate::operator::remote::{PublicMember, PublicStatus};
+use crate::operator::banner::no_administrator;
 use crate::os::service;
+use crate::os::terminal::shell_word;
 use crate::service::LoginFailureCounts;
 
 /// Text for a failed command or node: the error, its causes, and the remedy if a disk is the cause.
@@ -363,6 +364,10 @@ fn undone() -> String {
     )
 }
 
+/// How servers with a cluster secret come back after `node restore` or `node recover`.
+const SHARED_CONFIGURATION: &str =
+    "With a cluster secret, just empty the other data directories and start all servers. This one waits for that.";
+
 /// Output of `node restore`.
 pub fn restored(restored: &Restored) -> String {
     let Restored { backup, same_ca, data_dir, .. } = restored;
@@ -403,8 +408,8 @@ pub fn restored(restored: &Restored) -> String {
     };
     format!(
         "Cluster {cluster} is restored from a backup made on {}, at entry {}.\n\nStart its first server, with \
-         --listen as before if that was given:\n  {}\nThen start the others with empty data directories, each with \
-         the command from\n  {NODE} join-code --data-dir {directory}\n\n{links} Never start a server of the old \
+         the same options as before:\n  {}\nThen start any others with empty data directories, each with \
+         the command from\n  {NODE} join-code --data-dir {directory}\n{SHARED_CONFIGURATION}\n\n{links} Never start a server of the old \
          cluster again.{fence}\n\n{}",
         moment(backup.time_ms),
         backup.index,
@@ -464,7 +469,7 @@ pub fn recovered(recovered: &Recovered) -> String {
     format!(
         "{name} is the only server of its cluster now. {removed} {links}\n\nStart it as before, with the same \
          --listen:\n  {}\nThen let the others join with empty data directories, each with the command from\n  {NODE} \
-         join-code --data-dir {directory}\nNever start a removed server again, and keep its directory until you have \
+         join-code --data-dir {directory}\n{SHARED_CONFIGURATION}\nNever start a removed server again, and keep its directory until you have \
          checked that no message is missing.\n\n{}",
         start_command(data_dir),
         undone()

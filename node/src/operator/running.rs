@@ -1,6 +1,7 @@
 //! A running node's implementation of the admin and monitoring interfaces, and its start-up banner.
 
 mod health;
+mod unlisted;
 
 use std::io::IsTerminal as _;
 use std::net::SocketAddr;
@@ -23,6 +24,8 @@ use node_consensus::files::census::{Census, NOT_COUNTED};
 use node_consensus::raft::Consensus;
 use node_consensus::raft::membership::ca_rotation::Rotation;
 use node_consensus::raft::membership::removal::{Removal, RemovedMember};
+use node_consensus::raft::monitor::date::Jump;
+use node_consensus::raft::monitor::distance;
 use node_consensus::raft::monitor::forks::Fork;
 use node_consensus::trust::chains::Chains;
 use node_consensus::trust::fingerprint::Pin;
@@ -40,6 +43,7 @@ use super::admin::{
     MemberStatus, Members, NewCode, Readiness, Reloaded, Request, Rotated, Status, Unreadable, WriteChecked,
 };
 use super::banner::{Banner, client_link};
+use super::checks::Checks;
 use super::metrics::{self, Measured};
 use super::monitoring::{Condition, Monitored};
 use super::notice::{Notice, say};
@@ -85,6 +89,8 @@ pub struct RunningNode {
     pub(crate) admin_http: Option<SocketAddr>,
     /// Whether the node is stopping.
     pub(crate) leaving: AtomicBool,
+    /// The checks of `node doctor` that administrators have asked for.
+    pub(crate) checks: Checks,
 }
 
 /// Why a node cannot report its [`Status`].
@@ -138,7 +144,7 @@ impl Administration for RunningNode {
             Request::RotateCa { finish, replaces } => Answer::new(self.rotate_ca(finish, replaces).await?),
             Request::Web => Answer::new(self.web.status()),
             Request::Push { change } => Answer::new(self.push.manage(change).await?),
-            Request::CheckPush => Answer::new(Examined { faults: self.push.check_access().await }),
+            Request::CheckPush => Answer::new(Examined { faults: self.push.check_access().await, advice: Vec::new() }),
             Request::RotateWeb => Answer::new(self.web.rotate().await?),
             Request::ChangeWeb { change, confirm } => Answer::new(self.web.change(change, confirm).await?),
             Request::Log { filter } => Answer::new(set_log_filter(filter)?),
@@ -248,6 +254,10 @@ impl RunningNode {
                 .into_iter()
                 .chain(leadership.slow_disks())
                 .chain(self.clock.warning())
+                .chain(self.consensus.date.jump().as_ref().map(Jump::warning))
+                .chain(self.managed.clock_warning())
+                .chain(self.unlisted_warning())
+                .chain(distance::warning(leadership))
                 .chain(faults)
                 .chain(forks.iter().map(Fork::warning))
                 .chain(disk)
@@ -443,11 +453,15 @@ impl Monitored for RunningNode {
         let full = (!self.consensus.space.has_free_space() || leadership.is_paused())
             .then(|| self.consensus.space.warnings(leadership).join("; "));
         let leaving = self.leaving.load(Relaxed).then(|| "this server is stopping".to_owned());
+        let forks = &self.consensus.forks;
+        let fork = forks.forks().first().filter(|_| forks.is_on_smaller_side()).map(Fork::warning);
         vec![
             condition("majority", no_leader),
+            condition("history", fork),
             condition("vote", waits),
             condition("files", files.map(|error| error.to_string())),
             condition("disk", full),
+            condition("members", self.restart_hazard()),
             condition("stay", leaving),
         ]
     }

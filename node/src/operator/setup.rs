@@ -30,7 +30,7 @@ use wire::v2::file::Size;
 
 use super::admin::{self, NewCode, Readiness, Request, Status};
 use super::notice::Notice;
-use super::{banner, doctor, manual, push, remote, report, web};
+use super::{banner, doctor, manual, push, report, web};
 use crate::backup::{chown_to_directory_owner, weak_passphrase};
 use crate::bootstrap::bootstrap_or_join;
 use crate::config::args::{RunArgs, SetupArgs};
@@ -38,6 +38,7 @@ use crate::config::push_command::contact;
 use crate::config::resolved::{CodeSource, Config};
 use crate::config::web_command::{AcmeCommand, WebCommand};
 use crate::network::listen::{self, Bound};
+use crate::network::remote;
 use crate::os::disk_encryption::{self, Encryption};
 use crate::os::service::{self, BACKUP_DIR, CONFIG, DATA_DIR};
 use crate::os::terminal;

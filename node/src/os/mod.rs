@@ -1,8 +1,9 @@
-//! Operating system integration: the program's name and arguments, signals, systemd, disk encryption and the standard
-//! streams.
+//! Operating system integration: the program's name and arguments, signals, systemd, mounts, disk encryption and the
+//! standard streams.
 
 pub mod arguments;
 pub(crate) mod disk_encryption;
+pub(crate) mod mounts;
 pub(crate) mod progress;
 pub mod service;
 pub mod signals;

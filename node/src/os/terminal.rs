@@ -135,6 +135,16 @@ fn write_line(queue: Option<&NonBlocking>, mut stream: impl Write, text: impl Di
     };
 }
 
+/// Quotes `word` unless a shell reads it as one word anyway.
+pub(crate) fn shell_word(word: &str) -> String {
+    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"/._-+:@".contains(&byte);
+    if !word.is_empty() && word.bytes().all(plain) {
+        word.to_owned()
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

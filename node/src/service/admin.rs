@@ -4,9 +4,11 @@
 //! * [`protocol`] defines the requests, and [`error`] the reasons why they fail.
 //! * [`accounts`] and [`invitations`] propose the same ops as the requests of an administrator's client.
 //! * [`sources`] manages the LDAP directory, the OpenID Connect provider, login links and second factors.
+//! * [`date`] shows and confirms a jump of the clocks.
 //! * [`import`] proposes the batches and reservations of `node import`.
 
 mod accounts;
+mod date;
 mod error;
 pub mod import;
 mod invitations;
@@ -29,6 +31,7 @@ use wire::v2::request;
 use self::error::OperatorError;
 use self::protocol::{Action, Secret};
 use super::backend::{Backend, Cluster};
+use super::client_clocks::Opinion;
 use super::v2::render;
 use super::{LoginFailureCounts, RealCluster};
 use crate::cluster_records::RecordId;
@@ -64,6 +67,14 @@ impl AdminHandle {
             warnings.extend(guessing.iter().map(guessing_warning));
         }
         warnings
+    }
+
+    /// Returns a warning if the clocks of most users differ from the servers'.
+    pub(crate) fn clock_warning(&self) -> Option<String> {
+        match self.0.client_clocks.opinion(self.0.cluster.now_ms(), self.0.clock.monotonic()) {
+            Opinion::Differs(skew) => Some(skew.warning("most people's devices")),
+            Opinion::Agrees | Opinion::TooFew => None,
+        }
     }
 
     /// Replaces the rate limits for clients, after the configuration has been reloaded.
@@ -144,6 +155,8 @@ impl Operator<'_> {
             Action::Revoke { ref digest } => {
                 json(self.request(request::Invite { digest, ..Default::default() }).await?)
             }
+            Action::ShowDateJump => json(self.date_jump().await?),
+            Action::ConfirmDate { time_ms } => json(self.confirm_date(time_ms).await?),
             Action::Rooms => json(self.rooms().await?),
             Action::Policy(request) => {
                 let now_ms = self.backend.cluster.now_ms();

@@ -14,6 +14,7 @@ use node_consensus::files::replicate::Progress;
 use node_consensus::files::ticket::Grant;
 use node_consensus::raft::io::propose::{ProposeError, Ticket};
 use node_consensus::raft::io::read::Freshness;
+use node_consensus::raft::monitor::date::Jump;
 use node_storage::query::people::Person;
 use node_storage::query::{Account, QueryError, StateReader};
 use node_storage::query_pool::Queries;
@@ -22,7 +23,7 @@ use tokio::sync::{oneshot, watch};
 use wire::limits::ROOM_MEMBERS_MAX;
 use wire::replication::command::{Command, Outcome, Reach, Writer};
 use wire::replication::op::Auth;
-use wire::replication::rpc::GossipEvent;
+use wire::replication::rpc::{GossipEvent, NodeReport};
 use wire::session::server::Identity;
 use zeroize::Zeroizing;
 
@@ -30,6 +31,8 @@ use super::auth::login_throttle::{AccountHash, AttemptSource, LoginAttempt, Logi
 use super::auth::look_alikes::LookAlikeLogins;
 use super::auth::passwords::{PasswordError, Passwords};
 use super::auth::sources::Sources;
+use super::client_clocks::ClientClocks;
+use super::downloads::DownloadRefusal;
 use super::rate_limits::{Offenders, RateLimits};
 use crate::connection::bridge::{Answers, Origin};
 use crate::push;
@@ -55,14 +58,20 @@ pub(crate) trait Cluster: Clone + Send + Sync + 'static {
     /// Cluster time in milliseconds since 1970; see [`node_consensus::raft::monitor::clocks::Clocks::now_ms`].
     fn now_ms(&self) -> u64;
 
-    /// The time by which data expires; see [`node_consensus::raft::monitor::clocks::Bounds`]. `None` without a majority.
-    fn earliest_ms(&self) -> impl Future<Output = Option<u64>> + Send;
+    /// The time by which data expires; see [`node_consensus::raft::monitor::date::DateGuard::expiry_ms`].
+    fn expiry_ms(&self) -> impl Future<Output = Option<u64>> + Send;
+
+    /// See [`node_consensus::raft::monitor::date::DateGuard::jump`].
+    fn jump(&self) -> Option<Jump>;
 
     /// Members of the cluster, as clients receive them.
     fn nodes(&self) -> Vec<NodeAddress>;
 
-    /// State of the members, for administrators.
-    fn health(&self) -> impl Future<Output = Health> + Send;
+    /// State of the members, for administrators. With `examine`, each member begins the checks of `node doctor`.
+    fn health(&self, examine: bool) -> impl Future<Output = Health> + Send;
+
+    /// See [`node_consensus::files::ticket::Tickets::backup_url`]. Fails if the download could not begin now.
+    fn backup_url(&self, device: u64) -> impl Future<Output = Result<String, DownloadRefusal>> + Send;
 
     /// Pin by which clients recognise the cluster; empty while the cluster has its first CA.
     fn pin(&self) -> watch::Receiver<String>;
@@ -106,6 +115,10 @@ pub(crate) struct Health {
     pub(crate) members: Vec<MemberHealth>,
     /// Problems that need an operator, the most urgent first.
     pub(crate) warnings: Vec<String>,
+    /// The jump of the clocks that pauses automatic deletion, if there is one.
+    pub(crate) jump: Option<Jump>,
+    /// Whether administrators may download a backup from this node.
+    pub(crate) allows_download: bool,
 }
 
 #[derive(Debug)]
@@ -114,6 +127,12 @@ pub(crate) struct MemberHealth {
     pub(crate) is_voter: bool,
     /// Whether it is this node, or has a link to it.
     pub(crate) is_reached: bool,
+    /// Its release, if it has reported one.
+    pub(crate) release: Option<String>,
+    /// Whether its release is new enough to send a report.
+    pub(crate) can_report: bool,
+    /// The state of its machine, if it has answered.
+    pub(crate) report: Option<NodeReport>,
 }
 
 /// Names of this node and its cluster, as clients receive them.
@@ -137,6 +156,7 @@ pub(crate) struct Backend<C> {
     pub(super) answers: Answers,
     pub(super) login_throttle: LoginThrottle,
     pub(super) look_alikes: LookAlikeLogins,
+    pub(super) client_clocks: ClientClocks,
     pub(super) rate_limits: RateLimits,
     pub(super) quota: Quota,
     /// Network and connection of the request; [`Origin::NODE`] for work of the node itself.
@@ -183,6 +203,7 @@ impl<C: Cluster> Backend<C> {
             passwords: self.passwords.asked_from(origin),
             login_throttle: self.login_throttle.clone(),
             look_alikes: self.look_alikes.clone(),
+            client_clocks: self.client_clocks.clone(),
             answers: self.answers.clone(),
             rate_limits: self.rate_limits.clone(),
             quota: self.quota.clone(),

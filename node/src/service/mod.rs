@@ -20,6 +20,8 @@
 //! * [`maintenance`]: message retention, device expiry, and the purge of deleted rooms.
 //! * [`admin`]: administrative commands.
 //! * [`webhooks`]: the messages of incoming webhooks.
+//! * [`client_clocks`]: the clients' clocks, as a second opinion on those of the servers.
+//! * [`downloads`]: the reasons to refuse the download of a backup.
 //! * [`stall`]: process stall detection.
 //!
 //! In both dialects the permissions of a client follow from the account that is logged in on its connection.
@@ -28,6 +30,8 @@ pub mod admin;
 mod applied;
 pub(crate) mod auth;
 mod backend;
+mod client_clocks;
+pub mod downloads;
 pub(crate) mod legacy;
 mod maintenance;
 mod name_keys;
@@ -42,7 +46,7 @@ pub mod webhooks;
 mod work;
 
 use std::cmp::Ordering;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use std::{io, mem};
@@ -55,7 +59,9 @@ use tokio::task::JoinHandle;
 use tokio::time::MissedTickBehavior;
 use wire::codec::Codec;
 use wire::replication::command::{Command, Writer};
-use wire::replication::rpc::GossipEvent;
+use wire::replication::entry::Member;
+use wire::replication::op::VERSION_0_2;
+use wire::replication::rpc::{GossipEvent, NodeReport};
 
 pub use self::applied::{AppliedQueue, applied_queue};
 use self::auth::sources::Sources;
@@ -73,11 +79,13 @@ use node_consensus::raft::io::gossip::Received;
 use node_consensus::raft::io::propose::{Completion, ProposeError, Ticket};
 use node_consensus::raft::io::read::Freshness;
 use node_consensus::raft::monitor::alerts;
+use node_consensus::raft::monitor::date::Jump;
 use node_consensus::trust::chains::Chains;
 use node_storage::query_pool::Queries;
 use node_storage::tables::usage::Quota;
 
 use self::backend::{Backend, Cluster, Health, MemberHealth, NodeAddress};
+use self::downloads::{BackupSource, DownloadRefusal};
 use self::legacy::Legacy;
 use self::sessions::{Session, Sessions};
 use self::v2::V2;
@@ -130,6 +138,8 @@ pub struct Parts {
     pub answers: Answers,
     /// Rate limits for requests, writes and sign-ups.
     pub rates: Rates,
+    /// Source of the backups that administrators download; `None` unless the operator allows that.
+    pub downloads: Option<Arc<dyn BackupSource>>,
 }
 
 /// Channels that wake the service.
@@ -157,6 +167,7 @@ pub fn start(parts: Parts, inputs: Inputs) -> io::Result<Started> {
     let sources = Arc::new(Sources::new(parts.clock, parts.records, parts.outbound, parts.site.clone()));
     let backend = Backend {
         look_alikes: auth::look_alikes::LookAlikeLogins::default(),
+        client_clocks: client_clocks::ClientClocks::default(),
         clock: parts.clock,
         entropy: parts.entropy,
         cluster: RealCluster {
@@ -165,6 +176,7 @@ pub fn start(parts: Parts, inputs: Inputs) -> io::Result<Started> {
             site: parts.site,
             push: parts.push,
             sources,
+            downloads: parts.downloads,
         },
         queries: parts.queries,
         passwords: Passwords::start(parts.clock, parts.entropy, tunables().password_cost)?,
@@ -221,17 +233,27 @@ pub(crate) struct RealCluster {
     sources: Arc<Sources>,
     push: Arc<push::Push>,
     site: watch::Receiver<Arc<Site>>,
+    downloads: Option<Arc<dyn BackupSource>>,
 }
 
 impl RealCluster {
-    fn members(&self) -> impl Iterator<Item = MemberHealth> {
-        let leadership = &self.consensus.leadership;
-        let leader = leadership.leader_for_clients();
-        leadership.members().into_iter().map(move |(member, is_voter)| MemberHealth {
+    fn address_of(&self, member: Member) -> NodeAddress {
+        let leader = self.consensus.leadership.leader_for_clients() == Some(member.id);
+        NodeAddress { leader, name: member.name, address: member.address }
+    }
+
+    /// The members, each with its entry in `reports`.
+    fn members(&self, mut reports: BTreeMap<u64, NodeReport>) -> Vec<MemberHealth> {
+        let Consensus { leadership, settings, rollback_guard, .. } = &*self.consensus;
+        let describe = |(member, is_voter): (Member, bool)| MemberHealth {
             is_voter,
             is_reached: leadership.reaches(member.id),
-            node: NodeAddress { leader: leader == Some(member.id), name: member.name, address: member.address },
-        })
+            release: settings.release_of(member.id),
+            can_report: rollback_guard.cluster_version([member.id]) >= VERSION_0_2,
+            report: reports.remove(&member.id),
+            node: self.address_of(member),
+        };
+        leadership.members().into_iter().map(describe).collect()
     }
 }
 
@@ -264,34 +286,50 @@ impl Cluster for RealCluster {
         self.consensus.clocks.now_ms()
     }
 
-    async fn earliest_ms(&self) -> Option<u64> {
-        Some(self.consensus.clocks.now().await?.earliest_ms)
+    async fn expiry_ms(&self) -> Option<u64> {
+        self.consensus.date.expiry_ms().await
+    }
+
+    fn jump(&self) -> Option<Jump> {
+        self.consensus.date.jump()
     }
 
     fn nodes(&self) -> Vec<NodeAddress> {
-        self.members().map(|member| member.node).collect()
+        self.consensus.leadership.members().into_iter().map(|(member, _)| self.address_of(member)).collect()
     }
 
-    async fn health(&self) -> Health {
-        let Consensus { leadership, space, alerts, forks, .. } = &*self.consensus;
-        let others = alerts::of_others(leadership).await;
+    async fn health(&self, examine: bool) -> Health {
+        let Consensus { leadership, space, alerts, forks, date, .. } = &*self.consensus;
+        let own_report = alerts.own_report(examine);
+        let (others, mut reports) =
+            tokio::join!(alerts.of_others(leadership), alerts::reports_of_others(leadership, examine));
+        reports.extend(own_report.map(|report| (leadership.node(), report)));
+        let members = self.members(reports);
+        let jump = date.jump();
+
         let quorum = leadership.quorum();
         let consequence = match quorum.reached.cmp(&quorum.needed) {
             Ordering::Less => ". Nobody can send",
             Ordering::Equal => ". If another server fails, nobody can send",
             Ordering::Greater => "",
         };
-        let down = self.members().filter(|member| !member.is_reached);
+        let down = members.iter().filter(|member| !member.is_reached);
         let down = down
             .map(|member| format!("Server {} is down. Start it again, or replace it{consequence}", member.node.name));
         let full = (!space.has_free_space()).then(|| "Nobody can send, because the disks are full".to_owned());
         let warnings = (down.chain(full).chain(forks.forks().into_iter().map(|fork| fork.warning())))
+            .chain(jump.as_ref().map(Jump::warning))
             .chain(alerts.own())
             .chain(others)
             .chain(quorum.warning().filter(|_| quorum.reached == quorum.voters))
             .chain(leadership.slow_disks())
             .chain(leadership.slow_links());
-        Health { members: self.members().collect(), warnings: warnings.collect() }
+        Health { warnings: warnings.collect(), members, jump, allows_download: self.downloads.is_some() }
+    }
+
+    async fn backup_url(&self, device: u64) -> Result<String, DownloadRefusal> {
+        self.downloads.as_ref().ok_or(DownloadRefusal::Off)?.check().await?;
+        Ok(self.consensus.files.tickets.backup_url(device))
     }
 
     fn pin(&self) -> watch::Receiver<String> {

@@ -47,7 +47,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 const SEARCH_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The mDNS host name that all nodes of a cluster share. It contains the first four characters of the cluster's id.
-pub(super) fn local_name(cluster_id: &str) -> String {
+pub(crate) fn local_name(cluster_id: &str) -> String {
     format!("samira-{cluster_id:.4}.local")
 }
 

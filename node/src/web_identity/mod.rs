@@ -48,6 +48,7 @@ use self::acme::Attempt;
 use self::change::Plan;
 pub use self::change::{Certificate, Change, ChangeRefusal};
 use self::mdns::Announcement;
+pub(crate) use self::mdns::local_name;
 pub use self::provided::{CertificateError, Settings};
 use self::record::{PublicCertificate, Urls};
 pub use self::site::Site;

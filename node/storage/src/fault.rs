@@ -19,9 +19,9 @@ use tokio::sync::watch;
 use node_base::task;
 
 /// Advice for corrupt data.
-pub const DAMAGED: &str = "restart this server: it rejoins its cluster automatically if the other servers have a majority. If it does not, \
-     move this data directory away, and run the command that `join-code` prints on another server, or restore a \
-     backup if none is left";
+pub const DAMAGED: &str = "restart this server. It rejoins its cluster automatically if the other servers have a majority, and \
+     a server without others names the backup to restore. If neither happens, move this data directory away, and run the \
+     command that `join-code` prints on another server, or restore a backup if none is left";
 
 /// Advice for a full disk.
 pub const FULL: &str = "the disk is full: free some space, then restart this server; it catches up automatically";

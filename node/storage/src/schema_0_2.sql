@@ -15,7 +15,7 @@ CREATE TABLE failed_logins (
     -- Time of the target's newest attempt. All its rows expire together, as the count of a directory does.
     last_ms    INTEGER NOT NULL,
     is_repeat  INTEGER NOT NULL,
-    -- 1 if no attempt is left for strangers after this one.
+    -- 1 if no attempt is left for unknown clients after this one.
     pauses     INTEGER NOT NULL
 );
 CREATE INDEX failed_logins_by_name ON failed_logins (name);
@@ -61,3 +61,21 @@ CREATE TABLE report_contexts (
     jpeg       BLOB
 );
 CREATE INDEX report_contexts_by_picture ON report_contexts (picture) WHERE picture > 0;
+
+---- The servers ----
+
+-- A `chat_state::time::VerifiedDate`. There is no row before the first checkpoint (docs/adr/0071).
+CREATE TABLE verified_date (
+    id          INTEGER PRIMARY KEY CHECK (id = 0),
+    time_ms     INTEGER NOT NULL,
+    has_jumped  INTEGER NOT NULL
+);
+
+-- The number of backups that administrators have asked for. There is no row before the first.
+CREATE TABLE backup_requests (
+    id     INTEGER PRIMARY KEY CHECK (id = 0),
+    count  INTEGER NOT NULL
+);
+
+-- The rows of `wire::v2::admin::AdminAct::ReplaceServer`, which every administrator's client polls for.
+CREATE INDEX audit_replacements ON audit (time_ms) WHERE act = 44;

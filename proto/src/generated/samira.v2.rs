@@ -1127,6 +1127,8 @@ pub struct AdministerRequest {
     pub report: u64,
     #[prost(uint64, tag = "4")]
     pub seq: u64,
+    #[prost(uint64, tag = "5")]
+    pub time_ms: u64,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1458,7 +1460,10 @@ pub struct Push {
 #[serde(default)]
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
-pub struct GetHealthRequest {}
+pub struct GetHealthRequest {
+    #[prost(bool, tag = "1")]
+    pub examine: bool,
+}
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -1474,6 +1479,26 @@ pub struct Health {
     pub open_reports: u64,
     #[prost(bool, tag = "5")]
     pub paused: bool,
+    #[prost(uint64, tag = "6")]
+    pub time_ms: u64,
+    #[prost(message, repeated, tag = "7")]
+    pub findings: ::prost::alloc::vec::Vec<Finding>,
+    #[prost(bool, tag = "8")]
+    pub download: bool,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct Finding {
+    #[prost(string, tag = "1")]
+    pub node: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub label: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "3")]
+    pub severity: u64,
+    #[prost(string, tag = "4")]
+    pub text: ::prost::alloc::string::String,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1490,6 +1515,18 @@ pub struct NodeHealth {
     pub voter: bool,
     #[prost(bool, tag = "5")]
     pub online: bool,
+    #[prost(string, tag = "6")]
+    pub release: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "7")]
+    pub size: u64,
+    #[prost(uint64, tag = "8")]
+    pub free: u64,
+    #[prost(uint64, tag = "9")]
+    pub backup: u64,
+    #[prost(uint64, tag = "10")]
+    pub backup_ms: u64,
+    #[prost(bool, tag = "11")]
+    pub examining: bool,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -2089,6 +2126,10 @@ pub enum AdminAct {
     ResumeLogins = 38,
     Provision = 39,
     RenameAtSource = 40,
+    ConfirmDate = 41,
+    BackUp = 42,
+    DownloadBackup = 43,
+    ReplaceServer = 44,
 }
 impl AdminAct {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -2138,6 +2179,10 @@ impl AdminAct {
             Self::ResumeLogins => "ADMIN_ACT_RESUME_LOGINS",
             Self::Provision => "ADMIN_ACT_PROVISION",
             Self::RenameAtSource => "ADMIN_ACT_RENAME_AT_SOURCE",
+            Self::ConfirmDate => "ADMIN_ACT_CONFIRM_DATE",
+            Self::BackUp => "ADMIN_ACT_BACK_UP",
+            Self::DownloadBackup => "ADMIN_ACT_DOWNLOAD_BACKUP",
+            Self::ReplaceServer => "ADMIN_ACT_REPLACE_SERVER",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -2184,6 +2229,10 @@ impl AdminAct {
             "ADMIN_ACT_RESUME_LOGINS" => Some(Self::ResumeLogins),
             "ADMIN_ACT_PROVISION" => Some(Self::Provision),
             "ADMIN_ACT_RENAME_AT_SOURCE" => Some(Self::RenameAtSource),
+            "ADMIN_ACT_CONFIRM_DATE" => Some(Self::ConfirmDate),
+            "ADMIN_ACT_BACK_UP" => Some(Self::BackUp),
+            "ADMIN_ACT_DOWNLOAD_BACKUP" => Some(Self::DownloadBackup),
+            "ADMIN_ACT_REPLACE_SERVER" => Some(Self::ReplaceServer),
             _ => None,
         }
     }

@@ -23,13 +23,14 @@ use wire::replication::command::{
 use wire::replication::entry::{Entry, LogId, Member, Membership, Payload};
 use wire::replication::join::{CaCertificates, CrossSignature, JoinRefusal, JoinReply, JoinRequest, KnownPeers};
 use wire::replication::op::{Auth, OPS, RawOp};
-use wire::replication::rpc::TicketKey;
 use wire::replication::rpc::{
     AppendOutcome, CrossSignatures, GossipEvent, Heartbeat, Hello, Incarnation, Inventory, LastKnown, NodeSettings,
     PeerReply, PeerRequest, SnapshotHeader, Vote,
 };
+use wire::replication::rpc::{NodeFinding, NodeReport, TicketKey};
 use wire::replication::{VERSION, decode, decode_prefix, encode};
 use wire::v2::admin::Setting;
+use wire::v2::admin::{BackupState, Severity};
 use wire::v2::room::{Act, Role};
 
 /// Compares the encoded `value` with its golden, and decodes it again.
@@ -133,12 +134,17 @@ fn ops_match_the_goldens() {
         external: External::Link(300, StoredCredential::Directory("0a0b")),
         restore_access: RestoreAccess::ResumeLogins(300),
         count_attempt: CountAttempt { target, network: "192.0.2.7", familiarity: guesses::Familiarity::Network, budget: 5 },
-        count_attempt_unknown: CountAttempt { target: Target::new("nobody", None), network: "192.0.2.7", familiarity: guesses::Familiarity::Stranger, budget: 5 },
+        count_attempt_unknown: CountAttempt { target: Target::new("nobody", None), network: "192.0.2.7", familiarity: guesses::Familiarity::Unknown, budget: 5 },
         accept_attempt: AcceptAttempt { target, network: "192.0.2.7" },
         follow_source: FollowSource { identity, names, username_keys: signup.keys, nickname_search: "al", signup: None },
         reserve_for_directory: ReserveForDirectory { user: 300, key: "alice" },
         claim_reservation: ClaimReservation { key: "alice", identity },
         provider_sign_in: ProviderSignIn { sign_in: SignIn { former: 7, new: AddDevice { device: 8, name: "phone", token_hash: None }, proof: sign_in::Proof::None }, authenticated_ms: Some(300) },
+        checkpoint_date: CheckpointDate { replaces: Some(chat_state::time::VerifiedDate { time_ms: 300, has_jumped: false }), date: chat_state::time::VerifiedDate { time_ms: 301, has_jumped: true } },
+        confirm_date: ConfirmDate { time_ms: 300 },
+        request_backup: RequestBackup,
+        download_backup: DownloadBackup { device: 7 },
+        record_replacement: RecordReplacement { node: 300, name: "alpha" },
         rename_organisation: Rename::Organisation("Fjord School"),
         rename_account: Rename::Account { user: 300, username: signup.username, keys: signup.keys, nickname: SetNickname { nickname: "Al", search: "al" } },
             delete_account: DeleteAccount,
@@ -530,6 +536,8 @@ fn peer_requests_match_the_goldens() {
         ("peer_request_file_append", PeerRequest::FileAppend { file: 300, offset: 4096, bytes: b"%PDF" }),
         ("peer_request_file_range", PeerRequest::FileRange { file: 300, offset: 4096, count: 65_536 }),
         ("peer_request_ticket_key", PeerRequest::TicketKey),
+        ("peer_request_report", PeerRequest::Report { examine: true }),
+        ("peer_request_quorum_round_trip", PeerRequest::QuorumRoundTrip),
         ("peer_request_file_inventory", PeerRequest::FileInventory),
     ] {
         golden(name, &request, &mut Vec::new());
@@ -567,6 +575,18 @@ fn peer_replies_match_the_goldens() {
         ("peer_reply_file_progress", PeerReply::FileProgress(4100)),
         ("peer_reply_files_full", PeerReply::FilesFull),
         ("peer_reply_file_range", PeerReply::FileRange(b"%PDF".to_vec())),
+        (
+            "peer_reply_report",
+            PeerReply::Report(NodeReport {
+                disk_bytes: 300,
+                free_bytes: 7,
+                backups: BackupState::Running,
+                backup_ms: Some(300),
+                is_examining: true,
+                findings: vec![NodeFinding { label: "fsync".into(), severity: Severity::Problem, text: "slow".into() }],
+            }),
+        ),
+        ("peer_reply_quorum_round_trip", PeerReply::QuorumRoundTrip { ms: Some(300) }),
         ("peer_reply_ticket_key", PeerReply::TicketKey(TicketKey { public: [7; 32], uptime_s: 300 })),
         ("peer_reply_file_inventory", PeerReply::FileInventory(Inventory { upto: 300, missing: vec![1, 128] })),
         ("peer_reply_alerts", PeerReply::Alerts(vec!["full".into()])),

@@ -3,7 +3,10 @@
 use std::collections::BTreeSet;
 
 use wire::codec::Codec;
-use wire::v2::admin::{AccountInfo, AdminAct, AuditEntry, Invitation, NodeHealth, Report, Setting, SignupMode};
+use wire::v2::admin::{
+    AccountInfo, AdminAct, AuditEntry, BackupState, Finding, Invitation, NodeHealth, Report, Setting, Severity,
+    SignupMode,
+};
 use wire::v2::file::{Attachment, Blob};
 use wire::v2::item::{
     Conversation, Deleted, Device, Mark, Member, Message, Node, Person, Reaction, Record, Revised, Token,
@@ -272,7 +275,12 @@ fn requests() -> Vec<Request<'static>> {
             conversation: 8,
             seq: 81,
         }),
-        Request::Administer(request::Administer { act: AdminAct::Suspend.number(), user: 77, report: 0, seq: 82 }),
+        Request::Administer(request::Administer {
+            act: AdminAct::Suspend.number(),
+            user: 77,
+            seq: 82,
+            ..Default::default()
+        }),
         Request::Invite(request::Invite {
             digest: DIGEST,
             uses: 25,
@@ -287,7 +295,7 @@ fn requests() -> Vec<Request<'static>> {
         Request::Invitations(request::Skip { skip: 20 }),
         Request::Reports(request::Before { before: 12, limit: 10 }),
         Request::Audit(request::Before { before: 300, limit: 10 }),
-        Request::Health(Nothing {}),
+        Request::Health(request::Health::default()),
         Request::Edit(request::Edit { conversation: 3, number: 9, text: "Hello, @bob!", mentions: list([2]), seq: 85 }),
         Request::React(request::React { conversation: 3, number: 9, emoji: "👍", on: true, seq: 86 }),
         Request::Notify(request::Notify { conversation: 8, notify: 1, until_ms: NOON_MS, seq: 87 }),
@@ -349,6 +357,7 @@ fn requests() -> Vec<Request<'static>> {
         Request::Challenge(request::Challenge { url: "https://chat.example/", reauthenticate: true }),
         Request::Security(request::Nothing {}),
         Request::LoginLink(request::Nothing {}),
+        Request::Backup(Nothing {}),
     ]
 }
 
@@ -537,13 +546,21 @@ fn admin_replies() -> Vec<Reply<'static>> {
         }),
         Reply::Health(reply::Health {
             nodes: list([
-                NodeHealth { name: "node1", address: "192.0.2.1:5555", leader: true, voter: true, online: true },
+                NodeHealth {
+                    name: "node1",
+                    address: "192.0.2.1:5555",
+                    leader: true,
+                    voter: true,
+                    online: true,
+                    ..NodeHealth::default()
+                },
                 NodeHealth { name: "node2", address: "192.0.2.2:5555", ..NodeHealth::default() },
             ]),
             problems: list(["node2 is unreachable"]),
             stale: true,
             open_reports: 3,
             paused: true,
+            ..Default::default()
         }),
     ]
 }
@@ -777,11 +794,41 @@ fn admin_keys_match_the_goldens() {
         "room_days",
         Event::Room(event::RoomChanged { id: 4700, conversation: 8, room: Room { days: 365, picture: 4711, ..LAB } }),
     );
-    let resolve = request::Administer { act: AdminAct::DeleteReported.number(), user: 0, report: 11, seq: 85 };
+    let resolve =
+        request::Administer { act: AdminAct::DeleteReported.number(), report: 11, seq: 85, ..Default::default() };
     request("administer_report", 7, Request::Administer(resolve));
     let link = request::Invite { digest: DIGEST, uses: 1, valid_ms: 3_600_000, user: 2, seq: 86, ..Default::default() };
     request("invite_reset", 7, Request::Invite(link));
     request("bot_revoke", 7, Request::Bot(request::Bot { user: 300, seq: 87, ..Default::default() }));
+}
+
+#[test]
+fn servers_and_their_clocks() {
+    request("hello_time", 1, Request::Hello(request::Hello { samira: 2, time_ms: NOON_MS, ..Default::default() }));
+    request("health_examine", 7, Request::Health(request::Health { examine: true }));
+    let act = AdminAct::ConfirmDate.number();
+    let confirm = request::Administer { act, time_ms: NOON_MS, seq: 88, ..Default::default() };
+    request("administer_date", 7, Request::Administer(confirm));
+
+    let node = NodeHealth {
+        name: "node1",
+        release: "0.2.0",
+        size: 64_000_000_000,
+        free: 9_000_000_000,
+        backup: BackupState::Idle.number(),
+        backup_ms: NOON_MS,
+        examining: true,
+        ..NodeHealth::default()
+    };
+    let finding = Finding { node: "node1", label: "fsync", severity: Severity::Problem.number(), text: "it is slow" };
+    let health = reply::Health {
+        nodes: list([node]),
+        time_ms: NOON_MS,
+        findings: list([finding]),
+        download: true,
+        ..Default::default()
+    };
+    reply("health_findings", Reply::Health(health));
 }
 
 /// Checks that no golden has a key in full where one byte would do.

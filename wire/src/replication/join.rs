@@ -169,6 +169,15 @@ pub enum DiscoveryReply {
     },
 }
 
+/// Frame after a [`DiscoveryReply`] with [`PeerState::Member`]. Release 0.1.0 does not send it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClusterView {
+    /// Whether the answering member has a leader, so that a majority of the cluster is running.
+    pub has_leader: bool,
+    /// All members, learners too.
+    pub members: Vec<Member>,
+}
+
 /// What a server tells those that have its cluster secret.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PeerState {
@@ -186,6 +195,11 @@ pub enum PeerState {
     },
     /// A member was asked for a join code: its text, which is never logged, or the reason why there is none.
     Code(Result<String, String>),
+    /// It was restored or recovered, and waits until its peers have no data of the old cluster.
+    Waiting {
+        /// Random id of its process.
+        instance: u64,
+    },
 }
 
 // `Debug` leaves out the join code.
@@ -194,5 +208,6 @@ super::debug_only! {
         Empty { instance, expected },
         Member { cluster_id },
         Code,
+        Waiting { instance },
     }
 }

@@ -28,6 +28,11 @@ const OTHER_OPS: &[(&str, u16)] = &[
     ("reserve_for_directory", 118),
     ("claim_reservation", 119),
     ("provider_sign_in", 120),
+    ("checkpoint_date", 121),
+    ("confirm_date", 122),
+    ("request_backup", 123),
+    ("download_backup", 124),
+    ("record_replacement", 125),
 ];
 
 /// Newest cluster version that this build can apply. An entry with a higher version stops the node, which could
@@ -51,6 +56,11 @@ const ADDED: &[(u16, u16)] = &[
     (tag_of("reserve_for_directory"), VERSION_0_2),
     (tag_of("claim_reservation"), VERSION_0_2),
     (tag_of("provider_sign_in"), VERSION_0_2),
+    (tag_of("checkpoint_date"), VERSION_0_2),
+    (tag_of("confirm_date"), VERSION_0_2),
+    (tag_of("request_backup"), VERSION_0_2),
+    (tag_of("download_backup"), VERSION_0_2),
+    (tag_of("record_replacement"), VERSION_0_2),
 ];
 
 /// Length of [`OPS`]. It may grow, because a tag is a varint in the log.

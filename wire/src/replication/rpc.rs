@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::command::{Outcome, Run};
 use super::entry::{Entry, LogId, Member, Membership};
 use super::join::CrossSignature;
+use crate::v2::admin::{BackupState, Severity};
 
 /// A Raft vote: the candidate or leader that a node follows in a term.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -199,6 +200,13 @@ pub enum PeerRequest<'a> {
     Alerts,
     /// Asks for the key of the receiver's file tickets.
     TicketKey,
+    /// Asks for the state of the receiver's machine, for administrators. The reply is [`PeerReply::Report`].
+    Report {
+        /// Whether the receiver is to run the checks of `node doctor`, unless it has just done so.
+        examine: bool,
+    },
+    /// Asks how far the receiver is from the nearest majority of the voters. The reply is [`PeerReply::QuorumRoundTrip`].
+    QuorumRoundTrip,
 }
 
 // `Debug` leaves out the join request, which holds the secret of a join code, and the contents of files.
@@ -229,6 +237,8 @@ super::debug_only! {
         FileInventory,
         Alerts,
         TicketKey,
+        Report { examine },
+        QuorumRoundTrip,
     }
 }
 
@@ -420,6 +430,13 @@ pub enum PeerReply {
     Alerts(Vec<String>),
     /// Answers [`PeerRequest::TicketKey`].
     TicketKey(TicketKey),
+    /// Answers [`PeerRequest::Report`].
+    Report(NodeReport),
+    /// Answers [`PeerRequest::QuorumRoundTrip`].
+    QuorumRoundTrip {
+        /// The round trip in milliseconds; `None` if the answering node has no links to a majority.
+        ms: Option<u32>,
+    },
 }
 
 // `Debug` leaves out the CA key, the join reply with its backup passphrase, and the contents of files.
@@ -449,7 +466,37 @@ super::debug_only! {
         FileInventory(value),
         Alerts(value),
         TicketKey(value),
+        Report(value),
+        QuorumRoundTrip { ms },
     }
+}
+
+/// The state of a node's machine. Clients receive it as a [`crate::v2::admin::NodeHealth`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeReport {
+    /// Size of the data disk in bytes; 0 if the system does not report it.
+    pub disk_bytes: u64,
+    /// Free bytes on that disk.
+    pub free_bytes: u64,
+    /// What the scheduled backups are doing.
+    pub backups: BackupState,
+    /// Time of the newest backup, in milliseconds since 1970, UTC.
+    pub backup_ms: Option<u64>,
+    /// Whether the checks of `node doctor` are running.
+    pub is_examining: bool,
+    /// The results of the checks. Empty while they run, and unless the request has asked for them.
+    pub findings: Vec<NodeFinding>,
+}
+
+/// The result of one check of `node doctor`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeFinding {
+    /// What was checked.
+    pub label: String,
+    /// How much attention the result needs.
+    pub severity: Severity,
+    /// What was found, followed by the remedy unless it is fine.
+    pub text: String,
 }
 
 /// Verifies the file tickets of one process.

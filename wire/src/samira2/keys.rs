@@ -295,6 +295,15 @@ pub const KEYS: &[&str] = &[
     "two_factor",
     "source_name",
     "open_reports",
+    "examine",
+    "examining",
+    "findings",
+    "severity",
+    "release",
+    "free",
+    "backup",
+    "backup_ms",
+    "download",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

@@ -142,6 +142,62 @@ messages! {
         voter: bool,
         /// Whether it is the answering node, or has a link to it.
         online: bool,
+        /// Release of the node's program, such as `0.2.0`; empty if it is not known.
+        release: &'a str => public,
+        /// Size of the disk with the node's data, in bytes; 0 if it is not known.
+        size: u64,
+        /// Free bytes on that disk.
+        free: u64,
+        /// Number of the node's [`BackupState`]; 0 if it is not known.
+        backup: u64,
+        /// Time of the node's newest backup, in milliseconds since 1970, UTC; 0 for none.
+        backup_ms: u64,
+        /// Whether the node is still running its checks or has not answered in time, so that a later request has newer findings.
+        examining: bool,
+    }
+
+    /// The result of one check of `node doctor`.
+    #[derive(Copy, Eq)]
+    Finding<'a> as OwnedFinding {
+        /// Name of the node that has made the check; empty if several nodes have the same finding.
+        node: &'a str => public,
+        /// What was checked, such as `backup`.
+        label: &'a str => public,
+        /// Number of the [`Severity`].
+        severity: u64,
+        /// What was found, followed by the remedy unless it is fine.
+        text: &'a str => public,
+    }
+}
+
+/// First sentence of the problem, and of the finding, that report a jump of the date. A client that shows
+/// [`Health::time_ms`](super::reply::Health::time_ms) in its own words recognises them by it.
+pub const DATE_JUMP_TITLE: &str = "Automatic deletion is paused, because the date has jumped.";
+
+numbered! {
+    /// What the scheduled backups of a node are doing.
+    BackupState {
+        /// The node makes no backups.
+        Off = 1,
+        /// The node is waiting for its next backup.
+        Idle = 2,
+        /// A backup is being made.
+        Running = 3,
+        /// The last attempt has failed, or the newest backup is overdue.
+        Failing = 4,
+    }
+}
+
+numbered! {
+    /// How much attention a [`Finding`] needs.
+    #[derive(PartialOrd, Ord)]
+    Severity {
+        /// The check has passed.
+        Fine = 1,
+        /// The check has passed, and the text recommends something.
+        Advice = 2,
+        /// The check has failed.
+        Problem = 3,
     }
 }
 
@@ -159,7 +215,8 @@ impl OwnedAccountInfo {
 
 numbered! {
     /// An action that the audit log records. The request `administer` performs those up to
-    /// [`AdminAct::DeleteReported`], and [`AdminAct::ResetSecondFactor`] and [`AdminAct::ResumeLogins`].
+    /// [`AdminAct::DeleteReported`], and [`AdminAct::ResetSecondFactor`], [`AdminAct::ResumeLogins`],
+    /// [`AdminAct::ConfirmDate`] and [`AdminAct::BackUp`].
     AdminAct {
         /// Makes a user an administrator.
         Promote = 1,
@@ -242,6 +299,15 @@ numbered! {
         Provision = 39,
         /// The owner of an account has a new name in the directory or at the provider. `name` is the former one.
         RenameAtSource = 40,
+        /// Confirms that the nodes' clocks are right after a jump, so that messages and devices expire again. `value` is
+        /// the confirmed time, in milliseconds since 1970, UTC.
+        ConfirmDate = 41,
+        /// Starts a backup on every node that has scheduled backups.
+        BackUp = 42,
+        /// An administrator has begun to download a backup.
+        DownloadBackup = 43,
+        /// A node without data has taken the place of a member. `name` is the name of that member.
+        ReplaceServer = 44,
     }
 }
 
@@ -511,6 +577,10 @@ impl fmt::Display for AuditEntry<'_> {
             AdminAct::Rename => write!(f, "{by} renamed {room}, who is now {user}"),
             AdminAct::RemovePicture => write!(f, "{by} removed the picture and status of {user}"),
             AdminAct::Import => write!(f, "{by} began an import"),
+            AdminAct::ConfirmDate => write!(f, "{by} confirmed the date after the servers' clocks had jumped"),
+            AdminAct::BackUp => write!(f, "{by} started a backup"),
+            AdminAct::DownloadBackup => write!(f, "{by} downloaded a backup"),
+            AdminAct::ReplaceServer => write!(f, "The server {} was replaced by one without data", self.name),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Replies of a node. Each is a dictionary under its own name beside `re`, the id of the request: `{"re": 7, "sent":
 //! {"conversation": 3, "number": 9, "id": 71}}`.
 
-use super::admin::{AccountInfo, AuditEntry, Invitation, NodeHealth, Report, Setting};
+use super::admin::{AccountInfo, AuditEntry, Finding, Invitation, NodeHealth, Report, Setting};
 use super::content::messages;
 use super::item::{
     Conversation as Summary, Deleted, Device, Mark, Member, Message, Node, Person, Record, Revised, Token,
@@ -60,7 +60,7 @@ super::frame::bodies! {
         health: Health(Health<'a>),
         /// Answers `search`.
         found: Found(Found<'a>),
-        /// Answers `upload` and `fetch`.
+        /// Answers `upload`, `fetch` and `backup`.
         transfer: Transfer(Transfer<'a>),
         /// Answers `about`.
         about: About(About<'a>),
@@ -415,6 +415,13 @@ messages! {
         /// Whether some directory logins are paused, which
         /// [`AdminAct::ResumeLogins`](super::admin::AdminAct::ResumeLogins) ends.
         paused: bool,
+        /// What the nodes' clocks show, in milliseconds since 1970, UTC, if they have jumped; otherwise 0. Nothing
+        /// expires until they return, or until [`AdminAct::ConfirmDate`](super::admin::AdminAct::ConfirmDate).
+        time_ms: u64,
+        /// The latest findings of all nodes, the problems first. Empty unless the request has `examine`.
+        findings: List<'a, Finding<'a>>,
+        /// Whether the operator lets administrators download a backup from the answering node.
+        download: bool,
     }
 
     /// Content of [`Reply::About`], which anybody may read. It is the node's own state, and may be outdated.

@@ -206,7 +206,8 @@ requests! {
     policy: Policy(Policy) => policy, LoggedIn open None, GetPolicy;
     /// Changes a setting of the cluster (administrators), or the retention period of a room (its owners).
     set_policy: SetPolicy(SetPolicy) => done, LoggedIn open IdempotentWrite, SetPolicy, log 21;
-    /// For administrators: promotes, suspends or deletes an account, restores access to one, or resolves a report.
+    /// For administrators: promotes, suspends or deletes an account, restores access to one, resolves a report, confirms
+    /// the date, or starts a backup.
     administer: Administer(Administer) => done, LoggedIn open IdempotentWrite, Administer, log 22;
     /// For administrators: creates or revokes an invitation or a password reset link.
     invite: Invite(Invite<'a>) => done, LoggedIn open IdempotentWrite, Invite, log 23;
@@ -221,7 +222,7 @@ requests! {
     /// For administrators: reads the audit log, the newest row first.
     audit: Audit(Before) => audit, LoggedIn open None, GetAuditLog;
     /// For administrators: reports the state of the servers.
-    health: Health(Nothing) => health, LoggedIn open None, GetHealth;
+    health: Health(Health) => health, LoggedIn open None, GetHealth;
     /// Replaces the text and the mentions of one of the user's own messages. No earlier text is kept.
     edit: Edit(Edit<'a>) => done, LoggedIn open IdempotentWrite, EditMessage, log 25;
     /// Adds or removes a reaction.
@@ -275,6 +276,8 @@ requests! {
     security: Security(Nothing) => security, LoggedIn open None;
     /// Creates a link that logs another device in, once and within two minutes. It needs a recent login.
     login_link: LoginLink(Nothing) => challenge, LoggedIn secret Write, _, log 43;
+    /// For administrators: asks for the URL from which a new, encrypted backup can be downloaded.
+    backup: Backup(Nothing) => transfer, LoggedIn secret None;
 }
 
 /// One row of the table of requests.
@@ -316,6 +319,16 @@ messages! {
         admin: bool,
         /// Whether `sync` and pushes include edits and reactions.
         revisions: bool,
+        /// Time on the client's clock, in milliseconds since 1970, UTC; 0 if it has none. The node uses it only to
+        /// explain that its own clock may be wrong.
+        time_ms: u64,
+    }
+
+    /// Content of [`Request::Health`].
+    Health {
+        /// Whether every node is to run the checks of `node doctor`. They take seconds, so the reply does not wait for
+        /// them: see [`super::admin::NodeHealth::examining`].
+        examine: bool,
     }
 
     /// Content of [`Request::Signup`].

@@ -149,12 +149,12 @@ fn delete_reported(client: &mut Client, id: u64, yes: bool) -> Result<(), CliErr
 }
 
 fn health(client: &mut Client, out: &mut Output) -> Result<(), CliError> {
-    let Answer::Health(health) = client.ask(Command::read(Request::Health(request::Nothing {})))? else {
+    let Answer::Health(health) = client.ask(Command::read(Request::Health(Default::default())))? else {
         return Err(unexpected_answer());
     };
     let mut nodes = Vec::new();
     let mut lines = Vec::new();
-    for node @ NodeHealth { name, address, leader, voter, online } in &health.nodes {
+    for node @ NodeHealth { name, address, leader, voter, online, .. } in &health.nodes {
         nodes.push(json!({"name": name, "address": address, "leader": leader, "voter": voter, "online": online}));
         let role = node.role();
         let state = if *online { "online" } else { "unreachable" };

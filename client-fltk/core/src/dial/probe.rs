@@ -77,7 +77,7 @@ impl FailoverProbe {
     pub(super) fn handle_connected(&mut self, actions: &mut Actions, id: Id, certified: Option<&str>, now: Millis) {
         let Some((_, wire)) = self.open.get_mut(&id) else { return };
         wire.connected(certified, now);
-        wire.pump(now);
+        wire.pump(now, None);
         actions.queue.push_back(Action::Send(id, mem::take(&mut wire.out)));
     }
 

@@ -354,7 +354,7 @@ impl Engine {
             // now would add another handshake to that load, so wait longer for the reply to the ping.
             self.wire.tolerance_ms = self.reconnect_window_ms() / 2;
         }
-        self.wire.pump(now);
+        self.wire.pump(now, Some(self.local.time.unix_ms));
         self.lookup.pump(&mut self.wire, &mut self.local);
         if self.wire.has_capacity()
             && let Some(request) = self.sync.poll_watch(&self.local.model)

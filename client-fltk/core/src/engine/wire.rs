@@ -247,7 +247,10 @@ impl Wire {
     // ---- bytes to the node -------------------------------------------------------------------------------------
 
     /// Writes the hello or a ping, if one is due.
-    pub(crate) fn pump(&mut self, now: Millis) {
+    ///
+    /// The hello carries `unix_ms`, the time on this device's clock, so that the node can tell the user when its own clock
+    /// makes one-time codes fail.
+    pub(crate) fn pump(&mut self, now: Millis, unix_ms: Option<u64>) {
         let mut is_ping_due = self.keepalive.poll_ping(now);
         match self.liveness {
             Liveness::Asked(at) if now >= at => {
@@ -265,6 +268,7 @@ impl Wire {
                 hello.rooms = true;
                 hello.admin = true;
                 hello.revisions = true;
+                hello.time_ms = unix_ms.unwrap_or(0);
             }
             self.encode(&frame);
         }
@@ -339,7 +343,7 @@ pub(super) mod tests {
     fn greeting(codec: Codec, certified: Option<&str>) -> Wire {
         let mut wire = Wire::new(codec);
         wire.connected(certified, NOW);
-        wire.pump(NOW);
+        wire.pump(NOW, None);
         wire
     }
 
@@ -428,7 +432,7 @@ pub(super) mod tests {
             let mut wire = ready();
             wire.request(5, &request, NOW);
             wire.out.clear();
-            wire.pump(NOW.after(PING_MS - 1));
+            wire.pump(NOW.after(PING_MS - 1), None);
             !wire.out.is_empty()
         };
         assert!(is_pinged(Request::Devices(Default::default())) && !is_pinged(Request::Mark(Default::default())));

@@ -33,7 +33,7 @@ pub struct Identity {
     /// Token for the next `resume`; `None` if a password is needed.
     pub token: Option<Token>,
     /// The id that this device had before its last logout; otherwise 0. By it, the cluster tells the owner's directory
-    /// login from a stranger's guesses.
+    /// login from an unknown client's guesses.
     #[serde(default)]
     pub former_device: u64,
     /// Why the cluster has logged this device out, in words for the user; empty while it is logged in.

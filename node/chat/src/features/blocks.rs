@@ -76,7 +76,7 @@ pub enum Contact {
 
 /// The answer of [`decide`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Verdict {
+pub enum Decision {
     /// No block is in the way.
     Allowed,
     /// The sender has blocked the recipient, and this kind of contact stops in both directions.
@@ -92,7 +92,7 @@ pub enum Verdict {
 ///
 /// # Errors
 /// Only if storage fails.
-pub fn decide<L: Lookup>(rows: &L, sender: u64, recipient: u64, contact: Contact) -> Result<Verdict, L::Error> {
+pub fn decide<L: Lookup>(rows: &L, sender: u64, recipient: u64, contact: Contact) -> Result<Decision, L::Error> {
     let has_blocked = |owner, other| rows.record(owner, request::Block::TABLE, other).map(|value| value != 0);
 
     let is_mutual = match contact {
@@ -100,10 +100,10 @@ pub fn decide<L: Lookup>(rows: &L, sender: u64, recipient: u64, contact: Contact
         Contact::Appointment | Contact::Annotation | Contact::Alert => false,
     };
     if is_mutual && has_blocked(sender, recipient)? {
-        return Ok(Verdict::SenderBlocks);
+        return Ok(Decision::SenderBlocks);
     }
     if has_blocked(recipient, sender)? {
-        return Ok(Verdict::RecipientBlocks);
+        return Ok(Decision::RecipientBlocks);
     }
 
     // A webhook can only post in its room. Leaving out the other contacts saves a query for each direct message.
@@ -115,9 +115,9 @@ pub fn decide<L: Lookup>(rows: &L, sender: u64, recipient: u64, contact: Contact
         && let Some(creator) = rows.webhook_creator(sender)?
         && has_blocked(recipient, creator)?
     {
-        return Ok(Verdict::RecipientBlocks);
+        return Ok(Decision::RecipientBlocks);
     }
-    Ok(Verdict::Allowed)
+    Ok(Decision::Allowed)
 }
 
 /// Refuses a write of `sender` if a block keeps it from reaching the live account `recipient`.
@@ -128,8 +128,8 @@ pub(crate) fn require_reach<S: State>(
     contact: Contact,
 ) -> Result<(), Rejection<S::Error>> {
     match decide(&**state, sender, recipient, contact)? {
-        Verdict::Allowed => Ok(()),
-        Verdict::SenderBlocks => refuse(AdminRefusal::Blocking(live(state, recipient)?.name.clone())),
-        Verdict::RecipientBlocks => refuse(AdminRefusal::BlockedBy(live(state, recipient)?.name.clone())),
+        Decision::Allowed => Ok(()),
+        Decision::SenderBlocks => refuse(AdminRefusal::Blocking(live(state, recipient)?.name.clone())),
+        Decision::RecipientBlocks => refuse(AdminRefusal::BlockedBy(live(state, recipient)?.name.clone())),
     }
 }

@@ -38,7 +38,7 @@ const RESULT_MS: u64 = 2000;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Familiarity {
     /// Nothing does.
-    Stranger,
+    Unknown,
     /// The person has logged in from this network before.
     Network,
     /// The client knows the random id of a device on which the person is or was logged in.
@@ -48,14 +48,14 @@ pub enum Familiarity {
 }
 
 impl Familiarity {
-    /// How many attempts of a `budget` may have failed before this one is refused. Of the default budget of five, a
-    /// stranger gets three, a known network the fourth, and a known device the fifth.
+    /// How many attempts of a `budget` may have failed before this one is refused. Of the default budget of five, an
+    /// unknown client gets three, a known network the fourth, and a known device the fifth.
     fn attempts_max(self, budget: u8) -> usize {
         let budget = usize::from(budget);
-        let for_strangers = budget.saturating_sub(2).max(budget.div_ceil(2));
+        let for_unknown_clients = budget.saturating_sub(2).max(budget.div_ceil(2));
         match self {
-            Familiarity::Stranger => for_strangers,
-            Familiarity::Network => budget.min(for_strangers + 1),
+            Familiarity::Unknown => for_unknown_clients,
+            Familiarity::Network => budget.min(for_unknown_clients + 1),
             Familiarity::Device | Familiarity::Session(_) => budget,
         }
     }
@@ -78,10 +78,10 @@ pub struct CountAttempt<'a> {
 
 /// Whether the password of an attempt may be checked, and how to answer if the login fails.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Verdict {
+pub enum Decision {
     /// The password may be checked. If it is wrong, the client is told so.
     Check,
-    /// The password may be checked with a reserved attempt. If it is wrong, the client gets the refusal that a stranger
+    /// The password may be checked with a reserved attempt. If it is wrong, the client gets the refusal that an unknown client
     /// would get. Otherwise anybody on a known network could tell that the name exists.
     CheckButHideFailure(AdminRefusal),
     /// The password must not be checked.
@@ -101,13 +101,13 @@ impl CountAttempt<'_> {
     ///
     /// # Errors
     /// The error of storage.
-    pub fn verdict<L: Lookup>(&self, rows: &L, now_ms: u64) -> Result<Verdict, L::Error> {
+    pub fn decide<L: Lookup>(&self, rows: &L, now_ms: u64) -> Result<Decision, L::Error> {
         let failures = rows.failed_logins(self.target, now_ms)?;
-        let pause = self.pause_for_strangers(&failures, now_ms);
+        let pause = self.pause_for_unknown_clients(&failures, now_ms);
         let is_within_budget = failures.len() < self.familiarity.attempts_max(self.budget);
 
         let has_reserved_attempt = match self.familiarity {
-            Familiarity::Stranger => false,
+            Familiarity::Unknown => false,
             // The guesser may be on a network that the person uses too. That network has had its share then.
             Familiarity::Network => is_within_budget && failures.iter().all(|failure| failure.network != self.network),
             Familiarity::Device => is_within_budget,
@@ -116,24 +116,24 @@ impl CountAttempt<'_> {
         };
         if matches!(self.familiarity, Familiarity::Device | Familiarity::Session(_)) {
             return Ok(match pause {
-                Some(pause) if !has_reserved_attempt => Verdict::Refuse(pause),
-                Some(_) | None => Verdict::Check,
+                Some(pause) if !has_reserved_attempt => Decision::Refuse(pause),
+                Some(_) | None => Decision::Check,
             });
         }
 
         let throttle = if failures.is_empty() { None } else { self.throttle(rows, now_ms)? };
         Ok(match (pause, throttle) {
-            (None, None) => Verdict::Check,
-            (Some(pause), None) if has_reserved_attempt => Verdict::CheckButHideFailure(pause),
-            (Some(refusal), _) | (None, Some(refusal)) => Verdict::Refuse(refusal),
+            (None, None) => Decision::Check,
+            (Some(pause), None) if has_reserved_attempt => Decision::CheckButHideFailure(pause),
+            (Some(refusal), _) | (None, Some(refusal)) => Decision::Refuse(refusal),
         })
     }
 
-    /// The refusal that a stranger gets, if the strangers' share of the budget is used up.
-    fn pause_for_strangers(&self, failures: &[FailedLogin], now_ms: u64) -> Option<AdminRefusal> {
-        // The wait is counted from the strangers' last attempt for as long as that is possible. A wait that has started
+    /// The refusal that an unknown client gets, if the unknown clients' share of the budget is used up.
+    fn pause_for_unknown_clients(&self, failures: &[FailedLogin], now_ms: u64) -> Option<AdminRefusal> {
+        // The wait is counted from the unknown clients' last attempt for as long as that is possible. A wait that has started
         // again would show that a reserved attempt was made, and so that the name exists.
-        let pausing = failures.get(Familiarity::Stranger.attempts_max(self.budget).saturating_sub(1)..)?;
+        let pausing = failures.get(Familiarity::Unknown.attempts_max(self.budget).saturating_sub(1)..)?;
         let waits_ms = pausing.iter().map(|failure| failure.time_ms.saturating_add(WINDOW_MS).saturating_sub(now_ms));
         let retry_ms = waits_ms.reduce(|first, next| if first > 0 { first } else { next })?;
         Some(AdminRefusal::LoginPaused { retry_ms: retry_ms.min(WINDOW_MS) })
@@ -162,7 +162,7 @@ impl Op for CountAttempt<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        if let Verdict::Refuse(refusal) = self.verdict(&**state, at.time_ms)? {
+        if let Decision::Refuse(refusal) = self.decide(&**state, at.time_ms)? {
             return refuse(refusal);
         }
         let earlier = state.failed_logins(self.target, at.time_ms)?.len();
@@ -171,7 +171,7 @@ impl Op for CountAttempt<'_> {
             target: self.target,
             failure: &FailedLogin { network: self.network.to_owned(), session, time_ms: at.time_ms },
             is_repeat: earlier > 0,
-            pauses: earlier + 1 >= Familiarity::Stranger.attempts_max(self.budget),
+            pauses: earlier + 1 >= Familiarity::Unknown.attempts_max(self.budget),
         })?;
         Ok(Outcome::Done)
     }

@@ -10,6 +10,7 @@ pub mod audit;
 pub mod blocks;
 pub mod conversations;
 pub(crate) mod credentials;
+pub mod date;
 pub mod devices;
 pub mod external;
 pub mod files;
@@ -103,6 +104,11 @@ crate::op::ops! {
     reserve_for_directory: source_names::ReserveForDirectory<'a>,
     claim_reservation: source_names::ClaimReservation<'a>,
     provider_sign_in: sign_in::ProviderSignIn<'a>,
+    checkpoint_date: date::CheckpointDate,
+    confirm_date: date::ConfirmDate,
+    request_backup: admin::RequestBackup,
+    download_backup: admin::DownloadBackup,
+    record_replacement: admin::RecordReplacement<'a>,
 }
 
 #[cfg(test)]

@@ -3,8 +3,9 @@
 use wire::replication::command::{Outcome, Refusal};
 use wire::v2::admin::Setting;
 
-use crate::rule::{Rejection, RuleResult, change_number};
+use crate::rule::{Context, Rejection, RuleResult, change_number};
 use crate::state::{Change, Lookup, Rows, State};
+use crate::time::{Cutoff, JUMP_MS_MIN};
 
 /// Messages, and tombstones, that one command removes. Tied to the cluster version.
 pub const EXPIRED_ROWS_MAX: u32 = 2048;
@@ -18,14 +19,27 @@ pub fn expired_before_ms(now_ms: u64, cluster_days: u64, room_days: u64) -> u64 
     days.map_or(0, |days| now_ms.saturating_sub(days.saturating_mul(DAY_MS)))
 }
 
+impl Cutoff {
+    /// The cutoff at `now_ms`, under the periods of [`expired_before_ms`].
+    pub fn at(now_ms: u64, cluster_days: u64, room_days: u64) -> Cutoff {
+        Cutoff {
+            before_ms: expired_before_ms(now_ms, cluster_days, room_days),
+            future_ms: now_ms.saturating_add(JUMP_MS_MIN),
+        }
+    }
+}
+
 /// Removes a batch of expired messages. The outcome is [`Outcome::Done`], or a refusal if nothing has expired.
 ///
 /// The period is read here and not by the proposing node, so a command that is overtaken by a longer one deletes nothing.
-pub(crate) fn expire<S: State>(state: &mut S, conversation: u64, now_ms: u64) -> RuleResult<S> {
+pub(crate) fn expire<S: State>(state: &mut S, at: Context, conversation: u64, now_ms: u64) -> RuleResult<S> {
     let room = state.room(conversation)?.map(|room| room.retention);
     let cluster_days = state.setting(Setting::MessageDays)?;
-    let before_ms = expired_before_ms(now_ms, cluster_days, room.map_or(0, |room| room.days));
-    let Some(upto) = state.expired_upto(conversation, before_ms, EXPIRED_ROWS_MAX)? else {
+    let mut cutoff = Cutoff::at(now_ms.min(at.time_ms), cluster_days, room.map_or(0, |room| room.days));
+    if !at.has_0_2_rules() {
+        cutoff.future_ms = u64::MAX;
+    }
+    let Some(upto) = state.expired_upto(conversation, cutoff, EXPIRED_ROWS_MAX)? else {
         return Err(Rejection::Refused(Refusal::NoSuchConversation));
     };
     state.write(&Change::MessagesExpired { conversation, upto, count_max: EXPIRED_ROWS_MAX })?;

@@ -11,6 +11,7 @@ use crate::message::References;
 use crate::push::Subscription;
 use crate::room::{Membership, Notice, Room, Webhook};
 use crate::sign_in::{FailedLogin, FailureFilter, SecondFactor, SourceNames, Target};
+use crate::time::VerifiedDate;
 
 /// One change to the replicated state. Its fields hold the new values of the changed row.
 ///
@@ -632,7 +633,7 @@ pub enum Change<'a> {
         failure: &'a FailedLogin,
         /// Whether earlier attempts still count against the target.
         is_repeat: bool,
-        /// Whether no attempt is left for strangers after this one.
+        /// Whether no attempt is left for unknown clients after this one.
         pauses: bool,
     },
     /// The selected failed directory logins are forgotten.
@@ -672,4 +673,16 @@ pub enum Change<'a> {
         /// Id of the user.
         by: u64,
     },
+    /// The verified date has a new checkpoint.
+    DateSet(VerifiedDate),
+    /// Links, join codes and the last use and login of devices that are dated in the future get the present date. A link keeps
+    /// its length of validity.
+    CredentialsRedated {
+        /// Time after which a date counts as future, in milliseconds since 1970.
+        after_ms: u64,
+        /// The present time, in milliseconds since 1970.
+        time_ms: u64,
+    },
+    /// The number of backups that administrators have asked for is incremented.
+    BackupRequested,
 }

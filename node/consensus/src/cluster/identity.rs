@@ -18,7 +18,7 @@
 //! | `log.db`, `state.db` | the databases, see [`node_storage`] |
 //! | `log.mark` | the end of the log, used to detect a rollback of `log.db` |
 //! | `recovery-passphrase` | see [`super::passphrase`], mode 0600 |
-//! | `lock` | held by the running process |
+//! | `lock` | held by the running process, which writes there what it waits for before it serves |
 //! | `admin.sock` | socket for `node status` and other administration, mode 0600 |
 //!
 //! Files are replaced atomically and fsynced before the call returns. Errors name the file, which is either
@@ -27,7 +27,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
+use std::os::unix::fs::{DirBuilderExt, FileExt as _, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
@@ -222,7 +222,7 @@ pub struct Identity {
     /// Name of the server on which an operator removed this node from the cluster, once this node knows it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub removed_by: Option<String>,
-    /// Whether `node recover` has made this node the only member, and it has not started since.
+    /// Whether `node recover` or `node restore` has made this node the only member, and it has not served since.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub recovered: bool,
     /// Time at which `node restore` made this directory, in milliseconds since 1970. Of two directories with one key,
@@ -311,6 +311,13 @@ impl DataDir {
             (_, Err(error)) => error.kind() != io::ErrorKind::NotFound,
             (Err(_), Ok(_)) => true,
         }
+    }
+
+    /// Leaves the reason why this process does not serve yet for commands such as `node status`. It goes into the lock
+    /// file, because a directory with any other file would not count as empty.
+    pub fn note_waiting(&self, reason: &str) {
+        // The reason is printed too, so nothing depends on this copy.
+        let _ = self.lock.set_len(0).and_then(|()| self.lock.write_all_at(reason.as_bytes(), 0));
     }
 
     /// Absolute path of the directory.

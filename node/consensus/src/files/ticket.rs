@@ -33,6 +33,13 @@ pub struct Grant {
     pub is_upload: bool,
 }
 
+impl Grant {
+    /// Permits the administrator on `device` to download a backup. No attachment has the file id that stands for it.
+    pub fn of_backup(device: u64) -> Grant {
+        Grant { device, file: u64::MAX, is_upload: false }
+    }
+}
+
 /// The signed part of a ticket.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Claims {
@@ -82,10 +89,19 @@ impl Tickets {
     /// Issues a ticket for `grant`, and returns the path and query of the transfer's URL. The result is a credential,
     /// and must be kept secret.
     pub fn url(&self, grant: Grant) -> String {
+        format!("/f/{}?t={}", grant.file, self.issue(grant))
+    }
+
+    /// Like [`Tickets::url`], for [`Grant::of_backup`].
+    pub fn backup_url(&self, device: u64) -> String {
+        format!("/backup?t={}", self.issue(Grant::of_backup(device)))
+    }
+
+    fn issue(&self, grant: Grant) -> String {
         let claims = Claims { issuer: self.node, grant, expires_s: self.key().uptime_s + TICKET_LIFETIME.as_secs() };
         let mut ticket = postcard::to_allocvec(&claims).expect("numbers always encode");
         ticket.extend_from_slice(self.key.sign(&ticket).as_ref());
-        format!("/f/{}?t={}", grant.file, BASE64URL_NOPAD.encode(&ticket))
+        BASE64URL_NOPAD.encode(&ticket)
     }
 
     /// The public key and the current uptime of this process, which another node needs to verify its tickets.

@@ -13,10 +13,10 @@ use node_base::limits::{JOIN_TIMEOUT, ROUND_TRIP_MAX};
 use quinn::Connection;
 use ring::hmac;
 use wire::limits::JOIN_FRAME_BYTES_MAX;
-use wire::replication::join::{DiscoveryReply, DiscoveryRequest, PeerState};
+use wire::replication::join::{ClusterView, DiscoveryReply, DiscoveryRequest, PeerState};
 
 use super::connection::{client_config, close_when_silent};
-use super::frame::{encode_frame, expect_message, write_frame};
+use super::frame::{encode_frame, expect_message, read_message, write_frame};
 use super::join_client::connect;
 use super::responder::{Responder, SelfSigned};
 use crate::trust::cluster_secret;
@@ -26,6 +26,21 @@ use crate::trust::setup::{self, ALPN_DISCOVERY};
 /// the secret cannot send back the proof that it has received.
 const REQUEST: &[u8] = b"EXPORTER-samira-discovery-request";
 const REPLY: &[u8] = b"EXPORTER-samira-discovery-reply";
+
+/// What a server has answered.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Answer {
+    /// State of the server.
+    pub state: PeerState,
+    /// Its cluster, if it is a member of one. A member that is starting or runs release 0.1.0 sends none.
+    pub view: Option<ClusterView>,
+}
+
+impl From<PeerState> for Answer {
+    fn from(state: PeerState) -> Answer {
+        Answer { state, view: None }
+    }
+}
 
 fn binding(connection: &Connection, label: &[u8]) -> [u8; 32] {
     let mut material = [0; 32];
@@ -51,8 +66,8 @@ async fn read_secret(file: &Path) -> io::Result<hmac::Key> {
 ///
 /// # Errors
 /// Fails if the secret cannot be read, if the server is unreachable, or if it does not prove that it knows the same
-/// secret. The error's text is meant for the operator.
-pub async fn ask(address: &str, secret_file: &Path, wants_code: bool) -> io::Result<PeerState> {
+/// secret. The last of these errors has the kind [`io::ErrorKind::PermissionDenied`]. The text is meant for the operator.
+pub async fn ask(address: &str, secret_file: &Path, wants_code: bool) -> io::Result<Answer> {
     let secret = read_secret(secret_file).await?;
     let client = client_config(setup::unverified_join_client(ALPN_DISCOVERY).map_err(io::Error::other)?);
     let reached = connect(address, "discovery".into(), client).await.map_err(io::Error::other)?;
@@ -61,22 +76,27 @@ pub async fn ask(address: &str, secret_file: &Path, wants_code: bool) -> io::Res
         let (mut send, mut recv) = connection.open_bi().await?;
         let request = DiscoveryRequest { proof: prove(&secret, connection, REQUEST), wants_code };
         write_frame(&mut send, &encode_frame(&request)).await?;
-        expect_message(&mut recv, JOIN_FRAME_BYTES_MAX).await
+        let reply = expect_message(&mut recv, JOIN_FRAME_BYTES_MAX).await?;
+        let view = read_message(&mut recv, JOIN_FRAME_BYTES_MAX).await.ok().flatten();
+        io::Result::Ok((reply, view))
     };
-    let reply = tokio::select! {
+    let (reply, view) = tokio::select! {
         reply = tokio::time::timeout(JOIN_TIMEOUT, exchange) => reply??,
         () = close_when_silent(connection, ROUND_TRIP_MAX) => return Err(io::ErrorKind::TimedOut.into()),
     };
-    match reply {
-        DiscoveryReply::Accepted { proof, state } if is_proof(&proof, &secret, connection, REPLY) => Ok(state),
-        DiscoveryReply::NoSecret => Err(io::Error::other("it has no usable --cluster-secret-file")),
-        _ => Err(io::Error::other("its cluster secret differs; copy the same --cluster-secret-file to every server")),
-    }
+    let refusal = match reply {
+        DiscoveryReply::Accepted { proof, state } if is_proof(&proof, &secret, connection, REPLY) => {
+            return Ok(Answer { state, view });
+        }
+        DiscoveryReply::NoSecret => "it has no usable --cluster-secret-file",
+        _ => "its cluster secret differs; copy the same --cluster-secret-file to every server",
+    };
+    Err(io::Error::new(io::ErrorKind::PermissionDenied, refusal))
 }
 
 /// Answers one discovery request. `state` is called with [`DiscoveryRequest::wants_code`], and only if the sender has
 /// proven that it knows the cluster secret.
-pub(super) async fn answer<F: Future<Output = PeerState>>(
+pub(super) async fn answer<F: Future<Output = Answer>>(
     connection: &Connection,
     secret_file: Option<&Path>,
     state: impl FnOnce(bool) -> F,
@@ -87,15 +107,20 @@ pub(super) async fn answer<F: Future<Output = PeerState>>(
         Some(file) => read_secret(file).await.ok(),
         None => None,
     };
+    let mut view = None;
     let reply = match secret {
-        Some(secret) if is_proof(&request.proof, &secret, connection, REQUEST) => DiscoveryReply::Accepted {
-            proof: prove(&secret, connection, REPLY),
-            state: state(request.wants_code).await,
-        },
+        Some(secret) if is_proof(&request.proof, &secret, connection, REQUEST) => {
+            let answer = state(request.wants_code).await;
+            view = answer.view;
+            DiscoveryReply::Accepted { proof: prove(&secret, connection, REPLY), state: answer.state }
+        }
         Some(_) => DiscoveryReply::WrongSecret,
         None => DiscoveryReply::NoSecret,
     };
     write_frame(&mut send, &encode_frame(&reply)).await?;
+    if let Some(view) = view {
+        write_frame(&mut send, &encode_frame(&view)).await?;
+    }
     send.finish().map_err(io::Error::other)?;
     connection.closed().await;
     Ok(())
@@ -112,7 +137,7 @@ pub fn respond(
     state: PeerState,
 ) -> io::Result<Responder> {
     Responder::start(socket, credentials, ALPN_DISCOVERY, |connection| async move {
-        answer(&connection, Some(&secret_file), |_| async { state }).await
+        answer(&connection, Some(&secret_file), |_| async { state.into() }).await
     })
 }
 
@@ -142,10 +167,10 @@ mod tests {
     async fn rotation_takes_effect_at_the_next_request() {
         let (served, old, new) = (secret("old"), secret("old"), secret("new"));
         let address = serve(|socket, credentials| respond(socket, credentials, served.path().into(), MEMBER));
-        assert_eq!(ask(&address, old.path(), false).await.unwrap(), MEMBER);
+        assert_eq!(ask(&address, old.path(), false).await.unwrap().state, MEMBER);
         std::fs::copy(&new, &served).unwrap();
         assert!(ask(&address, old.path(), false).await.unwrap_err().to_string().contains("secret differs"));
-        assert_eq!(ask(&address, new.path(), false).await.unwrap(), MEMBER);
+        assert_eq!(ask(&address, new.path(), false).await.unwrap().state, MEMBER);
         drop(served);
         assert!(ask(&address, new.path(), false).await.unwrap_err().to_string().contains("no usable"));
     }

@@ -25,7 +25,7 @@ use sha2::{Digest, Sha256};
 use tokio::sync::{Semaphore, watch};
 use wire::limits::{JOIN_FRAME_BYTES_MAX, PEER_FRAME_BYTES_MAX};
 use wire::replication::decode;
-use wire::replication::join::{CaCertificates, JoinReply, JoinRequest, KnownPeers, PeerState};
+use wire::replication::join::{CaCertificates, ClusterView, JoinReply, JoinRequest, KnownPeers, PeerState};
 use wire::replication::rpc::{CrossSignatures, Heartbeat, Hello, KnownAddress, PeerReply};
 
 use super::address_book::Arrivals;
@@ -115,6 +115,9 @@ pub trait Handler: Send + Sync + 'static {
 
     /// The file with the cluster secret, if there is one.
     fn secret_file(&self) -> Option<&Path>;
+
+    /// The members and the leader, for a node that has the cluster secret; `None` while this node is starting.
+    fn cluster_view(&self) -> Option<ClusterView>;
 
     /// Reason why no join code was issued. Its text is sent to the node that asked.
     type JoinCodeError: std::error::Error;
@@ -423,11 +426,12 @@ async fn serve<H: Handler>(
     }
     if protocol == ALPN_DISCOVERY {
         let code = handler.join_code(unmapped(connection.remote_address()));
+        let view = handler.cluster_view();
         let state = |wants_code| async move {
             if wants_code {
-                PeerState::Code(code.await.map_err(|error| error.to_string()))
+                PeerState::Code(code.await.map_err(|error| error.to_string())).into()
             } else {
-                PeerState::Member { cluster_id: us.cluster_id.clone() }
+                discovery::Answer { state: PeerState::Member { cluster_id: us.cluster_id.clone() }, view }
             }
         };
         return tokio::time::timeout(JOIN_TIMEOUT, discovery::answer(&connection, handler.secret_file(), state))

@@ -2,6 +2,7 @@
 //!
 //! They outlive connections, so a new connection starts with the previous estimates.
 
+use std::collections::VecDeque;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
@@ -9,10 +10,15 @@ use std::time::Duration;
 use node_base::limits::DISK_REPORT_VALIDITY;
 use tokio::time::Instant;
 
+/// Number of probes whose shortest round trip counts as the latency of a link.
+const PROBES_KEPT: usize = 3;
+
 /// Measurements of the link to one peer.
 #[derive(Debug, Default)]
 pub struct LinkStats {
     round_trip_us: AtomicU64,
+    /// Round trips of the latest probes, the oldest first.
+    probes: Mutex<VecDeque<Duration>>,
     slow: AtomicBool,
     /// Fsync latency that the peer has reported as slow, with the arrival of the report.
     slow_fsync: Mutex<Option<(Duration, Instant)>>,
@@ -27,6 +33,22 @@ impl LinkStats {
 
     pub(super) fn measured(&self, round_trip: Duration) {
         self.round_trip_us.store(u64::try_from(round_trip.as_micros()).unwrap_or(u64::MAX), Relaxed);
+    }
+
+    /// Records the round trip of a small request that the peer has answered without its disk.
+    pub fn note_probe(&self, round_trip: Duration) {
+        let mut probes = self.probes.lock().expect("nobody panics while holding this lock");
+        if probes.len() == PROBES_KEPT {
+            probes.pop_front();
+        }
+        probes.push_back(round_trip);
+    }
+
+    /// The round trip that the distance to the peer explains. Unlike [`LinkStats::round_trip`], it does not rise when a
+    /// process stalls. `None` until there are enough probes.
+    pub fn latency(&self) -> Option<Duration> {
+        let probes = self.probes.lock().expect("nobody panics while holding this lock");
+        probes.iter().min().copied().filter(|_| probes.len() == PROBES_KEPT)
     }
 
     /// Records whether the link is slow. Returns true if it is, and was not at the last call.

@@ -24,6 +24,7 @@
 //! * [`server`], [`incoming`]: handlers for requests from other nodes.
 //! * [`membership::addresses`], [`monitor::clocks`], [`monitor::settings`], [`monitor::disk_space`], [`io::gossip`]:
 //!   reports and gossip that bypass the log.
+//! * [`monitor::date`], [`monitor::distance`]: detection of a jump of all clocks, and of members at another site.
 //! * [`monitor::write_check`]: the test write of `node doctor`.
 
 pub mod adapter;
@@ -64,8 +65,10 @@ use membership::keys::Keys;
 use membership::removal::{FindError, Removal, RemoveError, RemovedMember, Remover};
 use monitor::alerts::Alerts;
 use monitor::clocks::Clocks;
+use monitor::date::DateGuard;
 use monitor::disk_space::Space;
 use monitor::divergence::ReceivedHashes;
+use monitor::expected_time::ExpectedTime;
 use monitor::forks::ForkDetector;
 use monitor::rollback_guard::RollbackGuard;
 use monitor::settings::Settings;
@@ -193,6 +196,8 @@ pub struct Consensus {
     pub leadership: Leadership,
     /// Cluster time, and the clocks of the members.
     pub clocks: Clocks,
+    /// Detector of a jump of all clocks, and the time by which data expires.
+    pub date: DateGuard,
     /// Problems that only this node knows of.
     pub alerts: Alerts,
     /// Cluster-wide settings of this node and of the other members.
@@ -464,13 +469,16 @@ impl Consensus {
             store.latency().clone(),
             fault_latch,
         );
-        let clocks = Clocks::new(leadership.clone(), time);
+        let clocks = Clocks::new(leadership.clone(), time, ExpectedTime::new(clock, roster.clone()));
         task::spawn(clocks.clone().monitor());
         let sequencer = Sequencer::new(raft.clone(), clocks.clone(), entropy, leadership.clone());
         let proposer =
             ProposerTask::start(entropy, leadership.clone(), sequencer.clone(), store, completions, fault_latch)
                 .await?;
         let reads = Reads::start(raft.clone(), leadership.clone(), applied.subscribe(), fault_latch);
+        let date = DateGuard::new(leadership.clone(), clocks.clone(), reads.clone(), proposer.clone());
+        fault_latch.guard("checking the date", date.clone().monitor());
+        task::spawn(monitor::distance::keep_leader_near_majority(raft.clone(), leadership.clone()));
         let own = track_own_address(me, listed, identity, listen, &leadership, data, fault_latch);
         let space = Space::new(clock, disk.clone(), fault_latch.clone());
         let queries = Queries::start(&state_path, QUERY_THREADS, fault_latch.clone())?.beside(apply.clone());
@@ -562,6 +570,7 @@ impl Consensus {
             reads,
             leadership,
             clocks,
+            date,
             alerts,
             settings,
             gossip,

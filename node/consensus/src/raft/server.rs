@@ -14,7 +14,7 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 use wire::limits::ADDRESSES_MAX;
 use wire::replication::entry::Member;
-use wire::replication::join::{CaCertificates, JoinRefusal, JoinReply, JoinRequest, KnownPeers};
+use wire::replication::join::{CaCertificates, ClusterView, JoinRefusal, JoinReply, JoinRequest, KnownPeers};
 use wire::replication::rpc::{AppendOutcome, CrossSignatures, Heartbeat, PeerReply, PeerRequest, Vote};
 use wire::replication::{decode, encode};
 
@@ -31,6 +31,7 @@ use super::membership::join_codes::{IssueError, JoinCodes};
 use super::membership::key_distribution;
 use super::membership::removal::{Attempt, Removal, Remover};
 use super::monitor::disk_space::Space;
+use super::monitor::distance;
 use super::monitor::divergence::ReceivedHashes;
 use super::monitor::forks::ForkDetector;
 use super::monitor::settings::Settings;
@@ -193,6 +194,12 @@ impl Handler for PeerServer {
         self.secret_file.as_deref()
     }
 
+    fn cluster_view(&self) -> Option<ClusterView> {
+        let leadership = &self.parts.get()?.leadership;
+        let members = leadership.members().into_iter().map(|(member, _)| member).collect();
+        Some(ClusterView { has_leader: leadership.leader().is_some(), members })
+    }
+
     async fn join_code(&self, to: SocketAddr) -> Result<String, IssueError> {
         let code = self.parts.get().ok_or(IssueError::Starting)?.join_codes.issue(JOIN_CODE_LIFETIME).await?;
         tracing::info!(to = %to.ip(), "issued a join code to a server with the cluster secret");
@@ -344,6 +351,16 @@ impl AnswerParts {
             }
             PeerRequest::Reaches { node } => PeerReply::Reaches { linked: self.leadership.reaches(node) },
             PeerRequest::Alerts => PeerReply::Alerts(self.alerts.own()),
+            PeerRequest::Report { .. } if !self.is_member(from) => {
+                PeerReply::Failed { reason: "the sender is not a member".into() }
+            }
+            PeerRequest::Report { examine } => {
+                self.alerts.own_report(examine).map_or(PeerReply::Overloaded, PeerReply::Report)
+            }
+            PeerRequest::QuorumRoundTrip => {
+                let latency = distance::quorum_latency(&self.leadership);
+                PeerReply::QuorumRoundTrip { ms: latency.and_then(|latency| latency.as_millis().try_into().ok()) }
+            }
             PeerRequest::Clock => PeerReply::Clock { time_ms: self.leadership.clock().unix_ms() },
             PeerRequest::Settings(theirs) => {
                 // A node that dials its own address must not overwrite its settings with an older copy.

@@ -33,6 +33,19 @@ impl fmt::Debug for Secret {
     }
 }
 
+/// A jump of the servers' clocks, and what confirming the new date would delete.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DateJump {
+    /// What the clocks show, in milliseconds since 1970, UTC.
+    pub time_ms: u64,
+    /// What they would show without the jump.
+    pub expected_ms: u64,
+    /// Number of messages that have expired by the new date.
+    pub messages: u64,
+    /// Number of devices that have been unused for too long by the new date.
+    pub devices: u64,
+}
+
 /// An operator's request on the admin socket. Fields named `account` hold a user name, and rooms are given by their ids.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "action", rename_all = "kebab-case")]
@@ -41,6 +54,13 @@ pub enum Action {
     RevokeAll {
         /// Whether people's passwords stay valid. Device tokens, bot tokens and links are revoked in any case.
         keep_passwords: bool,
+    },
+    /// Checks the date. The answer is a [`DateJump`], or `null` if the clocks have not jumped.
+    ShowDateJump,
+    /// Confirms the date to which the clocks have jumped. The answer is `null`.
+    ConfirmDate {
+        /// The [`DateJump::time_ms`] that the operator has seen.
+        time_ms: u64,
     },
     /// Returns one page of the list of accounts.
     ListAccounts {

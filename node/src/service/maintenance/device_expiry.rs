@@ -9,8 +9,8 @@
 use std::time::Duration;
 
 use chat_state::state::Lookup;
-use node_base::limits::DEVICE_EXPIRY_INTERVAL;
 use node_base::task;
+use node_base::tunables::tunables;
 use node_consensus::raft::io::read::Freshness;
 use wire::limits::{DEVICE_SEEN_MS, DEVICES_PER_COMMAND_MAX};
 use wire::replication::command::{Command, Outcome};
@@ -48,10 +48,11 @@ impl<C: Cluster> Backend<C> {
 }
 
 /// Logs out devices that were unused for [`idle_max`], as long as the node runs. The first scan comes
-/// after [`DEVICE_EXPIRY_INTERVAL`], so that users whose servers were off for a long time can return and find their
+/// after a full interval, so that users whose servers were off for a long time can return and find their
 /// devices logged in.
 pub(in crate::service) async fn expire_idle_devices<C: Cluster>(backend: Backend<C>) {
-    let mut ticks = tokio::time::interval_at(backend.clock.now() + DEVICE_EXPIRY_INTERVAL, DEVICE_EXPIRY_INTERVAL);
+    let interval = Duration::from_millis(tunables().device_scan_interval_ms);
+    let mut ticks = tokio::time::interval_at(backend.clock.now() + interval, interval);
     loop {
         ticks.tick().await;
         while let Some(unused) = idle_max(&backend).await
@@ -73,7 +74,7 @@ async fn idle_max<C: Cluster>(backend: &Backend<C>) -> Option<Duration> {
 /// Logs out one batch of unused devices. Returns whether there may be more.
 pub(in crate::service) async fn expire_batch<C: Cluster>(backend: &Backend<C>, unused: Duration) -> bool {
     let unused_ms = unused.as_millis() as u64;
-    let Some(now_ms) = backend.cluster.earliest_ms().await else { return false };
+    let Some(now_ms) = backend.cluster.expiry_ms().await else { return false };
     let before = now_ms.saturating_sub(unused_ms);
     let found = backend.queries.run(move |reader| reader.unused_devices(before, DEVICES_PER_COMMAND_MAX)).await;
     let devices = match found {

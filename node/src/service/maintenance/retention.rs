@@ -22,7 +22,7 @@ const BATCH_INTERVAL: Duration = Duration::from_millis(100);
 const SCANNED_AT_ONCE: u32 = 256;
 
 /// Expires messages as long as the node runs. The first scan comes after [`RETENTION_INTERVAL`], when the clocks have
-/// had time to be set, or when somebody has changed the policy.
+/// had time to be set, or when somebody has changed the policy or confirmed the date.
 pub(in crate::service) async fn enforce_retention<C: Cluster>(backend: Backend<C>) {
     let mut ticks = tokio::time::interval_at(backend.clock.now() + RETENTION_INTERVAL, RETENTION_INTERVAL);
     let mut last_audited = None;
@@ -51,10 +51,10 @@ async fn policy_changed<C: Cluster>(backend: &Backend<C>, last_audited: &mut Opt
     }
 }
 
-/// Expires what is due in all conversations. `None` if a read or a write fails.
+/// Expires what is due in all conversations. `None` if a read or a write fails, or if the date is in doubt.
 pub(in crate::service) async fn expire<C: Cluster>(backend: &Backend<C>) -> Option<()> {
     let days = backend.queries.run(|reader| reader.setting(Setting::MessageDays)).await.ok()?;
-    let now_ms = backend.cluster.earliest_ms().await?;
+    let now_ms = backend.cluster.expiry_ms().await?;
     let mut next = Some(0);
     while let Some(after) = next {
         let scan =

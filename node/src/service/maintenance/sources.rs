@@ -44,7 +44,7 @@ pub(crate) enum SyncError {
     Source(#[from] SourceError),
     #[error("the directory's settings have changed during the sync")]
     SettingsChanged,
-    #[error("no majority of the servers has told its time")]
+    #[error("the servers have no majority, or are unsure of the date: see `{NODE} status`")]
     NoTime,
     #[error(transparent)]
     Query(#[from] QueryError),
@@ -119,7 +119,7 @@ pub(in crate::service) async fn sync_directory<C: Cluster>(
     let client = sources.ldap_client()?;
     let accounts = backend.queries.run(|reader| reader.linked(Method::Directory)).await?;
     // Accounts expire by the time that a majority has reached, so that one wrong clock logs nobody out.
-    let now_ms = backend.cluster.earliest_ms().await.ok_or(SyncError::NoTime)?;
+    let now_ms = backend.cluster.expiry_ms().await.ok_or(SyncError::NoTime)?;
     let lookups = look_up(&client, &accounts, now_ms).await?;
     if sources.revision() != revision {
         return Err(SyncError::SettingsChanged);
@@ -186,9 +186,10 @@ async fn login_lifetime_if_provider_answers(sources: &Sources) -> Option<u64> {
     Some(lifetime_ms)
 }
 
-/// Logs out the devices whose last login at the provider is more than `lifetime_ms` ago. Does nothing without a majority.
+/// Logs out the devices whose last login at the provider is more than `lifetime_ms` ago. Does nothing without a majority,
+/// or while the date is in doubt.
 async fn expire_logins<C: Cluster>(backend: &Backend<C>, lifetime_ms: u64) -> Result<(), SyncError> {
-    let Some(now_ms) = backend.cluster.earliest_ms().await else { return Ok(()) };
+    let Some(now_ms) = backend.cluster.expiry_ms().await else { return Ok(()) };
     let before_ms = now_ms.saturating_sub(lifetime_ms);
 
     let expired_devices = backend.queries.run(move |reader| reader.provider_logins_before(before_ms)).await?;

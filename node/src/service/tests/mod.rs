@@ -26,6 +26,7 @@ use chat_state::push::Subscription;
 use chat_state::resolve::Chat;
 use node_base::fairness::rate::Rates;
 use node_base::tunables::Argon2Cost;
+use node_consensus::raft::monitor::date::Jump;
 use node_storage::fault::FaultLatch;
 use node_storage::machine::state::StateDb;
 use node_storage::query::{Page, StateReader};
@@ -37,6 +38,7 @@ use wire::codec::Codec;
 use wire::replication::command::{Outcome, Writer};
 use wire::replication::op::Auth;
 
+use super::downloads::DownloadRefusal;
 use super::*;
 use crate::connection::bridge::{ConnId, ConnKey, Security};
 use crate::push;
@@ -155,18 +157,34 @@ impl Cluster for FakeCluster {
         self.clock.unix_ms()
     }
 
-    async fn earliest_ms(&self) -> Option<u64> {
+    async fn expiry_ms(&self) -> Option<u64> {
         Some(self.now_ms())
+    }
+
+    fn jump(&self) -> Option<Jump> {
+        None
     }
 
     fn nodes(&self) -> Vec<NodeAddress> {
         vec![NodeAddress { name: "alpha".into(), address: "127.0.0.1:5555".into(), leader: true }]
     }
 
-    async fn health(&self) -> Health {
-        let members = self.nodes().into_iter().map(|node| MemberHealth { node, is_voter: true, is_reached: true });
+    async fn health(&self, _: bool) -> Health {
+        let member = |node| MemberHealth {
+            node,
+            is_voter: true,
+            is_reached: true,
+            release: None,
+            can_report: false,
+            report: None,
+        };
+        let members = self.nodes().into_iter().map(member).collect();
         let warnings = (!self.has_free_space()).then(|| "the disk of alpha is nearly full".to_owned());
-        Health { members: members.collect(), warnings: warnings.into_iter().collect() }
+        Health { members, warnings: warnings.into_iter().collect(), jump: None, allows_download: false }
+    }
+
+    async fn backup_url(&self, _: u64) -> Result<String, DownloadRefusal> {
+        Err(DownloadRefusal::Off)
     }
 
     fn pin(&self) -> watch::Receiver<String> {
@@ -399,6 +417,7 @@ const PASSWORD_COST: Argon2Cost = (1024, 1, 1);
 fn backend(cluster: &FakeCluster, path: &Path, clock: Clock, entropy: Entropy) -> Backend<FakeCluster> {
     Backend {
         look_alikes: super::auth::look_alikes::LookAlikeLogins::default(),
+        client_clocks: super::client_clocks::ClientClocks::default(),
         clock,
         entropy,
         cluster: FakeCluster { clock, ..cluster.clone() },

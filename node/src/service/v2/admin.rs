@@ -4,6 +4,7 @@
 use chat_state::features::admin::invitations::code_digest;
 use chat_state::features::powers::Power;
 use chat_state::state::Lookup as _;
+use node_base::causes::causes;
 use node_base::limits::AUTH_FAILURE_DELAY;
 use node_consensus::raft::io::read::Freshness;
 use node_storage::query::admin::ListedInvitation;
@@ -14,16 +15,16 @@ use wire::limits::PEOPLE_PER_REPLY_MAX;
 use wire::names::Pattern;
 use wire::replication::command::{AdminRefusal, RoomRefusal};
 use wire::session::server::Identity;
-use wire::v2::admin::{Invitation, NodeHealth, Setting};
+use wire::v2::admin::{Invitation, Setting};
 use wire::v2::room::Role;
-use wire::v2::{Reply, reply, request};
+use wire::v2::{Code, Reply, reply, request};
 
 use super::queries::at_most;
 use super::rejection::Rejection;
-use super::render;
 use super::requester::{Done, Requester};
-use crate::service::auth::sources::guessing_warning;
-use crate::service::backend::{Backend, Cluster, Health, Read};
+use super::{health, render};
+use crate::service::backend::{Backend, Cluster, Read};
+use crate::service::downloads::DownloadRefusal;
 
 /// Accounts, invitations or audit rows in one reply. Each is about as long as a person or two.
 const ROWS_PER_REPLY_MAX: usize = PEOPLE_PER_REPLY_MAX;
@@ -39,7 +40,8 @@ pub(super) enum AdminJob {
     Reports(request::Before),
     Audit(request::Before),
     AllRooms { pattern: Pattern, skip: u64, count: usize },
-    Health,
+    Health { examine: bool },
+    Backup,
 }
 
 impl AdminJob {
@@ -49,9 +51,9 @@ impl AdminJob {
             | AdminJob::Invitations { .. }
             | AdminJob::Audit(_)
             | AdminJob::AllRooms { .. }
-            | AdminJob::Health => Power::Overview,
-            // A report holds a copy of a private message, and says who has made it.
-            AdminJob::Reports(_) => Power::Sensitive,
+            | AdminJob::Health { .. } => Power::Overview,
+            // A report holds a copy of a private message, and says who has made it. A backup holds all messages.
+            AdminJob::Reports(_) | AdminJob::Backup => Power::Sensitive,
         }
     }
 }
@@ -77,10 +79,14 @@ pub(super) async fn run<C: Cluster>(
 ) -> Result<Done, Rejection> {
     let Identity { user, device, .. } = requester.who;
     let now_ms = backend.cluster.now_ms();
-    // Only an administrator may make this node ask the others.
-    let asks_others = matches!(job, AdminJob::Health)
-        && backend.read(requester.who, move |reader, _| reader.is_admin(user)).await?.value;
-    let found = if asks_others { Some(backend.cluster.health().await) } else { None };
+    let found = match job {
+        AdminJob::Health { examine } => health::collect(backend, examine, requester).await?,
+        _ => None,
+    };
+    let backup_url = match job {
+        AdminJob::Backup => backup_url(backend, requester.who, job.power()).await?,
+        _ => String::new(),
+    };
     let read = backend.read(requester.who, move |reader, stale| {
         if let Some(refusal) = reader.admin_refusal(user, device, job.power(), now_ms)? {
             return Ok(Err(rejection_of(&refusal, stale)));
@@ -111,8 +117,11 @@ pub(super) async fn run<C: Cluster>(
                 let (rooms, more) = reader.all_rooms(user, &pattern, skip, count)?;
                 requester.reply(Reply::Conversations(render::directory(&rooms, more, stale)))
             }
-            AdminJob::Health => match found {
-                Some(found) => health(reader, requester, &found, now_ms, stale)?,
+            AdminJob::Backup => {
+                requester.reply(Reply::Transfer(reply::Transfer { url: &backup_url, ..Default::default() }))
+            }
+            AdminJob::Health { .. } => match found {
+                Some(found) => health::reply(reader, requester, &found, now_ms, stale)?,
                 // The user was promoted between the two reads.
                 None => return Ok(Err(rejection_of(&AdminRefusal::NeedsAdmin, stale))),
             },
@@ -121,28 +130,26 @@ pub(super) async fn run<C: Cluster>(
     read.await?.value
 }
 
-fn health(
-    reader: &StateReader,
-    requester: Requester,
-    Health { members, warnings }: &Health,
-    now_ms: u64,
-    stale: bool,
-) -> Result<Done, QueryError> {
-    let nodes = members.iter().map(|member| NodeHealth {
-        name: &member.node.name,
-        address: &member.node.address,
-        leader: member.node.leader,
-        voter: member.is_voter,
-        online: member.is_reached,
+/// Returns the URL of a backup. The user's `power` is checked first, because the other checks read the disk, and their
+/// errors are for administrators only.
+async fn backup_url<C: Cluster>(backend: &Backend<C>, who: Identity, power: Power) -> Result<String, Rejection> {
+    let now_ms = backend.cluster.now_ms();
+    let rejection = backend.read(who, move |reader, stale| {
+        Ok(match reader.admin_refusal(who.user, who.device, power, now_ms)? {
+            Some(refusal) => Some(rejection_of(&refusal, stale)),
+            None => stale.then(|| Rejection::unconfirmed("you may download a backup")),
+        })
     });
-    let guessing = Vec::from_iter(reader.guessing_networks(now_ms)?.iter().map(guessing_warning));
-    Ok(requester.reply(Reply::Health(reply::Health {
-        nodes: nodes.collect(),
-        problems: warnings.iter().chain(&guessing).map(String::as_str).collect(),
-        stale,
-        open_reports: reader.report_count(requester.who.user)?,
-        paused: reader.has_paused_logins(now_ms)?,
-    })))
+    if let Some(rejection) = rejection.await?.value {
+        return Err(rejection);
+    }
+    backend.cluster.backup_url(who.device).await.map_err(|refusal| {
+        let code = match refusal {
+            DownloadRefusal::NeedsUpgrade => Code::NotYet,
+            DownloadRefusal::Off | DownloadRefusal::Busy | DownloadRefusal::Backup(_) => Code::NotAllowed,
+        };
+        Rejection::new(code, causes(&refusal))
+    })
 }
 
 /// Converts the refusal of an administrator's read. After a `stale` read, the promotion may be missing here.

@@ -21,7 +21,7 @@ use super::sign_in::SignInJob;
 #[derive(Debug)]
 pub(super) enum Plan<'r> {
     /// Reply with the greeting, which holds limits, names and nodes.
-    Welcome { frame_max: u64, all: bool, lean: bool, rooms: bool, admin: bool, revisions: bool },
+    Welcome { frame_max: u64, all: bool, lean: bool, rooms: bool, admin: bool, revisions: bool, time_ms: u64 },
     /// Reply that the request is done, without further work.
     Done,
     /// Propose a write under the device's own sequence number.
@@ -90,8 +90,8 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool) -> Result<Plan<'r
     let sign_in = |job| Ok(Plan::Job(V2Job::SignIn(job)));
     let file = |job| Ok(Plan::Job(V2Job::File(job)));
     match request {
-        &Request::Hello(request::Hello { frame_max, all, lean, rooms, admin, revisions, .. }) => {
-            Ok(Plan::Welcome { frame_max, all, lean, rooms, admin, revisions })
+        &Request::Hello(request::Hello { frame_max, all, lean, rooms, admin, revisions, time_ms, .. }) => {
+            Ok(Plan::Welcome { frame_max, all, lean, rooms, admin, revisions, time_ms })
         }
         Request::Ping(_) => Ok(Plan::Done),
         Request::Signup(signup) => enter(Authenticate::SignUp {
@@ -182,7 +182,8 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool) -> Result<Plan<'r
         Request::Invitations(page) => admin(AdminJob::Invitations { skip: page.skip }),
         Request::Reports(page) => admin(AdminJob::Reports(page.clone())),
         Request::Audit(page) => admin(AdminJob::Audit(page.clone())),
-        Request::Health(_) => admin(AdminJob::Health),
+        Request::Health(health) => admin(AdminJob::Health { examine: health.examine }),
+        Request::Backup(_) => admin(AdminJob::Backup),
         Request::Upload(blob) => file(FileJob::upload(blob)?),
         Request::Discard(discard) => file(FileJob::Discard(DiscardFile { key: discard.key })),
         Request::Fetch(fetch) => file(FileJob::Fetch(fetch.file)),

@@ -145,7 +145,9 @@ fn halve_list(message: &mut FromNode<'_>) -> bool {
             is_halved
         }
         reply!(Reply::Lost(lost)) => halve(&mut lost.webhooks, 0, &mut false),
-        reply!(Reply::Health(health)) => halve(&mut health.problems, 1, &mut false),
+        reply!(Reply::Health(health)) => {
+            halve(&mut health.findings, 0, &mut false) || halve(&mut health.problems, 1, &mut false)
+        }
         reply!(Reply::Users(page)) => halve(&mut page.people, 1, &mut false),
         reply!(Reply::Welcome(Welcome { nodes, url, .. })) => {
             !std::mem::take(url).is_empty() || halve(nodes, 0, &mut false)
@@ -278,7 +280,7 @@ fn cut<'a>(message: &FromNode<'a>, bytes_max: usize) -> FromNode<'a> {
 #[cfg(test)]
 mod tests {
     use wire::limits::{FRAME_BYTES_MIN, TOPIC_BYTES_MAX};
-    use wire::v2::admin::{AccountInfo, AuditEntry, Invitation, NodeHealth, Report};
+    use wire::v2::admin::{AccountInfo, AuditEntry, Finding, Invitation, NodeHealth, Report};
     use wire::v2::file::Attachment;
     use wire::v2::item::{Member, Node, Reaction, Record};
     use wire::v2::reply::{Accounts, Audit, Changes, Found, Health, Invitations, Reports, Revisions};
@@ -413,7 +415,19 @@ mod tests {
         };
         let entry =
             AuditEntry { id: big, time_ms, act: 23, by, person: by, conversation: big, name, key: 5, value: big };
-        let node = NodeHealth { name, address: name, leader: true, voter: true, online: true };
+        let node = NodeHealth {
+            name,
+            address: name,
+            leader: true,
+            voter: true,
+            online: true,
+            release: "10.10.10",
+            size: big,
+            free: big,
+            backup: 4,
+            backup_ms: time_ms,
+            examining: true,
+        };
         let replies = [
             Reply::Changes(Changes { records, ..first.clone() }),
             Reply::Changes(Changes { conversations: vec![summary.clone()], ..first.clone() }),
@@ -440,6 +454,9 @@ mod tests {
                 stale,
                 open_reports: big,
                 paused: true,
+                time_ms,
+                findings: vec![Finding { node: name, label: name, severity: 3, text }; 99],
+                download: true,
             }),
             Reply::Welcome(Welcome {
                 nodes: vec![Node { name, address: name, leader: true }; 9],

@@ -13,6 +13,7 @@
 //! * [`retries`]: retried messages while the disk or quota is full.
 //! * [`presence`]: who is online, over all nodes; never stored.
 //! * [`job`], [`accounts`], [`queries`], [`admin`], [`files`]: requests that run as tasks of their own.
+//! * [`health`]: the state of the servers, for administrators.
 //! * [`render`], [`answer`]: convert rows and outcomes to messages.
 //! * [`form`]: encodes messages within the client's maximum frame size.
 //! * [`rejection`]: error codes and texts for failed requests.
@@ -30,6 +31,7 @@ mod fan_out;
 mod feed;
 mod files;
 mod form;
+pub(crate) mod health;
 mod job;
 mod presence;
 mod push_subscription;

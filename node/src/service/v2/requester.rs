@@ -15,6 +15,7 @@ use super::form::Form;
 use super::rejection::Rejection;
 use super::{answer, render};
 use crate::connection::bridge::ConnId;
+use crate::service::client_clocks::ClientClock;
 
 /// Identity of a session without a login.
 pub(super) const ANONYMOUS: Identity = Identity { user: 0, device: 0, read_only: true };
@@ -28,6 +29,8 @@ pub(super) struct Requester {
     pub(super) has_rooms: bool,
     /// Whether the client has asked for edits and reactions.
     pub(super) has_revisions: bool,
+    /// The client's clock, if its hello had the time.
+    pub(super) clock: Option<ClientClock>,
     /// Id of the request; `None` for work of the session itself, which has no reply.
     pub(super) id: Option<u64>,
     /// Account and device that are logged in, or [`ANONYMOUS`].

@@ -12,6 +12,7 @@ use super::receipts::ReceiptBatch;
 use super::rejection::Rejection;
 use super::requester::{ANONYMOUS, Requester};
 use crate::connection::bridge::Outgoing;
+use crate::service::client_clocks::ClientClock;
 use crate::service::work::Client;
 
 /// State of one connection or gRPC call.
@@ -30,6 +31,8 @@ pub(in crate::service) struct V2Session {
     pub(super) has_rooms: bool,
     /// Whether the hello has asked for edits and reactions.
     pub(super) has_revisions: bool,
+    /// The client's clock, if its hello had the time.
+    pub(super) clock: Option<ClientClock>,
     /// Device whose key has opened this serial link; `None` on other connections.
     pub(super) serial_device: Option<u64>,
     /// Protocol state, which decides which requests are permitted now.
@@ -72,6 +75,7 @@ impl V2Session {
             is_lean: false,
             has_rooms: false,
             has_revisions: false,
+            clock: None,
             serial_device: None,
             client,
             secure,
@@ -116,6 +120,7 @@ impl V2Session {
             form: self.form,
             has_rooms: self.has_rooms,
             has_revisions: self.has_revisions,
+            clock: self.clock,
             id,
             who: self.who().unwrap_or(ANONYMOUS),
         }

@@ -34,6 +34,7 @@ use super::retries::UsedNumbers;
 use super::session::V2Session;
 use crate::connection::bridge::{ConnId, Outgoing};
 use crate::service::backend::{Cluster, NodeAddress, NodeNames};
+use crate::service::client_clocks::ClientClock;
 use crate::service::stall::StallDetector;
 use crate::service::work::Work;
 
@@ -101,7 +102,8 @@ impl<C: Cluster> V2<C> {
 
     pub(super) fn execute(&mut self, session: &mut V2Session, id: u64, plan: Plan<'_>) {
         match plan {
-            Plan::Welcome { frame_max, all, lean, rooms, admin, revisions } => {
+            Plan::Welcome { frame_max, all, lean, rooms, admin, revisions, time_ms } => {
+                session.clock = ClientClock::new(time_ms, self.work.now());
                 session.form.frame_max = usize::try_from(frame_max).ok().filter(|max| *max > 0);
                 session.takes_all = all;
                 session.is_lean = lean;
@@ -346,6 +348,9 @@ impl<C: Cluster> V2<C> {
         session.entered = Some(who.user);
         self.by_user.entry(who.user).or_default().push(session.client.conn);
         self.audience.enter(who.user);
+        if let Some(clock) = session.clock {
+            self.work.backend.client_clocks.note(who.user, clock);
+        }
         self.presence.came(who.user, self.work.now());
     }
 

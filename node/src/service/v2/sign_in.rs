@@ -19,7 +19,7 @@ use sign_in::ldap::Key;
 use sign_in::oidc::{Prompt, Provider};
 use sign_in::totp::{Secret, recovery_digest};
 use wire::limits::LOGIN_LINK_VALID_MS;
-use wire::replication::command::Outcome;
+use wire::replication::command::{AdminRefusal, Outcome};
 use wire::replication::op::Auth;
 use wire::v2::request::{Method, OwnedSignIn};
 use wire::v2::{Code, Reply, reply};
@@ -78,7 +78,10 @@ pub(super) async fn run<C: Cluster>(
 ) -> Result<Done, Rejection> {
     match job {
         SignInJob::SignIn { request, secure } => {
-            let authenticated = sign_in(backend, &request, secure).await?;
+            let authenticated = match sign_in(backend, &request, secure).await {
+                Err(rejection) if is_wrong_code(&rejection) => return Err(blame_clocks(backend, rejection, requester)),
+                result => result?,
+            };
             open_session(backend, authenticated, false, requester).await
         }
         SignInJob::ProviderChallenge { redirect_uri, prompt } => {
@@ -361,30 +364,24 @@ async fn check_second_factor<C: Cluster>(
         };
     }
 
-    let now_s = backend.cluster.now_ms() / 1000;
-    let Some(factor) = factor else { return enrol(backend, user, request, now_s).await };
+    let Some(factor) = factor else { return enrol(backend, user, request).await };
     // A device may replace an existing second factor only shortly after it has asked, with a valid code, to remove it.
-    if wants_to_enrol && factor.is_released_to(request.device, now_s * 1000) {
-        return enrol(backend, user, request, now_s).await;
+    if wants_to_enrol && factor.is_released_to(request.device, backend.cluster.now_ms()) {
+        return enrol(backend, user, request).await;
     }
 
-    let otp = check_code(backend, &request.otp, &factor, user, now_s).await?;
+    let otp = check_code(backend, &request.otp, &factor, user).await?;
     Ok(if request.remove { Proof::Remove(otp) } else { Proof::Otp(otp) })
 }
 
 /// Builds a new second factor from the TOTP secret in `request`. The request's one-time code must match the secret, which
 /// shows that the user's authenticator app is set up.
-async fn enrol<C: Cluster>(
-    backend: &Backend<C>,
-    user: u64,
-    request: &OwnedSignIn,
-    now_s: u64,
-) -> Result<Proof, Rejection> {
+async fn enrol<C: Cluster>(backend: &Backend<C>, user: u64, request: &OwnedSignIn) -> Result<Proof, Rejection> {
     let Some(secret) = Secret::from_base32(&request.secret) else {
         return Err(Rejection::new(Code::Malformed, "the secret must be 20 bytes in base32"));
     };
-    let Some(step) = secret.step_of(&request.otp, now_s) else {
-        return Err(Rejection::new(Code::OtpNeeded, "this code is wrong: check it, and the clock of your phone"));
+    let Some(step) = step_of(backend, secret, &request.otp) else {
+        return Err(wrong_first_code());
     };
 
     let nonce = backend.entropy.bytes().map_err(no_randomness)?;
@@ -401,7 +398,6 @@ async fn check_code<C: Cluster>(
     typed: &str,
     factor: &SecondFactor,
     user: u64,
-    now_s: u64,
 ) -> Result<Otp, Rejection> {
     // A wrong code of either kind is still proposed, so that the state machine counts it and tells the owner.
     if let Some(digest) = recovery_digest(typed) {
@@ -414,7 +410,17 @@ async fn check_code<C: Cluster>(
             "the servers were restored, and only recovery codes work. Then turn two-factor authentication off and on",
         ));
     };
-    Ok(Otp::Step(secret.step_of(typed, now_s).unwrap_or(0)))
+    Ok(Otp::Step(step_of(backend, secret, typed).unwrap_or(0)))
+}
+
+/// The time step that a typed code matches. After a jump of the clocks either date may be the right one, and the
+/// administrator who has to decide that must be able to log in.
+fn step_of<C: Cluster>(backend: &Backend<C>, secret: Secret, typed: &str) -> Option<u64> {
+    let at = |time_ms: u64| secret.step_of(typed, time_ms / 1000);
+    match backend.cluster.jump() {
+        Some(jump) => at(jump.clock_ms).or_else(|| at(jump.expected_ms)),
+        None => at(backend.cluster.now_ms()),
+    }
 }
 
 /// Returns the cluster's key for encrypting TOTP secrets. A new key is generated on first use, and also if the stored key
@@ -438,6 +444,25 @@ fn new_code<C: Cluster>(backend: &Backend<C>) -> Result<String, Rejection> {
 /// The refusal of a login that needs an unreadable cluster record. Operators find the details in `node status`.
 fn unreadable(_: UnreadableRecord) -> Rejection {
     Rejection::new(Code::SourceFailed, "this way to log in is not working: tell whoever runs the chat")
+}
+
+fn wrong_first_code() -> Rejection {
+    Rejection::new(Code::OtpNeeded, "this code is wrong: check it, and the clock of your phone")
+}
+
+fn is_wrong_code(rejection: &Rejection) -> bool {
+    *rejection == wrong_first_code() || *rejection == Rejection::from(&AdminRefusal::WrongOtp)
+}
+
+/// Replaces the refusal of a one-time code with the likelier cause, if the client's clock and the servers' differ.
+fn blame_clocks<C: Cluster>(backend: &Backend<C>, rejection: Rejection, requester: Requester) -> Rejection {
+    let skew = requester.clock.and_then(|clock| clock.skew(backend.cluster.now_ms(), backend.clock.monotonic()));
+    let Some(skew) = skew else { return rejection };
+    let text = format!(
+        "this code was not accepted, probably because the servers' clock is {skew} this device's. If this device shows \
+         the right time, tell an administrator. Recovery codes still work"
+    );
+    Rejection::new(Code::OtpNeeded, text)
 }
 
 fn wrong_credentials() -> Rejection {

@@ -22,6 +22,7 @@ use chat_state::state::{
     Change, Conversation, Device, JoinCode, KeptRun, KnownCa, Lookup, MemberReceipts, MessageLocation, NextIds, Person,
     Position, Rows, Token, User,
 };
+use chat_state::time::{Cutoff, VerifiedDate};
 use rusqlite::{Connection, params};
 use wire::v2::admin::Setting;
 
@@ -89,7 +90,7 @@ impl RowCache {
 pub(crate) struct Tx<'c> {
     connection: &'c Connection,
     pub(crate) progress: Progress,
-    /// Whether the roster has changed: a removed node, a node key, a CA, or a cluster record.
+    /// Whether the roster has changed: anything in it but the members.
     pub(crate) roster_changed: bool,
     /// Whether a text was deleted.
     pub(crate) deleted: bool,
@@ -483,8 +484,12 @@ impl Rows for Tx<'_> {
         self.messages()?.find_one(query, [room, number].map(sql), |row| rows::postcard_at(row, 0))
     }
 
-    fn expired_upto(&self, conversation: u64, before_ms: u64, count_max: u32) -> rusqlite::Result<Option<u64>> {
-        expiry::expired_upto(self.messages()?, conversation, before_ms, count_max)
+    fn expired_upto(&self, conversation: u64, cutoff: Cutoff, count_max: u32) -> rusqlite::Result<Option<u64>> {
+        expiry::expired_upto(self.messages()?, conversation, cutoff, count_max)
+    }
+
+    fn verified_date(&self) -> rusqlite::Result<Option<VerifiedDate>> {
+        roster::verified_date(self.connection)
     }
 
     fn imported(&self, key: ImportKey) -> rusqlite::Result<Option<u64>> {
@@ -698,6 +703,9 @@ impl Rows for Tx<'_> {
             Change::NumbersSkipped { gap_id, after, next } => self.skip_numbers(gap_id, after, next)?,
             Change::CaSet { certificate, stage } => self.set_ca(certificate, stage)?,
             Change::ClusterRecordSet { id, revision, value } => self.set_cluster_record(id, revision, value)?,
+            Change::DateSet(date) => self.set_date(date)?,
+            Change::CredentialsRedated { after_ms, time_ms } => self.redate_credentials(after_ms, time_ms)?,
+            Change::BackupRequested => self.count_backup_request()?,
             Change::JoinCodesCleared => db.write("DELETE FROM join_codes", [])?,
             Change::OrphanKeysDropped => {
                 roster::drop_orphan_keys(db, &self.progress.membership)?;

@@ -3,13 +3,14 @@
 //! None of them checks who asks. The caller does, with [`StateReader::admin_refusal`].
 
 use chat_state::admin::{Invitation, Report, ReportContext};
-use chat_state::features::blocks::{self, Contact, Verdict};
+use chat_state::features::blocks::{self, Contact, Decision};
 use chat_state::features::powers::{self, Power};
 use chat_state::state::Lookup;
 use data_encoding::HEXLOWER;
 use wire::limits::{PEOPLE_COUNTED_MAX, REPLY_CONTENT_BYTES_MAX};
 use wire::names::Pattern;
 use wire::replication::command::AdminRefusal;
+use wire::v2::admin::AdminAct;
 
 use super::people::{Person, Search};
 use super::sign_in::LoginStatus;
@@ -105,6 +106,15 @@ pub struct ListedAuditRow {
 /// A part of a list, and whether the list goes on after it.
 pub type Page<T> = (Vec<T>, bool);
 
+/// A member whose place a node without data has taken.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ReplacedServer {
+    /// Name of the member.
+    pub name: String,
+    /// Time of the replacement in milliseconds since 1970.
+    pub time_ms: u64,
+}
+
 impl StateReader {
     /// Whether `user` is an administrator whose account is neither deleted nor suspended.
     pub fn is_admin(&self, user: u64) -> Result<bool, QueryError> {
@@ -137,7 +147,7 @@ impl StateReader {
 
     /// Whether no block keeps a contact from the account `sender` from reaching the user `recipient`.
     pub fn may_reach(&self, sender: u64, recipient: u64, contact: Contact) -> Result<bool, QueryError> {
-        Ok(blocks::decide(self, sender, recipient, contact)? == Verdict::Allowed)
+        Ok(blocks::decide(self, sender, recipient, contact)? == Decision::Allowed)
     }
 
     /// The live account with this id, as of `now_ms` in milliseconds since 1970.
@@ -305,6 +315,16 @@ impl StateReader {
             });
         }
         Ok(page(listed, count))
+    }
+
+    /// The servers that were replaced within `period_ms` of `now_ms`, by the audit log, the newest first. Each is listed once.
+    pub fn replaced_servers(&self, now_ms: u64, period_ms: u64) -> Result<Vec<ReplacedServer>, QueryError> {
+        let query = "SELECT room_name, max(time_ms) FROM audit INDEXED BY audit_replacements
+                     WHERE act = 44 AND time_ms BETWEEN ?1 AND ?2 GROUP BY room_name ORDER BY 2 DESC";
+        const _: () = assert!(AdminAct::ReplaceServer.number() == 44, "a partial index needs the literal");
+        let server = |row: &rusqlite::Row<'_>| Ok(ReplacedServer { name: row.get(0)?, time_ms: u64_at(row, 1)? });
+        let range = [now_ms.saturating_sub(period_ms), now_ms.saturating_add(period_ms)];
+        Ok(self.find_all(query, range.map(capped), server)?)
     }
 
     /// Number of messages from before `before_ms` in one conversation, or in all if `conversation` is 0. Notices and

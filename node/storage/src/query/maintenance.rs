@@ -1,6 +1,7 @@
 //! The scans of the background tasks: what has expired, and what deleted rooms and accounts have left behind.
 
 use chat_state::features::retention::expired_before_ms;
+use chat_state::time::Cutoff;
 use wire::v2::admin::AdminAct;
 
 use super::{QueryError, StateReader};
@@ -28,19 +29,36 @@ impl StateReader {
         )?;
         let mut found = Vec::new();
         for &(id, days) in &candidates {
-            if expiry::expired_upto(&self.connection, id, expired_before_ms(now_ms, cluster_days, days), 1)?.is_some() {
+            if expiry::expired_upto(&self.connection, id, Cutoff::at(now_ms, cluster_days, days), 1)?.is_some() {
                 found.push(id);
             }
         }
         Ok(Scan { found, next: candidates.last().map(|&(id, _)| id) })
     }
 
-    /// Id of the newest row of the audit log, and whether a row above id `after` is a change of the policy.
-    pub fn policy_changed_after(&self, after: u64) -> Result<(u64, bool), QueryError> {
-        let query = "SELECT ifnull(max(id), ?1), ifnull(max(act = ?2), 0) FROM audit WHERE id > ?1";
-        let found = self.find_one(query, [after, AdminAct::SetPolicy.number()].map(sql), |row| {
-            Ok((u64_at(row, 0)?, row.get(1)?))
+    /// Number of messages that are older at `now_ms` than the period of the cluster or of their room. Notices do not
+    /// count. No index has the time, so this reads every message.
+    pub fn count_expired(&self, now_ms: u64, cluster_days: u64) -> Result<u64, QueryError> {
+        let before_ms = |room_days| expired_before_ms(now_ms, cluster_days, room_days);
+        let mut count = self.count_older(0, before_ms(0))?;
+        let rooms = self.find_all("SELECT id, days FROM rooms WHERE days > 0 AND state <> 2", [], |row| {
+            Ok((u64_at(row, 0)?, u64_at(row, 1)?))
         })?;
+        for (room, days) in rooms {
+            count += self.count_older(room, before_ms(days))?.saturating_sub(self.count_older(room, before_ms(0))?);
+        }
+        Ok(count)
+    }
+
+    /// Id of the newest row of the audit log, and whether a row above id `after` is a change of the policy or a
+    /// confirmation of the date, after which more may expire.
+    pub fn policy_changed_after(&self, after: u64) -> Result<(u64, bool), QueryError> {
+        let query = "SELECT ifnull(max(id), ?1), ifnull(max(act IN (?2, ?3)), 0) FROM audit WHERE id > ?1";
+        let found = self.find_one(
+            query,
+            [after, AdminAct::SetPolicy.number(), AdminAct::ConfirmDate.number()].map(sql),
+            |row| Ok((u64_at(row, 0)?, row.get(1)?)),
+        )?;
         Ok(found.unwrap_or((after, false)))
     }
 

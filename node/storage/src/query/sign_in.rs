@@ -119,7 +119,7 @@ impl StateReader {
         }
         let query = "SELECT count(*) FROM known_networks WHERE identity = ?1 AND network = ?2";
         let is_known = self.count(query, (identity.encode(), network))? > 0;
-        Ok(if is_known { Familiarity::Network } else { Familiarity::Stranger })
+        Ok(if is_known { Familiarity::Network } else { Familiarity::Unknown })
     }
 
     /// Whether the logins for any name are paused at `now_ms`.

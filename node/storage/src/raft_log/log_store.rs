@@ -234,6 +234,9 @@ impl LogStore {
         let tables = "SELECT count(*), count(*) FILTER (WHERE name IN ('entry', 'value')) FROM sqlite_schema";
         let (tables, ours): (u32, u32) =
             writer.query_row(tables, [], |row| Ok((row.get(0)?, row.get(1)?))).map_err(sqlite)?;
+        if tables == 1 && ours == 1 {
+            return Err(Damage::new(path, "one of its two tables is missing").into());
+        }
         if tables != 0 && ours < 2 {
             return Err(OpenError::Foreign { path: path.to_owned() });
         }

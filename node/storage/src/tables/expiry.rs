@@ -1,5 +1,6 @@
 //! Removal of the oldest rows of `messages`, for retention and for deleted rooms.
 
+use chat_state::time::Cutoff;
 use rusqlite::{Connection, params};
 
 use super::rows::{Prepared as _, capped, sql, u64_at};
@@ -8,29 +9,40 @@ use super::usage::{CHARGE, charge_at};
 /// See [`chat_state::state::Rows::expired_upto`].
 ///
 /// Times need not rise with numbers, after an import or a clock that was set back. The first younger message ends the
-/// range, so a floor never hides a message that has not expired.
+/// range, so a floor never hides a message that has not expired. A message from the future does not end it.
 pub(crate) fn expired_upto(
     connection: &Connection,
     conversation: u64,
-    before_ms: u64,
+    Cutoff { before_ms, future_ms }: Cutoff,
     count_max: u32,
 ) -> rusqlite::Result<Option<u64>> {
     let mut oldest_first = connection.prepare_cached(
         "SELECT number, time_ms FROM messages WHERE conversation = ?1 AND deleted = 0 ORDER BY number",
     )?;
     let mut rows = oldest_first.query([sql(conversation)])?;
-    let mut last_expired = None;
-    let mut first_kept = u64::MAX;
-    let mut count = 0;
-    while let Some(row) = rows.next()? {
-        let number = u64_at(row, 0)?;
-        if count == count_max || u64_at(row, 1)? >= before_ms {
-            first_kept = number;
+    let count_max_rows = count_max as usize;
+    // The numbers of the first rows: as many as fit into a batch, and the one after them.
+    let mut numbers = Vec::new();
+    // Of the `scanned` rows, the first `expired` end with an expired message, and the rest are from the future.
+    let mut scanned = 0;
+    let mut expired = 0;
+    while expired <= count_max_rows
+        && let Some(row) = rows.next()?
+    {
+        if scanned <= count_max_rows {
+            numbers.push(u64_at(row, 0)?);
+        }
+        scanned += 1;
+        let time_ms = u64_at(row, 1)?;
+        if time_ms < before_ms {
+            expired = scanned;
+        } else if time_ms <= future_ms {
             break;
         }
-        last_expired = Some(number);
-        count += 1;
     }
+    let (batch, kept) = numbers.split_at(expired.min(count_max_rows));
+    let last_expired = batch.last().copied();
+    let first_kept = kept.first().copied().unwrap_or(u64::MAX);
     let tombstones = connection.find_all(
         "SELECT number FROM messages WHERE conversation = ?1 AND deleted = 1 AND number < ?2 AND time_ms < ?3
          ORDER BY changed LIMIT ?4",

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chat_state::state::{KnownCa, RemovedNode};
+use chat_state::time::VerifiedDate;
 use rusqlite::{Connection, Row, params};
 use wire::replication::command::CaStage;
 use wire::replication::entry::Membership;
@@ -31,6 +32,10 @@ pub struct Roster {
     pub cluster_records: BTreeMap<u8, (u64, Vec<u8>)>,
     /// Highest cluster version of any applied entry. The cluster version never drops below it.
     pub cluster_version: u16,
+    /// The latest checkpoint of the cluster's time; `None` before the first.
+    pub date: Option<VerifiedDate>,
+    /// Number of backups that administrators have asked for. A node makes one when this number rises.
+    pub backup_requests: u64,
 }
 
 impl Roster {
@@ -53,6 +58,8 @@ impl Roster {
             known_cas: known_cas(connection)?,
             cluster_records: cluster_records(connection)?,
             cluster_version,
+            date: verified_date(connection)?,
+            backup_requests: connection.count("SELECT ifnull(max(count), 0) FROM backup_requests", [])?,
         })
     }
 
@@ -78,6 +85,13 @@ pub(crate) fn known_cas(connection: &Connection) -> rusqlite::Result<Vec<KnownCa
             other => return Err(rusqlite::Error::IntegralValueOutOfRange(1, other)),
         };
         Ok(KnownCa { certificate: row.get(0)?, stage })
+    })
+}
+
+/// Reads [`Roster::date`].
+pub(crate) fn verified_date(connection: &Connection) -> rusqlite::Result<Option<VerifiedDate>> {
+    connection.find_one("SELECT time_ms, has_jumped FROM verified_date", [], |row| {
+        Ok(VerifiedDate { time_ms: rows::u64_at(row, 0)?, has_jumped: row.get(1)? })
     })
 }
 

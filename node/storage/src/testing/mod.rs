@@ -158,6 +158,11 @@ impl Machine {
         self.ahead_ms += (ms + 1).saturating_sub(self.time_ms());
     }
 
+    /// Moves the clock back to `ms`, or as near to it as the entries so far allow.
+    pub fn set_back_to(&mut self, ms: u64) {
+        self.ahead_ms = self.ahead_ms.saturating_sub(self.time_ms().saturating_sub(ms));
+    }
+
     /// Applies one entry.
     pub fn payload(&mut self, payload: Payload<'_>) -> Result<AppliedEntry, ApplyError> {
         let entry = Entry { log_id: log_id(self.next_index), payload };
@@ -191,8 +196,9 @@ impl Machine {
     /// Applies a write from the device of `user` as a v2 client makes it: with the next sequence number if it is an
     /// idempotent write.
     pub fn write(&mut self, user: u64, op: EncodedOp) -> Outcome {
-        // The request `administer` has two ops.
-        let tag = if op.raw().tag == tag_of("restore_access") { tag_of("administer") } else { op.raw().tag };
+        // The request `administer` has several ops.
+        let is_administer = ["restore_access", "confirm_date", "request_backup"].map(tag_of).contains(&op.raw().tag);
+        let tag = if is_administer { tag_of("administer") } else { op.raw().tag };
         let row = REQUESTS.iter().find(|row| row.log == Some(tag));
         if row.is_none_or(|row| row.rule.effect != Effect::IdempotentWrite) {
             return self.apply(as_device(user, op));

@@ -72,12 +72,14 @@ messages! {
 
     /// Content of [`Request::Administer`].
     Administer {
-        /// The [`AdminAct`](crate::v2::admin::AdminAct) to perform, as its number: 1 to 8, 32 or 38.
+        /// The [`AdminAct`](crate::v2::admin::AdminAct) to perform, as its number: 1 to 8, 32, 38, 41 or 42.
         act: u64,
         /// Id of the affected account, if `act` applies to an account.
         user: u64,
         /// Id of the affected report, if `act` applies to a report.
         report: u64,
+        /// The time that is confirmed, from [`Health::time_ms`](crate::v2::reply::Health::time_ms), if `act` confirms the date.
+        time_ms: u64,
         /// The device's sequence number for this write, which makes a retry idempotent.
         seq: u64,
     }

@@ -31,8 +31,8 @@ fn answer(engine: &mut Engine, re: u64, reply: Reply<'_>) {
     engine.received(&mut bytes, Now::default());
 }
 
-/// Returns an engine whose `resume` is in flight, and the id of that request.
-fn resuming() -> (Engine, u64) {
+/// Returns an engine that has just connected, and has yet to send its `hello`.
+fn connected() -> Engine {
     let addresses = "localhost".parse::<crate::link::Link>().unwrap().addresses;
     let options = Options {
         codec: CODEC,
@@ -45,11 +45,27 @@ fn resuming() -> (Engine, u64) {
     let identity = Identity { cluster: "c".into(), device: 1, token: Some(Token([1; 24])), ..Identity::default() };
     let mut engine = Engine::new(options, identity, &[], Model::default(), Now::default());
     engine.connected(false, None, Now::default());
+    engine
+}
+
+/// Returns an engine whose `resume` is in flight, and the id of that request.
+fn resuming() -> (Engine, u64) {
+    let mut engine = connected();
     let (hello, _) = request_of(&mut engine);
     answer(&mut engine, hello, Reply::Welcome(Welcome { samira: 2, cluster: "c", ..Welcome::default() }));
     let (resume, name) = request_of(&mut engine);
     assert_eq!(name, "resume");
     (engine, resume)
+}
+
+#[test]
+fn hello_has_the_time_of_the_device() {
+    let mut engine = connected();
+    let now = Now { unix_ms: 1_800_000_000_000, ..Now::default() };
+    engine.poll_batch(now);
+    let mut bytes = engine.persisted(now).bytes.split_off(PREFACE.len());
+    let FromClient { request, .. } = CODEC.decode_v2(frame::body(CODEC, &mut bytes)).unwrap();
+    assert!(matches!(request, Some(Request::Hello(hello)) if hello.time_ms == now.unix_ms));
 }
 
 #[test]

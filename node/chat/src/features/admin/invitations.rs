@@ -29,6 +29,7 @@ use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::room::{Room, RoomState};
 use crate::rule::{Context, Rejection, RuleResult, change_number, live, name_is_bounded, refuse, require};
 use crate::state::{Change, Lookup, Revocation, Rows, State};
+use crate::time::JUMP_MS_MIN;
 
 /// Digest under which the invitation or reset link with this code is stored.
 pub fn code_digest(code: &str) -> [u8; 32] {
@@ -128,7 +129,9 @@ impl Op for Invite {
             state.write(&Change::InvitationsDropped(InvitationFilter::ResetOf(user)))?;
             audit::record(state, at, AdminAct::CreateResetLink, Subject::user(user))?;
         }
-        state.write(&Change::InvitationsDropped(InvitationFilter::Expired(at.time_ms)))?;
+        // A link that only seems expired because the clocks have jumped is kept, and works again when they return.
+        let plausible_ms = state.verified_date()?.map_or(u64::MAX, |date| date.time_ms + JUMP_MS_MIN);
+        state.write(&Change::InvitationsDropped(InvitationFilter::Expired(at.time_ms.min(plausible_ms))))?;
         let invitation =
             &Invitation { user, uses, rooms: self.rooms.clone(), label: self.label.clone(), ..one_use(at, valid_ms) };
         state.write(&Change::InvitationSet { digest, invitation })?;

@@ -6,6 +6,7 @@
 //! * [`invitations`]: invitations, password reset links, and the link that creates the first administrator.
 //! * [`policy`]: the settings of the cluster.
 //! * [`reports`]: copies of messages for the administrators.
+//! * [`servers`]: backups on request, their download, and the record of a replaced server.
 //!
 //! Invariants: every write of an administrator or operator that changes something adds a row to the audit log. No
 //! administrator can take over, suspend or remove another one. An invitation is void once its maker has lost the role.
@@ -18,6 +19,7 @@ pub mod names;
 pub mod policy;
 pub mod reports;
 mod request;
+pub mod servers;
 
 pub use access::RestoreAccess;
 pub use accounts::Administer;
@@ -26,3 +28,4 @@ pub use invitations::{AcceptInvitation, Invite, ResetPassword, SetUp};
 pub use names::Rename;
 pub use policy::SetPolicy;
 pub use reports::SubmitReport;
+pub use servers::{DownloadBackup, RecordReplacement, RequestBackup};

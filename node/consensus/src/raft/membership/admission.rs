@@ -45,11 +45,8 @@ impl MemberAdmission {
             return Err(JoinRefusal::Removed);
         }
         let mut replaced = Vec::new();
-        for (member, _) in self.leadership.members() {
+        for member in self.predecessors(request, former) {
             let is_former = former == Some(member.id);
-            if !is_former && !takes_place_of(joiner, request.named, &member) {
-                continue;
-            }
             match check_liveness(&self.leadership, &member, is_former).await {
                 Liveness::Gone => replaced.push(member),
                 // The joining node was admitted at an earlier attempt, when the place was free.
@@ -67,6 +64,23 @@ impl MemberAdmission {
             self.probe_joiner(request).await?;
         }
         Ok(replaced)
+    }
+
+    /// The members whose place a joining node would take. `former` is the one that it has proven to be.
+    fn predecessors(&self, request: &JoinRequest, former: Option<u64>) -> Vec<Member> {
+        let is_predecessor =
+            |member: &Member| former == Some(member.id) || takes_place_of(&request.member, request.named, member);
+        let mut found: Vec<Member> =
+            self.leadership.members().into_iter().map(|(member, _)| member).filter(is_predecessor).collect();
+
+        // Machines that were installed from one image share their name. If only one of them is missing, that one is meant.
+        let matches_by_name_only =
+            |member: &Member| former != Some(member.id) && member.address != request.member.address;
+        let is_missing = |member: &Member| !self.leadership.reaches(member.id);
+        if found.iter().all(matches_by_name_only) && found.iter().filter(|member| is_missing(member)).count() == 1 {
+            found.retain(is_missing);
+        }
+        found
     }
 
     /// Explains to a joining node why this cluster cannot decide anything.

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use chat_state::time::JUMP_MS_MIN;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use node_base::env::{LogTime, WRITTEN_MS};
@@ -14,6 +15,7 @@ use node_base::limits::CALL_TIMEOUT;
 use node_base::task;
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
+use super::expected_time::{Expected, ExpectedTime};
 use crate::quic::peer::{Lane, Peer};
 use crate::raft::election::leader::Leadership;
 
@@ -58,6 +60,7 @@ impl Bounds {
 pub struct Clocks {
     leadership: Leadership,
     log_time: LogTime,
+    expected_time: ExpectedTime,
     samples: Arc<Mutex<BTreeMap<u64, Sample>>>,
 }
 
@@ -78,8 +81,8 @@ impl Sample {
 }
 
 impl Clocks {
-    pub(in crate::raft) fn new(leadership: Leadership, log_time: LogTime) -> Self {
-        Clocks { leadership, log_time, samples: Arc::default() }
+    pub(in crate::raft) fn new(leadership: Leadership, log_time: LogTime, expected_time: ExpectedTime) -> Self {
+        Clocks { leadership, log_time, expected_time, samples: Arc::default() }
     }
 
     /// The best available estimate of the time: [`Bounds::latest_ms`], or this machine's clock if no majority has
@@ -105,12 +108,39 @@ impl Clocks {
         }
     }
 
-    /// Returns the bounds of the cluster time, and whether a majority has answered since this machine's clock last
+    /// Like [`Clocks::known`], but as the clocks show it, even if they have jumped back.
+    pub(super) fn readings(&self) -> Option<Bounds> {
+        let (bounds, is_confirmed) = self.read_clocks();
+        bounds.filter(|_| is_confirmed)
+    }
+
+    /// The time that the clocks should show; `None` before the cluster's first checkpoint.
+    pub(super) fn expected(&self) -> Option<Expected> {
+        self.expected_time.now()
+    }
+
+    /// Like [`Clocks::read_clocks`], but the later bound does not follow the clocks into the past. Messages would be
+    /// backdated otherwise, and would expire as soon as the clocks are corrected.
+    fn estimate(&self) -> (Option<Bounds>, bool) {
+        let (bounds, is_confirmed) = self.read_clocks();
+        let expected_ms = self.expected().map_or(0, |expected| expected.time_ms);
+        let corrected = |bounds: Bounds| {
+            let latest_ms = self.log_time.correct(bounds.latest_ms);
+            // `correct` replaces an unset clock with the newest time in the log. If the clocks have jumped back and the
+            // result is still far off, the expected time is used.
+            let has_jumped_back = expected_ms > bounds.latest_ms.saturating_add(JUMP_MS_MIN);
+            let is_far_off = has_jumped_back && latest_ms.abs_diff(expected_ms) > JUMP_MS_MIN;
+            Bounds { latest_ms: if is_far_off { expected_ms } else { latest_ms }, ..bounds }
+        };
+        (bounds.map(corrected), is_confirmed)
+    }
+
+    /// Returns the bounds of the voters' clocks, and whether a majority has answered since this machine's clock last
     /// jumped.
     ///
     /// Samples from before a jump of the local clock do not count as confirmation. The jump may mean that the machine
     /// was suspended, and then all extrapolated samples are behind.
-    fn estimate(&self) -> (Option<Bounds>, bool) {
+    fn read_clocks(&self) -> (Option<Bounds>, bool) {
         let clock = self.leadership.clock();
         let node = self.leadership.node();
         let now = clock.monotonic();
@@ -128,7 +158,6 @@ impl Clocks {
             }
         }
         let bounds = Bounds::of(times, |nodes| self.leadership.is_majority(nodes));
-        let bounds = bounds.map(|it| Bounds { latest_ms: self.log_time.correct(it.latest_ms), ..it });
         (bounds, self.leadership.is_majority(&confirmed))
     }
 
@@ -168,6 +197,7 @@ impl Clocks {
             return;
         };
         let at = clock.monotonic();
+        peer.stats().note_probe(at - asked);
         let ours_ms = clock.unix_ms();
         // The peer read its clock at an unknown moment during the round trip, which can be long if a process stalled.
         // Of the times that its clock can show by now, the one closest to the local clock is assumed.

@@ -1,13 +1,15 @@
 //! Fork detection. `node recover` and `node restore` begin a new history without a majority of the old cluster. If that
 //! majority still runs, or a second survivor was recovered too, two clusters accept writes under one client link.
 //!
-//! No server can tell which of them the operator wants, so both keep serving and report the conflict (ADR 41). A node
-//! learns of a fork in two ways:
+//! No server can tell which of them the operator wants, so both keep serving and report the conflict (ADR 41). The
+//! smaller side stops being ready, so that a load balancer sends everybody to the other. A node learns of a fork in two
+//! ways:
 //!
 //! * A recovered or restored node refuses its link.
 //! * A probe is exchanged with a process that has a leader and has never been linked to this node. Probes go to the
 //!   addresses of former members, so a cluster that was never recovered sends none.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -66,8 +68,20 @@ impl Fork {
     }
 }
 
+/// How a server of another history has shown itself.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Sign {
+    /// It has refused this node's link, with a key that is known here.
+    Refusal,
+    /// It has exchanged a probe, with a key or a certificate of this cluster.
+    Probe,
+    /// It has answered a probe with a certificate of another CA. Clients cannot mistake it for this cluster.
+    ForeignProbe,
+}
+
 #[derive(Debug)]
 struct Sighting {
+    sign: Sign,
     address: SocketAddr,
     first: Instant,
     last: Instant,
@@ -80,15 +94,17 @@ struct Sightings(BTreeMap<u64, Sighting>);
 
 impl Sightings {
     /// Records a sighting. Returns true if this one confirms it.
-    fn record(&mut self, node: u64, address: SocketAddr, is_certain: bool, now: Instant) -> bool {
+    fn record(&mut self, node: u64, address: SocketAddr, sign: Sign, now: Instant) -> bool {
         self.0.retain(|_, sighting| now - sighting.last < EXPIRY);
         if self.0.len() >= SIGHTINGS_MAX && !self.0.contains_key(&node) {
             return false;
         }
-        let sighting = self.0.entry(node).or_insert(Sighting { address, first: now, last: now, is_confirmed: false });
+        let new = Sighting { sign, address, first: now, last: now, is_confirmed: false };
+        let sighting = self.0.entry(node).or_insert(new);
+        sighting.sign = sign;
         sighting.address = address;
         sighting.last = now;
-        let confirms = !sighting.is_confirmed && (is_certain || now - sighting.first >= CONFIRMATION);
+        let confirms = !sighting.is_confirmed && (sign == Sign::Refusal || now - sighting.first >= CONFIRMATION);
         sighting.is_confirmed |= confirms;
         confirms
     }
@@ -96,6 +112,14 @@ impl Sightings {
     fn confirmed(&self, now: Instant) -> Vec<(u64, SocketAddr)> {
         let current = self.0.iter().filter(|(_, sighting)| sighting.is_confirmed && now - sighting.last < EXPIRY);
         current.map(|(&node, sighting)| (node, sighting.address)).collect()
+    }
+
+    /// Whether the other side has more running servers than `ours`, among those that clients would accept. Of two equal
+    /// sides, the one with the lower node ids counts as larger, which both sides agree on.
+    fn is_other_side_larger(&self, ours: &BTreeSet<u64>, now: Instant) -> bool {
+        let confirmed = self.confirmed(now).into_iter().map(|(node, _)| node);
+        let theirs: BTreeSet<u64> = confirmed.filter(|node| self.0[node].sign != Sign::ForeignProbe).collect();
+        !theirs.is_empty() && (theirs.len(), Reverse(&theirs)) >= (ours.len(), Reverse(ours))
     }
 }
 
@@ -121,6 +145,13 @@ impl ForkDetector {
     pub fn forks(&self) -> Vec<Fork> {
         let confirmed = self.sightings().confirmed(self.leadership.clock().now());
         confirmed.into_iter().map(|(node, address)| self.describe(node, address)).collect()
+    }
+
+    /// Whether there is a fork, and this node is on its smaller side, which is the one to stop.
+    pub fn is_on_smaller_side(&self) -> bool {
+        let members = self.leadership.members().into_iter().map(|(member, _)| member.id);
+        let ours = members.filter(|&member| self.leadership.reaches(member)).collect();
+        self.sightings().is_other_side_larger(&ours, self.leadership.clock().now())
     }
 
     /// Waits until this node should stop, which is when a recovered or restored node has refused its link and this node
@@ -158,7 +189,7 @@ impl ForkDetector {
         loop {
             let refusal = *refusals.borrow_and_update();
             if let Some((node, address)) = refusal {
-                self.record(node, address, true);
+                self.record(node, address, Sign::Refusal);
             }
             if refusals.changed().await.is_err() {
                 return;
@@ -205,9 +236,11 @@ impl ForkDetector {
         if self.leadership.rollback_guard().knows_process(reply.node, reply.probe.incarnation) {
             return Some(reply.node);
         }
-        // The issuer of the responder's certificate is not checked, because a restore may have replaced the CA. This is
-        // safe because this node chose the address, and the only effect is a warning.
-        self.record(reply.node, reply.address, false);
+        // A restore may have replaced the CA, so any certificate counts. This is safe because this node chose the address,
+        // and the only effect of a foreign certificate is a warning.
+        let key_check = self.leadership.rollback_guard().keys().check_key(reply.node, &reply.certificate, true);
+        let sign = if key_check == KeyCheck::Known { Sign::Probe } else { Sign::ForeignProbe };
+        self.record(reply.node, reply.address, sign);
         None
     }
 
@@ -225,7 +258,7 @@ impl ForkDetector {
             if rollback_guard.knows_process(node, probe.incarnation) {
                 self.add_former(&probe.former_members);
             } else {
-                self.record(node, address, false);
+                self.record(node, address, Sign::Probe);
             }
         }
         Some(reply)
@@ -237,8 +270,8 @@ impl ForkDetector {
             .map(|_| ForkProbe { incarnation: self.leadership.rollback_guard().incarnation(), former_members })
     }
 
-    fn record(&self, node: u64, address: SocketAddr, is_certain: bool) {
-        let is_new = self.sightings().record(node, address, is_certain, self.leadership.clock().now());
+    fn record(&self, node: u64, address: SocketAddr, sign: Sign) {
+        let is_new = self.sightings().record(node, address, sign, self.leadership.clock().now());
         if is_new {
             tracing::error!(%address, "{}", self.describe(node, address).warning());
             // The other side may not know this node's address.
@@ -281,20 +314,40 @@ mod tests {
     fn fork_is_reported_once_confirmed_and_until_it_expires() {
         let (mut sightings, start) = (Sightings::default(), Clock::system().now());
         let address = "192.0.2.1:5555".parse().unwrap();
-        assert!(!sightings.record(1, address, false, start));
+        assert!(!sightings.record(1, address, Sign::Probe, start));
         assert_eq!(sightings.confirmed(start + PROBE_INTERVAL), []);
         let later = start + EXPIRY;
-        assert!(!sightings.record(1, address, false, later), "two restarts far apart are no fork");
-        assert!(sightings.record(1, address, false, later + PROBE_INTERVAL));
-        assert!(!sightings.record(1, address, false, later + PROBE_INTERVAL), "it is logged once");
+        assert!(!sightings.record(1, address, Sign::Probe, later), "two restarts far apart are no fork");
+        assert!(sightings.record(1, address, Sign::Probe, later + PROBE_INTERVAL));
+        assert!(!sightings.record(1, address, Sign::Probe, later + PROBE_INTERVAL), "it is logged once");
         assert_eq!(sightings.confirmed(later + EXPIRY), [(1, address)]);
         assert_eq!(sightings.confirmed(later + PROBE_INTERVAL + EXPIRY), []);
+    }
+
+    #[test]
+    fn exactly_one_side_of_a_fork_is_the_smaller_one() {
+        let now = Clock::system().now();
+        let is_smaller = |ours: &[u64], theirs: &[u64], sign| {
+            let mut sightings = Sightings::default();
+            for &node in theirs {
+                for at in [now, now + CONFIRMATION] {
+                    sightings.record(node, "192.0.2.1:5555".parse().unwrap(), sign, at);
+                }
+            }
+            sightings.is_other_side_larger(&ours.iter().copied().collect(), now + CONFIRMATION)
+        };
+        for (smaller, larger) in [(&[1][..], &[2, 3][..]), (&[2], &[1]), (&[2, 3], &[1, 4]), (&[1, 3], &[1, 2])] {
+            assert!(is_smaller(smaller, larger, Sign::Probe));
+            assert!(!is_smaller(larger, smaller, Sign::Probe));
+        }
+        assert!(!is_smaller(&[1], &[], Sign::Probe));
+        assert!(!is_smaller(&[1], &[2, 3], Sign::ForeignProbe), "a foreign server must not make a cluster unready");
     }
 
     #[test]
     fn refused_link_confirms_a_fork_immediately_and_fork_records_are_bounded() {
         let (mut sightings, now) = (Sightings::default(), Clock::system().now());
         let address = "192.0.2.1:5555".parse().unwrap();
-        assert_eq!((0..100).filter(|&node| sightings.record(node, address, true, now)).count(), SIGHTINGS_MAX);
+        assert_eq!((0..100).filter(|&node| sightings.record(node, address, Sign::Refusal, now)).count(), SIGHTINGS_MAX);
     }
 }

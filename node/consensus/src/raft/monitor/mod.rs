@@ -1,10 +1,13 @@
-//! Checks on the running cluster: rollbacks, divergence, forks, clock skew, settings, disk space and the
-//! age of the log.
+//! Checks on the running cluster: rollbacks, divergence, forks, clock skew and jumps, distant members,
+//! settings, disk space and the age of the log.
 
 pub mod alerts;
 pub mod clocks;
+pub mod date;
 pub mod disk_space;
+pub mod distance;
 pub(super) mod divergence;
+pub(super) mod expected_time;
 pub mod forks;
 pub(super) mod log_age;
 pub mod rollback_guard;

@@ -44,6 +44,16 @@ impl Settings {
         differences(&self.of_members())
     }
 
+    /// Whether a member that is reached has reported another value of this flag than this node has.
+    pub fn differs(&self, flag: &str) -> bool {
+        let value = |settings: &NodeSettings| {
+            settings.flags.iter().find(|(name, _)| name == flag).map(|(_, value)| value.clone())
+        };
+        let own = value(&self.own());
+        let known = self.lock().clone();
+        known.iter().any(|(&node, settings)| self.leadership.reaches(node) && value(settings) != own)
+    }
+
     /// Stores the settings that a node has reported. If they are new, logs a warning for each flag that differs between
     /// members.
     pub(in crate::raft) fn record(&self, node: u64, settings: NodeSettings) {

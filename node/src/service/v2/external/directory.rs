@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use chat_state::credential::StoredCredential;
-use chat_state::features::guesses::{self, Familiarity, Verdict};
+use chat_state::features::guesses::{self, Decision, Familiarity};
 use chat_state::features::{AcceptAttempt, CountAttempt};
 use chat_state::op::EncodedOp;
 use chat_state::sign_in::Target;
@@ -144,7 +144,7 @@ impl Counted {
             identity: entry.map(|entry| StoredCredential::directory(&entry.identity.subject)),
             name: plain_name(attempt.name),
             network: backend.origin.network.to_string(),
-            familiarity: Familiarity::Stranger,
+            familiarity: Familiarity::Unknown,
             budget: client.directory.failures_max,
         };
         let Some(identity) = counted.identity.clone() else { return Ok(counted) };
@@ -168,12 +168,12 @@ impl Counted {
         let deadline = backend.clock.now() + TURN_WAIT_MAX;
         loop {
             match self.count(backend).await? {
-                Verdict::Check => return Ok(None),
-                Verdict::CheckButHideFailure(refusal) => return Ok(Some(refusal)),
-                Verdict::Refuse(refusal) if guesses::may_end_soon(&refusal) && backend.clock.now() < deadline => {
+                Decision::Check => return Ok(None),
+                Decision::CheckButHideFailure(refusal) => return Ok(Some(refusal)),
+                Decision::Refuse(refusal) if guesses::may_end_soon(&refusal) && backend.clock.now() < deadline => {
                     tokio::time::sleep(TURN_POLL_INTERVAL).await;
                 }
-                Verdict::Refuse(refusal) => {
+                Decision::Refuse(refusal) => {
                     sources(backend)?.log_refusal(backend.origin.network);
                     return Err(Rejection::from(&refusal));
                 }
@@ -181,25 +181,25 @@ impl Counted {
         }
     }
 
-    /// Counts the attempt, unless the returned verdict refuses it.
-    async fn count<C: Cluster>(&self, backend: &Backend<C>) -> Result<Verdict, Rejection> {
+    /// Counts the attempt, unless the returned decision refuses it.
+    async fn count<C: Cluster>(&self, backend: &Backend<C>) -> Result<Decision, Rejection> {
         let now_ms = backend.cluster.now_ms();
         let counted = self.clone();
-        let verdict = backend.queries.run(move |reader| counted.op().verdict(reader, now_ms)).await?;
-        if matches!(verdict, Verdict::Refuse(_)) {
-            return Ok(verdict);
+        let decision = backend.queries.run(move |reader| counted.op().decide(reader, now_ms)).await?;
+        if matches!(decision, Decision::Refuse(_)) {
+            return Ok(decision);
         }
 
         match backend.write(Auth::Operator, &EncodedOp::new(&self.op())).await {
-            Ok(Outcome::Refused(Refusal::Admin(refusal))) => Ok(Verdict::Refuse(refusal)),
+            Ok(Outcome::Refused(Refusal::Admin(refusal))) => Ok(Decision::Refuse(refusal)),
             Ok(Outcome::Refused(refusal)) => Err(Rejection::from(&refusal)),
-            Ok(_) => Ok(verdict),
+            Ok(_) => Ok(decision),
             Err(ProposeError::NotYet) => {
                 match sources(backend)?.count_in_memory(&self.name, self.subject().as_deref(), self.budget) {
                     Ok(gossip) => backend.cluster.send_gossip(gossip),
-                    Err(refusal) => return Ok(Verdict::Refuse(refusal)),
+                    Err(refusal) => return Ok(Decision::Refuse(refusal)),
                 }
-                Ok(verdict)
+                Ok(decision)
             }
             Err(error) => Err(Rejection::from(&error)),
         }

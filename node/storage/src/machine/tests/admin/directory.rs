@@ -1,8 +1,8 @@
 //! Tests of the budget of wrong directory passwords, and of the names of external accounts.
 
 use chat_state::credential::StoredCredential;
-use chat_state::features::guesses::Familiarity::{self, Device, Network, Session, Stranger};
-use chat_state::features::guesses::Verdict;
+use chat_state::features::guesses::Decision;
+use chat_state::features::guesses::Familiarity::{self, Device, Network, Session, Unknown};
 use chat_state::features::{
     AcceptAttempt, ClaimReservation, CountAttempt, FollowSource, Register, ReserveForDirectory, RestoreAccess, Signup,
 };
@@ -63,7 +63,7 @@ impl Fixture {
 fn part_of_each_budget_is_kept_for_known_networks_and_devices() {
     for (budget, expected) in [(1, [1, 0, 0]), (2, [1, 1, 0]), (3, [2, 1, 0]), (4, [2, 1, 1]), (5, [3, 1, 1])] {
         let (mut f, []) = Fixture::with_users([]);
-        let counted = [(CAFE, Stranger), (HOME, Network), (CAFE, Device)].map(|(network, familiarity)| {
+        let counted = [(CAFE, Unknown), (HOME, Network), (CAFE, Device)].map(|(network, familiarity)| {
             f.exhaust(CountAttempt { budget, ..attempt(as_ann(), network, familiarity) })
         });
         assert_eq!(counted, expected, "a budget of {budget}");
@@ -81,18 +81,18 @@ fn logged_in_device_has_one_attempt_that_nobody_can_take() {
 fn attempts_count_together_by_name_and_by_person() {
     for first in [Target::new("ann", None), Target::new("a.berg", Some(ANN))] {
         let (mut f, []) = Fixture::with_users([]);
-        assert_eq!(f.exhaust(attempt(first, CAFE, Stranger)), 3);
-        assert_eq!(f.exhaust(attempt(as_ann(), CAFE, Stranger)), 0, "{first:?}");
+        assert_eq!(f.exhaust(attempt(first, CAFE, Unknown)), 3);
+        assert_eq!(f.exhaust(attempt(as_ann(), CAFE, Unknown)), 0, "{first:?}");
     }
 }
 
 #[test]
-fn login_of_a_namesake_does_not_reset_the_count() {
+fn login_with_the_same_name_does_not_reset_the_count() {
     let (mut f, []) = Fixture::with_users([]);
-    f.exhaust(attempt(as_ann(), CAFE, Stranger));
-    let namesake = Target::new("ann", Some(StoredCredential::Directory("0b")));
-    f.operate(op(AcceptAttempt { target: namesake, network: CAFE }));
-    assert_eq!(f.exhaust(attempt(as_ann(), CAFE, Stranger)), 0);
+    f.exhaust(attempt(as_ann(), CAFE, Unknown));
+    let other_person = Target::new("ann", Some(StoredCredential::Directory("0b")));
+    f.operate(op(AcceptAttempt { target: other_person, network: CAFE }));
+    assert_eq!(f.exhaust(attempt(as_ann(), CAFE, Unknown)), 0);
 }
 
 #[test]
@@ -101,10 +101,10 @@ fn guesser_on_a_known_network_leaves_the_attempt_for_another_one() {
     assert_eq!(f.exhaust(attempt(as_ann(), SCHOOL, Network)), 3);
 
     // A wrong password from home gets the same answer as one for a name that does not exist.
-    let from_home = attempt(as_ann(), HOME, Network).verdict(&f.reader(), f.time_ms()).unwrap();
-    let from_cafe = attempt(as_ann(), CAFE, Stranger).verdict(&f.reader(), f.time_ms()).unwrap();
-    let Verdict::Refuse(pause @ AdminRefusal::LoginPaused { .. }) = from_cafe else { panic!("{from_cafe:?}") };
-    assert_eq!(from_home, Verdict::CheckButHideFailure(pause));
+    let from_home = attempt(as_ann(), HOME, Network).decide(&f.reader(), f.time_ms()).unwrap();
+    let from_cafe = attempt(as_ann(), CAFE, Unknown).decide(&f.reader(), f.time_ms()).unwrap();
+    let Decision::Refuse(pause @ AdminRefusal::LoginPaused { .. }) = from_cafe else { panic!("{from_cafe:?}") };
+    assert_eq!(from_home, Decision::CheckButHideFailure(pause));
 }
 
 #[test]
@@ -123,19 +123,19 @@ fn pause_ends_with_time_a_right_password_or_an_administrator() {
         },
     ];
     for end_pause in ways {
-        assert_eq!(f.exhaust(attempt(as_ann(), CAFE, Stranger)), 3);
+        assert_eq!(f.exhaust(attempt(as_ann(), CAFE, Unknown)), 3);
         assert!(is_paused(&f));
         end_pause(&mut f);
         assert!(!is_paused(&f));
     }
-    assert_eq!(f.exhaust(attempt(as_ann(), CAFE, Stranger)), 3);
+    assert_eq!(f.exhaust(attempt(as_ann(), CAFE, Unknown)), 3);
 }
 
 #[test]
 fn network_that_tries_many_names_pauses_few_and_is_reported() {
     let (mut f, []) = Fixture::with_users([]);
     let names = Vec::from_iter((0..60).map(|number| format!("pupil{number}")));
-    let guesses = names.iter().flat_map(|name| [attempt(Target::new(name, None), SCHOOL, Stranger); 3]);
+    let guesses = names.iter().flat_map(|name| [attempt(Target::new(name, None), SCHOOL, Unknown); 3]);
     f.apply_all(&Vec::from_iter(guesses.map(|guess| as_operator(op(guess)))));
 
     assert_eq!(f.number("SELECT count(*) FROM failed_logins WHERE pauses"), 5);
@@ -144,14 +144,14 @@ fn network_that_tries_many_names_pauses_few_and_is_reported() {
 
     // Behind that address, a first attempt and a known device never wait, and a repeated attempt only briefly.
     let victim = Target::new(&names[59], None);
-    assert_eq!(f.operate(op(attempt(as_ann(), SCHOOL, Stranger))), Outcome::Done);
-    let outcome = f.operate(op(attempt(victim, SCHOOL, Stranger)));
+    assert_eq!(f.operate(op(attempt(as_ann(), SCHOOL, Unknown))), Outcome::Done);
+    let outcome = f.operate(op(attempt(victim, SCHOOL, Unknown)));
     let Outcome::Refused(Refusal::Admin(AdminRefusal::NetworkThrottled { retry_ms })) = outcome else {
         panic!("{outcome:?}")
     };
     let until_ms = f.time_ms() + retry_ms;
     f.later_than(until_ms);
-    assert_eq!(f.operate(op(attempt(victim, SCHOOL, Stranger))), Outcome::Done);
+    assert_eq!(f.operate(op(attempt(victim, SCHOOL, Unknown))), Outcome::Done);
     assert_eq!(f.operate(op(attempt(victim, SCHOOL, Device))), Outcome::Done);
 }
 
@@ -161,16 +161,16 @@ fn expired_failures_and_old_networks_are_removed() {
     f.follow("ann", "Ann", Some("ann"));
     for number in 0..20 {
         let network = &format!("198.51.100.{number}");
-        f.operate(op(attempt(Target::new(network, None), network, Stranger)));
+        f.operate(op(attempt(Target::new(network, None), network, Unknown)));
         f.operate(op(AcceptAttempt { target: as_ann(), network }));
     }
     assert_eq!(f.number("SELECT count(*) FROM known_networks"), u64::from(KNOWN_NETWORKS_MAX));
     let familiarity = |network| f.reader().familiarity(ANN, 0, network).unwrap();
-    assert_eq!([familiarity("198.51.100.19"), familiarity("198.51.100.0")], [Network, Stranger]);
+    assert_eq!([familiarity("198.51.100.19"), familiarity("198.51.100.0")], [Network, Unknown]);
 
     let until_ms = f.time_ms() + WINDOW_MS;
     f.later_than(until_ms);
-    assert_eq!(f.exhaust(attempt(as_ann(), CAFE, Stranger)), 3);
+    assert_eq!(f.exhaust(attempt(as_ann(), CAFE, Unknown)), 3);
     assert_eq!(f.number("SELECT count(*) FROM failed_logins"), 3);
 
     let ann = f.ann();

@@ -10,6 +10,7 @@ mod reach;
 mod reports;
 mod retention;
 mod second_factors;
+mod servers;
 
 use chat_state::features::{Administer, SetPolicy};
 use chat_state::op::{EncodedOp, Op};

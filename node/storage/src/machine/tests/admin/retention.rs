@@ -53,6 +53,24 @@ fn expiry_removes_messages_and_tombstones_and_clears_both_views() {
 }
 
 #[test]
+fn messages_from_the_future_expire_with_the_first_message_after_them() {
+    let (mut f, [ann, _]) = Fixture::with_users(["ann", "bob"]);
+    f.apply(as_operator(policy(Setting::MessageDays, 30)));
+    let true_ms = f.time_ms();
+    f.days_later(400);
+    f.apply_all(&vec![as_device(ann, ops::send_to("bob", "future")); EXPIRED_ROWS_MAX as usize + 1]);
+    f.set_back_to(true_ms);
+    f.days_later(40);
+    assert_eq!(f.expire(1), 0, "their age is unknown");
+
+    f.accept(ann, ops::send_to("bob", "old"));
+    f.days_later(40);
+    f.accept(ann, ops::send_to("bob", "new"));
+    assert_eq!(f.expire(1), 2);
+    assert_eq!(f.number("SELECT count(*) FROM messages"), 1);
+}
+
+#[test]
 fn policy_overrides_the_flags_and_a_room_can_only_shorten_it() {
     let (mut f, [ann, bob, cat]) = Fixture::administered(["ann", "bob", "cat"]);
     let room = f.create_room(bob, PUBLIC, &[cat]);
