@@ -35,8 +35,8 @@ use std::time::Duration;
 
 use clap::Parser;
 use client_core::app::{
-    Action, App, AvatarOwner, Cmd, Destination, Msg, Page, Question, RequestId, Route, Task, Theme, composer, files,
-    strings,
+    Action, App, AvatarOwner, BackupJob, Cmd, Destination, FileAction, Msg, Page, Question, RequestId, Route, Task,
+    Theme, composer, files, strings,
 };
 use client_core::command::{Command, Event, Failure, Ticket};
 use client_core::link::Link;
@@ -52,7 +52,7 @@ use signal::Signal;
 use transfers::Transfers;
 use tray::Tray;
 use view::Ui;
-use view::file_dialog::FileDialog;
+use view::file_dialog::{FileDialog, Wanted};
 use view::shell::Shell;
 
 /// Desktop client for a Samira cluster
@@ -173,6 +173,8 @@ enum Purpose {
     /// The files become attachments in the place where the user opened the dialog.
     Attachments(Route),
     Avatar(AvatarOwner),
+    /// The file receives this backup.
+    Backup(BackupJob),
 }
 
 /// Window, state and driver, with the loop that connects them.
@@ -407,14 +409,25 @@ impl Program {
     /// Opens a file dialog for `purpose`, unless one is already open.
     fn choose(&mut self, purpose: Purpose) {
         if self.choice.is_some() {
-            return;
+            return self.decline(&purpose);
         }
         let parent = self.shell.window().os_id();
-        let dialog = match purpose {
-            Purpose::Attachments(_) => FileDialog::open(strings::ATTACH, true, parent),
-            Purpose::Avatar(_) => FileDialog::open(strings::CHOOSE_PICTURE_ITEM, false, parent),
+        let dialog = match &purpose {
+            Purpose::Attachments(_) => FileDialog::open(strings::ATTACH, Wanted::Files, parent),
+            Purpose::Avatar(_) => FileDialog::open(strings::CHOOSE_PICTURE_ITEM, Wanted::File, parent),
+            Purpose::Backup(job) => {
+                self.transfers.expect_backup(job);
+                FileDialog::open(strings::SAVE_BACKUP_TITLE, Wanted::Destination(job.name.clone()), parent)
+            }
         };
         self.choice = Some(Choice { dialog, purpose });
+    }
+
+    /// Tells the view model that no file was chosen for `purpose`, if it waits for one.
+    fn decline(&self, purpose: &Purpose) {
+        if let Purpose::Backup(job) = purpose {
+            self.shell.ui.post(FileAction::Cancel(job.serial));
+        }
     }
 
     /// Checks whether the file dialog has closed, and if so uses the chosen files.
@@ -422,11 +435,12 @@ impl Program {
         let Some(mut paths) = self.choice.as_mut().and_then(|choice| choice.dialog.poll()) else { return };
         let Some(choice) = self.choice.take() else { return };
         if paths.is_empty() {
-            return;
+            return self.decline(&choice.purpose);
         }
         match choice.purpose {
             Purpose::Attachments(route) => self.attach(paths, route),
             Purpose::Avatar(owner) => self.transfers.prepare_avatar(owner, paths.remove(0)),
+            Purpose::Backup(job) => self.transfers.save_backup(job, paths.remove(0)),
         }
     }
 
@@ -645,6 +659,7 @@ impl Program {
                     self.choose(Purpose::Attachments(route));
                 }
                 Cmd::Files(Task::ChooseAvatar(owner)) => self.choose(Purpose::Avatar(owner)),
+                Cmd::Files(Task::SaveBackup(job)) => self.choose(Purpose::Backup(job)),
                 Cmd::Files(task) => self.transfers.perform(task, platform::scale()),
                 // A failure to save the theme is not worth an error message. The next start then uses the default
                 // theme.

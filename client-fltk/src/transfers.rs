@@ -14,10 +14,11 @@ use std::thread;
 use std::time::Duration;
 
 use client_core::app::files::{Input, PrepareError};
-use client_core::app::{AvatarOwner, Ended, Job, Task, Use, strings};
+use client_core::app::{AvatarOwner, BackupJob, Ended, Job, Task, Use, strings};
 use client_core::files::Location;
 use client_core::model::{Attachment, Prepared};
 use client_native::env::{Clock, random};
+use client_native::net::backup;
 use client_native::net::files::{self, Download, DownloadError, Outbox};
 use client_native::previews::Previews;
 use image::RgbImage;
@@ -94,6 +95,17 @@ impl Reporter {
 
     fn post(&self, input: Input) {
         self.send(Report::Input(input));
+    }
+
+    /// Returns a function that reports the bytes of the download with this serial, once in each [`PROGRESS_INTERVAL`].
+    fn progress(&self, serial: u64) -> impl FnMut(u64) {
+        let mut reported = Clock::start();
+        move |bytes| {
+            if reported.elapsed() >= PROGRESS_INTERVAL {
+                reported = Clock::start();
+                self.post(Input::Progress(serial, bytes));
+            }
+        }
     }
 
     pub(crate) fn offer(&self, path: PathBuf) {
@@ -270,12 +282,32 @@ impl Transfers {
         _ = self.preparations.send(Box::new(move || reporter.post(Input::AvatarChosen(owner, crop()))));
     }
 
+    /// Registers a backup while the user chooses where to save it, so that a logout can cancel it meanwhile.
+    pub(crate) fn expect_backup(&mut self, job: &BackupJob) {
+        self.running.insert(job.serial, Running::default());
+    }
+
+    /// Downloads a backup to `path` on a new thread, unless it was cancelled since [`Transfers::expect_backup`].
+    pub(crate) fn save_backup(&self, job: BackupJob, path: PathBuf) {
+        let Some(running) = self.running.get(&job.serial).cloned() else { return };
+        let reporter = self.reporter.clone();
+        thread::spawn(move || {
+            let ended = match backup::save(&job.from, &path, &running.is_cancelled, reporter.progress(job.serial)) {
+                Ok(saved) => Ended::Done(Some(saved.to_string_lossy().into_owned())),
+                Err(error) => Ended::Failed(error.to_string()),
+            };
+            reporter.post(Input::Ended(job.serial, ended));
+        });
+    }
+
     /// Carries out a task. `scale` is the screen's scale factor, which determines the size of decoded previews.
     pub(crate) fn perform(&mut self, task: Task, scale: f32) {
         let reporter = self.reporter.clone();
         let outbox = self.outbox.clone();
         match task {
-            Task::Choose | Task::ChooseAvatar(_) => unreachable!("the event loop shows the dialog"),
+            Task::Choose | Task::ChooseAvatar(_) | Task::SaveBackup(_) => {
+                unreachable!("the event loop shows the dialog")
+            }
             Task::Prepare(id, name) => {
                 let source = self.sources.remove(&id);
                 let _ = self.preparations.send(Box::new(move || {
@@ -395,18 +427,10 @@ fn receive(
         Ok(Download::new(Sink { to, is_cancelled: running.is_cancelled.clone() }))
     };
     let mut download = partial.take().map_or_else(begin, Ok)?;
-    let mut reported = Clock::start();
-    let report = |bytes| reporter.post(Input::Progress(job.serial, bytes));
-    let progress = |bytes| {
-        if reported.elapsed() >= PROGRESS_INTERVAL {
-            reported = Clock::start();
-            report(bytes);
-        }
-    };
-    match download.resume(from, progress) {
+    match download.resume(from, reporter.progress(job.serial)) {
         Ok(()) => Ok(download.into_inner().to),
         Err(DownloadError::Interrupted(why)) => {
-            report(download.bytes());
+            reporter.post(Input::Progress(job.serial, download.bytes()));
             *partial = Some(download);
             thread::sleep(RESUME_BACKOFF);
             Err(Ended::Interrupted(why))

@@ -230,6 +230,8 @@ test("OpenID Connect", async (t) => {
     provider.handle = (_, response) => response.writeHead(503).end(`${requests++}`);
     await waitFor("the outage", () => requests > 0);
     await writeFile(file("clock"), BigInt64Array.of(6n * 86_400n * 10n ** 9n), { flag: "r+" });
+    await node.command("confirm-date", "--yes");
+    requests = 0;
     await waitFor("eight passes", () => requests > 8);
     assert.equal((await account(node, "annie")).devices, 3);
     provider.handle = handle;

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { PASSWORD, composer, logIn, look, message, messages, openConversation, program, startBrowser, startCluster, temporaryDirectory } from "./harness.js";
 import { account, enter } from "./support/sign_in.js";
-import { button, choose, chooseInMenu, openTab } from "./support/tour.js";
+import { button, choose, chooseInMenu, confirm, openTab } from "./support/tour.js";
 
 const ROUND_TRIP_MS = 1000;
 
@@ -129,7 +129,7 @@ test("an administrator's password releases her own change, and none that a pupil
   await writeFile(clock, BigInt64Array.of(660n * 10n ** 9n), { flag: "r+" });
   browser.proxy.setDelay(ROUND_TRIP_MS);
   await choose(page, "Make administrator…");
-  await button(main, "Make administrator").click();
+  await confirm(main, "Make administrator");
   await openTab(page, "Chats");
   await page.getByText("Not saved: make @eve an administrator").waitFor();
 

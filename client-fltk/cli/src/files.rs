@@ -203,23 +203,38 @@ fn write_failed(error: io::Error) -> CliError {
 }
 
 /// A progress bar on standard error, if that is a terminal. It is erased when dropped.
-struct ProgressBar {
+pub(crate) struct ProgressBar {
     drawn: Clock,
     is_shown: bool,
 }
 
 impl ProgressBar {
-    fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self { drawn: Clock::start(), is_shown: false }
     }
 
     fn show(&mut self, label: &str, done: u64, total: u64) {
-        if self.drawn.elapsed() < BAR_INTERVAL || !io::stderr().is_terminal() {
+        if !self.is_due() {
             return;
         }
         let filled = (done.saturating_mul(BAR_CHARS) / total.max(1)).min(BAR_CHARS) as usize;
         let bar = "█".repeat(filled) + &"░".repeat(BAR_CHARS as usize - filled);
-        let _ = write!(io::stderr(), "\r{label} {bar} {} of {}\x1b[K", Size(done), Size(total));
+        self.draw(&format!("{label} {bar} {} of {}", Size(done), Size(total)));
+    }
+
+    /// Shows the bytes of a transfer whose size is not known.
+    pub(crate) fn show_count(&mut self, label: &str, done: u64) {
+        if self.is_due() {
+            self.draw(&format!("{label} {}", Size(done)));
+        }
+    }
+
+    fn is_due(&self) -> bool {
+        self.drawn.elapsed() >= BAR_INTERVAL && io::stderr().is_terminal()
+    }
+
+    fn draw(&mut self, line: &str) {
+        let _ = write!(io::stderr(), "\r{line}\x1b[K");
         self.drawn = Clock::start();
         self.is_shown = true;
     }

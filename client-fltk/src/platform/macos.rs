@@ -55,6 +55,10 @@ pub(crate) fn choose_files(title: &str, is_multiple: bool, _: usize) -> Option<V
     Some(if is_multiple { dialog.pick_files().unwrap_or_default() } else { Vec::from_iter(dialog.pick_file()) })
 }
 
+pub(crate) fn choose_destination(title: &str, name: &str, _: usize) -> Option<Vec<PathBuf>> {
+    Some(Vec::from_iter(rfd::FileDialog::new().set_title(title).set_file_name(name).save_file()))
+}
+
 pub(crate) fn dropped_path(line: &str) -> PathBuf {
     line.into()
 }

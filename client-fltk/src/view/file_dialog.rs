@@ -10,21 +10,36 @@ use fltk::prelude::*;
 
 use crate::platform;
 
+/// What the user is asked for.
+#[derive(Clone)]
+pub(crate) enum Wanted {
+    File,
+    Files,
+    /// The path of a new file, for which this name is suggested.
+    Destination(String),
+}
+
 pub(crate) struct FileDialog {
     title: &'static str,
-    is_multiple: bool,
+    wanted: Wanted,
     system: Receiver<Option<Vec<PathBuf>>>,
     fallback: Option<FileChooser>,
 }
 
 impl FileDialog {
     /// Opens the dialog. `parent` is the operating system's id of the window that owns it.
-    pub(crate) fn open(title: &'static str, is_multiple: bool, parent: usize) -> Self {
+    pub(crate) fn open(title: &'static str, wanted: Wanted, parent: usize) -> Self {
         let (ended, system) = channel();
+        let asked = wanted.clone();
         thread::spawn(move || {
-            ended.send(platform::choose_files(title, is_multiple, parent)).map(|()| fltk::app::awake())
+            let chosen = match asked {
+                Wanted::File => platform::choose_files(title, false, parent),
+                Wanted::Files => platform::choose_files(title, true, parent),
+                Wanted::Destination(name) => platform::choose_destination(title, &name, parent),
+            };
+            ended.send(chosen).map(|()| fltk::app::awake())
         });
-        Self { title, is_multiple, system, fallback: None }
+        Self { title, wanted, system, fallback: None }
     }
 
     /// Returns the chosen files once the dialog has closed, and `None` while it is open. The list is empty if the user
@@ -36,9 +51,13 @@ impl FileDialog {
         }
         let chosen = self.system.try_recv().ok()?;
         if chosen.is_none() {
-            let kind = if self.is_multiple { FileChooserType::Multi } else { FileChooserType::Single };
-            let chooser =
-                self.fallback.insert(FileChooser::new(dirs::home_dir().unwrap_or_default(), "*", kind, self.title));
+            let home = dirs::home_dir().unwrap_or_default();
+            let (start, kind) = match &self.wanted {
+                Wanted::File => (home, FileChooserType::Single),
+                Wanted::Files => (home, FileChooserType::Multi),
+                Wanted::Destination(name) => (home.join(name), FileChooserType::Create),
+            };
+            let chooser = self.fallback.insert(FileChooser::new(start, "*", kind, self.title));
             // Disable the preview, which would decode untrusted pictures with FLTK's C libraries.
             chooser.set_preview(false);
             chooser.preview_button().iter_mut().for_each(WidgetExt::hide);

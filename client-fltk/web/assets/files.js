@@ -336,6 +336,21 @@ export function save(blob, name) {
   sleep(60_000).then(() => URL.revokeObjectURL(link.href));
 }
 
+/**
+ * Leaves a download to the browser, which streams it to disk. Returns false if the browser has blocked it.
+ */
+export function saveFrom(url, name) {
+  const link = Object.assign(document.createElement("a"), { href: url, download: name });
+  if (link.origin === location.origin) {
+    link.click();
+    return true;
+  }
+  // Browsers ignore `download` for another node, and an error response would then replace this page.
+  const tab = window.open(link.href);
+  if (tab) tab.opener = null;
+  return Boolean(tab);
+}
+
 /** Validates a picture, and makes it available through `pictureUrl`. `kind` is a key of `loaded`. */
 export async function show(id, bytes, kind, cacheKey) {
   const checked = await withPicture(new Blob([bytes]), kind !== "viewed", toBlob);

@@ -2,7 +2,7 @@
 
 use std::process::{Command, Stdio};
 
-use harness::cluster::{bare_command, run_to_end};
+use harness::cluster::{Cluster, bare_command, run_to_end};
 use harness::faults::clock::cluster_with_clocks;
 use harness::wait_until;
 use serde_json::Value;
@@ -241,4 +241,68 @@ fn reads_and_room_commands_ask_for_a_password_that_is_no_longer_recent() {
         run(&ann, command).done();
         without_password("admin reports").done();
     }
+}
+
+#[test]
+fn administrator_checks_the_servers_and_confirms_their_date() {
+    let (cluster, clocks) = cluster_with_clocks(1);
+    let ann = Terminal::new(&cluster, "ann", 0);
+    run(&ann, "signup ann").done();
+    cluster.nodes[0].cli_stdout(&["account", "promote", "ann"]);
+    run(&ann, "admin policy set message-days 365 --yes").done();
+
+    let health = run(&ann, "admin health --json").json().remove(0);
+    let server = &health["nodes"][0];
+    assert_eq!(server["release"], env!("CARGO_PKG_VERSION"));
+    assert_eq!(server["backup"], "off");
+    assert!(server["free"].as_u64().unwrap() <= server["size"].as_u64().unwrap());
+    assert!(health["findings"].as_array().unwrap().iter().any(|one| one["label"] == "writes"), "{health}");
+    let shown = line(&ann, "admin health");
+    assert!(shown.contains(" free") && shown.contains("fine:    Writes: "), "{shown}");
+    assert!(line(&ann, "admin confirm-date").contains("nothing to confirm"));
+    run(&ann, "admin backup").failed(REFUSED, "choose a place");
+    let file = cluster.profile("backup.zip");
+    ann.chat(&["admin", "backup", "--download", file.to_str().unwrap()]).failed(REFUSED, "");
+    assert!(!file.exists());
+
+    let has_jumped = || !column(&ann, "admin health", "health", "unconfirmed_time_ms")[0].is_null();
+    clocks[0].move_by(20 * 24 * 3600);
+    wait_until("the jump to be noticed", has_jumped);
+    assert!(line(&ann, "admin health").contains("admin confirm-date"));
+    for expected in ["All messages from before", "This device says it is"] {
+        run(&ann, "admin confirm-date").failed(USAGE, expected);
+    }
+    assert!(has_jumped());
+    run(&ann, "admin confirm-date --yes").done();
+    wait_until("the date to be accepted", || !has_jumped());
+}
+
+#[test]
+fn administrator_starts_and_downloads_a_backup() {
+    let directory = tempfile::tempdir().unwrap();
+    let [backups, passphrase, file] =
+        ["backups", "passphrase", "copy.zip"].map(|name| directory.path().join(name).display().to_string());
+    std::fs::create_dir(&backups).unwrap();
+    std::fs::write(&passphrase, "seven otters juggle plums beside the weir").unwrap();
+    let args = ["--backup-dir", &backups, "--backup-passphrase-file", &passphrase, "--backup-download", "true"];
+    let cluster = Cluster::start_with_args(1, &args);
+    let ann = Terminal::new(&cluster, "ann", 0);
+    run(&ann, "signup ann").done();
+    let download = || ann.chat(&["admin", "backup", "--download", &file, "--json"]);
+    download().failed(REFUSED, "administrator");
+    cluster.nodes[0].cli_stdout(&["account", "promote", "ann"]);
+
+    let newest_backup_ms = || column(&ann, "admin health", "health", "nodes")[0][0]["backup_ms"].as_u64();
+    let scheduled_ms = newest_backup_ms();
+    // The time of a backup may be rounded to seconds, so one request is not always enough.
+    wait_until("a newer backup", || {
+        run(&ann, "admin backup").done();
+        newest_backup_ms() > scheduled_ms
+    });
+
+    let size = download().json()[0]["size"].clone();
+    let bytes = std::fs::read(&file).unwrap();
+    assert!(bytes.starts_with(b"PK") && size == bytes.len());
+    assert_eq!(column(&ann, "admin audit -n 1", "audit", "text"), ["ann downloaded a backup"]);
+    download().failed(REFUSED, "exists already");
 }

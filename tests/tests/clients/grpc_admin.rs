@@ -25,7 +25,7 @@ fn sha256(text: &str) -> String {
 
 impl User {
     async fn administer(&mut self, act: AdminAct, user: u64, report: u64) -> Result<pb::Done, Status> {
-        call!(self, administer, pb::AdministerRequest { act: act.into(), user, report, seq: self.seq() })
+        call!(self, administer, pb::AdministerRequest { act: act.into(), user, report, seq: self.seq(), time_ms: 0 })
     }
 
     /// Creates a link with one use: a reset link for `user`, or for 0 an invitation.
@@ -92,11 +92,11 @@ fn administrator_manages_accounts_over_grpc() {
     let node = &cluster.nodes[0];
     run(async {
         let mut ann = User::sign_up(node.address(), "ann").await;
-        assert_eq!(refusal(call!(ann, get_health, pb::GetHealthRequest {})), (Code::PermissionDenied, 221));
+        assert_eq!(refusal(call!(ann, get_health, pb::GetHealthRequest::default())), (Code::PermissionDenied, 221));
         assert!(node.cli(&["account", "promote", "ann"]).status.success());
         let mut anonymous = ChatClient::new(channel(node.address()).await);
         assert!(log_in(&anonymous, "ann", password("ann")).await.unwrap().admin);
-        let health = call!(ann, get_health, pb::GetHealthRequest {}).unwrap().nodes;
+        let health = call!(ann, get_health, pb::GetHealthRequest::default()).unwrap().nodes;
         assert_eq!(Vec::from_iter(health.iter().map(|one| (one.leader, one.voter, one.online))), [(true, true, true)]);
         assert_eq!(refusal(ann.administer(AdminAct::Demote, ann.id, 0).await), (Code::FailedPrecondition, 227));
 
@@ -113,7 +113,13 @@ fn administrator_manages_accounts_over_grpc() {
         assert_eq!(call!(bob, get_account, pb::GetAccountRequest {}).unwrap().username, "bob");
 
         // A stream of writes takes administrative ones too.
-        let suspend = pb::AdministerRequest { act: AdminAct::Suspend.into(), user: bob.id, report: 0, seq: ann.seq() };
+        let suspend = pb::AdministerRequest {
+            act: AdminAct::Suspend.into(),
+            user: bob.id,
+            report: 0,
+            seq: ann.seq(),
+            time_ms: 0,
+        };
         let writes = tokio_stream::iter([pb::WriteRequest { write: Some(Write::Administer(suspend)) }]);
         let suspended = call!(ann, write, writes).unwrap().message().await.unwrap().unwrap();
         assert!(matches!(suspended.outcome, Some(Outcome::Done(_))));

@@ -72,6 +72,9 @@ export async function seed(cluster, page) {
 /** Locator of the button with exactly this name. */
 export const button = (scope, name) => scope.getByRole("button", { name, exact: true });
 
+/** Presses the button that confirms a question, which ignores clicks during its first 400 ms (`CONFIRM_DELAY_MS`). */
+export const confirm = (scope, name) => button(scope, name).click({ delay: 450 });
+
 /** Opens one of the tabs at the bottom. */
 export const openTab = (page, name) =>
   page.getByRole("navigation", { name: "Sections" }).getByRole("button", { name }).click();
@@ -220,7 +223,7 @@ export async function tour(cluster, link, page, visit) {
   await descend("Policy", "Policy", "policy");
   await descend("Reports", "Reports", "reports", () => descend("@jonas in Lunch", "Report", "report"));
   await descend("Audit log", "Audit log", "audit");
-  await descend("Cluster health", "Cluster health", "health");
+  await descend("Servers", "Servers", "health");
   await descend("Invitations", "Invitations", "invitations", () =>
     descend("Invite people", "Invite people", "new-invitation", async () => {
       await button(page, "Create link").click();

@@ -25,8 +25,20 @@ pub(crate) enum AdminCommand {
     },
     /// Print the audit log
     Audit(AuditArgs),
-    /// Show the state of the servers
+    /// Check the servers, and show their state and their problems
     Health,
+    /// Confirm the servers' date after it has jumped, so that old messages are deleted again
+    ConfirmDate {
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
+    /// Start a backup on the servers, or download one
+    Backup {
+        /// Save a new, encrypted backup in this ZIP file instead
+        #[arg(long, value_name = "FILE")]
+        download: Option<std::path::PathBuf>,
+    },
     /// List all rooms, also private and archived ones
     Rooms {
         /// Part of a name, or a pattern with `*` and `?`

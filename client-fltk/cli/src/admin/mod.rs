@@ -2,19 +2,19 @@
 
 mod args;
 mod bots;
+mod servers;
 
 use admin_cli::{Cluster as _, accounts, audit, invitations, policy};
-use client_core::admin::{NodeHealth, Report, report_notes};
-use client_core::command::{Answer, Command};
+use client_core::admin::{Report, report_notes};
+use client_core::command::Command;
 use client_core::model::Role;
 use client_core::sanitize::{for_line, for_terminal};
 use serde_json::json;
-use wire::v2::{Request, request};
 
 pub(crate) use args::AdminCommand;
 use args::ReportCommand;
 
-use crate::client::{Client, unexpected_answer};
+use crate::client::Client;
 use crate::output::CHAT;
 use crate::output::{Output, warn};
 use crate::remote::{self, Remote};
@@ -45,7 +45,10 @@ pub(crate) fn run(command: AdminCommand, mut client: Client, out: &mut Output) -
             crate::files::save(client, &[files, screenshots].concat(), &output, out)?;
         }
         AdminCommand::Audit(args) => shared(client, out, |remote| audit::run(remote, args))?,
-        AdminCommand::Health => health(client, out)?,
+        AdminCommand::Health => servers::health(client, out)?,
+        AdminCommand::ConfirmDate { yes } => servers::confirm_date(client, yes, out)?,
+        AdminCommand::Backup { download: None } => servers::back_up(client, out)?,
+        AdminCommand::Backup { download: Some(path) } => servers::download(client, &path, out)?,
         AdminCommand::Rooms { pattern } => {
             for room in remote::rooms(client, &pattern)? {
                 room::list_row(room.conversation, &room.settings, room.role, out);
@@ -146,31 +149,4 @@ fn delete_reported(client: &mut Client, id: u64, yes: bool) -> Result<(), CliErr
         confirm::by_yes(&format!("{}\nThis deletes it for everybody", quote(&report)), "delete it")?;
     }
     client.write(Command::resolve_report(id, true)).map(drop)
-}
-
-fn health(client: &mut Client, out: &mut Output) -> Result<(), CliError> {
-    let Answer::Health(health) = client.ask(Command::read(Request::Health(Default::default())))? else {
-        return Err(unexpected_answer());
-    };
-    let mut nodes = Vec::new();
-    let mut lines = Vec::new();
-    for node @ NodeHealth { name, address, leader, voter, online, .. } in &health.nodes {
-        nodes.push(json!({"name": name, "address": address, "leader": leader, "voter": voter, "online": online}));
-        let role = node.role();
-        let state = if *online { "online" } else { "unreachable" };
-        lines.push(format!("{:<16} {:<24} {role:<8} {state}", for_line(name), for_line(address)));
-    }
-    if health.stale {
-        lines.push("problem: the cluster has no majority, so writes fail".to_owned());
-    }
-    lines.extend(health.problems.iter().map(|problem| format!("problem: {}", for_line(problem))));
-    if health.paused {
-        lines.push(format!("some logins are paused: `{CHAT} admin account resume-logins` ends that"));
-    }
-    let value = json!({
-        "type": "health", "nodes": nodes, "problems": health.problems, "stale": health.stale,
-        "reports": health.open_reports, "paused": health.paused,
-    });
-    out.either(&value, &lines.join("\n"));
-    Ok(())
 }

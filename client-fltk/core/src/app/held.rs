@@ -148,6 +148,9 @@ pub(super) struct Resumption {
     pub(super) url: String,
     /// Whether the user was about to read the reports, which have no URL.
     pub(super) shows_reports: bool,
+    /// Whether the Servers page was open, which has no URL either. The page of release 0.1.0 does not write this.
+    #[serde(default)]
+    pub(super) shows_servers: bool,
     /// Purpose of the write that the user has to repeat.
     pub(super) unsaved: Option<String>,
 }

@@ -56,9 +56,10 @@ pub mod strings;
 mod tests;
 
 pub use base::{
-    Action, AvatarOwner, CacheUpdate, Cmd, Compose, Confirmation, Destination, Device, Ended, FileAction, Intent, Job,
-    List, Notification, Outcome, Place, Position, Preferences, PushSubscription, Question, QuitLoss, RandomnessError,
-    Reportable, RequestId, Route, Scope, Screen, SecretSource, Tab, Task, Theme, TypeAhead, Use, Wording,
+    Action, AvatarOwner, BackupJob, CacheUpdate, Cmd, Compose, Confirmation, Destination, Device, Ended, FileAction,
+    Intent, Job, List, Notification, Outcome, Place, Position, Preferences, PushSubscription, Question, QuitLoss,
+    RandomnessError, Reportable, RequestId, Route, Scope, Screen, SecretSource, Tab, Task, Theme, TypeAhead, Use,
+    Wording,
 };
 pub use context::Context;
 pub use root::{App, Banner, Gallery, Msg, Page, Top};

@@ -14,6 +14,7 @@ mod people;
 pub mod purpose;
 mod push;
 mod rooms;
+mod servers;
 mod settings;
 mod sign_in;
 mod timeline;
@@ -33,6 +34,7 @@ pub use messaging::*;
 pub use people::*;
 pub use push::*;
 pub use rooms::*;
+pub use servers::*;
 pub use settings::*;
 pub use sign_in::*;
 pub use timeline::*;
@@ -273,12 +275,17 @@ pub fn why_logged_out(model: &Model) -> Option<String> {
     }
 }
 
-/// Adds a capital letter and a full stop to a text.
-pub fn sentence(text: &str) -> String {
+/// Trims a text, and makes its first letter a capital.
+pub fn capitalized(text: &str) -> String {
     let mut chars = text.trim().chars();
     let Some(first) = chars.next() else { return String::new() };
-    let mut sentence: String = first.to_uppercase().chain(chars).collect();
-    if !sentence.ends_with(['.', '!', '?', '…']) {
+    first.to_uppercase().chain(chars).collect()
+}
+
+/// Adds a capital letter and a full stop to a text.
+pub fn sentence(text: &str) -> String {
+    let mut sentence = capitalized(text);
+    if !sentence.is_empty() && !sentence.ends_with(['.', '!', '?', '…']) {
         sentence.push('.');
     }
     sentence

@@ -12,7 +12,7 @@ use data_encoding::HEXLOWER;
 use ring::digest::{Context, SHA256};
 use tempfile::NamedTempFile;
 
-use super::http::{BUFFER_BYTES, Request};
+use super::http::{BUFFER_BYTES, Request, Response};
 use crate::env::random;
 use crate::platform;
 
@@ -148,7 +148,8 @@ impl<W: Write> Download<W> {
     pub fn resume(&mut self, from: &Location, progress: impl FnMut(u64)) -> Result<(), DownloadError> {
         let interrupted = |error: io::Error| DownloadError::Interrupted(format!("{}: {error}", from.address));
         if let left @ 1.. = from.size.saturating_sub(self.0.bytes) {
-            let (status, body) = Request::get(from, self.0.bytes).and_then(Request::response).map_err(interrupted)?;
+            let Response { status, body, .. } =
+                Request::get(from, self.0.bytes).and_then(Request::response).map_err(interrupted)?;
             if status != 206 {
                 return Err(DownloadError::Interrupted(match status {
                     503 => "no reachable server has this file now".to_owned(),

@@ -1,7 +1,7 @@
 //! One blocking HTTP/1.1 request for the bytes of a file, on a connection of its own (docs/wire.md, section 27).
 //!
-//! Only nodes answer, and they always send `Content-Length`. A full HTTP client would bring its own TLS setup, which
-//! cannot verify a pin.
+//! Only nodes answer, and they send `Content-Length`, or chunks for a backup. A full HTTP client would bring its own TLS
+//! setup, which cannot verify a pin.
 
 use std::io::{self, BufRead as _, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream, ToSocketAddrs as _};
@@ -44,6 +44,11 @@ impl Request {
         Request::begin(from, &format!("GET {}", from.url), &format!("Range: bytes={offset}-"))
     }
 
+    /// Asks for something that has no ranges.
+    pub(crate) fn get_whole(from: &Location) -> io::Result<Request> {
+        Request::begin(from, &format!("GET {}", from.url), "Accept-Encoding: identity")
+    }
+
     fn begin(location: &Location, line: &str, header: &str) -> io::Result<Request> {
         let socket = connect(location.address.to_socket_addrs()?.collect())?;
         socket.set_nodelay(true)?;
@@ -66,10 +71,28 @@ impl Request {
         Ok(Request { stream })
     }
 
-    /// Reads the head of the response, and returns its status and its body.
-    pub(crate) fn response(mut self) -> io::Result<(u16, impl Read)> {
+    /// Ends the request, and returns the stream from which its [`Response`] can be read.
+    pub(crate) fn finish(mut self) -> io::Result<Box<dyn Stream>> {
         self.stream.flush()?;
-        let mut reader = BufReader::new(self.stream).take(HEAD_BYTES_MAX);
+        Ok(self.stream)
+    }
+
+    /// Ends the request, and reads the head of the response.
+    pub(crate) fn response(self) -> io::Result<Response<Box<dyn Stream>>> {
+        Response::read(self.finish()?)
+    }
+}
+
+/// A response whose head was read.
+pub(crate) struct Response<R> {
+    pub(crate) status: u16,
+    pub(crate) is_plain_text: bool,
+    pub(crate) body: Body<R>,
+}
+
+impl<R: Read> Response<R> {
+    pub(crate) fn read(stream: R) -> io::Result<Self> {
+        let mut reader = BufReader::new(stream).take(HEAD_BYTES_MAX);
         let mut head = Vec::new();
         while !head.ends_with(b"\r\n\r\n") {
             if reader.read_until(b'\n', &mut head)? == 0 {
@@ -79,9 +102,74 @@ impl Request {
         let mut headers = [httparse::EMPTY_HEADER; 32];
         let mut response = httparse::Response::new(&mut headers);
         response.parse(&head).map_err(io::Error::other)?;
-        let length = response.headers.iter().find(|header| header.name.eq_ignore_ascii_case("content-length"));
-        reader.set_limit(length.and_then(|header| str::from_utf8(header.value).ok()?.parse().ok()).unwrap_or(0));
-        Ok((response.code.unwrap_or(0), reader))
+        let header = |name: &str| {
+            let found = response.headers.iter().find(|header| header.name.eq_ignore_ascii_case(name));
+            found.and_then(|header| str::from_utf8(header.value).ok()).unwrap_or_default()
+        };
+        let is_chunked = header("transfer-encoding").eq_ignore_ascii_case("chunked");
+        let body = Body {
+            reader: reader.into_inner(),
+            bytes_left: if is_chunked { 0 } else { header("content-length").parse().unwrap_or(0) },
+            next: if is_chunked { Next::FirstChunk } else { Next::End },
+        };
+        let is_plain_text = header("content-type").starts_with("text/plain");
+        Ok(Response { status: response.code.unwrap_or(0), is_plain_text, body })
+    }
+}
+
+/// The body of a response, with a `Content-Length` or in chunks (RFC 9112, section 7.1). Reading fails if the connection
+/// ends before the body does.
+pub(crate) struct Body<R> {
+    reader: BufReader<R>,
+    /// Bytes that remain of the current chunk, or of a body without chunks.
+    bytes_left: u64,
+    next: Next,
+}
+
+/// What follows the bytes that remain.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Next {
+    FirstChunk,
+    LaterChunk,
+    End,
+}
+
+impl<R: Read> Body<R> {
+    /// Reads the size of the next chunk. The last one is empty, and its trailers are ignored.
+    fn begin_chunk(&mut self) -> io::Result<()> {
+        let malformed = || io::Error::new(io::ErrorKind::InvalidData, "malformed chunk in the response");
+        if self.next == Next::LaterChunk && self.read_line()? != b"\r\n" {
+            return Err(malformed());
+        }
+        let line = self.read_line()?;
+        // httparse takes a line without digits for the size 0, which would end the body early.
+        let has_digit = line.first().is_some_and(u8::is_ascii_hexdigit);
+        match httparse::parse_chunk_size(&line) {
+            Ok(httparse::Status::Complete((_, size))) if has_digit => self.bytes_left = size,
+            Ok(_) | Err(_) => return Err(malformed()),
+        }
+        self.next = if self.bytes_left == 0 { Next::End } else { Next::LaterChunk };
+        Ok(())
+    }
+
+    fn read_line(&mut self) -> io::Result<Vec<u8>> {
+        let mut line = Vec::new();
+        self.reader.by_ref().take(HEAD_BYTES_MAX).read_until(b'\n', &mut line)?;
+        if line.ends_with(b"\n") { Ok(line) } else { Err(io::ErrorKind::UnexpectedEof.into()) }
+    }
+}
+
+impl<R: Read> Read for Body<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if self.bytes_left == 0 && self.next != Next::End {
+            self.begin_chunk()?;
+        }
+        if self.bytes_left == 0 || buffer.is_empty() {
+            return Ok(0);
+        }
+        let count = self.reader.by_ref().take(self.bytes_left).read(buffer)?;
+        self.bytes_left -= count as u64;
+        if count == 0 { Err(io::ErrorKind::UnexpectedEof.into()) } else { Ok(count) }
     }
 }
 

@@ -106,5 +106,5 @@ fn send(put: &Put, path: &Path, reports: &SyncSender<Report>, waker: &Waker) -> 
             let _ = waker.wake();
         }
     }
-    Ok(request.response().map_or(PutEnded::Interrupted, |(status, _)| PutEnded::Status(status)))
+    Ok(request.response().map_or(PutEnded::Interrupted, |response| PutEnded::Status(response.status)))
 }

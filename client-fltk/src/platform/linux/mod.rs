@@ -17,7 +17,7 @@ use fltk::window::Window;
 use futures_lite::future::block_on;
 use notify_rust::{Hint, NotificationHandle};
 
-pub(crate) use self::portal::{choose_files, watch_theme};
+pub(crate) use self::portal::{choose_destination, choose_files, watch_theme};
 pub(crate) use self::x11::{activate, is_active, latin_letter, request_attention, set_dark_frame};
 
 /// Name of the modifier key for shortcuts, as it is shown in menus.

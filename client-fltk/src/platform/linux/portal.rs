@@ -34,6 +34,15 @@ pub(crate) fn watch_theme(report: impl Fn(Theme)) -> Option<()> {
 /// Shows the system's file dialog above the window `parent`, and blocks until it closes. Returns no paths if the user
 /// cancels, and `None` if the system has no such dialog.
 pub(crate) fn choose_files(title: &str, is_multiple: bool, parent: usize) -> Option<Vec<PathBuf>> {
+    file_dialog("OpenFile", title, ("multiple", is_multiple.into()), parent)
+}
+
+/// Like [`choose_files`], for the path of one new file. The dialog suggests `name`.
+pub(crate) fn choose_destination(title: &str, name: &str, parent: usize) -> Option<Vec<PathBuf>> {
+    file_dialog("SaveFile", title, ("current_name", name.into()), parent)
+}
+
+fn file_dialog(method: &str, title: &str, option: (&str, Value<'_>), parent: usize) -> Option<Vec<PathBuf>> {
     let portal = portal("org.freedesktop.portal.FileChooser")?;
     let responses = MessageIterator::for_match_rule(
         "type='signal',interface='org.freedesktop.portal.Request'",
@@ -41,8 +50,8 @@ pub(crate) fn choose_files(title: &str, is_multiple: bool, parent: usize) -> Opt
         None,
     )
     .ok()?;
-    let options = HashMap::from([("multiple", Value::from(is_multiple))]);
-    let request: OwnedObjectPath = portal.call("OpenFile", &(format!("x11:{parent:x}"), title, options)).ok()?;
+    let options = HashMap::from([option]);
+    let request: OwnedObjectPath = portal.call(method, &(format!("x11:{parent:x}"), title, options)).ok()?;
     let response = responses.map_while(Result::ok).find(|signal| signal.header().path() == Some(&request))?;
     let (code, mut results): (u32, HashMap<String, OwnedValue>) = response.body().deserialize().ok()?;
     let uris = results.remove("uris").filter(|_| code == 0).and_then(|uris| Vec::<String>::try_from(uris).ok());

@@ -158,6 +158,11 @@ pub(crate) fn choose_files(title: &str, is_multiple: bool, parent: usize) -> Opt
     Some(if is_multiple { dialog.pick_files().unwrap_or_default() } else { Vec::from_iter(dialog.pick_file()) })
 }
 
+pub(crate) fn choose_destination(title: &str, name: &str, parent: usize) -> Option<Vec<PathBuf>> {
+    let dialog = rfd::FileDialog::new().set_title(title).set_parent(&Owner(NonZero::new(parent as isize)?));
+    Some(Vec::from_iter(dialog.set_file_name(name).save_file()))
+}
+
 /// Converts one line of drag-and-drop text into a path, accepting only paths with a drive letter. A web page can offer
 /// `\\host\share` as dragged text, and accessing that path would send the user's NTLM hash to the host.
 pub(crate) fn dropped_path(line: &str) -> PathBuf {

@@ -15,6 +15,7 @@ use web_sys::MessagePort;
 use wire::v2::file::PICTURE_PIXELS_MAX;
 
 use crate::leptos::prelude::window;
+use crate::strings;
 use crate::ui::Ui;
 
 #[wasm_bindgen(raw_module = "./files.js")]
@@ -32,6 +33,8 @@ extern "C" {
     #[wasm_bindgen(js_name = readLocal)]
     fn read_local(id: f64, cache_key: Option<String>) -> Promise;
     fn save(blob: &JsValue, name: &str);
+    #[wasm_bindgen(js_name = saveFrom)]
+    fn save_from(url: &str, name: &str) -> bool;
     fn show(id: f64, bytes: &JsValue, kind: &str, cache_key: Option<String>) -> Promise;
     fn cancel(serial: f64);
     #[wasm_bindgen(js_name = pictureUrl)]
@@ -145,10 +148,19 @@ pub(crate) fn perform(ui: Ui, task: Task, port: Option<MessagePort>) {
         Task::Release(key) => release(key as f64, port),
         Task::Download(job, from) => run(ui, job, from.map_or(Source::Local, Source::Node), port.is_none()),
         Task::Decode(job, bytes) => run(ui, job, Source::Bytes(bytes), port.is_none()),
+        Task::SaveBackup(job) => {
+            let has_begun = save_from(&url(&job.from), &job.name);
+            let ended = if has_begun { Ended::Done(None) } else { Ended::Failed(strings::POP_UP_BLOCKED.to_owned()) };
+            ui.post(Input::Ended(job.serial, ended));
+        }
         Task::Cancel(serial) => cancel(serial as f64),
         // The browser does not reveal where it has saved a file, so the page never offers "Show in folder".
         Task::ShowFolder(_) => {}
     }
+}
+
+fn url(from: &Location) -> String {
+    format!("//{}{}", from.address, from.url)
 }
 
 /// Where the contents of a download come from.
@@ -169,7 +181,6 @@ fn run(ui: Ui, job: Job, from: Source, may_cache: bool) {
 async fn attempt(job: Job, from: Source, may_cache: bool) -> Result<Ended, Rejected> {
     let id = job.id as f64;
     let mut cache_key = job.cache_key.clone().filter(|_| may_cache);
-    let url = |from: &Location| format!("//{}{}", from.address, from.url);
     let bytes = match from {
         Source::Local if job.cache_key.is_some() && !may_cache => return Ok(Ended::NotCached),
         Source::Local => settled(read_local(id, cache_key.take())).await?,

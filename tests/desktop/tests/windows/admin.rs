@@ -101,7 +101,7 @@ fn administrator_sees_a_dead_server_without_opening_a_conversation() {
     say(&ann, "ann\t\tchalk and talk");
     hear("Server n3 is down.");
     wait_until("the details", || reader.press("Details"));
-    ann.wait_title("Cluster health – Samira");
+    ann.wait_title("Servers – Samira");
     cluster.nodes[..2].iter().for_each(|node| node.kill());
     hear("This list loads when the connection is back.");
 }

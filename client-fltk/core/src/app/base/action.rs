@@ -153,6 +153,8 @@ pub enum FileAction {
     Save(Attachment),
     /// Shows the picture with this content id in the viewer.
     View(u64),
+    /// Downloads a new backup of the cluster.
+    DownloadBackup,
     /// Cancels the download with this serial.
     Cancel(u64),
     /// Shows the directory of the saved file at this path.
@@ -174,6 +176,8 @@ pub enum CacheUpdate {
     RefreshHealth,
     /// An administrator is looking at this state of the servers.
     HealthRead(Health),
+    /// The Servers page has fetched this state by itself, perhaps while nobody is looking.
+    HealthPolled(Health),
     /// The code of a new link, so that the link can be shown again.
     LinkCode(Secret),
     /// The text of a search for messages, with which the next one opens.

@@ -24,4 +24,4 @@ pub use question::{Question, QuitLoss, Wording};
 pub use request::Outcome;
 pub(super) use request::{Reply, Request, Requests};
 pub use route::{Destination, List, Place, Position, Reportable, Route, Scope, Screen, Tab};
-pub use transfer::{AvatarOwner, Ended, Job, Task, Use};
+pub use transfer::{AvatarOwner, BackupJob, Ended, Job, Task, Use};

@@ -22,6 +22,9 @@ pub enum Task {
     Download(Job, Option<Box<Location>>),
     /// Decodes these bytes as the avatar that the job is for, and reports the end of the job.
     Decode(Job, Vec<u8>),
+    /// Lets the user choose where to save a backup, downloads it once, and reports the end. If the user declines, the
+    /// program answers with [`FileAction::Cancel`](crate::app::FileAction::Cancel).
+    SaveBackup(BackupJob),
     /// Stops the download with this serial, and drops what has arrived.
     Cancel(u64),
     /// Opens the directory of the file at this path.
@@ -74,6 +77,17 @@ pub struct Job {
     pub name: Text,
     /// [`cache_key`](crate::files::cache_key) under which the program keeps the bytes, if it does.
     pub cache_key: Option<String>,
+}
+
+/// The download of a backup, whose size and digest are not known in advance.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct BackupJob {
+    /// Number that tells this download from all others.
+    pub serial: u64,
+    /// File name to suggest.
+    pub name: String,
+    /// Where the server makes and sends the backup.
+    pub from: Box<Location>,
 }
 
 /// How an attempt at a download has ended.

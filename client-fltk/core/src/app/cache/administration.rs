@@ -1,6 +1,8 @@
 //! What an administrator's client polls: the problems of the servers, and the number of open reports. Nodes push neither,
 //! and most sites have no other monitoring.
 
+use std::collections::BTreeSet;
+
 use wire::v2::Code;
 
 use crate::admin::Health;
@@ -27,6 +29,24 @@ pub(in crate::app) struct Administration {
     needs_enrolment: bool,
     /// Time of the next request, in Unix milliseconds; `None` unless an administrator is connected.
     next_poll_ms: Option<u64>,
+}
+
+/// The servers' states and problems, without measurements. When it changes, earlier checks are out of date.
+#[derive(Debug, PartialEq, Eq)]
+pub(in crate::app) struct Situation {
+    online: BTreeSet<String>,
+    voters: BTreeSet<String>,
+    problems: BTreeSet<String>,
+}
+
+impl Situation {
+    pub(in crate::app) fn of(health: &Health) -> Self {
+        Self {
+            online: health.nodes.iter().filter(|node| node.online).map(|node| node.name.clone()).collect(),
+            voters: health.nodes.iter().filter(|node| node.voter).map(|node| node.name.clone()).collect(),
+            problems: health.problems.iter().map(|problem| identity(problem)).collect(),
+        }
+    }
 }
 
 impl Administration {
@@ -73,6 +93,12 @@ impl Administration {
     pub(super) fn mark_read(&mut self, health: Health, now_ms: u64) {
         self.read_problems = health.problems.iter().map(|problem| identity(problem)).collect();
         self.read_ms = now_ms;
+        self.set_health(health);
+    }
+
+    /// Stores a health report. A problem that has ended counts as unread if it returns.
+    pub(super) fn set_health(&mut self, health: Health) {
+        self.read_problems.retain(|read| health.problems.iter().any(|problem| identity(problem) == *read));
         self.report_count = health.open_reports;
         self.needs_enrolment = false;
         self.health.set(health);
@@ -81,10 +107,8 @@ impl Administration {
     pub(super) fn handle_reply(&mut self, reply: &mut Reply) {
         let refusal_code = reply.refusal_code();
         let was_loading = self.health.is_loading();
-        if let Some(health) = self.health.handle_reply(reply) {
-            self.read_problems.retain(|read| health.problems.iter().any(|problem| identity(problem) == *read));
-            self.report_count = health.open_reports;
-            self.needs_enrolment = false;
+        if let Some(health) = self.health.handle_reply(reply).cloned() {
+            self.set_health(health);
         } else if was_loading && !self.health.is_loading() && refusal_code == Some(Code::EnrolmentNeeded) {
             self.needs_enrolment = true;
         }

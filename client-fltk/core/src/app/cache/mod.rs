@@ -9,6 +9,7 @@ use wire::v2::request::Method;
 use wire::v2::{Request, request};
 
 use self::administration::Administration;
+pub(super) use self::administration::Situation;
 pub use self::push::Push;
 use super::base::{CacheUpdate, Device, Fetch, Output, Reply};
 use super::quiet_hours;
@@ -84,6 +85,7 @@ impl Cache {
             CacheUpdate::Policy(policy) => self.policy.set(policy),
             CacheUpdate::ReportCount(count) => self.administration.set_report_count(count),
             CacheUpdate::HealthRead(health) => self.administration.mark_read(health, now_ms),
+            CacheUpdate::HealthPolled(health) => self.administration.set_health(health),
             CacheUpdate::LinkCode(code) => {
                 self.link_codes.truncate(LINK_CODES_MAX - 1);
                 self.link_codes.insert(0, code);

@@ -10,5 +10,6 @@ pub mod notifications;
 pub mod people;
 pub(super) mod purposes;
 pub mod rooms;
+pub mod servers;
 
 pub use avatar::Avatar;

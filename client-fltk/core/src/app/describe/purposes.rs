@@ -16,6 +16,7 @@ pub(in crate::app) fn of(command: &Command, model: &Model) -> Option<String> {
     };
     Some(match request {
         Request::Reports(_) => purpose::READ_REPORTS.to_owned(),
+        Request::Backup(_) => purpose::DOWNLOAD_BACKUP.to_owned(),
         Request::SetRole(change) if change.users.is_empty() && change.role == Role::Member.number() => {
             purpose::join(&model.title(change.conversation))
         }

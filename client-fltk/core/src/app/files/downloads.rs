@@ -2,6 +2,7 @@
 
 use wire::v2::request;
 
+use super::backup::BackupDownload;
 use crate::app::base::{Cmd, Ended, Job, Output, Reply, Request, Task, Use};
 use crate::app::strings;
 use crate::command::{Answer, Command, Failure};
@@ -19,6 +20,7 @@ const ATTEMPTS_MAX: u32 = 12;
 #[derive(Debug, Default)]
 pub(in crate::app) struct Downloads {
     all: Vec<Download>,
+    backup: BackupDownload,
 }
 
 #[derive(Debug)]
@@ -144,7 +146,32 @@ impl Downloads {
         }
     }
 
+    /// Cancels the download with this serial, which may be that of the backup.
+    pub(in crate::app) fn cancel_one(&mut self, serial: u64, out: &mut Output) {
+        self.cancel(|job| job.serial == serial, out);
+        if self.backup.serial() == Some(serial) {
+            self.backup.cancel(out);
+        }
+    }
+
+    /// Cancels everything, including the download of a backup.
+    pub(in crate::app) fn cancel_all(&mut self, out: &mut Output) {
+        self.cancel(|_| true, out);
+        self.backup.cancel(out);
+    }
+
+    pub(in crate::app) fn backup(&self) -> &BackupDownload {
+        &self.backup
+    }
+
+    pub(in crate::app) fn start_backup(&mut self, out: &mut Output) {
+        self.backup.start(out);
+    }
+
     pub(in crate::app) fn handle_progress(&mut self, serial: u64, bytes: u64) {
+        if self.backup.serial() == Some(serial) {
+            return self.backup.handle_progress(bytes);
+        }
         let found = self.all.iter_mut().find(|download| download.job.serial == serial);
         if let Some(download) = found.filter(|download| bytes > download.bytes) {
             download.bytes = bytes;
@@ -153,6 +180,9 @@ impl Downloads {
     }
 
     pub(in crate::app) fn handle_ended(&mut self, serial: u64, ended: Ended, out: &mut Output) {
+        if self.backup.serial() == Some(serial) {
+            return self.backup.handle_ended(ended, out);
+        }
         let Some(index) = self.all.iter().position(|download| download.job.serial == serial) else { return };
         let download = &mut self.all[index];
         match ended {
@@ -164,7 +194,8 @@ impl Downloads {
         }
     }
 
-    pub(in crate::app) fn handle_reply(&mut self, reply: &mut Reply, model: &Model, out: &mut Output) {
+    pub(in crate::app) fn handle_reply(&mut self, reply: &mut Reply, model: &Model, now_ms: u64, out: &mut Output) {
+        self.backup.handle_reply(reply, now_ms, out);
         for download in &mut self.all {
             download.handle_reply(reply, model, out);
         }

@@ -2,12 +2,15 @@
 //!
 //! * `staging`: the files of a message or a report, until they are sent. Each composer and each report form has its own.
 //! * `downloads`: previews, avatars, the picture in the viewer, and files that are being saved.
+//! * `backup`: the download of a backup, by an administrator.
 //! * `cards`: what a message shows of its attachments.
 
+mod backup;
 mod cards;
 mod downloads;
 mod staging;
 
+pub(super) use backup::BackupDownload;
 pub use cards::{Card, Picture};
 pub(super) use cards::{Cards, menu_items, preview_of};
 pub(super) use downloads::{Downloads, id_of};

@@ -57,6 +57,14 @@ pub(super) trait Page: Any {
         None
     }
 
+    /// Sends the requests that are due. It runs at the end of every input, when no [`Action`] may be added any more.
+    fn poll(&mut self, _cx: Context<'_>, _out: &mut Output) {}
+
+    /// When [`Page::poll`] has a request to send, in Unix milliseconds.
+    fn poll_timeout(&self) -> Option<u64> {
+        None
+    }
+
     /// Whether closing the page would drop something that the user has entered, so that they are asked first.
     fn unsaved(&self, _cx: Context<'_>) -> Option<Unsaved> {
         None

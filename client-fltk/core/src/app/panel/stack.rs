@@ -533,6 +533,18 @@ impl Panel {
         }
     }
 
+    /// Lets the pages send the requests that are due.
+    pub(in crate::app) fn poll(&mut self, cx: Context<'_>, out: &mut Output) {
+        for entry in &mut self.entries {
+            entry.page.poll(cx, out);
+        }
+    }
+
+    /// When [`Panel::poll`] has a request to send, in Unix milliseconds.
+    pub(in crate::app) fn poll_timeout(&self) -> Option<u64> {
+        self.entries.iter().filter_map(|entry| entry.page.poll_timeout()).min()
+    }
+
     /// Shows a status on a page. An error of a covered page is also a notice, because the user may never return to it.
     fn report(&mut self, index: usize, status: Option<Status>, out: &mut Output) {
         if let Some(error) = status.as_ref().filter(|status| status.is_error && index + 1 < self.depth()) {

@@ -108,7 +108,8 @@ impl App {
             FileAction::Save(file) => {
                 self.session.downloads.start(Use::Save, &file.content, &file.name, None, &mut self.out)
             }
-            FileAction::Cancel(serial) => self.session.downloads.cancel(|job| job.serial == serial, &mut self.out),
+            FileAction::DownloadBackup => self.session.downloads.start_backup(&mut self.out),
+            FileAction::Cancel(serial) => self.session.downloads.cancel_one(serial, &mut self.out),
             FileAction::View(id) => {
                 workspace.viewed = Some(id);
                 if let Some(content) = workspace.gallery(cx).viewed_content().cloned() {

@@ -99,10 +99,12 @@ impl App {
     /// Gives up the held requests, and begins a login at the provider, after which the user can repeat them.
     fn visit_provider(&mut self) {
         let Some(request) = self.session.held.request() else { return };
+        let shows_servers = self.panel().is_showing(&Screen::Health);
         let resumption = Resumption {
             user: self.model.me(),
             url: self.route().url(),
-            shows_reports: !request.is_write(),
+            shows_reports: !request.is_write() && !shows_servers,
+            shows_servers,
             unsaved: request.is_write().then(|| request.purpose.clone()),
         };
         let resumption = serde_json::to_string(&resumption).expect("texts and numbers have a form in JSON");
@@ -124,6 +126,8 @@ impl App {
         let mut route = Route::parse(&resumption.url);
         if resumption.shows_reports {
             route.screens = vec![Screen::Admin, Screen::Reports];
+        } else if resumption.shows_servers {
+            route.screens = vec![Screen::Admin, Screen::Health];
         }
         // A shared computer has no conversations yet, and waiting for one would replace the screens.
         if !route.screens.is_empty() {

@@ -260,6 +260,7 @@ impl App {
             self.session.cache.poll_timeout(),
             self.session.held.poll_timeout(),
             self.session.workspace.composers.poll_timeout(),
+            self.panel().poll_timeout(),
             model.presence_grace_until_ms,
             model.link.outage.as_ref().map(|outage| outage.since_ms.saturating_add(strings::GRACE_MS)).filter(is_ahead),
             self.chat().and_then(|chat| chat.composer.held_up_offer_ms(model)).filter(is_ahead),

@@ -151,7 +151,7 @@ impl App {
             self.out.push(Cmd::FocusTop);
         }
         self.session.cache.handle_reply(&mut reply, &self.device, &mut self.out);
-        self.session.downloads.handle_reply(&mut reply, &self.model, &mut self.out);
+        self.session.downloads.handle_reply(&mut reply, &self.model, self.now_ms, &mut self.out);
 
         let Parts { cx, login, workspace, out, .. } = self.parts();
         if has_new_about {

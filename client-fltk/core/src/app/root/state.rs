@@ -139,7 +139,7 @@ impl App {
     pub(super) fn end_session(&mut self) {
         let Session { mut downloads, workspace, mut notifier, .. } = std::mem::take(&mut self.session);
         workspace.close(&mut self.out);
-        downloads.cancel(|_| true, &mut self.out);
+        downloads.cancel_all(&mut self.out);
         notifier.withdraw_all(&mut self.out);
         self.out.forget_session();
         if self.login.is_reauthenticating() {

@@ -115,7 +115,7 @@ impl App {
         self.server = address.split(['/', '#']).next().unwrap_or_default().to_owned();
         self.server_page = Some(String::new());
         self.about = Default::default();
-        self.session.downloads.cancel(|_| true, &mut self.out);
+        self.session.downloads.cancel_all(&mut self.out);
         let Parts { cx, workspace, out, .. } = self.parts();
         workspace.prepare_for_new_driver(cx, out);
         out.push(Cmd::Connect(link));

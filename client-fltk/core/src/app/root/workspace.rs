@@ -429,6 +429,7 @@ impl Workspace {
     /// Runs at the end of every input.
     pub(super) fn poll(&mut self, cx: Context<'_>, out: &mut Output) {
         self.composers.poll(cx, out);
+        self.panel.poll(cx, out);
         if let Some(notice) = &mut self.notice {
             notice.was_shown = true;
         }

@@ -21,22 +21,18 @@ pub const DEVICE_EXPIRY: &str = "Device expiry";
 pub const REPORTS: &str = "Reports";
 pub const REPORT: &str = "Report";
 pub const AUDIT_LOG: &str = "Audit log";
-pub const CLUSTER_HEALTH: &str = "Cluster health";
 pub const BLOCKED_PEOPLE: &str = "Blocked people";
 pub const REPORT_MESSAGE: &str = "Report message";
 pub const REPORT_SENT: &str = "Report sent";
 pub const YOUR_PASSWORD_WAS_RESET: &str = "Your password was reset";
 pub const SEARCH_ACCOUNTS: &str = "Search accounts";
 pub const SEARCH_ALL_ROOMS: &str = "Search all rooms";
-pub const CHECK_AGAIN: &str = "Check again";
 pub const PEOPLE_ABOUT: &str = "Password resets, suspensions and bots";
 pub const LINKS_AND_USES: &str = "Links, and who has used them";
 pub const ALL_ROOMS_ABOUT: &str = "Take over, archive or delete any room";
 pub const POLICY_ABOUT: &str = "Sign-up, rooms, retention and files";
 pub const REPORTS_ABOUT: &str = "Messages, rooms and people";
 pub const AUDIT_ABOUT: &str = "What administrators have done";
-pub const SERVERS_HEADING: &str = "Servers";
-pub const HEALTH_ABOUT: &str = "State of the servers";
 pub const PUBLIC_LOWER: &str = "public";
 pub const PRIVATE_LOWER: &str = "private";
 pub const NO_ROOMS: &str = "There are no rooms yet.";
@@ -44,9 +40,6 @@ pub const NO_SUCH_ROOM: &str = "No rooms found.";
 pub const OPEN_ROOM: &str = "Open room";
 pub const TAKE_OWNERSHIP_ITEM: &str = "Take ownership…";
 pub const AUDIT_EMPTY: &str = "No administrator has done anything yet.";
-pub const HEALTH_NO_MAJORITY: &str = "Too many servers are down. Nobody can send.";
-pub const HEALTH_SINGLE_NODE: &str = "The server is working. It is the only one, so chat stops if it fails.";
-pub const UNREACHABLE_LOWER: &str = "unreachable";
 pub const TAKE_OWNERSHIP_TITLE: &str = "Take ownership?";
 pub const TAKE_OWNERSHIP: &str = "Take ownership";
 pub const ARCHIVE_ROOM_TITLE: &str = "Archive room?";
@@ -258,14 +251,6 @@ pub const SIGNUP_RESTRICTED: &str = "Sign-up needs an invitation now.";
 
 pub fn open_reports(count: &dyn Display) -> String {
     format!("{count} open")
-}
-
-pub fn health_unreachable(down: &dyn Display, all: &dyn Display) -> String {
-    format!("{down} of {all} servers cannot be reached. Tell the operator.")
-}
-
-pub fn health_all_reachable(all: &dyn Display) -> String {
-    format!("All {all} servers are reachable.")
 }
 
 pub fn take_ownership_question(name: &dyn Display) -> String {

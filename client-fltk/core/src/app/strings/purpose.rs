@@ -8,6 +8,12 @@ use crate::model::Role;
 pub const READ_REPORTS: &str = "read the reports";
 pub const OPEN_REPORTED_FILE: &str = "open the files of a report";
 pub const RESUME_ALL_LOGINS: &str = "resume logins for everybody";
+pub const START_BACKUP: &str = "start a backup";
+pub const DOWNLOAD_BACKUP: &str = "download a backup of everybody's messages";
+
+pub fn confirm_date(day: &str) -> String {
+    format!("confirm that it is {day}, and resume automatic deletion")
+}
 
 /// An act on the account with this user name.
 pub fn administer(act: AdminAct, username: &str) -> String {

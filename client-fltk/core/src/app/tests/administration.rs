@@ -321,7 +321,7 @@ fn administrator_sees_server_problems_until_they_have_read_them() {
     let banner_for = |window: &mut Window, problems: &[&str]| {
         let problems = problems.iter().map(|&problem| problem.into()).collect();
         let health = Ok(Answer::Health(Health { problems, ..Health::default() }));
-        window.answer_all(|command| *command == Command::health(), &health).app.banner()
+        window.answer_all(|command| matches!(command.as_read(), Some(Request::Health(_))), &health).app.banner()
     };
     let down = "Server n2 is down. Start it again";
     let mut window = Window::logged_in();
@@ -376,8 +376,8 @@ fn paused_logins_are_resumed_for_one_account_or_for_all() {
     let mut window = at_account(AccountInfo { paused: true, ..bo() });
     assert_eq!(window.choose("Resume logins").writes(), [&Command::administer(AdminAct::ResumeLogins, BO)]);
 
-    let mut window = at("Cluster health");
+    let mut window = at("Servers");
     let health = Health { paused: true, ..Health::default() };
-    window.answer_all(|command| *command == Command::health(), &Ok(Answer::Health(health)));
+    window.answer_last(Ok(Answer::Health(health)));
     assert_eq!(window.choose("Resume logins").writes(), [&Command::administer(AdminAct::ResumeLogins, 0)]);
 }

@@ -9,7 +9,7 @@ use super::window::{START_MS, Window, page, refused};
 use crate::admin::{AccountInfo, AdminAct, Health, Policy, Report};
 use crate::app::cache::ask_policy;
 use crate::app::panel::{Field, Input};
-use crate::app::{Action, Cmd, Page, Screen, login, strings};
+use crate::app::{Action, Cmd, FileAction, Intent, Page, Screen, login, strings};
 use crate::command::{Answer, Command};
 use crate::limits::DAY_MS;
 use crate::model::tests::{BO, CHAT, person};
@@ -232,6 +232,14 @@ fn browser_returns_from_the_provider_to_its_page_and_sends_no_write() {
 }
 
 #[test]
+fn browser_returns_from_the_provider_to_the_servers_for_a_download() {
+    let mut window = at("Servers");
+    set_method(&mut window, Method::Provider);
+    window.input(FileAction::DownloadBackup).answer_last(refused(Code::PasswordNeeded, ""));
+    assert_eq!(visit_provider(&mut window).app.panel().screen(), Some(&Screen::Health));
+}
+
+#[test]
 fn provider_that_does_not_confirm_the_password_is_not_visited_again() {
     let mut window = at("Reports");
     set_method(&mut window, Method::Provider);
@@ -264,6 +272,22 @@ fn administrator_without_a_required_factor_enrols_and_carries_on() {
     assert_eq!(window.input(Input::Back).form().title, "People");
     assert!(matches!(window.reads()[..], [Request::Accounts(_)]));
     window.answer(asks_health, Ok(Answer::Health(Health::default())));
+}
+
+#[test]
+fn refused_code_is_explained_in_the_words_of_the_server() {
+    const CAUSE: &str = "This code was not accepted. The server's clock is 90 s behind this device's.";
+    // A login that is repeated for a confirmation asks for the code, and an enrolment for the first one.
+    for (intent, demand) in [(Intent::Confirm, Code::OtpNeeded), (Intent::TwoFactor(true), Code::EnrolmentNeeded)] {
+        let mut window = Window::logged_in();
+        submit_login(window.input(Action::Reauthenticate(intent)), "right");
+        window.answer_last(refused(demand, ""));
+        window
+            .answer_all(|command| matches!(command, Command::Challenge { .. }), &Ok(Answer::Challenge(Box::default())));
+        submit_login(&mut window, "123456");
+        window.answer_last(refused(Code::OtpNeeded, CAUSE));
+        assert_eq!(window.app.login().error.as_ref().unwrap().text, CAUSE);
+    }
 }
 
 fn event(event: SecurityEvent, time_ms: u64) -> Delta {

@@ -13,5 +13,6 @@ mod reach;
 mod recipients;
 mod rooms;
 mod search;
+mod servers;
 mod settings;
 mod window;

@@ -36,6 +36,7 @@ impl Cluster {
             | Request::SetPolicy(_)
             | Request::Bot(_)
             | Request::Rename(_)
+            | Request::Backup(_)
             | Request::Reports(_) => true,
             Request::Invite(invite) => invite.uses != 0 || invite.user != 0,
             Request::SetPicture(change) => change.user != 0 || is_foreign(change.conversation),

@@ -1,9 +1,11 @@
 //! The answers to requests that bypass the outbox.
 
 use client_core::admin::{
-    About, AccountInfo, AdminAct, AuditEntry, Health, Invitation, NodeHealth, Page, Policy, Report, Setting,
+    About, AccountInfo, AdminAct, AuditEntry, BackupState, Finding, Health, Invitation, NodeHealth, Page, Policy,
+    Report, Setting, Severity,
 };
 use client_core::command::{Answer, Command, Failure, ListedMember, ListedRoom, Lost};
+use client_core::files::Location;
 use client_core::model::{Delta, Message, MessageSource, Person, Refusal, Role};
 use wire::names::Pattern;
 use wire::search::Query;
@@ -174,11 +176,31 @@ impl Cluster {
                 name: format!("Ship {word}"),
                 ..AuditEntry::default()
             }])),
-            Request::Health(_) => {
-                let name = format!("node-{word}");
-                let node = NodeHealth { name, leader: true, voter: true, online: true, ..NodeHealth::default() };
-                Answer::Health(Health { nodes: vec![node], open_reports: 1, ..Health::default() })
+            Request::Health(request) => {
+                let node = NodeHealth {
+                    name: format!("node-{word}"),
+                    leader: true,
+                    voter: true,
+                    online: true,
+                    backup: BackupState::Idle.number(),
+                    ..NodeHealth::default()
+                };
+                let mut health = Health { nodes: vec![node], open_reports: 1, download: true, ..Health::default() };
+                if request.examine {
+                    let text = format!("encrypt the disk of {word}");
+                    let severity = Severity::Advice.number();
+                    health.findings.push(Finding { label: "encryption".into(), severity, text, ..Finding::default() });
+                }
+                Answer::Health(health)
             }
+            Request::Backup(_) => Answer::Location(Box::new(Location {
+                address: format!("node-{word}:1"),
+                pin: None,
+                cluster: String::new(),
+                url: "/backup".into(),
+                size: 0,
+                digest: String::new(),
+            })),
             other => panic!("the cluster does not simulate the read {}", other.name()),
         }
     }

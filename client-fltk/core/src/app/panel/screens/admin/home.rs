@@ -34,7 +34,7 @@ impl Page for Home {
             Row::item(strings::POLICY, strings::POLICY_ABOUT, Press::push(PolicyPage::default())),
             Row::item(strings::REPORTS, strings::REPORTS_ABOUT, Screen::Reports).tagged(open_reports, true),
             Row::item(strings::AUDIT_LOG, strings::AUDIT_ABOUT, Press::push(AuditLog::new())),
-            Row::item(strings::CLUSTER_HEALTH, strings::HEALTH_ABOUT, Screen::Health),
+            Row::item(strings::SERVERS, strings::SERVERS_ABOUT, Screen::Health),
             Row::item(strings::ORGANISATION, strings::ORGANISATION_ABOUT, Press::push(Organisation { name: None }))
                 .tagged(cx.organisation(), false),
         ]);
