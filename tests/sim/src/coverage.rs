@@ -53,6 +53,12 @@ pub(crate) enum Observed {
     NextAtLaggingNode,
     /// A device moves a reply from its outbox into a room that its user has left.
     ReplyKeptInLeftRoom,
+    /// All clocks have jumped past the retention period of messages and devices, and the nodes' scans have deleted none.
+    JumpPausesExpiry,
+    /// Messages and devices expire after an operator has confirmed such a jump.
+    ConfirmationResumesExpiry,
+    /// A new node starts when all other servers have been upgraded, but the cluster still has its old version.
+    JoinBeforeVersionRises,
 }
 
 impl fmt::Display for State {

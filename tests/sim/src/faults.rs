@@ -10,12 +10,12 @@ use sim_os::{DiskHealth, Link, Machine, Process, WallClock};
 use wire::replication::command::CLUSTER_VERSION;
 
 use crate::coverage::Observed;
-use crate::plan::{Fault, Kind, Moment, Victim, pick};
+use crate::plan::{Cluster, Fault, Kind, Moment, Victim, pick};
 use crate::run_outcome::{count, lock, reach};
 use crate::servers::{self, Server};
 use crate::time::{POLL_INTERVAL, ms};
 use crate::users::device::Device;
-use crate::{disks, watch};
+use crate::{clock_jumps, disks, watch};
 
 /// How long a fault waits for its trigger before it is skipped.
 const TRIGGER_TIMEOUT: Duration = ms(2000);
@@ -27,7 +27,7 @@ const SLICES_MAX: u32 = 30;
 const CLOCK_ERRORS: [Duration; 3] = [ms(3000), Duration::from_hours(2), Duration::from_hours(10 * 365 * 24)];
 
 /// Waits until a fault is due, injects it, and returns when it has ended.
-pub(crate) fn cause(fault: Fault, devices: &[Arc<Device>], rng: &mut Rng) {
+pub(crate) fn cause(fault: Fault, cluster: Cluster, devices: &[Arc<Device>], rng: &mut Rng) {
     sleep(ms(fault.at_ms));
     let Some(server) = catch(fault.victim, rng) else {
         sim_os::log(format_args!("MISSED {fault:?}"));
@@ -102,6 +102,15 @@ pub(crate) fn cause(fault: Fault, devices: &[Arc<Device>], rng: &mut Rng) {
         Kind::ClockAhead => clock(WallClock::Ahead(pick(rng, &CLOCK_ERRORS))),
         Kind::ClockBehind => clock(WallClock::Behind(pick(rng, &CLOCK_ERRORS))),
         Kind::ClockStopped => clock(WallClock::StoppedAt(sim_os::now())),
+        Kind::AllClocksJump => {
+            let all = servers::all();
+            clock_jumps::set_clocks(&all, clock_jumps::draw_clock(rng), rng);
+            thread::scope(|scope| {
+                scope.spawn(|| clock_jumps::operate(cluster, time, rng));
+                let parts = all.iter().map(|server| Part::Clock(server.machine)).collect();
+                lasting(time, parts).for_each(|index| all[index].machine.set_clock(WallClock::Ahead(Duration::ZERO)));
+            });
+        }
         Kind::DeviceMoves => device.machine.sever_connections(),
         Kind::DeviceVanishes => device.power_cycle(rng.u32(1..SLICES_MAX), time),
         Kind::OldProfile => device.roll_back_profile(time),

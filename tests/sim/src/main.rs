@@ -4,7 +4,8 @@
 //! and the invariants, and ADR 34 gives the rationale. Reading order:
 //!
 //! * [`plan`]: derives a cluster, its tunables and its faults from a seed.
-//! * [`scenario`]: the stages of one run, which use [`servers`], [`users`], [`faults`] and [`persistent`].
+//! * [`scenario`]: the stages of one run, which use [`servers`], [`users`], [`faults`], [`persistent`] and
+//!   [`clock_jumps`].
 //! * [`watch`], [`checks`], [`run_outcome`]: the nodes' trace hooks, the invariants, and the result.
 //! * [`coverage`]: the rare states that a regression plan must reach.
 //! * [`runs`], [`failure`]: parallel runs, failure reports and shrinking.
@@ -12,6 +13,7 @@
 #![forbid(unsafe_code)]
 
 mod checks;
+mod clock_jumps;
 mod copies;
 mod coverage;
 mod declarative;
@@ -41,6 +43,7 @@ use clap::{Parser, value_parser};
 use serde::Serialize;
 use wire::replication::op::OPS;
 
+use crate::coverage::{Observed, State};
 use crate::plan::Plan;
 use crate::run_outcome::RunOutcome;
 
@@ -158,6 +161,7 @@ fn command(args: &Args) -> Result<bool> {
     }
     if kept.is_none() && summary.seeds >= FRESH_SEEDS {
         summary.check_write_coverage()?;
+        summary.check_jump_coverage()?;
     }
     if let (Some(plan), Some(file)) = (&kept, &args.plan)
         && args.regression
@@ -192,6 +196,10 @@ fn read_plan(file: &Path) -> Result<Plan> {
     let plan: Plan = serde_json::from_slice(&fs::read(file)?)?;
     ensure!((1..=5).contains(&plan.cluster.nodes), "a cluster has 1 to 5 nodes");
     ensure!(plan.cluster.rooms || !plan.cluster.admin, "a cluster with admin needs rooms");
+    ensure!(
+        plan.final_jump.is_none() || plan.cluster.scans_devices() && plan.recovery.is_none(),
+        "a plan with a final jump needs a short device_scan_interval_ms, and can have no recovery"
+    );
     let is_short = plan.faults.iter().all(|fault| fault.at_ms.saturating_add(fault.lasts_ms) <= FAULTS_MS_MAX);
     ensure!(is_short, "every fault must end within {FAULTS_MS_MAX} ms");
     ensure!(plan.persistent.is_none() || plan.faults.is_empty(), "a plan with persistent faults can have no others");
@@ -267,6 +275,14 @@ impl Summary {
         let ops = OPS.iter().flatten().copied().chain(watch::REMOVALS).filter(|&op| op != "bind_address");
         let missing: Vec<_> = ops.filter(|op| !self.counts.contains_key(&watch::write_counter(op))).collect();
         ensure!(missing.is_empty(), "no client sends {missing:?}: add each to tests/sim/src/users, with an invariant");
+        Ok(())
+    }
+
+    /// Fails unless a jump of all clocks has put data at stake. The invariants of dates would hold trivially otherwise.
+    fn check_jump_coverage(&self) -> Result<()> {
+        for state in [Observed::JumpPausesExpiry, Observed::ConfirmationResumesExpiry].map(State::from) {
+            ensure!(self.reached.contains_key(&state.to_string()), "no run reaches {state}: see clock_jumps.rs");
+        }
         Ok(())
     }
 

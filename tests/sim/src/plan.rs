@@ -44,6 +44,16 @@ pub(crate) struct Plan {
     pub(crate) persistent: Option<Persistent>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) recovery: Option<Recovery>,
+    /// Whether all clocks jump past the retention period at the end, and how that ends ([`crate::clock_jumps`]).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) final_jump: Option<JumpEnd>,
+}
+
+/// The ways in which a jump of all clocks ends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum JumpEnd {
+    ClocksReturn,
+    Confirmation,
 }
 
 /// Misuses of `node recover` that a run may end with.
@@ -103,6 +113,8 @@ pub(crate) enum Kind {
     ClockAhead,
     ClockBehind,
     ClockStopped,
+    /// The clocks of all servers jump together.
+    AllClocksJump,
     DeviceMoves,
     DeviceVanishes,
     OldProfile,
@@ -206,6 +218,7 @@ impl Plan {
                 faults: Vec::new(),
                 rolls_back: false,
                 recovery: None,
+                final_jump: None,
                 persistent,
             };
         }
@@ -230,11 +243,22 @@ impl Plan {
             let crash = pick(rng, &[Kind::Kill, Kind::PowerCut, Kind::Blackout]);
             faults.push(Fault { victim: Victim::Next(Moment::FileHeld), ..Fault::draw(rng, crash) });
         }
+        // Only the clusters with administration have retention periods. Their seeds take turns, so that any 100 seeds
+        // include both ends of a final jump. That stage needs a date that no earlier confirmation has moved.
+        let final_jump = match seed % 8 {
+            0 if cluster.scans_devices() => Some(JumpEnd::ClocksReturn),
+            3 if cluster.scans_devices() => Some(JumpEnd::Confirmation),
+            _ => None,
+        };
+        if final_jump.is_none() && rng.u8(..10) < if cluster.admin { 5 } else { 1 } {
+            faults.extend((0..rng.usize(1..3)).map(|_| Fault::jump_of_all_clocks(rng)));
+        }
         target_membership_change(&mut faults, rng);
         faults.sort_by_key(|fault| fault.at_ms);
-        let recovery = (rng.u8(..10) == 0).then(|| pick(rng, &[Recovery::BesideMajority, Recovery::OnTwoSurvivors]));
+        let recovery = (rng.u8(..10) == 0 && final_jump.is_none())
+            .then(|| pick(rng, &[Recovery::BesideMajority, Recovery::OnTwoSurvivors]));
         let rolls_back = rng.u8(..5) == 0 && recovery.is_none();
-        Plan { seed, reaches: Vec::new(), cluster, faults, rolls_back, recovery, persistent: None }
+        Plan { seed, reaches: Vec::new(), cluster, faults, rolls_back, recovery, final_jump, persistent: None }
     }
 
     /// This plan with `count` consecutive seeds, starting at its own.
@@ -251,6 +275,7 @@ impl fmt::Display for Plan {
             write!(f, "\n  at {at_ms:4} ms for {lasts_ms:5} ms: {kind:?} of {victim:?}")
         })?;
         f.write_str(if self.rolls_back { "\n  at the end: Rollback of all servers" } else { "" })?;
+        self.final_jump.iter().try_for_each(|end| write!(f, "\n  at the end: a jump of all clocks, then {end:?}"))?;
         self.recovery.map_or(Ok(()), |recovery| write!(f, "\n  at the end: recovery {recovery:?}"))
     }
 }
@@ -259,6 +284,11 @@ impl Cluster {
     /// Whether the servers have a web CA. Few do, because each certificate costs signatures.
     pub(crate) fn has_web_ca(self) -> bool {
         self.seed % 8 == 1
+    }
+
+    /// Whether the nodes look for idle devices within a run.
+    pub(crate) fn scans_devices(self) -> bool {
+        self.scale.device_scan_interval_ms < Tunables::DEFAULT.device_scan_interval_ms
     }
 
     fn draw(seed: u64, nodes: Option<usize>) -> Cluster {
@@ -276,6 +306,8 @@ impl Cluster {
         // In the other half, a run has time for files. The scrub then reads all of them every second or two.
         let (files, scale) = (!rooms, small_tunables(rng, admin));
         let scale = if files { Tunables { scrub_interval_ms: 1500, scrub_slices: 1, ..scale } } else { scale };
+        // An old cluster has no verified date, so wrong clocks would log its devices out.
+        let scale = if has_everything { Tunables { device_scan_interval_ms: 1000, ..scale } } else { scale };
         Cluster {
             seed,
             nodes,
@@ -312,6 +344,12 @@ impl Fault {
         let kill =
             |after_ms| Fault { at_ms: cut.at_ms + cut.lasts_ms + after_ms, lasts_ms: 100, kind: Kind::Kill, ..cut };
         [cut, kill(1000), Fault { kind: Kind::Isolation, lasts_ms: 800, ..kill(1500) }]
+    }
+
+    /// A jump that lasts for at least a second, in which the nodes notice it and scan for expired messages. It waits for no
+    /// moment, which might never come.
+    fn jump_of_all_clocks(rng: &mut Rng) -> Fault {
+        Fault { lasts_ms: rng.u64(1000..5000), victim: Victim::Any, ..Fault::draw(rng, Kind::AllClocksJump) }
     }
 
     fn draw(rng: &mut Rng, kind: Kind) -> Fault {

@@ -24,6 +24,9 @@ const TIMEOUT: Duration = Duration::from_secs(12);
 /// Time by which a server that wrongly accepts its removal by a recovered node has stopped.
 const WRONGFUL_STOP_TIMEOUT: Duration = Duration::from_secs(6);
 
+/// Time by which a recovered server would serve if nothing held it back.
+const HOLD_BACK_TIME: Duration = Duration::from_secs(2);
+
 pub(crate) fn misuse(recovery: Recovery, devices: &[Arc<Device>], rng: &mut Rng) {
     let mut servers = servers::all();
     rng.shuffle(&mut servers);
@@ -59,6 +62,12 @@ fn beside_majority(servers: &[Arc<Server>], rng: &mut Rng) {
     set_links(Link::CUT);
     serves();
     require(victim.recover().context("a server that is cut off can be recovered"));
+    if victim.lists_peers() && rng.bool() {
+        set_links(Link::HEALTHY);
+        expect_held_back(victim);
+        set_links(Link::CUT);
+    }
+    victim.omit_peers();
     victim.release();
     sleep(ms(rng.u64(..1000)));
     set_links(Link::HEALTHY);
@@ -72,6 +81,17 @@ fn beside_majority(servers: &[Arc<Server>], rng: &mut Rng) {
     serves();
 }
 
+/// Starts a recovered server whose listed peers still run the old cluster, and stops it again.
+fn expect_held_back(recovered: &Server) {
+    count("recovered servers that wait for their old peers", 1);
+    recovered.release();
+    sleep(HOLD_BACK_TIME);
+    if test_client::write_at(recovered.address()).is_ok() {
+        fail("a recovered server takes no write while a listed peer has the old history");
+    }
+    recovered.hold_down();
+}
+
 /// All servers go down, and two are recovered before either starts.
 fn on_two_survivors(servers: &[Arc<Server>], rng: &mut Rng) {
     count("fault recovery on two survivors", 1);
@@ -79,6 +99,7 @@ fn on_two_survivors(servers: &[Arc<Server>], rng: &mut Rng) {
     let survivors = &servers[..2];
     survivors.iter().for_each(|server| require(server.recover().context("a survivor can be recovered")));
     for server in survivors {
+        server.omit_peers();
         server.release();
         sleep(ms(rng.u64(..3000)));
     }

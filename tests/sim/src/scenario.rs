@@ -23,7 +23,7 @@ use crate::users::device::Device;
 use crate::users::workload::{self, PEOPLE};
 use crate::users::{admin, bot, files, legacy, lifecycle, push, rooms, sign_in, test_client, webhooks};
 use crate::watch::{self, messages};
-use crate::{declarative, faults, persistent, recovery, rollback};
+use crate::{clock_jumps, declarative, faults, persistent, recovery, rollback};
 
 /// Virtual time after which a run counts as stuck in a wait without a deadline.
 const RUN_TIME_MAX: Duration = Duration::from_secs(100);
@@ -96,6 +96,9 @@ pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> RunOut
             retry_until(sim_os::now() + STAGE_TIMEOUT, "a client keeps what it has shown", || {
                 devices.iter().zip(&shown).try_for_each(|(device, shown)| rollback::is_readable(device, shown))
             });
+        }
+        if let Some(end) = plan.final_jump {
+            clock_jumps::outlast_retention(end, &devices, rng);
         }
         watch::count_progress();
         if let Some(kind) = plan.recovery {
@@ -197,10 +200,11 @@ fn inject_faults(plan: &Plan, devices: &[Arc<Device>], file_link: Option<String>
     }
     if plan.cluster.files {
         let mut rng = Rng::with_seed(!plan.seed).fork();
-        let visit: workload::Visit = match plan.faults.iter().any(|fault| fault.kind == Kind::ClockAhead) {
-            true => |address, rng| webhooks::visit(address, rng, false),
-            false => |address, rng| webhooks::visit(address, rng, true),
-        };
+        let visit: workload::Visit =
+            match plan.faults.iter().any(|fault| matches!(fault.kind, Kind::ClockAhead | Kind::AllClocksJump)) {
+                true => |address, rng| webhooks::visit(address, rng, false),
+                false => |address, rng| webhooks::visit(address, rng, true),
+            };
         Machine::new(webhooks::OWNER).start(move || workload::visit_servers(&mut rng, visit));
     }
     file_link.inspect(|link| files::start(link, &mut Rng::with_seed(plan.seed.reverse_bits()).fork()));
@@ -216,7 +220,7 @@ fn inject_faults(plan: &Plan, devices: &[Arc<Device>], file_link: Option<String>
         for &fault in &plan.faults {
             // A fault makes the same random choices when other faults are removed.
             let mut rng = Rng::with_seed(plan.seed ^ fault.at_ms << 32 ^ fault.lasts_ms << 48);
-            scope.spawn(move || faults::cause(fault, devices, &mut rng));
+            scope.spawn(move || faults::cause(fault, plan.cluster, devices, &mut rng));
         }
     });
     workload::set_workload_running(false);

@@ -84,6 +84,8 @@ struct ServerState {
     is_being_removed: bool,
     /// Whether the node has joined while faults were under way.
     joined_late: bool,
+    /// Whether the operator has taken `--peers` out of the configuration.
+    omits_peers: bool,
 }
 
 pub(crate) fn all() -> Vec<Arc<Server>> {
@@ -164,6 +166,17 @@ impl Server {
         lock(&VERSIONS).insert(process, CLUSTER_VERSION);
         process.join();
         answered.try_recv()?.context(self.name.clone())
+    }
+
+    /// Whether the node starts with `--peers`.
+    pub(crate) fn lists_peers(&self) -> bool {
+        let state = self.state();
+        !state.omits_peers && (state.join_code.is_some() || HAVE_SECRET.load(Relaxed))
+    }
+
+    /// Starts the node without `--peers` from now on. A recovered node then serves even if the old cluster still runs.
+    pub(crate) fn omit_peers(&self) {
+        self.state().omits_peers = true;
     }
 
     /// Warnings in the node's status.
@@ -255,6 +268,9 @@ impl Server {
                 sleep(down_for);
                 continue;
             }
+            if self.joins_before_version_rises() {
+                reach(Observed::JoinBeforeVersionRises);
+            }
             self.start().join();
             let Some(error) = self.state().error.take() else { continue };
             if error.is_removal() && self.state().is_being_removed {
@@ -277,6 +293,13 @@ impl Server {
             self.follow_advice(&error);
             sleep(RESTART_DELAY);
         }
+    }
+
+    fn joins_before_version_rises(&self) -> bool {
+        let is_joining = self.state().joined_late;
+        let are_upgraded = self.others().all(|other| other.state().cluster_version == CLUSTER_VERSION);
+        // The first checkpoint of the date needs the new version.
+        is_joining && are_upgraded && watch::administration().date.is_none()
     }
 
     fn is_told_of_old_disk(&self, error: &RunError) -> bool {
@@ -311,7 +334,8 @@ impl Server {
     fn start(self: &Arc<Self>) -> Process {
         let (mut state, server) = (self.state(), self.clone());
         let peers: Vec<String> = self.others().map(|other| other.address().to_string()).collect();
-        let join_code = state.join_code.clone().filter(|_| !peers.is_empty());
+        let omits_peers = state.omits_peers;
+        let join_code = state.join_code.clone().filter(|_| !peers.is_empty() && !omits_peers);
         let arguments = RunArgs {
             name: Some(self.name.clone()),
             listen: Some(self.address().to_string()),
@@ -327,7 +351,7 @@ impl Server {
         watch::note_start(self.machine);
         let process = self.machine.start(move || {
             sim_os::log("node starts");
-            if let Err(error) = serve(arguments, signals) {
+            if let Err(error) = serve(arguments, omits_peers, signals) {
                 sim_os::log(format_args!("node ends: {error}"));
                 server.state().error = Some(error);
             }
@@ -382,10 +406,14 @@ fn install_secret(config: &mut Config) -> io::Result<()> {
 }
 
 /// Runs a node as its `main` does.
-fn serve(arguments: RunArgs, signals: Signals) -> Result<(), RunError> {
+fn serve(arguments: RunArgs, omits_peers: bool, signals: Signals) -> Result<(), RunError> {
     let mut config = Config::resolve(arguments).expect("the arguments are valid");
     while HAVE_SECRET.load(Relaxed) && install_secret(&mut config).is_err() {
         sleep(RESTART_DELAY);
+    }
+    if omits_peers {
+        config.peers.clear();
+        config.bootstrap_with_peers = false;
     }
     // The process exits without joining its threads.
     let runtime = ManuallyDrop::new(node::run::runtime().expect("the simulated OS has descriptors"));

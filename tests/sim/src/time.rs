@@ -17,6 +17,11 @@ pub(crate) const fn ms(milliseconds: u64) -> Duration {
     Duration::from_millis(milliseconds)
 }
 
+/// The true time in milliseconds since 1970, whatever the clocks show.
+pub(crate) fn true_ms() -> u64 {
+    (sim_os::START_TIME + sim_os::now()).as_millis() as u64
+}
+
 /// Retries `attempt` until it succeeds. Fails the run with `invariant` if that takes beyond `deadline`.
 pub(crate) fn retry_until<T>(deadline: Duration, invariant: &str, mut attempt: impl FnMut() -> Result<T>) -> T {
     loop {

@@ -28,6 +28,7 @@ use crate::copies;
 use crate::coverage::Observed;
 use crate::plan::Moment;
 use crate::run_outcome::{count, fail, lock, reach, require};
+use crate::time::true_ms;
 
 #[derive(Default)]
 struct Watch {
@@ -179,7 +180,7 @@ pub(crate) fn step(step: Step<'_>) {
         if let Step::Applied(id, _) = step
             && id.index == watch.consensus.commits() as u64
         {
-            require(check_rows(&rows, &Commands::of(watch.consensus.entry(id))));
+            require(check_rows(&rows, &Commands::of(watch.consensus.entry(id), true_ms())));
         }
     }
     let node = watch.nodes[&machine];
@@ -207,7 +208,7 @@ pub(crate) fn step(step: Step<'_>) {
                 Moment::Append
             }
             Ok((_, Payload::Batch(_))) => {
-                count_writes(&Commands::of(entry));
+                count_writes(&Commands::of(entry, true_ms()));
                 Moment::Append
             }
             _ => Moment::Append,

@@ -5,21 +5,24 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use chat_state::admin::{Flags, Invitation};
 use chat_state::features::accounts::Rehash;
 use chat_state::features::{
-    AddWebhook, ClaimReservation, DeleteAccount, DeleteMessages, Forward, Register, ResetPassword, SetPassword,
-    SetRole, Signup,
+    AddWebhook, ClaimReservation, DeleteAccount, DeleteMessages, DownloadBackup, Forward, Register, ResetPassword,
+    SetPassword, SetRole, Signup,
 };
+use chat_state::time::{JUMP_MS_MIN, VerifiedDate};
+use wire::limits::RECENT_PASSWORD_MS;
 use wire::replication::command::Command;
 use wire::replication::op::Auth;
 use wire::v2::admin::{AdminAct, Setting, SignupMode};
 use wire::v2::room::Role;
 
+use super::dates::Dates;
 use super::messages::Position;
 use super::rooms::Rooms;
-use super::rows::{Audit, Commands, Login, Posted, Row, audits, has_import};
+use super::rows::{Audit, Commands, Login, Posted, Row, SignInRow, audits, has_import};
 use super::sign_in::SignIns;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
@@ -63,8 +66,15 @@ pub(crate) struct Administration {
     pub(crate) directs: BTreeMap<u64, Vec<u64>>,
     /// Messages that expiry, erasure or a report has removed, until the caller takes them.
     pub(crate) removed: Vec<(Position, Posted)>,
+    /// The newest checkpoint of the date.
+    pub(crate) date: Option<VerifiedDate>,
+    /// Number of devices that were logged out because nobody used them.
+    pub(crate) idle_logouts: usize,
     /// Owner of each device.
     devices: BTreeMap<u64, u64>,
+    /// Cluster time at which the password was last entered on each device.
+    passwords_ms: BTreeMap<u64, u64>,
+    dates: Dates,
     policy: BTreeMap<Setting, u64>,
     imports: BTreeSet<[u8; 32]>,
     sign_ins: SignIns,
@@ -111,6 +121,7 @@ impl Administration {
             _ => None,
         };
         let group = &Group { rows, commands, rooms, author, is_import: has_import(rows) };
+        self.dates.check_timestamp(commands)?;
         rows.iter().try_for_each(|row| self.record(row, group))?;
         for (id, account) in self.accounts.iter().filter(|(_, account)| account.flags.suspended) {
             let login = account.logins.iter().find(|(_, until_ms)| **until_ms > commands.time_ms);
@@ -122,6 +133,11 @@ impl Administration {
     /// Ids of the users who can administer now.
     pub(crate) fn admins(&self) -> Vec<u64> {
         self.accounts.iter().filter(|(_, account)| account.is_admin()).map(|(&id, _)| id).collect()
+    }
+
+    /// Ids of all devices that `user` has ever had.
+    pub(crate) fn devices_of(&self, user: u64) -> Vec<u64> {
+        self.devices.iter().filter(|(_, owner)| **owner == user).map(|(&device, _)| device).collect()
     }
 
     fn account(&mut self, id: u64) -> &mut Account {
@@ -151,9 +167,12 @@ impl Administration {
                 self.account(user).logins.insert(login, until_ms);
                 if let Login::Device(device) = login {
                     self.devices.insert(device, user);
+                    self.passwords_ms.insert(device, group.commands.time_ms);
+                    self.dates.device_added(device, group.commands.true_ms);
                 }
             }
             Row::Logout { user, login } => _ = self.account(user).logins.remove(&login),
+            Row::IdleLogout { user, device } => self.log_out_idle(user, device, group)?,
             Row::Block { by, user, is_on: true } => _ = self.blocks.insert((by, user)),
             Row::Block { by, user, is_on: false } => _ = self.blocks.remove(&(by, user)),
             Row::Direct { id, ref members } => _ = self.directs.insert(id, members.clone()),
@@ -161,6 +180,10 @@ impl Administration {
                 // With a reset link, a person can block another before their history has been imported.
                 if !group.is_import {
                     self.check_unblocked(conversation, row)?;
+                }
+                // The same group may hold an import and new messages, but only imported ones have a date of their own.
+                if message.time_ms == group.commands.time_ms {
+                    self.dates.message_sent((conversation, message.number), group.commands.true_ms);
                 }
                 let mut forwards = group.commands.writes::<Forward<'_>>().map(|(_, op)| (op.source, op.number));
                 let is_original = |source| {
@@ -218,13 +241,24 @@ impl Administration {
                 self.reports[id as usize - 1] = None;
                 group.require_audit(&[AdminAct::DismissReport, AdminAct::DeleteReported], 0, &self.admins())?;
             }
-            Row::Audit(audit) => {
-                if matches!(audit.act, AdminAct::Rename | AdminAct::ResumeLogins) {
-                    group.require_audit(&[audit.act], 0, &self.admins())?;
-                }
-                self.audit.push(audit);
+            Row::Audit(audit) => self.add_audit(audit, group)?,
+            Row::Date(date) => {
+                self.dates.checkpoint(date.time_ms, group.commands.true_ms)?;
+                self.date = Some(date);
             }
-            Row::SignIn(ref row) => self.sign_ins.record(row, group.commands)?,
+            Row::Redated { after_ms, time_ms } => {
+                for link in self.links.values_mut().filter(|link| link.created_ms > after_ms) {
+                    link.expires_ms = link.expires_ms - link.created_ms + time_ms;
+                    link.created_ms = time_ms;
+                }
+            }
+            Row::BackupRequested => group.require_audit(&[AdminAct::BackUp], 0, &self.admins())?,
+            Row::SignIn(ref row) => {
+                if let SignInRow::PasswordEntered { device, time_ms } = *row {
+                    self.passwords_ms.insert(device, time_ms);
+                }
+                self.sign_ins.record(row, group.commands)?;
+            }
             Row::ImportBatch { digest } if self.imports.insert(digest) => {
                 group.require_audit(&[AdminAct::Import], 0, &[])?
             }
@@ -235,6 +269,39 @@ impl Administration {
             | Row::Floor { .. }
             | Row::End { .. } => {}
         }
+        Ok(())
+    }
+
+    /// Checks the acts whose only row, or first row, is the one in the audit log.
+    fn add_audit(&mut self, audit: Audit, group: &Group<'_>) -> Result<()> {
+        match audit.act {
+            AdminAct::Rename | AdminAct::ResumeLogins => group.require_audit(&[audit.act], 0, &self.admins())?,
+            AdminAct::ConfirmDate => {
+                group.require_audit(&[audit.act], 0, &self.admins())?;
+                self.dates.accept(audit.subject.value, group.commands.true_ms);
+            }
+            AdminAct::ReplaceServer => {
+                let is_by_node = audit.by == 0;
+                ensure!(is_by_node, "only a node records a replacement: user {} has", audit.by);
+            }
+            AdminAct::DownloadBackup => self.check_download(audit.by, group)?,
+            _ => {}
+        }
+        self.audit.push(audit);
+        Ok(())
+    }
+
+    fn check_download(&self, user: u64, group: &Group<'_>) -> Result<()> {
+        let admin = self.accounts.get(&user).filter(|account| account.is_admin());
+        let is_entitled = |(auth, DownloadBackup { device }): (Auth, DownloadBackup)| {
+            auth == Auth::Device { device }
+                && admin.is_some_and(|admin| admin.logins.contains_key(&Login::Device(device)))
+                && self.passwords_ms[&device].abs_diff(group.commands.time_ms) <= RECENT_PASSWORD_MS
+        };
+        ensure!(
+            group.commands.writes().any(is_entitled),
+            "only an administrator with a recent password downloads a backup: user {user} does"
+        );
         Ok(())
     }
 
@@ -418,14 +485,32 @@ impl Administration {
         let of_room = group.rooms.all.get(&conversation).map(|room| room.row.retention.days);
         let periods = self.policy.get(&Setting::MessageDays).copied().into_iter().chain(of_room);
         let days = periods.filter(|days| *days != 0).min();
-        for (position, message) in self.messages.extract_if((conversation, 0)..=(conversation, upto), |_, _| true) {
-            ensure!(
-                days.is_some_and(|days| message.time_ms + days * DAY_MS <= group.commands.time_ms),
-                "only old messages expire: {message:?} in {conversation} at {}, after {days:?} days",
-                group.commands.time_ms
-            );
-            self.removed.push((position, message));
+        let &Commands { time_ms: now_ms, true_ms, .. } = group.commands;
+        let future_ms = scan_time_ms(conversation, group.commands) + JUMP_MS_MIN;
+        let expired = Vec::from_iter(self.messages.extract_if((conversation, 0)..=(conversation, upto), |_, _| true));
+        for (index, (_, message)) in expired.iter().enumerate() {
+            // A message from the future has no age of its own. It takes that of the next message with a possible date.
+            let dated = expired[index..].iter().find(|(_, later)| later.time_ms <= future_ms);
+            let old = days.zip(dated).filter(|(days, (_, dated))| dated.time_ms + days * DAY_MS <= now_ms);
+            let Some((days, (position, dated))) = old else {
+                bail!("only old messages expire: {message:?} in {conversation} at {now_ms}, after {days:?} days");
+            };
+            self.dates.check_expiry(*position, dated.time_ms, days * DAY_MS, true_ms)?;
         }
+        self.removed.extend(expired);
+        Ok(())
+    }
+
+    fn log_out_idle(&mut self, user: u64, device: u64, group: &Group<'_>) -> Result<()> {
+        // A node may have read the period just before it was changed, so the command decides.
+        let periods_ms = group.commands.all.iter().filter_map(|command| match command {
+            Command::ExpireDevices { devices, unused_ms } if devices.contains(&device) => Some(*unused_ms),
+            _ => None,
+        });
+        let period_ms = periods_ms.min().with_context(|| format!("only a scan finds idle devices: {device}"))?;
+        self.dates.check_idle_logout(device, period_ms, group.commands.true_ms)?;
+        self.account(user).logins.remove(&Login::Device(device));
+        self.idle_logouts += 1;
         Ok(())
     }
 
@@ -469,6 +554,15 @@ impl Administration {
     }
 }
 
+/// The time by which the messages of `conversation` expire in this entry: that of the node's scan, if it is earlier.
+fn scan_time_ms(conversation: u64, commands: &Commands<'_>) -> u64 {
+    let scans_ms = commands.all.iter().filter_map(|command| match *command {
+        Command::Expire { conversation: scanned, now_ms } if scanned == conversation => Some(now_ms),
+        _ => None,
+    });
+    scans_ms.fold(commands.time_ms, u64::min)
+}
+
 #[cfg(test)]
 mod tests {
     use chat_state::admin::Subject;
@@ -508,7 +602,8 @@ mod tests {
     /// Applies rows that end with a write of `writer`, a day after time 0. The entry has anonymous writes of `ops`.
     fn apply(state: &mut Administration, writer: u64, mut rows: Vec<Row>, ops: &[EncodedOp]) -> Result<()> {
         rows.push(Row::End { writer });
-        let commands = Commands { time_ms: DAY_MS, all: ops.iter().map(|op| op.command(Auth::Anonymous)).collect() };
+        let all = ops.iter().map(|op| op.command(Auth::Anonymous)).collect();
+        let commands = Commands { time_ms: DAY_MS, true_ms: DAY_MS, all };
         state.apply(&rows, &commands, &Rooms::default())
     }
 
@@ -526,6 +621,10 @@ mod tests {
             (1, vec![Row::Flags { id: 1, flags: Flags::default() }, audit(1, AdminAct::Demote, 1)], "remains"),
             (1, vec![Row::Message { conversation: 9, message: message() }], "a block"),
             (1, vec![Row::Deletion { conversation: 9, number: 1, changed: 2 }], "for a reason"),
+            (1, vec![Row::BackupRequested], "is audited"),
+            (2, vec![Row::BackupRequested, audit(2, AdminAct::BackUp, 0)], "only administrators"),
+            (2, vec![audit(2, AdminAct::ConfirmDate, 0)], "only administrators"),
+            (2, vec![audit(2, AdminAct::DownloadBackup, 0)], "only an administrator"),
         ];
         for (writer, rows, words) in table {
             assert!(apply(&mut example(), writer, rows, &[]).unwrap_err().to_string().contains(words), "{words}");
@@ -566,6 +665,21 @@ mod tests {
         let newer = Row::Invitation { digest: [3; 32], invitation: link(2) };
         apply(state, 1, vec![audit(1, AdminAct::CreateResetLink, 2), newer], &[]).unwrap();
         reset(state).unwrap_err();
+    }
+
+    #[test]
+    fn future_message_expires_only_with_an_old_one_after_it() {
+        let check = |times_ms: &[u64]| {
+            let state = &mut example();
+            state.policy.insert(Setting::MessageDays, 1);
+            for (number, &time_ms) in (1..).zip(times_ms) {
+                state.messages.insert((9, number), Posted { number, time_ms, ..message() });
+            }
+            apply(state, 0, vec![Row::Expiry { conversation: 9, upto: 9 }], &[]).is_ok()
+        };
+        assert!(check(&[9 * DAY_MS, 9 * DAY_MS, 0]));
+        assert!(!check(&[0, 9 * DAY_MS]));
+        assert!(!check(&[9 * DAY_MS, DAY_MS, 0]));
     }
 
     #[test]

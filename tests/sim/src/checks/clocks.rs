@@ -26,7 +26,7 @@ impl Clocks {
         if self.wrong.len() > 1 || self.has_single_voter {
             return Ok(());
         }
-        let (true_ms, stamp_ms) = ((sim_os::START_TIME + sim_os::now()).as_millis() as u64, commands.time_ms);
+        let &Commands { time_ms: stamp_ms, true_ms, .. } = commands;
         for command in &commands.all {
             ensure!(stamp_ms + TOLERANCE_MS > true_ms, "one wrong clock backdates nothing: {stamp_ms} at {true_ms}");
             if let Command::Expire { now_ms, .. } = *command {

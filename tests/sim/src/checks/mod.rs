@@ -7,6 +7,7 @@ pub(crate) mod admin;
 pub(crate) mod caches;
 pub(crate) mod clocks;
 pub(crate) mod consensus;
+pub(crate) mod dates;
 pub(crate) mod files;
 pub(crate) mod messages;
 pub(crate) mod push;

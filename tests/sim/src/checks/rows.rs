@@ -5,7 +5,8 @@ use chat_state::message::References;
 use chat_state::op::Tagged;
 use chat_state::room::{Membership, Room};
 use chat_state::sign_in::FailureFilter;
-use chat_state::state::Change;
+use chat_state::state::{Change, Revocation};
+use chat_state::time::VerifiedDate;
 use serde::Deserialize;
 use wire::replication::command::{Batch, Command};
 use wire::replication::decode;
@@ -21,12 +22,14 @@ use super::messages::Position;
 pub(crate) struct Commands<'a> {
     /// Cluster time of the entry.
     pub(crate) time_ms: u64,
+    /// True time at which the entry is observed.
+    pub(crate) true_ms: u64,
     pub(crate) all: Vec<Command<'a>>,
 }
 
 impl<'a> Commands<'a> {
     /// Decodes an entry. One without a batch has no commands.
-    pub(crate) fn of(entry: &'a [u8]) -> Commands<'a> {
+    pub(crate) fn of(entry: &'a [u8], true_ms: u64) -> Commands<'a> {
         let Ok(Entry { payload: Payload::Batch(batch), .. }) = decode(entry) else { return Commands::default() };
         let Batch { time_ms, runs, .. } = decode(batch).expect("nodes log valid batches");
         let mut all = Vec::new();
@@ -37,7 +40,7 @@ impl<'a> Commands<'a> {
                 rest = next;
             }
         }
-        Commands { time_ms, all }
+        Commands { time_ms, true_ms, all }
     }
 
     /// The writes of one kind, each with its credential.
@@ -97,6 +100,7 @@ pub(crate) enum Row {
     Password { id: u64, hash: String },
     Login { user: u64, login: Login, until_ms: u64 },
     Logout { user: u64, login: Login },
+    IdleLogout { user: u64, device: u64 },
     Block { by: u64, user: u64, is_on: bool },
     Direct { id: u64, members: Vec<u64> },
     Room { id: u64, room: Room },
@@ -119,6 +123,9 @@ pub(crate) enum Row {
     Audit(Audit),
     SignIn(SignInRow),
     ImportBatch { digest: [u8; 32] },
+    Date(VerifiedDate),
+    Redated { after_ms: u64, time_ms: u64 },
+    BackupRequested,
     // The last row of a device's idempotent write, or of a node's run of commands.
     End { writer: u64 },
 }
@@ -140,6 +147,7 @@ impl Row {
             Change::AddressBound { address, user, until_ms, .. } => {
                 Row::Login { user, login: Login::Address(*address), until_ms }
             }
+            Change::DeviceRevoked { id, user, why: Revocation::Unused, .. } => Row::IdleLogout { user, device: id },
             Change::DeviceRevoked { id, user, .. } => Row::Logout { user, login: Login::Device(id) },
             Change::AddressFreed { address, user } => Row::Logout { user, login: Login::Address(*address) },
             Change::RecordSet { owner, name: Block::TABLE, key, value, .. } => {
@@ -188,6 +196,9 @@ impl Row {
             Change::ReservedForDirectory { user, .. } => Row::SignIn(SignInRow::Reserved { user }),
             Change::PasswordEntered { device, time_ms } => Row::SignIn(SignInRow::PasswordEntered { device, time_ms }),
             Change::ImportAdvanced { digest, .. } => Row::ImportBatch { digest: *digest },
+            Change::DateSet(date) => Row::Date(date),
+            Change::CredentialsRedated { after_ms, time_ms } => Row::Redated { after_ms, time_ms },
+            Change::BackupRequested => Row::BackupRequested,
             Change::WriterMoved { writer, .. } => Row::End { writer: writer.device },
             _ => return None,
         })

@@ -28,6 +28,8 @@ impl SignIns {
         let now_ms = commands.time_ms;
         match *row {
             SignInRow::Attempt { ref person } => {
+                // Any attempt prunes the expired counts of others. They stay lost if that was during a jump of the clocks.
+                self.attempts.retain(|_, times_ms| times_ms.last().is_some_and(|last_ms| last_ms + RESET_MS > now_ms));
                 let attempts = self.attempts.entry(person.clone()).or_default();
                 if attempts.last().is_some_and(|last_ms| last_ms.abs_diff(now_ms) >= RESET_MS) {
                     attempts.clear();

@@ -12,13 +12,17 @@ use super::accounts::{self, prefer};
 use super::import::PERIODS_DAYS;
 use super::links;
 use crate::plan::pick;
+use crate::time::true_ms;
 use crate::users::rooms::actions::{self as rooms, ACCOUNTS, Actor};
 use crate::users::workload::PEOPLE;
 use crate::watch::{self, messages};
 
 /// Chooses a write that only an administrator may make; `None` if the chosen one is impossible.
 pub(super) fn administer(rng: &mut Rng) -> Option<Command> {
-    Some(match rng.u8(..22) {
+    Some(match rng.u8(..25) {
+        23.. => Command::administer(AdminAct::BackUp, 0),
+        // The true time, so that a jump of the clocks is found again and still excuses no early expiry.
+        22 => Command::confirm_date(true_ms()),
         21 => Command::remove_picture(prefer(rng, |_| true)?),
         0..6 => {
             let (act, user) = on_account(rng)?;

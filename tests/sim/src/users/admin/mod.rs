@@ -6,10 +6,12 @@
 //! * [`actions`]: what administrators and other users try to do.
 //! * [`session`]: a raw session that does it, and checks who is refused.
 //! * [`sources`]: the writes that follow logins at a directory or provider.
+//! * [`backups`]: downloads of backups, and writes that only a node may make.
 //! * [`links`]: guests who race for invitations and reset links.
 
 mod accounts;
 mod actions;
+mod backups;
 mod import;
 mod links;
 mod operator;
@@ -25,6 +27,7 @@ use wire::replication::command::CLUSTER_VERSION;
 use wire::v2::admin::AdminAct;
 use wire::v2::room::Role;
 
+pub(crate) use self::operator::shorten_retention;
 use self::session::Session;
 use super::rooms::actions::ACCOUNTS;
 use super::workload::{Visit, greet, visit_servers};
@@ -42,6 +45,9 @@ pub(crate) fn before_accounts() -> Result<()> {
 /// Gives the cluster two administrators, and fills the imported room. Half of the clusters leave the first
 /// administrator to the time of the faults, and with that the owner of the default room.
 pub(crate) fn set_up(cluster: Cluster) -> Result<()> {
+    if cluster.scans_devices() {
+        operator::keep_devices(&servers::all()[0])?;
+    }
     if !cluster.seed.is_multiple_of(8) {
         return Ok(());
     }
@@ -66,6 +72,7 @@ pub(crate) fn start(seed: u64, cluster: Cluster) -> Vec<Process> {
         ("guest", links::visit),
         ("operator", operator::visit),
         ("sources", sources::visit),
+        ("backups", backups::visit),
     ];
     let start = |(name, visit)| {
         let mut rng = rng.fork();

@@ -22,6 +22,21 @@ pub(super) fn set_up(server: &Server) -> Result<()> {
     manage(server, json!({ "action": "set-up", "valid_s": VALID_S }))
 }
 
+/// Replaces the default period of devices by one that outlasts any confirmed jump of the clocks during the faults.
+pub(super) fn keep_devices(server: &Server) -> Result<()> {
+    let days = import::PERIODS_DAYS[1];
+    manage(server, json!({ "action": "set-policy", "key": Setting::DeviceDays.number(), "value": days }))
+}
+
+/// Gives some room a retention period of one day, which also makes every node scan for expired messages.
+pub(crate) fn shorten_retention(server: &Server, rng: &mut Rng) -> Result<()> {
+    let room = actions::any_room(rng).context("there is no room")?;
+    manage(
+        server,
+        json!({ "action": "set-policy", "key": Setting::MessageDays.number(), "value": 1, "conversation": room }),
+    )
+}
+
 pub(super) fn visit(address: SocketAddr, rng: &mut Rng) -> Result<()> {
     let server = &servers::all().into_iter().find(|server| server.address() == address).context("it is removed")?;
     if rng.bool() {
@@ -48,7 +63,7 @@ pub(super) fn write_at_new_servers() {
 
 fn choose(has_admin: bool, rng: &mut Rng) -> Option<Value> {
     let name = |user| accounts::credentials(user).0;
-    Some(match rng.u8(..12) {
+    Some(match rng.u8(..13) {
         _ if !has_admin && rng.bool() => on_account(AdminAct::Promote, accounts::prefer(rng, |_| true)?),
         0 => {
             let (account, admin) = (accounts::new_name(), rng.bool());
@@ -70,6 +85,7 @@ fn choose(has_admin: bool, rng: &mut Rng) -> Option<Value> {
             json!({ "action": "set-policy", "key": Setting::MessageDays.number(), "value": days, "conversation": room })
         }
         7 => on_account(AdminAct::Demote, accounts::prefer(rng, |it| it.flags.admin)?),
+        8 => on_account(AdminAct::BackUp, 0),
         _ => actions::on_account(rng).map(|(act, user)| on_account(act, user))?,
     })
 }

@@ -11,7 +11,7 @@ use contract::legacy_client;
 use fastrand::Rng;
 use wire::codec::Codec;
 use wire::v2::admin::AuditEntry;
-use wire::v2::request::{Before, Hello, History, Nothing, Policy, Rooms, Skip, Users};
+use wire::v2::request::{Before, Health, Hello, History, Policy, Rooms, Skip, Users};
 use wire::v2::{Code, Reply, Request};
 
 use super::{accounts, actions};
@@ -121,7 +121,7 @@ impl Session {
             Request::Invitations(Skip::default()),
             Request::Reports(newest.clone()),
             Request::Audit(newest),
-            Request::Health(Nothing {}),
+            Request::Health(Health { examine: false }),
             Request::Rooms(Rooms { all: true, ..Rooms::default() }),
             Request::Policy(Policy { days: 1, conversation: 0 }),
             Request::History(history),

@@ -50,7 +50,7 @@ fn guess(rng: &mut Rng) -> Result<()> {
             let attempt = CountAttempt {
                 target,
                 network: pick(rng, &NETWORKS),
-                familiarity: pick(rng, &[Familiarity::Stranger, Familiarity::Network, Familiarity::Device]),
+                familiarity: pick(rng, &[Familiarity::Unknown, Familiarity::Network, Familiarity::Device]),
                 budget: BUDGET,
             };
             let mut rng = rng.fork();
@@ -105,7 +105,7 @@ fn id_of(name: &str) -> Result<u64> {
 }
 
 /// Proposes a write through any node. A refusal is no error.
-fn propose(auth: Auth, op: &impl Op, rng: &mut Rng) -> Result<()> {
+pub(super) fn propose(auth: Auth, op: &impl Op, rng: &mut Rng) -> Result<()> {
     let command = wire::replication::encode(&EncodedOp::new(op).command(auth));
     pick(rng, &servers::all()).ask(json!({ "command": "manage", "action": "simulate", "encoded": command })).map(drop)
 }
