@@ -4,6 +4,7 @@
 //! Nodes:
 //! * [`cluster`]: nodes as child processes that tests start, kill, freeze and stop.
 //! * [`machines`]: nodes that each run in their own network namespace.
+//! * [`declarative`]: nodes that share one configuration.
 //! * [`history`]: fills the log until its first entries are purged.
 //! * [`impostor`]: an attacker that impersonates a node.
 //!
@@ -24,6 +25,7 @@
 //! * [`board`]: a microcontroller in QEMU.
 //! * [`terminal`], [`python`]: a pseudo-terminal, and the Python clients.
 //! * [`origin`]: connections from several loopback addresses.
+//! * [`administrator`]: requests about the servers.
 //! * [`rooms`]: requests that create and fill rooms.
 //! * [`load`]: a background write load.
 //!
@@ -35,8 +37,10 @@
 //! The scenarios are in `tests/tests/`. None of them sleeps: each waits for a condition with a timeout.
 
 pub mod acks;
+pub mod administrator;
 pub mod board;
 pub mod cluster;
+pub mod declarative;
 pub mod device;
 pub mod faults;
 pub mod files;

@@ -17,7 +17,7 @@ use std::ffi::OsString;
 use std::net::{IpAddr, Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
 use std::time::Duration;
 use std::{io, thread};
 
@@ -63,12 +63,14 @@ struct Routes {
     /// Directions that are cut, as (from, to) with the addresses on which the nodes listen.
     cut: RwLock<HashSet<(SocketAddr, SocketAddr)>>,
     switch: Arc<Switch>,
+    /// The node at another site, and the switch that carries all of its datagrams.
+    distant: OnceLock<(SocketAddr, Arc<Switch>)>,
     ended: AtomicBool,
 }
 
 impl Default for Routes {
     fn default() -> Self {
-        Self { cut: RwLock::default(), switch: Switch::start(), ended: AtomicBool::default() }
+        Self { cut: RwLock::default(), switch: Switch::start(), distant: OnceLock::new(), ended: AtomicBool::default() }
     }
 }
 
@@ -131,6 +133,16 @@ impl Network {
         self.routes.switch.set(shape);
     }
 
+    /// Like [`Network::shape`], for the links of one node only.
+    ///
+    /// # Panics
+    /// When another node is distant already.
+    pub fn move_away(&self, node: SocketAddr, shape: Shape) {
+        let switch = Switch::start();
+        switch.set(shape);
+        self.routes.distant.set((node, switch)).expect("only one node is distant");
+    }
+
     /// Refuses new connections to this node, as a dead process does.
     pub fn close(&self, node: SocketAddr) {
         if let Some(port) = self.ports.get(&node) {
@@ -154,12 +166,19 @@ impl Drop for Network {
     fn drop(&mut self) {
         self.routes.ended.store(true, Relaxed);
         self.routes.switch.end();
+        if let Some((_, switch)) = self.routes.distant.get() {
+            switch.end();
+        }
     }
 }
 
 impl Routes {
     fn is_open(&self, from: SocketAddr, to: SocketAddr) -> bool {
         !self.cut.read().unwrap_or_else(PoisonError::into_inner).contains(&(from, to))
+    }
+
+    fn switch_between(&self, a: SocketAddr, b: SocketAddr) -> &Switch {
+        self.distant.get().filter(|(node, _)| [a, b].contains(node)).map_or(&self.switch, |(_, switch)| switch)
     }
 
     fn ended(&self) -> bool {
@@ -269,7 +288,7 @@ fn forward_datagrams(port: &UdpSocket, node: SocketAddr, routes: &Arc<Routes>) {
             }
         };
         if routes.is_open(peer, node) {
-            routes.switch.carry(peer, socket, None, &datagram[..bytes]);
+            routes.switch_between(node, peer).carry(peer, socket, None, &datagram[..bytes]);
         }
     }
 }
@@ -286,7 +305,7 @@ fn forward_replies(back: &UdpSocket, port: &Arc<UdpSocket>, node: SocketAddr, pe
     while !routes.ended() {
         let Some((bytes, _)) = receive(back, &mut datagram) else { continue };
         if routes.is_open(node, peer) {
-            routes.switch.carry(node, port, Some(peer), &datagram[..bytes]);
+            routes.switch_between(node, peer).carry(node, port, Some(peer), &datagram[..bytes]);
         }
     }
 }

@@ -4,6 +4,8 @@
 
 mod addresses;
 mod clocks;
+mod date;
+mod declarative;
 mod join_clocks;
 mod joining;
 mod leader_loss;

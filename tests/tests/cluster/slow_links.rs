@@ -153,3 +153,20 @@ fn writes_and_catch_up_at_1_megabit_and_300_ms_cause_no_election() {
     assert!(terms(&cluster).into_iter().all(|term| term == before), "nobody was elected: {:?}", terms(&cluster));
     cluster.stop();
 }
+
+#[test]
+fn distant_leader_hands_back_to_the_majority_and_its_cost_is_reported() {
+    let (cluster, network) = proxy::start(3);
+    let ashore = cluster.leader();
+    let aboard = &cluster.nodes[cluster.follower()];
+    // A shorter round trip than the election timeout, so that only a deliberate transfer can change the leader.
+    network.move_away(cluster.nodes[ashore].address(), Shape::round_trip(Duration::from_millis(120)));
+    cluster.nodes[ashore].wait_printed("nearer to the majority");
+    cluster.wait_new_leader(ashore);
+
+    let expected = format!("far from {} (", cluster.nodes[ashore].name);
+    wait_until("doctor to name the distant server", || {
+        let report = aboard.cli_stdout(&["doctor"]);
+        report.lines().any(|line| line.starts_with("LOOK AT") && line.contains(&expected) && line.contains("MB a day"))
+    });
+}

@@ -179,6 +179,7 @@ fn shorter_retention_shows_what_it_deletes_and_asks() {
         clocks[0].move_by(day * DAY_S);
         ann.send(&chat, "ann", "note").unwrap();
     }
+    run(node, "confirm-date --yes");
     check_refused(node, "policy set message-days 5", "deletes 2 messages");
     check_refused(node, "policy set message-days 20", "deletes 1 message");
     check_refused(node, "policy set message-days soon", "a number from 1 to");

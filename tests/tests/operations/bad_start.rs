@@ -243,17 +243,21 @@ fn corrupt_identity_is_reported_with_a_remedy() {
     for file in ["node.json", "node.key", "node.crt", "ca.crt", "ca.key"] {
         for (what, content) in garbage {
             let what = format!("{file}: {what}");
-            served.refused(&what, |dir| fs::write(dir.join(file), content).unwrap(), &[file, "join"]);
+            served.refused(&what, |dir| fs::write(dir.join(file), content).unwrap(), &[file, "node restore"]);
         }
     }
     for file in ["node.key", "node.crt", "ca.crt"] {
-        served.refused(&format!("{file}: missing"), |dir| fs::remove_file(dir.join(file)).unwrap(), &[file, "join"]);
+        served.refused(
+            &format!("{file}: missing"),
+            |dir| fs::remove_file(dir.join(file)).unwrap(),
+            &[file, "node restore"],
+        );
     }
     for file in ["node.key", "node.crt", "ca.crt", "ca.key"] {
         let exchange = |dir: &Path| {
             fs::copy(other_cluster.original.join(file), dir.join(file)).unwrap();
         };
-        served.refused(&format!("{file}: another node's"), exchange, &[file, "join"]);
+        served.refused(&format!("{file}: another node's"), exchange, &[file, "node restore"]);
     }
     // A new cluster in the same directory would hide the old one and overwrite its keys.
     served.refused("node.json: missing", |dir| fs::remove_file(dir.join("node.json")).unwrap(), &["node.json", "join"]);
@@ -279,7 +283,7 @@ fn corrupt_database_is_reported_with_a_remedy() {
             ("wrong magic", wrong_magic),
         ];
         for (what, content) in damaged {
-            served.refused(&format!("{file}: {what}"), write(content), &[file, "join"]);
+            served.refused(&format!("{file}: {what}"), write(content), &[file, "node restore"]);
         }
         let sql = |sql: &'static str| {
             move |dir: &Path| {
@@ -329,10 +333,14 @@ fn corrupt_database_is_reported_with_a_remedy() {
             ],
         };
         for mutation in mutations {
-            served.refused(&format!("{file}: {mutation}"), sql(mutation), &[file, "join"]);
+            served.refused(&format!("{file}: {mutation}"), sql(mutation), &[file, "node restore"]);
         }
         served.refused(&format!("{file}: newer"), sql("PRAGMA user_version = 99"), &[file, "99", "newer release"]);
-        served.refused(&format!("{file}: missing"), |dir| fs::remove_file(dir.join(file)).unwrap(), &[file, "join"]);
+        served.refused(
+            &format!("{file}: missing"),
+            |dir| fs::remove_file(dir.join(file)).unwrap(),
+            &[file, "node restore"],
+        );
         let directory = |dir: &Path| {
             fs::remove_file(dir.join(file)).unwrap();
             fs::create_dir(dir.join(file)).unwrap();
@@ -344,7 +352,7 @@ fn corrupt_database_is_reported_with_a_remedy() {
             fs::remove_file(dir.join(file)).unwrap();
         }
     };
-    served.refused("both databases missing", both, &["log.db", "join"]);
+    served.refused("both databases missing", both, &["log.db", "node restore"]);
     served.wrong.check();
     // The original still works after all these starts on copies.
     let mut cluster = Cluster::empty();

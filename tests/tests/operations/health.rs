@@ -5,15 +5,13 @@ use std::io::{BufRead as _, BufReader, Write as _};
 use std::os::unix::net::UnixListener;
 use std::{fs, thread};
 
+use harness::administrator;
 use harness::cluster::{Cluster, Node, ask};
 use harness::faults::clock::cluster_with_clocks;
 use harness::files::Upload;
 use harness::v2_client::Client;
-use harness::{expect_reply, wait_until};
 use serde_json::{Value, json};
 use wire::codec::Codec;
-use wire::v2::Request;
-use wire::v2::request::Nothing;
 
 fn user(node: &Node) -> Client {
     Client::logged_in(node.address(), Codec::Samira2, "ann").unwrap()
@@ -124,8 +122,7 @@ fn doctor_reports_a_clock_jump_at_its_first_run() {
 #[test]
 fn administrator_is_alerted_to_the_problems_of_other_servers() {
     let mut cluster = Cluster::start(3);
-    let mut ann = user(&cluster.nodes[0]);
-    cluster.nodes[0].cli(&["account", "promote", "ann"]);
+    let mut root = administrator::log_in(&cluster.nodes[0]);
     let cases: [(&str, Harm); _] = [
         ("Backups are failing on n2.", |nodes| restart_with(&mut nodes[1], &["--backup-dir", "/no/such/disk"])),
         ("The web certificate of n2 needs attention.", |nodes| certify(&mut nodes[1], "chat.test", 2020)),
@@ -134,10 +131,7 @@ fn administrator_is_alerted_to_the_problems_of_other_servers() {
     ];
     for (expected, harm) in cases {
         harm(&mut cluster.nodes);
-        wait_until(expected, || {
-            ann.ask(Request::Health(Nothing {}), expect_reply!(Health(it) => it.problems.concat().contains(expected)))
-                .unwrap()
-        });
+        administrator::wait_for_problem(&mut root, expected);
     }
 }
 

@@ -14,5 +14,6 @@ mod manual;
 mod monitoring;
 mod packages;
 mod reload;
+mod servers_page;
 mod shutdown;
 mod xtask_cluster;

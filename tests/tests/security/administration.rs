@@ -121,7 +121,9 @@ fn issue(node: &Node, action: Action, account: &Account, meanwhile: impl FnOnce(
             Request::SetPolicy(request::SetPolicy { key, value, conversation: 0, seq })
         }
         Action::Block(on) => Request::Block(request::Block { user, on, seq }),
-        Action::Administer(act) => Request::Administer(request::Administer { act: act.number(), user, report: 0, seq }),
+        Action::Administer(act) => {
+            Request::Administer(request::Administer { time_ms: 0, act: act.number(), user, report: 0, seq })
+        }
         Action::Reset => {
             Request::Invite(request::Invite { digest, uses: 1, valid_ms: HOUR_MS, user, seq, ..Default::default() })
         }
@@ -266,7 +268,9 @@ async fn check_moderation(cluster: &Cluster, site: Site) {
             Step::Report(number) => {
                 Request::Report(request::Report { conversation, number, seq: 1, ..Default::default() })
             }
-            Step::Act(act) => Request::Administer(request::Administer { act: act.number(), user, report, seq: 1 }),
+            Step::Act(act) => {
+                Request::Administer(request::Administer { time_ms: 0, act: act.number(), user, report, seq: 1 })
+            }
         };
         write(&mut actor, &request, || {
             if site == Site::Failover {

@@ -281,13 +281,14 @@ fn backups_are_pruned_by_log_position_not_wall_clock() {
     // A file that is no readable backup takes no good backup's place, and is not deleted.
     let damaged = early.with_file_name("29990101T000000Z.backup");
     fs::write(&damaged, "cut off").unwrap();
-    clocks[0].begin_in_1970();
+    // A larger step would count as a jump of the date, which pauses pruning.
+    clocks[0].move_by(-2 * 60 * 60);
     write_messages(&cluster.nodes[0], "ann", 1);
     wait_until("only the two latest backups to be left", || {
         // The status names a backup once the pruning after it is done.
         let newest = cluster.nodes[0].admin("status").unwrap()["backups"]["newest"]["file"].clone();
         let files = scheduled(place.path());
-        let is_late = |file: &PathBuf| file.file_name().unwrap().to_str().unwrap().starts_with("1970");
+        let is_late = |file: &PathBuf| *file < early;
         matches!(&files[..], [first, second, third] if is_late(first) && is_late(second) && *third == damaged)
             && newest == files[1].to_str().unwrap()
     });

@@ -42,11 +42,19 @@ fn wait_for_fork_reports(nodes: &[&Node]) {
         for command in ["status", "doctor"] {
             let output = node.cli(&[command]);
             assert!(String::from_utf8_lossy(&output.stdout).contains("FORK: "), "{output:?}");
-            assert!(command == "status" || output.status.code() == Some(1), "{output:?}");
+            assert_eq!(output.status.code(), Some(if command == "status" { 4 } else { 1 }), "{output:?}");
         }
         node.wait_printed("FORK: ");
         assert!(node.dir.join("ca.key").exists());
     }
+}
+
+/// Waits until a load balancer would send everybody to the larger side of a fork.
+fn wait_for_readiness(larger: &[&Node], smaller: &Node) {
+    wait_until("only the larger side to be ready", || {
+        larger.iter().all(|node| node.cli(&["ready"]).status.success())
+            && smaller.cli_stdout(&["ready"]).contains("FORK")
+    });
 }
 
 #[test]
@@ -82,6 +90,7 @@ fn majority_keeps_serving_after_recover_on_a_partitioned_server() {
     [a, b].iter().for_each(|node| network.open(node.address()));
     c.start(None);
     wait_for_fork_reports(&[a, b, c]);
+    wait_for_readiness(&[a, b], c);
     b.kill();
     b.start(None);
     send("after a restart");
@@ -101,6 +110,7 @@ fn majority_survives_a_restore_at_a_member_address() {
     restored.set_address(a.address());
     restored.start(None);
     wait_for_fork_reports(&[b, c, &restored]);
+    wait_for_readiness(&[b, c], &restored);
     restored.stop();
     a.start(None);
     cluster.wait_voters(3);
