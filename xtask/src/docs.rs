@@ -22,6 +22,10 @@ const MDBOOK: &str = "0.5.2";
 const README: &str = "README.md";
 const INDEX: &str = "docs/README.md";
 
+/// The page that is all a small site has to read, and its limit in words. Everything else belongs in the reference pages.
+const SMALL_SITES: &str = "docs/operations/small-sites.md";
+const SMALL_SITES_WORDS_MAX: usize = 1500;
+
 /// The text of each page, by its path from the root of the repository.
 type Pages = BTreeMap<PathBuf, String>;
 
@@ -97,6 +101,9 @@ fn check(pages: &Pages) -> Vec<String> {
     for (page, text) in pages {
         if !lists(&summary, page) {
             findings.push(format!("{}: not in {INDEX} or the index of its folder", page.display()));
+        }
+        if page == Path::new(SMALL_SITES) && text.split_whitespace().count() > SMALL_SITES_WORDS_MAX {
+            findings.push(format!("{SMALL_SITES}: over {SMALL_SITES_WORDS_MAX} words; move details to another page"));
         }
         for (at, target) in markdown::links(text) {
             if let Err(error) = check_link(page, target, pages) {
