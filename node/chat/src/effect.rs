@@ -16,12 +16,12 @@ use wire::v2::request::Block;
 
 use crate::message::{Details, Message};
 use crate::room::Room;
-use crate::state::{Change, Person, Revocation, Rows};
+use crate::state::{Change, Person, Revocation, Rows, TokenRole};
 
 /// One changed row, as live sessions are notified of it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Effect {
-    /// Number of the change. [`EffectKind::DeviceRevoked`] and [`EffectKind::MembersChanged`] have none.
+    /// Number of the change. Effects about devices, tokens and the cluster's members have none.
     /// They carry the number of the last change before them, so ids never decrease.
     pub id: u64,
     /// Users who may see the change and have a session on this node, by rising id. Empty for [`Scope::Room`], and for
@@ -148,6 +148,11 @@ pub enum EffectKind {
         device: u64,
         /// Reason for the logout.
         why: Revocation,
+    },
+    /// A token is no longer valid, because its device has moved on to another one.
+    TokenRetired {
+        /// SHA-256 of the token.
+        hash: [u8; 32],
     },
     /// The members of the cluster have changed.
     MembersChanged,
@@ -351,6 +356,10 @@ impl Effects {
             Change::RecordSet { owner: user, .. } => (self.filter_present(&[user]), EffectKind::Records { user }),
             Change::DeviceRevoked { id: device, user, why, .. } => {
                 (self.filter_present(&[user]), EffectKind::DeviceRevoked { user, device, why })
+            }
+            Change::TokenSet { device, hash, role: TokenRole::Retired, .. } => {
+                let owner = state.device(device)?.map(|device| device.user);
+                (self.filter_present(owner.as_slice()), EffectKind::TokenRetired { hash: *hash })
             }
             Change::UserAdded { .. }
             | Change::RoomSet { touched: None, .. }

@@ -199,6 +199,25 @@ fn token_reuse_is_detected_after_any_number_of_resumes() {
     cluster.stop();
 }
 
+#[test]
+fn connection_with_a_copied_token_ends_when_the_owner_moves_on() {
+    let cluster = Cluster::start(2);
+    let [home, elsewhere] = [0, 1].map(|index| cluster.nodes[index].address());
+    let password = password("alice");
+    let (_, device, copied) = enter(home, signup("alice", &password)).unwrap();
+
+    let (mut thief, _) = resume(elsewhere, device, copied).unwrap();
+    let again = request::Login { username: "alice", password: &password, device, ..Default::default() };
+    let (_, _, copied) = enter(home, v2::Request::Login(again)).unwrap();
+    assert!(thief.wait_bye().unwrap().1.contains("newer connection"));
+
+    let (mut thief, stolen) = resume(elsewhere, device, copied).unwrap();
+    let (_, own) = resume(home, device, copied).unwrap();
+    resume(home, device, own).unwrap();
+    assert!(thief.wait_bye().unwrap().1.contains("newer connection"));
+    assert_eq!(resume(elsewhere, device, stolen).err(), Some(v2::Code::TokenReused));
+}
+
 /// Authenticates on a new connection. Returns it with the device and its next token, or the code of the refusal.
 fn enter(address: SocketAddr, request: v2::Request<'_>) -> Result<(Client, u64, v2::item::Token), v2::Code> {
     let mut client = Client::connect(address, Codec::Samira2).unwrap();

@@ -6,7 +6,7 @@
 //!
 //! A successor that is used becomes the current token, and all others are *retired*. Reuse of a retired token proves
 //! that two parties hold the device's tokens: the owner and somebody else. They cannot be told apart, so the device is
-//! logged out.
+//! logged out. A connection ends when the token that it has received is retired, so nobody avoids this by staying connected.
 //!
 //! Only the last few retired tokens are stored. But a successor shares a secret prefix with its predecessor, and the
 //! digest of that prefix is stored as the token *family*. So an invalid token of the family is known to be retired,
@@ -136,6 +136,15 @@ impl LoginDevice<'_> {
         }
         refuse_known_token(state, token_hash.as_ref())?;
         for token in state.tokens(device)? {
+            // Retiring a token ends the connection that has received it, which must not profit from this password.
+            if at.has_0_2_rules() && matches!(token.role, TokenRole::Current | TokenRole::Pending) {
+                state.write(&Change::TokenSet {
+                    device,
+                    hash: &token.hash,
+                    role: TokenRole::Retired,
+                    rank: token.rank,
+                })?;
+            }
             state.write(&Change::TokenDropped { hash: &token.hash })?;
         }
         if let Some(hash) = token_hash {

@@ -140,7 +140,8 @@ pub(super) async fn open_session<C: Cluster>(
         admin: account.admin,
         reset_ms,
     };
-    let update = Update::LoggedIn(Identity { user, device, read_only: stale });
+    let who = Identity { user, device, read_only: stale };
+    let update = Update::LoggedIn { who, token_hash: token.as_ref().map(token_hash) };
     Ok(Done { update, ..requester.reply(Reply::Session(session)) })
 }
 

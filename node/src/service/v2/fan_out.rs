@@ -10,6 +10,7 @@ use wire::codec::Codec;
 use wire::limits::ROOM_PUSH_TEXT_BYTES_MAX;
 use wire::replication::rpc::GossipEvent;
 use wire::session::server::Identity;
+use wire::v2::Code;
 use wire::v2::Event;
 use wire::v2::event::{self, Annotated, Edited, Reacted, RoomChanged};
 use wire::v2::item::{Deleted, Mark, Message, Revised};
@@ -89,6 +90,10 @@ impl<C: Cluster> V2<C> {
                     if session.who().is_some_and(|who| who.device == device) =>
                 {
                     self.revoked(session, Rejection::revoked(why));
+                }
+                // The client has to show its token again. If two parties share the device, that logs both out.
+                EffectKind::TokenRetired { hash } if session.token_hash.as_deref() == Some(&hash) => {
+                    self.end(session, Rejection::new(Code::Busy, "this device has a newer connection"));
                 }
                 EffectKind::Conversation { .. } => self.refresh_watched(session),
                 EffectKind::Block { user, other } if [user, other].iter().any(|one| session.wanted.contains(one)) => {
@@ -288,6 +293,7 @@ fn event(effect: &Effect, who: Identity, is_whole: bool) -> Event<'_> {
         | EffectKind::RoomFloor { .. }
         | EffectKind::Block { .. }
         | EffectKind::DeviceRevoked { .. }
+        | EffectKind::TokenRetired { .. }
         | EffectKind::MembersChanged => Event::Update(Changes::default()),
     }
 }

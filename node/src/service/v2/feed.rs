@@ -313,7 +313,12 @@ impl Feed {
     pub(super) fn applied(&mut self, effect: &Effect, user: u64) -> PushAction {
         // A block changes only the rows of the user who has made it.
         let is_others_block = matches!(effect.kind, EffectKind::Block { user: owner, .. } if owner != user);
-        if is_others_block || matches!(effect.kind, EffectKind::DeviceRevoked { .. } | EffectKind::MembersChanged) {
+        if is_others_block
+            || matches!(
+                effect.kind,
+                EffectKind::DeviceRevoked { .. } | EffectKind::TokenRetired { .. } | EffectKind::MembersChanged
+            )
+        {
             return PushAction::Nothing;
         }
         self.newest = self.newest.max(effect.id);

@@ -239,7 +239,8 @@ impl<C: Cluster> V2<C> {
             | Update::Rechecked { .. }
             | Update::Held { .. }
                 if is_outdated => {}
-            Update::LoggedIn(who) => {
+            Update::LoggedIn { who, token_hash } => {
+                session.token_hash = token_hash.map(Box::new);
                 session.client.connected = None;
                 session.machine.logged_in(who);
                 if session.who() == Some(who) {

@@ -101,7 +101,11 @@ pub(in crate::service) struct Done {
 #[derive(Debug)]
 pub(super) enum Update {
     Nothing,
-    LoggedIn(Identity),
+    LoggedIn {
+        who: Identity,
+        /// SHA-256 of the token in the reply.
+        token_hash: Option<[u8; 32]>,
+    },
     LoggedOut,
     /// The device is logged out, and no reply tells the client. The connection ends with this reason.
     Revoked(Box<Rejection>),

@@ -35,6 +35,8 @@ pub(in crate::service) struct V2Session {
     pub(super) clock: Option<ClientClock>,
     /// Device whose key has opened this serial link; `None` on other connections.
     pub(super) serial_device: Option<u64>,
+    /// SHA-256 of the token that the client has received at its login on this connection.
+    pub(super) token_hash: Option<Box<[u8; 32]>>,
     /// Protocol state, which decides which requests are permitted now.
     pub(super) machine: Server,
     /// User for whom this session receives events and counts as online. Remains set for a while after the login in
@@ -77,6 +79,7 @@ impl V2Session {
             has_revisions: false,
             clock: None,
             serial_device: None,
+            token_hash: None,
             client,
             secure,
             // Connections without TLS exist only where the operator trusts the network, so passwords are permitted.

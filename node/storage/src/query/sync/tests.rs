@@ -148,6 +148,7 @@ impl DeviceData {
                 panic!("no step creates a room")
             }
             EffectKind::DeviceRevoked { .. }
+            | EffectKind::TokenRetired { .. }
             | EffectKind::RoomFloor { .. }
             | EffectKind::Block { .. }
             | EffectKind::MembersChanged => {}
