@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { composer, logIn, messages, openConversation, startBrowser, startCluster, waitFor } from "./harness.js";
 import { panel } from "./support/tour.js";
 
-const CASES = readFileSync(new URL("../../client-fltk/core/src/format/cases.jsonl", import.meta.url), "utf8");
+const CASES = readFileSync(new URL("../../wire/markup/src/format/cases.jsonl", import.meta.url), "utf8");
 
 /** Left edge on the screen of the first occurrence of each character in an element. */
 function leftEdges(element, characters) {

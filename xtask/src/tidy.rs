@@ -64,7 +64,7 @@ const OWNED: &[Owned] = &[
     Owned { name: "accesskit", owners: &["client-fltk/src/view", "client-fltk/src/platform"] },
     Owned { name: "accesskit_unix", owners: &["client-fltk/src/platform"] },
     Owned { name: "notify_rust", owners: &["client-fltk/src/platform"] },
-    Owned { name: "linkify", owners: &["client-fltk/core/src/format"] },
+    Owned { name: "linkify", owners: &["wire/markup/src/format"] },
     Owned { name: "rusqlite", owners: &["node/storage", "client-fltk/native/src/store"] },
 ];
 

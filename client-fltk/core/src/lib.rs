@@ -25,7 +25,6 @@ pub mod dial;
 pub mod emoji;
 pub mod engine;
 pub mod files;
-pub mod format;
 pub mod icon;
 #[cfg(not(target_family = "wasm"))]
 pub mod layout;
@@ -34,7 +33,8 @@ pub mod link;
 pub mod mentions;
 pub mod model;
 pub mod qr;
-pub mod sanitize;
 pub mod secret;
 pub mod store;
 mod writes;
+
+pub use markup::{format, sanitize};

@@ -97,7 +97,7 @@ fn layout_shows_each_letter_once(message: &Formatted, width: f64) {
 
 /// What people type, and a message with every kind of block, each at another width.
 pub fn seeds() -> Vec<Vec<u8>> {
-    let cases = include_str!("../../../../client-fltk/core/src/format/cases.jsonl").lines();
+    let cases = include_str!("../../../../wire/markup/src/format/cases.jsonl").lines();
     let typed = cases
         .filter_map(|case| Some(serde_json::from_str::<serde_json::Value>(case).ok()?["typed"].as_str()?.to_owned()));
     let blocks = [
