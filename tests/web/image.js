@@ -56,9 +56,69 @@ async function recreate(name, { withoutVolume } = {}) {
   await healthy(name);
 }
 
+/** Name of the container of a Compose service, by the number of its server. */
+const container = (number) => `chat_n${number}_1`;
+const volume = (number) => `chat_n${number}`;
+const remove = (...numbers) => podman("rm", "--force", "--time", "0", ...numbers.map(container));
+const start = (...numbers) => run("podman-compose", ["up", "-d", "--no-recreate", "--no-deps", ...numbers.map((number) => `n${number}`)]);
+const isReady = (number) => podman("exec", container(number), "samira-node", "ready").then(() => true, () => false);
+
+/** Waits until a server's output or its status matches a pattern. */
+async function waitUntilItSays(number, pattern) {
+  const command = `(podman logs ${container(number)}; podman exec ${container(number)} samira-node status) 2>&1; true`;
+  let output;
+  await waitFor(`n${number} to say ${pattern}`, async () => pattern.test((output = await run("sh", ["-c", command])))).catch(({ message }) => {
+    throw new Error(`${message}\n${output}`);
+  });
+}
+
+/** Rewrites compose.yaml for a number of servers, and returns their numbers. The balancer keeps the first three. */
+async function configureServers(count) {
+  const numbers = Array.from({ length: count }, (_, index) => index + 1);
+  const added = numbers.slice(3).map((number) => `n${number}`);
+  const services = added.map((name) => `  ${name}:\n    <<: *server\n    hostname: ${name}\n    volumes: ["${name}:/var/lib/samira"]\n`);
+  const shipped = await readFile(new URL("../../node/dist/container/compose.yaml", import.meta.url), "utf8");
+  const changed = shipped
+    .replace(/(SAMIRA_PEERS: ).*/, `$1${numbers.map((number) => `n${number}:5555`).join(",")}`)
+    .replace(/(SAMIRA_BOOTSTRAP_EXPECT: ).*/, `$1"${count}"`)
+    .replace("  balancer:\n", `${services.join("")}$&`)
+    .replace("\nvolumes:\n", `$&${added.map((name) => `  ${name}:\n`).join("")}`);
+  await writeFile("compose.yaml", changed);
+  return numbers;
+}
+
+/** Empties the volume of a stopped server, and returns a function that puts its content back. */
+async function loseVolume(number) {
+  const [{ Mountpoint }] = JSON.parse(await podman("volume", "inspect", volume(number)));
+  const data = join(Mountpoint, "data");
+  await run("mv", [data, `lost-n${number}`]);
+  return () => run("sh", ["-ec", `rm -rf ${data}; mv lost-n${number} ${data}`]);
+}
+
+/**
+ * Returns a function that sends one more message, and then checks that the servers with the given numbers are ready,
+ * that there are no other members, and that each of them has every message so far.
+ */
+function trackMessages(bob) {
+  const sent = [];
+  return async (step, numbers) => {
+    for (const number of numbers) await healthy(container(number));
+    sent.push(`sent after ${step}`);
+    await bob.chat("send", "room:General", sent.at(-1));
+    for (const name of numbers.map(container)) {
+      await waitFor(`${name} to have ${numbers.length} members`, async () => (await node(name).command("status")).members.length === numbers.length);
+      const exported = await podman("exec", name, "samira-node", "export");
+      assert.deepEqual(sent.filter((text) => !exported.includes(text)), [], name);
+    }
+  };
+}
+
 test("containers", async (t) => {
   await prepare(t);
+  // The profile of bob has to outlive the subtest that creates it.
+  const wholeTest = t;
   const names = ["n1", "n2", "n3"].map((name) => `chat_${name}_1`);
+  let check;
 
   await t.test("the image has at most 40 MB", async (t) => {
     const [{ Size }] = JSON.parse(await podman("image", "inspect", "samira:0.1.0"));
@@ -79,7 +139,7 @@ test("containers", async (t) => {
     await logIn(page, "admin", password);
     await openConversation(page, "General");
     assert.ok(!(await run("sh", ["-c", `podman logs ${names[0]} 2>&1`])).includes(password));
-    const { invitation, bob } = await invite(t, [node(names[1])]);
+    const { invitation, bob } = await invite(wholeTest, [node(names[1])]);
     assert.ok(invitation.startsWith(`http://${ROUTER}:5555/trust#`), invitation);
     await converse(page, bob, "before");
 
@@ -91,33 +151,87 @@ test("containers", async (t) => {
     await bob.download("photo before");
     await converse(page, bob, "after");
     for (const name of names) assert.deepEqual((await node(name).command("files", "check")).missing, []);
-    assert.equal((await node(names[0]).command("status")).members.length, 3);
+    check = trackMessages(bob);
+    await check("losing each volume", [1, 2, 3]);
+  });
+
+  await t.test("Compose grows to five servers, and halts an operator who shrinks it in the wrong order", async () => {
+    const five = await configureServers(5);
+    await start(4, 5);
+    await check("adding two servers", five);
+    for (const name of names) await recreate(name);
+    await check("listing them", five);
+
+    await remove(4, 5);
+    const three = await configureServers(3);
+    await remove(1);
+    await start(1);
+    await waitUntilItSays(1, /members remove/);
+    assert.ok(!(await isReady(1)));
+    for (const name of ["n5", "n4"]) await podman("exec", container(1), "samira-node", "members", "remove", name, "--wait", "--yes");
+    await check("removing two members", three);
+
+    // The volume of n4 was kept, and holds a removed member.
+    const four = await configureServers(4);
+    await start(4);
+    await waitUntilItSays(4, /was removed/);
+    assert.ok(!(await isReady(4)));
+    await recreate(container(4), { withoutVolume: true });
+    await check("adding a server again", four);
+    await podman("exec", container(1), "samira-node", "members", "remove", "n4", "--wait", "--yes");
+    await remove(4);
+    await configureServers(3);
+    for (const name of names) await recreate(name);
+    await check("shrinking as the manual says", three);
+  });
+
+  await t.test("Compose loses nothing when lost volumes come back", async () => {
+    await remove(2);
+    const returnVolume = await loseVolume(2);
+    await start(2);
+    await check("replacing a volume", [1, 2, 3]);
+    await remove(2);
+    await returnVolume();
+    await start(2);
+    await check("the return of a replaced volume", [1, 2, 3]);
+
+    await remove(2, 3);
+    const returnSecond = await loseVolume(2);
+    const returnThird = await loseVolume(3);
+    await start(2, 3);
+    await waitUntilItSays(2, /recover/);
+    for (const number of [1, 2, 3]) await waitFor(`n${number} to be unready`, async () => !(await isReady(number)));
+    await remove(2, 3);
+    await returnSecond();
+    await returnThird();
+    await start(2, 3);
+    await check("the return of a majority of the volumes", [1, 2, 3]);
   });
 
   await t.test("the StatefulSet's pods pass their probes on volumes with fsGroup", async () => {
     const toJson = "import json, yaml; print(json.dumps(next(yaml.safe_load_all(open('kubernetes.yaml')))))";
     const { metadata, spec } = JSON.parse(await run("/usr/bin/python3", ["-c", toJson]));
-    const { securityContext, containers: [container] } = spec.template.spec;
+    const { securityContext, containers: [server] } = spec.template.spec;
     const probe = async (name, { httpGet }) => {
       const { IPAddress } = JSON.parse(await podman("inspect", name))[0].NetworkSettings.Networks.pods;
-      const { containerPort } = container.ports.find(({ name }) => name === httpGet.port);
+      const { containerPort } = server.ports.find(({ name }) => name === httpGet.port);
       return fetch(`http://${IPAddress}:${containerPort}${httpGet.path}`).then(({ ok }) => ok, () => false);
     };
     await createNetwork("pods");
     await run("chmod", ["755", "secrets"]);
     const names = Array.from({ length: spec.replicas }, (_, index) => `${metadata.name}-${index}`);
     for (const name of names) {
-      if (name !== names[0]) assert.ok(!(await probe(names[0], container.readinessProbe)));
+      if (name !== names[0]) assert.ok(!(await probe(names[0], server.readinessProbe)));
       await run("install", ["--directory", "--mode=2775", `--group=${securityContext.fsGroup}`, name]);
-      const options = container.env.map(({ name, value }) => `--env=${name}=${value}`);
-      options.push(...container.volumeMounts.map((it) => `--volume=${process.cwd()}/${it.name === "data" ? name : it.name}:${it.mountPath}`));
+      const options = server.env.map(({ name, value }) => `--env=${name}=${value}`);
+      options.push(...server.volumeMounts.map((it) => `--volume=${process.cwd()}/${it.name === "data" ? name : it.name}:${it.mountPath}`));
       // The volume itself works as the data directory too.
       if (name === names[0]) options.push("--env=SAMIRA_DATA_DIR=/var/lib/samira");
       options.push(`--name=${name}`, `--hostname=${name}`, "--network=pods", `--network-alias=${name}.${spec.serviceName}`);
-      await podman("run", "--detach", "--read-only", "--read-only-tmpfs=false", "--cap-drop=ALL", ...options, container.image);
-      await waitFor(`${name} to be alive`, () => probe(name, container.livenessProbe));
+      await podman("run", "--detach", "--read-only", "--read-only-tmpfs=false", "--cap-drop=ALL", ...options, server.image);
+      await waitFor(`${name} to be alive`, () => probe(name, server.livenessProbe));
     }
-    for (const name of names) await waitFor(`${name} to be ready`, () => probe(name, container.readinessProbe));
+    for (const name of names) await waitFor(`${name} to be ready`, () => probe(name, server.readinessProbe));
     assert.deepEqual((await node(names[2]).command("web", "show")).warnings, []);
   });
 
@@ -129,19 +243,31 @@ test("containers", async (t) => {
     // A manual backup works with a read-only root too.
     await podman("exec", names[1], "samira-node", "backup", "manual.backup", "--passphrase-file=/run/secrets/admin-password");
     await follow(/docker compose run.*--check/, "/backups/FILE", file);
+
+    // An operator who restores into one volume and keeps the others gets no second history.
+    await remove(1, 2, 3);
+    await podman("volume", "rm", volume(1));
+    await follow(/docker compose run.*--yes/, "/backups/FILE", file);
+    await start(1, 2, 3);
+    await waitUntilItSays(1, /old cluster's data is still at/);
+    await healthy(container(2));
+    assert.ok(!(await isReady(1)));
+
     await follow(/docker compose down[^`]*/, "/backups/FILE", file);
     for (const name of names) await healthy(name);
     await recreate(names[0], { withoutVolume: true });
     const { members } = await node(names[0]).command("status");
     assert.deepEqual(members.map(({ address }) => address).sort(), ["n1:5555", "n2:5555", "n3:5555"]);
-    assert.match(await podman("exec", names[0], "samira-node", "export"), /a large file/);
+    const restored = await podman("exec", names[0], "samira-node", "export");
+    assert.match(restored, /a large file/);
+    assert.match(restored, /sent after the return of a majority/);
     assert.deepEqual((await node(names[0]).command("files", "check")).missing, []);
 
     // A restore needs neither /tmp nor a network, and its server does not keep the loopback address.
     const volumes = ["restored:/var/lib/samira", "./backups:/backups:ro", "./secrets/backup-passphrase:/passphrase"];
-    const container = ["--read-only", "--read-only-tmpfs=false", ...volumes.map((it) => `--volume=${it}`), "samira:0.1.0"];
-    await podman("run", "--network=none", ...container, "restore", file, "--passphrase-file=/passphrase", "--yes");
-    await podman("run", "--detach", "--name=restored", "--network=pods", ...container);
+    const options = ["--read-only", "--read-only-tmpfs=false", ...volumes.map((it) => `--volume=${it}`), "samira:0.1.0"];
+    await podman("run", "--network=none", ...options, "restore", file, "--passphrase-file=/passphrase", "--yes");
+    await podman("run", "--detach", "--name=restored", "--network=pods", ...options);
     await healthy("restored");
     assert.match((await node("restored").command("status")).address, /^10\./);
   });
