@@ -13,12 +13,23 @@ use tokio::time::Instant;
 /// Number of probes whose shortest round trip counts as the latency of a link.
 const PROBES_KEPT: usize = 3;
 
+/// Least time between two probes that are counted separately. Probes come in bursts when links open, and one stall of a
+/// busy machine delays a whole burst.
+const PROBE_SPACING: Duration = Duration::from_secs(3);
+
+/// The shortest round trip of one burst of probes.
+#[derive(Debug, Clone, Copy)]
+struct Probe {
+    first_answered: Instant,
+    round_trip: Duration,
+}
+
 /// Measurements of the link to one peer.
 #[derive(Debug, Default)]
 pub struct LinkStats {
     round_trip_us: AtomicU64,
-    /// Round trips of the latest probes, the oldest first.
-    probes: Mutex<VecDeque<Duration>>,
+    /// The latest probes, the oldest first.
+    probes: Mutex<VecDeque<Probe>>,
     slow: AtomicBool,
     /// Fsync latency that the peer has reported as slow, with the arrival of the report.
     slow_fsync: Mutex<Option<(Duration, Instant)>>,
@@ -35,20 +46,29 @@ impl LinkStats {
         self.round_trip_us.store(u64::try_from(round_trip.as_micros()).unwrap_or(u64::MAX), Relaxed);
     }
 
-    /// Records the round trip of a small request that the peer has answered without its disk.
-    pub fn note_probe(&self, round_trip: Duration) {
+    /// Records the round trip of a small request that the peer has answered at `now`, without its disk.
+    pub fn note_probe(&self, round_trip: Duration, now: Instant) {
         let mut probes = self.probes.lock().expect("nobody panics while holding this lock");
+        if let Some(last) = probes.back_mut().filter(|last| now - last.first_answered < PROBE_SPACING) {
+            last.round_trip = last.round_trip.min(round_trip);
+            return;
+        }
         if probes.len() == PROBES_KEPT {
             probes.pop_front();
         }
-        probes.push_back(round_trip);
+        probes.push_back(Probe { first_answered: now, round_trip });
     }
 
     /// The round trip that the distance to the peer explains. Unlike [`LinkStats::round_trip`], it does not rise when a
     /// process stalls. `None` until there are enough probes.
     pub fn latency(&self) -> Option<Duration> {
         let probes = self.probes.lock().expect("nobody panics while holding this lock");
-        probes.iter().min().copied().filter(|_| probes.len() == PROBES_KEPT)
+        probes.iter().map(|probe| probe.round_trip).min().filter(|_| probes.len() == PROBES_KEPT)
+    }
+
+    /// The round trip of the latest probe, which shows a slower link sooner than [`LinkStats::latency`] does.
+    pub fn latest_probe(&self) -> Option<Duration> {
+        Some(self.probes.lock().expect("nobody panics while holding this lock").back()?.round_trip)
     }
 
     /// Records whether the link is slow. Returns true if it is, and was not at the last call.
@@ -75,5 +95,25 @@ impl LinkStats {
     /// Whether the peer is sent no entries and no snapshots, because its disk is nearly full.
     pub fn is_paused(&self) -> bool {
         self.paused.load(Relaxed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_stall_during_a_burst_of_probes_is_not_taken_for_distance() {
+        let stats = LinkStats::default();
+        let start = node_base::env::Clock::system().now();
+        let slow = Duration::from_millis(125);
+        for after_ms in [0, 10, 20] {
+            stats.note_probe(slow, start + Duration::from_millis(after_ms));
+        }
+        assert_eq!(stats.latency(), None);
+        for after_s in [5, 10] {
+            stats.note_probe(slow, start + Duration::from_secs(after_s));
+        }
+        assert_eq!(stats.latency(), Some(slow));
     }
 }

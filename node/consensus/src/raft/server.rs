@@ -358,7 +358,7 @@ impl AnswerParts {
                 self.alerts.own_report(examine).map_or(PeerReply::Overloaded, PeerReply::Report)
             }
             PeerRequest::QuorumRoundTrip => {
-                let latency = distance::quorum_latency(&self.leadership);
+                let latency = distance::reported_quorum_latency(&self.leadership);
                 PeerReply::QuorumRoundTrip { ms: latency.and_then(|latency| latency.as_millis().try_into().ok()) }
             }
             PeerRequest::Clock => PeerReply::Clock { time_ms: self.leadership.clock().unix_ms() },

@@ -197,7 +197,7 @@ impl Clocks {
             return;
         };
         let at = clock.monotonic();
-        peer.stats().note_probe(at - asked);
+        peer.stats().note_probe(at - asked, clock.now());
         let ours_ms = clock.unix_ms();
         // The peer read its clock at an unknown moment during the round trip, which can be long if a process stalled.
         // Of the times that its clock can show by now, the one closest to the local clock is assumed.

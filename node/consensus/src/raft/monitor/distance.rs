@@ -9,6 +9,7 @@ use futures_util::future::join_all;
 use node_base::limits::CALL_TIMEOUT;
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
+use crate::quic::link_stats::LinkStats;
 use crate::quic::peer::Lane;
 use crate::raft::adapter::Raft;
 use crate::raft::election::failover::transfer_leadership;
@@ -35,9 +36,12 @@ const TRANSFER_INTERVAL: Duration = Duration::from_secs(60);
 /// among sites that are equally far apart.
 const ADVANTAGE_MIN: u32 = 4;
 
+/// One of the estimates of a link's latency.
+type Estimate = fn(&LinkStats) -> Option<Duration>;
+
 /// The latency of the link to a member; `None` for this node, without a link, and before it was measured.
-fn latency_to(leadership: &Leadership, member: u64) -> Option<Duration> {
-    leadership.peers().find(member).filter(|peer| peer.is_connected())?.stats().latency()
+fn latency_to(leadership: &Leadership, member: u64, estimate: Estimate) -> Option<Duration> {
+    estimate(leadership.peers().find(member).filter(|peer| peer.is_connected())?.stats())
 }
 
 /// A warning for the operator if members are so far from this node that people notice it.
@@ -53,18 +57,26 @@ pub fn advice(leadership: &Leadership) -> Option<String> {
 fn describe(leadership: &Leadership, latencies: Range<Duration>) -> Option<String> {
     let mut distant = Vec::new();
     for (member, _) in leadership.members() {
-        if let Some(latency) = latency_to(leadership, member.id).filter(|latency| latencies.contains(latency)) {
+        let latency = latency_to(leadership, member.id, LinkStats::latency);
+        if let Some(latency) = latency.filter(|latency| latencies.contains(latency)) {
             distant.push(format!("{} ({} ms)", member.name, latency.as_millis()));
         }
     }
     (!distant.is_empty()).then(|| format!("this server is far from {}. {DISTANCE_ADVICE}", distant.join(" and ")))
 }
 
+/// The [`quorum_latency`] that this node reports to the leader. It uses the latest probes, because when all links become
+/// slow together, an older one would make this node seem nearer than the leader.
+pub(in crate::raft) fn reported_quorum_latency(leadership: &Leadership) -> Option<Duration> {
+    quorum_latency(leadership, LinkStats::latest_probe)
+}
+
 /// The latency to the farthest member of the nearest majority, which is the least that a write takes if this node leads.
 /// `None` unless links to a majority are open and measured.
-pub(in crate::raft) fn quorum_latency(leadership: &Leadership) -> Option<Duration> {
+fn quorum_latency(leadership: &Leadership, estimate: Estimate) -> Option<Duration> {
     let voters = leadership.voters();
-    let latency = |voter| if voter == leadership.node() { Some(Duration::ZERO) } else { latency_to(leadership, voter) };
+    let latency =
+        |voter| if voter == leadership.node() { Some(Duration::ZERO) } else { latency_to(leadership, voter, estimate) };
     let mut latencies: Vec<Duration> = voters.iter().copied().filter_map(latency).collect();
     latencies.sort_unstable();
     latencies.get(voters.len() / 2).copied()
@@ -77,7 +89,8 @@ pub(in crate::raft) async fn keep_leader_near_majority(raft: Raft, leadership: L
         if leadership.leader() != Some(leadership.node()) || !leadership.is_dispensable() {
             continue;
         }
-        let Some(own) = quorum_latency(&leadership).filter(|own| *own >= REMOTE_LATENCY) else { continue };
+        let own = quorum_latency(&leadership, LinkStats::latency);
+        let Some(own) = own.filter(|own| *own >= REMOTE_LATENCY) else { continue };
         let has_nearer_voter = nearest_other(&leadership).await.is_some_and(|other| other * ADVANTAGE_MIN <= own);
         if has_nearer_voter && leadership.leader() == Some(leadership.node()) {
             tracing::info!(latency = ?own, "transferring the leadership to a server that is nearer to the majority");
