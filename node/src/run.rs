@@ -578,7 +578,8 @@ async fn serve(
     let token = config.admin_http_token.clone();
     let schedule = config.backups.clone().map(|plan| {
         let name = format!("{}-{:016x}", identity.name, identity.node);
-        Schedule::start(clock, plan, consensus.space.disk().clone(), &name, backup_barrier(&consensus))
+        let disk = consensus.space.disk().clone();
+        Schedule::start(clock, plan, disk, &name, fault_latch.clone(), backup_barrier(&consensus))
     });
     let schedule = schedule.transpose().map_err(RunError::Thread)?;
     if let Some(schedule) = &schedule {

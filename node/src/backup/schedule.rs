@@ -17,9 +17,9 @@ use node_base::env::{Clock, day, utc};
 use node_consensus::cluster::identity::IDENTITY;
 use node_consensus::cluster::passphrase;
 use node_consensus::files::census::counted;
+use node_storage::fault::FaultLatch;
 use node_storage::free_space::{DataDisk, is_on_data_disk};
-use node_storage::lower_thread_priority;
-use node_storage::no_follow;
+use node_storage::{find_damage, lower_thread_priority, no_follow};
 use serde::{Deserialize, Serialize};
 use wire::v2::admin::BackupState;
 
@@ -158,6 +158,8 @@ impl Schedule {
     /// the node copies files, because the first backup of a new server would otherwise lack them for a day. It returns
     /// whether an older backup may be deleted.
     ///
+    /// A backup reads all of `state.db`, so it may be the first to meet damage there. That is raised on `fault_latch`.
+    ///
     /// # Errors
     /// The system refused the thread.
     pub fn start(
@@ -165,6 +167,7 @@ impl Schedule {
         mut plan: BackupPlan,
         disk: DataDisk,
         name: &str,
+        fault_latch: FaultLatch,
         barrier: impl Fn(bool) -> Result<Pruning, BackupError> + Send + 'static,
     ) -> io::Result<Schedule> {
         // `node doctor` looks for the newest file, from another working directory.
@@ -178,7 +181,7 @@ impl Schedule {
         let (requests, requested) = mpsc::sync_channel(1);
         let schedule = Schedule { inner: Arc::new(Inner { clock, plan, disk, directory, state }), requests };
         let own = schedule.clone();
-        thread::Builder::new().name("backup".into()).spawn(move || own.run(&barrier, &requested))?;
+        thread::Builder::new().name("backup".into()).spawn(move || own.run(&barrier, &requested, &fault_latch))?;
         Ok(schedule)
     }
 
@@ -211,7 +214,12 @@ impl Schedule {
         self.lock().has_weak_passphrase.then(|| weak_passphrase::WARNING.to_owned())
     }
 
-    fn run(&self, barrier: &dyn Fn(bool) -> Result<Pruning, BackupError>, requested: &Receiver<()>) {
+    fn run(
+        &self,
+        barrier: &dyn Fn(bool) -> Result<Pruning, BackupError>,
+        requested: &Receiver<()>,
+        fault_latch: &FaultLatch,
+    ) {
         lower_thread_priority(BACKUP_NICE);
         self.review_passphrase();
         let newest = self.inner.superseded(None).ok().and_then(|mut backups| backups.pop());
@@ -257,11 +265,15 @@ impl Schedule {
                 Err(error) => {
                     let failure = causes(&error);
                     let before = self.lock().failure.replace(failure.clone());
-                    if before.as_ref() != Some(&failure) {
-                        tracing::error!(error = failure, "no backup was made");
-                    }
                     // Waiting for a majority is cheap, and usual for some seconds after a start.
                     let is_stale = matches!(error, BackupError::Stale);
+                    if before.as_ref() != Some(&failure) {
+                        tracing::error!(error = failure, "no backup was made");
+                        // The error does not tell a damaged source from a failing backup disk, which must not stop the server.
+                        if !is_stale && let Some(damage) = find_damage(&self.inner.disk.data().join("state.db")) {
+                            fault_latch.raise("making a backup", &damage);
+                        }
+                    }
                     if is_stale { BACKUP_FIRST_CHECK_INTERVAL } else { BACKUP_RETRY.min(self.inner.plan.every) }
                 }
             };

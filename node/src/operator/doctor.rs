@@ -17,6 +17,7 @@ use node_base::env::{Clock, day};
 use node_base::limits::REMOTE_TIMEOUT;
 use node_base::program::NODE;
 use node_consensus::raft::monitor::write_check::WRITE_CHECK_TIMEOUT;
+use node_consensus::trust::WRONG_SERVER;
 use node_storage::free_space;
 use serde::{Deserialize, Serialize};
 use wire::replication::command::CLUSTER_VERSION;
@@ -134,7 +135,11 @@ enum MemberFault {
     NotListening,
     #[error("{0}")]
     Busy(RemoteError),
-    #[error("it serves clients, but this server has no link to it: open UDP port {port} on both machines")]
+    #[error(
+        "it serves clients, but this server has no link to it: open UDP port {port} on both machines. If the log here says \
+         \"{WRONG_SERVER}\", that one may have been restored, and hold another history. Do not empty it before you \
+         have read \"Resolve a fork\" in docs/operations/disaster-recovery.md"
+    )]
     NoLink { port: String },
     #[error(
         "it did not store a test write within {} s. It may be frozen, have a full or hung disk, or still be catching \

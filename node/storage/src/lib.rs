@@ -47,7 +47,7 @@ mod sqlite;
 pub mod tables;
 pub mod testing;
 
-pub use schema::refuse_pre_release;
+pub use schema::{find_damage, refuse_pre_release};
 
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;

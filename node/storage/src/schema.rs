@@ -279,6 +279,19 @@ pub(super) fn check_structure(path: &Path, connection: &Connection) -> Result<()
     if std::fs::metadata(path).is_ok_and(|file| file.len() > STATE_CHECK_BYTES_MAX) {
         return Ok(());
     }
+    quick_check(path, connection)
+}
+
+/// Reads the whole state database at `path`, and returns the first fault in its structure. A server may be using it.
+/// `None` also if the check could not run.
+pub fn find_damage(path: &Path) -> Option<Damage> {
+    match open_reader(path).and_then(|connection| quick_check(path, &connection)) {
+        Err(OpenError::Damaged { detail, .. }) => Some(Damage::new(path, detail)),
+        Ok(()) | Err(_) => None,
+    }
+}
+
+fn quick_check(path: &Path, connection: &Connection) -> Result<(), OpenError> {
     let report: String = connection
         .query_row("PRAGMA quick_check(1)", [], |row| row.get(0))
         .map_err(|error| OpenError::from_sqlite(path, error))?;

@@ -3,6 +3,7 @@
 use std::fs;
 use std::io::{Cursor, Read as _};
 use std::net::TcpStream;
+use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 use std::time::Duration;
 
@@ -15,7 +16,7 @@ use harness::{administrator, expect_reply, wait_for, wait_until};
 use wire::codec::Codec;
 use wire::replication::op::VERSION_0_2;
 use wire::v2::admin::{AdminAct, BackupState, Severity};
-use wire::v2::request::Nothing;
+use wire::v2::request::{Administer, Nothing};
 use wire::v2::{Code, Reply, Request};
 
 fn back_up_to(node: &mut Node, directory: &Path) {
@@ -181,6 +182,32 @@ fn download_is_refused_until_all_servers_are_upgraded() {
         node.env.push(("SAMIRA_TEST_CLUSTER_VERSION".into(), (VERSION_0_2 - 1).to_string().into()));
     });
     assert_eq!(backup_url(&mut administrator::log_in(&cluster.nodes[0])), Err(Code::NotYet));
+}
+
+#[test]
+fn server_stops_when_a_backup_finds_its_database_damaged() {
+    let place = tempfile::tempdir().unwrap();
+    let mut cluster = Cluster::start(1);
+    administrator::log_in(&cluster.nodes[0]);
+    cluster.nodes[0].stop();
+    let state = cluster.nodes[0].dir.join("state.db");
+    let page_of_reactions =
+        "SELECT (rootpage - 1) * page_size FROM sqlite_schema, pragma_page_size WHERE name = 'reactions'";
+    let database = rusqlite::Connection::open(&state).unwrap();
+    let offset: u32 = database.query_row(page_of_reactions, [], |row| row.get(0)).unwrap();
+    drop(database);
+
+    back_up_to(&mut cluster.nodes[0], place.path());
+    let node = &cluster.nodes[0];
+    node.start(None);
+    let mut root = administrator::log_in(node);
+    node.wait_printed("backup made");
+    fs::File::options().write(true).open(&state).unwrap().write_all_at(&[7; 512], offset.into()).unwrap();
+    // The server may stop before it has answered, so the reply is not awaited.
+    let back_up = Administer { act: AdminAct::BackUp.number(), seq: root.take_seq(), ..Administer::default() };
+    root.send(Request::Administer(back_up)).unwrap();
+    assert_eq!(node.wait_end(), 1);
+    assert!(node.printed().contains("state.db is damaged"), "{}", node.printed());
 }
 
 #[test]
