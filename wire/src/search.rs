@@ -5,7 +5,8 @@
 //! no difference. No other character has a special meaning.
 //!
 //! One exception keeps the index small. A term such as `42` or `C++`, without three letters or digits in a row, matches
-//! only whole words. Chinese, Japanese and Korean characters and emoji are words of their own.
+//! only whole words. Chinese, Japanese and Korean characters and emoji are words of their own. Thai and the other scripts
+//! without spaces between words are found anywhere.
 //!
 //! # Invariant
 //!
@@ -15,7 +16,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use crate::names::{plain_punctuation, unaccented};
+use crate::names::{plain_punctuation, unaccented_except};
 
 /// Characters of a token from inside a word.
 const GRAM_CHARS: usize = 3;
@@ -29,6 +30,9 @@ pub const QUOTES: [char; 9] = ['"', '“', '”', '„', '‟', '«', '»', '「
 /// Marks of bold, italic, struck and code text, which readers do not see.
 const MARKS: [char; 3] = ['*', '~', '`'];
 
+/// The marks that voice a kana, in their combining and their half-width forms.
+const VOICING_MARKS: [char; 4] = ['\u{3099}', '\u{309a}', '\u{ff9e}', '\u{ff9f}'];
+
 /// The stroke that only stretches an Arabic word.
 const TATWEEL: char = '\u{640}';
 
@@ -39,10 +43,21 @@ pub fn fold(text: &str) -> String {
         text.to_ascii_lowercase()
     } else {
         // Phones turn two hyphens into a dash.
-        unaccented(text).replace('—', "--").chars().filter(|&c| c != TATWEEL).map(plain).collect()
+        unaccented_except(text, changes_word).replace('—', "--").chars().filter(|&c| c != TATWEEL).map(plain).collect()
     };
     // A phrase may continue on the next line.
     if folded.contains('\n') { folded.replace('\n', " ") } else { folded }
+}
+
+/// Whether a combining mark makes another word, and is not an accent that people leave out when they type.
+fn changes_word(mark: char) -> bool {
+    let is_part_of_telugu_vowel = matches!(mark, '\u{c55}' | '\u{c56}');
+    VOICING_MARKS.contains(&mark) || is_part_of_telugu_vowel || is_southeast_asian(mark)
+}
+
+/// Whether `c` is of the Thai, Lao, Tibetan, Myanmar or Khmer script, which put no spaces between words.
+fn is_southeast_asian(c: char) -> bool {
+    matches!(c, '\u{e00}'..='\u{109f}' | '\u{1780}'..='\u{17ff}')
 }
 
 /// One form for the characters that people type for each other, mostly on Arabic, Persian and Urdu keyboards.
@@ -65,23 +80,29 @@ fn without_marks(folded: &str) -> String {
     let mut rest = folded;
     while let Some((before, marked)) = rest.find(MARKS).map(|at| rest.split_at(at)) {
         rest = marked.trim_start_matches(MARKS);
-        let is_in_word = before.ends_with(is_letter) && rest.starts_with(is_letter);
+        let is_between = |is_of_word: fn(char) -> bool| before.ends_with(is_of_word) && rest.starts_with(is_of_word);
+        let is_in_word = is_between(is_letter) || is_between(is_southeast_asian);
         shown.extend([before, if is_in_word { &marked[..marked.len() - rest.len()] } else { "" }]);
     }
     shown + rest
 }
 
-/// Tokens of a folded text, with repetitions: its symbols, its short words, and the trigrams of its other words.
+/// Tokens of a folded text, with repetitions: its symbols, its short words, the trigrams of its other words, and the
+/// bigrams of its scripts without spaces.
 pub fn tokens(folded: &str) -> impl Iterator<Item = &str> {
     let words = folded.split(|c| !is_letter(c)).filter(|word| !word.is_empty()).flat_map(|word| {
         let bounds = || word.char_indices().map(|(at, _)| at);
         bounds().zip(bounds().skip(GRAM_CHARS).chain([word.len()])).map(|(start, end)| &word[start..end])
     });
-    words.chain(folded.matches(|c| c >= FIRST_SYMBOL))
+    let bigrams = folded.split(|c| !is_southeast_asian(c)).flat_map(|run| {
+        let second_chars = run.char_indices().skip(1);
+        run.char_indices().zip(second_chars).map(|((start, _), (at, second))| &run[start..at + second.len_utf8()])
+    });
+    words.chain(bigrams).chain(folded.matches(|c| c >= FIRST_SYMBOL))
 }
 
 fn is_letter(c: char) -> bool {
-    c < FIRST_SYMBOL && c.is_alphanumeric()
+    c < FIRST_SYMBOL && c.is_alphanumeric() && !is_southeast_asian(c)
 }
 
 /// Whether a token also occurs in every text that has it inside a longer word.
@@ -157,8 +178,12 @@ impl Query {
         // Characters are folded one by one here, so that each folded byte has an origin.
         let mut folded = String::new();
         let mut origins = Vec::new();
-        for (at, c) in text.char_indices() {
-            folded += &fold(c.encode_utf8(&mut [0; 4]));
+        let mut chars = text.char_indices().peekable();
+        while let Some((at, c)) = chars.next() {
+            // Folding joins a kana and its voicing mark into one character.
+            let mark = chars.next_if(|(_, next)| VOICING_MARKS.contains(next));
+            let bytes = c.len_utf8() + mark.map_or(0, |(_, mark)| mark.len_utf8());
+            folded += &fold(&text[at..at + bytes]);
             origins.resize(folded.len(), at);
         }
         let end = |at: usize| origins[at..].iter().copied().find(|&next| next > origins[at - 1]).unwrap_or(text.len());
@@ -194,6 +219,18 @@ mod tests {
             ("42", "it is 42!", true),
             ("开会", "我们明天开会吧", true),
             ("开会", "开个会", false),
+            ("ยา", "ฉันกินยาแล้ว", true),
+            ("ณ", "ขอบคุณมาก", true),
+            ("42", "ห้อง42ว่าง", true),
+            ("ข้าว", "กินข้าวกัน", true),
+            ("ข้าว", "อ่านข่าวแล้ว", false),
+            ("ยา", "กิน**ยา**แล้ว", true),
+            ("ດູ", "ດີ", false),
+            ("ປູ", "ປາ", false),
+            ("ទឹក", "ខ្ញុំផឹកទឹកហើយ", true),
+            ("パス", "バスで行く", false),
+            ("パス", "ﾊﾟｽワード", true),
+            ("かき", "かぎ", false),
             ("dampf", "Donaudampfschiff", true),
             ("muller strasse", "Straße von Müller", true),
             ("foo test", "bar test", false),
@@ -226,6 +263,7 @@ mod tests {
             Query::parse(query).hits(text).into_iter().map(|hit| &text[hit]).collect()
         };
         assert_eq!(hits("muller", "Zoë Mu\u{308}ller, MÜLLER"), ["Mu\u{308}ller", "MÜLLER"]);
+        assert_eq!(hits("パス", "バスとﾊﾟｽ"), ["ﾊﾟｽ"]);
         assert_eq!(hits("stras", "die Straße"), ["Straß"]);
         assert_eq!(hits("abc bcd 42", "abcd 421 42"), ["abcd", "42"]);
     }

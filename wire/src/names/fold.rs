@@ -80,10 +80,15 @@ pub fn search_key(name: &str) -> String {
 }
 
 /// Search key of a piece of text. Its spaces stay, because they may go on in the next piece.
-pub(crate) fn unaccented(text: &str) -> String {
+pub(super) fn unaccented(text: &str) -> String {
+    unaccented_except(text, |_| false)
+}
+
+/// Like [`unaccented`], but it keeps the combining marks that pass `is_kept`.
+pub(crate) fn unaccented_except(text: &str, is_kept: fn(char) -> bool) -> String {
     // Vowel signs have class 0 and stay, because without them a word is another one.
-    let bare: String =
-        case_folded(text).nfkd().filter(|&c| matches!(canonical_combining_class(c), 0 | VIRAMA)).collect();
+    let stays = |&c: &char| matches!(canonical_combining_class(c), 0 | VIRAMA) || is_kept(c);
+    let bare: String = case_folded(text).nfkd().filter(stays).collect();
     let mut key = String::with_capacity(text.len());
     bare.nfc().for_each(|c| match stroked(c) {
         Some(letters) => key.push_str(letters),

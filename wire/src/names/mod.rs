@@ -32,7 +32,7 @@ use unicode_security::mixed_script::AugmentedScriptSet;
 use crate::limits::{NAME_CHARS_MAX, NAME_MARKS_IN_A_ROW_MAX};
 use crate::text::CharAt;
 pub use collision::{collide, differ_by_capital_i_and_l, plain_punctuation, punctuation_variants};
-pub(crate) use fold::unaccented;
+pub(crate) use fold::unaccented_except;
 pub use fold::{Keys, found_by, looks_like, plain_spellings, search_key};
 pub use pattern::Pattern;
 pub use repair::repair_nickname;

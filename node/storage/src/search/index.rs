@@ -13,7 +13,7 @@ use crate::schema::{cache_statements, no_mutex};
 use crate::tables::rows::{Prepared as _, sql, u64_at};
 
 /// Version of the schema and the tokens. A file with another one is rebuilt, and so is one of another Unicode version.
-const VERSION: u32 = 2 << 16 | (char::UNICODE_VERSION.0 as u32) << 8 | char::UNICODE_VERSION.1 as u32;
+const VERSION: u32 = 3 << 16 | (char::UNICODE_VERSION.0 as u32) << 8 | char::UNICODE_VERSION.1 as u32;
 
 /// Without positions (`detail=none`) the index is a third of the size. Candidates are compared with their texts anyway.
 const SCHEMA: &str = "
