@@ -40,6 +40,25 @@ async function photo(page, orientation) {
   return Buffer.concat([head, exif, Buffer.from(url.split(",")[1], "base64").subarray(2)]);
 }
 
+/** Like `photo`, as a WebP file. */
+async function webpPhoto(page, orientation) {
+  const url = await page.evaluate(() => {
+    const canvas = Object.assign(document.createElement("canvas"), { width: 800, height: 400 });
+    const context = canvas.getContext("2d");
+    context.fillRect(0, 0, 800, 400);
+    Object.assign(context, { fillStyle: "white" }).fillRect(0, 0, 400, 200);
+    return canvas.toDataURL("image/webp");
+  });
+  const tag = `\x12\x01\x03\0\x01\0\0\0${String.fromCharCode(orientation)}\0\0\0`;
+  const exif = Buffer.from(`EXIF\x1a\0\0\0II*\0\x08\0\0\0\x01\0${tag}\0\0\0\0`, "latin1");
+  const webp = Buffer.concat([Buffer.from(url.split(",")[1], "base64"), exif]);
+  webp.writeUInt32LE(webp.length - 8, 4);
+  // This flag in the VP8X chunk announces the Exif data.
+  assert.equal(webp.toString("latin1", 12, 16), "VP8X");
+  webp[20] |= 0x08;
+  return webp;
+}
+
 /** Runs in the page. Returns the width of a picture, and its white corner. */
 async function describe(bytes) {
   const bitmap = await createImageBitmap(new Blob([new Uint8Array(bytes)]));
@@ -298,6 +317,14 @@ test("pictures are sent without re-encoding, also by a Firefox that resists fing
       assert.equal(content.length, jpeg.length - LOCATION.length);
       const webp = readFileSync(new URL("../fuzz/pictures/animated.webp", import.meta.url));
       assert.deepEqual((await sent("a.webp", webp))[0], webp);
+
+      const [, rotatedPreview] = await sent("b.webp", await webpPhoto(chromium, 6));
+      assert.equal(await chromium.evaluate(describe, Array.from(rotatedPreview)), "320 top right");
+      if (browser === "chromium") {
+        await message(page, `${browser}b.webp`).getByRole("img", { name: "b.webp" }).click();
+        await page.waitForFunction(() => Array.from(document.images).some((image) => image.naturalWidth === 400 && image.naturalHeight === 800));
+        await page.keyboard.press("Escape");
+      }
     });
   }
 });

@@ -7,7 +7,7 @@ use std::thread;
 use std::time::Duration;
 
 use client_core::command::{Answer, Command, Ticket};
-use client_core::files::{media_type, name_to_send};
+use client_core::files::{is_camera_video, is_photo, media_type, name_to_send};
 use client_core::model::Attachment;
 use client_core::sanitize::for_line;
 use client_native::env::Clock;
@@ -19,7 +19,7 @@ use wire::v2::file::{PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX, Size};
 
 use crate::CliError;
 use crate::client::{Client, unexpected_answer};
-use crate::output::Output;
+use crate::output::{Output, warn};
 
 /// Backoff before an interrupted download is resumed. By then the client has noticed if its node is gone.
 const RESUME_BACKOFF: Duration = Duration::from_millis(200);
@@ -73,7 +73,12 @@ pub(crate) fn attach(outbox: &Outbox, sources: Vec<(PathBuf, File)>) -> Result<V
             content,
             ..Attachment::default()
         };
-        if let Some(picture) = bytes.and_then(|bytes| Picture::parse(&bytes, PICTURE_PIXELS_MAX))
+        let picture = bytes.and_then(|bytes| Picture::parse(&bytes, PICTURE_PIXELS_MAX));
+        let has_no_metadata = picture.as_ref().is_some_and(|picture| picture.bytes().len() as u64 == file.content.size);
+        if is_camera_video(&file.name) || (is_photo(&file.name) && !has_no_metadata) {
+            warn(format!("{} is sent with its metadata, which may show where it was taken", for_line(&file.name)));
+        }
+        if let Some(picture) = picture
             && let Some((preview, (width, height))) = picture.preview()
         {
             file.width = width.into();

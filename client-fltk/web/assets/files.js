@@ -196,6 +196,34 @@ function isCanvasReadable() {
   return data.every((value, at) => Math.abs(value - colour[at % 4]) < 8);
 }
 
+/** For each Exif orientation from 2 to 8, the linear part of the canvas transform that makes a picture upright. */
+const UPRIGHT = { 2: [-1, 0, 0, 1], 3: [-1, 0, 0, -1], 4: [1, 0, 0, -1], 5: [0, 1, 1, 0], 6: [0, 1, -1, 0], 7: [0, -1, -1, 0], 8: [0, -1, 1, 0] };
+
+/** Decodes a picture into an upright bitmap. Browsers do that by themselves, except for WebP. */
+async function toBitmap(picture) {
+  const transform = UPRIGHT[picture.webpOrientation()];
+  if (!transform) return createImageBitmap(toBlob(picture));
+  const stored = await createImageBitmap(new Blob([picture.bytesWithoutWebpOrientation()]));
+  const swapsSides = transform[0] === 0;
+  const canvas = document.createElement("canvas");
+  canvas.width = swapsSides ? stored.height : stored.width;
+  canvas.height = swapsSides ? stored.width : stored.height;
+  const context = canvas.getContext("2d");
+  context.setTransform(...transform, canvas.width / 2, canvas.height / 2);
+  context.drawImage(stored, -stored.width / 2, -stored.height / 2);
+  stored.close();
+  return createImageBitmap(canvas);
+}
+
+/** Resolves to a blob that an `img` element shows upright. */
+async function toUprightBlob(picture) {
+  if (!picture.webpOrientation() || !isCanvasReadable()) return toBlob(picture);
+  const bitmap = await toBitmap(picture);
+  const canvas = Object.assign(document.createElement("canvas"), { width: bitmap.width, height: bitmap.height });
+  canvas.getContext("bitmaprenderer").transferFromImageBitmap(bitmap);
+  return new Promise((resolve) => canvas.toBlob(resolve));
+}
+
 /**
  * Makes the preview of a picture. The browser's codecs are preferred, because the WebAssembly ones block the page while
  * they run.
@@ -237,7 +265,7 @@ async function smaller(original, bitmap) {
 function asPicture(file) {
   return withPicture(file, false, async (picture) => {
     const content = toBlob(picture);
-    const bitmap = await createImageBitmap(content);
+    const bitmap = await toBitmap(picture);
     const { width, height } = bitmap;
     const [preview, small] = await Promise.all([previewOf(picture, bitmap), smaller(content, bitmap)]).finally(() => bitmap.close());
     return preview && { content, preview, width, height, ...small };
@@ -353,7 +381,7 @@ export function saveFrom(url, name) {
 
 /** Validates a picture, and makes it available through `pictureUrl`. `kind` is a key of `loaded`. */
 export async function show(id, bytes, kind, cacheKey) {
-  const checked = await withPicture(new Blob([bytes]), kind !== "viewed", toBlob);
+  const checked = await withPicture(new Blob([bytes]), kind !== "viewed", toUprightBlob);
   const url = checked && URL.createObjectURL(checked);
   const isShown = url && (await new Promise((end) => Object.assign(new Image(), { src: url, onload: end, onerror: () => end() })));
   if (!isShown) throw new Error("this picture cannot be shown");

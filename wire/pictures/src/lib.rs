@@ -36,6 +36,7 @@ pub struct Picture {
     bytes: Vec<u8>,
     format: ImageFormat,
     pixels_max: u64,
+    webp_orientation_at: Option<usize>,
 }
 
 /// A picture that was decoded, scaled down, rotated by its Exif orientation, and drawn on a white background.
@@ -60,7 +61,8 @@ impl Picture {
     #[must_use]
     pub fn parse(source: &[u8], pixels_max: u64) -> Option<Self> {
         let format = image::guess_format(source).ok()?;
-        Some(Self { bytes: metadata::strip(source, format, pixels_max)?, format, pixels_max })
+        let metadata::Stripped { bytes, webp_orientation_at } = metadata::strip(source, format, pixels_max)?;
+        Some(Self { bytes, format, pixels_max, webp_orientation_at })
     }
 
     /// Like [`Picture::parse`], for a received preview. Previews are decoded without a click, so only a JPEG of at most
@@ -74,6 +76,23 @@ impl Picture {
     #[must_use]
     pub fn bytes(&self) -> &[u8] {
         &self.bytes
+    }
+
+    /// The Exif orientation of a WebP file, from 2 to 8; `None` if it is upright or has another format. Most browsers
+    /// ignore the orientation in this format, so the browser client has to apply it.
+    #[must_use]
+    pub fn webp_orientation(&self) -> Option<u8> {
+        Some(self.bytes[self.webp_orientation_at?])
+    }
+
+    /// Like [`Picture::bytes`], but without a [`Picture::webp_orientation`], so that no browser rotates the pixels.
+    #[must_use]
+    pub fn bytes_without_webp_orientation(&self) -> Vec<u8> {
+        let mut bytes = self.bytes.clone();
+        if let Some(at) = self.webp_orientation_at {
+            bytes[at] = Orientation::NoTransforms.to_exif();
+        }
+        bytes
     }
 
     /// Media type of the file, such as `image/png`.

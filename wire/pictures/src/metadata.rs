@@ -30,10 +30,21 @@ const SIDE_MAX: usize = 65_535;
 
 const EXIF_PREFIX: &[u8] = b"Exif\0\0";
 
+/// Offset of the orientation in the Exif block that [`Stripper::orientation_only`] builds.
+const ORIENTATION_AT: usize = 18;
+
+/// A picture file without its metadata.
+pub(super) struct Stripped {
+    pub(super) bytes: Vec<u8>,
+    /// Offset of the byte that holds the Exif orientation, if this is a WebP file that is not upright.
+    pub(super) webp_orientation_at: Option<usize>,
+}
+
 /// Copies a picture file without its metadata, in linear time. Returns `None` if the file is malformed, or if a frame
 /// has more than `pixels_max` pixels.
-pub(super) fn strip(source: &[u8], format: ImageFormat, pixels_max: u64) -> Option<Vec<u8>> {
-    let mut stripper = Stripper { out: Vec::with_capacity(source.len()), pixels_max, size: None, has_exif: false };
+pub(super) fn strip(source: &[u8], format: ImageFormat, pixels_max: u64) -> Option<Stripped> {
+    let out = Vec::with_capacity(source.len());
+    let mut stripper = Stripper { out, pixels_max, size: None, has_exif: false, webp_orientation_at: None };
     match format {
         ImageFormat::Jpeg => stripper.jpeg(source),
         ImageFormat::Png => stripper.png(source),
@@ -41,7 +52,7 @@ pub(super) fn strip(source: &[u8], format: ImageFormat, pixels_max: u64) -> Opti
         ImageFormat::WebP => stripper.webp(source),
         _ => None,
     }?;
-    stripper.size.map(|_| stripper.out)
+    stripper.size.map(|_| Stripped { bytes: stripper.out, webp_orientation_at: stripper.webp_orientation_at })
 }
 
 struct Stripper {
@@ -50,6 +61,7 @@ struct Stripper {
     /// Width and height in the header that was read last. `None` before the first header.
     size: Option<(usize, usize)>,
     has_exif: bool,
+    webp_orientation_at: Option<usize>,
 }
 
 /// Reads a big-endian number of at most 4 bytes.
@@ -79,7 +91,7 @@ impl Stripper {
         let exif = exif.strip_prefix(EXIF_PREFIX).unwrap_or(exif);
         let is_first = !std::mem::replace(&mut self.has_exif, true);
         let orientation = is_first.then(|| Orientation::from_exif_chunk(exif))??;
-        tiff[18] = orientation.to_exif();
+        tiff[ORIENTATION_AT] = orientation.to_exif();
         (orientation != Orientation::NoTransforms && tiff.len() <= exif.len()).then_some(tiff)
     }
 
@@ -215,6 +227,7 @@ impl Stripper {
                 b"EXIF" => {
                     if let Some(tiff) = self.orientation_only(&chunk[8..]) {
                         self.write(&[b"EXIF", &(tiff.len() as u32).to_le_bytes(), &tiff]);
+                        self.webp_orientation_at = Some(self.out.len() - tiff.len() + ORIENTATION_AT);
                         dropped_flags = WEBP_HAS_XMP;
                     }
                 }

@@ -100,6 +100,16 @@ impl Picture {
         self.0.bytes().into()
     }
 
+    #[wasm_bindgen(js_name = webpOrientation)]
+    pub fn webp_orientation(&self) -> Option<u8> {
+        self.0.webp_orientation()
+    }
+
+    #[wasm_bindgen(js_name = bytesWithoutWebpOrientation)]
+    pub fn bytes_without_webp_orientation(&self) -> Vec<u8> {
+        self.0.bytes_without_webp_orientation()
+    }
+
     #[wasm_bindgen(js_name = mediaType)]
     pub fn media_type(&self) -> String {
         self.0.media_type().to_owned()

@@ -224,7 +224,7 @@ impl Composer {
         let files = &mut self.waiting[index].files;
         let is_read = files.handle_prepared(source, outcome, out);
         // The user pressed Enter before the file was read, and so has not seen the warning about its location data.
-        let keeps_location = files.keeps_location(source);
+        let keeps_location = files.is_uncleaned_photo(source);
         if keeps_location {
             out.notice(strings::LOCATION_NOT_REMOVED);
         }

@@ -8,7 +8,7 @@ use wire::v2::file::Size;
 use crate::admin::{Policy, Setting};
 use crate::app::base::{Action, CacheUpdate, Cmd, Output, Task};
 use crate::app::strings;
-use crate::files::{media_type, name_to_send};
+use crate::files::{is_camera_video, is_photo, media_type, name_to_send};
 use crate::model::{Attachment, Prepared, Text};
 
 /// Why the program could not read an attached file. The text completes the sentence "Cannot attach NAME: …".
@@ -72,15 +72,19 @@ impl Staged {
         self.prepared.as_ref()?.picture.as_ref()
     }
 
-    /// Whether it may be a photo, and its metadata cannot be removed.
-    fn keeps_location(&self) -> bool {
+    /// Whether it may be a photo, and reading it has shown that its metadata cannot be removed.
+    fn is_uncleaned_photo(&self) -> bool {
         self.prepared.is_some() && self.picture().is_none() && is_photo(&self.name)
     }
 
     fn detail(&self) -> String {
-        let Some(attachment) = self.attachment() else { return strings::READING_FILE.to_owned() };
-        let warning = if self.keeps_location() { strings::KEEPS_LOCATION } else { "" };
-        strings::dotted([warning, &Size(attachment.content.size).to_string()])
+        // Videos are never cleaned, so their warning need not wait until they are read.
+        let keeps_location = is_camera_video(&self.name) || self.is_uncleaned_photo();
+        let warning = if keeps_location { strings::KEEPS_LOCATION } else { "" };
+        match self.attachment() {
+            Some(attachment) => strings::dotted([warning, &Size(attachment.content.size).to_string()]),
+            None => strings::dotted([warning, strings::READING_FILE]),
+        }
     }
 }
 
@@ -128,9 +132,9 @@ impl Staging {
         self.unread().next().is_none()
     }
 
-    /// Whether the file with this source may show where a photo was taken.
-    pub(in crate::app) fn keeps_location(&self, source: u64) -> bool {
-        self.files.iter().any(|staged| staged.source == source && staged.keeps_location())
+    /// Whether the file with this source may be a photo whose location cannot be removed.
+    pub(in crate::app) fn is_uncleaned_photo(&self, source: u64) -> bool {
+        self.files.iter().any(|staged| staged.source == source && staged.is_uncleaned_photo())
     }
 
     pub(in crate::app) fn shown(&self) -> impl Iterator<Item = StagedFile> {
@@ -252,10 +256,4 @@ pub(in crate::app) fn release(prepared: &Prepared, out: &mut Output) {
     for key in prepared.keys() {
         out.push(Cmd::Files(Task::Release(key)));
     }
-}
-
-/// Whether a file with this name may come from a camera.
-fn is_photo(name: &str) -> bool {
-    let extension = name.rsplit('.').next().unwrap_or_default();
-    ["jpg", "jpeg", "heic", "heif", "avif", "dng"].iter().any(|known| extension.eq_ignore_ascii_case(known))
 }

@@ -145,6 +145,16 @@ fn photo_that_keeps_its_location_is_not_sent_before_the_warning() {
 }
 
 #[test]
+fn video_is_marked_as_keeping_its_location_from_the_start() {
+    let mut window = Window::opened(1);
+    window.input(Input::Add { source: PHOTO, name: "IMG_0001.MOV".into(), size: 5 });
+    let detail = |window: &Window| window.chat().composer.staged(&window.app.model).remove(0).detail;
+    assert!(detail(&window).contains("Keeps location"));
+    window.input(Input::Prepared(PHOTO, Ok(Box::new(Prepared { picture: None, ..photo() }))));
+    assert!(detail(&window).contains("Keeps location"));
+}
+
+#[test]
 fn original_is_sent_on_request_and_returns_if_the_queue_is_full() {
     let mut window = reading_photo();
     window.input(photo_is_read()).input(FileAction::ToggleAsFiles).send("");
