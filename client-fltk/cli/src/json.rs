@@ -104,6 +104,7 @@ pub(crate) fn notice(model: &Model, conversation: u64, message: &Message, notice
         Act::WebhookEnded => "webhook_ended",
         Act::DeletedMessages => "deleted_messages",
         Act::SetPicture => "set_picture",
+        Act::Unpinned => "unpinned",
     };
     let mut value = json!({
         "type": "notice",

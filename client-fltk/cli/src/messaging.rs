@@ -10,6 +10,7 @@ use client_core::model::{LinkState, Message};
 use client_core::{emoji, mentions};
 use serde_json::json;
 use wire::v2::Request;
+use wire::v2::item::MENTION_ALL;
 use wire::v2::notify::NotifyLevel;
 
 use crate::client::{Client, unexpected_answer};
@@ -221,15 +222,28 @@ fn find_emoji(typed: &str) -> Option<&str> {
         .or_else(|| emoji::search(typed).into_iter().find(is_wanted))
 }
 
-/// Ids of those whom a text mentions. While connected, the members of a room are looked up first.
+/// Ids of those whom a text mentions. While connected, the members of a room are looked up first. It warns of each
+/// mention that notifies nobody.
 pub(crate) fn mentioned(client: &mut Client, conversation: u64, text: &str) -> Vec<u64> {
-    if client.model.room(conversation).is_some() && client.model.link.state == LinkState::Online {
+    let can_ask = client.model.room(conversation).is_some() && client.model.link.state == LinkState::Online;
+    if can_ask {
         for lookup in mentions::lookups(conversation, text) {
             // Without an answer, only those who are known already are found.
             _ = client.ask(lookup);
         }
     }
-    mentions::find(&client.model, conversation, text, &[])
+    let found = mentions::resolve(&client.model, conversation, text, &[]);
+    for word in &found.unreached {
+        warn(strings::notifies_nobody(word));
+    }
+    for &user in found.users.iter().filter(|&&user| can_ask && user != MENTION_ALL) {
+        if let Ok(Answer::Members { members, .. }) = client.ask(mentions::membership_check(conversation, user))
+            && members.iter().all(|member| member.person.user != user)
+        {
+            warn(strings::not_in_room(&client.model.name(user)));
+        }
+    }
+    found.users
 }
 
 fn search(mut client: Client, wanted: &Search, out: &mut Output) -> Result<(), CliError> {

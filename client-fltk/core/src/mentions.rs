@@ -1,5 +1,7 @@
-//! Finds whom a text mentions. Nodes never read the text: the ids travel beside it.
+//! Finds whom a text mentions among the people whom this device knows. The rule itself is in [`markup::mentions`].
 
+pub use markup::mentions::{ALL, Mentions, SYNONYMS_OF_ALL};
+use markup::mentions::{Audience, Candidate, is_mentionable};
 use wire::limits::{MENTIONS_MAX, NAME_CHARS_MAX};
 use wire::v2::item::MENTION_ALL;
 use wire::v2::{Request, request};
@@ -8,29 +10,22 @@ use crate::command::Command;
 use crate::format::{Formatted, mention_starts};
 use crate::model::{Model, is_orphaned};
 
-/// What follows the `@` that mentions everybody in a room.
-pub const ALL: &str = "all";
-
-/// The user name that follows `@`, or [`ALL`], for each of `users` whom this device knows.
-fn names(model: &Model, users: impl IntoIterator<Item = u64>) -> Vec<(u64, &str)> {
-    let name = |user| if user == MENTION_ALL { Some(ALL) } else { Some(&*model.people.get(&user)?.username) };
-    users.into_iter().filter_map(|user| Some((user, name(user)?))).collect()
-}
-
 /// The display name of a user, if a mention may use it: it is nobody else's, and has nothing that could be markup.
 #[must_use]
 pub fn display_name(model: &Model, user: u64) -> Option<&str> {
     let name = &*model.people.get(&user)?.nickname;
-    let is_plain = name.chars().all(|c| c.is_alphanumeric() || " -'".contains(c));
-    // `@All Stars` would notify everybody.
-    let is_all = name.split([' ', '-', '\'']).next().is_some_and(|word| word.eq_ignore_ascii_case(ALL));
-    (is_plain && !is_all && model.name(user) == name).then_some(name)
+    (is_mentionable(name) && model.name(user) == name).then_some(name)
 }
 
-/// Like [`names`], followed by the display names.
-fn both_names<'m>(model: &'m Model, users: &[u64]) -> Vec<(u64, &'m str)> {
-    let shown = users.iter().filter_map(|&user| Some((user, display_name(model, user)?)));
-    names(model, users.iter().copied()).into_iter().chain(shown).collect()
+/// Those of `users` whom this device knows.
+fn candidates<'m>(model: &'m Model, users: &[u64]) -> Vec<Candidate<'m>> {
+    let known = users.iter().filter_map(|user| model.people.get(user));
+    let candidate = |person: &'m crate::model::Person| Candidate {
+        user: person.user,
+        username: &person.username,
+        display_name: display_name(model, person.user),
+    };
+    known.map(candidate).collect()
 }
 
 /// Requests for the members of a room whom a text may mention. The answers add them to the model, for [`find`].
@@ -41,38 +36,48 @@ pub fn lookups(conversation: u64, text: &str) -> impl Iterator<Item = Command> {
     })
 }
 
-/// The ids to send with a text. Those who were `chosen` from a list come first, so that a longer name of somebody else
-/// cannot take their place. Then come all whom this device knows, or in a direct conversation its members.
+/// Request whose answer lists `user` if that is a member of the room. `user` must not be [`MENTION_ALL`].
+#[must_use]
+pub fn membership_check(conversation: u64, user: u64) -> Command {
+    Command::read(Request::Members(request::Members { conversation, after: user - 1, limit: 1, ..Default::default() }))
+}
+
+/// The ids to send with a text; see [`resolve`].
 #[must_use]
 pub fn find(model: &Model, conversation: u64, text: &str, chosen: &[u64]) -> Vec<u64> {
-    let Some(found) = model.conversations.get(&conversation) else { return Vec::new() };
-    if !text.contains('@') {
-        return Vec::new();
-    }
-    let people = model.people.values().filter(|person| !person.gone && !is_orphaned(person.user));
-    let known = match found.room {
-        Some(_) => names(model, [MENTION_ALL].into_iter().chain(people.map(|person| person.user))),
-        None => names(model, found.members.keys().copied()),
+    resolve(model, conversation, text, chosen).users
+}
+
+/// Finds whom a text mentions, and which of its words reach nobody. It can mention those who were `chosen` from a list,
+/// the members of a direct conversation, and in a room everybody whom this device knows.
+#[must_use]
+pub fn resolve(model: &Model, conversation: u64, text: &str, chosen: &[u64]) -> Mentions {
+    let Some(found) = model.conversations.get(&conversation).filter(|_| text.contains('@')) else {
+        return Mentions::default();
     };
-    let mut formatted = Formatted::parse(text);
-    let mut mentions = formatted.mark_mentions(&both_names(model, chosen));
-    // Display names come last, so that "sam please" cannot take a mention away from sam.
-    let is_typed = |user: &u64| model.people.get(user).is_some_and(|person| text.contains(&person.nickname));
-    let shown = both_names(model, &Vec::from_iter(known.iter().map(|&(user, _)| user).filter(is_typed)));
-    for user in [known, shown].iter().flat_map(|names| formatted.mark_mentions(names)) {
-        if !mentions.contains(&user) {
-            mentions.push(user);
+    let is_room = found.room.is_some();
+    let lowercase_text = text.to_ascii_lowercase();
+    let mut people = Vec::new();
+    for person in model.people.values() {
+        let user = person.user;
+        let is_candidate = if is_room { !person.gone && !is_orphaned(user) } else { found.members.contains_key(&user) };
+        if is_candidate {
+            // Checking that a display name is unique is slow, so it is done only for the names that the text contains.
+            let is_typed = lowercase_text.contains(&person.nickname.to_ascii_lowercase());
+            let display_name = if is_typed { display_name(model, user) } else { None };
+            people.push(Candidate { user, username: &person.username, display_name });
         }
     }
-    mentions.truncate(MENTIONS_MAX);
-    mentions
+    let includes_all = found.room.as_ref().is_some_and(|room| room.may_address_all());
+    Audience { chosen: candidates(model, chosen), people, includes_all }.find(text)
 }
 
 /// A message as it is shown, with its `mentions` marked, and by their display names.
 #[must_use]
 pub fn formatted(model: &Model, text: &str, mentions: &[u64]) -> Formatted {
     let mut formatted = Formatted::parse(text);
-    formatted.mark_mentions(&both_names(model, mentions));
+    let includes_all = mentions.contains(&MENTION_ALL);
+    Audience { chosen: candidates(model, mentions), people: Vec::new(), includes_all }.mark(&mut formatted);
     formatted.rename_mentions(|user| display_name(model, user));
     formatted
 }
@@ -80,5 +85,13 @@ pub fn formatted(model: &Model, text: &str, mentions: &[u64]) -> Formatted {
 /// The names that [`formatted`] depends on. They change as they are fetched.
 #[must_use]
 pub fn named(model: &Model, mentions: &[u64]) -> String {
-    both_names(model, mentions).into_iter().map(|(_, name)| name).collect()
+    let mut names = String::new();
+    if mentions.contains(&MENTION_ALL) {
+        names.push_str(ALL);
+    }
+    for person in candidates(model, mentions) {
+        names.push_str(person.username);
+        names.push_str(person.display_name.unwrap_or_default());
+    }
+    names
 }

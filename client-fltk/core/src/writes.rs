@@ -250,7 +250,7 @@ impl Command {
 
     /// Sets the user's quiet hours.
     #[must_use]
-    pub fn set_quiet_hours(hours: request::QuietHours) -> Self {
+    pub fn set_quiet_hours(hours: request::QuietHours<'_>) -> Self {
         Self::write(Request::QuietHours(hours), None)
     }
 

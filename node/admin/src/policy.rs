@@ -83,8 +83,9 @@ pub fn set_retention<C: Cluster>(
         let place = room.map_or("all conversations".to_owned(), |(_, room)| format!("#{}", escaped(&room.name)));
         let messages = count(policy.count, "message");
         let period = count(days, "day");
-        let consequences =
-            format!("This permanently deletes {messages} in {place} now, and later each one that is {period} old.");
+        let consequences = format!(
+            "This permanently deletes {messages} in {place} now, and later each one that is {period} old. Pinned messages are deleted too."
+        );
         cluster.confirm(&consequences, yes)?;
     }
     cluster.set_policy(Setting::MessageDays, days, room_id)

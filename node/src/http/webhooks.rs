@@ -10,19 +10,19 @@ use axum::body::{Body, Bytes};
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
-use chat_state::features::PostWebhook;
 use chat_state::features::admin::invitations::code_digest;
 use http::StatusCode;
 use http::header::RETRY_AFTER;
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use node_base::limits::STALL_TIMEOUT;
+use percent_encoding::{CONTROLS, utf8_percent_encode};
 use sha2::{Digest as _, Sha256};
 use tokio::sync::Semaphore;
 use wire::v2::Code;
 use wire::v2::code::Remedy;
 
 use super::client::Client;
-use crate::service::webhooks::{Rejection, Webhooks};
+use crate::service::webhooks::{Post, Rejection, Webhooks};
 use crate::slack::payload;
 
 /// Bytes of a body. Senders often repeat their text as a fallback, and form encoding can triple it.
@@ -30,6 +30,12 @@ const BODY_BYTES_MAX: usize = 256 << 10;
 
 /// Bodies of one webhook that are read at once. With one, a stalled request would hold up all others.
 const READERS_MAX: usize = 4;
+
+/// Lists the `@words` that have notified nobody. The body cannot say so, because senders for Slack require exactly `ok`.
+const UNREACHED_HEADER: &str = "samira-unreached";
+
+/// Length of that header after which no word is added. By default, nginx refuses a response with 4 KB of headers.
+const UNREACHED_HEADER_BYTES: usize = 512;
 
 const PATH: &str = "/hooks/";
 
@@ -78,11 +84,12 @@ impl IntoResponse for Failure {
     }
 }
 
-async fn answer(State(server): State<Arc<Server>>, request: Request) -> Result<&'static str, Failure> {
+async fn answer(State(server): State<Arc<Server>>, request: Request) -> Result<Response, Failure> {
     let (head, body) = request.into_parts();
     let client = head.extensions.get::<Client>().expect("the guard has added it");
     let digest = code_digest(head.uri.path().trim_start_matches(PATH));
-    let webhook = server.webhooks.find(digest, client.address.ip().into()).await?;
+    let from = client.address.ip().into();
+    let webhook = server.webhooks.find(digest, from).await?;
 
     let (text, mentions_all) = {
         let body = server.read(webhook.user, body).await;
@@ -91,8 +98,22 @@ async fn answer(State(server): State<Arc<Server>>, request: Request) -> Result<&
         payload::parse(&body).map_err(|error| Failure::new(StatusCode::BAD_REQUEST, error.to_string()))?
     };
     let key = head.headers.get("idempotency-key").filter(|key| !key.is_empty()).map(|key| Sha256::digest(key).into());
-    server.webhooks.post(webhook, &PostWebhook { digest, key, text: &text, mentions_all }).await?;
-    Ok("ok")
+    let unreached = server.webhooks.post(webhook, &Post { digest, key, text: &text, mentions_all, from }).await?;
+    let warning = (!unreached.is_empty()).then(|| [(UNREACHED_HEADER, unreached_header(&unreached))]);
+    Ok((warning, "ok").into_response())
+}
+
+/// The value of [`UNREACHED_HEADER`]: as many words as fit, separated by spaces, with percent-encoding outside of ASCII.
+fn unreached_header(words: &[String]) -> String {
+    let mut value = String::new();
+    for word in words {
+        if value.len() >= UNREACHED_HEADER_BYTES {
+            break;
+        }
+        value.extend(utf8_percent_encode(word, CONTROLS));
+        value.push(' ');
+    }
+    value.trim_end().to_owned()
 }
 
 impl Server {

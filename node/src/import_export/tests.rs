@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use chat_state::features::{Administer, BeginFile, Import, PostWebhook};
+use chat_state::features::{Administer, BeginFile, Import, PostWebhook, PostWebhookWithMentions};
 use chat_state::op::{EncodedOp, Prepare};
 use chat_state::resolve::Chat;
 use chat_state::state::Lookup as _;
@@ -65,6 +65,10 @@ fn draw([kind, conversation, number, other, bits]: [u64; 5], changed: u64) -> En
         16 if a => prepare(&SetPolicy { key: Setting::MessageDays.number(), value: bits, conversation, seq }),
         16 => prepare(&SetPolicy { key: Setting::FileQuotaMb.number(), value: bits, conversation: 0, seq }),
         17 => prepare(&Webhook { conversation, nickname: text, digest: &HEXLOWER.encode(&digest), seq }),
+        18 if b => EncodedOp::new(&PostWebhookWithMentions {
+            post: PostWebhook { digest, key: None, text, mentions_all: a },
+            people: vec![other],
+        }),
         18 => EncodedOp::new(&PostWebhook { digest, key: None, text, mentions_all: a }),
         19 if bits < 30 => ops::delete_account(),
         19 if a => EncodedOp::new(&Administer::SetSuspended { user: other, suspended: b }),
@@ -108,7 +112,7 @@ fn apply(machine: &mut Machine, reader: &StateReader, steps: Vec<(u64, [u64; 5])
     for (user, step) in steps {
         let room = reader.summary(user, step[1]).unwrap().and_then(|summary| summary.room);
         let op = draw(step, room.map_or(0, |room| room.changed));
-        if op.raw().tag == tag_of("post_webhook") {
+        if [tag_of("post_webhook"), tag_of("post_webhook_with_mentions")].contains(&op.raw().tag) {
             machine.apply(anonymous(op));
         } else {
             machine.write(user, op);

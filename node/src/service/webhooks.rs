@@ -1,12 +1,15 @@
 //! Posts the messages of incoming webhooks. `http/webhooks.rs` reads their requests.
 
-use chat_state::features::PostWebhook;
+use chat_state::features::{PostWebhook, PostWebhookWithMentions};
 use chat_state::op::EncodedOp;
 use chat_state::room::Webhook;
 use chat_state::state::Lookup as _;
+use markup::mentions::{Audience, Mentions};
+use wire::limits::MENTIONS_MAX;
 use wire::replication::command::{Outcome, Refusal};
-use wire::replication::op::Auth;
+use wire::replication::op::{Auth, VERSION_0_2};
 use wire::v2::Code;
+use wire::v2::item::MENTION_ALL;
 
 use super::RealCluster;
 use super::backend::{Backend, Cluster as _};
@@ -21,6 +24,19 @@ const BODY_BYTES_PER_REQUEST: usize = 4 << 10;
 /// The service, for the HTTP server.
 #[derive(Debug)]
 pub struct Webhooks(pub(super) Backend<RealCluster>);
+
+/// A request to post a message.
+pub(crate) struct Post<'a> {
+    /// SHA-256 of the code in the URL.
+    pub(crate) digest: [u8; 32],
+    /// SHA-256 of the idempotency key, if there is one.
+    pub(crate) key: Option<[u8; 32]>,
+    pub(crate) text: &'a str,
+    /// Whether the payload has a tag such as `<!channel>`. It counts wherever it stands, even inside a word.
+    pub(crate) mentions_all: bool,
+    /// Network of the sender.
+    pub(crate) from: Network,
+}
 
 fn unknown() -> Rejection {
     Rejection::new(Code::NoSuchUser, "this webhook does not exist, or was revoked")
@@ -56,14 +72,29 @@ impl Webhooks {
     }
 
     /// Posts a message and returns when it is committed. It counts towards the quota of the webhook's creator.
-    pub(crate) async fn post(
-        &self,
-        Webhook { user, by, .. }: Webhook,
-        post: &PostWebhook<'_>,
-    ) -> Result<(), Rejection> {
-        let op = EncodedOp::new(post);
-        self.0.admit(user, op.cost()).map_err(refusal)?;
-        if self.0.quota.is_reached(by) {
+    ///
+    /// Returns the words of the text that look like a mention but have notified nobody.
+    pub(crate) async fn post(&self, webhook: Webhook, request: &Post<'_>) -> Result<Vec<String>, Rejection> {
+        let Mentions { users: mut people, mut unreached } = self.mentions(webhook, request).await?;
+        let mentions_all = request.mentions_all || people.contains(&MENTION_ALL);
+        people.retain(|&user| user != MENTION_ALL);
+        people.truncate(MENTIONS_MAX - usize::from(mentions_all));
+        people.sort_unstable();
+
+        let post = PostWebhook { digest: request.digest, key: request.key, text: request.text, mentions_all };
+        let op = if people.is_empty() {
+            EncodedOp::new(&post)
+        } else if self.0.cluster.consensus.leadership.cluster_version() < VERSION_0_2 {
+            // An alert that notifies nobody is better than one that is refused until the upgrade is complete.
+            let without_people = Audience { includes_all: mentions_all, ..Audience::default() };
+            unreached = without_people.find(request.text).unreached;
+            EncodedOp::new(&post)
+        } else {
+            EncodedOp::new(&PostWebhookWithMentions { post, people })
+        };
+
+        self.0.admit(webhook.user, op.cost()).map_err(refusal)?;
+        if self.0.quota.is_reached(webhook.by) {
             return Err(ProposeError::QuotaReached.into());
         }
         match self.0.write(Auth::Anonymous, &op).await? {
@@ -72,9 +103,22 @@ impl Webhooks {
                 return Err(Rejection::new(Code::NumberTaken, "this Idempotency-Key was used for another message"));
             }
             Outcome::Refused(refusal) => return Err(Rejection::from(&refusal)),
-            Outcome::Posted { reach, .. } => self.0.rate_limits.reached(user, post.text.len(), reach),
+            Outcome::Posted { reach, .. } => self.0.rate_limits.reached(webhook.user, request.text.len(), reach),
             _ => {}
         }
-        Ok(())
+        Ok(unreached)
+    }
+
+    /// Finds whom a message mentions among the members of the webhook's room.
+    async fn mentions(&self, webhook: Webhook, request: &Post<'_>) -> Result<Mentions, Rejection> {
+        if !request.text.contains('@') {
+            return Ok(Mentions::default());
+        }
+        // Another node may have added a member a moment ago. Without a majority the write fails anyway, and says why.
+        self.0.cluster.barrier().await;
+        let text = request.text.to_owned();
+        let queries = self.0.queries.for_connection(request.from, 0).for_account(webhook.user);
+        let found = queries.run(move |reader| reader.find_mentions(webhook.user, webhook.room, &text)).await?;
+        found.ok_or_else(unknown)
     }
 }

@@ -26,6 +26,7 @@
 //! * [`search`]: message search, with its index in a third, disposable file.
 //! * [`machine::snapshot`]: Raft snapshot files.
 //! * `sqlite`: helpers for both databases.
+//! * `time_zones`: the time zones of quiet hours.
 //! * [`fault`], [`free_space`]: storage faults and free disk space.
 //! * [`testing`]: helpers for tests.
 //!
@@ -46,6 +47,7 @@ pub mod search;
 mod sqlite;
 pub mod tables;
 pub mod testing;
+mod time_zones;
 
 pub use schema::{find_damage, refuse_pre_release};
 

@@ -13,6 +13,7 @@ pub(crate) mod directory;
 pub mod export;
 mod files;
 pub mod maintenance;
+pub mod mentions;
 pub mod people;
 pub mod push;
 pub mod revisions;

@@ -1380,6 +1380,26 @@ pub struct SetPictureRequest {
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct FindMentionsRequest {
+    #[prost(uint64, tag = "1")]
+    pub conversation: u64,
+    #[prost(string, tag = "2")]
+    pub text: ::prost::alloc::string::String,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct Mentioned {
+    #[prost(uint64, repeated, tag = "1")]
+    pub mentions: ::prost::alloc::vec::Vec<u64>,
+    #[prost(string, repeated, tag = "2")]
+    pub unreached: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct GetPictureRequest {
@@ -1396,7 +1416,7 @@ pub struct Image {
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct SetQuietHoursRequest {
     #[prost(uint64, tag = "1")]
@@ -1407,6 +1427,8 @@ pub struct SetQuietHoursRequest {
     pub offset: u64,
     #[prost(uint64, tag = "4")]
     pub seq: u64,
+    #[prost(string, tag = "5")]
+    pub zone: ::prost::alloc::string::String,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1932,6 +1954,7 @@ pub enum Act {
     WebhookEnded = 18,
     DeletedMessages = 19,
     SetPicture = 20,
+    Unpinned = 21,
 }
 impl Act {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -1961,6 +1984,7 @@ impl Act {
             Self::WebhookEnded => "ACT_WEBHOOK_ENDED",
             Self::DeletedMessages => "ACT_DELETED_MESSAGES",
             Self::SetPicture => "ACT_SET_PICTURE",
+            Self::Unpinned => "ACT_UNPINNED",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -1987,6 +2011,7 @@ impl Act {
             "ACT_WEBHOOK_ENDED" => Some(Self::WebhookEnded),
             "ACT_DELETED_MESSAGES" => Some(Self::DeletedMessages),
             "ACT_SET_PICTURE" => Some(Self::SetPicture),
+            "ACT_UNPINNED" => Some(Self::Unpinned),
             _ => None,
         }
     }
@@ -3371,6 +3396,27 @@ pub mod chat_client {
                 .insert(GrpcMethod::new("samira.v2.Chat", "SetQuietHours"));
             self.inner.unary(req, path, codec).await
         }
+        pub async fn find_mentions(
+            &mut self,
+            request: impl tonic::IntoRequest<super::FindMentionsRequest>,
+        ) -> std::result::Result<tonic::Response<super::Mentioned>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/FindMentions",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "FindMentions"));
+            self.inner.unary(req, path, codec).await
+        }
         pub async fn get_picture(
             &mut self,
             request: impl tonic::IntoRequest<super::GetPictureRequest>,
@@ -3842,6 +3888,10 @@ pub mod chat_server {
             &self,
             request: tonic::Request<super::SetQuietHoursRequest>,
         ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status>;
+        async fn find_mentions(
+            &self,
+            request: tonic::Request<super::FindMentionsRequest>,
+        ) -> std::result::Result<tonic::Response<super::Mentioned>, tonic::Status>;
         async fn get_picture(
             &self,
             request: tonic::Request<super::GetPictureRequest>,
@@ -6310,6 +6360,49 @@ pub mod chat_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = SetQuietHoursSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/samira.v2.Chat/FindMentions" => {
+                    #[allow(non_camel_case_types)]
+                    struct FindMentionsSvc<T: Chat>(pub Arc<T>);
+                    impl<T: Chat> tonic::server::UnaryService<super::FindMentionsRequest>
+                    for FindMentionsSvc<T> {
+                        type Response = super::Mentioned;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::FindMentionsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Chat>::find_mentions(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = FindMentionsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

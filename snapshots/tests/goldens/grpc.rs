@@ -98,6 +98,7 @@ fn grpc_messages_have_the_v2_keys() {
         set_status SetStatusRequest,
         set_picture SetPictureRequest,
         picture GetPictureRequest,
+        mentions FindMentionsRequest,
         quiet_hours SetQuietHoursRequest,
         push GetPushRequest,
         set_push SetPushRequest,
@@ -145,6 +146,7 @@ fn grpc_messages_have_the_v2_keys() {
         reacted Reacted,
         annotated Annotated,
         image Image,
+        mentioned Mentioned,
         push Push,
     }
 }

@@ -203,6 +203,10 @@ fn ops_match_the_goldens() {
             webhook: AddWebhook { room: 9, digest: HASH, signup: Signup { password_hash: StoredCredential::Unset, ..signup } },
             rehash: Rehash { password_hash: StoredCredential::Argon2("$argon2id$") },
             post_webhook: PostWebhook { digest: HASH, key: Some(HASH), text: "hello", mentions_all: true },
+            post_webhook_with_mentions: PostWebhookWithMentions {
+                post: PostWebhook { digest: HASH, key: None, text: "@al", mentions_all: false },
+                people: vec![5, 300],
+            },
             import_files: Import { digest: HASH, position: 300, items: vec![with_files] },
         }
     for (tag, op) in (0..).zip(OPS) {

@@ -328,7 +328,7 @@ fn requests() -> Vec<Request<'static>> {
         Request::SetStatus(request::SetStatus { status: "At sea", seq: 96 }),
         Request::SetPicture(request::SetPicture { conversation: 8, user: 5, jpeg: "/9j/", seq: 97 }),
         Request::Picture(request::Picture { picture: 4712 }),
-        Request::QuietHours(request::QuietHours { start: 1320, end: 420, offset: 60, seq: 98 }),
+        Request::QuietHours(request::QuietHours { start: 1320, end: 420, offset: 60, seq: 98, zone: "Europe/Oslo" }),
         Request::Push(request::Push { test: true }),
         Request::SetPush(request::SetPush {
             endpoint: "https://push.example/1",
@@ -358,6 +358,7 @@ fn requests() -> Vec<Request<'static>> {
         Request::Security(request::Nothing {}),
         Request::LoginLink(request::Nothing {}),
         Request::Backup(Nothing {}),
+        Request::Mentions(request::Mentions { conversation: 8, text: "@al @zed" }),
     ]
 }
 
@@ -660,6 +661,7 @@ fn replies_match_the_goldens() {
                 recovery_codes: vec!["abcd"],
             }),
             Reply::Security(reply::Security { method: 1, second_factor: true, count: 9, expires_ms: 300 }),
+            Reply::Mentioned(reply::Mentioned { mentions: list([5]), unreached: list(["@zed"]) }),
         ],
     ]
     .concat();

@@ -38,6 +38,17 @@ fn messages_are_answered_edited_and_found_in_rooms_and_direct_conversations() {
 }
 
 #[test]
+fn writer_is_warned_of_a_mention_that_notifies_nobody() {
+    let (_cluster, [ann, bob, _]) = signed_up(1, ["ann", "bob", "cat"]);
+    ann.chat(&["room", "create", "lab", "bob"]).done();
+    ann.chat(&["send", "cat", "now this device knows cat"]).done();
+    ann.chat(&["send", "#lab", "@bbo look"]).failed(0, "@bbo will not notify anybody");
+    ann.chat(&["send", "#lab", "@cat look"]).failed(0, "is not in this room");
+    ann.chat(&["send", "#lab", "@here look"]).done();
+    assert_eq!(column(&bob, "search look --mentions", "message", "text"), ["@here look"]);
+}
+
+#[test]
 fn script_pins_forwards_and_lists_messages() {
     let (_cluster, [ann, bob, cat]) = signed_up(1, ["ann", "bob", "cat"]);
     let plot = concat!(env!("CARGO_MANIFEST_DIR"), "/fuzz/pictures/interlaced.png");

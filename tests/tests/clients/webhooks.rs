@@ -108,6 +108,25 @@ fn webhook_posts_once_on_every_node_until_it_is_revoked() {
 }
 
 #[test]
+fn webhook_mentions_by_the_rule_of_typed_text_and_names_the_words_that_reach_nobody() {
+    let (cluster, [ann, bob, _]) = signed_up(1, ["ann", "bob", "cat"]);
+    ann.chat(&["room", "create", "lab", "bob"]).done();
+    let url = ann.chat(&["room", "webhook", "lab", "Monitoring"]).done().trim().to_owned();
+    let node = &cluster.nodes[0];
+    for (text, unreached) in [("@channel down", None), ("@bob down", None), ("`@bob` @cat @ann", Some("@cat"))] {
+        let body = format!(r#"{{"text": "{text}"}}"#);
+        let head = request(&url[url.find("/hooks/").unwrap()..], &[&format!("Content-Length: {}", body.len())]);
+        let mut socket = dial(Ipv4Addr::LOCALHOST, node.address()).unwrap();
+        let response = Response::to(&(head.replacen("GET", "POST", 1) + &body), &mut socket).unwrap();
+        assert_eq!(response.body, b"ok");
+        assert_eq!(response.header("samira-unreached"), unreached);
+    }
+    assert_eq!(column(&bob, "history #lab", "message", "mentions_me"), [true, true, false]);
+    assert_eq!(column(&ann, "history #lab", "message", "mentions_me"), [true, false, true]);
+    cluster.finish();
+}
+
+#[test]
 #[ignore = "third-party"]
 fn shell_example_of_the_guide_posts() {
     let (cluster, ann, url) = with_webhook(1);

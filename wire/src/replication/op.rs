@@ -33,6 +33,7 @@ const OTHER_OPS: &[(&str, u16)] = &[
     ("request_backup", 123),
     ("download_backup", 124),
     ("record_replacement", 125),
+    ("post_webhook_with_mentions", 126),
 ];
 
 /// Newest cluster version that this build can apply. An entry with a higher version stops the node, which could
@@ -61,6 +62,7 @@ const ADDED: &[(u16, u16)] = &[
     (tag_of("request_backup"), VERSION_0_2),
     (tag_of("download_backup"), VERSION_0_2),
     (tag_of("record_replacement"), VERSION_0_2),
+    (tag_of("post_webhook_with_mentions"), VERSION_0_2),
 ];
 
 /// Length of [`OPS`]. It may grow, because a tag is a varint in the log.

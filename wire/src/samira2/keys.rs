@@ -304,6 +304,8 @@ pub const KEYS: &[&str] = &[
     "backup",
     "backup_ms",
     "download",
+    "unreached",
+    "zone",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

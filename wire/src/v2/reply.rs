@@ -72,6 +72,8 @@ super::frame::bodies! {
         challenge: Challenge(Challenge<'a>),
         /// Answers `security`.
         security: Security(Security),
+        /// Answers `mentions`.
+        mentioned: Mentioned(Mentioned<'a>),
     }
 }
 
@@ -436,6 +438,15 @@ messages! {
         directory: &'a str => public,
         /// Name of the OpenID Connect provider; empty for none.
         provider: &'a str => public,
+    }
+
+    /// Content of [`Reply::Mentioned`].
+    Mentioned<'a> {
+        /// The ids to send with the text: at most [`crate::limits::MENTIONS_MAX`], where 0 stands for everybody.
+        mentions: List<'a, u64>,
+        /// The words that look like a mention but would notify nobody, each with its `@`. There are at most
+        /// [`crate::limits::MENTIONS_MAX`].
+        unreached: List<'a, &'a str> => private,
     }
 
     /// Content of [`Reply::Image`].

@@ -263,7 +263,7 @@ requests! {
     /// Returns the picture of a person or a room.
     picture: Picture(Picture) => image, LoggedIn open None, GetPicture;
     /// Sets the daily time in which none of the user's devices notifies.
-    quiet_hours: QuietHours(QuietHours) => done, LoggedIn open IdempotentWrite, SetQuietHours, log 40;
+    quiet_hours: QuietHours(QuietHours<'a>) => done, LoggedIn open IdempotentWrite, SetQuietHours, log 40;
     /// Returns the state of push notifications for this device.
     push: Push(Push) => push, LoggedIn open None, GetPush;
     /// Sets or removes the push subscription of this device.
@@ -278,6 +278,8 @@ requests! {
     login_link: LoginLink(Nothing) => challenge, LoggedIn secret Write, _, log 43;
     /// For administrators: asks for the URL from which a new, encrypted backup can be downloaded.
     backup: Backup(Nothing) => transfer, LoggedIn secret None;
+    /// Finds whom a text would mention in a conversation, for a client that does not do that itself. Nothing is sent.
+    mentions: Mentions(Mentions<'a>) => mentioned, LoggedIn open None, FindMentions;
 }
 
 /// One row of the table of requests.
@@ -627,6 +629,14 @@ messages! {
         number: u64,
         /// The emoji for `number`, as the message has it.
         emoji: &'a str => public,
+    }
+
+    /// Content of [`Request::Mentions`].
+    Mentions<'a> {
+        /// Id of the conversation.
+        conversation: u64,
+        /// The text, as in [`Send`].
+        text: &'a str => private,
     }
 
     /// Content of [`Request::Revisions`].

@@ -134,6 +134,8 @@ numbered! {
         DeletedMessages = 19,
         /// The room has another picture, or none.
         SetPicture = 20,
+        /// A message was unpinned. Release 0.1.0 does not know this act.
+        Unpinned = 21,
     }
 }
 

@@ -66,7 +66,6 @@ impl<'a> Context<'a> {
 
     /// Whether nothing notifies now.
     pub(super) fn are_notifications_paused(self) -> bool {
-        self.device.notifications.do_not_disturb
-            || quiet_hours::of(self.model).is_some_and(|hours| hours.contain(self.now_ms))
+        self.device.notifications.do_not_disturb || quiet_hours::is_quiet(self.model, self.now_ms)
     }
 }

@@ -1,6 +1,7 @@
 //! Quiet hours, in which none of the user's devices notifies.
 
 use chrono::{Local, TimeZone as _};
+use wire::v2::notify::{QuietPeriod, zone_number};
 use wire::v2::request::QuietHours;
 
 use super::strings;
@@ -8,25 +9,48 @@ use crate::command::Command;
 use crate::model::Model;
 
 /// The user's quiet hours, if there are any.
-pub fn of(model: &Model) -> Option<QuietHours> {
-    Some(model.record(QuietHours::TABLE, 0)).filter(|&value| value != 0).map(QuietHours::from_record)
+pub fn of(model: &Model) -> Option<QuietPeriod> {
+    Some(model.record(QuietPeriod::TABLE, 0)).filter(|&value| value != 0).map(QuietPeriod::from_record)
+}
+
+/// Whether `now_ms` since 1970 is within the user's quiet hours.
+pub(super) fn is_quiet(model: &Model, now_ms: u64) -> bool {
+    let Some(stored) = of(model) else { return false };
+    let here = stored.with_offset(offset_seconds(now_ms));
+    // If the offsets differ, either the clocks have changed, or the user has since used a device in another zone.
+    let has_clock_changed = here != stored && stored.zone != 0 && stored.zone == zone_number(&zone_name());
+    if has_clock_changed { here.contains(now_ms) } else { stored.contains(now_ms) }
 }
 
 /// Command that sets quiet hours. `start` and `end` are minutes after local midnight, and equal ones turn them off.
 pub fn set(start: u64, end: u64, now_ms: u64) -> Command {
-    Command::set_quiet_hours(QuietHours { start, end, offset: offset(now_ms), seq: 0 })
+    let offset = QuietPeriod { start, end, offset: 0, zone: 0 }.with_offset(offset_seconds(now_ms)).offset;
+    Command::set_quiet_hours(QuietHours { start, end, offset, seq: 0, zone: &zone_name() })
 }
 
-/// Command that moves quiet hours into this device's time zone, so that they follow summer time and journeys. `None` if
-/// they are in it.
+/// Command that moves quiet hours into this device's time zone, so that they follow journeys. `None` if they are in it.
+///
+/// Another zone with the same offset is left alone. Otherwise two devices that name one place differently would replace
+/// each other's record all day.
 pub(super) fn follow_time_zone(model: &Model, now_ms: u64) -> Option<Command> {
-    let old = of(model).filter(|old| old.offset != offset(now_ms))?;
-    Some(set(old.start, old.end, now_ms))
+    let stored = of(model)?;
+    let has_moved = stored.with_offset(offset_seconds(now_ms)) != stored;
+    let lacks_zone = stored.zone == 0 && !zone_name().is_empty();
+    (has_moved || lacks_zone).then(|| set(stored.start, stored.end, now_ms))
 }
 
-fn offset(now_ms: u64) -> u64 {
-    let seconds = Local.timestamp_millis_opt(now_ms as i64).single().map_or(0, |now| now.offset().local_minus_utc());
-    (seconds / 60).rem_euclid(QuietHours::DAY as i32) as u64
+/// Seconds by which this device's local time is ahead of UTC.
+fn offset_seconds(now_ms: u64) -> i32 {
+    Local.timestamp_millis_opt(now_ms as i64).single().map_or(0, |now| now.offset().local_minus_utc())
+}
+
+/// IANA name of this device's time zone; empty if it is unknown.
+fn zone_name() -> String {
+    // The variable overrides the system's zone for `offset_seconds`, but the library would ignore it.
+    match std::env::var("TZ").as_deref().map(|value| value.trim_start_matches(':')) {
+        Ok("/etc/localtime") | Err(_) => iana_time_zone::get_timezone().unwrap_or_default(),
+        Ok(name_or_path) => name_or_path.rsplit("zoneinfo/").next().unwrap_or_default().to_owned(),
+    }
 }
 
 /// Parses a time such as `22:00`, `7`, `6.30`, `0630` or `10 pm`, as the minute of the day.

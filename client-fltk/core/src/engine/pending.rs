@@ -294,8 +294,9 @@ pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Rep
         Reply::Challenge(challenge) => Answer::Challenge(Box::new(challenge.into())),
         Reply::Security(security) => Answer::Security(security.into()),
         Reply::Push(push) => Answer::Push(push.into()),
-        // These replies belong to requests that the engine sends by itself, never to a command.
-        Reply::Welcome(_)
+        // These replies belong to requests that the engine sends by itself, or that only bots send.
+        Reply::Mentioned(_)
+        | Reply::Welcome(_)
         | Reply::Session(_)
         | Reply::Profile(_)
         | Reply::Changes(_)

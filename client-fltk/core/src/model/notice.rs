@@ -60,6 +60,7 @@ impl Model {
             Act::Unarchived => "unarchived the room".to_owned(),
             Act::DeletedMessages => format!("deleted what {users} wrote"),
             Act::SetPicture => "changed the room's picture".to_owned(),
+            Act::Unpinned => "unpinned a message".to_owned(),
             Act::WebhookEnded => format!("no longer has an account, so the webhook {users} has stopped"),
             Act::MadePublic => "made the room public: anybody can join".to_owned(),
             Act::MadePrivate => "made the room private".to_owned(),

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use wire::replication::command::{Outcome, RoomRefusal};
 use wire::replication::op::Auth;
 use wire::v2::request;
+use wire::v2::room::Act;
 
 use super::blocks::{Contact, require_reach};
 use super::revisions::{find_message, is_outcome_of_revision, may_mention_all};
@@ -16,7 +17,8 @@ use crate::rule::{Context, RuleResult, change_number, require};
 use crate::state::{Change, Lookup, Rows, State};
 
 /// Pins or unpins a message for all members of its conversation. In a room with more than
-/// [`wire::limits::SMALL_ROOM_MEMBERS_MAX`] members, only moderators and owners may do so.
+/// [`wire::limits::SMALL_ROOM_MEMBERS_MAX`] members, only moderators and owners may do so. In any room, a notice
+/// says who has unpinned a message.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PinMessage {
     /// Id of the conversation.
@@ -58,7 +60,12 @@ impl Op for PinMessage {
             require(may_mention_all(&room, membership), RoomRefusal::NeedsModerator)?;
         }
 
+        let was_pinned = state.details(conversation, number, 0)?.pinned;
         annotate(state, conversation, number, |details| details.pinned = pinned)?;
+        if is_room && was_pinned && !pinned && at.has_0_2_rules() {
+            // The notice does not say which message, because newer members may not be allowed to see that one.
+            timeline::add_notice(state, at, conversation, (Act::Unpinned, &[], ""))?;
+        }
         Ok(outcome)
     }
 

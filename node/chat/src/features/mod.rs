@@ -109,6 +109,7 @@ crate::op::ops! {
     request_backup: admin::RequestBackup,
     download_backup: admin::DownloadBackup,
     record_replacement: admin::RecordReplacement<'a>,
+    post_webhook_with_mentions: webhooks::PostWebhookWithMentions<'a>,
 }
 
 #[cfg(test)]

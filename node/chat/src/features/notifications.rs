@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use wire::replication::command::Outcome;
 use wire::replication::op::Auth;
 use wire::v2::Code;
-use wire::v2::notify::NotifyLevel;
+use wire::v2::notify::{NotifyLevel, QuietPeriod};
 use wire::v2::request::{Notify, QuietHours};
 
 use super::pins::check_own_conversation;
@@ -14,7 +14,7 @@ use crate::rule::{Context, RuleResult};
 use crate::state::{Rows, State};
 
 pub(super) const CHOICES: Table = Table::new(Notify::TABLE);
-const QUIET_HOURS: Table = Table::new(QuietHours::TABLE);
+const QUIET_HOURS: Table = Table::new(QuietPeriod::TABLE);
 
 /// Sets the notification level and the mute time of one of the user's conversations.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,16 +61,16 @@ impl Op for SetNotify {
 /// Sets the user's quiet hours.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetQuietHours {
-    /// Result of [`QuietHours::value`].
+    /// Result of [`QuietPeriod::value`].
     pub value: u64,
 }
 
-impl Prepare for QuietHours {
+impl Prepare for QuietHours<'_> {
     fn prepare(&self) -> Result<EncodedOp, Invalid> {
-        if self.start.max(self.end).max(self.offset) >= QuietHours::DAY {
+        if self.start.max(self.end).max(self.offset) >= QuietPeriod::DAY {
             return Err(Invalid::new(Code::Malformed, "start, end and offset must be below 1440"));
         }
-        Ok(EncodedOp::new(&SetQuietHours { value: self.value() }))
+        Ok(EncodedOp::new(&SetQuietHours { value: QuietPeriod::from(self).value() }))
     }
 }
 

@@ -257,7 +257,8 @@ fn check_mentions<S: State>(state: &S, id: u64, user: u64, mentions: &[u64]) -> 
     Ok(())
 }
 
-pub(super) fn may_mention_all(room: &Room, own: Membership) -> bool {
+/// Whether a member with the membership `own` may mention everybody in a room.
+pub fn may_mention_all(room: &Room, own: Membership) -> bool {
     room.size <= SMALL_ROOM_MEMBERS_MAX || own.role >= Role::Moderator
 }
 

@@ -4,7 +4,7 @@
 //! like any member. Its account is deleted, which revokes its URL for good, when it or its creator is no longer in the room.
 
 use serde::{Deserialize, Serialize};
-use wire::limits::{MESSAGE_TEXT_BYTES_MAX, ROOM_MEMBERS_MAX, WEBHOOKS_PER_USER_MAX};
+use wire::limits::{MENTIONS_MAX, MESSAGE_TEXT_BYTES_MAX, ROOM_MEMBERS_MAX, WEBHOOKS_PER_USER_MAX};
 use wire::replication::command::{AdminRefusal, Outcome, Reach, Refusal, RoomRefusal};
 use wire::replication::op::Auth;
 use wire::v2::admin::{AdminAct, Setting};
@@ -126,6 +126,17 @@ impl Op for PostWebhook<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        self.post(state, at, &[])
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, _: &Outcome) -> Result<bool, R::Error> {
+        Ok(false)
+    }
+}
+
+impl PostWebhook<'_> {
+    /// Posts the message, which also mentions the users with the ids `people`.
+    fn post<S: State>(&self, state: &mut S, at: Context, people: &[u64]) -> RuleResult<S> {
         let Webhook { user, room, by } = state.webhook(&self.digest)?.ok_or(Rejection::Refused(Refusal::NoSuchUser))?;
         let since_ms = at.time_ms.saturating_sub(KEY_LIFETIME_MS);
         if let Some(key) = &self.key
@@ -138,8 +149,9 @@ impl Op for PostWebhook<'_> {
         }
         let (settings, own) = enter(state, room, user)?;
         // An alert that notifies nobody is better than one that is refused.
-        let mentions = (self.mentions_all && revisions::may_mention_all(&settings, own)).then_some(MENTION_ALL);
-        let references = References { mentions: Vec::from_iter(mentions), ..References::default() };
+        let all = (self.mentions_all && revisions::may_mention_all(&settings, own)).then_some(MENTION_ALL);
+        let mentions = all.into_iter().chain(people.iter().copied()).collect();
+        let references = References { mentions, ..References::default() };
         let message = state.next_ids().message;
         let send = SendMessage { to: Recipient::Chat(Chat::Id(room)), text: self.text, references };
         let outcome = send.apply(state, Context { user, ..at })?;
@@ -148,8 +160,39 @@ impl Op for PostWebhook<'_> {
         }
         Ok(outcome)
     }
+}
 
-    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, _: &Outcome) -> Result<bool, R::Error> {
-        Ok(false)
+/// A [`PostWebhook`] that mentions single people. It is an op of its own, because release 0.1.0 cannot apply it.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PostWebhookWithMentions<'a> {
+    /// The message.
+    #[serde(borrow)]
+    pub post: PostWebhook<'a>,
+    /// Ids of the mentioned users, ascending. Together with a mention of everybody there are at most [`MENTIONS_MAX`].
+    pub people: Vec<u64>,
+}
+
+impl Op for PostWebhookWithMentions<'_> {
+    fn cost(&self) -> Cost {
+        self.post.cost()
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        self.post.authorize(auth)
+    }
+
+    fn validate(&self) -> bool {
+        self.post.validate()
+            && revisions::are_valid_mentions(&self.people)
+            && !self.people.contains(&MENTION_ALL)
+            && self.people.len() + usize::from(self.post.mentions_all) <= MENTIONS_MAX
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        self.post.post(state, at, &self.people)
+    }
+
+    fn is_retry_of<R: Rows>(&self, rows: &R, user: u64, first: &Outcome) -> Result<bool, R::Error> {
+        self.post.is_retry_of(rows, user, first)
     }
 }

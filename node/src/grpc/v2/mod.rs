@@ -372,6 +372,10 @@ impl pb::chat_server::Chat for Service {
         self.ask("set_picture", request, |reply| reply.done).await
     }
 
+    async fn find_mentions(&self, request: Request<pb::FindMentionsRequest>) -> Answer<pb::Mentioned> {
+        self.ask("mentions", request, |reply| reply.mentioned).await
+    }
+
     async fn get_picture(&self, request: Request<pb::GetPictureRequest>) -> Answer<pb::Image> {
         self.ask("picture", request, |reply| reply.image).await
     }

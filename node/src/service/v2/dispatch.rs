@@ -161,6 +161,7 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool) -> Result<Plan<'r
             query(QueryJob::People(people.users.clone()))
         }
         Request::Revisions(revisions) => query(QueryJob::Revisions(revisions.clone())),
+        Request::Mentions(mentions) => query(QueryJob::mentions(mentions)?),
         Request::Picture(wanted) => query(QueryJob::Picture(wanted.picture)),
         Request::Search(search) => query(QueryJob::search(search)?),
         Request::Account(_) => account(AccountJob::Show),

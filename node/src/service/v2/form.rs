@@ -219,6 +219,7 @@ fn leave_out_names(message: &mut FromNode<'_>) {
         }
         reply!(Reply::Members(page)) => page.members.iter_mut().for_each(|member| person(&mut member.person)),
         FromNode::Event(Some(Event::Room(changed))) => changed.room.name = "",
+        reply!(Reply::Mentioned(found)) => found.unreached.truncate(1),
         reply!(Reply::Image(image)) => image.jpeg = "",
         reply!(Reply::Push(push)) => push.endpoint = "",
         reply!(Reply::About(about)) => (about.name, about.directory, about.provider) = Default::default(),
@@ -270,6 +271,7 @@ fn cut<'a>(message: &FromNode<'a>, bytes_max: usize) -> FromNode<'a> {
             page.reports.iter_mut().flat_map(|report| [&mut report.reason, &mut report.text]).for_each(text);
         }
         reply!(Reply::Health(health)) => health.problems.iter_mut().for_each(text),
+        reply!(Reply::Mentioned(found)) => found.unreached.iter_mut().for_each(text),
         reply!(Reply::Error(error)) => text(&mut error.text),
         FromNode::Event(Some(Event::Bye(bye))) => text(&mut bye.text),
         _ => {}
@@ -283,7 +285,7 @@ mod tests {
     use wire::v2::admin::{AccountInfo, AuditEntry, Finding, Invitation, NodeHealth, Report};
     use wire::v2::file::Attachment;
     use wire::v2::item::{Member, Node, Reaction, Record};
-    use wire::v2::reply::{Accounts, Audit, Changes, Found, Health, Invitations, Reports, Revisions};
+    use wire::v2::reply::{Accounts, Audit, Changes, Found, Health, Invitations, Mentioned, Reports, Revisions};
     use wire::v2::room::{Notice, Room};
 
     use super::*;
@@ -443,6 +445,7 @@ mod tests {
             Reply::Revisions(Revisions { messages: vec![message.clone()], cursor: big, more, ..Revisions::default() }),
             Reply::Changes(Changes { messages: vec![message], ..first }),
             Reply::Opened(summary),
+            Reply::Mentioned(Mentioned { mentions: vec![big; 32], unreached: vec![name; 32] }),
             Reply::Profile(account),
             Reply::Accounts(Accounts { accounts: vec![info; 3], total: big, more, stale }),
             Reply::Invitations(Invitations { invitations: vec![link; 3], more, stale }),

@@ -1,10 +1,10 @@
-//! Read-only requests: the room directory, members, names of senders, revisions and message search.
+//! Read-only requests: the room directory, members, names of senders, mentions, revisions and message search.
 
 use node_storage::query::QueryError;
 use node_storage::query::rooms::{MemberFilter, NotListed};
 use node_storage::search::{DetailFilter, MessageSearch};
 use wire::limits::{
-    CONVERSATIONS_PER_REPLY_MAX, MESSAGES_PER_REPLY_MAX, PEOPLE_PER_REPLY_MAX, SEARCH_HITS_MAX,
+    CONVERSATIONS_PER_REPLY_MAX, MESSAGE_TEXT_BYTES_MAX, MESSAGES_PER_REPLY_MAX, PEOPLE_PER_REPLY_MAX, SEARCH_HITS_MAX,
     SEARCH_PATTERN_BYTES_MAX,
 };
 use wire::names::Pattern;
@@ -12,7 +12,7 @@ use wire::replication::command::RoomRefusal;
 use wire::search::Query;
 use wire::session::server::Identity;
 use wire::v2::room::Role;
-use wire::v2::{Code, Reply, request};
+use wire::v2::{Code, Reply, reply, request};
 
 use super::rejection::Rejection;
 use super::render;
@@ -24,10 +24,24 @@ use crate::service::backend::{Backend, Cluster, Read};
 pub(super) enum QueryJob {
     Directory { pattern: Pattern, skip: u64, limit: u64 },
     Members { room: u64, filter: MemberFilter },
+    Mentions(Draft),
     People(Vec<u64>),
     Picture(u64),
     Revisions(request::Revisions),
     Search(MessageSearch),
+}
+
+/// A message that has not been sent yet.
+pub(super) struct Draft {
+    conversation: u64,
+    text: String,
+}
+
+/// Leaves out the text.
+impl std::fmt::Debug for Draft {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Draft").field("conversation", &self.conversation).finish_non_exhaustive()
+    }
 }
 
 /// Number of items to return when a client requests `asked`, where 0 means `max`.
@@ -70,6 +84,13 @@ impl QueryJob {
         }))
     }
 
+    pub(super) fn mentions(request: &request::Mentions<'_>) -> Result<QueryJob, Rejection> {
+        if request.text.len() > MESSAGE_TEXT_BYTES_MAX {
+            return Err(Rejection::new(Code::Malformed, "this text is too long for a message"));
+        }
+        Ok(QueryJob::Mentions(Draft { conversation: request.conversation, text: request.text.to_owned() }))
+    }
+
     pub(super) fn members(request: &request::Members<'_>) -> Result<QueryJob, Rejection> {
         let &request::Members { conversation: room, after, limit, role, read, number, emoji, .. } = request;
         let role = match Role::from_number(role) {
@@ -105,6 +126,13 @@ pub(super) async fn run<C: Cluster>(
                 let page = reader.room_members(user, room, &filter)?;
                 page.map(|page| requester.reply(Reply::Members(render::members(&page, stale))))
             }
+            QueryJob::Mentions(draft) => match reader.find_mentions(user, draft.conversation, &draft.text)? {
+                Some(found) => {
+                    let unreached = found.unreached.iter().map(String::as_str).collect();
+                    Ok(requester.reply(Reply::Mentioned(reply::Mentioned { mentions: found.users, unreached })))
+                }
+                None => Err(NotListed::NoSuchRoom),
+            },
             QueryJob::Picture(id) => {
                 let may_see = match reader.power_for_picture(user, id)? {
                     Some(power) => reader.admin_refusal(user, device, power, now_ms)?.is_none(),
@@ -112,7 +140,7 @@ pub(super) async fn run<C: Cluster>(
                 };
                 let picture = if may_see { reader.picture(user, id)? } else { None };
                 let jpeg = &data_encoding::BASE64.encode(&picture.unwrap_or_default());
-                Ok(requester.reply(Reply::Image(wire::v2::reply::Image { jpeg })))
+                Ok(requester.reply(Reply::Image(reply::Image { jpeg })))
             }
             QueryJob::People(users) => {
                 let found = users.into_iter().filter_map(|user| reader.person(user).transpose());

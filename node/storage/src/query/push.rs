@@ -10,12 +10,13 @@ use chat_state::push::Subscription;
 use chat_state::state::Person;
 use rusqlite::{Connection, Row};
 use wire::v2::item::is_mentioned;
-use wire::v2::notify::NotifyLevel;
-use wire::v2::request::{Notify, QuietHours};
+use wire::v2::notify::{NotifyLevel, QuietPeriod};
+use wire::v2::request::Notify;
 
 use super::{QueryError, StateReader};
 use crate::tables::details;
 use crate::tables::rows::{self, Prepared as _, sql, u64_at};
+use crate::time_zones::is_quiet;
 
 /// Number of messages after which one call of [`StateReader::activity`] stops, so that each call takes a bounded time.
 const BATCH_MESSAGES_MAX: u64 = 16_384;
@@ -141,13 +142,13 @@ impl StateReader {
             format!("coalesce((SELECT value FROM records WHERE owner = user AND name = '{table}' AND key = {key}), 0)")
         };
         let notify = record(Notify::TABLE, "?1");
-        let quiet = record(QuietHours::TABLE, "0");
+        let quiet = record(QuietPeriod::TABLE, "0");
         let query = format!("SELECT device, user, floor, read_mark, {notify}, {quiet} FROM {join} AND paused = 0");
 
         Ok(self.connection.find_all(&query, (sql(conversation), device.map(sql)), |row| {
             let notify = Notify::from_record(conversation, u64_at(row, 4)?);
-            let quiet_hours = QuietHours::from_record(u64_at(row, 5)?);
-            let level = if quiet_hours.contain(now_ms) { NotifyLevel::Nothing } else { notify.level(now_ms) };
+            let quiet_hours = QuietPeriod::from_record(u64_at(row, 5)?);
+            let level = if is_quiet(quiet_hours, now_ms) { NotifyLevel::Nothing } else { notify.level(now_ms) };
             Ok(Subscriber {
                 device: u64_at(row, 0)?,
                 user: u64_at(row, 1)?,

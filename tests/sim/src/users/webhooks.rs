@@ -21,6 +21,9 @@ use crate::watch::{self, messages};
 
 pub(crate) const OWNER: &str = "hal";
 
+/// A message names its writer, so this one mentions the owner.
+const MENTIONING_WRITER: &str = "the webhook of @hal";
+
 /// Short enough that some requests are given up while they may still be stored.
 const TIMEOUT: Duration = Duration::from_millis(500);
 
@@ -38,8 +41,9 @@ pub(crate) fn visit(address: SocketAddr, rng: &mut Rng, retries: bool) -> Result
     session.write(Command::add_webhook(room, "Alerts", &code))?;
     let webhook = *watch::rooms().users.get(&wire::names::of_webhook(&code.digest())).context("it was refused")?;
 
-    for _ in 0..rng.u8(1..4) {
-        let text = messages().write("webhook", [OWNER; 2], 0);
+    for turn in 0..rng.u8(1..4) {
+        let writer = if turn == 1 { MENTIONING_WRITER } else { "webhook" };
+        let text = messages().write(writer, [OWNER; 2], 0);
         // The record of messages fails the run if a second request stores it again.
         while think_and_continue(rng) {
             match post(&code, &text, rng) {
@@ -55,10 +59,27 @@ pub(crate) fn visit(address: SocketAddr, rng: &mut Rng, retries: bool) -> Result
         }
     }
     session.write(Command::set_role(room, vec![webhook], Role::Out))?;
+    require(check_mentions(room, webhook, session.user));
     let text = messages().write("webhook", [OWNER; 2], 0);
     require(messages().set_status(&text, WriteStatus::Refused));
     if post(&code, &text, rng)? == 200 {
         fail("a revoked webhook posts nothing: it has answered ok");
+    }
+    Ok(())
+}
+
+/// Checks that a webhook has mentioned nobody but the owner, and only where its text says so. A cluster that is being
+/// upgraded may leave the mention out.
+fn check_mentions(room: u64, webhook: u64, owner: u64) -> Result<()> {
+    let rooms = watch::rooms();
+    for posted in rooms.all[&room].messages.iter().filter(|posted| posted.sender == webhook) {
+        let mentions = &posted.references.mentions;
+        let is_named = posted.text.contains(MENTIONING_WRITER);
+        ensure!(
+            mentions.is_empty() || (is_named && *mentions == [owner]),
+            "a webhook mentions whom it names: {posted:?}"
+        );
+        count("mentions by webhooks", mentions.len());
     }
     Ok(())
 }

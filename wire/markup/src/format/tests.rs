@@ -150,6 +150,18 @@ fn links_end_before_punctuation_and_show_their_targets() {
 }
 
 #[test]
+fn plain_text_keeps_only_the_marks_that_change_its_meaning() {
+    for (text, plain) in [
+        ("**do** *not* `open`", "do not open"),
+        ("~~I **really** resign~~ I stay", "~~I really resign~~ I stay"),
+        ("> I resign\nDid she say that?", "“I resign”\nDid she say that?"),
+        ("```\nls *\n```", "ls *"),
+    ] {
+        assert_eq!(Formatted::parse(text).to_plain_text(), plain);
+    }
+}
+
+#[test]
 fn mentions_are_whole_names_outside_code_and_links() {
     let names = [(0, "all"), (2, "bob"), (3, "Zoë"), (4, "Zoë Müller")];
     for (text, expected) in [

@@ -1,5 +1,6 @@
 //! A formatted text, and the mentions in it.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::edges::continues_word;
@@ -147,6 +148,46 @@ impl Formatted {
         true
     }
 
+    /// The text for a place without styles, such as a notification. Quotes are put in quotation marks, and struck words
+    /// keep their `~~`, because the text would otherwise say something that its writer did not.
+    #[must_use]
+    pub fn to_plain_text(&self) -> String {
+        const STRIKE_MARK: &str = "~~";
+        let mut plain = String::new();
+        for (index, block) in self.blocks.iter().enumerate() {
+            if index > 0 {
+                plain.push('\n');
+            }
+            let is_quote = block.kind == BlockKind::Quote;
+            if is_quote {
+                plain.push('“');
+            }
+            let mut is_struck = false;
+            for (part, style, _) in self.parts(block.range.clone()) {
+                if style.is_struck != is_struck {
+                    plain.push_str(STRIKE_MARK);
+                    is_struck = style.is_struck;
+                }
+                plain.push_str(&self.text[part]);
+            }
+            if is_struck {
+                plain.push_str(STRIKE_MARK);
+            }
+            if is_quote {
+                plain.push('”');
+            }
+        }
+        plain
+    }
+
+    /// Yields the byte offset of each `@` that begins a word outside code and links, with the kind of text that it is in.
+    pub(crate) fn possible_mentions(&self) -> impl Iterator<Item = (usize, SpanKind)> {
+        mention_starts(&self.text).take(PARTS_MAX).filter_map(|start| {
+            let (_, style, _) = self.parts(start..start + 1).next()?;
+            matches!(style.kind, SpanKind::Text | SpanKind::Mention(_)).then_some((start, style.kind))
+        })
+    }
+
     /// Replaces the name in each mention with the one that `name_of` returns for the user's id. A mention for which it
     /// returns `None` is left as typed.
     pub fn rename_mentions<'n>(&mut self, name_of: impl Fn(u64) -> Option<&'n str>) {
@@ -167,20 +208,27 @@ impl Formatted {
     }
 
     /// Marks each `@` that begins a word and is followed by one of `names`, outside code and links. The longest name
-    /// wins, and the case of ASCII letters makes no difference. Returns the ids of those who were found.
+    /// wins, or the first of equal ones. The case of ASCII letters makes no difference. Returns the ids of those who were
+    /// found.
     pub fn mark_mentions(&mut self, names: &[(u64, &str)]) -> Vec<u64> {
+        let Some(name_bytes_max) = names.iter().map(|(_, name)| name.len()).max() else { return Vec::new() };
+        // A room may have thousands of names, and a text a thousand `@`, so the names are looked up and not scanned.
+        let mut users_by_name = BTreeMap::new();
+        for &(user, name) in names {
+            users_by_name.entry(name.to_ascii_lowercase()).or_insert(user);
+        }
+        let lowercase_text = self.text.to_ascii_lowercase();
+
         let mut found = Vec::new();
-        for start in mention_starts(&self.text).take(if names.is_empty() { 0 } else { PARTS_MAX }).collect::<Vec<_>>() {
-            let rest = &self.text[start + 1..];
-            let is_there = |name: &str| {
-                rest.split_at_checked(name.len()).is_some_and(|(typed, after)| {
-                    typed.eq_ignore_ascii_case(name)
-                        && !after.strip_prefix(['.', '-', '_']).unwrap_or(after).starts_with(continues_word)
-                })
-            };
-            if let Some(&(user, name)) =
-                names.iter().rev().filter(|(_, name)| is_there(name)).max_by_key(|(_, name)| name.len())
-                && self.mark(start..start + 1 + name.len(), SpanKind::Mention(user))
+        for start in mention_starts(&lowercase_text).take(PARTS_MAX) {
+            let rest = &lowercase_text[start + 1..];
+            let longest_match = (1..=name_bytes_max.min(rest.len())).rev().find_map(|name_bytes| {
+                let (typed, after) = rest.split_at_checked(name_bytes)?;
+                let is_inside_word = after.strip_prefix(['.', '-', '_']).unwrap_or(after).starts_with(continues_word);
+                if is_inside_word { None } else { Some((*users_by_name.get(typed)?, name_bytes)) }
+            });
+            if let Some((user, name_bytes)) = longest_match
+                && self.mark(start..start + 1 + name_bytes, SpanKind::Mention(user))
                 && !found.contains(&user)
             {
                 found.push(user);

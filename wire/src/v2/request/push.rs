@@ -31,15 +31,17 @@ messages! {
     }
 
     /// Content of [`Request::QuietHours`].
-    QuietHours {
+    QuietHours<'a> {
         /// Start of the quiet hours, in minutes after local midnight; less than 1440.
         start: u64,
         /// End of the quiet hours, in minutes after local midnight. If `end` equals `start`, quiet hours are turned
         /// off.
         end: u64,
-        /// The user's time zone, as the minutes by which local time is ahead of UTC, modulo 1440. UTC-5 is 1140.
+        /// The minutes by which local time is now ahead of UTC, modulo 1440. UTC-5 is 1140.
         offset: u64,
         /// The device's sequence number for this write, which makes a retry idempotent.
         seq: u64,
+        /// IANA name of the user's time zone, such as `Europe/Oslo`. If it is empty or unknown, `offset` counts all year.
+        zone: &'a str => public,
     }
 }

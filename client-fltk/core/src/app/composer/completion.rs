@@ -16,7 +16,7 @@ use crate::app::strings;
 use crate::command::{Answer, Command};
 use crate::emoji;
 use crate::format::mention_starts;
-use crate::mentions::{self, ALL};
+use crate::mentions::{self, ALL, SYNONYMS_OF_ALL};
 use crate::model::{Conversation, Model, Person};
 
 /// Most rows that the completion list shows.
@@ -32,9 +32,6 @@ const RECENT_MESSAGES: usize = 200;
 /// Preselection needs more, because two letters after a colon are often a smiley or an abbreviation.
 const EMOJI_LISTED_CHARS: usize = 2;
 const EMOJI_SELECTED_CHARS: usize = 3;
-
-/// Mentions that Slack users know. Typing one of them offers [`ALL`].
-const WORDS_FOR_ALL: [&str; 3] = ["here", "channel", "everyone"];
 
 /// The list of people to mention, or of emoji.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -112,7 +109,7 @@ impl Candidate {
     /// The `@all` row; `None` if `typed` does not match it. It ranks high enough to be preselected only if the whole
     /// word was typed.
     fn of_everybody(typed: &str) -> Option<Self> {
-        let rank = if typed == ALL || WORDS_FOR_ALL.contains(&typed) {
+        let rank = if typed == ALL || SYNONYMS_OF_ALL.contains(&typed) {
             Rank::Exact
         } else if ALL.starts_with(typed) {
             Rank::Weak
@@ -162,6 +159,11 @@ impl Completer {
     pub(super) fn shown(&self) -> Option<&Completion> {
         // After a space, the list is hidden but kept, because the user may be typing a name of several words.
         self.list.as_ref().filter(|list| !list.candidates.is_empty() && !list.typed.ends_with(' '))
+    }
+
+    /// Whether a name is being completed: the list is shown, or the node may still add to it.
+    pub(super) fn is_active(&self) -> bool {
+        self.shown().is_some() || self.lookups.is_waiting()
     }
 
     pub(super) fn close(&mut self) {

@@ -3,11 +3,10 @@
 use std::collections::BTreeMap;
 
 use wire::v2::item::MENTION_ALL;
-use wire::v2::request;
 
 use crate::app::base::{Output, Reply, Request};
 use crate::app::describe::rooms;
-use crate::command::{Answer, Command};
+use crate::command::Answer;
 use crate::mentions;
 use crate::model::Model;
 
@@ -34,6 +33,14 @@ pub(super) fn mentioned(conversation: u64, text: &str, chosen: &[u64], model: &M
     if is_checked { mentions::find(model, conversation, text, chosen) } else { Vec::new() }
 }
 
+/// The first word of `text` that looks like a mention but names nobody. `None` also if the text is too long to check.
+pub(super) fn unreached(conversation: u64, text: &str, chosen: &[u64], model: &Model) -> Option<String> {
+    if text.len() > CHECKED_BYTES_MAX {
+        return None;
+    }
+    mentions::resolve(model, conversation, text, chosen).unreached.into_iter().next()
+}
+
 impl MembershipCheck {
     /// Id of a mentioned user who is not a member of the room, if there is one.
     pub(super) fn absent(&self) -> Option<u64> {
@@ -45,9 +52,8 @@ impl MembershipCheck {
         self.mentioned.retain(|user, _| users.contains(user));
         for &user in users.iter().filter(|&&user| user != MENTION_ALL) {
             self.mentioned.entry(user).or_insert_with(|| {
-                let next_member = request::Members { conversation, after: user - 1, limit: 1, ..Default::default() };
                 let mut membership = Membership::default();
-                membership.request.ask(Command::read(wire::v2::Request::Members(next_member)), out);
+                membership.request.ask(mentions::membership_check(conversation, user), out);
                 membership
             });
         }

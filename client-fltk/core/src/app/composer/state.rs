@@ -1,7 +1,7 @@
 //! The state of one composer, the draft that is stored for it, and the getters that views use.
 
 use super::completion::{Completer, Completion};
-use super::membership::MembershipCheck;
+use super::membership::{self, MembershipCheck};
 use super::recipient::RecipientCheck;
 use super::text::{fits_one_message, join_lines};
 use crate::app::base::{Request, Requests};
@@ -170,10 +170,15 @@ impl Composer {
         }
     }
 
-    /// Warning about the text in the field: it mentions somebody who is not in the room, or is too long.
+    /// Warning about the text in the field: a mention would notify nobody, or it is too long.
     pub fn warning(&self, model: &Model) -> Option<String> {
         if let Some(absent) = self.membership.absent() {
             return Some(strings::not_in_room(&isolated(&model.name(absent))));
+        }
+        if !self.completer.is_active()
+            && let Some(word) = membership::unreached(self.conversation, self.text(), &self.chosen, model)
+        {
+            return Some(strings::notifies_nobody(&isolated(&word)));
         }
         (!fits_one_message(&self.text)).then(|| strings::EDIT_TOO_LONG.to_owned())
     }

@@ -262,7 +262,7 @@ pub fn delete_any_room_question(name: &dyn Display, members: &dyn Display) -> St
 }
 
 pub fn retention_question(place: &dyn Display, days: &dyn Display) -> String {
-    format!("Messages {place} are deleted for everybody after {days}. This cannot be undone.")
+    format!("Messages {place} are deleted for everybody after {days}, also pinned ones. This cannot be undone.")
 }
 
 pub fn webhooks_stop(names: &dyn Display) -> String {

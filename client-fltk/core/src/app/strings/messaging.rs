@@ -137,6 +137,14 @@ pub fn not_in_room(name: &dyn Display) -> String {
     format!("{name} is not in this room, and will not be notified.")
 }
 
+pub fn forwarded(text: &dyn Display) -> String {
+    format!("[Forwarded] {text}")
+}
+
+pub fn notifies_nobody(word: &dyn Display) -> String {
+    format!("{word} will not notify anybody here.")
+}
+
 pub fn reply_count(count: u64) -> String {
     if count == 1 { "1 reply".to_owned() } else { format!("{count} replies") }
 }

@@ -323,12 +323,21 @@ fn only_names_outside_code_and_links_are_mentions() {
     for (text, chosen, expected) in [
         ("`@all`\n```\n@bob\n```\nann@bob.org https://x.org/@bob", &[][..], &[][..]),
         ("@all, @bob!", &[], &[0, bob]),
+        ("@here and @channel", &[], &[0]),
         ("@Zoë Müller, lunch?", &[mueller], &[mueller]),
         ("@Zoë Müller, lunch?", &[zoe], &[zoe]),
         ("never mind", &[bob], &[]),
     ] {
         assert_eq!(mentions::find(&window.app.model, CHAT, text, chosen), expected, "{text}");
     }
+}
+
+#[test]
+fn word_that_mentions_nobody_is_pointed_out() {
+    let mut window = Window::in_room(Role::Member);
+    let warning = window.type_text("thanks @zed, see you").chat().warning().unwrap();
+    assert!(warning.contains("@zed") && warning.contains("will not notify"), "{warning}");
+    assert_eq!(Window::in_room(Role::Member).type_text("@here, see `@zed` @5pm today").chat().warning(), None);
 }
 
 /// A window in which the user has sent a second message, and has pressed Up before it was stored.

@@ -22,7 +22,7 @@ use wire::limits::{
 use wire::replication::command::{Outcome, Refusal, RoomRefusal, Writer};
 use wire::replication::op::Auth;
 use wire::v2::admin::{AdminAct, Setting};
-use wire::v2::room::Role;
+use wire::v2::room::{Act, Role};
 
 use super::accounts::change_flags;
 use super::annotations::annotate;
@@ -287,6 +287,13 @@ impl Op for Import<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        // Release 0.1.0 cannot decode this act, and refuses the whole op. All replicas must have the same outcome.
+        let has_new_act = |item: &Item<'_>| {
+            let Item::Message { message, .. } = item else { return false };
+            message.notice.is_some_and(|notice| notice.act == Act::Unpinned)
+        };
+        require(at.has_0_2_rules() || !self.items.iter().any(has_new_act), Refusal::Malformed)?;
+
         let stored = state.import(&self.digest)?;
         let mut progress = match (stored, self.position, self.items.first()) {
             (Some(progress), ..) => progress,

@@ -57,6 +57,7 @@ async fn outsider_cannot_tell_a_private_room_from_none() {
         ("next", json!({}), false),
         ("revisions", json!({}), false),
         ("members", json!({}), false),
+        ("mentions", json!({"text": "@ann"}), false),
         ("typing", json!({"on": true}), false),
         ("send", json!({"text": "hello"}), true),
         ("delete", json!({"numbers": [number]}), true),

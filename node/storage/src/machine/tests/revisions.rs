@@ -206,6 +206,44 @@ fn reply_is_counted_and_mentions_the_author_until_it_is_deleted() {
 }
 
 #[test]
+fn mentions_of_a_text_are_found_among_the_members() {
+    for mut talk in Talk::both("hello") {
+        let [ann, bob, cat] = talk.users;
+        let is_room = talk.reader.is_in_room(ann, talk.id).unwrap();
+        let dan = talk.state.signup("dan");
+        talk.state.accept(bob, ops::nickname("Robert Frost"));
+        let found = talk.reader.find_mentions(ann, talk.id, "@Robert Frost @cat @dan @here").unwrap().unwrap();
+        if is_room {
+            assert_eq!(found.users, [cat, 0, bob]);
+            assert_eq!(found.unreached, ["@dan"]);
+            talk.state.accept(cat, ops::nickname("robert frost"));
+            assert!(talk.reader.find_mentions(ann, talk.id, "@Robert Frost").unwrap().unwrap().users.is_empty());
+        } else {
+            assert_eq!(found.users, [bob]);
+            assert_eq!(found.unreached, ["@cat", "@dan", "@here"]);
+        }
+        assert!(talk.reader.find_mentions(dan, talk.id, "@ann").unwrap().is_none());
+    }
+}
+
+#[test]
+fn room_is_told_who_has_unpinned_a_message() {
+    let mut talk = Talk::new(true, "rules");
+    let [ann, bob, _] = talk.users;
+    for pinned in [false, true, false, false] {
+        let request = request::PinMessage { conversation: talk.id, number: talk.number, pinned, seq: 0 };
+        talk.state.accept(bob, request.prepare().unwrap());
+    }
+    let last_number = talk.reader.summary(ann, talk.id).unwrap().unwrap().last_number;
+    assert_eq!(last_number, talk.number + 1);
+    let notice = talk.reader.message(ann, talk.id, last_number).unwrap().notice;
+    assert_eq!(
+        notice,
+        Some(chat_state::room::Notice { act: wire::v2::room::Act::Unpinned, by: bob, user: 0, count: 0 })
+    );
+}
+
+#[test]
 fn hidden_message_is_neither_pinned_nor_forwarded() {
     for mut talk in Talk::both("secret") {
         let (source, number, [_, bob, _]) = (talk.id, talk.number, talk.users);
