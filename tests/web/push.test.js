@@ -121,6 +121,8 @@ test("an idle desktop suppresses no push, but reading, deleting, muting, blockin
     blocking: [false, (desktop) => desktop.write("block", { user: bob.id, on: true })],
     removed: [false, ({ id }, { conversation }) => bob.write("set_role", { conversation, users: [id], role: 2 })],
     quiet: [false, (desktop) => desktop.write("quiet_hours", { start: (minute + 60) % 1440, end: (minute + 70) % 1440, offset: 60 })],
+    // The offset is outdated, as after a clock change. India is 330 minutes ahead of UTC all year.
+    zoned: [false, (desktop) => desktop.write("quiet_hours", { start: (minute + 330) % 1440, end: (minute + 340) % 1440, offset: 270, zone: "Asia/Kolkata" })],
     selective: [false, (desktop, { conversation }) => desktop.write("notify", { conversation, notify: 1 })],
     mentioned: [true, (desktop, sent) => cases.selective[1](desktop, sent).then(() => bob.write("edit", { ...sent, text: "hello", mentions: [desktop.id] }))],
     paused: [false, (_, __, phone, { request }) => phone.ask("set_push", { ...request, paused: true })],
@@ -172,7 +174,7 @@ test("bad subscriptions, redirects, expiry and outages affect nobody else", asyn
 
   const note = await bob.send("bob", "forwarded");
   await bob.write("forward", { source: note.conversation, number: note.number, user: ann.id });
-  assert.deepEqual([(await phone.next()).body, (await hidden.next()).body], ["forwarded", "New message"]);
+  assert.deepEqual([(await phone.next()).body, (await hidden.next()).body], ["[Forwarded] forwarded", "New message"]);
 
   phone.failure = [307, { location: hidden.request.endpoint }];
   await assert.rejects(ann.ask("push", { test: true }), /307 Temporary/);
@@ -206,5 +208,6 @@ test("quiet hours are set in local time, and an iPhone is told to install the ap
   await button(page, "Turn off").waitFor();
   await look(page, "quiet");
   const { records } = await (await cluster.device("ann")).ask("sync");
-  assert.equal(records.find(({ table }) => table === "quiet").value, ((21 * 60 + 30) * 1440 + 7 * 60) * 1440 + 19 * 60);
+  const zone = 1 + (Buffer.from("America/Bogota").reduce((hash, byte) => Math.imul(hash ^ byte, 0x01000193) >>> 0, 0x811c9dc5) % 2_999_999);
+  assert.equal(records.find(({ table }) => table === "quiet").value, ((zone * 1440 + 21 * 60 + 30) * 1440 + 7 * 60) * 1440 + 19 * 60);
 });

@@ -4,12 +4,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use chat_state::message::Message;
 use chat_state::push::Subscription;
 use chat_state::state::Person;
 use data_encoding::BASE64URL_NOPAD;
 use http::header::{AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE};
 use http::{Request, StatusCode};
 use hyper::body::Bytes;
+use markup::format::Formatted;
 use node_storage::query::push::Announcement;
 use ring::rand::SystemRandom;
 use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair};
@@ -23,6 +25,10 @@ use crate::network::outbound::{Outbound, Unreachable, retry_after};
 
 /// Longest title of a notification, and longest text, in bytes of UTF-8.
 const LINE_BYTES_MAX: usize = 256;
+
+/// Bytes of a message that are parsed for a notification. Each device's notification is made separately, so a long
+/// message must not cost much more than a short one.
+const PARSED_BYTES_MAX: usize = 8 * LINE_BYTES_MAX;
 
 /// Every Web Push payload is padded to this size, so that the push service cannot infer the length of a message. The
 /// size leaves room for JSON escapes to double both the title and the text.
@@ -79,7 +85,7 @@ impl Content {
     /// The notification for a chat message. Its title is the room, or the sender in a direct conversation.
     pub(super) fn of(Announcement { user, message, sender, room }: &Announcement) -> Content {
         let sender_name = one_line(&display_name(sender));
-        let message_text = one_line(&message.text);
+        let message_text = one_line(&shown_text(message));
         let (title, text) = match room {
             Some(room) => (one_line(&format!("#{room}")), one_line(&format!("{sender_name}: {message_text}"))),
             None => (sender_name, message_text),
@@ -94,6 +100,13 @@ impl Content {
     fn text_for(&self, subscription: &Subscription) -> &str {
         if subscription.hides_text { self.summary } else { &self.text }
     }
+}
+
+/// What a notification shows of a message: its text without markup, and whether somebody else may have written it.
+fn shown_text(message: &Message) -> String {
+    let beginning = &message.text[..message.text.floor_char_boundary(PARSED_BYTES_MAX)];
+    let text = Formatted::parse(beginning).to_plain_text();
+    if message.details.references.forwarded { format!("[Forwarded] {text}") } else { text }
 }
 
 /// The name under which a sender appears in a notification. Anybody can copy another person's nickname, so the unique
@@ -341,4 +354,17 @@ fn one_word_reason(body: &[u8]) -> Option<String> {
     let reason = body["reason"].as_str()?;
     let is_one_word = reason.len() < 32 && reason.bytes().all(|byte| byte.is_ascii_alphabetic());
     is_one_word.then(|| reason.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn notification_has_no_markup_and_says_that_a_message_was_forwarded() {
+        let mut message = Message { text: "**I** `resign`".into(), ..Message::default() };
+        assert_eq!(shown_text(&message), "I resign");
+        message.details.references.forwarded = true;
+        assert_eq!(shown_text(&message), "[Forwarded] I resign");
+    }
 }

@@ -128,7 +128,8 @@ impl<'a> OpenChat<'a> {
         if newest.sender == model.me() || !model.may_reach(newest.sender, Exposure::Alert) || is_held_back {
             return None;
         }
-        Some(format!("{}: {}", model.name(newest.sender), Formatted::parse(&newest.text).text))
+        let text = messages::with_origin(newest, Formatted::parse(&newest.text).to_plain_text());
+        Some(format!("{}: {text}", model.name(newest.sender)))
     }
 
     /// Label and action of the button that jumps to the first unread mention.

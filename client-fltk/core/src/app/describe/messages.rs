@@ -38,7 +38,7 @@ impl Quote {
         }
         Some(match model.notice_text(message).filter(|_| message.notice.is_some()) {
             Some(text) => Self { number, sender: None, text },
-            None => Self { number, sender: Some(model.name(message.sender)), text: excerpt(&message.text) },
+            None => Self { number, sender: Some(model.name(message.sender)), text: excerpt_of(message) },
         })
     }
 
@@ -62,15 +62,25 @@ pub fn toggle_reaction(model: &Model, conversation: u64, number: u64, emoji: &st
 /// The beginning of a message on one line, without markup.
 pub fn excerpt(text: &str) -> String {
     let beginning = &text[..text.floor_char_boundary(EXCERPT_BYTES)];
-    strings::one_line(&Formatted::parse(&strings::with_files_described(beginning)).text)
+    strings::one_line(&Formatted::parse(&strings::with_files_described(beginning)).to_plain_text())
 }
 
-/// Text of a message on one line, for the list. In a room it begins with the name of the `sender`.
-pub fn preview(model: &Model, conversation: u64, sender: Option<u64>, text: &str) -> String {
-    match sender.filter(|&user| user != model.me() && model.room(conversation).is_some()) {
+/// The [`excerpt`] of a stored message, which also says whether it was forwarded.
+pub fn excerpt_of(message: &Message) -> String {
+    with_origin(message, excerpt(&message.text))
+}
+
+/// Marks what is shown of a message as forwarded, if it was. It would otherwise read as the sender's own words.
+pub fn with_origin(message: &Message, shown: String) -> String {
+    if message.details().references.forwarded { strings::forwarded(&shown) } else { shown }
+}
+
+/// The `excerpt` of a message as the list shows it. In a room it begins with the name of the `sender`.
+pub fn preview(model: &Model, conversation: u64, sender: u64, excerpt: String) -> String {
+    match Some(sender).filter(|&user| user != model.me() && model.room(conversation).is_some()) {
         Some(user) if !model.may_reach(user, Exposure::Message(conversation)) => BLOCKED_MESSAGE.to_owned(),
-        Some(user) => format!("{}: {}", isolated(&model.name(user)), excerpt(text)),
-        None => excerpt(text),
+        Some(user) => format!("{}: {excerpt}", isolated(&model.name(user))),
+        None => excerpt,
     }
 }
 

@@ -198,10 +198,11 @@ fn notification(found: &Conversation, due: Due, deltas: &[Delta], cx: Context<'_
     let preferences = cx.device.notifications;
     let held = found.messages.get(&due.number).or(found.newest().filter(|newest| newest.number == due.number));
     let edit = deltas.iter().filter_map(edit_in).rfind(|(id, edit)| *id == found.id && edit.number == due.number);
-    let content =
-        held.map(|message| (message.sender, &*message.text)).or(edit.map(|(_, edit)| (edit.sender, &*edit.text)));
+    let content = held
+        .map(|message| (message.sender, messages::excerpt_of(message)))
+        .or_else(|| edit.map(|(_, edit)| (edit.sender, messages::excerpt(&edit.text))));
     let body = match content {
-        Some((sender, text)) if !preferences.hides_text => messages::preview(cx.model, found.id, Some(sender), text),
+        Some((sender, excerpt)) if !preferences.hides_text => messages::preview(cx.model, found.id, sender, excerpt),
         _ if due.is_mention => strings::NEW_MENTION.to_owned(),
         _ => strings::NEW_MESSAGE.to_owned(),
     };

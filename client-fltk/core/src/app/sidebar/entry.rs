@@ -55,7 +55,7 @@ impl LastMessage {
         }
         let message = model.newest_shown(found)?;
         let delivery = (message.sender == model.me()).then(|| model.delivery(found.id, message.number));
-        let preview = messages::preview(model, found.id, Some(message.sender), &message.text);
+        let preview = messages::preview(model, found.id, message.sender, messages::excerpt_of(message));
         Some(Self { preview, time_ms: message.time_ms, delivery })
     }
 }
@@ -139,7 +139,7 @@ impl SidebarView<'_> {
             (model.mention_count(id) > 0).then(|| strings::mention_count(&model.mention_count(id))),
             self.is_muted(id).then(|| strings::MUTED_LOWER.to_owned()),
             has_draft.then(|| strings::DRAFT_LOWER.to_owned()),
-            last.map(|last| messages::preview(model, id, Some(last.sender), &last.text)),
+            last.map(|last| messages::preview(model, id, last.sender, messages::excerpt_of(last))),
         ];
         Vec::from_iter(parts.into_iter().flatten().filter(|part| !part.is_empty())).join(", ")
     }

@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use super::window::{Window, lab, link, offline, room_summary};
 use crate::app::chat::{Chat, Input, RowContent, RowId};
 use crate::app::describe::conversations::presence;
-use crate::app::describe::messages::preview;
+use crate::app::describe::messages::{excerpt, preview};
 use crate::app::{Destination, Msg, Question};
 use crate::command::{Answer, Command};
 use crate::model::tests::{BO, CHAT, ME, message, model, read, streamed, summary};
@@ -165,7 +165,7 @@ fn new_messages_begin_after_notices_and_in_a_gap_if_they_are_missing() {
     let mut window = Window::in_room(Role::Member);
     assert_eq!(reopened(window.receive([notice(1, Act::Joined), streamed(2, BO)])), Some(2));
     assert!(matches!(window.chat().shown(RowId::Message(1)), Some(RowContent::Notice(_, text)) if text.contains("U2")));
-    assert_eq!(preview(&window.app.model, CHAT, Some(BO), "a\nb"), "U2: a b");
+    assert_eq!(preview(&window.app.model, CHAT, BO, excerpt("a\nb")), "U2: a b");
 
     let mut window = Window::in_room(Role::Member);
     let busy = Summary { last_number: 500, unread: 100, ..room_summary(Role::Member, lab()) };
@@ -202,7 +202,7 @@ fn blocked_users_messages_in_a_room_are_hidden_until_they_are_expanded() {
     let is_shown = |window: &Window, number| window.chat().shown(RowId::Message(number)).unwrap().body().is_some();
     let mut window = Window::in_room(Role::Member);
     window.receive([streamed(1, BO), streamed(2, BO), block_bo(true)]);
-    assert_eq!(preview(&window.app.model, CHAT, Some(BO), "text 2"), BLOCKED_MESSAGE);
+    assert_eq!(preview(&window.app.model, CHAT, BO, excerpt("text 2")), BLOCKED_MESSAGE);
     assert_eq!(window.chat().newest_message(), None);
     window.input(window.chat().expand(RowId::Message(1)).unwrap());
     assert!(is_shown(&window, 1) && !is_shown(&window, 2));

@@ -67,6 +67,12 @@ fn new_message_sets_urgency_hint_without_focus() {
 }
 
 #[test]
+fn forwarded_message_is_marked_in_a_preview() {
+    let wire = wire::v2::item::Message { text: "**I resign**", forwarded: true, ..Default::default() };
+    assert_eq!(crate::app::describe::messages::excerpt_of(&(&wire).into()), "[Forwarded] I resign");
+}
+
+#[test]
 fn quote_follows_an_edit_and_a_deletion() {
     let quoted = |window: &mut Window| window.chat().quote(RowId::Message(2)).unwrap().text;
     let mut window = Window::opened(0);

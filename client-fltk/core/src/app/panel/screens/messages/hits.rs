@@ -107,7 +107,8 @@ impl Hits {
         let time = format!("{}, {}", strings::day(message.time_ms, cx.now_ms), strings::clock(message.time_ms));
         let kind = RowKind::Hit { matches: self.query.hits(&message.text), text: message.text.clone() };
         let jump = Action::Go(Destination::Message { conversation, number: message.number });
-        Row::new(kind, strings::dotted([&*sender, &place.unwrap_or_default(), &time])).on(jump)
+        let origin = if message.details().references.forwarded { strings::FORWARDED } else { "" };
+        Row::new(kind, strings::dotted([&*sender, origin, &place.unwrap_or_default(), &time])).on(jump)
     }
 
     /// Completes the rows of the hits with the state of the search. `more` fetches its next part.
@@ -170,7 +171,7 @@ fn shown_text(query: &Query, source: &str) -> String {
     if *query != Query::default() {
         return snippet(query, source);
     }
-    let text = Formatted::parse(&strings::with_files_described(source)).text;
+    let text = Formatted::parse(&strings::with_files_described(source)).to_plain_text();
     let end = text.floor_char_boundary(LISTED_BYTES);
     let words = Vec::from_iter(text[..end].split_whitespace()).join(" ").replace(crate::sanitize::is_direction, "");
     if end < text.len() { words + "…" } else { words }
@@ -178,7 +179,7 @@ fn shown_text(query: &Query, source: &str) -> String {
 
 /// The part of a text around its first match, on one line. Markup is removed, unless the query matches only with it.
 fn snippet(query: &Query, source: &str) -> String {
-    let shown = Formatted::parse(source).text;
+    let shown = Formatted::parse(source).to_plain_text();
     let text = if query.matches(&shown) { &shown } else { source };
     // Finding positions is slower than matching. So a long text is searched in pieces.
     let bound = |at: usize| text.floor_char_boundary(at);

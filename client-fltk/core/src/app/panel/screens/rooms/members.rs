@@ -174,8 +174,7 @@ impl Page for MemberSubset {
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let message = self.read.and_then(|number| messages::find(cx.model, self.room, number));
-        let mut rows =
-            Vec::from_iter(message.map(|message| Row::text(format!("“{}”", messages::excerpt(&message.text)))));
+        let mut rows = Vec::from_iter(message.map(|message| Row::text(format!("“{}”", messages::excerpt_of(message)))));
         let if_empty = if self.read.is_some() { strings::NO_READERS } else { strings::NOBODY_IS_BANNED };
         rows.extend(member_rows(self.room, &self.members, if_empty, cx.model));
         Content::rows(rows)
