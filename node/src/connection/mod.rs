@@ -11,3 +11,7 @@ pub mod origin;
 pub mod payload;
 pub(crate) mod replayed;
 pub mod slot_pool;
+
+/// Factor by which the handshake timeout grows once a client's `ClientHello` is complete. The rest of the handshake and
+/// a `hello` are about 1,500 bytes, which take all of the usual 5 seconds on a radio link of 2.4 kbit/s.
+pub(crate) const TLS_TIMEOUT_FACTOR: u32 = 3;

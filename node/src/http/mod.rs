@@ -52,6 +52,7 @@ pub use self::backup::Downloads;
 use self::client::Connection;
 use self::guard::Guard;
 use crate::config::args::Plaintext;
+use crate::connection::TLS_TIMEOUT_FACTOR;
 use crate::connection::bridge::{HandedOver, Replies, Security};
 use crate::connection::replayed::{Replayed, Stream};
 use crate::service::NodeNames;
@@ -178,7 +179,7 @@ impl Server {
     async fn serve_connection(&self, socket: Replayed, connection: &Connection) -> io::Result<()> {
         let stream: Box<dyn Stream> = if connection.secure == Security::Tls {
             let handshake = self.tls.accept_with(socket, |tls| tls.set_buffer_limit(Some(SEND_BYTES_MAX)));
-            Box::new(tokio::time::timeout(HANDSHAKE_TIMEOUT, handshake).await??)
+            Box::new(tokio::time::timeout(TLS_TIMEOUT_FACTOR * HANDSHAKE_TIMEOUT, handshake).await??)
         } else {
             Box::new(socket)
         };

@@ -59,7 +59,8 @@ pub struct Config {
     pub max_clients: usize,
     /// Rule by which unencrypted connections are served or refused.
     pub plaintext: Plaintext,
-    /// Time from the start of a connection to its first whole frame, including a TLS handshake.
+    /// Time from the start of a connection to its first whole frame or `ClientHello`. After the latter, the first
+    /// frame may take three times as long.
     pub handshake_timeout: Duration,
     /// Time that a client may leave its replies unread.
     pub stall_timeout: Duration,

@@ -42,6 +42,7 @@ use super::sniff::Http;
 use super::socket::Socket;
 use super::table::Table;
 use super::{Config, PollShared, StartError};
+use crate::connection::TLS_TIMEOUT_FACTOR;
 use crate::connection::bridge::{ConnId, Event, InputBatch, Outgoing, Queue, Replies, Tunnel};
 
 /// Backoff before accepting again after the process or the system ran out of file descriptors or memory.
@@ -224,7 +225,7 @@ impl PollLoop {
         for _ in 0..self.handshakes_left {
             let Some(slot) = self.handshakes.pop(now) else { return };
             let Some(connection) = self.table.at(slot) else { continue };
-            connection.grant_handshake(now + self.config.handshake_timeout);
+            connection.grant_handshake(now + TLS_TIMEOUT_FACTOR * self.config.handshake_timeout);
             self.pump(slot, now);
         }
     }
