@@ -10,15 +10,14 @@ import sys
 from samira._state import Store
 
 when, program = sys.argv[1:]
-update = Store.update
+commit = Store._commit
 
 
-def update_and_crash(store, **changes):
-    if any(getattr(store.state, name) != value for name, value in changes.items()):
-        if when == "after":
-            update(store, **changes)
-        os.kill(os.getpid(), signal.SIGKILL)
+def commit_and_crash(store, statements):
+    if when == "after":
+        commit(store, statements)
+    os.kill(os.getpid(), signal.SIGKILL)
 
 
-Store.update = update_and_crash
+Store._commit = commit_and_crash
 exec(program)

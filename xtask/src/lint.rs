@@ -87,7 +87,8 @@ fn unused_dependencies() -> Result<()> {
 
 fn bot_package() -> Result<()> {
     let interpreter = python(&["ruff==0.17.8", "mypy==1.18.2"])?;
-    let mypy = "mypy --strict --python-version=3.9 --cache-dir=/dev/null";
+    // The tests install the package's extras in the same environment. Their code is not valid in Python 3.9.
+    let mypy = "mypy --strict --python-version=3.9 --no-site-packages --cache-dir=/dev/null";
     for check in ["ruff format --check --no-cache", "ruff check --no-cache", mypy] {
         step(check, in_workspace(Command::new(&interpreter)).arg("-m").args(check.split(' ')).arg(BOT_PACKAGE))?;
     }

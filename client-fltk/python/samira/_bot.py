@@ -1,4 +1,4 @@
-"""The public interface: handlers, messages and the loop that advances the cursor."""
+"""The public interface: handlers, and the loop that runs them."""
 
 from __future__ import annotations
 
@@ -7,85 +7,66 @@ import os
 import re
 import threading
 from collections import Counter
-from collections.abc import Sequence
-from dataclasses import dataclass, field
-from datetime import datetime, timezone
+from dataclasses import replace
+from functools import partial
 from inspect import iscoroutinefunction
 from pathlib import Path
-from typing import Callable
+from typing import Callable, TypeVar
 
-from ._connection import Json
+from ._backend import Backend, Json, log
+from ._client import Client
+from ._deadline import NEVER
+from ._dispatcher import Dispatcher
 from ._errors import NO_SUCH_CONVERSATION, FatalError, Refused
-from ._files import Attachment, File, attachment, caption, upload
-from ._session import Session, log
-from ._state import Store
+from ._feed import Feed
+from ._files import caption
+from ._messages import Membership, Message, Reaction
+from ._rooms import find_conversation
+from ._session import Session
+from ._state import Event, Kind, Store
 from ._tls import Link
 
-# If no push arrives for this long, the bot syncs anyway, to detect a server that is dead or cut off from the others.
-_SYNC_INTERVAL_S = 30
-
-
-@dataclass(frozen=True)
-class Person:
-    """The sender of a message. Check permissions by `id`, because names can change."""
-
-    id: int
-    username: str
-    display_name: str
-    is_bot: bool
-
-
-@dataclass(frozen=True)
-class Message:
-    """A received message. `id` is unique in the cluster, and `number` in the conversation."""
-
-    id: int
-    conversation: int
-    number: int
-    sender: Person
-    time: datetime
-    text: str
-    match: re.Match[str]
-    mentions_me: bool
-    reply_to: int | None
-    files: tuple[Attachment, ...]
-    _bot: Bot = field(repr=False, compare=False)
-
-    def reply(self, text: str = "", *, files: Sequence[File | Path] = ()) -> None:
-        """Answers in the same conversation, quoting this message."""
-        self._bot.send(self.conversation, text, files=files, reply_to=self.number)
-
-    def react(self, emoji: str, *, on: bool = True) -> None:
-        """Adds a reaction such as "👍", or removes it."""
-        body = {"conversation": self.conversation, "number": self.number, "emoji": emoji, "on": on}
-        self._bot._write("react", self.id, lambda: body)
-
-
 Handler = Callable[[Message], object]
+ReactionHandler = Callable[[Reaction], object]
+MembershipHandler = Callable[[Membership], object]
+
+_Self = TypeVar("_Self", bound="Bot")
 
 
-class _Handling(threading.local):
-    """The message whose handler runs on this thread, and the number of its writes by kind and target."""
+class Bot(Client):
+    """A bot account. It connects on first use, and any thread may call its methods.
 
-    message: int | None = None
-    writes: Counter[str]
-
-
-class Bot:
-    """A bot account. It connects on first use, and any thread may call `send` and `close`.
-
-    `link` defaults to $SAMIRA_CONNECT, `token` to $SAMIRA_PASSWORD, and `state` to the file USERNAME.state.
+    `link` defaults to $SAMIRA_CONNECT, `token` to $SAMIRA_PASSWORD, and `state` to the file USERNAME.state. `timeout`
+    is the number of seconds after which a call raises `Timeout`. By default, calls wait until the servers are back.
     """
 
     def __init__(
-        self, username: str, *, link: str | None = None, token: str | None = None, state: str | Path | None = None
+        self,
+        username: str,
+        *,
+        link: str | None = None,
+        token: str | None = None,
+        state: str | Path | None = None,
+        timeout: float | None = None,
     ) -> None:
+        self._changed = threading.Event()
+        self._is_closed = False
+        self._message_handlers: list[tuple[re.Pattern[str], Handler]] = []
+        self._reaction_handlers: list[tuple[str | None, ReactionHandler]] = []
+        self._membership_handlers: list[MembershipHandler] = []
+        self._is_running = False
+        # The messages of the latest sync, by id. An edit causes another sync, so these need not be fetched again.
+        self._fresh: dict[int, Json] = {}
+        backend, store = self._open(username, link, token, state)
+        super().__init__(backend, store, timeout)
+
+    def _open(
+        self, username: str, link: str | None, token: str | None, state: str | Path | None
+    ) -> tuple[Backend, Store]:
         parsed = Link.parse(link or _environment("SAMIRA_CONNECT", "link"))
         token = token or _environment("SAMIRA_PASSWORD", "token")
-        self._store = Store(Path(state or f"{username}.state"))
-        self._session = Session(parsed, username, token, self._store)
-        self._handlers: list[tuple[re.Pattern[str], Handler]] = []
-        self._handling = _Handling()
+        store = Store(Path(state or f"{username}.state"))
+        return Session(parsed, username, token, store, self._changed.set), store
 
     def on_message(self, pattern: str | re.Pattern[str] = ".*") -> Callable[[Handler], Handler]:
         """Registers a handler for messages whose whole text matches. Only the first matching handler runs."""
@@ -94,144 +75,190 @@ class Bot:
         compiled = re.compile(pattern, re.DOTALL) if isinstance(pattern, str) else pattern
 
         def register(handler: Handler) -> Handler:
-            if iscoroutinefunction(handler):
-                raise TypeError("a handler cannot be async: call asyncio.run() in an ordinary function")
-            self._handlers.append((compiled, handler))
+            _check_synchronous(handler)
+            self._message_handlers.append((compiled, handler))
             return handler
 
         return register
 
-    def send(
-        self, to: str | int, text: str = "", *, files: Sequence[File | Path] = (), reply_to: int | None = None
-    ) -> None:
-        """Sends to "#room", "username" or a conversation id, and waits until a majority has stored the message."""
+    def on_reaction(self, emoji: str | None = None) -> Callable[[ReactionHandler], ReactionHandler]:
+        """Registers a handler for the reactions that others add or remove, with this emoji or with any.
 
-        def make_body() -> Json:
-            body = {**self._recipient(to), "text": text, "reply_to": reply_to or 0}
-            return {**body, "files": [upload(self._session, file) for file in files]}
+        Only the first matching handler runs. Register it before `run`.
+        """
+        if callable(emoji):
+            raise TypeError("write @bot.on_reaction() with parentheses")
 
-        self._write("send", to, make_body)
+        def register(handler: ReactionHandler) -> ReactionHandler:
+            _check_synchronous(handler)
+            self._check_not_running()
+            self._reaction_handlers.append((emoji, handler))
+            return handler
 
-    def run(self) -> None:
-        """Handles messages in order, until `close` or Ctrl-C. Logs to standard error unless logging is configured."""
+        return register
+
+    def on_membership(self) -> Callable[[MembershipHandler], MembershipHandler]:
+        """Registers the handler for people who join or leave one of the bot's rooms. Register it before `run`."""
+
+        def register(handler: MembershipHandler) -> MembershipHandler:
+            _check_synchronous(handler)
+            self._check_not_running()
+            if self._membership_handlers:
+                raise ValueError("a bot has only one handler for memberships")
+            self._membership_handlers.append(handler)
+            return handler
+
+        return register
+
+    def run(self, *, workers: int = 32) -> None:
+        """Runs the handlers until `close` or Ctrl-C. Logs to standard error unless logging is configured.
+
+        The events of one conversation are handled in order, and up to `workers` conversations at the same time. With
+        `workers=1`, all handlers run on the calling thread.
+        """
+        if workers < 1:
+            raise ValueError("`workers` must be at least 1")
         logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
+        self._is_running = True
+        dispatcher = Dispatcher(self._store, self._handle_or_skip, workers)
+
+        def on_queued(messages: list[Json]) -> None:
+            self._fresh = {message["id"]: message for message in messages}
+            dispatcher.notify()
+
+        handlers = {Kind.REACTION: self._reaction_handlers, Kind.MEMBERSHIP: self._membership_handlers}
+        kinds = [kind for kind in handlers if handlers[kind]]
+        feed = Feed(self._backend, self._store, self._rooms, kinds, self._is_wanted, on_queued)
         try:
-            self._session.flush()
-            self._sync()
-            log.info("ready; the state is in %s", self._store.path)
-            while True:
-                self._session.changed.wait(_SYNC_INTERVAL_S)
-                self._sync()
+            # A handler that was interrupted must find the outcome of its last write.
+            self._backend.flush(NEVER)
+            dispatcher.spawn("samira feed", feed.run, self._changed)
+            dispatcher.run()
         except KeyboardInterrupt:
             pass
         except FatalError:
-            if not self._session.closed.is_set():
+            if not self._is_closed:
                 raise
         finally:
             self.close()
 
     def close(self) -> None:
-        """Disconnects, ends `run` and releases the state file. In a handler, it marks the message as handled."""
-        if self._handling.message is not None and not self._session.closed.is_set():
-            self._store.update(cursor=self._handling.message, outcomes={})
-        self._session.close()
+        """Disconnects, ends `run` and releases the state file. In a handler, it marks the event as handled."""
+        if self._handling.event and not self._is_closed:
+            self._store.finish(self._handling.event)
+        self._is_closed = True
+        self._backend.close()
         self._store.close()
 
-    def __enter__(self) -> Bot:
+    def __enter__(self: _Self) -> _Self:
         return self
 
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def _sync(self) -> None:
-        # Messages are taken only from `sync`, and a push merely triggers one. A slow bot's backlog thus stays on the
-        # servers instead of growing in memory here.
-        store, more = self._store, True
-        while more:
-            self._session.changed.clear()
-            changes = self._session.request("sync", cursor=store.state.cursor)
-            if changes.get("resync"):
-                log.warning("the cluster was restored: continuing after the time of the last message seen")
-                store.update(cursor=0, history_until_ms=store.state.history_until_ms or store.state.newest_ms)
-            newest_ms, history_until_ms = store.state.newest_ms, store.state.history_until_ms
-            for message in changes.get("messages", []):
-                time_ms = message.get("time_ms", 0)
-                newest_ms = max(newest_ms, time_ms)
-                if (history_until_ms is None or time_ms > history_until_ms) and self._handle(message):
-                    store.update(cursor=message["id"], newest_ms=newest_ms, outcomes={})
-            more = changes.get("more", False)
-            history_until_ms = history_until_ms if more else None
-            store.update(cursor=changes.get("cursor", 0), newest_ms=newest_ms, history_until_ms=history_until_ms)
+    def _check_not_running(self) -> None:
+        if self._is_running:
+            raise RuntimeError("register this handler before calling run()")
 
-    def _handle(self, item: Json) -> bool:
-        """Runs the handler of a message, and returns whether there was one."""
+    def _is_wanted(self, item: Json) -> bool:
         # Notices such as "Ann added Bob" have no sender.
-        if item.get("sender") in (None, self._store.state.user):
-            return False
-        text = caption(item)
-        for pattern, handler in self._handlers:
-            if match := pattern.fullmatch(text.strip()):
-                self._call(handler, self._message(item, text, match))
-                return True
-        return False
+        return item.get("sender") not in (None, self._backend.user(NEVER)) and self._match(caption(item)) is not None
 
-    def _call(self, handler: Handler, message: Message) -> None:
-        self._handling.message, self._handling.writes = message.id, Counter()
+    def _match(self, text: str) -> tuple[re.Match[str], Handler] | None:
+        for pattern, handler in self._message_handlers:
+            if match := pattern.fullmatch(text.strip()):
+                return match, handler
+        return None
+
+    def _handle_or_skip(self, event: Event) -> None:
         try:
-            handler(message)
+            self._handle(event)
         except FatalError:
             raise
         except Exception:
-            # Skip the message. Retrying it would let anybody block the bot with one command that makes a handler fail.
-            log.exception("skipping message %d of conversation %d", message.number, message.conversation)
+            # Skip the event. Retrying it would let anybody block the bot with one command that makes a handler fail.
+            log.exception("skipping %s", _describe(event))
+        # Raise a fatal error again even if the handler has caught it, so that the event is not marked as handled.
+        self._backend.check()
+
+    def _handle(self, event: Event) -> None:
+        prepare = {
+            Kind.MESSAGE: self._prepare_message,
+            Kind.REACTION: self._prepare_reaction,
+            Kind.MEMBERSHIP: self._prepare_membership,
+        }[event.kind]
+        try:
+            call = prepare(event)
+        except Refused as error:
+            if error.code != NO_SUCH_CONVERSATION:
+                raise
+            log.warning("skipping %s, because the bot is no longer a member", _describe(event))
+            return
+        if call is None:
+            return
+        self._handling.event = event
+        self._handling.writes = Counter()
+        try:
+            call()
         finally:
-            self._handling.message = None
-        # Raise a fatal error again even if the handler has caught it, so that the message is not marked as handled.
-        self._session.check()
+            self._handling.event = None
 
-    def _message(self, item: Json, text: str, match: re.Match[str]) -> Message:
-        person = self._session.request("people", users=[item["sender"]]).get("people", [{}])[0]
-        username = person.get("username", "")
-        return Message(
-            id=item["id"],
-            conversation=item["conversation"],
-            number=item["number"],
-            sender=Person(item["sender"], username, person.get("nickname", username), person.get("bot", False)),
-            time=datetime.fromtimestamp(item.get("time_ms", 0) / 1000, timezone.utc),
-            text=text,
-            match=match,
-            mentions_me=self._store.state.user in item.get("mentions", []),
-            reply_to=item.get("reply_to"),
-            files=tuple(attachment(self._session, file) for file in item.get("files", [])),
-            _bot=self,
+    def _prepare_message(self, event: Event) -> Callable[[], object] | None:
+        message = self._message_of(event, self._fresh.get(event.id))
+        found = self._match(message.text) if message else None
+        if message is None or found is None:
+            return None
+        match, handler = found
+        return partial(handler, replace(message, match=match))
+
+    def _prepare_reaction(self, event: Event) -> Callable[[], object] | None:
+        for emoji, handler in self._reaction_handlers:
+            if emoji is None or _unqualified(emoji) == _unqualified(event.emoji):
+                message = self._message_of(event, None)
+                if message is None:
+                    return None
+                person = self._people([event.user], NEVER)[event.user]
+                return partial(handler, Reaction(message, person, event.emoji, event.on))
+        return None
+
+    def _prepare_membership(self, event: Event) -> Callable[[], object] | None:
+        if not self._membership_handlers:
+            return None
+        summary = find_conversation(self._backend, event.conversation, NEVER) or {}
+        membership = Membership(
+            conversation=event.conversation,
+            room_name=summary.get("room", {}).get("name"),
+            person=self._people([event.user], NEVER)[event.user],
+            joined=event.on,
+            is_me=event.user == self._backend.user(NEVER),
         )
+        return partial(self._membership_handlers[0], membership)
 
-    def _write(self, name: str, target: str | int, make_body: Callable[[], Json]) -> None:
-        # The idempotency key omits the content, which may differ when a handler runs again after a crash.
-        key = None
-        if self._handling.message is not None:
-            kind = f"{name} {target!r}"
-            self._handling.writes[kind] += 1
-            key = f"{self._handling.message} {kind} {self._handling.writes[kind]}"
-        self._session.write(name, make_body, key)
+    def _message_of(self, event: Event, item: Json | None) -> Message | None:
+        item = item or self._item(event.conversation, event.number, NEVER)
+        # After a restore, the number may belong to another message.
+        if item is None or item["id"] != event.id:
+            log.info("skipping %s, because the message no longer exists", _describe(event))
+            return None
+        return self._messages([item], NEVER)[0]
 
-    def _recipient(self, to: str | int) -> Json:
-        if isinstance(to, int):
-            return {"conversation": to}
-        if not to.startswith("#"):
-            return {"username": to.removeprefix("@")}
-        listed: list[Json] = []
-        page: Json = {"more": True}
-        while page.get("more"):
-            page = self._session.request("conversations", skip=len(listed))
-            listed += page.get("conversations", [])
-        names = {item["conversation"]: item["room"].get("name", "") for item in listed if "room" in item}
-        rooms = [room for room, name in names.items() if name.casefold() == to[1:].casefold()]
-        if not rooms:
-            raise Refused(NO_SUCH_CONVERSATION, f"the bot is in no room {to}: add it to the room")
-        if len(rooms) > 1:
-            raise Refused(NO_SUCH_CONVERSATION, f"several rooms are named {to}: send to one of the ids {rooms}")
-        return {"conversation": rooms[0]}
+
+def _describe(event: Event) -> str:
+    subject = {
+        Kind.MESSAGE: f"message {event.number}",
+        Kind.REACTION: f"a reaction to message {event.number}",
+        Kind.MEMBERSHIP: f"the membership of user {event.user}",
+    }[event.kind]
+    return f"{subject} of conversation {event.conversation}"
+
+
+def _unqualified(emoji: str) -> str:
+    return emoji.replace("\N{VARIATION SELECTOR-16}", "")
+
+
+def _check_synchronous(handler: object) -> None:
+    if iscoroutinefunction(handler):
+        raise TypeError("a handler cannot be async: call asyncio.run() in an ordinary function")
 
 
 def _environment(variable: str, argument: str) -> str:

@@ -1,10 +1,19 @@
 """Exceptions, and the error codes that the package acts on (wire.md, section 16)."""
 
 BUSY = 1
+SILENT = 7
 BAD_CREDENTIALS = 101
 MALFORMED = 200
+UNKNOWN_REQUEST = 201
+NO_SUCH_USER = 207
 NO_SUCH_CONVERSATION = 208
+NOT_YOURS = 210
+TOO_MANY_REQUESTS = 213
+OUT_OF_PLACE = 215
 NUMBER_TAKEN = 219
+NOT_ALLOWED = 221
+NO_SUCH_MESSAGE = 224
+LIMIT_REACHED = 228
 NO_SUCH_FILE = 229
 # Errors with this code or a higher one are permanent, so retrying does not help.
 FINAL_MIN = 200
@@ -22,6 +31,18 @@ class FatalError(Error):
 
 class OutcomeUnknown(Error):
     """A logout or a restore interrupted a write. It is not retried, because it may have been stored."""
+
+
+class Timeout(Error, TimeoutError):
+    """A call has not finished within its timeout. The package does not send its request again.
+
+    `may_have_arrived` is true if a write was already on its way to a server, which may have stored it.
+    """
+
+    def __init__(self, may_have_arrived: bool = False) -> None:
+        consequence = "the write may have arrived" if may_have_arrived else "nothing was sent"
+        super().__init__(f"the servers have not answered in time; {consequence}")
+        self.may_have_arrived = may_have_arrived
 
 
 class Refused(Error):

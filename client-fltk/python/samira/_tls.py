@@ -1,7 +1,7 @@
 """Client links, and TLS with a pinned CA (wire.md, section 8).
 
 `ssl` has no verification callback. So a first handshake, which carries no data, only fetches the CA certificate. If
-that has the pinned key, it is the only trust root of the real connection.
+that has the pinned key, it is the only trust root of the real connection, and the state file keeps it for later ones.
 """
 
 from __future__ import annotations
@@ -9,17 +9,21 @@ from __future__ import annotations
 import base64
 import hashlib
 import re
+import selectors
 import socket
 import ssl
 import sys
+import time
 from dataclasses import dataclass
 from urllib.parse import urlsplit
 
 from ._errors import FatalError
 
-DIAL_TIMEOUT_S = 5
 _DEFAULT_PORT = 5555
+# A handshake that is still making progress ends after this long anyway. Servers give up sooner.
+_HANDSHAKE_S_MAX = 30
 _X509_V_FLAG_NO_CHECK_TIME = 0x200000
+_SSL_OP_TLSEXT_PADDING = 0x10
 _TLS_HANDSHAKE, _TLS_CERTIFICATE = 22, 11
 _DER_INTEGER, _DER_SEQUENCE, _DER_VERSION = 0x02, 0x30, 0xA0
 
@@ -48,23 +52,29 @@ class Link:
 
 
 class Server:
-    """A server that has presented the pinned CA certificate. `cluster` is the cluster id to expect, if it is known."""
+    """A server that must have a certificate from the pinned CA.
 
-    def __init__(self, address: str, pin: str, cluster: str | None) -> None:
+    `cluster` is the cluster id to expect, and `ca` the CA's certificate in DER, if they are known. `timeout_s` bounds
+    the TCP connect, and each silence during the handshake.
+    """
+
+    def __init__(self, address: str, pin: str, cluster: str | None, ca: bytes, timeout_s: float) -> None:
         self.address = address
+        # Duration of the latest handshake, which tells how slow the link is.
+        self.handshake_s = 0.0
         self._cluster = cluster
         # During a CA rotation, the server chooses its certificate by the pin in this name.
         self._name = f"{pin}.{cluster or 'cluster'}.samira"
-        self._ca = self._fetch_ca()
-        if pin_of(self._ca) != pin:
+        self.ca = ca if pin_of(ca) == pin else self._fetch_ca(timeout_s)
+        if pin_of(self.ca) != pin:
             raise Untrusted("the server does not match the link's pin: get the current link from `samira-node status`")
 
-    def connect(self, protocol: str) -> ssl.SSLSocket:
+    def connect(self, protocol: str, timeout_s: float) -> ssl.SSLSocket:
         """Opens a verified connection with this ALPN protocol."""
         context = _context(protocol)
-        context.load_verify_locations(cadata=self._ca)
+        context.load_verify_locations(cadata=self.ca)
         try:
-            stream = self._handshake(context)
+            stream = self._handshake(context, timeout_s)
         except ssl.SSLCertVerificationError as error:
             raise Untrusted("the pinned CA did not sign the server's certificate: check the address") from error
         names = (stream.getpeercert() or {}).get("subjectAltName", ())
@@ -74,17 +84,25 @@ class Server:
             raise Untrusted("the state file belongs to another cluster: check the link, or use a new state file")
         return stream
 
-    def _handshake(self, context: ssl.SSLContext) -> ssl.SSLSocket:
-        with socket.create_connection(_host_and_port(self.address), DIAL_TIMEOUT_S) as plain:
+    def _handshake(self, context: ssl.SSLContext, timeout_s: float) -> ssl.SSLSocket:
+        with socket.create_connection(_host_and_port(self.address), timeout_s) as plain:
             plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            return context.wrap_socket(plain, server_hostname=self._name)
+            stream = context.wrap_socket(plain, server_hostname=self._name, do_handshake_on_connect=False)
+        started_at = time.monotonic()
+        try:
+            _complete_handshake(stream, timeout_s)
+        except BaseException:
+            stream.close()
+            raise
+        self.handshake_s = time.monotonic() - started_at
+        return stream
 
-    def _fetch_ca(self) -> bytes:
+    def _fetch_ca(self, timeout_s: float) -> bytes:
         context = _context("samira/2")
         context.verify_mode = ssl.CERT_NONE
         chain = [b""]
         if sys.version_info >= (3, 13):
-            with self._handshake(context) as stream:
+            with self._handshake(context, timeout_s) as stream:
                 chain += stream.get_unverified_chain()
         else:
             # Before Python 3.13, only private hooks expose the chain, and `_msg_callback` is the only one in 3.9.
@@ -93,8 +111,27 @@ class Server:
                     chain.extend(_certificates(data))
 
             context._msg_callback = trace  # type: ignore[attr-defined]
-            self._handshake(context).close()
+            self._handshake(context, timeout_s).close()
         return chain[-1]
+
+
+def _complete_handshake(stream: ssl.SSLSocket, silence_s_max: float) -> None:
+    # The socket's own timeout would apply to the whole handshake, and so could not tell a slow link from a dead server.
+    give_up_at = time.monotonic() + _HANDSHAKE_S_MAX
+    stream.setblocking(False)
+    with selectors.DefaultSelector() as selector:
+        selector.register(stream, selectors.EVENT_READ)
+        while True:
+            try:
+                stream.do_handshake()
+                break
+            except ssl.SSLWantReadError:
+                selector.modify(stream, selectors.EVENT_READ)
+            except ssl.SSLWantWriteError:
+                selector.modify(stream, selectors.EVENT_WRITE)
+            if time.monotonic() > give_up_at or not selector.select(silence_s_max):
+                raise TimeoutError("the TLS handshake timed out")
+    stream.settimeout(silence_s_max)
 
 
 def pin_of(certificate: bytes) -> str | None:
@@ -141,6 +178,13 @@ def _context(protocol: str) -> ssl.SSLContext:
     context.check_hostname = False
     context.verify_flags |= _X509_V_FLAG_NO_CHECK_TIME
     context.set_alpn_protocols([protocol])
+    # At 2.4 kbit/s, 300 bytes take a second. So leave out what only middleboxes need, and offer one key exchange that
+    # every server accepts. OpenSSL's own first choice may cost another round trip, or 1,200 bytes.
+    context.options &= ~(ssl.OP_ENABLE_MIDDLEBOX_COMPAT | _SSL_OP_TLSEXT_PADDING)
+    try:
+        context.set_ecdh_curve("X25519")
+    except (ssl.SSLError, ValueError):
+        context.set_ecdh_curve("prime256v1")  # Python 3.9 cannot choose X25519.
     return context
 
 

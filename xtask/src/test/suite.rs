@@ -7,7 +7,7 @@ use anyhow::Result;
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
 
-use crate::set_up::{BOT_PACKAGE, GRPC_PACKAGES, boards, python};
+use crate::set_up::{BOT_EXTRAS, BOT_PACKAGE, GRPC_PACKAGES, boards, python};
 use crate::system::{ACCESSIBILITY, DESKTOP, MACHINES, PYTHON, SCREEN, THIRD_PARTY, WINE};
 use crate::{previous_release, sim, web};
 
@@ -85,7 +85,8 @@ impl Suite {
             Self::Firmware => boards().and_then(|()| rig::firmware::build_examples()),
             Self::Namespaces | Self::Load => MACHINES.require(),
             Self::ThirdParty => {
-                THIRD_PARTY.require().and_then(|()| python(&[&GRPC_PACKAGES[..], &[BOT_PACKAGE]].concat()).map(drop))
+                THIRD_PARTY.require()?;
+                python(&[&GRPC_PACKAGES[..], &BOT_EXTRAS, &[BOT_PACKAGE]].concat()).map(drop)
             }
             Self::Browser => web::prepare_tests(),
             Self::Compatibility => PYTHON.require().and_then(|()| previous_release::build()),

@@ -1,0 +1,344 @@
+"""Everything that a bot can ask of the servers. `Bot` adds the handlers."""
+
+from __future__ import annotations
+
+import re
+import threading
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from datetime import datetime, timezone
+from functools import partial
+from pathlib import Path
+from typing import Callable
+
+from . import _errors as codes
+from ._backend import IDEMPOTENT_WRITES, Backend, Json
+from ._deadline import Deadline
+from ._errors import Error, Refused
+from ._files import Attachment, File, caption, file_lines, upload
+from ._messages import Conversation, Message, MessageRef, Person
+from ._rooms import RoomNames, find_conversation, list_conversations
+from ._state import Event, Store
+from ._watchers import list_members
+
+_PEOPLE_PER_REQUEST_MAX = 200
+# Clients show a `typing` event for 6 seconds.
+_TYPING_REPEAT_S = 3
+_EVERYBODY = 0
+# These would change the login or the cursor behind the back of the package.
+_SESSION_REQUESTS = frozenset(["hello", "signup", "login", "resume", "reset", "sign_in", "logout", "sync"])
+
+
+class _Handling(threading.local):
+    """The event whose handler runs on this thread, and the number of its writes by kind and target."""
+
+    event: Event | None = None
+    writes: Counter[str]
+
+
+class Client:
+    """Any thread may call these methods. They wait for the servers until the timeout, and then raise `Timeout`.
+
+    The argument `to` is "#room", "username" or the id of a conversation.
+    """
+
+    def __init__(self, backend: Backend, store: Store, timeout: float | None) -> None:
+        self._backend = backend
+        self._store = store
+        self._timeout = timeout
+        self._rooms = RoomNames(backend, store)
+        self._handling = _Handling()
+
+    def send(
+        self,
+        to: str | int,
+        text: str = "",
+        *,
+        files: Sequence[File | Path] = (),
+        reply_to: int | None = None,
+        mentions: Sequence[Person | int] | None = None,
+        timeout: float | None = None,
+    ) -> MessageRef:
+        """Sends a message, and waits until a majority has stored it.
+
+        `text` has at most 65,536 bytes, and there are at most 10 `files`. `reply_to` is the number of a message.
+        `mentions` has at most 32 people or user ids, where 0 stands for everybody. `timeout` is in seconds, includes
+        connecting and uploading, and replaces that of the bot.
+        """
+        deadline = self._deadline(timeout)
+
+        def make_body() -> Json:
+            body = self._text_body(self._resolve(to, deadline), text, mentions, deadline)
+            return {
+                **body,
+                "reply_to": reply_to or 0,
+                "files": [upload(self._backend, file, deadline) for file in files],
+            }
+
+        with self._explaining_lost_room(to):
+            sent = self._write("send", to, make_body, deadline)
+        return MessageRef(sent.get("id", 0), sent.get("conversation", 0), sent.get("number", 0), bool(files), self)
+
+    @contextmanager
+    def typing(self, to: str | int) -> Iterator[None]:
+        """Shows the bot as typing, for the duration of a `with` block."""
+        conversation = self._resolve(to, self._deadline())
+        done = threading.Event()
+
+        def announce(on: bool) -> None:
+            # The notice is only a courtesy, so it neither waits long for a server nor fails the handler.
+            with suppress(Error):
+                self._backend.request("typing", {"conversation": conversation, "on": on}, Deadline(_TYPING_REPEAT_S))
+
+        def repeat() -> None:
+            announce(True)
+            while not done.wait(_TYPING_REPEAT_S):
+                announce(True)
+            announce(False)
+
+        thread = threading.Thread(target=repeat, name="samira typing", daemon=True)
+        thread.start()
+        try:
+            yield
+        finally:
+            done.set()
+            thread.join()
+
+    def message(self, to: str | int, number: int) -> Message | None:
+        """The message with this number. `None` if it is deleted, hidden from the bot, or a notice."""
+        deadline = self._deadline()
+        item = self._item(self._resolve(to, deadline), number, deadline)
+        return self._messages([item], deadline)[0] if item else None
+
+    def history(self, to: str | int, *, limit: int = 20, before: int | None = None) -> list[Message]:
+        """The newest `limit` messages with numbers below `before`, oldest first. Notices are left out."""
+        deadline = self._deadline()
+        body = {"conversation": self._resolve(to, deadline), "before": before or 0}
+        items: list[Json] = []
+        while len(items) < limit:
+            with self._explaining_lost_room(to):
+                page = self._backend.request("history", {**body, "limit": limit - len(items)}, deadline)
+            found = page.get("messages", [])
+            items += [item for item in found if "sender" in item]
+            if not (found and page.get("more")):
+                break
+            body["before"] = found[-1]["number"]
+        return self._messages(items[::-1], deadline)
+
+    def search(
+        self, query: str, *, within: str | int | None = None, limit: int = 20, before: int | None = None
+    ) -> list[Message]:
+        """The newest `limit` messages that contain all words and "quoted phrases" of `query`, newest first.
+
+        `within` names one conversation, like `to`. To continue, pass the `id` of the last hit as `before`.
+        """
+        deadline = self._deadline()
+        conversation = 0 if within is None else self._resolve(within, deadline)
+        body = {"pattern": query, "conversation": conversation, "before": before or 0}
+        items: list[Json] = []
+        while len(items) < limit:
+            page = self._backend.request("search", {**body, "limit": limit - len(items)}, deadline)
+            items += page.get("messages", [])
+            if "before" not in page:
+                break
+            body["before"] = page["before"]
+        return self._messages(items, deadline)
+
+    def conversations(self) -> list[Conversation]:
+        """The bot's rooms and direct conversations, the one with the newest message first."""
+        deadline = self._deadline()
+        return [self._conversation(summary, deadline) for summary in list_conversations(self._backend, deadline)]
+
+    def conversation(self, to: str | int) -> Conversation:
+        """One of the bot's conversations. Raises `Refused` if it is not a member."""
+        deadline = self._deadline()
+        with self._explaining_lost_room(to):
+            return self._conversation(self._summary(self._resolve(to, deadline), deadline), deadline)
+
+    def members(self, to: str | int) -> list[Person]:
+        """The members of a conversation, including the bot."""
+        deadline = self._deadline()
+        summary = self._summary(self._resolve(to, deadline), deadline)
+        if "room" not in summary:
+            return [_person(member["person"]) for member in summary["members"]]
+        return [
+            _person(item) for item in list_members(self._backend, {"conversation": summary["conversation"]}, deadline)
+        ]
+
+    def me(self) -> Person:
+        """The bot's own account."""
+        deadline = self._deadline()
+        user = self._backend.user(deadline)
+        return self._people([user], deadline)[user]
+
+    def forget_room(self, name: str) -> None:
+        """Makes the next use of "#name" look the room up again, for example after it was replaced by a new one."""
+        self._rooms.forget(name)
+
+    def request(self, name: str, /, *, timeout: float | None = None, **body: object) -> Json:
+        """Makes any request of wire.md, section 12, and returns the content of its reply.
+
+        The package adds `seq` to a write, and applies it once, as for `send`. Keys with default values are missing from
+        the reply. Raises `ValueError` for `sync`, `hello`, and the requests that log in or out.
+        """
+        if name in _SESSION_REQUESTS or name == "id":
+            raise ValueError(f"`{name}` is managed by the package, and cannot be requested")
+        if "seq" in body:
+            raise ValueError("leave out `seq`: the package numbers the writes")
+        deadline = self._deadline(timeout)
+        if name in IDEMPOTENT_WRITES:
+            return self._write(name, f"request {body.get('conversation')}", lambda: body, deadline)
+        return self._backend.request(name, body, deadline)
+
+    def _text_body(
+        self, conversation: int, text: str, mentions: Sequence[Person | int] | None, deadline: Deadline
+    ) -> Json:
+        """The keys that `send` and `edit` have in common."""
+        users = [mention.id if isinstance(mention, Person) else mention for mention in mentions or ()]
+        return {"conversation": conversation, "text": text, "mentions": list(dict.fromkeys(users))}
+
+    def _edit(self, message: MessageRef, text: str, mentions: Sequence[Person | int] | None) -> None:
+        # A handler that runs again after a crash has no use for editing a message that it went on to delete.
+        event = self._handling.event
+        if event and "reply" in self._store.state.outcomes.get(_key(event, f"delete {message.id}", 1), {}):
+            return
+        deadline = self._deadline()
+
+        def make_body() -> Json:
+            body = {**self._text_body(message.conversation, text, mentions, deadline), "number": message.number}
+            if message._has_files and (item := self._item(message.conversation, message.number, deadline)):
+                body["text"] = "\n".join(file_lines(item) + ([text] if text else []))
+            return body
+
+        # An edit has no idempotency key, so it is repeated after a crash. With one, a handler that makes fewer edits
+        # the second time would never store its final text.
+        self._backend.write("edit", make_body, None, deadline)
+
+    def _change(self, message: MessageRef, name: str, body: Json) -> None:
+        self._write(name, message.id, lambda: {"conversation": message.conversation, **body}, self._deadline())
+
+    def _write(self, name: str, target: str | int, make_body: Callable[[], Json], deadline: Deadline) -> Json:
+        # The idempotency key omits the content, which may differ when a handler runs again after a crash.
+        key = None
+        if event := self._handling.event:
+            kind = f"{name} {target!r}"
+            self._handling.writes[kind] += 1
+            key = _key(event, kind, self._handling.writes[kind])
+        return self._backend.write(name, make_body, key, deadline)
+
+    def _deadline(self, timeout: float | None = None) -> Deadline:
+        return Deadline(self._timeout if timeout is None else timeout)
+
+    def _resolve(self, to: str | int, deadline: Deadline) -> int:
+        if isinstance(to, int):
+            return to
+        if to.startswith("#"):
+            return self._rooms.resolve(to, deadline)
+        opened: int = self._backend.request("open", {"username": to.removeprefix("@")}, deadline)["conversation"]
+        return opened
+
+    @contextmanager
+    def _explaining_lost_room(self, to: str | int) -> Iterator[None]:
+        try:
+            yield
+        except Refused as error:
+            if error.code not in (codes.NO_SUCH_CONVERSATION, codes.NOT_ALLOWED) or not isinstance(to, str):
+                raise
+            room = self._rooms.remembered(to)
+            if room is None:
+                raise
+            remedy = f"{to} means room {room}; if another room has replaced it, call bot.forget_room({to!r}) once"
+            raise Refused(error.code, f"{error.text}: {remedy}") from None
+
+    def _summary(self, conversation: int, deadline: Deadline) -> Json:
+        summary = find_conversation(self._backend, conversation, deadline)
+        if summary is None:
+            raise Refused(codes.NO_SUCH_CONVERSATION, f"the bot is not in conversation {conversation}")
+        return summary
+
+    def _room_name(self, conversation: int, deadline: Deadline) -> str | None:
+        name: str | None = self._summary(conversation, deadline).get("room", {}).get("name")
+        return name
+
+    def _conversation(self, summary: Json, deadline: Deadline) -> Conversation:
+        if room := summary.get("room"):
+            topic = room.get("topic", "")
+            return Conversation(summary["conversation"], room["name"], False, topic, room.get("archived", False))
+        people = [_person(member["person"]) for member in summary["members"]]
+        other = next((person for person in people if person.id != self._backend.user(deadline)), people[0])
+        return Conversation(summary["conversation"], other.username, True, "", False)
+
+    def _item(self, conversation: int, number: int, deadline: Deadline) -> Json | None:
+        page = self._backend.request(
+            "history", {"conversation": conversation, "before": number + 1, "limit": 1}, deadline
+        )
+        return next((item for item in page.get("messages", []) if item["number"] == number and "sender" in item), None)
+
+    def _people(self, users: Iterable[int], deadline: Deadline) -> dict[int, Person]:
+        people = {user: _person({"user": user}) for user in users}
+        ids = list(people)
+        for start in range(0, len(ids), _PEOPLE_PER_REQUEST_MAX):
+            reply = self._backend.request("people", {"users": ids[start : start + _PEOPLE_PER_REQUEST_MAX]}, deadline)
+            people.update((item["user"], _person(item)) for item in reply.get("people", []))
+        return people
+
+    def _messages(self, items: list[Json], deadline: Deadline) -> list[Message]:
+        people = self._people((item["sender"] for item in items), deadline)
+        conversations = {item["conversation"] for item in items}
+        names = {conversation: self._room_name(conversation, deadline) for conversation in conversations}
+        me = self._backend.user(deadline)
+        return [self._message(item, people[item["sender"]], names[item["conversation"]], me) for item in items]
+
+    def _message(self, item: Json, sender: Person, room_name: str | None, me: int) -> Message:
+        text = caption(item)
+        match = re.fullmatch(".*", text.strip(), re.DOTALL)
+        assert match
+        reactions = item.get("reactions", [])
+        return Message(
+            id=item["id"],
+            conversation=item["conversation"],
+            number=item["number"],
+            sender=sender,
+            time=_time(item.get("time_ms", 0)),
+            text=text,
+            match=match,
+            mentions_me=me in item.get("mentions", []),
+            mentions_everyone=_EVERYBODY in item.get("mentions", []),
+            reply_to=item.get("reply_to"),
+            files=tuple(self._attachment(file) for file in item.get("files", [])),
+            room_name=room_name,
+            is_mine=sender.id == me,
+            forwarded=item.get("forwarded", False),
+            edited_at=_time(item["edited_ms"]) if "edited_ms" in item else None,
+            pinned=item.get("pinned", False),
+            reply_count=item.get("replies", 0),
+            reactions={reaction["emoji"]: reaction["count"] for reaction in reactions},
+            my_reactions=frozenset(reaction["emoji"] for reaction in reactions if reaction.get("own")),
+            _has_files="files" in item,
+            _bot=self,
+        )
+
+    def _attachment(self, item: Json) -> Attachment:
+        content = item["content"]
+        return Attachment(
+            item["name"], content["size"], item.get("media_type", ""), partial(self._read, content["file"])
+        )
+
+    def _read(self, file: int) -> bytes:
+        return self._backend.download(file, self._deadline())
+
+
+def _key(event: Event, kind: str, count: int) -> str:
+    return f"{event.key}{kind} {count}"
+
+
+def _person(item: Json) -> Person:
+    username: str = item.get("username", "")
+    return Person(
+        item["user"], username, item.get("nickname", username), item.get("bot", False), item.get("gone", False)
+    )
+
+
+def _time(unix_ms: int) -> datetime:
+    return datetime.fromtimestamp(unix_ms / 1000, timezone.utc)
