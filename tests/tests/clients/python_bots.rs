@@ -1,4 +1,6 @@
 //! The Python bots of docs/user/bots.md, run as written over TLS. The suite `third-party` installs their package with pip.
+//!
+//! The tests of the package's other methods, its examples and `samira-mcp` are written in Python, in tests/python/bots.
 
 use std::fs::{self, File};
 use std::io::Read as _;
@@ -8,6 +10,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::sync::Arc;
 use std::thread;
+use std::time::Duration;
 
 use harness::cluster::{Cluster, run_to_end};
 use harness::device::link;
@@ -15,7 +18,7 @@ use harness::files::Upload;
 use harness::impostor::{Impostor, StolenKeys, provider};
 use harness::python::{self, ROOT};
 use harness::{Running, wait_for, wait_until};
-use serde_json::Value;
+use serde_json::{Map, Value, json};
 
 use crate::chat_binary::Terminal;
 
@@ -27,6 +30,31 @@ const REPORT: usize = 2;
 fn example(position: usize) -> String {
     let page = fs::read_to_string(format!("{ROOT}/docs/user/bots.md")).unwrap();
     page.split("```").filter_map(|block| block.strip_prefix("python\n")).nth(position).unwrap().to_owned()
+}
+
+fn interpreter() -> PathBuf {
+    rig::paths::target_dir().join("python/bin/python")
+}
+
+/// Runs a file of tests in tests/python/bots on a new cluster. The tests freeze and kill its nodes themselves.
+fn run_suite(file: &str, node_count: usize) {
+    const TIMEOUT: Duration = Duration::from_secs(300);
+
+    let cluster = Cluster::start(node_count);
+    Terminal::new(&cluster, "ann", 0).chat(&["signup", "ann"]).done();
+    cluster.nodes[0].cli_stdout(&["account", "promote", "ann"]);
+    let link = link(&cluster.nodes[0]).to_string();
+    let (_, pin) = link.split_once('#').unwrap();
+    let pids = Map::from_iter(cluster.nodes.iter().map(|node| (node.address().to_string(), node.pid().into())));
+
+    // The output goes to a file, because that of several failures would fill a pipe.
+    let log = tempfile::NamedTempFile::new().unwrap();
+    let mut command = python::program(interpreter(), &format!("bots/{file}"), &[]);
+    command.env("BOT_LAB", json!({"pin": pin, "pids": pids}).to_string());
+    command.stdout(log.as_file().try_clone().unwrap()).stderr(log.as_file().try_clone().unwrap());
+    let mut suite = Bot { process: Running(command.spawn().unwrap()), log };
+    let status = rig::wait::wait_for(TIMEOUT, || suite.process.exited());
+    assert!(status.is_some_and(|status| status.success()), "{file} has ended with {status:?}");
 }
 
 /// The room "lab" with ann and a bot, whose link names only the leader.
@@ -50,7 +78,7 @@ impl Lab {
     }
 
     fn python(&self, args: &[&str]) -> Command {
-        let mut command = Command::new(rig::paths::target_dir().join("python/bin/python"));
+        let mut command = Command::new(interpreter());
         command.arg("-I").args(args).current_dir(&self.dir);
         command.env("SAMIRA_CONNECT", &self.link).env("SAMIRA_PASSWORD", self.token.trim());
         command
@@ -280,4 +308,40 @@ fn continues_after_a_new_ca_a_new_token_and_a_restore() {
     let mut bot = lab.start(&example(DICE));
     bot.wait_logged("the cluster was restored");
     lab.check_answered(&mut commands);
+}
+
+#[test]
+#[ignore = "third-party"]
+fn methods_and_events_work() {
+    run_suite("test_api.py", 1);
+}
+
+#[test]
+#[ignore = "third-party"]
+fn leaves_a_dead_server_and_keeps_its_timeouts() {
+    run_suite("test_outages.py", 3);
+}
+
+#[test]
+#[ignore = "third-party"]
+fn connects_at_2400_bits_per_second() {
+    run_suite("test_slow_link.py", 1);
+}
+
+#[test]
+#[ignore = "third-party"]
+fn examples_continue_after_a_leader_kill() {
+    run_suite("test_examples.py", 3);
+}
+
+#[test]
+#[ignore = "third-party"]
+fn mcp_server_works_with_the_official_client() {
+    run_suite("test_mcp.py", 3);
+}
+
+#[test]
+#[ignore = "third-party"]
+fn handlers_can_be_tested_without_a_cluster() {
+    python::run("the fake", &mut python::program(interpreter(), "bots/test_offline.py", &[]));
 }

@@ -1,0 +1,104 @@
+"""What needs no cluster: the fake, the programs of the manual on it, and the table of writes."""
+
+import re
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+from lab import EXAMPLES, ROOT, main
+
+import samira
+from samira._backend import IDEMPOTENT_WRITES
+from samira.testing import FakeBot
+
+
+def programs(page):
+    return re.findall(r"```python\n(.*?)```", (ROOT / "docs/user" / page).read_text(), re.DOTALL)
+
+
+class Manual(unittest.TestCase):
+    def setUp(self):
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.directory = Path(directory.name)
+
+    def save(self, name, program):
+        (self.directory / name).write_text(program)
+        return self.directory / name
+
+    def test_the_test_of_the_manual_passes(self):
+        self.save("dice.py", programs("bots.md")[0])
+        self.save("test_dice.py", programs("python-bots.md")[1])
+        command = [sys.executable, "-B", "-m", "unittest"]
+        ended = subprocess.run(command, cwd=self.directory, capture_output=True, text=True)
+        self.assertRegex(ended.stderr, r"Ran 1 test.*\s+OK")
+
+    def test_the_handlers_of_the_manual_work(self):
+        bot = FakeBot.load(self.save("events.py", programs("python-bots.md")[0]))
+        [welcome] = bot.receive_membership("bob", "#lab")
+        self.assertEqual((welcome.text, welcome.room_name), ("Welcome to lab, bob!", "lab"))
+        self.assertEqual(bot.receive_membership("bob", "#lab", joined=False), [])
+        bot.receive_reaction(welcome, "📌")
+        self.assertTrue(welcome.fetch().pinned)
+        bot.receive_reaction(welcome, "📌", on=False)
+        self.assertFalse(welcome.fetch().pinned)
+
+    def test_the_writes_are_those_of_the_specification(self):
+        table = re.findall(r"^\| `(\w+)` \|[^|]*\|[^|]*\| idempotent \|", (ROOT / "docs/wire.md").read_text(), re.M)
+        self.assertEqual(IDEMPOTENT_WRITES, set(table))
+
+
+class Fake(unittest.TestCase):
+    def test_the_poll_counts_votes(self):
+        bot = FakeBot.load(EXAMPLES / "poll.py")
+        [usage] = bot.receive("!poll Lunch?", room="lab")
+        self.assertIn("two to five options", usage.text)
+        [poll] = bot.receive("!poll Lunch? | a | b | c | d | e", room="lab")
+        for voter in ["ann", "bob"]:
+            bot.receive_reaction(poll, list(poll.reactions)[4], sender=voter)
+        self.assertTrue(poll.fetch().text.endswith("e: 2"))
+
+    def test_a_handler_sees_what_was_received(self):
+        bot = FakeBot()
+        bot.add_room("lab", "bob")
+        question = bot.send("#lab", "Which file?")
+        seen = []
+        bot.on_message()(seen.append)
+        bot.receive("this", sender="bob", reply_to=question, files=[samira.File("a.txt", b"abc")], forwarded=True)
+        bot.receive("psst")
+        first, second = seen
+        self.assertEqual((first.text, first.files[0].read(), first.quoted().text), ("this", b"abc", "Which file?"))
+        self.assertEqual((first.mentions_me, first.forwarded, first.is_direct), (True, True, False))
+        self.assertEqual((second.mentions_me, second.forwarded, second.is_direct), (False, False, True))
+        self.assertEqual([message.text for message in bot.history("#lab")], ["Which file?", "this"])
+        self.assertEqual([message.text for message in bot.search("PSST")], ["psst"])
+
+    def test_it_refuses_what_a_server_refuses_and_passes_exceptions_on(self):
+        bot = FakeBot()
+        seen = []
+        bot.on_message("!fail")(lambda _: 1 / 0)
+        bot.on_message()(seen.append)
+        self.assertRaises(ZeroDivisionError, bot.receive, "!fail")
+        bot.receive("hello")
+        [message] = seen
+        cases = [(200, message.reply, text) for text in ["", " ", "\0", "\ud800", 42, "x" * 70_000]]
+        cases += [(200, message.react, "x"), (210, message.edit, "mine now"), (210, message.delete)]
+        cases += [(207, bot.send, "nobody", "hello"), (208, bot.send, "#nowhere", "hello"), (201, bot.request, "about")]
+        for code, call, *arguments in cases:
+            with self.assertRaises(samira.Refused) as refused:
+                call(*arguments)
+            self.assertEqual(refused.exception.code, code, arguments)
+
+    def test_outages_and_other_requests_can_be_simulated(self):
+        bot = FakeBot()
+        bot.respond("about", lambda _: {"name": "Lab"})
+        self.assertEqual(bot.request("about"), {"name": "Lab"})
+        room = bot.add_room("lab")
+        bot.set_reachable(False)
+        self.assertRaises(samira.Timeout, bot.send, room, "hello", timeout=60)
+        self.assertRaises(AssertionError, bot.send, room, "hello")
+
+
+main()
