@@ -69,10 +69,11 @@ def answer(question: Message) -> None:
     text = ""
     with question.typing():
         for text in generate(prompt_for(question)):
-            reply.edit(f"{text.strip()} …")
+            reply.edit(f"{text.strip()} …", mentions=[])
             # The output collects in the pipe meanwhile.
             time.sleep(EDIT_INTERVAL_S)
-    reply.edit(text.strip() or "I have no answer.")
+    # A question must not be able to make the assistant notify a whole room.
+    reply.edit(text.strip() or "I have no answer.", mentions=[])
 
 
 bot.run()

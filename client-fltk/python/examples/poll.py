@@ -25,7 +25,8 @@ def start(message: Message) -> None:
     if not (question and all(options) and 2 <= len(options) <= len(DIGITS)):
         message.reply("Write a question and two to five options: `!poll Lunch? | Pizza | Salad`")
         return
-    poll = message.reply(render(question, options, [0] * len(options)))
+    # The question has already notified whomever it mentions.
+    poll = message.reply(render(question, options, [0] * len(options)), mentions=[])
     for digit in DIGITS[: len(options)]:
         poll.react(digit)
 
@@ -38,7 +39,7 @@ def tally(reaction: Reaction) -> None:
     question, *lines = poll.text.removeprefix(HEADING).split("\n")
     options = [line.partition(" ")[2].rpartition(": ")[0] for line in lines]
     votes = [poll.reactions.get(digit, 0) - (digit in poll.my_reactions) for digit in DIGITS]
-    poll.edit(render(question, options, votes))
+    poll.edit(render(question, options, votes), mentions=[])
 
 
 bot.run()

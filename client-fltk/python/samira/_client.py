@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Callable
 
 from . import _errors as codes
-from ._backend import IDEMPOTENT_WRITES, Backend, Json
+from ._backend import IDEMPOTENT_WRITES, Backend, Json, log
 from ._deadline import Deadline
 from ._errors import Error, Refused
 from ._files import Attachment, File, caption, file_lines, upload
@@ -63,8 +63,9 @@ class Client:
         """Sends a message, and waits until a majority has stored it.
 
         `text` has at most 65,536 bytes, and there are at most 10 `files`. `reply_to` is the number of a message.
-        `mentions` has at most 32 people or user ids, where 0 stands for everybody. `timeout` is in seconds, includes
-        connecting and uploading, and replaces that of the bot.
+        `mentions` has at most 32 people or user ids, where 0 stands for everybody. Without it, `@name` and `@all` in
+        the text mention people, as in any client. `timeout` is in seconds, includes connecting and uploading, and
+        replaces that of the bot.
         """
         deadline = self._deadline(timeout)
 
@@ -195,8 +196,28 @@ class Client:
         self, conversation: int, text: str, mentions: Sequence[Person | int] | None, deadline: Deadline
     ) -> Json:
         """The keys that `send` and `edit` have in common."""
-        users = [mention.id if isinstance(mention, Person) else mention for mention in mentions or ()]
+        if mentions is None:
+            users = self._find_mentions(conversation, text, deadline)
+        else:
+            users = [mention.id if isinstance(mention, Person) else mention for mention in mentions]
         return {"conversation": conversation, "text": text, "mentions": list(dict.fromkeys(users))}
+
+    def _find_mentions(self, conversation: int, text: str, deadline: Deadline) -> list[int]:
+        """Asks a server whom a text mentions, so that a bot follows the same rule as all clients."""
+        if not isinstance(text, str) or "@" not in text:
+            return []
+        try:
+            found = self._backend.request("mentions", {"conversation": conversation, "text": text}, deadline)
+        except Refused as refusal:
+            if refusal.code != codes.UNKNOWN_REQUEST:
+                raise
+            log.warning("this server runs an older release, so a message without `mentions=` mentions nobody")
+            return []
+        # The words themselves are a part of the message, and so stay out of the log.
+        if count := len(found.get("unreached", [])):
+            log.warning("%d @word(s) of a message in conversation %d will notify nobody", count, conversation)
+        users: list[int] = found.get("mentions", [])
+        return users
 
     def _edit(self, message: MessageRef, text: str, mentions: Sequence[Person | int] | None) -> None:
         # A handler that runs again after a crash has no use for editing a message that it went on to delete.

@@ -25,6 +25,8 @@ _FILES_MAX = 10
 _MENTIONS_MAX = 32
 _REACTIONS_PER_USER_MAX = 5
 _CONTROL_CHARACTER = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\ud800-\udfff]")
+_MENTION = re.compile(r"(?<![\w/.=@])@(\w+(?:[.-]\w+)*)")
+_WORDS_FOR_ALL = ("all", "here", "channel", "everyone")
 _KEYCAP = "\N{COMBINING ENCLOSING KEYCAP}"
 
 
@@ -64,6 +66,7 @@ class FakeBackend:
             "edit": self._edit,
             "history": self._history,
             "members": self._members,
+            "mentions": self._mentions,
             "open": self._open,
             "people": lambda body: {"people": [self._people[user] for user in body["users"] if user in self._people]},
             "pin_message": self._pin,
@@ -202,6 +205,21 @@ class FakeBackend:
 
     def _members(self, body: Json) -> Json:
         return {"members": [{"person": self._people[user]} for user in sorted(self._joined(body).members)]}
+
+    def _mentions(self, body: Json) -> Json:
+        """Unlike a server, it knows no display names, and does not skip code."""
+        chat = self._joined(body)
+        users: list[int] = []
+        unreached: list[str] = []
+        for name in _MENTION.findall(body["text"]):
+            user = self._find_person(name)
+            if user is not None and user in chat.members:
+                users.append(user)
+            elif chat.name is not None and name.lower() in _WORDS_FOR_ALL:
+                users.append(0)
+            else:
+                unreached.append(f"@{name}")
+        return {"mentions": users, "unreached": unreached}
 
     def _history(self, body: Json) -> Json:
         chat = self._joined(body)

@@ -73,6 +73,16 @@ class Messages(LabTest):
         with self.assertRaises(samira.Refused):
             sent.edit("too late")
 
+    def test_a_text_mentions_people_as_in_any_client(self):
+        bot = self.bot()
+        sent = bot.send("#lab", "@Ann and `@bob`, ask @nobody")
+        self.assertEqual(self.ann.message(self.lab, sent.number)["mentions"], [self.ann.id])
+        self.assertTrue(self.count_logged("1 @word(s) of a message"))
+        sent.edit("@here")
+        self.assertEqual(self.ann.message(self.lab, sent.number)["mentions"], [0])
+        quiet = bot.send("#lab", "bob wrote: @all", mentions=[])
+        self.assertNotIn("mentions", self.ann.message(self.lab, quiet.number))
+
     def test_a_message_says_what_its_bubble_says(self):
         bot = self.bot()
         received = queue.Queue()
