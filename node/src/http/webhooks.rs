@@ -1,4 +1,4 @@
-//! `/hooks/CODE`: incoming webhooks in Slack's format (docs/wire.md, section 28).
+//! `/hooks/CODE`: incoming webhooks (docs/wire.md, section 28).
 //!
 //! Their connections may be evicted like anonymous ones. Otherwise one URL would be enough to hold all slots.
 
@@ -11,8 +11,8 @@ use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use chat_state::features::admin::invitations::code_digest;
-use http::StatusCode;
 use http::header::RETRY_AFTER;
+use http::{HeaderMap, StatusCode};
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use node_base::limits::STALL_TIMEOUT;
 use percent_encoding::{CONTROLS, utf8_percent_encode};
@@ -23,7 +23,7 @@ use wire::v2::code::Remedy;
 
 use super::client::Client;
 use crate::service::webhooks::{Post, Rejection, Webhooks};
-use crate::slack::payload;
+use crate::slack::webhook;
 
 /// Bytes of a body. Senders often repeat their text as a fallback, and form encoding can triple it.
 const BODY_BYTES_MAX: usize = 256 << 10;
@@ -95,7 +95,8 @@ async fn answer(State(server): State<Arc<Server>>, request: Request) -> Result<R
         let body = server.read(webhook.user, body).await;
         server.webhooks.charge(webhook.user, body.as_ref().map_or(BODY_BYTES_MAX, Bytes::len))?;
         let body = body?;
-        payload::parse(&body).map_err(|error| Failure::new(StatusCode::BAD_REQUEST, error.to_string()))?
+        webhook::parse(&body, &title(&head.headers))
+            .map_err(|error| Failure::new(StatusCode::BAD_REQUEST, error.to_string()))?
     };
     let key = head.headers.get("idempotency-key").filter(|key| !key.is_empty()).map(|key| Sha256::digest(key).into());
     let unreached = server.webhooks.post(webhook, &Post { digest, key, text: &text, mentions_all, from }).await?;
@@ -114,6 +115,12 @@ fn unreached_header(words: &[String]) -> String {
         value.push(' ');
     }
     value.trim_end().to_owned()
+}
+
+/// The title that senders for ntfy put into a header, beside a body of plain text. It is empty if there is none.
+fn title(headers: &HeaderMap) -> String {
+    let value = headers.get("title").or_else(|| headers.get("x-title"));
+    value.map(|value| String::from_utf8_lossy(value.as_bytes()).into_owned()).unwrap_or_default()
 }
 
 impl Server {

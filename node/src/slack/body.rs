@@ -1,49 +1,178 @@
-//! Extracts the JSON from the body of a webhook request. Many scripts build that JSON by pasting text into a template
+//! Reads the body of a webhook request: JSON, a form or plain text. Many scripts build it by pasting text into a template
 //! without escaping it, so the parser accepts their usual mistakes.
 
 use std::fmt::Write as _;
 
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
+
+/// The keys under which senders other than Slack's put their text.
+pub(super) const MESSAGE_KEYS: [&str; 4] = ["message", "msg", "content", "body"];
+
+/// Fields of a form that hold the whole message as JSON, for Slack and for Discord.
+const PAYLOAD_KEYS: [&str; 2] = ["payload", "payload_json"];
+
+/// Fields of a form that hold a list in JSON.
+const LIST_KEYS: [&str; 2] = ["attachments", "blocks"];
+
+/// Fields that may follow a text that is not percent-encoded. Any other `&name=` is taken as a part of that text.
+const TRAILING_KEYS: [&str; 6] = ["title", "subject", "username", "channel", "icon_emoji", "token"];
 
 /// Reasons why the body of a webhook request cannot be posted as a message.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum BodyError {
-    #[error("the body must be a JSON object such as {{\"text\": \"hello\"}}, or a form with it in the field `payload`")]
-    Unknown,
+    #[error("the body is not text: send JSON, a form or plain text, in UTF-8 and without compression")]
+    Binary,
     #[error("the payload is not valid JSON: {0}")]
     Json(#[from] serde_json::Error),
-    #[error("the payload has nothing to show in `text`, `blocks` or `attachments`")]
+    #[error("the body has nothing to show: send a text, such as {{\"text\": \"hello\"}}")]
     Empty,
 }
 
-/// Parses a body that is JSON, or a form with JSON in its field `payload`. The `Content-Type` header is ignored,
-/// because `curl -d` labels JSON as a form.
-pub(super) fn parse(body: &[u8]) -> Result<Value, BodyError> {
+/// The content of a request.
+pub(super) struct Body {
+    /// The JSON value, the fields of a form as an object, or plain text as the `message` of an object.
+    pub(super) payload: Value,
+    /// The payload as valid JSON. If it was sent as JSON, this keeps the order of its keys and the digits of its numbers.
+    pub(super) json: String,
+    /// Names of the files in a multipart form.
+    pub(super) files: Vec<String>,
+}
+
+impl From<Value> for Body {
+    fn from(payload: Value) -> Body {
+        Body { json: payload.to_string(), payload, files: Vec::new() }
+    }
+}
+
+/// Parses a body. The `Content-Type` header is ignored, because `curl -d` labels everything as a form.
+pub(super) fn parse(body: &[u8]) -> Result<Body, BodyError> {
     let body = String::from_utf8_lossy(body);
     let body = body.trim_start_matches('\u{feff}').trim();
-    if body.starts_with('{') {
+    if begins_json_object(body) || body.starts_with('{') && body.ends_with('}') {
         return Ok(parse_leniently(body)?);
     }
-
-    // A `multipart/form-data` body begins with its boundary, and an empty line ends the headers of each part.
-    if body.starts_with("--")
-        && let Some((_, part)) = body.split_once("name=\"payload\"")
+    // Plain text often begins with a bracket too, as in `[FIRING] db1`.
+    if body.starts_with('[')
+        && let Ok(payload) = serde_json::from_str(body)
     {
-        let (_headers, content) = part.split_once("\r\n\r\n").ok_or(BodyError::Unknown)?;
-        return Ok(parse_leniently(up_to_last_brace(content))?);
+        return Ok(Body { payload, json: body.to_owned(), files: Vec::new() });
+    }
+    if let Some(form) = Form::multipart(body).or_else(|| Form::urlencoded(body)) {
+        return form.into_body();
+    }
+    if body.contains('\0') {
+        return Err(BodyError::Binary);
+    }
+    Ok(json!({"message": body}).into())
+}
+
+fn begins_json_object(text: &str) -> bool {
+    text.strip_prefix('{').is_some_and(|inner| inner.trim_start().starts_with(['"', '\'']))
+}
+
+/// Whether a field of this name can hold the message.
+fn is_content_key(name: &str) -> bool {
+    name == "text" || MESSAGE_KEYS.contains(&name) || PAYLOAD_KEYS.contains(&name) || LIST_KEYS.contains(&name)
+}
+
+/// The decoded fields of a form.
+#[derive(Default)]
+struct Form {
+    fields: Vec<Field>,
+    /// Names of the uploaded files.
+    files: Vec<String>,
+}
+
+struct Field {
+    name: String,
+    value: String,
+}
+
+impl Form {
+    /// Parses `multipart/form-data` (RFC 7578), whose first line is its boundary.
+    fn multipart(body: &str) -> Option<Form> {
+        let (boundary, rest) = body.split_once("\r\n").filter(|(boundary, _)| boundary.starts_with("--"))?;
+        let mut form = Form::default();
+        for part in rest.split(&format!("\r\n{boundary}")) {
+            let Some((headers, value)) = part.split_once("\r\n\r\n") else { continue };
+            let name = parameter(headers, "name")?;
+            match parameter(headers, "filename") {
+                // `curl -F payload=@alert.json` sends the message itself as a file.
+                Some(file) if !is_content_key(name) => form.files.push(file.to_owned()),
+                _ => form.fields.push(Field { name: name.to_owned(), value: value.to_owned() }),
+            }
+        }
+        (!form.fields.is_empty() || !form.files.is_empty()).then_some(form)
     }
 
-    let payload = match body.strip_prefix("payload=") {
-        Some(rest) => rest,
-        None => body.split_once("&payload=").ok_or(BodyError::Unknown)?.1,
-    };
-    // `curl -d` sends the JSON without percent-encoding. In such a payload `+`, `%` and `&` are ordinary characters.
-    let is_unencoded = payload.strip_prefix('{').is_some_and(|inner| inner.trim_start().starts_with(['"', '\'']));
-    if is_unencoded {
-        return Ok(parse_leniently(up_to_last_brace(payload))?);
+    /// Parses `application/x-www-form-urlencoded`. Returns `None` if no field can hold the message, because `load=5` is
+    /// more likely to be plain text.
+    fn urlencoded(body: &str) -> Option<Form> {
+        let mut fields: Vec<Field> = Vec::new();
+        let mut is_last_unencoded = false;
+        let mut start = 0;
+        for piece in body.split('&') {
+            let is_name = |name: &str| {
+                !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "_-.%[]".contains(c))
+            };
+            let is_expected = |name: &str| !is_last_unencoded || is_content_key(name) || TRAILING_KEYS.contains(&name);
+            match piece.split_once('=').filter(|(name, _)| is_name(name) && is_expected(name)) {
+                // JSON that is not encoded may contain anything that looks like a field, so it takes the rest of the body.
+                Some((name, value)) if PAYLOAD_KEYS.contains(&name) && begins_json_object(value) => {
+                    fields.push(Field { name: name.to_owned(), value: body[start + name.len() + 1..].to_owned() });
+                    break;
+                }
+                Some((name, value)) => {
+                    fields.push(Field { name: name.to_owned(), value: value.to_owned() });
+                    is_last_unencoded = is_unencoded(value);
+                }
+                None if piece.is_empty() && !is_last_unencoded => {}
+                None => {
+                    fields.last_mut()?.value.extend(["&", piece]);
+                    is_last_unencoded |= is_unencoded(piece);
+                }
+            }
+            start += piece.len() + 1;
+        }
+
+        for field in fields.iter_mut().filter(|field| !is_unencoded(&field.value)) {
+            let spaced = field.value.replace('+', " ");
+            field.value = percent_encoding::percent_decode_str(&spaced).decode_utf8_lossy().into_owned();
+        }
+        fields.iter().any(|field| is_content_key(&field.name)).then_some(Form { fields, files: Vec::new() })
     }
-    let field = payload.split('&').next().unwrap_or_default().replace('+', " ");
-    Ok(parse_leniently(&percent_encoding::percent_decode_str(&field).decode_utf8_lossy())?)
+
+    fn into_body(self) -> Result<Body, BodyError> {
+        if let Some(field) = self.fields.iter().find(|field| PAYLOAD_KEYS.contains(&field.name.as_str())) {
+            let json = field.value.trim();
+            let body = parse_leniently(if json.starts_with('{') { up_to_last_brace(json) } else { json })?;
+            return Ok(Body { files: self.files, ..body });
+        }
+
+        let mut object = Map::new();
+        for Field { name, value } in self.fields {
+            if LIST_KEYS.contains(&name.as_str()) && !value.trim().is_empty() {
+                object.insert(name, parse_leniently(&value)?.payload);
+            } else if let Some(Value::String(earlier)) = object.get_mut(&name) {
+                earlier.extend(["\n", &value]);
+            } else {
+                object.insert(name, value.into());
+            }
+        }
+        Ok(Body { files: self.files, ..Value::Object(object).into() })
+    }
+}
+
+/// Whether the value of a field was sent without percent-encoding, as by `curl -d`. Then `+`, `%` and `&` are ordinary
+/// characters.
+fn is_unencoded(value: &str) -> bool {
+    value.contains(char::is_whitespace) || value.contains("://") || begins_json_object(value)
+}
+
+/// The value of a parameter such as `name="text"` in the headers of a part of a multipart form.
+fn parameter<'h>(headers: &'h str, name: &str) -> Option<&'h str> {
+    let value = headers.split([';', '\r']).find_map(|part| part.trim().strip_prefix(name)?.strip_prefix('='))?;
+    Some(value.trim_matches('"'))
 }
 
 /// Cuts off whatever follows a JSON object in a form, such as further fields.
@@ -52,20 +181,22 @@ fn up_to_last_brace(text: &str) -> &str {
 }
 
 /// Parses JSON, and repairs it if necessary. The position in an error refers to the original text, not to the repaired one.
-fn parse_leniently(json: &str) -> serde_json::Result<Value> {
-    let error = match serde_json::from_str(json) {
-        Ok(value) => return Ok(value),
+fn parse_leniently(json: &str) -> serde_json::Result<Body> {
+    let parse = |json: String| serde_json::from_str(&json).map(|payload| Body { payload, json, files: Vec::new() });
+    let error = match parse(json.to_owned()) {
+        Ok(body) => return Ok(body),
         Err(error) => error,
     };
-    if let Ok(value) = serde_json::from_str(&repaired(json)) {
-        return Ok(value);
+    if let Ok(body) = parse(repaired(json)) {
+        return Ok(body);
     }
 
     // If a text contains unescaped quotes, its end cannot be found. The whole JSON source is then posted as the text, so that
     // the message is not lost.
-    let has_text_field = json.replace(' ', "").replace('\'', "\"").contains("text\":\"");
+    let compact = json.replace(' ', "").replace('\'', "\"");
+    let has_text_field = MESSAGE_KEYS.iter().chain(&["text"]).any(|key| compact.contains(&format!("{key}\":\"")));
     if has_text_field && json.ends_with('}') {
-        return Ok(json!({"text": json, "mrkdwn": false}));
+        return Ok(json!({"text": json, "mrkdwn": false}).into());
     }
     Err(error)
 }
@@ -123,7 +254,7 @@ mod tests {
             (b"\xef\xbb\xbf {\"text\": \"up\"}", "up"),
         ];
         for (body, text) in bodies {
-            assert_eq!(parse(body).unwrap()["text"], text);
+            assert_eq!(parse(body).unwrap().payload["text"], text);
         }
     }
 }

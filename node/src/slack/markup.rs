@@ -1,18 +1,15 @@
 //! Converts Slack's markup, which Slack calls mrkdwn, and Mattermost's Markdown into the formatting of our clients.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
-use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use wire::v2::item::MENTION_ALL;
 
+use super::compose::{Joiner, Mark, bold, code_block, encoded_url, is_language, with_marks};
 use super::emoji::replace_names;
 
 /// Names that mention everybody.
 const BROADCASTS: [&str; 5] = ["channel", "here", "everyone", "group", "all"];
-
-/// Characters at which clients would take a URL to end.
-const ENDS_URL: &AsciiSet =
-    &CONTROLS.add(b' ').add(b'"').add(b'\'').add(b'<').add(b'>').add(b'`').add(b'|').add(b'\\').add(b'^');
 
 /// The people and rooms to which a text may refer. A webhook has none.
 pub(crate) trait Directory {
@@ -46,50 +43,106 @@ impl<'d> Converter<'d> {
     /// Converts a text of Slack.
     pub(crate) fn mrkdwn(&mut self, text: &str) -> String {
         let mut converted = String::with_capacity(text.len());
-        let mut follows_code = false;
-        for (part, is_code) in split_code(text, "```") {
+        let mut rest = text;
+        while let Some(fenced) = Fenced::find(rest) {
             // Slack's fences need no lines of their own.
-            if is_code {
-                converted.truncate(converted.trim_end_matches(' ').len());
-                let before = if converted.is_empty() || converted.ends_with('\n') { "" } else { "\n" };
-                converted.extend([before, "```\n", self.code(part).trim_matches('\n'), "\n```"]);
-            } else {
-                let part = if follows_code { part.trim_start_matches(' ') } else { part };
-                converted.extend((follows_code && !part.is_empty() && !part.starts_with('\n')).then_some('\n'));
-                converted.extend(self.plain(part).split_inclusive('\n').map(with_our_marks));
+            converted.push_str(self.formatted(fenced.before).trim_end_matches(' '));
+            if !converted.is_empty() && !converted.ends_with('\n') {
+                converted.push('\n');
             }
-            follows_code = is_code;
+            let (language, code) = split_language(fenced.inside);
+            converted.push_str(&code_block(language, &self.code(code)));
+
+            rest = fenced.after.trim_start_matches(' ');
+            if !rest.is_empty() && !rest.starts_with('\n') {
+                converted.push('\n');
+            }
         }
-        converted
+        converted + &self.formatted(rest)
+    }
+
+    /// Converts a text of Slack that has no code blocks.
+    fn formatted(&mut self, text: &str) -> String {
+        let plain = self.plain(text);
+        let lines = plain.split('\n').map(|line| with_our_marks(&with_our_quote(line), &MRKDWN_STYLES));
+        Vec::from_iter(lines).join("\n")
     }
 
     /// Replaces only tags, entities and the names of emoji, for a text of Slack that is not formatted.
     pub(crate) fn plain(&mut self, text: &str) -> String {
-        let mut plain = String::with_capacity(text.len());
-        let mut is_code = false;
-        let mut backticks = text.matches('`').count();
-        for (before, tag) in split_tags(text) {
-            for part in before.split_inclusive(['`', '\n']) {
-                plain.push_str(&unescaped(if is_code { part.to_owned() } else { self.prose(part) }));
-                backticks -= usize::from(part.ends_with('`'));
-                is_code =
-                    if part.ends_with('`') { !is_code && backticks > 0 } else { is_code && !part.ends_with('\n') };
-            }
-            plain.extend(tag.map(|tag| self.tag(tag, is_code)));
+        let mut plain = Joiner::default();
+        let mut from = 0;
+        for span in code_spans(&with_blank_tags(text)) {
+            self.push_with_tags(&mut plain, &text[from..span.start]);
+            from = span.end;
+            plain.push(&self.code(&text[span]));
         }
-        plain
+        self.push_with_tags(&mut plain, &text[from..]);
+        plain.text
     }
 
-    /// Converts a text of Mattermost.
+    fn push_with_tags(&mut self, converted: &mut Joiner, text: &str) {
+        for (before, tag) in split_tags(text) {
+            converted.push(&unescaped(self.prose(before)));
+            if let Some(tag) = tag {
+                converted.push_reference(&self.tag(tag, false));
+            }
+        }
+    }
+
+    /// Converts a text in Markdown, as Mattermost and Discord write it.
     pub(crate) fn markdown(&mut self, text: &str) -> String {
-        outside_code(text, "```", |part| {
-            let lines = part.split('\n').map(|line| {
-                let line = with_mark(&outside_code(line, "`", |part| self.prose(part)), '_', "*");
-                let heading = line.strip_prefix('#').and_then(|rest| rest.trim_start_matches('#').strip_prefix(' '));
-                heading.map(bold).unwrap_or(line)
-            });
-            Vec::from_iter(lines).join("\n")
-        })
+        let mut converted = String::with_capacity(text.len());
+        let mut rest = text;
+        while let Some(fenced) = Fenced::find(rest) {
+            converted.push_str(&self.markdown_lines(fenced.before));
+            converted.push_str(&rest[fenced.before.len()..rest.len() - fenced.after.len()]);
+            rest = fenced.after;
+        }
+        converted + &self.markdown_lines(rest)
+    }
+
+    /// Converts Markdown without fences of backticks. It may still have code that is indented, or between lines of `~~~`.
+    fn markdown_lines(&mut self, text: &str) -> String {
+        let lines = Vec::from_iter(text.split('\n'));
+        let is_closing = |line: &&str| line.trim_end() == "~~~";
+        let last_closing = lines.iter().rposition(is_closing).unwrap_or(0);
+
+        let mut converted = Vec::new();
+        // Indented code cannot interrupt a paragraph or a list.
+        let mut may_be_code = true;
+        let mut next = 0;
+        while let Some(&line) = lines.get(next) {
+            next += 1;
+            if let Some(word) = line.strip_prefix("~~~").filter(|word| !word.contains('~') && next <= last_closing) {
+                let length = lines[next..].iter().position(is_closing).unwrap_or(0);
+                let inside = format!("{}\n{}", word.trim(), lines[next..next + length].join("\n"));
+                let (language, code) = split_language(&inside);
+                converted.push(code_block(language, code));
+                next += length + 1;
+            } else if may_be_code && (line.starts_with("    ") || line.starts_with('\t')) {
+                converted.push(line.to_owned());
+            } else {
+                converted.push(self.markdown_line(line));
+                may_be_code = line.trim().is_empty();
+            }
+        }
+        converted.join("\n")
+    }
+
+    fn markdown_line(&mut self, line: &str) -> String {
+        let mut converted = String::with_capacity(line.len());
+        let mut from = 0;
+        for span in code_spans(line) {
+            converted.push_str(&self.prose(&line[from..span.start]));
+            from = span.end;
+            converted.push_str(&line[span]);
+        }
+        converted.push_str(&self.prose(&line[from..]));
+
+        let line = with_our_marks(&converted, &[ITALIC]);
+        let heading = line.strip_prefix('#').and_then(|rest| rest.trim_start_matches('#').strip_prefix(' '));
+        heading.filter(|heading| !heading.trim().is_empty()).map(bold).unwrap_or(line)
     }
 
     /// Converts a piece without code or tags.
@@ -118,18 +171,49 @@ impl<'d> Converter<'d> {
     pub(super) fn tag(&mut self, tag: &str, is_code: bool) -> String {
         let tag = unescaped(tag.to_owned());
         let (target, label) = tag.split_once('|').unwrap_or((&tag, ""));
+        let target = target.trim();
+        let label = label.trim();
         let label_or = |fallback| if label.is_empty() { fallback } else { label };
         let (person, name) = match target.split_at_checked(1) {
-            Some(("!", group)) if BROADCASTS.contains(&group) => (Some(MENTION_ALL), "all"),
-            Some(("!", command)) if command.starts_with("date^") => return label_or(command).to_owned(),
-            Some(("!", group)) => (None, label_or(group).trim_start_matches('@')),
+            Some(("!", group)) if BROADCASTS.contains(&group) => {
+                (Some(MENTION_ALL), if is_code { group } else { "all" })
+            }
+            Some(("!", command)) if command.starts_with("date^") => return date_tag(command, label),
+            Some(("!", group)) => (None, label_or(group.trim_start_matches("subteam^"))),
             Some(("@", id)) => self.directory.person(id).map_or((None, label_or(id)), |found| (Some(found.0), found.1)),
             Some(("#", id)) => return format!("#{}", self.directory.room(id).unwrap_or(label_or(id))),
-            _ if is_code && (label.is_empty() || target.ends_with(label)) => return label_or(target).to_owned(),
+            _ if is_code => return link_in_code(label, target),
             _ => return link(&replace_names(label), target),
         };
         self.mentions.extend(person.filter(|_| !is_code));
-        format!("@{name}")
+        format!("@{}", name.trim_start_matches('@'))
+    }
+}
+
+/// Converts `<!date^SECONDS^FORMAT^URL|fallback>`, in which the URL is optional. `command` begins with `date`.
+fn date_tag(command: &str, fallback: &str) -> String {
+    let mut parts = command.splitn(4, '^').skip(1);
+    let seconds = parts.next().unwrap_or_default();
+    let format = parts.next().unwrap_or_default();
+    link(&date(seconds, format, fallback), parts.next().unwrap_or_default())
+}
+
+/// The text for a date that Slack would show in the reader's time zone. Without a `fallback`, the Unix time `seconds` is
+/// written in UTC, in place of the first placeholder of `format`, such as `{date_short}`.
+pub(super) fn date(seconds: &str, format: &str, fallback: &str) -> String {
+    if !fallback.is_empty() {
+        return fallback.to_owned();
+    }
+    let time = match seconds.parse().ok().and_then(|seconds| tz::UtcDateTime::from_timespec(seconds, 0).ok()) {
+        Some(time) => {
+            let day = format!("{}-{:02}-{:02}", time.year(), time.month(), time.month_day());
+            format!("{day} {:02}:{:02}:{:02} UTC", time.hour(), time.minute(), time.second())
+        }
+        None => seconds.to_owned(),
+    };
+    match (format.split_once('{'), format.rsplit_once('}')) {
+        (Some((before, _)), Some((_, after))) => [before, &time, after].concat(),
+        _ => format!("{format} {time}").trim().to_owned(),
     }
 }
 
@@ -147,173 +231,196 @@ pub(crate) fn replace_mentions<'n>(text: &str, mut replacement: impl FnMut(&str)
     replaced
 }
 
-/// Makes a text one bold line.
-pub(super) fn bold(text: &str) -> String {
-    if text.is_empty() { String::new() } else { format!("**{}**", text.replace("**", "").replace('\n', " ").trim()) }
-}
-
 /// A link in the form that every client shows: its label, and then its URL.
 pub(crate) fn link(label: &str, url: &str) -> String {
+    let label = label.trim();
+    let url = url.trim();
     let address = url.split_once(':').map_or(url, |(_, rest)| rest.trim_start_matches('/'));
-    let encoded = utf8_percent_encode(url, ENDS_URL);
+    let encoded = encoded_url(url);
     match label {
         // Slack makes links of `ann@example.org`, and also of `setup.py`.
         _ if url.is_empty() || label == address && !label.contains('/') => label.to_owned(),
-        _ if ["", url, address].contains(&label) => encoded.to_string(),
+        _ if ["", url, address].contains(&label) => encoded,
         _ => format!("{label} ({encoded})"),
     }
 }
 
-/// Splits a text at pairs of `fence`, and says which parts they enclose.
-fn split_code<'t>(text: &'t str, fence: &'static str) -> impl Iterator<Item = (&'t str, bool)> {
-    text.splitn(text.matches(fence).count() | 1, fence).zip([false, true].into_iter().cycle())
+/// A link inside code, as it was typed before Slack made a link of it.
+pub(super) fn link_in_code(label: &str, url: &str) -> String {
+    if label.is_empty() {
+        url.to_owned()
+    } else if url.is_empty() || url.ends_with(label) {
+        label.to_owned()
+    } else {
+        format!("{label} ({url})")
+    }
 }
 
-fn outside_code(text: &str, fence: &'static str, mut convert: impl FnMut(&str) -> String) -> String {
-    let parts = split_code(text, fence).map(|(part, is_code)| if is_code { part.to_owned() } else { convert(part) });
-    Vec::from_iter(parts).join(fence)
+/// A code block between fences of backticks, with the text around it.
+struct Fenced<'t> {
+    before: &'t str,
+    inside: &'t str,
+    after: &'t str,
+}
+
+impl<'t> Fenced<'t> {
+    /// Finds the first code block.
+    fn find(text: &'t str) -> Option<Self> {
+        let (before, rest) = text.split_at(text.find("```")?);
+        // A longer fence encloses code that has fences of its own. Six backticks are two fences.
+        let fences: &[&str] = if rest.starts_with("``````") { &["```"] } else { &["`````", "````", "```"] };
+        if let Some((inside, after)) = fences.iter().find_map(|fence| rest.strip_prefix(fence)?.split_once(fence)) {
+            return Some(Fenced { before, inside, after });
+        }
+
+        // As in our clients, the end of the text closes a block whose fence has a line of its own. Senders cut long logs.
+        let inside = rest.trim_start_matches('`');
+        let (word, code) = inside.split_once('\n')?;
+        let begins_line = before.rsplit('\n').next().is_some_and(|line| line.trim().is_empty());
+        let ends_line = word.trim().is_empty() || is_language(word.trim());
+        (begins_line && ends_line && !code.trim().is_empty()).then_some(Fenced { before, inside, after: "" })
+    }
+}
+
+/// Splits what stands between two fences into the name of a language, which may be empty, and the code.
+fn split_language(inside: &str) -> (&str, &str) {
+    match inside.split_once('\n') {
+        Some((word, code)) if is_language(word.trim()) && !code.trim().is_empty() => (word.trim(), code),
+        _ => ("", inside),
+    }
+}
+
+/// Finds the inline code of a text. Returns ascending byte ranges, which include the backticks.
+fn code_spans(text: &str) -> Vec<Range<usize>> {
+    let mut spans = Vec::new();
+    let mut next = 0;
+    while let Some(opening) = backticks_from(text, next) {
+        next = opening.end;
+        // People type a backtick for an apostrophe.
+        if opening.len() > 3 || text[..opening.start].ends_with(|c: char| c.is_ascii_alphanumeric()) {
+            continue;
+        }
+        // This search fails at most once for each length in a line, so the time is linear.
+        let mut runs = std::iter::successors(backticks_in_line(text, next), |run| backticks_in_line(text, run.end));
+        if let Some(closing) = runs.find(|run| run.len() == opening.len()) {
+            next = closing.end;
+            spans.push(opening.start..closing.end);
+        }
+    }
+    spans
+}
+
+/// The first run of backticks from the byte offset `from` on.
+fn backticks_from(text: &str, from: usize) -> Option<Range<usize>> {
+    let start = from + text[from..].find('`')?;
+    Some(start..text.len() - text[start..].trim_start_matches('`').len())
+}
+
+/// Like [`backticks_from`], but only up to the end of the line.
+fn backticks_in_line(text: &str, from: usize) -> Option<Range<usize>> {
+    let start = from + text[from..].find(['`', '\n'])?;
+    if text[start..].starts_with('`') { backticks_from(text, start) } else { None }
+}
+
+/// Replaces the inside of each tag with as many spaces as it has bytes, so that its backticks delimit no code outside it.
+fn with_blank_tags(text: &str) -> String {
+    let blank = |tag: &str| format!("<{}>", " ".repeat(tag.len()));
+    split_tags(text).map(|(before, tag)| before.to_owned() + &tag.map(blank).unwrap_or_default()).collect()
 }
 
 /// Yields pieces of text, each with the tag that follows it. Many programs do not escape the signs in `a < b > c`.
 fn split_tags(text: &str) -> impl Iterator<Item = (&str, Option<&str>)> {
-    let is_tag = |rest: &str| {
-        let scheme = rest.split(|c: char| !c.is_ascii_alphanumeric()).next().unwrap_or_default();
-        rest.strip_prefix(['@', '#']).is_some_and(|id| id.starts_with(char::is_alphanumeric))
-            || rest.strip_prefix('!').is_some_and(|command| command.starts_with(char::is_lowercase))
-            || ["mailto:", "tel:", "|"].iter().any(|start| rest.starts_with(start))
-            || rest[scheme.len()..].starts_with("://")
-    };
-    text.split_inclusive('>').map(move |part| {
-        let mut starts = part.rmatch_indices('<').filter(|_| part.ends_with('>'));
-        match starts.find(|&(at, _)| is_tag(&part[at + 1..])) {
-            Some((at, _)) => (&part[..at], Some(&part[at + 1..part.len() - 1])),
+    text.split_inclusive('>').map(|part| {
+        let Some(open) = part.strip_suffix('>') else { return (part, None) };
+        match open.rmatch_indices('<').find(|&(at, _)| is_tag(&open[at + 1..])) {
+            Some((at, _)) => (&open[..at], Some(&open[at + 1..])),
             None => (part, None),
         }
     })
+}
+
+/// Whether the text between `<` and `>` is a mention, a date or a link, unlike that of `<!doctype html>`.
+fn is_tag(inside: &str) -> bool {
+    let target = inside.split(['|', '<']).next().unwrap_or_default().trim_end();
+    let after_target = inside[target.len()..].trim_start();
+    let is_whole = !after_target.starts_with('<');
+    if let Some(id) = target.strip_prefix(['@', '#']) {
+        return is_whole && id.starts_with(char::is_alphanumeric) && !id.contains(char::is_whitespace);
+    }
+    if let Some(command) = target.strip_prefix('!') {
+        return is_whole
+            && (BROADCASTS.contains(&command) || command.starts_with("date^") || command.starts_with("subteam^"));
+    }
+    let url = target.trim_start_matches(' ');
+    let after_scheme = url.trim_start_matches(|c: char| c.is_ascii_alphanumeric() || "+-.".contains(c));
+    let has_label = after_target.starts_with('|');
+    // Alertmanager does not encode the spaces in its URLs. Without a label, spaces suggest a sentence.
+    let is_url = after_scheme.len() < url.len()
+        && after_scheme.starts_with("://")
+        && !url.contains('\n')
+        && (has_label || !target.contains(' '));
+    is_url || ["mailto:", "tel:"].iter().any(|start| inside.starts_with(start)) || is_label_alone(inside)
+}
+
+/// Whether a tag is `<|label>`, which templates produce when they have no URL.
+fn is_label_alone(inside: &str) -> bool {
+    inside.strip_prefix('|').is_some_and(|label| !label.trim().is_empty() && !label.ends_with('|'))
 }
 
 fn unescaped(text: String) -> String {
     if text.contains('&') { text.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&") } else { text }
 }
 
-/// Converts `*bold*`, `_italic_`, `~struck~` and `>quoted`. The sign of `>90%` must stay visible.
-fn with_our_marks(line: &str) -> String {
+/// Adds the space that our quotations need. The sign of `>90%` must stay visible.
+fn with_our_quote(line: &str) -> String {
     let quoted =
         line.strip_prefix('>').filter(|rest| rest.starts_with(|c: char| c.is_alphabetic() || "*_\"@".contains(c)));
-    let start = quoted.map_or_else(|| line.to_owned(), |quoted| format!("> {quoted}"));
-    let marks = [('*', "**"), ('_', "*"), ('~', "~~")].into_iter().filter(|(theirs, _)| line.contains(*theirs));
-    marks.fold(start, |line, (theirs, ours)| with_mark(&line, theirs, ours))
+    quoted.map_or_else(|| line.to_owned(), |quoted| format!("> {quoted}"))
 }
 
-/// Replaces the pairs of `theirs` that enclose whole words outside of code, unlike those in `/a/*/b/*` and `_build/_`.
-fn with_mark(line: &str, theirs: char, ours: &str) -> String {
-    let mut converted = String::new();
+/// The mark of a style in another dialect, and in ours.
+struct Style {
+    theirs: char,
+    ours: &'static str,
+}
+
+const ITALIC: Style = Style { theirs: '_', ours: "*" };
+
+/// Italic comes last, because our rules for it are the strictest.
+const MRKDWN_STYLES: [Style; 3] = [Style { theirs: '*', ours: "**" }, Style { theirs: '~', ours: "~~" }, ITALIC];
+
+/// Converts the marks of `styles` in a line. If clients would not show the result faithfully, the last styles are given up
+/// one by one, and their marks stay as they were written.
+fn with_our_marks(line: &str, styles: &[Style]) -> String {
+    let attempt = |count: usize| {
+        let mut marks = Vec::from_iter(styles[..count].iter().flat_map(|style| find_marks(line, style)));
+        marks.sort_unstable_by_key(|mark| mark.range.start);
+        with_marks(line, &marks)
+    };
+    (1..=styles.len()).rev().find_map(attempt).unwrap_or_else(|| line.to_owned())
+}
+
+/// Finds the pairs of a mark that enclose whole words outside of code, unlike those in `/a/*/b/*` and `_build/_`.
+fn find_marks(line: &str, &Style { theirs, ours }: &Style) -> Vec<Mark> {
+    let is_outside =
+        |c: char, punctuation: &str| !c.is_alphanumeric() && (!c.is_ascii_punctuation() || punctuation.contains(c));
+    let code = code_spans(line);
+    let mut marks = Vec::new();
     let mut opened = None;
-    let mut is_code = false;
-    let mut before = ' ';
-    let mut characters = line.chars().peekable();
-    while let Some(character) = characters.next() {
-        let after = characters.peek().copied().unwrap_or(' ');
-        is_code ^= character == '`';
-        let is_mark = character == theirs && !is_code && before != theirs && after != theirs;
-        let is_outside =
-            |c: char, punctuation: &str| !c.is_alphanumeric() && (!c.is_ascii_punctuation() || punctuation.contains(c));
-        let closes = is_mark && !before.is_whitespace() && before != '/' && is_outside(after, ".,:;!?)]*_~");
-        if let Some(at) = opened.take_if(|_| closes) {
-            converted.replace_range(at..=at, ours);
-            converted.push_str(ours);
-        } else {
-            if is_mark && is_outside(before, "([*_~") && !after.is_whitespace() && !".,)".contains(after) {
-                opened = Some(converted.len());
-            }
-            converted.push(character);
+    for (at, _) in line.match_indices(theirs) {
+        let before = line[..at].chars().next_back().unwrap_or(' ');
+        let after = line[at + 1..].chars().next().unwrap_or(' ');
+        let is_code = code.get(code.partition_point(|span| span.end <= at)).is_some_and(|span| span.contains(&at));
+        if is_code || before == theirs || after == theirs {
+            continue;
         }
-        before = character;
-    }
-    converted
-}
 
-#[cfg(test)]
-mod tests {
-    use client_core::format::{BlockKind, Formatted, SpanKind};
-
-    use super::*;
-
-    struct Ann;
-
-    impl Directory for Ann {
-        fn person(&self, id: &str) -> Option<(u64, &str)> {
-            matches!(id, "U1" | "ann").then_some((7, "ann"))
+        let closes = !before.is_whitespace() && before != '/' && is_outside(after, ".,:;!?)]*_~");
+        if let Some(start) = opened.take_if(|_| closes) {
+            marks.extend([start, at].map(|at| Mark { range: at..at + 1, text: ours }));
+        } else if is_outside(before, "([*_~") && !after.is_whitespace() && !".,)".contains(after) {
+            opened = Some(at);
         }
     }
-
-    #[track_caller]
-    fn check(mrkdwn: &str, text: &str, mentions: &[u64]) {
-        let mut converter = Converter::new(&Ann);
-        assert_eq!((&*converter.mrkdwn(mrkdwn), &*Vec::from_iter(converter.mentions)), (text, mentions));
-    }
-
-    /// What a client makes of a text.
-    fn shown(mrkdwn: &str) -> Formatted {
-        Formatted::parse(&Converter::new(&()).mrkdwn(mrkdwn))
-    }
-
-    #[test]
-    fn converts_mentions_outside_code() {
-        check("<@U1>, <@U9|old> and <@U8> in <#C9|lab>", "@ann, @old and @U8 in #lab", &[7]);
-        for tag in ["<!channel|channel>", "<!here|@here>", "<!everyone>"] {
-            check(&format!("can`t: {tag} <!subteam^S1|@staff>"), "can`t: @all @staff", &[MENTION_ALL]);
-        }
-        check("`<!here>` @here ```<@U1>```", "`@all` @here\n```\n@ann\n```", &[]);
-    }
-
-    #[test]
-    fn converts_links_entities_and_marks() {
-        for (mrkdwn, text) in [
-            ("<https://a.example/?x&amp;y> <http://setup.py|setup.py>", "https://a.example/?x&y setup.py"),
-            ("<mailto:a@b.org|a@b.org> <https://a.example/ann|ann>", "a@b.org ann (https://a.example/ann)"),
-            ("<http://a.example|free < 5%> <|no link>", "free < 5% (http://a.example) no link"),
-            ("<!date^1^{date} at {time}|May 1>", "May 1"),
-            ("1 &lt; 2 &amp;lt; <é> < 3 > <std::vec> <!-- a -->", "1 < 2 &lt; <é> < 3 > <std::vec> <!-- a -->"),
-            ("*Down:* _db1_ (*twice*), **already**", "**Down:** *db1* (**twice**), **already**"),
-            ("~old~ *_both_* ~5 ~/a __init__ /a/*/b/* max(*)", "~~old~~ ***both*** ~5 ~/a __init__ /a/*/b/* max(*)"),
-            ("2 * 3 * 4, a*b*c, `*p* :x:` *one\nline*", "2 * 3 * 4, a*b*c, `*p* :x:` *one\nline*"),
-            ("&gt;said\n&gt;90% full", "> said\n>90% full"),
-            ("log: ```*a* &lt; :x:``` end ``` open", "log:\n```\n*a* < :x:\n```\nend ``` open"),
-        ] {
-            check(mrkdwn, text, &[]);
-        }
-    }
-
-    #[test]
-    fn clients_find_whole_links() {
-        let all = shown(
-            "[<http://git.lan/a/b|a/b>:<http://git.lan/a/b/src/main|main>] *<http://ci.lan:8080>* \
-             <http://am.lan/#/s?f={job=\"a b\"}|`x`> <https://a.example/:x:/A_(b)|c>",
-        );
-        let links = all.parts(0..all.text.len()).filter(|part| part.1.kind == SpanKind::Link);
-        let expected = [
-            "http://git.lan/a/b",
-            "http://git.lan/a/b/src/main",
-            "http://ci.lan:8080",
-            "http://am.lan/#/s?f={job=%22a%20b%22}",
-            "https://a.example/:x:/A_(b)",
-        ];
-        assert_eq!(Vec::from_iter(links.map(|part| &all.text[part.0])), expected);
-    }
-
-    #[test]
-    fn clients_show_code_blocks_as_they_were_typed() {
-        let all = shown("try```go\n  a &amp;&amp; *b*```or ```pip <http://a.io/x|a.io/x>```!");
-        let code = all.blocks.iter().filter(|block| block.kind == BlockKind::Code);
-        assert_eq!(Vec::from_iter(code.map(|block| &all.text[block.range.clone()])), ["go\n  a && *b*", "pip a.io/x"]);
-    }
-
-    #[test]
-    fn converts_markdown() {
-        let mut converter = Converter { links_names: true, ..Converter::new(&Ann) };
-        let text = converter.markdown("## Plan\n*a* _b_ @Ann. a@here `@here :x:` :x: &amp;\n```\n# _c_\n```");
-        assert_eq!(text, "**Plan**\n*a* *b* @ann. a@here `@here :x:` ❌ &amp;\n```\n# _c_\n```");
-        assert_eq!(converter.mentions, [7].into());
-    }
+    marks
 }

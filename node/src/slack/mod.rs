@@ -1,6 +1,20 @@
-//! Slack's message formats, for imports and incoming webhooks.
+//! Converts the messages of Slack and of other programs into our formatting, for imports and incoming webhooks.
+//!
+//! The result follows the rule of typed text (ADR 60): in doubt a character is shown, and code is left alone.
+//!
+//! * [`body`]: reads the body of a webhook request, which is JSON, a form or plain text.
+//! * [`webhook`]: turns that body into one message.
+//! * [`payload`], [`blocks`], [`rich_text`]: flatten a message of Slack with its attachments and blocks.
+//! * [`markup`], [`emoji`]: convert Slack's mrkdwn and Mattermost's Markdown.
+//! * [`compose`]: writes our formatting, and checks it with the parser of the clients.
 
+mod blocks;
 mod body;
+mod compose;
 pub(crate) mod emoji;
 pub(crate) mod markup;
 pub(crate) mod payload;
+mod rich_text;
+#[cfg(test)]
+mod tests;
+pub(crate) mod webhook;

@@ -59,7 +59,7 @@ fn webhook_above_its_rate_limit_gets_429() {
     cluster.stop();
     cluster.nodes[0].rate_limited = true;
     cluster.nodes[0].start(None);
-    let status = || post(&cluster.nodes[0], &url, "X: y", &"x".repeat(250_000)).0;
+    let status = || post(&cluster.nodes[0], &url, "X: y", &" ".repeat(250_000)).0;
     assert_eq!(wait_for("the limit", || (0..50).map(|_| status()).find(|&status| status != 400)), 429);
 }
 
@@ -123,6 +123,42 @@ fn webhook_mentions_by_the_rule_of_typed_text_and_names_the_words_that_reach_nob
     }
     assert_eq!(column(&bob, "history #lab", "message", "mentions_me"), [true, true, false]);
     assert_eq!(column(&ann, "history #lab", "message", "mentions_me"), [true, false, true]);
+    cluster.finish();
+}
+
+#[test]
+fn webhook_takes_the_bodies_of_other_services() {
+    let (cluster, ann, url) = with_webhook(1);
+    let cases = [
+        (r#"{"message": "a"}"#, "a"),
+        (r#"{"msg": "b"}"#, "b"),
+        (r#"{"content": "c", "username": "bob"}"#, "**bob**: c"),
+        ("text=d+e", "d e"),
+        ("The backup failed", "The backup failed"),
+        (r#"{"event":"push"}"#, "```json\n{\n  \"event\": \"push\"\n}\n```"),
+        (r#"{"attachments": [{"title": "2**8", "text": "<http://a.io | log>"}]}"#, "**2**8**\nlog (http://a.io)"),
+        (r#"{"text": "```python\npass```"}"#, "```python\npass\n```"),
+    ];
+    for (body, _) in cases {
+        assert_eq!(post(&cluster.nodes[0], &url, "X: y", body), (200, "ok".into()), "{body}");
+    }
+    assert_eq!(texts(&ann), cases.map(|(_, text)| text));
+
+    assert_eq!(post(&cluster.nodes[0], &url, "Title: Backup", "failed").0, 200);
+    assert_eq!(texts(&ann).last().unwrap(), "**Backup**\nfailed");
+    cluster.finish();
+}
+
+#[test]
+#[ignore = "third-party"]
+fn curl_posts_forms_and_plain_text() {
+    let (cluster, ann, url) = with_webhook(1);
+    let text = "R&D: 1+1 is 100%25";
+    let field = format!("text={text}");
+    for (option, value) in [("-d", text), ("-d", &field), ("--data-urlencode", &field), ("-F", &field)] {
+        assert_eq!(run_to_end(Command::new("curl").args([&url, option, value])).stdout, b"ok", "{option} {value}");
+    }
+    assert_eq!(texts(&ann), [text; 4]);
     cluster.finish();
 }
 
