@@ -14,6 +14,7 @@ mod client;
 mod commands;
 mod confirm;
 mod files;
+mod filters;
 mod input;
 mod invited;
 mod json;

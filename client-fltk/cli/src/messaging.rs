@@ -96,7 +96,8 @@ pub(crate) enum MessagingCommand {
 
 #[derive(Debug, Args)]
 pub(crate) struct Search {
-    /// Words or parts of words that must all occur. An argument with spaces is an exact phrase
+    /// Words or parts of words that must all occur. An argument with spaces is an exact phrase. Filters are from:NAME,
+    /// in:ROOM, before:DATE, after:DATE, on:DATE, has:file and is:pinned
     words: Vec<String>,
     /// Only this conversation: a user name, room:NAME, or '#N'
     #[arg(long = "in", value_name = "WHO")]
@@ -247,10 +248,7 @@ pub(crate) fn mentioned(client: &mut Client, conversation: u64, text: &str) -> V
 }
 
 fn search(mut client: Client, wanted: &Search, out: &mut Output) -> Result<(), CliError> {
-    let term =
-        |word: &String| if word.contains(' ') && !word.contains('"') { format!("\"{word}\"") } else { word.clone() };
     let mut search = MessageSearch {
-        pattern: wanted.words.iter().map(term).collect::<Vec<_>>().join(" "),
         conversation: wanted.who.as_ref().map_or(Ok(0), |who| client.conversation(who).map(|found| found.id))?,
         sender: wanted.from.as_ref().map_or(Ok(0), |name| room::person(&mut client, name).map(|person| person.user))?,
         since_ms: wanted.since.unwrap_or(0),
@@ -261,6 +259,7 @@ fn search(mut client: Client, wanted: &Search, out: &mut Output) -> Result<(), C
         reply_to: wanted.reply_to.unwrap_or(0),
         ..MessageSearch::default()
     };
+    crate::filters::apply(&mut client, &wanted.words, &mut search)?;
     let mut screen = Screen::new();
     let mut left = wanted.number;
     let mut has_warned = false;

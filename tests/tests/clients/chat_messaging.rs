@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::chat_binary::{REFUSED, Terminal, signed_up};
+use crate::chat_binary::{REFUSED, Terminal, USAGE, signed_up};
 use crate::chat_rooms::column;
 
 #[test]
@@ -69,4 +69,33 @@ fn script_pins_forwards_and_lists_messages() {
 
     ann.chat(&["profile", "--status", "At sea", "--picture", plot]).done();
     assert!(cat.chat(&["--json", "users", "ann"]).done().contains("At sea"));
+}
+
+#[test]
+fn search_takes_the_filters_of_the_search_field() {
+    let (cluster, [ann, carol]) = signed_up(1, ["ann", "carol"]);
+    carol.chat(&["nickname", "Carol Berg"]).done();
+    ann.chat(&["room", "create", "Cold room", "carol"]).done();
+    ann.chat(&["send", "room:Cold room", "freezer is at 12:30"]).done();
+    carol.chat(&["send", "room:Cold room", "freezer is warm"]).done();
+    carol.chat(&["send", "ann", "lunch"]).done();
+
+    let search = |words: &[&str]| ann.chat(&[&["search", "--json"], words].concat());
+    for (words, expected) in [
+        (&["from:carol"][..], &["lunch", "freezer is warm"][..]),
+        (&["freezer", "From:@carol"], &["freezer is warm"]),
+        (&["from:carol \"is warm\""], &["freezer is warm"]),
+        (&["from:Carol Berg", "in:Cold room"], &["freezer is warm"]),
+        (&["from:me", "after:2020-01-01", "12:30"], &["freezer is at 12:30"]),
+        (&["in:carol"], &["lunch"]),
+        (&["freezer", "on:2020-01-01"], &[]),
+    ] {
+        let mut found = Vec::from_iter(search(words).json().iter().map(|hit| hit["text"].clone()));
+        found.sort_by_key(|text| text != "lunch");
+        assert_eq!(found, expected, "{words:?}");
+    }
+    search(&["from:nobody"]).failed(REFUSED, "no user called nobody");
+    search(&["before:yesterday"]).failed(USAGE, "not a date");
+    search(&["from:me", "--from", "carol"]).failed(USAGE, "only one sender");
+    cluster.finish();
 }
