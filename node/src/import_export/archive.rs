@@ -38,14 +38,14 @@ pub(super) struct Archive {
 }
 
 impl Archive {
-    /// Opens the export at `path`. `main` is the name of its main file, such as `users.json`, or an extension such as
-    /// `.jsonl`. The folder of the least deeply nested match is the root of the export.
-    pub(super) fn open(path: &Path, main: &str) -> Result<Archive, Malformed> {
+    /// Opens the export at `path`. `mains` has the names that its main file may have, such as `users.json`, or an
+    /// extension such as `.jsonl`. The folder of the least deeply nested match is the root of the export.
+    pub(super) fn open(path: &Path, mains: &[&str]) -> Result<Archive, Malformed> {
         let mut zip = None;
         let mut entries = BTreeMap::new();
         if path.is_dir() {
             list_directory(path, Path::new(""), &mut entries)?;
-        } else if main == ".jsonl" && path.extension().is_some_and(|it| it == "jsonl" || it == "json") {
+        } else if mains == [".jsonl"] && path.extension().is_some_and(|it| it == "jsonl" || it == "json") {
             let name = path.with_extension("jsonl").file_name().unwrap_or_default().to_string_lossy().into_owned();
             entries.insert(name, Entry::Named(path.to_owned()));
             if path.with_file_name("data").symlink_metadata().is_ok_and(|found| found.is_dir()) {
@@ -58,7 +58,7 @@ impl Archive {
         // macOS adds these metadata files to directories and to zip archives.
         entries.retain(|name, _| !name.split('/').any(|part| part.starts_with("._") || part == ".DS_Store"));
 
-        let main_path = find_main(&entries, main)?;
+        let main_path = find_main(&entries, mains)?;
         let (folder, main) = main_path.split_at(main_path.rfind('/').map_or(0, |slash| slash + 1));
         let outside = entries.keys().filter(|name| !name.starts_with(folder)).cloned().collect();
         let inside = entries.into_iter().filter_map(|(name, entry)| Some((name.strip_prefix(folder)?.into(), entry)));
@@ -87,22 +87,27 @@ impl Archive {
     }
 }
 
-/// Returns the path of the least deeply nested file that `main` matches. See [`Archive::open`].
-fn find_main(entries: &BTreeMap<String, Entry>, main: &str) -> Result<String, ArchiveError> {
-    let is_extension = main.starts_with('.');
-    let is_main = |path: &&String| {
+/// Returns the path of the least deeply nested file that one of `mains` matches. See [`Archive::open`].
+fn find_main(entries: &BTreeMap<String, Entry>, mains: &[&str]) -> Result<String, ArchiveError> {
+    let matches = |path: &str, main: &str| {
+        let is_extension = main.starts_with('.');
         path.strip_suffix(main).is_some_and(|before| is_extension || before.is_empty() || before.ends_with('/'))
     };
     let depth = |path: &str| path.matches('/').count();
 
-    let mut found: Vec<&String> = entries.keys().filter(is_main).collect();
-    found.sort_by_key(|path| depth(path));
-    match found[..] {
-        [] => Err(ArchiveError::NoMainFile { main: main.to_owned() }),
-        [first, second, ..] if depth(first) == depth(second) => {
-            Err(ArchiveError::TwoExports { first: first.clone(), second: second.clone() })
-        }
-        [first, ..] => Ok(first.clone()),
+    let found: Vec<&String> = entries.keys().filter(|path| mains.iter().any(|main| matches(path, main))).collect();
+    let Some(&first) = found.iter().min_by_key(|path| depth(path)) else {
+        return Err(ArchiveError::NoMainFile { main: mains.join(" or ") });
+    };
+    // One export may have several main files side by side, but only one of each name.
+    let is_other_export = |path: &str| {
+        let is_beside = Path::new(path).parent() == Path::new(first).parent();
+        let is_same_kind = mains.iter().any(|main| matches(path, main) && matches(first, main));
+        path != first && depth(path) == depth(first) && (!is_beside || is_same_kind)
+    };
+    match found.iter().find(|path| is_other_export(path)) {
+        Some(&second) => Err(ArchiveError::TwoExports { first: first.clone(), second: second.clone() }),
+        None => Ok(first.clone()),
     }
 }
 
@@ -176,7 +181,7 @@ mod tests {
         for file in ["export/users.json", "export/lab/ca.key", "server/ca.key"] {
             fs::write(at(file), file).unwrap();
         }
-        let mut archive = Archive::open(&at("export"), "users.json").unwrap();
+        let mut archive = Archive::open(&at("export"), &["users.json"]).unwrap();
         assert!(archive.read("lab/ca.key").is_ok());
 
         fs::remove_dir_all(at("export/lab")).unwrap();

@@ -95,18 +95,30 @@ impl Attachments {
         })
     }
 
+    /// Makes a profile picture exactly as the clients do. Returns `None` if the file is unreadable or not a picture, or
+    /// exceeds the decoder limits.
+    pub(super) fn avatar(&mut self, source: &Source) -> Option<Vec<u8>> {
+        if let Source::Entry(name) = source {
+            self.used.insert(name.clone());
+        }
+        self.picture(source)?.avatar()
+    }
+
     /// Makes a preview exactly as the clients do. Returns `None` if the file is not a picture, or exceeds the decoder limits.
     fn preview(&mut self, source: &Source) -> Option<Preview> {
+        let picture = self.picture(source)?;
+        let (jpeg, (width, height)) = picture.preview()?;
+        Some(Preview { jpeg, media_type: picture.media_type(), width, height })
+    }
+
+    fn picture(&mut self, source: &Source) -> Option<Picture> {
         let mut input = BufReader::new(self.open(source).ok()?);
         if !has_picture_signature(input.fill_buf().ok()?) {
             return None;
         }
         let mut bytes = Vec::new();
         input.take(PICTURE_BYTES_MAX).read_to_end(&mut bytes).ok()?;
-
-        let picture = Picture::parse(&bytes, PICTURE_PIXELS_MAX)?;
-        let (jpeg, (width, height)) = picture.preview()?;
-        Some(Preview { jpeg, media_type: picture.media_type(), width, height })
+        Picture::parse(&bytes, PICTURE_PIXELS_MAX)
     }
 }
 
@@ -149,7 +161,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         std::fs::write(directory.path().join("a.gif"), [&b"GIF89a"[..], &side, &side, one_pixel].concat()).unwrap();
 
-        let mut attachments = Attachments::new(Archive::open(directory.path(), "a.gif").unwrap());
+        let mut attachments = Attachments::new(Archive::open(directory.path(), &["a.gif"]).unwrap());
         let mut hashes = Vec::new();
         let file = attachments.add(Source::Entry("a.gif".into()), "a.gif", "", &mut hashes).unwrap().unwrap();
         (attachments, file, hashes, directory)

@@ -79,6 +79,8 @@ impl Comparison<'_> {
                 changes.note("Accounts deleted here, whose new messages are omitted", &person.name);
             } else if person.suspended && !user.flags.suspended {
                 changes.note("Guests and deactivated people who stay active here until you suspend them", &user.name);
+            } else if !person.suspended && user.flags.suspended {
+                changes.note("Active people who stay suspended here until you unsuspend them", &user.name);
             }
         }
         Ok(())

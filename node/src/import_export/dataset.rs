@@ -6,7 +6,7 @@
 //! report.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use chat_state::features::import::incremental::Post;
@@ -18,8 +18,9 @@ use wire::v2::admin::Setting;
 use wire::{names, text};
 use zeroize::Zeroizing;
 
+use super::keys::SourceKeys;
 use super::logins::{SourceLogin, UnmarkedFactors};
-use super::report::{Changes, Counts, Kept};
+use super::report::{Changes, Counts, Kept, Omitted};
 use crate::slack::markup::replace_mentions;
 
 /// How far in the future a message's time may be, to allow for a wrong clock in the source. A later message gets the
@@ -29,6 +30,22 @@ const CLOCK_AHEAD_MS_MAX: u64 = 24 * 60 * 60 * 1000;
 pub(super) enum Conversation {
     Room(RoomLine),
     Direct { people: [u64; 2], created_ms: u64 },
+}
+
+/// The picture and the status line of a person. Each is empty if there is none.
+#[derive(Default)]
+pub(super) struct Profile {
+    pub(super) jpeg: Vec<u8>,
+    pub(super) status: String,
+}
+
+/// The parts of a dataset that must not be applied to what an earlier import has created.
+#[derive(Default)]
+pub(super) struct Skipped {
+    /// Numbers of the people whose profile is skipped.
+    pub(super) profiles: BTreeSet<u64>,
+    /// Members, each as the numbers of a conversation and of a person.
+    pub(super) members: BTreeSet<(u64, u64)>,
 }
 
 #[derive(Default)]
@@ -48,6 +65,11 @@ pub(super) struct Dataset {
     /// exists. Only exports of Slack and Mattermost have such keys.
     pub(super) person_keys: BTreeMap<u64, u64>,
     pub(super) room_keys: BTreeMap<u64, u64>,
+    pub(super) keys: SourceKeys,
+    /// The profiles from Slack or Mattermost, by the person's number. Whether a person has one depends only on the
+    /// export's JSON, and not on whether the picture could be read.
+    pub(super) profiles: BTreeMap<u64, Profile>,
+    pub(super) skipped: Skipped,
     /// The import items for webhooks, messages and reactions, in order. They are stored encoded with postcard, because
     /// a decoded item is larger than most message texts.
     timeline: Vec<Box<[u8]>>,
@@ -60,6 +82,7 @@ pub(super) struct Dataset {
     pub(super) policy: BTreeMap<Setting, u64>,
     pub(super) organisation: Option<String>,
     pub(super) changes: Changes,
+    pub(super) omitted: Omitted,
     /// The number of each direct conversation, by the numbers of its two people in ascending order.
     directs: BTreeMap<[u64; 2], u64>,
     room_sizes: BTreeMap<u64, u64>,
@@ -100,6 +123,12 @@ impl Dataset {
 
     pub(super) fn kept(&self) -> Kept {
         self.kept
+    }
+
+    /// Reports that the message at `place` is not imported. `kind` is the heading that gives the reason.
+    pub(super) fn omit_message(&mut self, kind: &str, place: impl Display) {
+        self.omitted.messages += 1;
+        self.changes.note(kind, place);
     }
 
     /// Adds a person, and returns their number. A printable name is kept even if a sign-up would refuse it, because its
@@ -166,7 +195,7 @@ impl Dataset {
     pub(super) fn repair(&mut self, message: &mut Message, place: impl Display) -> bool {
         let mut text = text::with_line_feeds(&message.text);
         if message.sender != 0 && text.trim().is_empty() {
-            self.changes.note("Empty messages omitted", place);
+            self.omit_message("Empty messages omitted", place);
             return false;
         }
         if text.contains(text::is_control) {
@@ -204,6 +233,22 @@ impl Dataset {
             Item::Post(post) => (post.key.max(post.thread.unwrap_or(0)), post.thread.is_some()),
             _ => (0, false),
         });
+    }
+
+    /// Replaces the keys of posts, also where replies refer to them. `keys` has each new key by the number of the
+    /// conversation and the old key.
+    pub(super) fn replace_post_keys(&mut self, keys: &BTreeMap<(u64, u64), u64>) {
+        if keys.is_empty() {
+            return;
+        }
+        for bytes in &mut self.timeline {
+            let Item::Post(mut post) = decode(bytes) else { continue };
+            let conversation = post.message.conversation;
+            let replace = |key| keys.get(&(conversation, key)).copied().unwrap_or(key);
+            post.thread = post.thread.map(replace);
+            post.key = replace(post.key);
+            *bytes = encode(&Item::Post(post));
+        }
     }
 
     /// Updates the `@name` mentions of people who were renamed because their name is taken on this cluster. `former`

@@ -23,6 +23,7 @@ use wire::v2::admin::{Setting, SignupMode};
 use super::attachments::{self, Attachments};
 use super::compare;
 use super::dataset::{Conversation, Dataset};
+use super::earlier::adapt;
 use super::export::files_beside;
 use super::logins::{Logins, SourceLogin};
 use super::malformed::{Malformed, Problem};
@@ -118,12 +119,13 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
     let Export { digest, mut data, attachments } = read(args, &files_directory).map_err(rejected)?;
     let target = Target { directory, state, digest };
     let earlier = target.progress()?;
+    adapt(&mut data, state, earlier)?;
     assign_names(&mut data, state, earlier)?;
     let keys = DatasetKeys::of(&data);
-    let items = check(&Plan::new(&data, &keys), earlier).map_err(rejected)?;
+    check(&Plan::new(&data, &keys), &data, earlier).map_err(rejected)?;
 
     let had_accounts = earlier.map_or_else(|| state.has_accounts(), |earlier| Ok(earlier.had_accounts))?;
-    let resumed_at_percent = earlier.map(|earlier| earlier.position * 100 / items);
+    let resumed_at_percent = earlier.map(|earlier| earlier.position * 100 / earlier.items);
     let mut report = Imported { dry_run: args.dry_run, resumed_at_percent, ..describe(&mut data, had_accounts) };
     compare::subtract_known(&data, state, &mut report)?;
     if attachments.is_none() {
@@ -138,7 +140,7 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
     }
     confirm::ask(&terminal::sanitize_fields(&report).preview(), args.yes)?;
 
-    if earlier.is_none_or(|earlier| earlier.position < items) {
+    if earlier.is_none_or(|earlier| earlier.position < earlier.items) {
         hash_passwords(&mut data)?;
     }
     let stopped = |error| match error {
@@ -228,16 +230,19 @@ fn open(path: &Path) -> io::Result<([u8; 32], BufReader<File>)> {
     Ok((digest, input))
 }
 
-/// Validates every item as the state machine will, so that no batch is refused halfway through. Returns the number of
-/// items.
-fn check(plan: &Plan<'_>, earlier: Option<ImportProgress>) -> Result<u64, Malformed> {
+/// Validates every item as the state machine will, so that no batch is refused halfway through. Also checks that an
+/// unfinished import of this file has the same items, which another release may have made differently.
+fn check(plan: &Plan<'_>, data: &Dataset, earlier: Option<ImportProgress>) -> Result<(), Malformed> {
     if let Some(position) = plan.items(0).position(|item| !item.validate()) {
         return Err(Malformed::at(format_args!("record {position}"), Problem::ExceedsLimit));
     }
-    if earlier.is_some_and(|earlier| earlier.items != plan.len()) {
+    if let Some(earlier) = earlier
+        && earlier.position < earlier.items
+        && (earlier.items != plan.len() || earlier.conversations != data.conversations.len() as u64)
+    {
         return Err(Problem::BegunByOtherRelease.into());
     }
-    Ok(plan.len())
+    Ok(())
 }
 
 /// Builds the part of the report that describes the file's content. This moves the list of changes out of `data`.
@@ -258,7 +263,15 @@ fn describe(data: &mut Dataset, had_accounts: bool) -> Imported {
     }
     let admins = data.people.iter().filter(|person| person.admin && !person.bot && person.deleted_ms.is_none());
     let administrators = admins.map(|person| person.name.clone()).collect();
-    Imported { counts: data.counts(), kept: data.kept(), administrators, policy, changes, ..Imported::default() }
+    Imported {
+        counts: data.counts(),
+        kept: data.kept(),
+        omitted: data.omitted,
+        administrators,
+        policy,
+        changes,
+        ..Imported::default()
+    }
 }
 
 /// Moves the attached files that `directory` lacks from the counts of `report` to its changes. Their messages still list

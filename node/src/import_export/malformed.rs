@@ -82,27 +82,12 @@ pub(super) enum ArchiveError {
     EntryTooLarge,
 }
 
-/// Problems with one user, conversation or message in an export of Slack or Mattermost.
+/// Problems with one entry in an export of Slack or Mattermost that stop the import. An entry that only lacks a value is
+/// omitted and reported instead.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum RecordError {
     #[error("it is not a Mattermost export of version 1")]
     NotMattermost,
-    #[error("it has no type")]
-    NoType,
-    #[error("a user has no id, or is listed twice")]
-    InvalidUserId,
-    #[error("the conversation has no id")]
-    NoConversationId,
-    #[error("the channel is listed twice")]
-    DuplicateChannel,
-    #[error("two conversations have the folder {folder}")]
-    SharedFolder { folder: String },
-    #[error("a direct conversation must have one or two members")]
-    DirectMemberCount,
-    #[error("{field} is not a time")]
-    NotATime { field: &'static str },
-    #[error("more than 1,000 messages have the same time")]
-    TooManyAtOneTime,
     #[error("cannot read the file {name}: {source}")]
     UnreadableFile { name: String, source: io::Error },
     #[error("{0}. Run the command again to continue downloading")]

@@ -7,6 +7,7 @@
 //! * [`export`]: writes the state as JSON Lines.
 //! * [`readers`]: one reader for each input format. Each fills a [`dataset`], or fails with an error from [`malformed`].
 //! * [`archive`], [`attachments`]: access to the files in an export of Slack or Mattermost.
+//! * [`keys`], [`earlier`]: how a later export refers to the people, rooms and messages of an earlier one.
 //! * [`compare`]: finds the people, rooms and messages that earlier imports have already added.
 //! * [`logins`]: second factors and other ways of logging in that an import cannot carry over as they are.
 //! * [`plan`]: turns a dataset into the items of the import operation, and splits them into batches.
@@ -17,8 +18,10 @@ mod archive;
 mod attachments;
 mod compare;
 mod dataset;
+mod earlier;
 pub mod export;
 pub mod import;
+mod keys;
 pub mod logins;
 mod malformed;
 mod plan;

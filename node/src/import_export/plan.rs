@@ -15,7 +15,8 @@ use wire::limits::{NAME_CHARS_MAX, NAME_RESERVATION_MS, VIEW_LIMIT_DEFAULT};
 use wire::names::{Keys, found_by, search_key};
 
 use super::compare::user_id;
-use super::dataset::{Conversation, Dataset, printable};
+use super::dataset::{Conversation, Dataset, Profile, printable};
+use super::keys::OtherKey;
 
 /// A batch ends once its encoded items reach this many bytes. Its last item may exceed the limit, but the batch stays
 /// well below [`wire::limits::RUN_BYTES_MAX`].
@@ -43,7 +44,8 @@ pub(super) fn assign_names(
     let mut suffixes = BTreeMap::new();
     let mut former = BTreeMap::new();
     for number in 1..=data.people.len() as u64 {
-        let created = user_id(data, number, state, earlier)?.map_or(Ok(None), |user| state.user(user))?;
+        let user = user_id(data, number, state, earlier)?;
+        let created = user.map_or(Ok(None), |user| state.user(user))?;
         let person = &mut data.people[number as usize - 1];
         let mut name = created.as_ref().map_or(&person.name, |account| &account.name).clone();
         if created.is_none() && (live.contains(&name) || is_taken(&name)?) {
@@ -57,7 +59,13 @@ pub(super) fn assign_names(
             }
         }
         if name != person.name {
-            data.changes.note("User names changed, because they are taken", format_args!("{} to {name}", person.name));
+            let is_of_this_import = user.zip(earlier).is_some_and(|(user, earlier)| earlier.has_user(user));
+            let heading = if created.is_some() && !is_of_this_import {
+                "User names changed to those that these people already have here"
+            } else {
+                "User names changed, because they are taken"
+            };
+            data.changes.note(heading, format_args!("{} to {name}", person.name));
             former.insert(number, std::mem::replace(&mut person.name, name));
         }
         if person.deleted_ms.is_none() {
@@ -133,7 +141,8 @@ impl<'d> Plan<'d> {
                 });
             }
         }
-        after.extend(data.members.iter().copied().map(Item::Member));
+        after.extend(member_items(data));
+        after.extend(profile_items(data));
         after.extend(data.blocks.iter().map(|&(person, blocked)| Item::Block { person, blocked }));
         for ((conversation, found), search) in (1..).zip(&data.conversations).zip(&keys.rooms) {
             match *found {
@@ -160,6 +169,13 @@ impl<'d> Plan<'d> {
         after.extend(data.policy.iter().map(|(&setting, &value)| Item::Policy { setting, value }));
         after.extend(data.organisation.as_deref().map(Item::Organisation));
         after.append(&mut activations);
+        // Spare keys come last. If another import has stored one of them meanwhile, it then redirects no content.
+        for &OtherKey { number: person, key } in &data.keys.spare_people {
+            after.push(Item::PersonKey { person, key });
+        }
+        for &OtherKey { number: conversation, key } in &data.keys.spare_rooms {
+            after.push(Item::RoomKey { conversation, key });
+        }
         let items = (1 + before.len() + data.timeline(0).len() + after.len()) as u64;
         let people = data.people.len() as u64;
         let conversations = data.conversations.len() as u64;
@@ -189,6 +205,29 @@ impl<'d> Plan<'d> {
         };
         self.items(position).take(ITEMS_MAX).take_while(fits).collect()
     }
+}
+
+fn member_items(data: &Dataset) -> impl Iterator<Item = Item<'_>> {
+    data.members.iter().map(|&member| {
+        if data.skipped.members.contains(&(member.conversation, member.person)) {
+            return placeholder(data, member.person);
+        }
+        Item::Member(member)
+    })
+}
+
+fn profile_items(data: &Dataset) -> impl Iterator<Item = Item<'_>> {
+    data.profiles.iter().map(|(&person, Profile { jpeg, status })| {
+        if data.skipped.profiles.contains(&person) {
+            return placeholder(data, person);
+        }
+        Item::Profile { person, jpeg, status }
+    })
+}
+
+/// An item without effect, which takes the place of a skipped item of `person`. It repeats the person's key.
+fn placeholder(data: &Dataset, person: u64) -> Item<'_> {
+    Item::PersonKey { person, key: data.person_keys[&person] }
 }
 
 #[cfg(test)]

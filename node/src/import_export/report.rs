@@ -34,7 +34,7 @@ impl Display for Counts {
     }
 }
 
-fn counted(count: u64, noun: &str) -> String {
+pub(super) fn counted(count: u64, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
@@ -114,6 +114,29 @@ impl Display for Kept {
     }
 }
 
+/// Numbers of the conversations and messages of a file that are not imported. [`Changes`] has the reasons.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Omitted {
+    /// Channels, group chats and direct conversations.
+    pub conversations: u64,
+    /// Messages, including those of `conversations`. Joins and other events are not counted.
+    pub messages: u64,
+}
+
+impl Omitted {
+    /// A line for the operator that begins with a line feed, or an empty string if nothing is omitted.
+    fn warning(self) -> String {
+        let messages = counted(self.messages, "message");
+        let conversations = counted(self.conversations, "conversation");
+        match (self.messages, self.conversations) {
+            (0, 0) => String::new(),
+            (_, 0) => format!("\nNot imported: {messages}."),
+            (0, _) => format!("\nNot imported: {conversations}."),
+            (_, _) => format!("\nNot imported: {messages} and {conversations}."),
+        }
+    }
+}
+
 /// Everything that an import changes or omits: for each kind of change, the places in the file.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Changes(pub BTreeMap<String, Vec<String>>);
@@ -143,6 +166,8 @@ pub struct Imported {
     pub counts: Counts,
     /// Counts of the replies, reactions and other details of the added messages.
     pub kept: Kept,
+    /// The part of the file that cannot be imported.
+    pub omitted: Omitted,
     /// The part of the file that is skipped, because the import of an earlier export has already added it.
     pub already_imported: Counts,
     /// Whether `--dry-run` was given, so that nothing was written.
@@ -174,8 +199,10 @@ impl Imported {
             Some(percent) => format!("This resumes the import of {} at {percent}%.", self.counts),
         };
         write!(text, "\nThe messages keep {}.", self.kept).expect("text grows");
+        text.push_str(&self.omitted.warning());
         if self.already_imported != Counts::default() && self.resumed_at_percent != Some(100) {
             write!(text, "\nEarlier imports have already added {}.", self.already_imported).expect("text grows");
+            text.push_str(" Their names, pictures, roles and settings stay as they are here.");
             text.push_str(" People who still have no password get new reset links, which replace their earlier ones.");
         }
         for (title, items) in [("Administrators", &self.administrators), ("Policy", &self.policy)] {
@@ -212,6 +239,7 @@ impl Imported {
         let mut text = "No account or message was imported again.".to_owned();
         if self.resumed_at_percent != Some(100) {
             text = format!("Imported {}, with {}.", self.counts, self.kept);
+            text.push_str(&self.omitted.warning());
             text.extend(self.changes.0.iter().map(|(kind, places)| format!("\n  {kind}: {}", places.len())));
         }
         text.push_str(&self.logins.text());

@@ -21,19 +21,22 @@ use wire::codec::Codec;
 use wire::v2::request::SignIn;
 use wire::v2::{Code, Request};
 
+/// A picture of one pixel.
+pub(crate) const GIF: &[u8] = b"GIF89a\x01\0\x01\0\x80\0\0\0\0\0\xff\xff\xff,\0\0\0\0\x01\0\x01\0\0\x02\x02D\x01\0;";
+
 /// A cluster with a default room and a link for the first administrator, as an operator starts it.
 fn new_cluster() -> Cluster {
     Cluster::start_prepared(1, |node| node.env.push(("SAMIRA_TEST_FIRST_RUN".into(), "true".into())))
 }
 
 /// A short export, which must fit the pipe.
-fn export(node: &Node) -> String {
+pub(crate) fn export(node: &Node) -> String {
     let output = node.cli(&["export"]);
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
 }
 
-fn import(node: &Node, file: &Path, options: &[&str]) -> Result<Value, String> {
+pub(crate) fn import(node: &Node, file: &Path, options: &[&str]) -> Result<Value, String> {
     json_answer(&node.cli(&[&["import", file.to_str().unwrap(), "--json"], options].concat()))
 }
 
@@ -258,9 +261,10 @@ fn legacy_client_logs_in_and_sees_its_chats_after_an_import_of_the_original() {
     assert_eq!(bond.limit("007").unwrap(), "12");
 }
 
-/// Starts an HTTPS proxy that answers for files.slack.com with these statuses. Returns its URL and its certificate.
+/// Starts an HTTPS proxy that answers for Slack's hosts with these statuses. Returns its URL and its certificate.
 fn file_server(statuses: &'static [u16], body: &'static [u8]) -> (String, String) {
-    let identity = rcgen::generate_simple_self_signed(["files.slack.com".to_owned()]).unwrap();
+    let identity =
+        rcgen::generate_simple_self_signed(["files.slack.com", "avatars.slack-edge.com"].map(String::from)).unwrap();
     let config =
         server_config(vec![identity.cert.der().clone()], identity.signing_key.serialize_der().try_into().unwrap(), &[]);
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -284,7 +288,6 @@ fn file_server(statuses: &'static [u16], body: &'static [u8]) -> (String, String
 
 #[test]
 fn files_of_slack_come_from_the_archive_or_are_downloaded() {
-    const GIF: &[u8] = b"GIF89a\x01\0\x01\0\x80\0\0\0\0\0\xff\xff\xff,\0\0\0\0\x01\0\x01\0\0\x02\x02D\x01\0;";
     let (cluster, (proxy, certificate)) = (Cluster::start(1), file_server(&[503, 302, 200], GIF));
     let (node, archive) = (&cluster.nodes[0], cluster.profile("slack"));
     let files = json!([
@@ -340,6 +343,31 @@ fn files_of_slack_come_from_the_archive_or_are_downloaded() {
     copies.sort();
     assert!(copies[0] == GIF && copies[1] == b"notes" && copies[2].starts_with(b"\xff\xd8"), "the last is the preview");
     cluster.finish();
+}
+
+#[test]
+fn profile_pictures_of_slack_are_downloaded() {
+    let cluster = Cluster::start(1);
+    let (proxy, certificate) = file_server(&[200, 503], GIF);
+    let node = &cluster.nodes[0];
+    let archive = cluster.profile("slack");
+    let user = |name: &str, host: &str| {
+        let url = format!("https://{host}/{name}.gif");
+        json!({"id": name, "profile": {"is_custom_image": true, "image_192": url}})
+    };
+    let host = "avatars.slack-edge.com";
+    let users = json!([user("ann", host), user("bob", host), user("cy", "localhost")]);
+    fs::create_dir(&archive).unwrap();
+    fs::write(archive.join("users.json"), users.to_string()).unwrap();
+    fs::write(cluster.profile("root.pem"), certificate).unwrap();
+
+    let mut command = bare_command();
+    command.args(["import", "--from", "slack", "--json", "--yes", "--download-to"]).arg(cluster.profile("downloads"));
+    command.env("https_proxy", &proxy).env("SSL_CERT_FILE", cluster.profile("root.pem"));
+    let answer = json_answer(&run_to_end(command.arg(&archive).arg("--data-dir").arg(&node.dir))).unwrap();
+    assert_eq!(answer["changes"]["Profile pictures omitted, because their download has failed"], json!(["bob", "cy"]));
+    let lines = export(node);
+    assert!(lines.contains(r#"{"type":"profile","person":1,"#), "{lines}");
 }
 
 #[test]

@@ -10,6 +10,7 @@ mod cluster_records;
 mod commands;
 mod health;
 mod import;
+mod import_completeness;
 mod manual;
 mod monitoring;
 mod packages;

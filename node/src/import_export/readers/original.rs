@@ -1,6 +1,6 @@
 //! Reads the SQLite database of the original Python chat system, which Samira replaces.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use chat_state::features::import::Member;
@@ -14,6 +14,7 @@ use zeroize::Zeroizing;
 
 use crate::import_export::dataset::{Conversation, Dataset};
 use crate::import_export::malformed::{Malformed, Problem};
+use crate::import_export::report::{Changes, counted};
 use crate::service::is_digest;
 
 /// Parses `UTC`, an offset such as `+02:00`, or the name of a zone in the system's database.
@@ -50,7 +51,9 @@ pub(in crate::import_export) fn read(path: &Path, zone: &TimeZone, now_ms: u64) 
     let database = OriginalDb::open(path)?;
     let mut data = Dataset::new(now_ms);
     let mut by_key = BTreeMap::new();
-    for user in database.users()? {
+    let users = database.users()?;
+    let mut misdelivery = Misdelivery::new(&users);
+    for user in users {
         let key = user.key.clone();
         let is_exact = user.key == user.name;
         let person = add_user(&mut data, user);
@@ -73,10 +76,14 @@ pub(in crate::import_export) fn read(path: &Path, zone: &TimeZone, now_ms: u64) 
         let place = format_args!("message {}", message.id);
         let time_ms = parse_time_ms(&message.timestamp, zone);
         let time_ms = time_ms.ok_or_else(|| Malformed::at(place, Problem::OriginalTimestamp))?;
-        let [sender, receiver] = message.people.each_ref().map(|key| match by_key.get(key) {
+        let mut person = |key: &String| match by_key.get(key) {
             Some(&person) => person,
             None => *by_key.entry(key.clone()).or_insert(data.add_former_person(key)),
-        });
+        };
+        let [sender_key, receiver_key] = &message.people;
+        let sender = person(sender_key);
+        let is_withheld = misdelivery.check(sender_key, receiver_key);
+        let receiver = if is_withheld { sender } else { person(receiver_key) };
         let conversation = data.direct([sender, receiver], time_ms);
         if data.add_message(Message::new(conversation, sender, time_ms, &message.text), Vec::new(), place) {
             let length = lengths.entry(conversation).or_default();
@@ -87,6 +94,7 @@ pub(in crate::import_export) fn read(path: &Path, zone: &TimeZone, now_ms: u64) 
         }
         Ok::<_, Malformed>(())
     })?;
+    misdelivery.report(&mut data.changes);
 
     for (conversation, direct) in (1..).zip(&data.conversations) {
         let &Conversation::Direct { people: [one, other], .. } = direct else { continue };
@@ -101,6 +109,72 @@ pub(in crate::import_export) fn read(path: &Path, zone: &TimeZone, now_ms: u64) 
         }
     }
     Ok(data)
+}
+
+/// Finds the messages that the original may have stored for the wrong person.
+///
+/// The original takes the receiver from the id of the chat, which is the two names joined by `_`, and reads only the
+/// first two pieces of that id. A message from `ann_lee` to `bob` is therefore stored for `ann`, and so is one from `bob`
+/// to `ann_lee`. The real receiver is recorded nowhere.
+struct Misdelivery {
+    /// The user names with an underscore, by the [`comparable`] form of their first piece.
+    long_names: BTreeMap<String, Vec<String>>,
+    /// The number of withheld messages, by their sender and their stored receiver.
+    withheld: BTreeMap<(String, String), u64>,
+    /// The stored receivers who are shown messages that may have been for somebody with a longer name.
+    doubtful: BTreeSet<String>,
+}
+
+impl Misdelivery {
+    fn new(users: &[User]) -> Misdelivery {
+        let mut long_names = BTreeMap::<String, Vec<String>>::new();
+        for user in users {
+            if let Some((piece, _)) = user.name.split_once('_') {
+                long_names.entry(comparable(piece)).or_default().push(user.name.clone());
+            }
+        }
+        Misdelivery { long_names, withheld: BTreeMap::new(), doubtful: BTreeSet::new() }
+    }
+
+    /// Records a message, and returns whether it must be kept from its stored receiver.
+    fn check(&mut self, sender: &str, receiver: &str) -> bool {
+        let piece = comparable(receiver);
+        let is_ambiguous = self.long_names.contains_key(&piece);
+        let Some((own_piece, _)) = sender.split_once('_') else {
+            // The original shows these messages to the stored receiver, among those that were really for them.
+            if is_ambiguous && sender != receiver {
+                self.doubtful.insert(receiver.to_owned());
+            }
+            return false;
+        };
+        // The original cannot open any chat with this sender, so nobody has seen the message there.
+        let is_withheld = is_ambiguous || comparable(own_piece) == piece;
+        if is_withheld {
+            *self.withheld.entry((sender.to_owned(), receiver.to_owned())).or_default() += 1;
+        }
+        is_withheld
+    }
+
+    fn report(&self, changes: &mut Changes) {
+        for ((sender, receiver), &count) in &self.withheld {
+            changes.note(
+                "Senders whose messages go to their own Notes to self, because the original has lost the real receiver",
+                format_args!("{sender} ({} stored for {receiver})", counted(count, "message")),
+            );
+        }
+        for receiver in &self.doubtful {
+            changes.note(
+                "People who, as in the original, also see any messages that were meant for a longer name",
+                format_args!("{receiver} (for {})", self.long_names[&comparable(receiver)].join(", ")),
+            );
+        }
+    }
+}
+
+/// A form of a name that is equal for all names that the original stores as the same number, such as `007` and `7`.
+fn comparable(name: &str) -> String {
+    let number = name.parse::<f64>().ok().filter(|number| number.is_finite());
+    number.map_or_else(|| name.to_owned(), |number| number.to_string())
 }
 
 fn add_user(data: &mut Dataset, user: User) -> u64 {
@@ -186,6 +260,31 @@ mod tests {
                     INSERT INTO messages VALUES (1, '007', 'Ann', 'hi', '2026-01-01T02:00:00', 0)";
         let data = read_with(rows, |_| {}).unwrap();
         assert_eq!((data.transcript(), data.changed("same number")), (vec!["1 7: hi".to_owned()], vec!["007 to 7"]));
+    }
+
+    #[test]
+    fn message_that_may_be_for_somebody_else_is_shown_only_to_its_sender() {
+        let rows = "INSERT INTO users VALUES (5, 'ann_lee', '', ''), (6, 'bob', '', ''), (7, 'cy_z', '', '');
+            INSERT INTO messages VALUES
+            (1, 'ann_lee', 'ann', 'for bob', '2026-01-01T02:00:01', 0),
+            (2, 'cy_z', 'ann', 'for ann or ann_lee', '2026-01-01T02:00:02', 0),
+            (3, 'cy_z', 'bob', 'surely for bob', '2026-01-01T02:00:03', 0),
+            (4, 'bob', 'ann', 'ann has seen this', '2026-01-01T02:00:04', 0),
+            (5, '007_gone', '007', 'of a deleted account', '2026-01-01T02:00:05', 0)";
+        let data = read_with(rows, |_| {}).unwrap();
+        let readers = |message: &Message| {
+            let members = data.members.iter().filter(|member| member.conversation == message.conversation);
+            Vec::from_iter(members.map(|member| &*data.person(member.person).unwrap().name)).join(" ")
+        };
+        let expected = ["ann_lee", "cy_z", "bob cy_z", "ann bob", "007_gone"];
+        assert_eq!(Vec::from_iter(data.messages().iter().map(readers)), expected);
+        let senders = [
+            "007_gone (1 message stored for 7)",
+            "ann_lee (1 message stored for ann)",
+            "cy_z (1 message stored for ann)",
+        ];
+        assert_eq!(data.changed("Notes to self"), senders);
+        assert_eq!(data.changed("longer name"), ["ann (for ann_lee)"]);
     }
 
     #[test]

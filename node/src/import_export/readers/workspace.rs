@@ -15,20 +15,28 @@ use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use wire::limits::{
     ATTACHMENTS_MAX, FILE_NAME_BYTES_MAX, MENTIONS_MAX, NAME_CHARS_MAX, REACTIONS_MAX, REACTIONS_PER_USER_MAX,
+    STATUS_BYTES_MAX,
 };
 use wire::v2::file::{FallbackLine, is_name_char, is_valid_media_type, with_fallback};
+use wire::v2::notify::NotifyLevel;
+use wire::v2::request::Notify;
 use wire::v2::room::Role;
 
 use crate::import_export::archive::Archive;
 use crate::import_export::attachments::{Attachments, Source};
 use crate::import_export::dataset::{Conversation, Dataset, printable};
+use crate::import_export::keys::key;
 use crate::import_export::malformed::RecordError;
+use crate::import_export::report::counted;
 use crate::slack::emoji;
 use crate::slack::markup::Directory;
 use crate::slack::payload::text_of;
 
 /// Heading in the report for system messages, such as "Ann has joined the channel", which are not imported.
 pub(super) const EVENTS_OMITTED: &str = "Joins and other events omitted";
+
+/// Heading in the report for messages whose time is missing or malformed.
+pub(super) const NO_TIME: &str = "Messages omitted, because they have no valid time";
 
 /// How many consecutive keys are tried for messages of one conversation that have the same time.
 const SAME_TIME_MESSAGES_MAX: u64 = 1000;
@@ -67,6 +75,8 @@ pub(super) struct Draft<'a> {
     pub(super) mentions: BTreeSet<u64>,
     pub(super) edited_ms: u64,
     pub(super) pinned: bool,
+    /// Whether the text is a copy of another message, and not the sender's own.
+    pub(super) forwarded: bool,
     /// The reactions, each as the name of an emoji and the number of the person who reacted.
     pub(super) reactions: Vec<(&'a str, u64)>,
     pub(super) files: Vec<DraftFile<'a>>,
@@ -86,9 +96,11 @@ pub(super) enum FileOmission {
     NotInExport,
     #[error("Files kept only by name, because they are not in the export; --download-to fetches them")]
     NotDownloaded,
-    #[error("Files that Slack has deleted or hidden")]
-    DeletedBySlack,
-    #[error("Files kept only by name, because it is not at files.slack.com")]
+    #[error("Files that were deleted in Slack, or to which the export has no link")]
+    DeletedInSlack,
+    #[error("Files that Slack hides, because they are above the limit of its free plan")]
+    HiddenBySlack,
+    #[error("Files kept only by name, because they are not at files.slack.com")]
     OtherHost,
     #[error("Files kept only by name, because Slack asks for a login; make a new export, which has new tokens")]
     LoginRequired,
@@ -109,9 +121,25 @@ pub(super) struct Unlisted<'a> {
     pub(super) bot: bool,
 }
 
-/// Derives the stable key of a person or room from the ids that it has in Slack or Mattermost.
-fn key(ids: &[&str]) -> u64 {
-    u64::from_be_bytes(*Sha256::digest(ids.join("\0")).first_chunk().expect("a digest has 32 bytes"))
+/// How far a listed user belongs to the organisation.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Standing {
+    Member,
+    /// A guest, or a person of another organisation.
+    Guest,
+    /// Somebody who was invited and has never joined.
+    Invited,
+}
+
+/// What a member has chosen for a conversation, and how far they have read it.
+#[derive(Clone, Copy, Default)]
+pub(super) struct MemberSettings {
+    pub(super) is_favourite: bool,
+    /// Whether the member has taken the conversation off their list.
+    pub(super) is_closed: bool,
+    pub(super) notify: NotifyLevel,
+    /// The messages after this time are unread. `None` if all are read.
+    pub(super) read_until_ms: Option<u64>,
 }
 
 pub(super) struct Workspace {
@@ -122,6 +150,8 @@ pub(super) struct Workspace {
     /// Numbers of people and of conversations, by their ids in the source.
     pub(super) people: BTreeMap<String, u64>,
     pub(super) conversations: BTreeMap<String, u64>,
+    /// The settings of members, by the numbers of the conversation and of the person.
+    pub(super) member_settings: BTreeMap<(u64, u64), MemberSettings>,
     /// A hash of each message's content, by its conversation and key. It tells a duplicate from a different message
     /// with the same time.
     contents: BTreeMap<(u64, u64), u64>,
@@ -153,34 +183,94 @@ impl Workspace {
             digest: Sha256::new(),
             people: BTreeMap::new(),
             conversations: BTreeMap::new(),
+            member_settings: BTreeMap::new(),
             contents: BTreeMap::new(),
             early_replies: Vec::new(),
         }
     }
 
-    /// Adds a user of the export, whose `id` is unique within `scope`. A guest gets a suspended account, because every
-    /// active account in Samira can join all public rooms.
+    /// Adds a user of the export, whose `id` is unique within `scope`, and returns their number. Returns `None` and
+    /// reports the user if the id is empty or repeated.
+    ///
+    /// Only members get an active account, because every active account in Samira can join all public rooms.
     pub(super) fn add_user(
         &mut self,
         scope: &str,
         id: &str,
         mut person: PersonLine,
-        is_guest: bool,
-    ) -> Result<(), RecordError> {
+        standing: Standing,
+    ) -> Option<u64> {
+        let changes = &mut self.data.changes;
         if id.is_empty() || self.people.contains_key(id) {
-            return Err(RecordError::InvalidUserId);
+            changes.note("Users omitted that have no id, or are listed twice", printable(&person.name, NAME_CHARS_MAX));
+            return None;
         }
-        if is_guest {
-            self.data
-                .changes
-                .note("Guests imported as suspended accounts, or they could read all public rooms", &person.name);
-        } else if person.suspended {
-            self.data.changes.note("Deactivated people imported as suspended accounts", &person.name);
+        match standing {
+            Standing::Guest => {
+                changes.note("Guests imported as suspended accounts, or they could read all public rooms", &person.name)
+            }
+            _ if person.suspended => changes.note("Deactivated people imported as suspended accounts", &person.name),
+            Standing::Invited => {
+                changes.note("People who were invited and never joined, imported as suspended accounts", &person.name)
+            }
+            Standing::Member => {}
         }
-        person.suspended |= is_guest;
+        person.suspended |= standing != Standing::Member;
         person.admin &= !person.suspended && !person.bot;
-        self.add_person(scope, id, person);
-        Ok(())
+        Some(self.add_person(scope, id, person))
+    }
+
+    /// Chooses the display name of the user `name`. The name that a person has `chosen` wins over their `full` name,
+    /// because it is the one that their colleagues know, and they may have chosen it to hide the other.
+    pub(super) fn display_name(&mut self, name: &str, chosen: &str, full: &str) -> String {
+        if chosen.is_empty() {
+            return full.to_owned();
+        }
+        if !full.is_empty() && chosen.to_lowercase() != full.to_lowercase() {
+            self.note_person("Full names omitted, because these people have chosen another display name", name);
+        }
+        chosen.to_owned()
+    }
+
+    /// Reports something about the user `name`.
+    pub(super) fn note_person(&mut self, kind: &str, name: &str) {
+        self.data.changes.note(kind, printable(name, NAME_CHARS_MAX));
+    }
+
+    fn name_of(&self, person: u64) -> String {
+        self.data.person(person).map(|person| person.name.clone()).unwrap_or_default()
+    }
+
+    /// Gives a person a status line, from the name of an emoji and a text. A status that `expires` is omitted, because
+    /// here it would stay.
+    pub(super) fn set_status(&mut self, person: u64, emoji_name: &str, text: &str, expires: bool) {
+        let emoji = emoji::by_name(emoji_name.trim_matches(':')).unwrap_or_default();
+        let line = format!("{emoji} {text}").replace(|c: char| c.is_control() || wire::text::is_separator(c), " ");
+        let line = line.trim();
+        if line.is_empty() {
+            return;
+        }
+        let name = self.name_of(person);
+        if expires {
+            self.note_person("Status lines omitted, because they were set for a limited time", &name);
+            return;
+        }
+        if line.len() > STATUS_BYTES_MAX {
+            self.note_person("Long status lines cut", &name);
+        }
+        self.data.profiles.entry(person).or_default().status =
+            line[..line.floor_char_boundary(STATUS_BYTES_MAX)].into();
+    }
+
+    /// Gives a person a picture. An error in `source` is the heading under which the report lists the person instead.
+    pub(super) fn set_picture(&mut self, person: u64, source: Result<Source, &str>) {
+        let unreadable = "Profile pictures omitted, because they cannot be decoded";
+        let jpeg = source.and_then(|source| self.attachments.avatar(&source).ok_or(unreadable));
+        let jpeg = jpeg.unwrap_or_else(|heading| {
+            self.note_person(heading, &self.name_of(person));
+            Vec::new()
+        });
+        self.data.profiles.entry(person).or_default().jpeg = jpeg;
     }
 
     fn add_person(&mut self, scope: &str, id: &str, person: PersonLine) -> u64 {
@@ -221,7 +311,8 @@ impl Workspace {
     /// Adds a room, and returns its number. Its stable key is derived from `ids`. A room without a name is a group
     /// chat, and is named after its members.
     ///
-    /// The first moderator who can log in becomes the owner. If there is none, the first member who can log in does.
+    /// The first moderator who can log in becomes the owner. If there is none, another member who can log in does,
+    /// and an administrator is preferred.
     pub(super) fn add_room(
         &mut self,
         ids: &[&str],
@@ -232,9 +323,13 @@ impl Workspace {
         let person = |number| self.data.person(number).expect("members have been added");
         let mut members =
             Vec::from_iter(members.into_iter().map(|(number, role)| (number, role, person(number).name.clone())));
-        members
-            .sort_by_key(|&(number, role, _)| (person(number).suspended || person(number).bot, role == Role::Member));
-        if room.name.is_empty() {
+        let is_group_chat = room.name.is_empty();
+        members.sort_by_key(|&(number, role, _)| {
+            let person = person(number);
+            let is_preferred = role != Role::Member || (person.admin && !is_group_chat);
+            (person.suspended || person.bot, role == Role::Member, !is_preferred)
+        });
+        if is_group_chat {
             room.name = printable(&Vec::from_iter(members.iter().map(|it| &*it.2)).join(", "), NAME_CHARS_MAX);
             self.data.changes.note("Group chats imported as private rooms", &room.name);
         } else {
@@ -250,6 +345,9 @@ impl Workspace {
         if room.archived {
             self.data.changes.note("Archived rooms, which only their members see", &room.name);
         }
+        if room.announce {
+            self.report_writers(&room.name, &members);
+        }
         let place = room.name.clone();
         let conversation = self.data.add_room(room);
         let mut has_owner = false;
@@ -261,13 +359,39 @@ impl Workspace {
         conversation
     }
 
+    /// Reports who can write in an announcement room. Each of the `members` has a number, a role and a name, and the
+    /// first becomes the owner.
+    fn report_writers(&mut self, room: &str, members: &[(u64, Role, String)]) {
+        let changes = &mut self.data.changes;
+        changes.note("Rooms in which only moderators can write, also in threads", room);
+        for (index, (_, role, name)) in members.iter().enumerate() {
+            let place = format_args!("{name} in {room}");
+            if *role != Role::Member {
+                changes.note("Moderators of those rooms, who can also remove members and delete their messages", place);
+            } else if index == 0 {
+                changes.note("Members who could only read, and become the owner because the room needs one", place);
+            }
+        }
+    }
+
     /// Adds a message and returns its key. A message that must be omitted is only noted in the report. Fails if an
-    /// attached file cannot be read, or if too many messages have the same time.
+    /// attached file cannot be read.
     pub(super) fn add_post(&mut self, draft: Draft<'_>, place: &dyn Display) -> Result<u64, RecordError> {
-        let Draft { conversation, sender, time_us, thread, mut text, mentions, edited_ms, pinned, reactions, files } =
-            draft;
+        let Draft {
+            conversation,
+            sender,
+            time_us,
+            thread,
+            mut text,
+            mentions,
+            edited_ms,
+            pinned,
+            forwarded,
+            reactions,
+            files,
+        } = draft;
         if !self.data.admits(conversation, sender) {
-            self.data.changes.note("Messages of third parties in direct conversations omitted", place);
+            self.data.omit_message("Messages of third parties in direct conversations omitted", place);
             return Ok(time_us);
         }
 
@@ -287,7 +411,8 @@ impl Workspace {
             }
         }
         if self.contents.contains_key(&(conversation, key)) {
-            return Err(RecordError::TooManyAtOneTime);
+            self.data.omit_message("Messages omitted, because more than 1,000 have the same time", place);
+            return Ok(time_us);
         }
 
         let mut hashes = Vec::new();
@@ -303,6 +428,7 @@ impl Workspace {
         let details = &mut message.details;
         details.edited_ms = edited_ms.min(self.data.now_ms);
         details.pinned = pinned;
+        details.references.forwarded = forwarded;
         details.references.mentions = mentions.into_iter().take(MENTIONS_MAX).collect();
         details.references.files = files;
         if let Some(first) = thread.map(|key| (conversation, key)).filter(|first| !self.contents.contains_key(first)) {
@@ -314,7 +440,8 @@ impl Workspace {
         Ok(key)
     }
 
-    /// Reads the files of a message. The names of those that cannot be attached are appended to its `text`.
+    /// Reads the files of a message. The names of those that cannot be attached are appended to its `text`, or their
+    /// number if the export has no names.
     fn attach(
         &mut self,
         files: Vec<DraftFile<'_>>,
@@ -323,7 +450,20 @@ impl Workspace {
         place: &dyn Display,
     ) -> Result<Vec<Attachment>, RecordError> {
         let mut attached = Vec::new();
+        let mut hidden = 0;
+        let mut deleted = 0;
         for DraftFile { name, media_type, source } in files {
+            if name.is_empty()
+                && let Err(omission @ (FileOmission::HiddenBySlack | FileOmission::DeletedInSlack)) = &source
+            {
+                self.data.changes.note(&omission.to_string(), place);
+                if matches!(omission, FileOmission::HiddenBySlack) {
+                    hidden += 1;
+                } else {
+                    deleted += 1;
+                }
+                continue;
+            }
             let name = if name.is_empty() { "unnamed" } else { name }.replace(|c| !is_name_char(c), "_");
             let name = &name[..name.floor_char_boundary(FILE_NAME_BYTES_MAX)];
             let media_type = if is_valid_media_type(media_type) { media_type } else { "" };
@@ -341,6 +481,11 @@ impl Workspace {
             };
             self.data.changes.note(&omission.to_string(), format_args!("{name} in {place}"));
             text.extend(["📎 ", name, " (not imported)\n"]);
+        }
+        for (count, reason) in [(hidden, "hidden by Slack's free plan"), (deleted, "no longer in Slack")] {
+            if count > 0 {
+                text.extend(["📎 ", &counted(count, "file"), " ", reason, "\n"]);
+            }
         }
         Ok(attached)
     }
@@ -377,16 +522,62 @@ impl Workspace {
         groups
     }
 
+    /// Applies [`Workspace::member_settings`]. The posts must be sorted.
+    fn apply_member_settings(&mut self) {
+        if self.member_settings.is_empty() {
+            return;
+        }
+        let times = self.times_by_position();
+        for member in &mut self.data.members {
+            let Some(settings) = self.member_settings.get(&(member.conversation, member.person)) else { continue };
+            member.pinned = settings.is_favourite;
+            member.notify = Notify { notify: settings.notify.number(), ..Notify::default() }.value();
+
+            let times_ms = times.get(&member.conversation).map_or(&[][..], Vec::as_slice);
+            let read = times_ms.partition_point(|&time_ms| settings.read_until_ms.is_none_or(|until| time_ms <= until));
+            if read < times_ms.len() {
+                member.read = read as u64;
+            } else {
+                member.hidden = settings.is_closed && !settings.is_favourite;
+            }
+        }
+    }
+
+    /// For each conversation, the ascending times in milliseconds by which its messages are sorted.
+    fn times_by_position(&self) -> BTreeMap<u64, Vec<u64>> {
+        let mut times = BTreeMap::<u64, Vec<u64>>::new();
+        let mut tombstones = BTreeSet::new();
+        for item in self.data.timeline(0) {
+            let Item::Post(post) = item else { continue };
+            let conversation = post.message.conversation;
+            let time_ms = post.key.max(post.thread.unwrap_or(0)) / 1000;
+            let times_ms = times.entry(conversation).or_default();
+            // The first reply to a missing message is preceded by a tombstone, which has a position too.
+            if let Some(first) = post.thread.map(|key| (conversation, key))
+                && !self.contents.contains_key(&first)
+                && tombstones.insert(first)
+            {
+                times_ms.push(time_ms);
+            }
+            times_ms.push(time_ms);
+        }
+        times
+    }
+
     /// Reports unused files and replies to missing messages, sorts the messages by time, and returns the finished export.
     pub(super) fn finish(mut self, archive: &Archive) -> Export {
         let unused = archive.names().filter(|&name| !self.attachments.used.contains(name));
-        for name in unused.chain(archive.outside.iter().map(String::as_str)) {
-            self.data.changes.note("Files of the archive omitted", name);
+        for name in unused {
+            self.data.changes.note("Other files of the archive omitted, to which no imported message refers", name);
+        }
+        for name in &archive.outside {
+            self.data.changes.note("Files outside the folder of the export omitted, with any messages in them", name);
         }
         for (_, place) in self.early_replies.iter().filter(|(first, _)| !self.contents.contains_key(first)) {
             self.data.changes.note("Replies to a message that is not in the export", place);
         }
         self.data.sort_posts();
+        self.apply_member_settings();
         Export { digest: self.digest.finalize().into(), data: self.data, attachments: Some(self.attachments) }
     }
 }

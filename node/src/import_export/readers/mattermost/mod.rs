@@ -1,7 +1,12 @@
 //! Reads Mattermost's bulk export: JSON Lines with teams, channels, users and posts, and attachments below `data/`.
 //!
-//! The export has no ids. When a later export is imported, a person is recognised by user name and mail address, a
-//! channel by its team and the name in its URL, and a post by its time and author.
+//! The export has no ids. The key of a person is derived from user name and mail address, that of a channel from its team
+//! and the name in its URL, and that of a post from its time and author. [`earlier`](crate::import_export::earlier)
+//! handles the names that have changed since an earlier export.
+
+mod settings;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -10,17 +15,20 @@ use std::path::Path;
 
 use node_storage::query::export::{PersonLine, RoomLine};
 use serde_json::Value;
-use sha2::{Digest as _, Sha256};
+use sha2::Digest as _;
 use wire::limits::NAME_CHARS_MAX;
 use wire::v2::admin::Setting;
 use wire::v2::room::Role;
 
+use self::settings::{DefaultLevels, Permissions};
 use super::workspace::{
-    Draft, DraftFile, EVENTS_OMITTED, Export, FileOmission, JSON_BYTES_MAX, Unlisted, Workspace, first_text,
+    Draft, DraftFile, EVENTS_OMITTED, Export, FileOmission, JSON_BYTES_MAX, MemberSettings, NO_TIME, Standing,
+    Unlisted, Workspace, first_text,
 };
 use crate::import_export::archive::Archive;
 use crate::import_export::attachments::Source;
 use crate::import_export::dataset::printable;
+use crate::import_export::keys::{Identity, author_offset_us, group_chat_id};
 use crate::import_export::logins::{SourceLogin, UnmarkedFactors};
 use crate::import_export::malformed::{Malformed, Problem, RecordError};
 use crate::slack::emoji::replace_names;
@@ -44,11 +52,19 @@ const DIRECTORY_KEY_BYTES_MAX: usize = 256;
 
 /// Reads and validates the Mattermost export at `path`. `now_ms` is the time of the import, in milliseconds since 1970.
 pub(in crate::import_export) fn read(path: &Path, now_ms: u64) -> Result<Export, Malformed> {
-    let mut archive = Archive::open(path, ".jsonl")?;
+    let mut archive = Archive::open(path, &[".jsonl"])?;
     let main = archive.main.clone();
     let files = archive.names().map(str::to_owned).collect();
-    let workspace = Workspace::new(Archive::open(path, ".jsonl")?, now_ms);
-    let mut reader = Reader { workspace, files, teams: BTreeMap::new(), channels: BTreeMap::new(), active_users: 0 };
+    let workspace = Workspace::new(Archive::open(path, &[".jsonl"])?, now_ms);
+    let mut reader = Reader {
+        workspace,
+        files,
+        teams: BTreeMap::new(),
+        channels: BTreeMap::new(),
+        permissions: Permissions::default(),
+        default_levels: BTreeMap::new(),
+        active_users: 0,
+    };
     let mut input = BufReader::new(archive.read(&main).map_err(|error| Malformed::at(&main, error))?);
     for number in 1.. {
         let place = format!("line {number}");
@@ -119,6 +135,18 @@ fn drop_unusable_directory_keys(logins: &mut BTreeMap<u64, SourceLogin>) {
     }
 }
 
+/// The name under which a webhook has sent this post. `None` if its user has written it.
+fn webhook_name(post: &Value) -> Option<&str> {
+    let props = &post["props"];
+    let name = text_of(&props["override_username"]);
+    if !name.is_empty() {
+        return Some(name);
+    }
+    let is_from_webhook = props["from_webhook"] == "true" || props["from_webhook"] == true;
+    let name = text_of(&props["webhook_display_name"]);
+    is_from_webhook.then_some(if name.is_empty() { "webhook" } else { name })
+}
+
 fn channel_id(team: &Value, name: &Value) -> String {
     format!("{}/{}", text_of(team), text_of(name))
 }
@@ -128,7 +156,20 @@ struct Team {
     display_name: String,
     /// Whether every user of the Mattermost server may join this team.
     is_open: bool,
+    /// Name of the team's permission scheme, or an empty string.
+    scheme: String,
+    /// Numbers of the team's administrators.
+    admins: BTreeSet<u64>,
     active_users: u64,
+}
+
+/// A channel that is not a room yet. It becomes one only after the users were read, because the export lists memberships
+/// with each user.
+struct Channel {
+    line: Value,
+    /// The role and the settings of each member, by the person's number.
+    roles: BTreeMap<u64, Role>,
+    settings: BTreeMap<u64, MemberSettings>,
 }
 
 struct Reader {
@@ -136,16 +177,18 @@ struct Reader {
     /// Paths of all files in the export.
     files: BTreeSet<String>,
     teams: BTreeMap<String, Team>,
-    /// The channels that are not rooms yet, with their members, by [`channel_id`]. A channel becomes a room only after
-    /// the users were read, because the export lists memberships with each user.
-    channels: BTreeMap<String, (Value, BTreeMap<u64, Role>)>,
+    /// The channels by [`channel_id`].
+    channels: BTreeMap<String, Channel>,
+    permissions: Permissions,
+    /// The notification levels of each user, by their number.
+    default_levels: BTreeMap<u64, DefaultLevels>,
     /// Number of people who will be able to log in.
     active_users: u64,
 }
 
 impl Reader {
     fn add_line(&mut self, line: &Value, place: &str) -> Result<(), RecordError> {
-        let kind = line["type"].as_str().ok_or(RecordError::NoType)?;
+        let kind = text_of(&line["type"]);
         let content = &line[kind];
         match kind {
             "version" => {}
@@ -153,102 +196,228 @@ impl Reader {
                 let team = self.teams.entry(text_of(&content["name"]).to_owned()).or_default();
                 team.display_name = first_text(content, &["/display_name", "/name"]).to_owned();
                 team.is_open = content["allow_open_invite"] == true;
+                team.scheme = text_of(&content["scheme"]).to_owned();
             }
             "channel" => {
                 let id = channel_id(&content["team"], &content["name"]);
-                let is_known = self.workspace.conversations.contains_key(&id);
-                if is_known || self.channels.insert(id, (content.clone(), BTreeMap::new())).is_some() {
-                    return Err(RecordError::DuplicateChannel);
+                if self.workspace.conversations.contains_key(&id) || self.channels.contains_key(&id) {
+                    self.add_second_entry(&id, content);
+                    return Ok(());
                 }
+                let channel = Channel { line: content.clone(), roles: BTreeMap::new(), settings: BTreeMap::new() };
+                self.channels.insert(id, channel);
             }
-            "user" | "bot" => self.add_user(content, kind == "bot")?,
+            "user" | "bot" => self.add_user(content, kind == "bot"),
             "post" => {
                 self.add_rooms();
-                match self.workspace.conversations.get(&channel_id(&content["team"], &content["channel"])) {
-                    Some(&room) => self.add_thread(room, content, place)?,
-                    None => self.workspace.data.changes.note("Threads omitted whose channel is not listed", place),
+                let id = channel_id(&content["team"], &content["channel"]);
+                self.add_thread(self.workspace.conversations.get(&id).copied(), content, place)?;
+            }
+            "direct_channel" => self.add_direct_channel(content, place),
+            "direct_post" => {
+                let conversation = self.direct(items(&content["channel_members"]).iter(), "");
+                self.add_thread(conversation, content, place)?;
+            }
+            "role" | "scheme" => {
+                if kind == "role" {
+                    self.permissions.add_role(content);
+                } else {
+                    self.permissions.add_scheme(content);
                 }
+                let heading = "Roles and permission schemes omitted, except for who may write in a channel";
+                self.workspace.data.changes.note(heading, format_args!("{} in {place}", text_of(&content["name"])));
             }
-            "direct_channel" => {
-                let participants = items(&content["participants"]).iter().map(|one| &one["username"]);
-                self.direct(participants.chain(items(&content["members"])), text_of(&content["header"]));
+            "emoji" => self.workspace.data.changes.note("Custom emoji omitted", text_of(&content["name"])),
+            _ => {
+                self.workspace.data.changes.note("Lines of an unknown type omitted", format_args!("{kind} in {place}"))
             }
-            "direct_post" => match self.direct(items(&content["channel_members"]).iter(), "") {
-                Some(conversation) => self.add_thread(conversation, content, place)?,
-                None => self.workspace.data.changes.note("Threads omitted whose channel is not listed", place),
-            },
-            _ => self
-                .workspace
-                .data
-                .changes
-                .note("Custom emoji, roles and other lines omitted", format_args!("{kind} in {place}")),
         }
         Ok(())
     }
 
-    fn add_user(&mut self, user: &Value, bot: bool) -> Result<(), RecordError> {
+    /// Handles another entry for the channel `id`. If either entry is private, the room is.
+    fn add_second_entry(&mut self, id: &str, line: &Value) {
+        self.workspace.data.changes.note("Conversations that are listed twice, imported once", id);
+        if let Some(channel) = self.channels.get_mut(id)
+            && line["type"] != "O"
+            && channel.line["type"] == "O"
+        {
+            channel.line = line.clone();
+        }
+    }
+
+    fn add_user(&mut self, user: &Value, bot: bool) {
         let name = text_of(&user["username"]);
-        let nickname = match [text_of(&user["first_name"]), text_of(&user["last_name"])] {
-            ["", ""] => first_text(user, &["/nickname", "/display_name"]).to_owned(),
-            names => names.join(" ").trim().to_owned(),
-        };
+        let mail = text_of(&user["email"]);
+        let full_name = [text_of(&user["first_name"]), text_of(&user["last_name"])].join(" ");
+        let chosen_name = first_text(user, &["/nickname", "/display_name"]);
+        let nickname = self.workspace.display_name(name, chosen_name, full_name.trim());
         let admin = has_role(user, "system_admin");
-        let is_guest = has_role(user, "system_guest");
+        let standing = if has_role(user, "system_guest") { Standing::Guest } else { Standing::Member };
         let suspended = user["delete_at"].as_u64() > Some(0);
         let person = PersonLine { name: name.to_owned(), nickname, admin, suspended, bot, ..PersonLine::default() };
-        self.workspace.add_user(text_of(&user["email"]), name, person, is_guest)?;
-        let person = self.workspace.people[name];
+        let Some(person) = self.workspace.add_user(mail, name, person, standing) else { return };
+
+        let identity = Identity {
+            name: name.to_owned(),
+            mail: mail.to_owned(),
+            service: text_of(&user["auth_service"]).to_owned(),
+            id_at_service: text_of(&user["auth_data"]).to_owned(),
+        };
+        self.workspace.data.keys.identities.insert(person, identity);
         if !bot && let Some(login) = source_login(user) {
             self.workspace.data.logins.insert(person, login);
         }
-        let active = u64::from(!(suspended || is_guest || bot));
-        self.active_users += active;
-        for team in items(&user["teams"]) {
-            self.teams.entry(text_of(&team["name"]).to_owned()).or_default().active_users += active;
-            for channel in items(&team["channels"]) {
-                let id = channel_id(&team["name"], &channel["name"]);
-                let role = if has_role(channel, "channel_admin") { Role::Moderator } else { Role::Member };
-                match self.channels.get_mut(&id) {
-                    Some((_, members)) => drop(members.insert(person, role)),
-                    None => self
-                        .workspace
-                        .data
-                        .changes
-                        .note("Members omitted whose channel is not listed", format_args!("{name} in {id}")),
-                }
+        self.default_levels.insert(person, DefaultLevels::of(user));
+        self.add_profile(person, user);
+        if !admin {
+            self.report_roles(user);
+        }
+
+        let is_active = !suspended && !bot && standing == Standing::Member;
+        self.active_users += u64::from(is_active);
+        for membership in items(&user["teams"]) {
+            let team = self.teams.entry(text_of(&membership["name"]).to_owned()).or_default();
+            team.active_users += u64::from(is_active);
+            if has_role(membership, "team_admin") {
+                team.admins.insert(person);
+            }
+            self.add_to_channels(person, name, membership);
+        }
+    }
+
+    /// Adds the picture and the status line of a user, and reports the rest of their profile.
+    fn add_profile(&mut self, person: u64, user: &Value) {
+        let picture = text_of(&user["profile_image"]);
+        if !picture.is_empty() {
+            let source = self.entry(picture).ok_or("Profile pictures omitted, because they are not in the export");
+            self.workspace.set_picture(person, source);
+        }
+
+        // A status without an end has the zero time of Go, which is in the year 1.
+        let status = &user["custom_status"];
+        let end = text_of(&status["expires_at"]);
+        let expires = !end.is_empty() && !end.starts_with("0001-");
+        let text = replace_names(text_of(&status["text"]));
+        self.workspace.set_status(person, text_of(&status["emoji"]), &text, expires);
+
+        let name = text_of(&user["username"]);
+        if !text_of(&user["position"]).is_empty() {
+            self.workspace.note_person("Job titles omitted", name);
+        }
+        if settings::has_keywords(user) {
+            self.workspace.note_person("People who are no longer notified of their keywords", name);
+        }
+    }
+
+    /// Reports the roles of a user that give powers over a team, or over a part of the system.
+    fn report_roles(&mut self, user: &Value) {
+        let name = text_of(&user["username"]);
+        let heading = "Administrators of a team and holders of other roles, who become ordinary members";
+        for role in text_of(&user["roles"]).split_whitespace() {
+            if !matches!(role, "system_user" | "system_guest") {
+                self.workspace.data.changes.note(heading, format_args!("{name} ({role})"));
             }
         }
-        Ok(())
+        for team in items(&user["teams"]).iter().filter(|team| has_role(team, "team_admin")) {
+            self.workspace
+                .data
+                .changes
+                .note(heading, format_args!("{name} (team_admin of {})", text_of(&team["name"])));
+        }
+    }
+
+    /// Adds the user `name` to the channels that their membership in a `team` lists.
+    fn add_to_channels(&mut self, person: u64, name: &str, team: &Value) {
+        for membership in items(&team["channels"]) {
+            let id = channel_id(&team["name"], &membership["name"]);
+            let Some(channel) = self.channels.get_mut(&id) else {
+                let place = format_args!("{name} in {id}");
+                self.workspace.data.changes.note("Members omitted whose channel is not listed", place);
+                continue;
+            };
+            let role = if has_role(membership, "channel_admin") { Role::Moderator } else { Role::Member };
+            channel.roles.insert(person, role);
+            channel.settings.insert(person, settings::in_channel(membership, self.default_levels[&person]));
+        }
     }
 
     fn add_rooms(&mut self) {
-        for (id, (channel, members)) in std::mem::take(&mut self.channels) {
-            let team = self.teams.get(text_of(&channel["team"]));
-            let mut name = first_text(&channel, &["/display_name", "/name"]).to_owned();
-            if let Some(team) = team
-                && self.teams.len() > 1
-            {
-                name = format!("{name} ({})", team.display_name);
-            }
-            // Samira has no teams, so everybody can join a public room. A public channel therefore stays public only if
-            // everybody could join its team.
-            let public = channel["type"] == "O"
-                && team.is_some_and(|team| team.is_open || team.active_users == self.active_users);
-            if channel["type"] == "O" && !public {
-                self.workspace
-                    .data
-                    .changes
-                    .note("Public channels made private, because not everybody may join their team", &name);
-            }
-            let [topic, purpose] = ["header", "purpose"].map(|key| replace_names(text_of(&channel[key])));
-            let archived = channel["deleted_at"].as_u64() > Some(0);
-            let room = RoomLine { name, topic, public, archived, ..RoomLine::default() };
-            let room = self.workspace.add_room(&[&id, text_of(&channel["type"])], room, purpose, members);
-            if public && channel["name"] == "town-square" {
-                self.workspace.data.policy.entry(Setting::DefaultRoom).or_insert(room);
-            }
+        for (id, channel) in std::mem::take(&mut self.channels) {
+            let room = self.add_room(&id, channel);
             self.workspace.conversations.insert(id, room);
         }
+    }
+
+    fn add_room(&mut self, id: &str, Channel { line, mut roles, settings }: Channel) -> u64 {
+        let team = self.teams.get(text_of(&line["team"]));
+        let data = &mut self.workspace.data;
+        let mut name = first_text(&line, &["/display_name", "/name"]).to_owned();
+        if let Some(team) = team
+            && self.teams.len() > 1
+        {
+            name = format!("{name} ({})", team.display_name);
+        }
+        // Samira has no teams, so everybody can join a public room. A public channel therefore stays public only if
+        // everybody could join its team.
+        let kind = text_of(&line["type"]);
+        let public = kind == "O" && team.is_some_and(|team| team.is_open || team.active_users == self.active_users);
+        if kind == "O" && !public {
+            data.changes.note("Public channels made private, because not everybody may join their team", &name);
+        }
+
+        let team_scheme = team.map_or("", |team| &team.scheme);
+        let channel_scheme = text_of(&line["scheme"]);
+        let announce = self.permissions.is_read_only(team_scheme, channel_scheme);
+        if announce {
+            // Administrators could write in the channel, and in an announcement room only moderators can.
+            for (person, role) in &mut roles {
+                let is_team_admin = team.is_some_and(|team| team.admins.contains(person));
+                if is_team_admin || data.person(*person).is_some_and(|person| person.admin) {
+                    *role = Role::Moderator;
+                }
+            }
+        } else if self.permissions.lacks(team_scheme) || self.permissions.lacks(channel_scheme) {
+            let heading = "Rooms in which all members can write, because the export lacks their permission scheme";
+            data.changes.note(heading, &name);
+        }
+
+        let [topic, purpose] = ["header", "purpose"].map(|key| replace_names(text_of(&line[key])));
+        let archived = line["deleted_at"].as_u64() > Some(0);
+        let room = RoomLine { name, topic, public, announce, archived, ..RoomLine::default() };
+        let room = self.workspace.add_room(&[id, kind], room, purpose, roles);
+        self.workspace.data.keys.room_kinds.insert(room, kind.to_owned());
+        for (person, settings) in settings {
+            self.workspace.member_settings.insert((room, person), settings);
+        }
+        if public && line["name"] == "town-square" {
+            self.workspace.data.policy.entry(Setting::DefaultRoom).or_insert(room);
+        }
+        room
+    }
+
+    fn add_direct_channel(&mut self, channel: &Value, place: &str) {
+        let participants = items(&channel["participants"]).iter().map(|participant| &participant["username"]);
+        let names: Vec<&Value> = participants.chain(items(&channel["members"])).collect();
+        let header = text_of(&channel["header"]);
+        let Some(conversation) = self.direct(names.iter().copied(), header) else {
+            self.workspace.data.changes.note("Direct conversations omitted that have no members", place);
+            self.workspace.data.omitted.conversations += 1;
+            return;
+        };
+        if !header.is_empty() && !self.is_room(conversation) {
+            self.workspace.data.changes.note("Headers of direct conversations omitted", place);
+        }
+        for name in names {
+            let person = self.person(name);
+            let defaults = self.default_levels.get(&person).copied().unwrap_or_default();
+            let settings = settings::in_direct_channel(channel, text_of(name), defaults);
+            self.workspace.member_settings.insert((conversation, person), settings);
+        }
+    }
+
+    fn is_room(&self, conversation: u64) -> bool {
+        self.workspace.data.room_keys.contains_key(&conversation)
     }
 
     fn person(&mut self, name: &Value) -> u64 {
@@ -263,59 +432,73 @@ impl Reader {
             return Some(self.workspace.direct([*people.first()?, *people.last()?], 0));
         }
 
-        // The room's stored key is derived from this text, so its format must never change.
-        let keys: BTreeSet<u64> = people.iter().map(|person| self.workspace.data.person_keys[person]).collect();
-        let keys: Vec<String> = keys.iter().map(u64::to_string).collect();
-        let id = format!("{{{}}}", keys.join(", "));
+        let id = group_chat_id(people.iter().map(|person| self.workspace.data.person_keys[person]));
         if let Some(&room) = self.workspace.conversations.get(&id) {
             return Some(room);
         }
         let members = people.into_iter().map(|person| (person, Role::Member)).collect();
         let room = RoomLine { topic: topic.to_owned(), ..RoomLine::default() };
         let room = self.workspace.add_room(&[&id], room, String::new(), members);
-        Some(*self.workspace.conversations.entry(id).or_insert(room))
+        self.workspace.data.keys.room_kinds.insert(room, String::new());
+        self.workspace.conversations.insert(id, room);
+        Some(room)
     }
 
-    fn add_thread(&mut self, conversation: u64, post: &Value, place: &str) -> Result<(), RecordError> {
+    /// Adds a post and its replies. `conversation` is `None` if the export does not list the post's channel.
+    fn add_thread(&mut self, conversation: Option<u64>, post: &Value, place: &str) -> Result<(), RecordError> {
         let first = self.add_post(conversation, post, None, &place)?;
         for (number, reply) in (1..).zip(items(&post["replies"])) {
-            self.add_post(conversation, reply, Some(first), &format_args!("{place}, reply {number}"))?;
+            self.add_post(conversation, reply, first, &format_args!("{place}, reply {number}"))?;
         }
         Ok(())
     }
 
-    /// Adds a post or a reply, and returns its key.
+    /// Adds a post or a reply, and returns its key if it has one.
     fn add_post(
         &mut self,
-        conversation: u64,
+        conversation: Option<u64>,
         post: &Value,
         thread: Option<u64>,
         place: &dyn Display,
-    ) -> Result<u64, RecordError> {
-        // Mattermost has only milliseconds. An offset derived from the author's name gives different keys to most posts
-        // of the same millisecond, whatever their order in the file.
-        let offset_us = u64::from(Sha256::digest(text_of(&post["user"]))[0]) * 3;
+    ) -> Result<Option<u64>, RecordError> {
+        let offset_us = author_offset_us(text_of(&post["user"]));
         let time_us = post["create_at"].as_u64().and_then(|ms| ms.checked_mul(1000)?.checked_add(offset_us));
-        let time_us = time_us.ok_or(RecordError::NotATime { field: "create_at" })?;
+        let data = &mut self.workspace.data;
         if text_of(&post["type"]).starts_with("system_") {
-            self.workspace.data.changes.note(EVENTS_OMITTED, place);
+            data.changes.note(EVENTS_OMITTED, place);
             return Ok(time_us);
         }
+        let Some(conversation) = conversation else {
+            data.omit_message("Messages omitted, because the export does not list their channel", place);
+            return Ok(None);
+        };
+        let Some(time_us) = time_us else {
+            data.omit_message(NO_TIME, place);
+            return Ok(None);
+        };
+        if !items(&post["flagged_by"]).is_empty() {
+            data.changes.note("Messages that are no longer marked as saved", place);
+        }
+
+        // Mattermost attributes the post of a webhook to the user who created the webhook, and who did not write it. In
+        // a room it is imported under a bot account. A direct conversation has no place for one, so the text names it.
+        let webhook = webhook_name(post);
+        let is_in_room = self.is_room(conversation);
         let mut message = Message::new(&self.workspace);
         message.converter.links_names = true;
+        if let Some(name) = webhook.filter(|_| !is_in_room) {
+            message.line(&format!("{name} wrote:"));
+        }
         let text = message.converter.markdown(post["message"].as_str().unwrap_or_default());
         message.line(&text);
         items(&post["props"]["attachments"]).iter().for_each(|attachment| message.attachment(attachment));
         let text = message.text;
         let mentions = message.converter.mentions;
-        // Mattermost attributes the post of a webhook to the user who created the webhook. In a room it is imported
-        // under a bot account, because that user did not write it.
-        let app = text_of(&post["props"]["override_username"]);
-        let is_in_room = self.workspace.data.room_keys.contains_key(&conversation);
-        let sender = if !app.is_empty() && is_in_room {
-            self.workspace.person_or_add("", &format!("app {app}"), Unlisted { name: app, nickname: "", bot: true })
-        } else {
-            self.person(&post["user"])
+        let sender = match webhook.filter(|_| is_in_room) {
+            Some(name) => {
+                self.workspace.person_or_add("", &format!("app {name}"), Unlisted { name, nickname: "", bot: true })
+            }
+            None => self.person(&post["user"]),
         };
 
         let draft = Draft {
@@ -327,115 +510,24 @@ impl Reader {
             mentions,
             edited_ms: post["edit_at"].as_u64().unwrap_or(0),
             pinned: post["is_pinned"] == true,
+            forwarded: false,
             reactions: items(&post["reactions"])
                 .iter()
                 .map(|it| (text_of(&it["emoji_name"]), self.person(&it["user"])))
                 .collect(),
             files: items(&post["attachments"]).iter().map(|file| self.file(text_of(&file["path"]))).collect(),
         };
-        self.workspace.add_post(draft, place)
+        self.workspace.add_post(draft, place).map(Some)
     }
 
     fn file<'v>(&self, path: &'v str) -> DraftFile<'v> {
         let name = path.rsplit('/').next().unwrap_or(path);
         let media_type = MEDIA_TYPES.iter().find(|known| name.to_lowercase().ends_with(known.0)).map_or("", |it| it.1);
-        let entry = self.files.get(&format!("data/{}", path.trim_start_matches("data/")));
-        DraftFile { name, media_type, source: entry.cloned().map(Source::Entry).ok_or(FileOmission::NotInExport) }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-    use crate::import_export::dataset::Conversation;
-
-    fn read_lines(lines: &[(&str, Value)]) -> Result<Export, Malformed> {
-        let directory = tempfile::tempdir().unwrap();
-        let lines = lines.iter().map(|&(kind, ref content)| format!("{}\n", json!({"type": kind, kind: content})));
-        std::fs::write(directory.path().join("import.jsonl"), String::from_iter(lines)).unwrap();
-        std::fs::create_dir_all(directory.path().join("data/1")).unwrap();
-        std::fs::write(directory.path().join("data/1/plan.pdf"), "%PDF").unwrap();
-        read(&directory.path().join("import.jsonl"), 1 << 40)
+        DraftFile { name, media_type, source: self.entry(path).ok_or(FileOmission::NotInExport) }
     }
 
-    #[test]
-    fn reads_threads_and_keeps_teams_apart() {
-        let team = |name| json!({"name": name, "channels": [{"name": "town-square"}]});
-        let square = |team| json!({"team": team, "name": "town-square", "display_name": "Square", "type": "O"});
-        let reply = json!({"user": "bob", "message": "", "create_at": 4, "attachments": [{"path": "1/plan.pdf"}, {"path": "../import.jsonl"}]});
-        let hook = json!({"user": "ann", "create_at": 9, "props": {"override_username": "ci", "attachments": [{"text": "built"}]}});
-        let lines = [
-            ("version", json!(1)),
-            ("team", json!({"name": "all"})),
-            ("team", json!({"name": "board"})),
-            ("channel", square("all")),
-            ("channel", square("board")),
-            (
-                "user",
-                json!({"username": "ann", "first_name": "Ann", "last_name": "A.", "teams": [team("all"), team("board")]}),
-            ),
-            ("user", json!({"username": "bob", "teams": [team("all")]})),
-            ("user", json!({"username": "cy", "roles": "system_guest", "teams": null})),
-            (
-                "post",
-                json!({"team": "all", "channel": "town-square", "user": "ann", "message": "@bob _now_?", "create_at": 5,
-                "edit_at": 6, "is_pinned": true, "replies": [reply, hook], "reactions": [{"user": "bob", "emoji_name": "+1"}]}),
-            ),
-            (
-                "direct_post",
-                json!({"channel_members": ["bob", "ann", "cy"], "user": "cy", "message": "hi", "create_at": 1}),
-            ),
-            (
-                "direct_post",
-                json!({"channel_members": ["bob", "bob"], "user": "bob", "message": "note", "create_at": 2}),
-            ),
-        ];
-        let data = read_lines(&lines).unwrap().data;
-        let files = "1 bob: [file: plan.pdf, 4 B]\n📎 import.jsonl (not imported)";
-        assert_eq!(data.transcript(), ["3 cy: hi", "4 bob: note", "1 ann: @bob *now*?", files, "1 ci: built"]);
-        assert_eq!(data.kept().to_string(), "2 replies, 1 reaction, 1 mention, 1 edit mark, 1 pin and 1 file");
-        assert_eq!((data.changed("Guests"), data.changed("made private")), (vec!["cy"], vec!["Square (board)"]));
-        let is_public = |it: &Conversation| matches!(it, Conversation::Room(room) if room.public);
-        assert_eq!(Vec::from_iter(data.conversations.iter().map(is_public)), [true, false, false, false]);
-        assert!(data.people[0].nickname == "Ann A." && data.people[2].suspended);
-    }
-
-    #[test]
-    fn ldap_users_get_the_key_by_which_the_directory_knows_them() {
-        let ldap = |name: &str, id: &str| ("user", json!({"username": name, "auth_service": "ldap", "auth_data": id}));
-        let lines = [
-            ("version", json!(1)),
-            ldap("ann", " A.Smith "),
-            ldap("Bob", ""),
-            ldap("cy", r"\1E\bc\ff"),
-            ldap("dee", "twin"),
-            ldap("eve", "Twin"),
-            ldap("fay", &"x".repeat(DIRECTORY_KEY_BYTES_MAX + 1)),
-            ("user", json!({"username": "gus", "auth_service": "saml", "auth_data": "gus"})),
-            ("user", json!({"username": "hal", "auth_service": null})),
-        ];
-        let directory = |key: &str| SourceLogin::Directory { key: key.to_owned() };
-        let unusable = || SourceLogin::Service("ldap, without a usable id".to_owned());
-        let expected = [
-            directory("a.smith"),
-            directory("bob"),
-            directory("1ebcff"),
-            unusable(),
-            unusable(),
-            unusable(),
-            SourceLogin::Service("saml".to_owned()),
-        ];
-        let logins = read_lines(&lines).unwrap().data.logins;
-        assert_eq!(Vec::from_iter(logins.into_values()), expected);
-    }
-
-    #[test]
-    fn malformed_lines_are_rejected_with_their_number() {
-        let error = |lines| read_lines(lines).err().unwrap().to_string();
-        let lines = [("version", json!(1)), ("direct_post", json!({"channel_members": ["a"]}))];
-        assert_eq!(error(&lines), "import.jsonl, line 2: create_at is not a time");
-        assert!(error(&lines[1..]).contains("line 1: it is not a Mattermost export"));
+    /// Finds the file to which a line refers with `path`.
+    fn entry(&self, path: &str) -> Option<Source> {
+        self.files.get(&format!("data/{}", path.trim_start_matches("data/"))).cloned().map(Source::Entry)
     }
 }

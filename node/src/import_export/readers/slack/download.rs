@@ -1,5 +1,5 @@
-//! Implements `--download-to`, which fetches the attached files of an export from Slack. Their URLs contain an access
-//! token, so no error or report may quote a URL.
+//! Implements `--download-to`, which fetches the attached files and profile pictures of an export from Slack. The URLs
+//! of files contain an access token, so no error or report may quote a URL.
 
 use std::fs::{self, DirBuilder};
 use std::os::unix::fs::DirBuilderExt as _;
@@ -22,6 +22,10 @@ use crate::os::terminal;
 /// Largest file that is downloaded. Slack accepts uploads of up to 1 GB.
 const FILE_BYTES_MAX: usize = 1 << 30;
 
+/// The hosts of attached files, and of the profile pictures that people have uploaded.
+const FILE_HOST: &str = "files.slack.com";
+const PICTURE_HOST: &str = "avatars.slack-edge.com";
+
 /// A line of progress is printed once per this many downloads.
 const PROGRESS_FILES: u64 = 20;
 
@@ -39,6 +43,8 @@ pub(super) struct Downloads {
     client: Arc<Outbound>,
     runtime: Runtime,
     count: u64,
+    /// Whether a request for a profile picture has failed. Each further one could take a whole timeout.
+    is_picture_host_down: bool,
 }
 
 impl Downloads {
@@ -51,14 +57,33 @@ impl Downloads {
             client: Outbound::new(Settings { ca: None, proxy }),
             runtime,
             count: 0,
+            is_picture_host_down: false,
         })
     }
 
     /// Downloads a file, unless an earlier run has already done so. `media_type` is the type that the export states.
     pub(super) fn fetch(&mut self, url: &str, media_type: &str) -> Result<Fetched, DownloadError> {
-        // Only Slack's host is allowed. A forged export could otherwise make this machine fetch a URL in its own network,
-        // and post the response as an attachment (server-side request forgery).
-        let Some(url) = url.parse().ok().filter(is_at_slack) else {
+        self.fetch_from(FILE_HOST, url, media_type)
+    }
+
+    /// Downloads a profile picture, and returns its path. Returns `None` if that fails, and an error only if the
+    /// directory cannot be used. A firewall that allows only the host of files must not stop the import.
+    pub(super) fn fetch_picture(&mut self, url: &str) -> Result<Option<PathBuf>, DownloadError> {
+        match self.fetch_from(PICTURE_HOST, url, "") {
+            Ok(Fetched::File(path)) => Ok(Some(path)),
+            Ok(Fetched::Unavailable(_)) | Err(DownloadError::Status(_)) => Ok(None),
+            Err(DownloadError::Request(_)) => {
+                self.is_picture_host_down = true;
+                Ok(None)
+            }
+            Err(error @ DownloadError::Io(_)) => Err(error),
+        }
+    }
+
+    fn fetch_from(&mut self, host: &str, url: &str, media_type: &str) -> Result<Fetched, DownloadError> {
+        // Only Slack's hosts are allowed. A forged export could otherwise make this machine fetch a URL in its own
+        // network, and post the response as an attachment (server-side request forgery).
+        let Some(url) = url.parse().ok().filter(|url| is_at(host, url)) else {
             return Ok(Fetched::Unavailable(FileOmission::OtherHost));
         };
         let path = self.directory.join(HEXLOWER.encode(&Sha256::digest(url.path())));
@@ -66,6 +91,9 @@ impl Downloads {
             Ok(_) => return Ok(Fetched::File(path)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             Err(error) => return Err(error.into()),
+        }
+        if host == PICTURE_HOST && self.is_picture_host_down {
+            return Ok(Fetched::Unavailable(FileOmission::NotDownloaded));
         }
 
         if self.count.is_multiple_of(PROGRESS_FILES) {
@@ -99,6 +127,6 @@ impl Downloads {
     }
 }
 
-fn is_at_slack(url: &Uri) -> bool {
-    url.scheme_str() == Some("https") && url.authority().is_some_and(|authority| authority == "files.slack.com")
+fn is_at(host: &str, url: &Uri) -> bool {
+    url.scheme_str() == Some("https") && url.authority().is_some_and(|authority| authority == host)
 }

@@ -2,19 +2,22 @@
 //! with one JSON file of messages per day.
 //!
 //! Slack has changed the format over the years: keys may be missing, null, or of another type. The reader therefore uses
-//! untyped JSON, and requires only ids and times. It also reads the output of slackdump, a third-party export tool.
+//! untyped JSON, and requires only ids and times. It also reads the export of an Enterprise Grid ([`layout`]), and the
+//! output of slackdump, a third-party export tool.
 
 mod download;
+mod json;
+mod layout;
+mod post;
+mod rights;
 #[cfg(test)]
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::{self, Display};
-use std::io::Read as _;
+use std::fmt::Display;
 use std::path::Path;
 
 use node_storage::query::export::{PersonLine, RoomLine, Withheld};
-use serde::de::{self, Deserializer as _, SeqAccess, Visitor};
 use serde_json::Value;
 use sha2::Digest as _;
 use wire::names::found_by;
@@ -22,62 +25,26 @@ use wire::v2::admin::Setting;
 use wire::v2::room::Role;
 
 use self::download::{Downloads, Fetched};
+use self::layout::{Kind, LISTS, ORG_USERS, USERS, folder_of_day};
+use self::post::{ConvertedText, convert_text, is_event, legacy_file, uploads};
+use self::rights::{Organisation, Writers, is_in_team};
 use super::workspace::{
-    Draft, DraftFile, EVENTS_OMITTED, Export, FileOmission, JSON_BYTES_MAX, Unlisted, Workspace, first_text,
+    Draft, DraftFile, EVENTS_OMITTED, Export, FileOmission, NO_TIME, Unlisted, Workspace, first_text,
 };
 use crate::import_export::archive::Archive;
 use crate::import_export::attachments::Source;
+use crate::import_export::keys::{OtherKey, key};
 use crate::import_export::logins::SourceLogin;
-use crate::import_export::malformed::{ArchiveError, DownloadError, Malformed, RecordError};
-use crate::slack::markup::{Converter, link};
-use crate::slack::payload::{Message, items, text_of};
-
-/// The file that lists the users. An export is recognised by this file.
-const USERS: &str = "users.json";
+use crate::import_export::malformed::{DownloadError, Malformed, RecordError};
+use crate::slack::markup::Converter;
+use crate::slack::payload::{items, text_of};
 
 /// The user id of Slack's built-in bot, which is the same in every workspace.
 const SLACKBOT_ID: &str = "USLACKBOT";
 
-/// The files that list conversations, each with the kind of conversation that it lists.
-const LISTS: [(&str, Kind); 4] = [
-    ("channels.json", Kind::Public),
-    ("groups.json", Kind::Private),
-    ("mpims.json", Kind::GroupChat),
-    ("dms.json", Kind::Direct),
-];
-
-/// A message whose `subtype` begins with one of these prefixes is a system event, such as a join, and is not imported. A
-/// message with an unknown subtype is imported, because a person may have written it.
-const EVENT_PREFIXES: &[&str] = &[
-    "channel_",
-    "group_",
-    "mpdm_",
-    "app_conversation_",
-    "bot_add",
-    "bot_remove",
-    "bot_enable",
-    "bot_disable",
-    "pinned_",
-    "unpinned_",
-    "message_",
-    "tombstone",
-    "joiner_",
-    "reminder_",
-    "huddle_",
-    "sh_room_",
-    "tabbed_canvas_",
-    "retention_",
-];
-
-/// The kinds of conversation in Slack.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Kind {
-    Public,
-    Private,
-    /// A direct conversation of more than two people. It is imported as a private room.
-    GroupChat,
-    Direct,
-}
+/// Stands for the workspace in the keys of an Enterprise Grid. Its ids are unique in the whole organisation, and people
+/// and channels move between its workspaces.
+const GRID_SCOPE: &str = "enterprise grid";
 
 /// Reads and validates the Slack export at `path`, which is a zip archive or a directory.
 ///
@@ -88,38 +55,57 @@ pub(in crate::import_export) fn read(
     download_directory: Option<&Path>,
     now_ms: u64,
 ) -> Result<Export, Malformed> {
-    let archive = &mut Archive::open(path, USERS)?;
+    let archive = &mut Archive::open(path, &[USERS, ORG_USERS])?;
     let downloads = match download_directory {
         Some(directory) => Some(Downloads::new(directory).map_err(|error| Malformed::at(directory.display(), error))?),
         None => None,
     };
+    let team_names = layout::team_names(archive);
+    let is_grid = archive.has(ORG_USERS) || !team_names.is_empty();
+    let root = Team::default();
+    let teams = team_names.into_iter().map(|name| Team { folder: format!("teams/{name}/"), name, ..Team::default() });
     let mut reader = Reader {
-        workspace: Workspace::new(Archive::open(path, USERS)?, now_ms),
-        team: String::new(),
+        workspace: Workspace::new(Archive::open(path, &[USERS, ORG_USERS])?, now_ms),
+        scope: GRID_SCOPE.to_owned(),
+        is_grid,
+        teams: [root].into_iter().chain(teams).collect(),
+        active_people: BTreeSet::new(),
+        bots: BTreeMap::new(),
         folders: BTreeMap::new(),
         pins: BTreeSet::new(),
         files: archive.names().filter_map(|name| Some((file_id(name)?.to_owned(), name.to_owned()))).collect(),
+        avatars: archive.names().filter_map(|name| Some((avatar_owner(name)?.to_owned(), name.to_owned()))).collect(),
         downloads,
     };
 
-    reader.team = reader.find_own_team(archive)?;
-    reader.for_each(archive, USERS, Reader::add_user)?;
-    for (list, kind) in LISTS {
-        reader.for_each(archive, list, |reader, channel| reader.add_channel(channel, kind))?;
+    reader.add_users(archive)?;
+    for team in 0..reader.teams.len() {
+        for (list, kind) in LISTS {
+            let name = format!("{}{list}", reader.teams[team].folder);
+            reader.for_each(archive, &name, |reader, channel| {
+                reader.add_channel(channel, kind, team, &name);
+                Ok(())
+            })?;
+        }
     }
 
     let names: Vec<String> = archive.names().map(str::to_owned).collect();
     for name in &names {
-        if let Some(conversation) = reader.conversation_of_day_file(name) {
-            reader.for_each(archive, name, |reader, post| reader.add_post(conversation, post, name))?;
-        }
+        let Some(conversation) = reader.conversation_of_day_file(name) else { continue };
+        let mut entry = 0;
+        reader.for_each(archive, name, |reader, post| {
+            entry += 1;
+            reader.add_post(conversation, post, name, entry)
+        })?;
     }
+    layout::report_unread_files(archive, &mut reader.workspace);
     Ok(reader.workspace.finish(archive))
 }
 
-/// Whether a file name looks like `2026-01-31.json`, the name of the file with the messages of one day.
-fn is_day(file: &str) -> bool {
-    file.strip_suffix(".json").is_some_and(|day| day.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-'))
+/// Extracts the id of a user from the path of their picture, which slackdump stores as `__avatars/ID/NAME`.
+fn avatar_owner(path: &str) -> Option<&str> {
+    let (id, _name) = path.strip_prefix("__avatars/")?.split_once('/')?;
+    Some(id)
 }
 
 /// Extracts Slack's id of an attached file from its path in the export. slackdump stores such a file as
@@ -149,68 +135,39 @@ fn time_us(value: &Value) -> Option<u64> {
     seconds.checked_mul(1_000_000)?.checked_add(microseconds)
 }
 
-/// Whether an element of a message's `attachments` is a preview that Slack generated for a link. A message that somebody
-/// has shared has a URL too, but counts as content.
-fn is_link_preview(attachment: &Value) -> bool {
-    let has_url = !first_text(attachment, &["/from_url", "/original_url"]).is_empty();
-    has_url && attachment["is_share"] != true
-}
-
-/// The file of a message in the format that Slack used before 2018, which allowed only one file per message.
-fn legacy_file(post: &Value) -> Option<&Value> {
-    post.get("file").filter(|file| text_of(&post["subtype"]) == "file_share" && file.is_object())
-}
-
-/// Converts the main text of a Slack message, and appends it to `message`.
-fn append_body(message: &mut Message<'_>, post: &Value) {
-    let text = text_of(&post["text"]);
-
-    // Before 2018, Slack generated the text of a file upload. Only the uploader's comment at its end is imported.
-    if legacy_file(post).is_some()
-        && let Some((_, rest)) = text.split_once("> uploaded a file: ")
-    {
-        let (_, comment) = rest.split_once("> and commented: ").unwrap_or_default();
-        message.markup(&comment.into());
-        return;
-    }
-
-    // Slack stores what a person types twice: in `text`, and in blocks of the type `rich_text`. `text` is preferred,
-    // because the converter ignores the styles in those blocks.
-    let is_typed = items(&post["blocks"]).iter().all(|block| block["type"] == "rich_text");
-    if is_typed && !text.is_empty() {
-        message.markup(&post["text"]);
-    } else {
-        message.content(post);
-    }
-}
-
-/// The evidence that a team is the exported workspace. Teams are compared by these fields, in this order.
-#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-struct TeamRank {
-    has_primary_owner: bool,
-    users: u64,
-}
-
-/// The text of a message in Samira's formatting.
-struct ConvertedText {
-    text: String,
-    /// Numbers of the people whom the text mentions.
-    mentions: BTreeSet<u64>,
-    /// Whether the message had previews of links that are not in `text`.
-    omits_link_previews: bool,
+/// A folder of the export that has lists of conversations: the root, or a workspace of an Enterprise Grid.
+#[derive(Default)]
+struct Team {
+    /// The path of the folder with a final slash, and the name of the workspace. Both are empty for the root.
+    folder: String,
+    name: String,
+    /// Slack's id of the workspace, which the export calls `team_id`.
+    id: String,
+    /// Numbers of the members of the workspace. `None` if the folder has no list of users.
+    people: Option<BTreeSet<u64>>,
 }
 
 struct Reader {
     workspace: Workspace,
-    /// Slack's id of the exported workspace, which the export calls `team_id`.
-    team: String,
-    /// The number of each conversation, by the name of its folder. The names are normalized with [`found_by`], because
-    /// macOS stores accented letters in decomposed form.
-    folders: BTreeMap<String, u64>,
+    /// The first part of all keys: the id of the exported workspace, or [`GRID_SCOPE`].
+    scope: String,
+    /// Whether this is the export of an Enterprise Grid.
+    is_grid: bool,
+    /// The root, followed by the workspaces of an Enterprise Grid.
+    teams: Vec<Team>,
+    /// Numbers of the people who will be able to log in.
+    active_people: BTreeSet<u64>,
+    /// The number of each bot user, by its `bot_id`.
+    bots: BTreeMap<String, u64>,
+    /// The number of each conversation, by the path of its folder. It is `None` if several conversations claim the
+    /// folder. The paths are normalized with [`found_by`], because macOS stores accented letters in decomposed form.
+    folders: BTreeMap<String, Option<u64>>,
     /// The pinned messages, each as the number of its conversation and its time in microseconds.
     pins: BTreeSet<(u64, u64)>,
     /// The path of each attached file in the export, by Slack's id of the file.
     files: BTreeMap<String, String>,
+    /// The path of each profile picture in the export, by Slack's id of the user.
+    avatars: BTreeMap<String, String>,
     /// Present if the operator gave `--download-to`.
     downloads: Option<Downloads>,
 }
@@ -226,68 +183,165 @@ impl Reader {
         if !archive.has(name) {
             return Ok(());
         }
-        let mut bytes = Vec::new();
-        let entry = archive.read(name).map_err(|error| Malformed::at(name, error))?;
-        entry.take(JSON_BYTES_MAX).read_to_end(&mut bytes).map_err(|error| Malformed::at(name, error))?;
-        if bytes.len() as u64 == JSON_BYTES_MAX {
-            return Err(Malformed::at(name, ArchiveError::EntryTooLarge));
-        }
-
+        let bytes = json::read(archive, name)?;
         self.workspace.digest.update(name);
         self.workspace.digest.update(&bytes);
         self.workspace.attachments.used.insert(name.to_owned());
-
-        let text = without_lone_surrogates(&String::from_utf8_lossy(&bytes));
-        let mut json = serde_json::Deserializer::from_str(text.trim_start_matches('\u{feff}'));
-        let parsed = json.deserialize_any(Elements(|element: &Value| visit(self, element))).and_then(|()| json.end());
-        parsed.map_err(|error| Malformed::at(name, error))
+        json::for_each(&bytes, |element| visit(self, element)).map_err(|error| Malformed::at(name, error))
     }
 
-    /// Finds the id of the exported workspace. `users.json` also lists people of other workspaces who take part in shared
-    /// channels, so this chooses the team of the primary owner, or else the team with the most users.
-    fn find_own_team(&mut self, archive: &mut Archive) -> Result<String, Malformed> {
-        let mut teams = BTreeMap::<String, TeamRank>::new();
-        self.for_each(archive, USERS, |_, user| {
-            let rank = teams.entry(text_of(&user["team_id"]).to_owned()).or_default();
-            rank.has_primary_owner |= user["is_primary_owner"] == true;
-            rank.users += 1;
+    /// Adds the users of all lists. A person who is in several gets one account, from the first.
+    fn add_users(&mut self, archive: &mut Archive) -> Result<(), Malformed> {
+        let mut organisation = Organisation::default();
+        let mut survey = |reader: &mut Reader, list: &str| {
+            reader.for_each(archive, list, |_, user| {
+                organisation.survey(user);
+                Ok(())
+            })?;
+            Ok::<_, Malformed>(organisation.end_list(reader.is_grid))
+        };
+        survey(self, ORG_USERS)?;
+        let lists: Vec<String> = self.teams.iter().map(|team| format!("{}{USERS}", team.folder)).collect();
+        for (team, list) in lists.iter().enumerate() {
+            self.teams[team].id = survey(self, list)?;
+        }
+        if !self.is_grid {
+            self.scope = self.teams[0].id.clone();
+        }
+
+        self.for_each(archive, ORG_USERS, |reader, user| {
+            reader.add_user(user, &organisation, true)?;
             Ok(())
         })?;
-        let (team, _) = teams.into_iter().max_by_key(|&(_, rank)| rank).unwrap_or_default();
-        Ok(team)
+        for (team, list) in lists.iter().enumerate() {
+            self.teams[team].people = archive.has(list).then(BTreeSet::new);
+            // The administrator of one workspace among several must not get power over the others.
+            let is_whole_site = team == 0 || !self.has_several_teams();
+            self.for_each(archive, list, |reader, user| {
+                if let Some(person) = reader.add_user(user, &organisation, is_whole_site)? {
+                    reader.add_to_team(person, user, team);
+                }
+                Ok(())
+            })?;
+        }
+        Ok(())
+    }
+
+    fn has_several_teams(&self) -> bool {
+        self.teams.len() > 2
     }
 
     /// The number of the conversation whose messages are in the file at `path`. Returns `None` for any other file.
     fn conversation_of_day_file(&self, path: &str) -> Option<u64> {
-        let (folder, file) = path.split_once('/')?;
-        if !is_day(file) {
-            return None;
+        let folder = folder_of_day(path)?;
+        if let Some(&conversation) = self.folders.get(&found_by(folder)) {
+            return conversation;
         }
-        self.folders.get(&found_by(folder)).copied()
+        // A folder that is named after an id may be in another workspace than the list that has this id.
+        self.workspace.conversations.get(folder.rsplit('/').next()?).copied()
     }
 
-    fn add_user(&mut self, user: &Value) -> Result<(), RecordError> {
-        let id = text_of(&user["id"]);
-        let flag = |key| user[key] == true;
+    /// Adds a user unless an earlier list has them, and returns their number. `is_whole_site` says whether an
+    /// administrator in this list is one of the whole organisation.
+    fn add_user(
+        &mut self,
+        user: &Value,
+        organisation: &Organisation,
+        is_whole_site: bool,
+    ) -> Result<Option<u64>, DownloadError> {
+        // A person in an Enterprise Grid may have one id in their workspace, and another in the organisation.
+        let local_id = text_of(&user["id"]);
+        let global_id = if self.is_grid { first_text(user, &["/enterprise_user/id", "/id"]) } else { local_id };
+        let known = [global_id, local_id].iter().find_map(|&id| self.workspace.people.get(id).copied());
+        let number = match known {
+            Some(number) => number,
+            None => {
+                let Some(number) = self.add_account(user, global_id, organisation) else { return Ok(None) };
+                self.add_profile(number, user)?;
+                number
+            }
+        };
+        for id in [global_id, local_id].into_iter().filter(|id| !id.is_empty()) {
+            self.workspace.people.entry(id.to_owned()).or_insert(number);
+        }
+
+        let is_admin = (is_whole_site && user["is_admin"] == true)
+            || (self.is_grid && user["enterprise_user"]["is_admin"] == true);
+        if is_admin && self.active_people.contains(&number) {
+            self.workspace.data.people[number as usize - 1].admin = true;
+        }
+        Ok(Some(number))
+    }
+
+    fn add_account(&mut self, user: &Value, id: &str, organisation: &Organisation) -> Option<u64> {
+        let name = first_text(user, &["/name", "/id"]);
+        let full_name = first_text(user, &["/real_name", "/profile/real_name"]);
         let person = PersonLine {
-            name: first_text(user, &["/name", "/id"]).to_owned(),
-            nickname: first_text(user, &["/real_name", "/profile/real_name", "/profile/display_name"]).to_owned(),
-            admin: flag("is_admin"),
-            suspended: flag("deleted"),
-            bot: flag("is_bot") || id == SLACKBOT_ID,
+            name: name.to_owned(),
+            nickname: self.workspace.display_name(name, text_of(&user["profile"]["display_name"]), full_name),
+            suspended: user["deleted"] == true,
+            bot: user["is_bot"] == true || id == SLACKBOT_ID,
             ..PersonLine::default()
         };
+        let number = self.workspace.add_user(&self.scope, id, person, organisation.standing(user))?;
 
-        // People of other workspaces are listed because they take part in shared channels. They are treated as guests.
-        let team = text_of(&user["team_id"]);
-        let is_external = !team.is_empty() && team != self.team;
-        let is_guest = flag("is_restricted") || flag("is_ultra_restricted") || is_external;
-        self.workspace.add_user(&self.team, id, person, is_guest)?;
-        if flag("has_2fa") {
-            let number = self.workspace.people[id];
+        if self.workspace.data.person(number).is_some_and(|person| !person.suspended && !person.bot) {
+            self.active_people.insert(number);
+        }
+        if let Some(bot_id) = user["profile"]["bot_id"].as_str().filter(|id| !id.is_empty()) {
+            self.bots.insert(bot_id.to_owned(), number);
+        }
+        if user["has_2fa"] == true {
             self.workspace.data.logins.insert(number, SourceLogin::SecondFactor(Withheld::Password));
         }
+        Some(number)
+    }
+
+    /// Adds the status line and the picture of a user, and reports the rest of their profile.
+    fn add_profile(&mut self, person: u64, user: &Value) -> Result<(), DownloadError> {
+        let profile = &user["profile"];
+        let status = Converter::new(&self.workspace).plain(text_of(&profile["status_text"]));
+        let expires = profile["status_expiration"].as_u64() > Some(0);
+        self.workspace.set_status(person, text_of(&profile["status_emoji"]), &status, expires);
+        if !first_text(profile, &["/title", "/phone"]).is_empty() {
+            self.workspace.note_person("Job titles and phone numbers omitted", first_text(user, &["/name", "/id"]));
+        }
+
+        // Without these keys, the picture is one that Slack has generated or taken from Gravatar.
+        let is_uploaded = profile["is_custom_image"] == true || !text_of(&profile["image_original"]).is_empty();
+        if let Some(path) = self.avatars.get(text_of(&user["id"])) {
+            self.workspace.set_picture(person, Ok(Source::Entry(path.clone())));
+        } else if is_uploaded {
+            let url = first_text(profile, &["/image_192", "/image_512", "/image_original"]);
+            let source = match &mut self.downloads {
+                Some(downloads) => {
+                    let path = downloads.fetch_picture(url)?;
+                    path.map(Source::Download).ok_or("Profile pictures omitted, because their download has failed")
+                }
+                None => Err("Profile pictures omitted, because they are not in the export; --download-to fetches them"),
+            };
+            self.workspace.set_picture(person, source);
+        }
         Ok(())
+    }
+
+    /// Records that the list of the workspace with the index `team` has this user.
+    fn add_to_team(&mut self, person: u64, user: &Value, team: usize) {
+        if !self.is_grid {
+            return;
+        }
+        let Team { name, id, people, .. } = &mut self.teams[team];
+        let data = &mut self.workspace.data;
+        data.keys.former_people.push(OtherKey { number: person, key: key(&[id, text_of(&user["id"])]) });
+        if is_in_team(user, id) {
+            people.get_or_insert_default().insert(person);
+        }
+
+        let account = &data.people[person as usize - 1];
+        if user["is_admin"] == true && !account.admin && self.active_people.contains(&person) {
+            let place = format_args!("{} in {name}", account.name);
+            data.changes.note("Administrators of one workspace who become ordinary members", place);
+        }
     }
 
     /// Returns the number of the person with this Slack id. A person whom `users.json` does not list is added, with the id
@@ -295,26 +349,24 @@ impl Reader {
     fn person(&mut self, id: &str) -> u64 {
         let bot = id == SLACKBOT_ID;
         let name = if bot { "slackbot" } else { id };
-        self.workspace.person_or_add(&self.team, id, Unlisted { name, nickname: "", bot })
+        self.workspace.person_or_add(&self.scope, id, Unlisted { name, nickname: "", bot })
     }
 
-    /// Returns the number of the author of a message, and adds an account if `users.json` does not list the author.
-    fn author(&mut self, post: &Value) -> u64 {
+    /// Returns the number of the author of a message, and adds an account if no list of users has the author.
+    fn author(&mut self, conversation: u64, post: &Value) -> u64 {
         let user_id = first_text(post, &["/user", "/comment/user"]);
         let app_name = first_text(post, &["/username", "/bot_profile/name", "/bot_id"]);
+        if let Some(app) = self.app(conversation, post, user_id, app_name) {
+            return app;
+        }
         if user_id.is_empty() {
-            if app_name.is_empty() {
-                return self.person("unknown");
-            }
-            // An app that posts without a user id gets one bot account for each name under which it posts.
-            let app = Unlisted { name: app_name, nickname: "", bot: true };
-            return self.workspace.person_or_add(&self.team, &format!("app {app_name}"), app);
+            return self.person("unknown");
         }
 
         let name = text_of(&post["user_profile"]["name"]);
         if !name.is_empty() {
-            let nickname = text_of(&post["user_profile"]["real_name"]);
-            let person = self.workspace.person_or_add(&self.team, user_id, Unlisted { name, nickname, bot: false });
+            let nickname = first_text(post, &["/user_profile/display_name", "/user_profile/real_name"]);
+            let person = self.workspace.person_or_add(&self.scope, user_id, Unlisted { name, nickname, bot: false });
             // An unlisted person who first appeared in a reaction was named after their id. This message has the real name.
             self.workspace.data.rename_person(person, user_id, name, nickname);
             return person;
@@ -324,30 +376,61 @@ impl Reader {
             return self.person(user_id);
         }
         let app = Unlisted { name: app_name, nickname: "", bot: post["bot_id"].is_string() };
-        self.workspace.person_or_add(&self.team, user_id, app)
+        self.workspace.person_or_add(&self.scope, user_id, app)
     }
 
-    /// Adds one element of a list of conversations, and remembers its folder and its pinned messages.
-    fn add_channel(&mut self, channel: &Value, kind: Kind) -> Result<(), RecordError> {
-        let id = channel["id"].as_str().ok_or(RecordError::NoConversationId)?;
-        let folder_name = if kind == Kind::Direct { id } else { first_text(channel, &["/name", "/id"]) };
-        let folder = found_by(folder_name);
-
-        let with_same_id = self.workspace.conversations.get(id).copied();
-        let with_same_folder = self.folders.get(&folder).copied();
-        // Different channels must not share a folder, or the messages of a private channel could be imported into a public
-        // room. Group chats are exempt, because they are private and their folder is named after their members.
-        if with_same_id.is_none() && with_same_folder.is_some() && kind != Kind::GroupChat {
-            return Err(RecordError::SharedFolder { folder });
+    /// Returns the number of the author if an app has posted the message without a user, or under a name of its choice.
+    /// Such an app gets one bot account for each name, because a bridge uses the names of the people for whom it posts.
+    fn app(&mut self, conversation: u64, post: &Value, user_id: &str, app_name: &str) -> Option<u64> {
+        let chosen_name = text_of(&post["username"]);
+        let has_chosen_name = post["subtype"] == "bot_message" && !chosen_name.is_empty();
+        if app_name.is_empty() || !(user_id.is_empty() || has_chosen_name) {
+            return None;
         }
+
+        let listed = self.workspace.people.get(user_id).or_else(|| self.bots.get(text_of(&post["bot_id"]))).copied();
+        if let Some(number) = listed {
+            let account = &self.workspace.data.people[number as usize - 1];
+            let is_own_name =
+                [&account.name, &account.nickname].iter().any(|name| name.eq_ignore_ascii_case(chosen_name));
+            // A direct conversation has no place for a third account.
+            let is_direct = !self.workspace.data.room_keys.contains_key(&conversation);
+            if chosen_name.is_empty() || (is_own_name && account.bot) || is_direct {
+                return Some(number);
+            }
+        }
+        let app = Unlisted { name: app_name, nickname: "", bot: true };
+        Some(self.workspace.person_or_add(&self.scope, &format!("app {app_name}"), app))
+    }
+
+    /// Adds one element of the file `list`, and remembers its folder and its pinned messages. `team` is the index of the
+    /// workspace that has this file.
+    fn add_channel(&mut self, channel: &Value, mut kind: Kind, team: usize, list: &str) {
+        let id = text_of(&channel["id"]);
+        let member_count = items(&channel["members"]).len();
+        if id.is_empty() || (kind == Kind::Direct && member_count == 0) {
+            let place = format_args!("{} in {list}", first_text(channel, &["/name", "/id"]));
+            self.workspace.data.changes.note("Entries of conversations omitted that have no id or no members", place);
+            return;
+        }
+        let folder_name = if kind == Kind::Direct { id } else { first_text(channel, &["/name", "/id"]) };
+        let folder = found_by(&format!("{}{folder_name}", self.teams[team].folder));
+        if kind == Kind::Direct && member_count > 2 {
+            kind = Kind::GroupChat;
+        }
+
+        // Group chats with the same folder are the same, because it is named after their members.
+        let with_same_id = self.workspace.conversations.get(id).copied();
+        let with_same_folder = self.folders.get(&folder).copied().flatten().filter(|_| kind == Kind::GroupChat);
         if let Some(existing) = with_same_id.or(with_same_folder) {
             self.workspace.data.changes.note("Conversations that are listed twice, imported once", &folder);
-            self.folders.entry(folder).or_insert(existing);
-            return Ok(());
+            self.claim_folder(folder, existing);
+            return;
         }
 
-        let conversation = if kind == Kind::Direct { self.add_direct(channel)? } else { self.add_room(channel, kind) };
-        self.folders.insert(folder, conversation);
+        let conversation =
+            if kind == Kind::Direct { self.add_direct(channel) } else { self.add_room(channel, kind, team) };
+        self.claim_folder(folder, conversation);
         self.workspace.conversations.insert(id.to_owned(), conversation);
         for pin in items(&channel["pins"]) {
             // The id of a pin is the timestamp of the pinned message.
@@ -355,45 +438,101 @@ impl Reader {
                 self.pins.insert((conversation, time));
             }
         }
-        Ok(())
+    }
+
+    /// Records the folder of a conversation. A folder that different channels claim is given to neither, or the messages
+    /// of a private channel could be imported into a public room.
+    fn claim_folder(&mut self, folder: String, conversation: u64) {
+        let owner = self.folders.entry(folder).or_insert(Some(conversation));
+        if *owner != Some(conversation) {
+            *owner = None;
+        }
     }
 
     /// Adds a direct conversation and returns its number. A conversation with only one member holds notes to oneself.
-    fn add_direct(&mut self, channel: &Value) -> Result<u64, RecordError> {
-        let ids = match items(&channel["members"]) {
-            [one] => [one, one],
-            [one, other] => [one, other],
-            _ => return Err(RecordError::DirectMemberCount),
-        };
-        let people = ids.map(|id| self.person(text_of(id)));
+    fn add_direct(&mut self, channel: &Value) -> u64 {
+        let members = &channel["members"];
+        let other = if members[1].is_null() { &members[0] } else { &members[1] };
+        let people = [&members[0], other].map(|id| self.person(text_of(id)));
         let created_ms = time_us(&channel["created"]).map_or(self.workspace.data.now_ms, |time| time / 1000);
-        Ok(self.workspace.direct(people, created_ms))
+        self.workspace.direct(people, created_ms)
     }
 
     /// Adds a channel or group chat as a room, and returns the room's number.
-    fn add_room(&mut self, channel: &Value, kind: Kind) -> u64 {
+    fn add_room(&mut self, channel: &Value, kind: Kind, team: usize) -> u64 {
         let name = first_text(channel, &["/name", "/id"]);
-        let members = self.members_of(channel, name, kind);
+        let mut members = self.members_of(channel, name, kind);
+        let writers = Writers::of(channel);
+        if let Some(writers) = &writers {
+            self.appoint_writers(writers, name, &mut members);
+        }
 
         let plain_text = |key: &str| Converter::new(&self.workspace).plain(text_of(&channel[key]["value"]));
         let topic = plain_text("topic");
         let purpose = plain_text("purpose");
 
         let is_marked_private = ["is_private", "is_im", "is_mpim"].iter().any(|key| channel[key] == true);
-        let public = kind == Kind::Public && !is_marked_private;
-        // A group chat gets an empty name, which makes `Workspace::add_room` name the room after its members.
-        let name = if kind == Kind::GroupChat { String::new() } else { name.to_owned() };
-        let room = RoomLine { name, topic, public, archived: channel["is_archived"] == true, ..RoomLine::default() };
+        let was_public = kind == Kind::Public && !is_marked_private;
+        let public = was_public && self.is_open_to_all(team, &members);
+        let name = if kind == Kind::GroupChat {
+            // An empty name makes `Workspace::add_room` name the room after its members.
+            String::new()
+        } else if team != 0 && self.has_several_teams() {
+            format!("{name} ({})", self.teams[team].name)
+        } else {
+            name.to_owned()
+        };
+        if was_public && !public {
+            let heading = "Public channels made private, because not everybody is in their workspace";
+            self.workspace.data.changes.note(heading, &name);
+        }
+        let archived = channel["is_archived"] == true;
+        let room = RoomLine { name, topic, public, archived, announce: writers.is_some(), ..RoomLine::default() };
 
         // The visibility is part of the room's key. If a channel has become private since an earlier import, its new
         // messages then go to a new private room, and not to the existing public room.
-        let visibility = if public { "public" } else { "private" };
-        let ids = [&*self.team, text_of(&channel["id"]), visibility];
-        let conversation = self.workspace.add_room(&ids, room, purpose, members);
+        let visibility = if was_public { "public" } else { "private" };
+        let id = text_of(&channel["id"]);
+        let conversation = self.workspace.add_room(&[&self.scope, id, visibility], room, purpose, members);
+        if self.is_grid {
+            let former = OtherKey { number: conversation, key: key(&[&self.teams[team].id, id, visibility]) };
+            self.workspace.data.keys.former_rooms.push(former);
+        }
         if public && channel["is_general"] == true {
-            self.workspace.data.policy.insert(Setting::DefaultRoom, conversation);
+            self.workspace.data.policy.entry(Setting::DefaultRoom).or_insert(conversation);
         }
         conversation
+    }
+
+    /// Whether everybody could read a public channel of the workspace with the index `team`. Samira has no workspaces, so
+    /// only such a channel may become a public room.
+    fn is_open_to_all(&self, team: usize, members: &BTreeMap<u64, Role>) -> bool {
+        let has_everybody = |team: &Team| match &team.people {
+            Some(people) => self.active_people.is_subset(people),
+            None => !self.has_several_teams(),
+        };
+        // The export does not say between which workspaces a channel at the root is shared.
+        let is_in_reach = match team {
+            0 => !self.has_several_teams() || self.teams[1..].iter().all(has_everybody),
+            _ => has_everybody(&self.teams[team]),
+        };
+        is_in_reach || self.active_people.iter().all(|person| members.contains_key(person))
+    }
+
+    /// Makes moderators of the `members` who may write in the channel `name`, because in an announcement room nobody
+    /// else can.
+    fn appoint_writers(&mut self, writers: &Writers<'_>, name: &str, members: &mut BTreeMap<u64, Role>) {
+        let named: BTreeSet<u64> =
+            writers.users.iter().filter_map(|id| self.workspace.people.get(text_of(id)).copied()).collect();
+        for (person, role) in members {
+            if named.contains(person) || self.workspace.data.person(*person).is_some_and(|person| person.admin) {
+                *role = Role::Moderator;
+            }
+        }
+        if writers.has_groups {
+            let heading = "Rooms in which user groups can no longer write; make those people moderators";
+            self.workspace.data.changes.note(heading, name);
+        }
     }
 
     /// Returns the role of each member of the channel `name`, by the person's number. Its creator becomes a moderator.
@@ -419,22 +558,26 @@ impl Reader {
         members
     }
 
-    /// Adds one message to a conversation. `day_file` is the path of the file that holds the message, for the report.
-    fn add_post(&mut self, conversation: u64, post: &Value, day_file: &str) -> Result<(), RecordError> {
-        let time = time_us(&post["ts"]).ok_or(RecordError::NotATime { field: "ts" })?;
-        let place = &format_args!("{day_file} at {}", text_of(&post["ts"]));
-        let subtype = text_of(&post["subtype"]);
-        if EVENT_PREFIXES.iter().any(|prefix| subtype.starts_with(prefix)) {
+    /// Adds one message to a conversation. It is the element number `entry`, counted from 1, of the file at `day_file`.
+    fn add_post(&mut self, conversation: u64, post: &Value, day_file: &str, entry: u64) -> Result<(), RecordError> {
+        let time = time_us(&post["ts"]);
+        let place = &match time {
+            Some(_) => format!("{day_file} at {}", text_of(&post["ts"])),
+            None => format!("{day_file} at entry {entry}"),
+        };
+        if is_event(post) {
             self.workspace.data.changes.note(EVENTS_OMITTED, place);
             return Ok(());
         }
+        let Some(time) = time else {
+            self.workspace.data.omit_message(NO_TIME, place);
+            return Ok(());
+        };
 
-        // An external file is only a link to a document in another service.
-        let all_files = items(&post["files"]).iter().chain(legacy_file(post));
-        let (external_files, uploads): (Vec<_>, Vec<_>) = all_files.partition(|file| file["is_external"] == true);
-
-        let sender = self.author(post);
-        let ConvertedText { text, mentions, omits_link_previews } = self.convert_text(post, &external_files, &uploads);
+        let sender = self.author(conversation, post);
+        let is_available = |file: &Value| self.downloads.is_some() || self.files.contains_key(text_of(&file["id"]));
+        let ConvertedText { text, mentions, is_forwarded, omits_link_previews } =
+            convert_text(&self.workspace, post, is_available);
         if omits_link_previews {
             self.workspace.data.changes.note("Previews of links omitted", place);
         }
@@ -454,47 +597,12 @@ impl Reader {
             mentions,
             edited_ms: time_us(&post["edited"]["ts"]).unwrap_or(0) / 1000,
             pinned: self.pins.contains(&(conversation, time)) || !items(&post["pinned_to"]).is_empty(),
+            forwarded: is_forwarded,
             reactions: self.reactions(reacted_to, place),
-            files: uploads.into_iter().map(|file| self.file(file)).collect::<Result<_, _>>()?,
+            files: uploads(post).map(|file| self.file(file)).collect::<Result<_, _>>()?,
         };
         self.workspace.add_post(draft, place)?;
         Ok(())
-    }
-
-    /// Builds the text of a message from its body, its `attachments`, links to its external files, and its code snippets.
-    fn convert_text(&self, post: &Value, external_files: &[&Value], uploads: &[&Value]) -> ConvertedText {
-        let mut message = Message::new(&self.workspace);
-        append_body(&mut message, post);
-
-        let (link_previews, attachments): (Vec<_>, Vec<_>) =
-            items(&post["attachments"]).iter().partition(|attachment| is_link_preview(attachment));
-        for attachment in attachments {
-            message.attachment(attachment);
-        }
-        for file in external_files {
-            let title = first_text(file, &["/title", "/name"]);
-            let url = first_text(file, &["/external_url", "/url_private"]);
-            message.line(&link(title, url));
-        }
-
-        // If the file of a code snippet will not be imported, the first lines that the export quotes are kept as text.
-        for file in uploads {
-            let is_available = self.downloads.is_some() || self.files.contains_key(text_of(&file["id"]));
-            if file["mode"] == "snippet" && !is_available {
-                let code_block = file["preview"].as_str().map(|start| format!("```\n{start}\n```"));
-                message.line(&code_block.unwrap_or_default());
-            }
-        }
-
-        // Previews of links are imported only if the message would otherwise be empty.
-        let is_empty = message.text.is_empty();
-        if is_empty {
-            for preview in &link_previews {
-                message.attachment(preview);
-            }
-        }
-        let omits_link_previews = !is_empty && !link_previews.is_empty();
-        ConvertedText { text: message.text, mentions: message.converter.mentions, omits_link_previews }
     }
 
     /// Lists the reactions to a message or file, each as the name of an emoji and the number of the person who reacted.
@@ -519,8 +627,10 @@ impl Reader {
         let media_type = text_of(&file["mimetype"]);
         let source = if let Some(path) = self.files.get(text_of(&file["id"])) {
             Ok(Source::Entry(path.clone()))
+        } else if file["mode"] == "hidden_by_limit" {
+            Err(FileOmission::HiddenBySlack)
         } else if url.is_empty() {
-            Err(FileOmission::DeletedBySlack)
+            Err(FileOmission::DeletedInSlack)
         } else if let Some(downloads) = &mut self.downloads {
             match downloads.fetch(url, media_type)? {
                 Fetched::File(path) => Ok(Source::Download(path)),
@@ -530,54 +640,5 @@ impl Reader {
             Err(FileOmission::NotDownloaded)
         };
         Ok(DraftFile { name: first_text(file, &["/name", "/title"]), media_type, source })
-    }
-}
-
-/// Replaces each `\uXXXX` escape of an unpaired UTF-16 surrogate by the escape of U+FFFD. Slack leaves such escapes where it
-/// has cut a text in the middle of an emoji, and serde_json would reject the whole file.
-fn without_lone_surrogates(json: &str) -> String {
-    const ESCAPE_BYTES: usize = r"\u0000".len();
-    let code_unit_at = |start: usize| {
-        let digits = json.get(start..start + ESCAPE_BYTES)?.strip_prefix(r"\u")?;
-        u16::from_str_radix(digits, 16).ok()
-    };
-
-    // The replacement has the same length, so offsets into `json` stay valid for `repaired`.
-    let mut repaired = json.to_owned();
-    let mut position = 0;
-    while let Some(offset) = json.get(position..).and_then(|rest| rest.find('\\')) {
-        let backslash = position + offset;
-        // The escaped character is skipped too, because it may be another backslash.
-        position = backslash + 2;
-        match (code_unit_at(backslash), code_unit_at(backslash + ESCAPE_BYTES)) {
-            // A high surrogate that is followed by a low surrogate is a valid pair.
-            (Some(0xd800..0xdc00), Some(0xdc00..0xe000)) => position = backslash + 2 * ESCAPE_BYTES,
-            (Some(0xd800..0xe000), _) => repaired.replace_range(backslash..backslash + ESCAPE_BYTES, r"\ufffd"),
-            _ => {}
-        }
-    }
-    repaired
-}
-
-/// A serde visitor that passes each element of a JSON list to a function, so that the whole list is never in memory as
-/// values. It accepts `null` too, which slackdump writes for an empty list.
-struct Elements<F>(F);
-
-impl<'de, F: FnMut(&Value) -> Result<(), RecordError>> Visitor<'de> for Elements<F> {
-    type Value = ();
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a list")
-    }
-
-    fn visit_unit<E>(self) -> Result<(), E> {
-        Ok(())
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(mut self, mut list: A) -> Result<(), A::Error> {
-        while let Some(element) = list.next_element()? {
-            (self.0)(&element).map_err(de::Error::custom)?;
-        }
-        Ok(())
     }
 }

@@ -5,7 +5,8 @@ use zip::ZipWriter;
 use zip::write::SimpleFileOptions;
 
 use super::*;
-use crate::import_export::dataset::Conversation;
+use crate::import_export::dataset::{Conversation, Dataset};
+use crate::import_export::report::Omitted;
 
 fn zip(files: &[(&str, String)]) -> Vec<u8> {
     let mut writer = ZipWriter::new(Cursor::new(Vec::new()));
@@ -51,7 +52,8 @@ fn export() -> Vec<(&'static str, String)> {
             "D1/2026-01-01.json",
             json!([{"ts": "600", "user": "U1", "text": "hi"}, {"ts": "601", "user": "U3", "text": "x"}]),
         ),
-        ("canvases.json", json!([])),
+        ("canvases.json", json!([{"id": "F7"}])),
+        ("notes.txt", json!("")),
         ("__uploads/F1/b_c", json!(123)),
     ];
     files.map(|(name, content)| (name, content.to_string())).into()
@@ -111,7 +113,8 @@ fn reads_an_export_in_the_order_of_time() {
         ("listed twice", "mpdm-ann--bob--cy-1"),
         ("Unknown members", "U9 in général"),
         ("Unlisted", "ci"),
-        ("of the archive", "canvases.json"),
+        ("Canvases", "F7"),
+        ("of the archive", "notes.txt"),
     ] {
         assert_eq!(data.changed(kind), [place], "{kind}");
     }
@@ -120,12 +123,7 @@ fn reads_an_export_in_the_order_of_time() {
 #[test]
 fn malformed_entries_are_rejected_with_their_name() {
     let day = "D1/2026-01-02.json";
-    for (content, reason) in [
-        (r#"[{"ts": "1"}"#, "EOF"),
-        (r#"[{"ts": "now"}]"#, "ts is not a time"),
-        ("{}", "invalid type"),
-        ("[]x", "trailing"),
-    ] {
+    for (content, reason) in [(r#"[{"ts": "1"}"#, "EOF"), ("{}", "invalid type"), ("[]x", "trailing")] {
         let error = error_with(day, content);
         assert!(error.starts_with(&format!("{day}: {reason}")) && error.contains("line 1"), "{error}");
     }
@@ -204,4 +202,163 @@ fn reads_the_messages_of_all_years() {
     ];
     assert_eq!(data.transcript()[6..], expected);
     assert_eq!(["Previews", "Replies to", "Messages that are listed"].map(|kind| data.changed(kind).len()), [1; 3]);
+}
+
+fn read_files(files: &[(&str, Value)]) -> Dataset {
+    let files = Vec::from_iter(files.iter().map(|(name, content)| (*name, content.to_string())));
+    read_zip(zip(&files)).unwrap().data
+}
+
+/// Reads an export with the users `ann`, `bob` and the bot `ci`, and one channel with these posts.
+fn read_posts(posts: Value) -> Dataset {
+    let bot = json!({"id": "U3", "name": "ci", "is_bot": true, "profile": {"bot_id": "B3"}});
+    read_files(&[
+        (USERS, json!([{"id": "U1", "name": "ann"}, {"id": "U2", "name": "bob"}, bot])),
+        ("channels.json", json!([{"id": "C1", "name": "lab", "members": ["U1", "U2"]}])),
+        ("lab/2026-01-01.json", posts),
+    ])
+}
+
+#[test]
+fn bad_entries_are_omitted_and_counted() {
+    let post = |ts: Value, text: &str| json!({"ts": ts, "user": "U1", "text": text});
+    let join = json!({"ts": "8", "subtype": "channel_join"});
+    let data = read_files(&[
+        (USERS, json!([{"id": "U1", "name": "ann"}, {"id": "U1", "name": "ann"}, {"name": "no id"}, {"id": "U2"}])),
+        ("channels.json", json!([{"id": "C1", "name": "lab"}, {"name": "no-id"}, {"id": "C2", "name": "twin"}])),
+        ("groups.json", json!([{"id": "G1", "name": "twin"}])),
+        ("dms.json", json!([{"id": "D1", "members": []}, {"id": "D2", "members": ["U1", "U2", "U1"]}])),
+        ("lab/1.json", json!([post(Value::Null, "a"), post("now".into(), "b"), 7, post("1".into(), "kept")])),
+        ("no-id/1.json", json!([post("2".into(), "c"), join])),
+        ("twin/1.json", json!([post("3".into(), "private"), post("4".into(), "public")])),
+        ("D1/1.json", json!([post("5".into(), "d")])),
+        ("D2/1.json", json!([post("6".into(), "to several")])),
+        ("FC:F1:Plan/1.json", json!([post("7".into(), "comment")])),
+    ]);
+    assert_eq!(data.transcript(), ["1 ann: kept", "4 ann: to several"]);
+    assert_eq!(data.omitted, Omitted { conversations: 4, messages: 8 });
+    assert_eq!(data.changed("no valid time")[2], "lab/1.json at entry 3");
+    assert_eq!(data.changed("who may read"), ["D1 (1 message)", "no-id (1 message)", "twin (2 messages)"]);
+    assert_eq!(data.changed("Comments on canvases"), ["FC:F1:Plan (1 message)"]);
+    assert_eq!(data.changed("Users omitted"), ["no id"]);
+}
+
+#[test]
+fn grid_gives_nobody_more_access_than_they_had() {
+    let user = |name: &str, team: &str, teams: &[&str]| {
+        let enterprise_user = json!({"id": format!("W{name}"), "enterprise_id": "E1", "teams": teams});
+        json!({"id": format!("U{name}"), "name": name, "team_id": team, "enterprise_user": enterprise_user})
+    };
+    let with = |mut user: Value, flag: &str| {
+        user[flag] = true.into();
+        user
+    };
+    let ann = user("ann", "T1", &["T1", "T2"]);
+    let bob = user("bob", "T2", &["T1", "T2"]);
+    let cy = user("cy", "T1", &["T1"]);
+    let guest = user("guest", "T1", &["T1"]);
+    let partner = json!({"id": "U9", "name": "partner", "team_id": "T9"});
+    let general = |id: &str| json!([{"id": id, "name": "general", "is_general": true, "members": ["Uann", "Wbob"]}]);
+    let post = |ts: &str, user: &str| json!([{"ts": ts, "user": user, "text": "hi"}]);
+    let data = read_files(&[
+        (ORG_USERS, json!([with(ann.clone(), "is_admin"), bob, cy, guest])),
+        ("channels.json", json!([{"id": "C0", "name": "shared", "members": ["Wann"]}])),
+        ("shared/1.json", post("1", "Wann")),
+        ("teams/all/users.json", json!([ann, bob, cy, with(guest, "is_restricted"), partner])),
+        ("teams/all/channels.json", general("C1")),
+        ("teams/all/general/1.json", post("2", "Ucy")),
+        ("teams/board/users.json", json!([ann, with(with(bob, "is_admin"), "is_primary_owner"), cy])),
+        ("teams/board/channels.json", general("C2")),
+        ("teams/board/general/1.json", post("3", "Wbob")),
+    ]);
+    assert_eq!(data.transcript(), ["1 ann: hi", "2 cy: hi", "3 bob: hi"]);
+    assert_eq!(data.changed("made private"), ["shared", "general (board)"]);
+    assert_eq!(data.policy[&Setting::DefaultRoom], 2);
+    assert_eq!(data.changed("Guests"), ["guest", "partner"]);
+    assert_eq!(data.changed("of one workspace"), ["bob in board"]);
+    assert_eq!(Vec::from_iter(data.people.iter().map(|person| person.admin)), [true, false, false, false, false]);
+}
+
+#[test]
+fn shared_message_is_not_shown_as_the_senders_own_words() {
+    let share = json!({"is_share": true, "from_url": "a", "author_name": "Bob", "text": "I resign, <@U1>\n```bye```"});
+    let data = read_posts(json!([
+        {"ts": "1", "user": "U1", "text": "", "attachments": [share]},
+        {"ts": "2", "user": "U1", "text": "Oh no", "attachments": [share]},
+    ]));
+    let expected = [
+        "1 ann: Bob wrote:\nI resign, @ann\n```\nbye\n```",
+        "1 ann: Oh no\n> Bob wrote:\n> I resign, @ann\n```\nbye\n```",
+    ];
+    assert_eq!(data.transcript(), expected);
+    assert_eq!(Vec::from_iter(data.messages().iter().map(|it| it.details.references.forwarded)), [true, false]);
+    assert_eq!(data.kept().mentions, 0);
+}
+
+#[test]
+fn posts_of_apps_get_the_name_that_slack_has_shown() {
+    let data = read_posts(json!([
+        {"ts": "1", "subtype": "bot_message", "bot_id": "B3", "text": "a"},
+        {"ts": "2", "subtype": "bot_message", "bot_id": "B3", "user": "U3", "username": "CI", "text": "b"},
+        {"ts": "3", "subtype": "bot_message", "bot_id": "B3", "user": "U3", "username": "dee (IRC)", "text": "c"},
+        {"ts": "4", "subtype": "bot_message", "bot_id": "B4", "user": "U1", "username": "alarm", "text": "d"},
+    ]));
+    assert_eq!(data.transcript(), ["1 ci: a", "1 ci: b", "1 dee (IRC): c", "1 alarm: d"]);
+}
+
+#[test]
+fn files_without_names_are_counted_in_one_line() {
+    let hidden = json!({"id": "F1", "mode": "hidden_by_limit"});
+    let data = read_posts(json!([
+        {"ts": "1", "user": "U1", "text": "see", "files": [hidden, hidden]},
+        {"ts": "2", "user": "U1", "files": [{"id": "F2", "mode": "tombstone"}]},
+    ]));
+    let expected = ["1 ann: see\n📎 2 files hidden by Slack's free plan", "1 ann: 📎 1 file no longer in Slack"];
+    assert_eq!(data.transcript(), expected);
+}
+
+#[test]
+fn channel_with_restricted_posting_becomes_an_announcement_room() {
+    let channel = |name: &str, restriction: Value| {
+        let properties = json!({"posting_restricted_to": restriction});
+        json!({"id": name, "name": name, "members": ["ann", "bob", "cy"], "properties": properties})
+    };
+    let news = channel("news", json!({"type": ["admin"], "user": ["cy"]}));
+    let data = read_files(&[
+        (USERS, json!([{"id": "ann"}, {"id": "bob", "is_admin": true}, {"id": "cy"}])),
+        (
+            "channels.json",
+            json!([news, channel("open", json!({"type": ["ra"]})), channel("plain", json!({"type": []}))]),
+        ),
+    ]);
+    assert_eq!(data.changed("only moderators"), ["news"]);
+    assert_eq!(data.changed("Moderators of"), ["bob in news", "cy in news"]);
+}
+
+#[test]
+fn profiles_keep_what_has_a_place_and_report_the_rest() {
+    let ann = json!({"display_name": "Annie", "status_emoji": ":tada:", "status_text": "R&amp;D", "title": "Dr"});
+    let bob =
+        json!({"status_text": "lunch", "status_expiration": 5, "is_custom_image": true, "image_192": "https://a"});
+    let data = read_files(&[
+        (
+            USERS,
+            json!([
+                {"id": "U1", "name": "ann", "real_name": "Ann Lee", "profile": ann},
+                {"id": "U2", "name": "bob", "profile": bob},
+            ]),
+        ),
+        ("__avatars/U1/a.png", json!("not a picture")),
+    ]);
+    assert_eq!(data.people[0].nickname, "Annie");
+    assert_eq!(Vec::from_iter(data.profiles.values().map(|profile| &*profile.status)), ["🎉 R&D", ""]);
+    for (kind, name) in [
+        ("Full names", "ann"),
+        ("Job titles", "ann"),
+        ("cannot be decoded", "ann"),
+        ("limited time", "bob"),
+        ("--download-to", "bob"),
+    ] {
+        assert_eq!(data.changed(kind), [name], "{kind}");
+    }
 }
