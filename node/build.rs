@@ -11,7 +11,7 @@ const VARIABLE: &str = "SAMIRA_WEB_FILES";
 fn main() -> io::Result<()> {
     println!("cargo::rerun-if-env-changed={VARIABLE}");
     let mut entries = Vec::new();
-    if let Some(root) = env::var_os(VARIABLE).map(PathBuf::from) {
+    if let Some(root) = env::var_os(VARIABLE).filter(|root| !root.is_empty()).map(PathBuf::from) {
         // Cargo runs this in the package's directory, which a relative path would not mean. The directory `v` is missing
         // if `index.html` is only the placeholder of `cargo xtask cluster`.
         assert!(

@@ -33,7 +33,7 @@ use std::sync::Once;
 use std::thread;
 use std::time::Duration;
 
-use clap::Parser;
+use clap::{CommandFactory as _, FromArgMatches as _, Parser};
 use client_core::app::{
     Action, App, AvatarOwner, BackupJob, Cmd, Destination, FileAction, Msg, Page, Question, RequestId, Route, Task,
     Theme, composer, files, strings,
@@ -95,7 +95,8 @@ fn main() -> ExitCode {
         }
     }));
     platform::init_process();
-    let cli = Cli::parse();
+    let matches = command_line::variables::ignore_empty(Cli::command()).get_matches();
+    let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     let settings = match cli.options.into_settings() {
         Ok(settings) => Settings {
             shares_profile: true,

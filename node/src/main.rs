@@ -12,7 +12,6 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use admin_cli::{audit, invitations, policy};
-use clap::FromArgMatches;
 use node::backup::archive::Options;
 use node::backup::input::Input;
 use node::backup::restore::CaChoice;
@@ -25,6 +24,7 @@ use node::config::web_command::WebCommand;
 use node::import_export::report::Imported;
 use node::network::remote;
 use node::operator::admin::{self, AskError, Barrier, Readiness, Request, Rotated, Status};
+use node::operator::commands::{Checked, Initialized};
 use node::operator::manage::Manager;
 use node::operator::{commands, confirm, date, doctor, files, logging, manual, push, records, report, setup, web};
 use node::os::{arguments, service, terminal};
@@ -34,11 +34,14 @@ use node_base::program;
 use node_base::program::NODE;
 use node_consensus::cluster::export::{export, identity};
 use node_consensus::files::census::counted;
+use node_consensus::raft::membership::ca_rotation::RotationError;
+use node_consensus::raft::membership::removal::RemoveError;
 use node_storage::files::Directory;
 use node_storage::no_follow;
 use node_storage::query::StateReader;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde_json::json;
 use zeroize::Zeroizing;
 
 /// Exit code of success.
@@ -75,6 +78,12 @@ impl Failure {
     fn usage(error: impl Error + 'static) -> Self {
         Failure::new(&error, USAGE)
     }
+
+    /// The error object that `--json` prints. It has the same keys as that of `chat`.
+    fn json(&self) -> String {
+        let name = if self.code == USAGE { "usage" } else { "failed" };
+        terminal::json(&json!({"error": {"exit": self.code, "name": name, "text": self.reason}}))
+    }
 }
 
 impl<E: Error + 'static> From<E> for Failure {
@@ -88,16 +97,24 @@ type Outcome = Result<u8, Failure>;
 
 fn main() -> ExitCode {
     arguments::without_core_dumps();
-    let outcome = match manual::command().try_get_matches().and_then(|matches| Cli::from_arg_matches(&matches)) {
+    let json = command_line::options::wants_json();
+    let outcome = match Cli::of_process(manual::command()) {
         Ok(Cli { command: Some(command), .. }) => administer(command),
         Ok(Cli { command: None, run }) => serve(run),
+        Err(usage) if usage.use_stderr() && json => {
+            Err(Failure { reason: usage.to_string().trim_start_matches("error: ").trim_end().to_owned(), code: USAGE })
+        }
         Err(usage) if usage.use_stderr() => usage.exit(),
         // clap itself would exit with 0 even if the help or the version cannot be written.
         Err(help) => print(&manual::with_name(&help.to_string(), &NODE.to_string())),
     };
-    let code = outcome.unwrap_or_else(|Failure { reason, code }| {
-        terminal::complain(reason);
-        code
+    let code = outcome.unwrap_or_else(|failure| {
+        if json {
+            terminal::print_error(failure.json());
+        } else {
+            terminal::complain(&failure.reason);
+        }
+        failure.code
     });
     terminal::flush();
     ExitCode::from(code)
@@ -133,13 +150,15 @@ fn administer(command: AdminCommand) -> Outcome {
             show_sanitized(args.json, &ready, setup::text)?;
             ready.web_error.map_or(Ok(DONE), |reason| Err(Failure { reason, code: FAILED }))
         }
-        AdminCommand::Check { run } => {
+        AdminCommand::Check { run, json } => {
             act_as_service(&run)?;
-            print(&commands::check(&resolve(*run)?).map_err(|error| Failure::new(&*error, USAGE))?)
+            let checked = commands::check(&resolve(*run)?).map_err(|error| Failure::new(&*error, USAGE))?;
+            show(json, &checked, Checked::text)
         }
-        AdminCommand::Init { run } => {
+        AdminCommand::Init { run, json } => {
             let config = resolve(*run)?;
-            print(&commands::init(&config).map_err(|error| Failure::new(&*error, FAILED))?)
+            let initialized = commands::init(&config).map_err(|error| Failure::new(&*error, FAILED))?;
+            show(json, &initialized, Initialized::text)
         }
         AdminCommand::Export { file, node } => export_state(node, &file),
         AdminCommand::Import { args, node } => {
@@ -187,6 +206,7 @@ fn administer(command: AdminCommand) -> Outcome {
             let directory = usable_data_dir(node.data_dir)?;
             // Asked separately, because opening the log with `--trust-data` already resets its mark.
             if trust_data {
+                recover::check_stopped(&directory)?;
                 confirm::ask(confirm::TRUST_DATA, yes)?;
             }
             let recovered = recover::recover(&directory, trust_data, |takeover| approve(takeover, yes))?;
@@ -214,7 +234,11 @@ fn administer(command: AdminCommand) -> Outcome {
         AdminCommand::ConfirmDate { node, yes } => {
             show(node.json, &date::confirm(&data_dir(node.data_dir), yes)?, date::report)
         }
-        AdminCommand::Manual { directory } => Ok(manual::write(&directory, program::PACKAGED).map(|()| DONE)?),
+        AdminCommand::Manual { directory, json } => {
+            manual::write(&directory, program::PACKAGED)?;
+            if json { print(&terminal::json(&json!({"directory": directory.to_string_lossy()}))) } else { Ok(DONE) }
+        }
+        AdminCommand::Completions { shell } => print(&manual::completions(shell)),
         AdminCommand::LogLevel { filter, node } => ask_and_show(&node, &Request::Log { filter }, report::logged),
         AdminCommand::Reload { node } => ask_and_show(&node, &Request::Reload, report::reloaded),
         AdminCommand::JoinCode { node, valid } => {
@@ -255,7 +279,10 @@ fn administer(command: AdminCommand) -> Outcome {
 
 fn remove_member(node: &RunningNode, member: String, (wait, now): (bool, bool), yes: bool) -> Outcome {
     let directory = data_dir(node.data_dir.clone());
-    let status = ask::<Status>(node, &Request::Status)?;
+    let status = status_with_member(node, &member)?;
+    if let [only] = &status.members[..] {
+        return Err(RemoveError::OnlyVoter { name: only.name.clone() }.into());
+    }
     let mut consequences = confirm::member_removal(&member, &terminal::sanitize_fields(&status));
     let at_risk = || files::at_risk(&directory, &member).unwrap_or_else(|error| Some(error.to_string()));
     if now && let Some(at_risk) = at_risk() {
@@ -267,6 +294,18 @@ fn remove_member(node: &RunningNode, member: String, (wait, now): (bool, bool), 
     }
     let same_server = report::same_server(node.data_dir.as_deref());
     ask_and_show(node, &Request::RemoveMember { member, now }, |removed| report::removed(removed, &same_server))
+}
+
+/// The status of a node. Fails unless exactly one member has `who` as its name or id.
+fn status_with_member(node: &RunningNode, who: &str) -> Result<Status, AskError> {
+    let status: Status = ask(node, &Request::Status)?;
+    if status.members.iter().filter(|member| member.name == who || member.id == who).count() == 1 {
+        return Ok(status);
+    }
+    // The node may not have applied the newest change of members yet. Once it has, its own lookup says what is wrong.
+    ask::<Barrier>(node, &Request::Barrier)?;
+    files::at_risk(&data_dir(node.data_dir.clone()), who)?;
+    ask(node, &Request::Status)
 }
 
 fn manage_files(command: FilesCommand) -> Outcome {
@@ -327,6 +366,10 @@ where
 /// Rotates the CA, and prints what the rotation is waiting for. The cluster completes it even if this process exits.
 fn rotate(node: &RunningNode, finish: bool, yes: bool) -> Outcome {
     if finish {
+        // The node checks this too, but only after the question.
+        if !yes && ask::<Status>(node, &Request::Status)?.rotates_ca == Some(false) {
+            return Err(RotationError::NotBegun.into());
+        }
         confirm::ask(confirm::FINISH_ROTATION, yes)?;
     }
     let same_server = report::same_server(node.data_dir.as_deref());

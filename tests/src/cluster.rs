@@ -167,10 +167,14 @@ pub fn run_within(timeout: Duration, command: &mut Command) -> Output {
 /// JSON answer of a command that has succeeded.
 ///
 /// # Errors
-/// The standard error of a command that has failed.
+/// The standard error of a command that has failed, with the text of its error object in place of that object.
 pub fn json_answer(output: &Output) -> Result<Value, String> {
     if !output.status.success() {
-        return Err(String::from_utf8_lossy(&output.stderr).into_owned());
+        let readable = |line: &str| {
+            let object: Value = serde_json::from_str(line).unwrap_or_default();
+            format!("{}\n", object["error"]["text"].as_str().unwrap_or(line))
+        };
+        return Err(String::from_utf8_lossy(&output.stderr).lines().map(readable).collect());
     }
     Ok(serde_json::from_slice(&output.stdout).expect("the answer is JSON"))
 }

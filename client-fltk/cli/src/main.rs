@@ -15,6 +15,7 @@ mod commands;
 mod confirm;
 mod files;
 mod filters;
+mod help;
 mod input;
 mod invited;
 mod json;
@@ -34,9 +35,10 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches as _, Parser, Subcommand};
 use client_core::limits::DAY_MS;
 use client_native::options::Options;
+use command_line::{options, variables};
 use wire::v2::Code;
 
 /// Command-line client for a Samira cluster
@@ -49,8 +51,7 @@ use wire::v2::Code;
     name = "chat",
     version,
     after_help = "Exit codes: 0 success, 1 refused, 2 usage error, 3 no server reached, 4 not logged in, \
-                  5 done but the output could not be written",
-    disable_help_subcommand = true
+                  5 done but the output could not be written"
 )]
 struct Cli {
     #[command(flatten)]
@@ -178,7 +179,6 @@ enum ChatCommand {
     /// Create, find, join and manage rooms
     ///
     /// To talk in a room, use send, tail and history with room:NAME, as in `chat send room:lab hello`.
-    #[command(disable_help_subcommand = true)]
     Room {
         #[command(subcommand)]
         command: room::RoomCommand,
@@ -270,7 +270,6 @@ enum ChatCommand {
         shell: clap_complete::Shell,
     },
     /// For administrators: accounts, invitations, bots, policy, reports and the audit log
-    #[command(disable_help_subcommand = true)]
     Admin {
         #[command(subcommand)]
         command: admin::AdminCommand,
@@ -397,7 +396,7 @@ impl CliError {
 fn main() -> ExitCode {
     client_native::platform::disable_core_dumps();
     let mut out = output::Output::default();
-    let outcome = match Cli::try_parse() {
+    let outcome = match parse() {
         Ok(cli) => {
             out.json = cli.json;
             run(cli, &mut out)
@@ -406,8 +405,7 @@ fn main() -> ExitCode {
             if usage.kind() == ErrorKind::MissingRequiredArgument {
                 add_comment_tip(&mut usage);
             }
-            // clap stops at the first mistake, which may come before the flag.
-            out.json = std::env::args_os().take_while(|word| word != "--").any(|word| word == "--json");
+            out.json = options::wants_json();
             if !out.json {
                 usage.exit()
             }
@@ -430,6 +428,20 @@ fn main() -> ExitCode {
     }
 }
 
+/// The command line, with the headings and examples of its help.
+fn command() -> clap::Command {
+    let program = output::CHAT.to_string();
+    let command = Cli::command().override_usage(format!("{program} [OPTIONS] <COMMAND>"));
+    command_line::help::with_groups(command, &program, &help::GROUPS, &help::EXAMPLES)
+}
+
+/// Parses the arguments and the environment of this process.
+fn parse() -> Result<Cli, clap::Error> {
+    let command = variables::ignore_empty(command());
+    let arguments = options::after_command(&command, std::env::args_os());
+    Cli::from_arg_matches(&command.try_get_matches_from(arguments)?)
+}
+
 /// Explains a missing WHO or ROOM, which is what a shell makes of `chat send #lab hello`.
 fn add_comment_tip(usage: &mut clap::Error) {
     let Some(ContextValue::Strings(missing)) = usage.get(ContextKind::InvalidArg) else { return };
@@ -445,10 +457,7 @@ fn add_comment_tip(usage: &mut clap::Error) {
 fn run(cli: Cli, out: &mut output::Output) -> Result<(), CliError> {
     // This must work without a home directory or a valid link.
     if let ChatCommand::Completions { shell } = cli.command {
-        let mut script = Vec::new();
-        clap_complete::generate(shell, &mut Cli::command(), output::CHAT.to_string(), &mut script);
-        // In half of its Bash script, clap_complete takes a hyphen in the program's name for a subcommand.
-        out.line(String::from_utf8_lossy(&script).replace("samira__subcmd__chat", "samira__chat").trim_end());
+        out.line(command_line::help::completions(Cli::command(), &output::CHAT.to_string(), shell).trim_end());
         return Ok(());
     }
     let settings = cli.options.into_settings().map_err(|error| CliError::Usage(error.to_string()))?;
@@ -489,6 +498,21 @@ mod tests {
     #[test]
     fn the_command_line_is_consistent() {
         Cli::command().debug_assert();
+    }
+
+    #[test]
+    fn help_lists_every_command() {
+        let help = command().render_help().to_string();
+        for command in Cli::command().get_subcommands() {
+            assert!(help.contains(&format!("\n  {:13} ", command.get_name())), "{command}");
+        }
+    }
+
+    #[test]
+    fn examples_of_the_help_are_valid() {
+        for example in help::EXAMPLES {
+            Cli::try_parse_from(["chat"].into_iter().chain(example.arguments.split(' '))).unwrap();
+        }
     }
 
     #[test]

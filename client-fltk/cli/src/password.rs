@@ -3,6 +3,7 @@
 use std::io::{self, BufRead, IsTerminal};
 
 use client_core::command::Password;
+use command_line::variables;
 use zeroize::Zeroizing;
 
 use crate::CliError;
@@ -25,8 +26,7 @@ impl Source {
         if let Some(why) = client_core::admin::password_too_short(&typed, length_min) {
             return Err(CliError::Usage(format!("the password is too short. {why}")));
         }
-        let by_person = !self.stdin && std::env::var_os(variable).is_none();
-        if by_person && self.read("Confirm password: ", variable)? != typed {
+        if self.prompts(variable) && self.read("Confirm password: ", variable)? != typed {
             return Err(CliError::Usage("the passwords do not match: try again".to_owned()));
         }
         Ok(Password::of(&typed))
@@ -34,7 +34,7 @@ impl Source {
 
     /// Whether [`Source::read`] would ask at the terminal.
     pub(crate) fn prompts(&self, variable: &str) -> bool {
-        !self.stdin && std::env::var(variable).is_err()
+        !self.stdin && variables::read(variable).is_none()
     }
 
     /// Reads any secret as it is typed.
@@ -47,7 +47,7 @@ impl Source {
                 _ => Err(CliError::Usage("no password on standard input".to_owned())),
             };
         }
-        if let Ok(typed) = std::env::var(variable) {
+        if let Some(typed) = variables::read(variable) {
             return Ok(Zeroizing::new(typed));
         }
         if !io::stdin().is_terminal() {

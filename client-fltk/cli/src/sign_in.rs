@@ -99,7 +99,7 @@ fn enrol(client: &mut Client, mut credentials: Box<Credentials>, out: &mut Outpu
 }
 
 fn read_code(client: &Client) -> Result<String, CliError> {
-    let typed = Source { stdin: client.passwords.stdin && std::env::var_os("SAMIRA_OTP").is_none() }
+    let typed = Source { stdin: client.passwords.stdin && command_line::variables::read("SAMIRA_OTP").is_none() }
         .read("Code: ", "SAMIRA_OTP")
         .ok()
         .filter(|typed| !typed.is_empty())

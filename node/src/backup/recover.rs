@@ -76,14 +76,7 @@ struct Survivor {
 impl Survivor {
     /// Opens the directory of a stopped server. With `trusted`, a log that lacks entries is accepted as it is.
     fn open(directory: &Path, trusted: bool) -> Result<Survivor, BackupError> {
-        // A missing directory would otherwise be made.
-        let path = directory.join("node.json");
-        let nobody = || IdentityError::Nobody { path: directory.to_owned() };
-        if !path.try_exists().map_err(|source| IdentityError::File { path, source })? {
-            return Err(nobody().into());
-        }
-        let data = DataDir::open(directory, Entropy::system())?;
-        let identity = data.identity()?.ok_or_else(nobody)?;
+        let (data, identity) = lock(directory)?;
         let log_path = data.file("log.db");
         let state_path = data.file("state.db");
         let damaged = |error: node_storage::fault::Damage| BackupError::Log(error.into());
@@ -119,6 +112,27 @@ impl Survivor {
             }
         }
     }
+}
+
+/// Locks the directory of a stopped server, and reads its identity.
+fn lock(directory: &Path) -> Result<(DataDir, Identity), BackupError> {
+    // A missing directory would otherwise be made.
+    let path = directory.join("node.json");
+    let nobody = || IdentityError::Nobody { path: directory.to_owned() };
+    if !path.try_exists().map_err(|source| IdentityError::File { path, source })? {
+        return Err(nobody().into());
+    }
+    let data = DataDir::open(directory, Entropy::system())?;
+    let identity = data.identity()?.ok_or_else(nobody)?;
+    Ok((data, identity))
+}
+
+/// Checks that a directory holds a stopped server, without opening its databases.
+///
+/// # Errors
+/// [`BackupError`] if there is no server, or if it runs.
+pub fn check_stopped(directory: &Path) -> Result<(), BackupError> {
+    lock(directory).map(drop)
 }
 
 /// Describes what the stopped server in a directory holds. Its files are opened as at a start.

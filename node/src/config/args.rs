@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use admin_cli::args::{AuditArgs, InviteCommand, PolicyCommand};
 use admin_cli::time::{self, InvalidLifetime, Time};
-use clap::{Args, Parser, Subcommand, ValueEnum};
+use clap::{Args, Command, FromArgMatches as _, Parser, Subcommand, ValueEnum};
+use command_line::{options, variables};
 use ipnet::IpNet;
 use node_base::fairness::rate::Rate;
 use node_base::host::{dns_name, valid_name};
@@ -21,6 +22,7 @@ use wire::v2::admin::SignupMode;
 use super::error::ValueError;
 use super::import::ImportArgs;
 use super::manage::AccountCommand;
+use super::peers::{item, join_split_list};
 use super::push_command::PushCommand;
 use super::serial::Serial;
 use super::sign_in_command::SignInCommand;
@@ -43,6 +45,18 @@ pub struct Cli {
     /// Settings of the server.
     #[command(flatten)]
     pub run: RunArgs,
+}
+
+impl Cli {
+    /// Parses the arguments and the environment of this process. `command` is the definition of this type, with any help.
+    ///
+    /// # Errors
+    /// A usage error, or the text of `--help` or `--version`.
+    pub fn of_process(command: Command) -> Result<Cli, clap::Error> {
+        let command = variables::ignore_empty(command);
+        let arguments = options::after_command(&command, join_split_list(std::env::args_os()));
+        Cli::from_arg_matches(&command.try_get_matches_from(arguments)?)
+    }
 }
 
 /// Commands of an administrator.
@@ -296,18 +310,32 @@ pub enum AdminCommand {
         /// Directory for the files
         #[arg(value_name = "DIR")]
         directory: PathBuf,
+        /// Print one JSON object
+        #[arg(long)]
+        json: bool,
+    },
+    /// Print the completion script for a shell
+    Completions {
+        /// The shell
+        shell: clap_complete::Shell,
     },
     /// Bootstrap a new cluster and exit, for a server with `--bootstrap false`
     Init {
         /// The settings with which the server will run.
         #[command(flatten)]
         run: Box<RunArgs>,
+        /// Print one JSON object
+        #[arg(long, help_heading = None)]
+        json: bool,
     },
     /// Check the configuration and exit
     Check {
         /// The settings to check.
         #[command(flatten)]
         run: Box<RunArgs>,
+        /// Print one JSON object
+        #[arg(long, help_heading = None)]
+        json: bool,
     },
 }
 
@@ -511,8 +539,9 @@ pub struct RunArgs {
     /// Data directory [default: ./samira-data, or /var/lib/samira for samira-node]
     #[arg(long, env = "SAMIRA_DATA_DIR", value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
-    /// Servers to join, with a join code or a cluster secret; a member finds the others there if all have moved
-    #[arg(long, env = "SAMIRA_PEERS", value_name = "HOST:PORT", value_delimiter = ',', help_heading = "Cluster")]
+    /// Servers to join, with a join code or a cluster secret; a member finds the others there if all have moved. The
+    /// default port is 5555
+    #[arg(long, env = "SAMIRA_PEERS", value_name = "HOST[:PORT]", value_delimiter = ',', help_heading = "Cluster")]
     pub peers: Option<Vec<String>>,
     /// One-time code to join with, as another server printed it
     #[arg(long, env = "SAMIRA_JOIN_CODE", value_name = "CODE", hide_env_values = true, help_heading = "Cluster")]
@@ -548,15 +577,18 @@ pub struct RunArgs {
     /// Further TCP addresses to listen on, like `[::]:443,[::]:80`. Links with the shared name use the first port
     /// that is not 80 [default: none]
     #[arg(long, env = "SAMIRA_WEB_LISTEN", value_name = "ADDR:PORT", value_delimiter = ',', help_heading = "Browsers")]
+    #[arg(value_parser = item::<SocketAddr>)]
     pub web_listen: Option<Vec<SocketAddr>>,
     /// URL at which browsers reach this server, like `https://n1.example.org:5555` [default: from its address]
     #[arg(long, env = "SAMIRA_WEB_URL", value_name = "URL", help_heading = "Browsers")]
     pub web_url: Option<String>,
     /// DNS names that lead to all servers. The web CA takes them from the server that creates or rotates it [default: none]
     #[arg(long, env = "SAMIRA_WEB_NAME", value_name = "NAME", value_delimiter = ',', help_heading = "Browsers")]
+    #[arg(value_parser = item::<String>)]
     pub web_name: Option<Vec<String>>,
     /// Networks of the servers that are not private, like 192.0.2.0/24, for the web CA [default: none]
     #[arg(long, env = "SAMIRA_WEB_NETWORK", value_name = "CIDR", value_delimiter = ',', help_heading = "Browsers")]
+    #[arg(value_parser = item::<IpNet>)]
     pub web_network: Option<Vec<IpNet>>,
     /// Whether to announce the cluster's name samira-XXXX.local with multicast DNS [default: true]
     #[arg(long, env = "SAMIRA_WEB_MDNS", value_name = "BOOL", help_heading = "Browsers")]
@@ -566,6 +598,7 @@ pub struct RunArgs {
     pub web_files: Option<PathBuf>,
     /// IP addresses or networks of reverse proxies, whose X-Forwarded-For and X-Forwarded-Proto are trusted [default: none]
     #[arg(long, env = "SAMIRA_WEB_PROXY", value_name = "ADDR", value_delimiter = ',', help_heading = "Browsers")]
+    #[arg(value_parser = item::<String>)]
     pub web_proxy: Option<Vec<String>>,
     /// PEM file with CAs to trust for requests to other services, besides the system's [default: none]
     #[arg(long, env = "SAMIRA_OUTBOUND_CA", value_name = "FILE", help_heading = "Other services")]
@@ -581,6 +614,7 @@ pub struct RunArgs {
     pub outbound_proxy: Option<String>,
     /// Serial links to boards: a port like /dev/ttyUSB0 or /dev/ttyUSB0:57600, or tcp:ADDR:PORT [default: none]
     #[arg(long, env = "SAMIRA_SERIAL", value_name = "LINK", value_delimiter = ',', help_heading = "Clients")]
+    #[arg(value_parser = item::<Serial>)]
     pub serial: Option<Vec<Serial>>,
     /// Who may sign up in a new cluster; `policy set` changes it later [default: open]
     #[arg(long, env = "SAMIRA_SIGNUP", value_enum, help_heading = "Policy of a new cluster")]

@@ -163,7 +163,8 @@ pub fn unknown_variables() -> Vec<String> {
     let known = |name: &str| {
         name == LOG_FILTER || command.get_arguments().any(|option| option.get_env().is_some_and(|known| known == name))
     };
-    let names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
+    let set = std::env::vars_os().filter(|(_, value)| !value.is_empty());
+    let names = set.filter_map(|(name, _)| name.into_string().ok());
     names.filter(|name| name.starts_with("SAMIRA_") && !known(name)).collect()
 }
 

@@ -5,6 +5,7 @@
 //! * [`import`]: the arguments of `node import`.
 //! * [`push_command`], [`sign_in_command`], [`web_command`]: the arguments of `node push`, `node sign-in` and `node web`.
 //! * [`web`]: names and certificates for browsers.
+//! * [`peers`]: parsing of `--peers` and other lists.
 //! * [`size`]: parsing and formatting of byte sizes.
 //! * [`resolved`]: the checked [`Config`](resolved::Config), in which every setting with a default has a value.
 //! * [`listed`]: the settings as a list, with formatted values.
@@ -15,6 +16,7 @@ pub mod error;
 pub mod import;
 pub mod listed;
 pub mod manage;
+pub mod peers;
 pub mod push_command;
 pub mod resolved;
 pub mod serial;

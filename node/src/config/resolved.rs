@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use admin_cli::time::Time;
-use clap::Parser as _;
+use clap::CommandFactory as _;
 use node_base::fairness::rate::{Rate, Rates};
 use node_base::host::{host_of, is_host_port, is_link_local, valid_name};
 use node_base::limits::MAX_CLIENTS_DEFAULT;
@@ -21,6 +21,7 @@ use wire::v2::admin::Setting;
 
 use super::args::{Cli, LegacyGrpc, LogFormat, Plaintext, RunArgs};
 use super::error::ConfigError;
+use super::peers;
 use super::serial::Serial;
 use super::size::Size;
 use super::web::WebConfig;
@@ -246,7 +247,7 @@ impl Config {
     /// # Errors
     /// [`ConfigError`] for the first setting that is wrong.
     pub fn read_again() -> Result<Config, ConfigError> {
-        let arguments = Cli::try_parse().map_err(ConfigError::Arguments)?;
+        let arguments = Cli::of_process(Cli::command()).map_err(ConfigError::Arguments)?;
         Config::resolve(arguments.run)
     }
 
@@ -289,7 +290,7 @@ impl Config {
         let resolved = listen.to_socket_addrs().ok().and_then(|mut found| found.next());
         let listen = resolved.ok_or(ConfigError::Listen { value: listen })?;
         let advertise = args.advertise.or(file.advertise);
-        let peers = args.peers.or(file.peers).unwrap_or_default();
+        let peers = peers::addresses(&args.peers.or(file.peers).unwrap_or_default(), PORT_DEFAULT)?;
         let name = args.name.or(file.name);
         let named = name.is_some();
         let name = name.unwrap_or_else(|| default_name(listen.port()));

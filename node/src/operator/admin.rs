@@ -246,6 +246,9 @@ pub struct Status {
     /// Whether the cluster could have an administrator, and has none who can log in.
     #[serde(default)]
     pub needs_administrator: bool,
+    /// Whether a rotation of the CA has begun and is not finished. `None` if the node is of release 0.1.0.
+    #[serde(default)]
+    pub rotates_ca: Option<bool>,
     /// Replication of the attached files. `None` if they could not be counted, which a warning says.
     #[serde(flatten)]
     pub files: Option<Census>,

@@ -1,22 +1,66 @@
 //! Administrative commands that take several steps in the operator's own process.
 
 use std::error::Error;
+use std::path::PathBuf;
 
 use node_base::env::Entropy;
 use node_consensus::cluster::identity::{DataDir, IDENTITY};
+use node_storage::free_space::is_on_data_disk;
+use serde::Serialize;
 
 use super::report;
-use crate::backup::{chown_to_directory_owner, schedule};
+use crate::backup::{chown_to_directory_owner, schedule, weak_passphrase};
 use crate::bootstrap::bootstrap;
 use crate::config::error::ConfigError;
+use crate::config::listed::{Setting, settings, unknown_variables};
 use crate::config::resolved::{CodeSource, Config};
 use crate::os::service;
 
-/// Runs `node init`, and returns its output.
+/// The answer of `node init`.
+#[derive(Debug, Serialize)]
+pub struct Initialized {
+    /// Name of the new cluster.
+    pub cluster: String,
+    /// Its id, 16 hexadecimal digits.
+    pub cluster_id: String,
+    /// The data directory of its first server.
+    pub data_dir: PathBuf,
+    /// Whether the settings include a policy, which only the first start stores.
+    #[serde(skip)]
+    has_policy: bool,
+}
+
+impl Initialized {
+    /// The answer for people.
+    pub fn text(&self) -> String {
+        let Initialized { cluster, cluster_id, data_dir, has_policy } = self;
+        let directory = data_dir.display();
+        let policy = if *has_policy { ", with the same settings: only its first start stores the policy" } else { "" };
+        format!("Cluster {cluster} (id {cluster_id}) was created in {directory}. Start the server now{policy}.")
+    }
+}
+
+/// The answer of `node check`.
+#[derive(Debug, Serialize)]
+pub struct Checked {
+    /// All settings, with the values that are in effect.
+    pub settings: Vec<Setting>,
+    /// What is valid, but probably not intended.
+    pub warnings: Vec<String>,
+}
+
+impl Checked {
+    /// The answer for people.
+    pub fn text(&self) -> String {
+        report::config(&self.settings, &self.warnings)
+    }
+}
+
+/// Runs `node init`.
 ///
 /// # Errors
 /// The settings are those of a joining server, the directory already holds a server, or it cannot be written.
-pub fn init(config: &Config) -> Result<String, Box<dyn Error>> {
+pub fn init(config: &Config) -> Result<Initialized, Box<dyn Error>> {
     if !config.peers.is_empty() {
         return Err("nothing was changed: with `peers` this server joins a cluster, so just start it".into());
     }
@@ -31,18 +75,15 @@ pub fn init(config: &Config) -> Result<String, Box<dyn Error>> {
     let identity = bootstrap(config, &data, config.listen)?;
     chown_to_directory_owner(data.path())?;
     let has_policy = config.policy.iter().any(|(_, flag)| flag.is_some());
-    let policy = if has_policy { ", with the same settings: only its first start stores the policy" } else { "" };
-    Ok(format!(
-        "Cluster {} (id {}) was created in {directory}. Start the server now{policy}.",
-        identity.cluster_name, identity.cluster_id
-    ))
+    let data_dir = data.path().to_owned();
+    Ok(Initialized { cluster: identity.cluster_name, cluster_id: identity.cluster_id, data_dir, has_policy })
 }
 
-/// Runs `node check` on settings that are valid by themselves, and returns its output.
+/// Runs `node check` on settings that are valid by themselves.
 ///
 /// # Errors
 /// A file that they name cannot be used.
-pub fn check(config: &Config) -> Result<String, Box<dyn Error>> {
+pub fn check(config: &Config) -> Result<Checked, Box<dyn Error>> {
     let is_member = config.data_dir.join(IDENTITY).exists();
     let code = match &config.join_code {
         Some(source @ CodeSource::File(path)) if !is_member && path.as_os_str() != "-" => Some((source, path)),
@@ -61,5 +102,18 @@ pub fn check(config: &Config) -> Result<String, Box<dyn Error>> {
     }
     code.map(|(source, _)| source.code()).transpose()?;
     backups.map(|plan| schedule::check(plan, &config.data_dir)).transpose()?;
-    Ok(report::config(config))
+    Ok(Checked { settings: settings(config), warnings: warnings(config) })
+}
+
+fn warnings(config: &Config) -> Vec<String> {
+    let mut warnings = Vec::from_iter(unknown_variables().iter().map(|name| format!("no setting is called {name}")));
+    if let Some(plan) = &config.backups {
+        if is_on_data_disk(&plan.directory, &config.data_dir) {
+            warnings.push(schedule::ON_DATA_DISK.to_owned());
+        }
+        if plan.passphrase_file.as_deref().is_some_and(weak_passphrase::is_in) {
+            warnings.push(weak_passphrase::WARNING.to_owned());
+        }
+    }
+    warnings
 }

@@ -3,6 +3,7 @@
 
 use std::sync::OnceLock;
 
+use command_line::variables;
 use tracing::Subscriber;
 use tracing_subscriber::filter::{LevelFilter, ParseError, Targets};
 use tracing_subscriber::layer::SubscriberExt;
@@ -18,7 +19,7 @@ const DEFAULT_FILTER: &str = "info,openraft=off,quinn=warn,quinn_proto=warn,rust
 
 /// Starts logging. Must be called once, before the first log line.
 pub fn start(format: LogFormat) {
-    let chosen = std::env::var(LOG_FILTER).or_else(|_| std::env::var("RUST_LOG")).ok();
+    let chosen = variables::read(LOG_FILTER).or_else(|| variables::read("RUST_LOG"));
     let (filter, error) = filter(chosen.as_deref());
     let stderr = terminal::make_non_blocking();
     let logs = tracing_subscriber::fmt()

@@ -148,7 +148,8 @@ impl Manager {
     }
 
     /// Unlinks an account from the directory or provider, and shows a reset link with which its owner chooses a password.
-    fn unlink(&self, username: &str, yes: bool) -> Result<Output, CommandError> {
+    fn unlink(&mut self, username: &str, yes: bool) -> Result<Output, CommandError> {
+        let username = &self.account(username)?.person.username;
         let consequences = format!("If {} is linked, this ends that, and logs out all its devices.", escaped(username));
         confirm::ask(&consequences, yes)?;
 

@@ -6,7 +6,8 @@ use std::io;
 use std::path::Path;
 
 use clap::{Command, CommandFactory};
-use clap_complete::Shell;
+use clap_complete::{Generator as _, Shell};
+use command_line::help::{self, Example, Group};
 
 use crate::config::args::Cli;
 use node_base::program::{NODE, PACKAGED};
@@ -15,42 +16,40 @@ use node_base::program::{NODE, PACKAGED};
 const OF_ONE_START: [&str; 4] = ["config", "join-code", "trust-data", "yes"];
 
 /// Headings of `--help`, with their commands.
-const GROUPS: [(&str, &[&str]); 5] = [
-    ("Install", &["setup", "init", "check", "manual"]),
+const GROUPS: [Group; 6] = [
+    ("Install", &["setup", "init", "check"]),
     ("People and policy", &["account", "invite", "policy", "sign-in", "push", "audit"]),
     ("Monitor", &["status", "ready", "doctor", "log-level"]),
     ("Servers and certificates", &["join-code", "members", "reload", "ca", "web"]),
     ("Data", &["backup", "restore", "recover", "files", "records", "export", "import", "confirm-date"]),
+    ("Help", &["help", "completions", "manual"]),
 ];
 
-const EXAMPLES: &str = "\
-Examples:
-  Start the first server, which prints the command for the next one:
-    $ node
-  Add a server:
-    $ node --peers 192.168.1.5:5555 --join-code CODE
-  Invite a class:
-    $ node invite create --uses 30 --valid 2d
-  Make a backup:
-    $ node backup samira.backup
-";
+const EXAMPLES: [Example; 4] = [
+    Example { purpose: "Start the first server, which prints the command for the next one", arguments: "" },
+    Example { purpose: "Add a server", arguments: "--peers 192.168.1.5:5555 --join-code CODE" },
+    Example { purpose: "Invite a class", arguments: "invite create --uses 30 --valid 2d" },
+    Example { purpose: "Make a backup", arguments: "backup samira.backup" },
+];
 
-/// The command line, with its commands under headings in `--help`. clap has headings only for options.
+const EXIT_CODES: &str = "Exit codes: 0 success, 1 failure, 2 usage error, 3 removed from the cluster, 4 no majority, \
+    5 stale or duplicated data directory";
+
+/// The command line, with the headings and examples of its help.
 pub fn command() -> Command {
-    let command = Cli::command();
-    let mut commands = String::new();
-    for (heading, names) in GROUPS {
-        writeln!(commands, "{heading}:").expect("a string grows");
-        for name in names {
-            let about = command.find_subcommand(name).and_then(Command::get_about).expect("a documented command");
-            writeln!(commands, "  {name:12} {about}").expect("a string grows");
-        }
-        commands.push('\n');
-    }
-    command
-        .mut_subcommands(|command| command.hide(true))
-        .override_usage(format!("{NODE} [OPTIONS]\n       {NODE} <COMMAND>"))
-        .help_template(format!("{{about}}\n\n{{usage-heading}} {{usage}}\n\n{commands}{EXAMPLES}\n{{all-args}}"))
+    let usage = format!("{NODE} [OPTIONS]\n       {NODE} [OPTIONS] <COMMAND>");
+    help::with_groups(
+        Cli::command().override_usage(usage).after_help(EXIT_CODES),
+        &NODE.to_string(),
+        &GROUPS,
+        &EXAMPLES,
+    )
+}
+
+/// The completion script for a shell, for the name under which this program was started.
+pub fn completions(shell: Shell) -> String {
+    let program = NODE.to_string();
+    with_name(&help::completions(Cli::command(), &program, shell), &program)
 }
 
 /// Writes the man pages, completions and example into a directory, for a program of this name.
@@ -59,12 +58,10 @@ pub fn command() -> Command {
 /// A file cannot be written.
 pub fn write(directory: &Path, program: &'static str) -> io::Result<()> {
     fs::create_dir_all(directory)?;
-    let mut command = Cli::command().name(program);
+    let command = Cli::command().name(program);
     clap_mangen::generate_to(command.clone(), directory)?;
     for shell in [Shell::Bash, Shell::Fish, Shell::Zsh] {
-        let path = clap_complete::generate_to(shell, &mut command, program, directory)?;
-        // In half of its Bash script, clap_complete takes a hyphen in the program's name for a subcommand.
-        fs::write(&path, fs::read_to_string(&path)?.replace("samira__subcmd__node", "samira__node"))?;
+        fs::write(directory.join(shell.file_name(program)), help::completions(command.clone(), program, shell))?;
     }
     fs::write(directory.join("server.example.toml"), example())?;
     // The help texts quote commands.
@@ -89,12 +86,15 @@ pub(super) fn example() -> String {
 /// Puts the name of the program into the commands that a help text quotes. These texts are doc comments, so they cannot
 /// be formatted like other messages.
 pub fn with_name(help: &str, program: &str) -> String {
-    help.replace("`node ", &format!("`{program} ")).replace("$ node", &format!("$ {program}"))
+    help.replace("`node ", &format!("`{program} "))
 }
 
 #[cfg(test)]
 mod tests {
+    use clap::Parser as _;
+
     use super::*;
+    use crate::config::args::RunArgs;
 
     #[test]
     fn help_lists_every_command() {
@@ -103,7 +103,13 @@ mod tests {
             assert!(help.contains(&format!("\n  {:10} ", command.get_name())), "{command}");
         }
     }
-    use crate::config::args::RunArgs;
+
+    #[test]
+    fn examples_of_the_help_are_valid() {
+        for example in EXAMPLES {
+            Cli::try_parse_from(["node"].into_iter().chain(example.arguments.split_whitespace())).unwrap();
+        }
+    }
 
     #[test]
     fn the_example_has_all_settings_of_the_file_and_no_others() {

@@ -13,7 +13,6 @@ use node_consensus::cluster::export::Exported;
 use node_consensus::files::census::{Census, counted};
 use node_consensus::raft::election::leader::TWO_VOTERS;
 use node_storage::fault;
-use node_storage::free_space::is_on_data_disk;
 use wire::v2::file::Size;
 
 use crate::backup::BackupError;
@@ -21,10 +20,8 @@ use crate::backup::archive::Manifest;
 use crate::backup::files::Contents;
 use crate::backup::recover::{Recovered, RecoveryPlan};
 use crate::backup::restore::Restored;
-use crate::backup::schedule::{BackupStatus, CompletedBackup, ON_DATA_DISK};
-use crate::backup::weak_passphrase;
-use crate::config::listed::{Setting, settings, unknown_variables};
-use crate::config::resolved::Config;
+use crate::backup::schedule::{BackupStatus, CompletedBackup};
+use crate::config::listed::Setting;
 use crate::network::remote::{PublicMember, PublicStatus};
 use crate::operator::admin::{
     FormerMember, Logged, MemberRemoved, MemberStatus, Members, NewCode, QuorumStatus, Reloaded, Rotated, Status,
@@ -477,17 +474,10 @@ pub fn recovered(recovered: &Recovered) -> String {
 }
 
 /// Output of `node check`.
-pub fn config(config: &Config) -> String {
-    let mut text = format!("The configuration is fine.\n{}", list(&settings(config)));
-    for name in unknown_variables() {
-        writeln!(text, "WARNING: no setting is called {name}").expect("text grows");
-    }
-    if config.backups.as_ref().is_some_and(|plan| is_on_data_disk(&plan.directory, &config.data_dir)) {
-        writeln!(text, "WARNING: {ON_DATA_DISK}").expect("text grows");
-    }
-    let passphrase_file = config.backups.as_ref().and_then(|plan| plan.passphrase_file.as_deref());
-    if passphrase_file.is_some_and(weak_passphrase::is_in) {
-        writeln!(text, "WARNING: {}", weak_passphrase::WARNING).expect("text grows");
+pub fn config(settings: &[Setting], warnings: &[String]) -> String {
+    let mut text = format!("The configuration is fine.\n{}", list(settings));
+    for warning in warnings {
+        writeln!(text, "WARNING: {warning}").expect("text grows");
     }
     text
 }

@@ -246,6 +246,7 @@ impl RunningNode {
             disks_full: !self.consensus.space.has_free_space(),
             cluster_version: leadership.cluster_version(),
             needs_administrator,
+            rotates_ca: Some(self.ca_rotation_warning().is_some()),
             files: census.ok(),
             backups: self.schedule.as_ref().map(Schedule::status),
             admin_http: self.admin_http,

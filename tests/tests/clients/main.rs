@@ -9,6 +9,7 @@ mod chat_files;
 mod chat_messaging;
 mod chat_rooms;
 mod client_devices;
+mod command_lines;
 mod contract;
 mod firmware;
 mod grpc;

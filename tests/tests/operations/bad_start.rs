@@ -97,6 +97,10 @@ fn invalid_flags_and_variables_are_named_in_the_error() {
         let long_flag = format!("--{flag}");
         let words: Vec<&str> = words.iter().copied().chain([&long_flag[..]]).collect();
         wrong.refused(&format!("{long_flag} {value:?}"), base().arg(format!("{long_flag}={value}")), USAGE, &words);
+        // An empty variable counts as unset.
+        if value.is_empty() {
+            continue;
+        }
         let variable = format!("SAMIRA_{}", flag.to_uppercase().replace('-', "_"));
         wrong.refused(&format!("{variable}={value:?}"), base().env(&variable, value), USAGE, &words);
         let mut check = bare_command();

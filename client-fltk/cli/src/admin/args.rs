@@ -6,19 +6,18 @@ use clap::Subcommand;
 #[derive(Debug, Subcommand)]
 pub(crate) enum AdminCommand {
     /// List, promote, suspend, reset and delete accounts
-    #[command(subcommand, disable_help_subcommand = true)]
+    #[command(subcommand)]
     Account(AccountCommand),
     /// Create, list and revoke invitations
-    #[command(subcommand, disable_help_subcommand = true)]
+    #[command(subcommand)]
     Invite(InviteCommand),
     /// Create bot accounts, and manage their tokens
-    #[command(subcommand, disable_help_subcommand = true)]
+    #[command(subcommand)]
     Bot(BotCommand),
     /// Show or change the settings of the cluster
-    #[command(subcommand, disable_help_subcommand = true)]
+    #[command(subcommand)]
     Policy(PolicyCommand),
     /// List the messages that users have reported, or resolve a report
-    #[command(disable_help_subcommand = true)]
     Reports {
         #[command(subcommand)]
         command: Option<ReportCommand>,

@@ -143,7 +143,7 @@ impl From<RoleName> for Role {
     }
 }
 
-#[derive(Debug, Default, PartialEq, Eq, Args)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
 #[command(next_help_heading = "Settings")]
 pub(crate) struct SettingsArgs {
     /// One line that describes the room; '' removes it

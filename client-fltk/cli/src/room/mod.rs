@@ -10,6 +10,9 @@ use client_core::command::{Answer, Command};
 use client_core::link::Link;
 use client_core::model::{Person, Role, Room, RoomSettings};
 use client_core::sanitize::for_line;
+use wire::limits::TOPIC_BYTES_MAX;
+use wire::names::check_room_name;
+use wire::text::is_separator;
 use wire::v2::Code;
 use wire::v2::{Request, request};
 
@@ -59,14 +62,16 @@ pub(crate) fn run(command: RoomCommand, mut client: Client, out: &mut Output) ->
             )))
         }
         RoomCommand::Set { room: RoomArg { room }, name, days, yes, settings } => {
+            let edit = |old: RoomSettings| {
+                let name = name.as_deref().map_or(old.name, room_name);
+                settings.clone().applied_to(RoomSettings { name, ..old })
+            };
             if let Some(days) = days {
                 let (id, found) = joined_room(client, &room)?;
+                check_before_retention(client, &found, &edit(found.settings.clone()))?;
                 set_retention(&mut Remote::new(client), Some((id, &found.settings)), days, yes)?;
             }
-            configure(client, &room, out, |old| {
-                let name = name.map_or(old.name, |name| room_name(&name));
-                settings.applied_to(RoomSettings { name, ..old })
-            })
+            configure(client, &room, out, edit)
         }
         RoomCommand::Webhook { room: RoomArg { room }, name } => add_webhook(client, &room, &name, out),
         RoomCommand::Archive(RoomArg { room }) => {
@@ -77,6 +82,27 @@ pub(crate) fn run(command: RoomCommand, mut client: Client, out: &mut Output) ->
         }
         RoomCommand::Delete { room: RoomArg { room }, yes } => delete(client, &room, yes, out),
     }
+}
+
+/// Checks the rest of `room set` before its `--days` asks for confirmation and deletes messages. The cluster checks the same,
+/// but only afterwards.
+fn check_before_retention(client: &Client, room: &Room, new: &RoomSettings) -> Result<(), CliError> {
+    if room.role != Role::Owner && !client.model.is_admin() {
+        let name = room_label(&room.settings.name);
+        return Err(CliError::RefusedWith(
+            Code::NotAllowed,
+            format!("only an owner can change the retention of {name}"),
+        ));
+    }
+    if let Err(error) = check_room_name(&new.name) {
+        return Err(CliError::Usage(format!("nothing was changed: this room name {error}")));
+    }
+    if new.topic.len() > TOPIC_BYTES_MAX || new.topic.contains(|c: char| c.is_control() || is_separator(c)) {
+        return Err(CliError::Usage(format!(
+            "nothing was changed: --topic must be one line of at most {TOPIC_BYTES_MAX} bytes"
+        )));
+    }
+    Ok(())
 }
 
 fn create(

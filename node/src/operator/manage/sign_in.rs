@@ -1,7 +1,7 @@
 //! The commands `node sign-in` and `node account link`, which manage logins through LDAP and OpenID Connect.
 
-use admin_cli::Output;
 use admin_cli::terminal::{escaped, table};
+use admin_cli::{Cluster as _, Output};
 use serde_json::json;
 
 use super::input::{InputError, read_password, read_secret_file};
@@ -56,10 +56,20 @@ impl Manager {
     }
 
     /// Runs `node account link`. Each argument is `ACCOUNT=EXTERNAL_NAME`, or for the directory just a name that is the same
-    /// in both places. If one account cannot be linked, the others are still tried.
-    pub(super) fn link(&self, arguments: &[String], target: LinkTarget, yes: bool) -> Result<Output, CommandError> {
+    /// in both places. If one account cannot be linked, the others are still tried. A user name that does not
+    /// exist stops the command before it asks.
+    pub(super) fn link(&mut self, arguments: &[String], target: LinkTarget, yes: bool) -> Result<Output, CommandError> {
         if target == LinkTarget::Provider && !arguments.iter().all(|argument| argument.contains('=')) {
             return Err(InputError::SubMissing.into());
+        }
+        for argument in arguments {
+            let (account, external_name) = argument.split_once('=').unwrap_or((argument, argument));
+            if external_name.is_empty() {
+                return Err(
+                    confirm::Declined(format!("nothing was changed: {argument:?} lacks the name after `=`")).into()
+                );
+            }
+            self.account(account)?;
         }
         let names = escaped(&arguments.join(", "));
         let consequences =
