@@ -187,7 +187,6 @@ fn destructive_commands_show_their_consequences_and_need_confirmation() {
     };
     asks(&["members", "remove", &b.name], a, "Voters left: n1.");
     asks(&["account", "delete", "ann"], a, "unread messages");
-    asks(&["ca", "rotate", "--finish"], a, "new client link");
     cluster.kill_together(&[0, 1]);
     asks(&["recover"], a, "No answer from: n2");
     asks(&["restore", &file, "--passphrase-file", &secret], &cluster.new_node("empty"), "messages after");
@@ -195,5 +194,6 @@ fn destructive_commands_show_their_consequences_and_need_confirmation() {
     cluster.wait_voters(2);
     Client::logged_in(b.address(), Codec::Json, "ann").unwrap();
     succeeds(&["ca", "rotate"], a);
+    asks(&["ca", "rotate", "--finish"], a, "new client link");
     succeeds(&["ca", "rotate", "--finish", "--yes"], a);
 }
