@@ -72,6 +72,7 @@ pub(in crate::import_export) fn read(
         active_people: BTreeSet::new(),
         bots: BTreeMap::new(),
         folders: BTreeMap::new(),
+        group_chats: BTreeSet::new(),
         pins: BTreeSet::new(),
         files: archive.names().filter_map(|name| Some((file_id(name)?.to_owned(), name.to_owned()))).collect(),
         avatars: archive.names().filter_map(|name| Some((avatar_owner(name)?.to_owned(), name.to_owned()))).collect(),
@@ -162,6 +163,8 @@ struct Reader {
     /// The number of each conversation, by the path of its folder. It is `None` if several conversations claim the
     /// folder. The paths are normalized with [`found_by`], because macOS stores accented letters in decomposed form.
     folders: BTreeMap<String, Option<u64>>,
+    /// The conversations that are group chats.
+    group_chats: BTreeSet<u64>,
     /// The pinned messages, each as the number of its conversation and its time in microseconds.
     pins: BTreeSet<(u64, u64)>,
     /// The path of each attached file in the export, by Slack's id of the file.
@@ -228,7 +231,8 @@ impl Reader {
     }
 
     fn has_several_teams(&self) -> bool {
-        self.teams.len() > 2
+        // The first entry stands for the root of the export, and is no workspace.
+        self.teams[1..].len() > 1
     }
 
     /// The number of the conversation whose messages are in the file at `path`. Returns `None` for any other file.
@@ -421,7 +425,8 @@ impl Reader {
 
         // Group chats with the same folder are the same, because it is named after their members.
         let with_same_id = self.workspace.conversations.get(id).copied();
-        let with_same_folder = self.folders.get(&folder).copied().flatten().filter(|_| kind == Kind::GroupChat);
+        let folder_owner = self.folders.get(&folder).copied().flatten();
+        let with_same_folder = folder_owner.filter(|owner| kind == Kind::GroupChat && self.group_chats.contains(owner));
         if let Some(existing) = with_same_id.or(with_same_folder) {
             self.workspace.data.changes.note("Conversations that are listed twice, imported once", &folder);
             self.claim_folder(folder, existing);
@@ -430,6 +435,9 @@ impl Reader {
 
         let conversation =
             if kind == Kind::Direct { self.add_direct(channel) } else { self.add_room(channel, kind, team) };
+        if kind == Kind::GroupChat {
+            self.group_chats.insert(conversation);
+        }
         self.claim_folder(folder, conversation);
         self.workspace.conversations.insert(id.to_owned(), conversation);
         for pin in items(&channel["pins"]) {
@@ -513,7 +521,7 @@ impl Reader {
         };
         // The export does not say between which workspaces a channel at the root is shared.
         let is_in_reach = match team {
-            0 => !self.has_several_teams() || self.teams[1..].iter().all(has_everybody),
+            0 => self.teams[1..].iter().all(has_everybody),
             _ => has_everybody(&self.teams[team]),
         };
         is_in_reach || self.active_people.iter().all(|person| members.contains_key(person))

@@ -166,7 +166,7 @@ fn append_body(message: &mut Message<'_>, post: &Value) {
     }
 
     // Slack stores what a person types twice: in `text`, and in blocks of the type `rich_text`. `text` is preferred,
-    // because the converter ignores the styles in those blocks.
+    // because it is closer to what was typed.
     let is_typed = items(&post["blocks"]).iter().all(|block| block["type"] == "rich_text");
     if is_typed && !text.is_empty() {
         message.markup(&post["text"]);

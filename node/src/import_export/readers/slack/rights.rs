@@ -37,7 +37,9 @@ impl Organisation {
         rank.users += 1;
 
         if ["is_restricted", "is_ultra_restricted", "is_stranger"].iter().any(|key| user[key] == true) {
-            self.guests.insert(text_of(&user["id"]).to_owned());
+            // In an Enterprise Grid, the account may be made from another list, which has the person's other id.
+            let ids = [&user["id"], &user["enterprise_user"]["id"]].map(text_of);
+            self.guests.extend(ids.into_iter().filter(|id| !id.is_empty()).map(str::to_owned));
         }
         if let Some(enterprise) = enterprise_of(user) {
             self.enterprises.insert(team.to_owned(), enterprise.to_owned());

@@ -75,6 +75,15 @@ fn error_with(name: &'static str, content: &str) -> String {
 }
 
 #[test]
+fn public_channel_with_the_name_of_a_group_chat_does_not_get_its_messages() {
+    let mut files = export();
+    let (_, channels) = files.iter_mut().find(|(name, _)| *name == "channels.json").unwrap();
+    *channels = json!([{"id": "C2", "name": "mpdm-ann--bob--cy-1", "members": ["U1"]}]).to_string();
+    let transcript = read_zip(zip(&files)).unwrap().data.transcript();
+    assert!(!transcript.iter().any(|line| line.contains("hi all")), "{transcript:?}");
+}
+
+#[test]
 fn reads_an_export_in_the_order_of_time() {
     let data = read_zip(zip(&export())).unwrap().data;
     assert_eq!(
