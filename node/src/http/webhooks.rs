@@ -91,7 +91,7 @@ async fn answer(State(server): State<Arc<Server>>, request: Request) -> Result<R
     let from = client.address.ip().into();
     let webhook = server.webhooks.find(digest, from).await?;
 
-    let (text, mentions_all) = {
+    let (text, mention_of_all) = {
         let body = server.read(webhook.user, body).await;
         server.webhooks.charge(webhook.user, body.as_ref().map_or(BODY_BYTES_MAX, Bytes::len))?;
         let body = body?;
@@ -99,7 +99,7 @@ async fn answer(State(server): State<Arc<Server>>, request: Request) -> Result<R
             .map_err(|error| Failure::new(StatusCode::BAD_REQUEST, error.to_string()))?
     };
     let key = head.headers.get("idempotency-key").filter(|key| !key.is_empty()).map(|key| Sha256::digest(key).into());
-    let unreached = server.webhooks.post(webhook, &Post { digest, key, text: &text, mentions_all, from }).await?;
+    let unreached = server.webhooks.post(webhook, &Post { digest, key, text: &text, mention_of_all, from }).await?;
     let warning = (!unreached.is_empty()).then(|| [(UNREACHED_HEADER, unreached_header(&unreached))]);
     Ok((warning, "ok").into_response())
 }

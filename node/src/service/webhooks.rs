@@ -14,6 +14,7 @@ use wire::v2::item::MENTION_ALL;
 use super::RealCluster;
 use super::backend::{Backend, Cluster as _};
 pub(crate) use super::v2::rejection::Rejection;
+use crate::slack::webhook::MentionOfAll;
 use node_base::fairness::network::Network;
 use node_consensus::raft::io::propose::ProposeError;
 use node_consensus::raft::io::read::Freshness;
@@ -32,8 +33,7 @@ pub(crate) struct Post<'a> {
     /// SHA-256 of the idempotency key, if there is one.
     pub(crate) key: Option<[u8; 32]>,
     pub(crate) text: &'a str,
-    /// Whether the payload has a tag such as `<!channel>`. It counts wherever it stands, even inside a word.
-    pub(crate) mentions_all: bool,
+    pub(crate) mention_of_all: MentionOfAll,
     /// Network of the sender.
     pub(crate) from: Network,
 }
@@ -76,7 +76,11 @@ impl Webhooks {
     /// Returns the words of the text that look like a mention but have notified nobody.
     pub(crate) async fn post(&self, webhook: Webhook, request: &Post<'_>) -> Result<Vec<String>, Rejection> {
         let Mentions { users: mut people, mut unreached } = self.mentions(webhook, request).await?;
-        let mentions_all = request.mentions_all || people.contains(&MENTION_ALL);
+        let mentions_all = match request.mention_of_all {
+            MentionOfAll::Tagged => true,
+            MentionOfAll::ByText => people.contains(&MENTION_ALL),
+            MentionOfAll::Forbidden => false,
+        };
         people.retain(|&user| user != MENTION_ALL);
         people.truncate(MENTIONS_MAX - usize::from(mentions_all));
         people.sort_unstable();

@@ -33,11 +33,13 @@ pub(crate) struct Converter<'d> {
     pub(crate) links_names: bool,
     /// The people whom the texts have mentioned, and [`MENTION_ALL`].
     pub(crate) mentions: BTreeSet<u64>,
+    /// Whether the rich text that is being converted is inside a quotation.
+    pub(super) is_in_quote: bool,
 }
 
 impl<'d> Converter<'d> {
     pub(crate) fn new(directory: &'d dyn Directory) -> Self {
-        Converter { directory, links_names: false, mentions: BTreeSet::new() }
+        Converter { directory, links_names: false, mentions: BTreeSet::new(), is_in_quote: false }
     }
 
     /// Converts a text of Slack.

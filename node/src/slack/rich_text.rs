@@ -29,8 +29,11 @@ impl Converter<'_> {
                 let code: String = elements.iter().map(|element| self.element(element, true)).collect();
                 code_block(text_of(&part["language"]), &code)
             }
-            "rich_text_quote" => {
+            // Our quotations have one level. Marking every line again for each would also multiply the work.
+            "rich_text_quote" if !self.is_in_quote => {
+                self.is_in_quote = true;
                 let quoted = self.paragraphs(elements);
+                self.is_in_quote = false;
                 Vec::from_iter(quoted.trim_matches('\n').lines().map(|line| format!("> {line}"))).join("\n")
             }
             "rich_text_list" => self.list(part),

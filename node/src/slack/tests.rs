@@ -8,7 +8,7 @@ use wire::v2::item::MENTION_ALL;
 
 use super::markup::{Converter, Directory};
 use super::payload::dot;
-use super::webhook::parse;
+use super::webhook::{MentionOfAll, parse};
 
 struct Ann;
 
@@ -288,7 +288,7 @@ fn rich_text_keeps_its_styles_and_structure() {
     ]);
     let payload = rich_text(json!([section(json!([text("text", "List:\n")])), {"elements": parts}]));
     let expected = "List:\n  3. a\n  4. b\n> c\n> \n> d\n````sh\n```\n&amp; http://a/'@channel\n````";
-    assert_eq!(parse(payload.to_string().as_bytes(), "").unwrap(), (expected.into(), false));
+    assert_eq!(parse(payload.to_string().as_bytes(), "").unwrap(), (expected.into(), MentionOfAll::ByText));
 }
 
 #[test]
@@ -300,10 +300,20 @@ fn mentions_notify_wherever_they_stand() {
         json!({"text": "@channel\r\n\x07\x1b[1;31mdown\x1b[0m", "link_names": 1}),
         json!({"content": "@everyone\ndown"}),
     ] {
-        assert_eq!(parse(payload.to_string().as_bytes(), "").unwrap(), ("@all\ndown".into(), true));
+        assert_eq!(parse(payload.to_string().as_bytes(), "").unwrap(), ("@all\ndown".into(), MentionOfAll::Tagged));
     }
     check(json!({"text": "<@ann>", "blocks": section}), "@ann\ndown");
-    check(json!({"content": "@everyone", "allowed_mentions": {"parse": []}}), "@everyone");
+    for allowed in [json!({"parse": []}), json!({}), json!({"users": ["1"]})] {
+        let body = json!({"content": "@everyone", "allowed_mentions": allowed}).to_string();
+        assert_eq!(parse(body.as_bytes(), "").unwrap(), ("@everyone".into(), MentionOfAll::Forbidden));
+    }
+}
+
+#[test]
+fn nested_quotations_are_marked_once() {
+    let quote = |inner| json!({"type": "rich_text_quote", "elements": [inner]});
+    let nested = quote(quote(quote(json!({"type": "text", "text": "a\nb"}))));
+    check(json!({"blocks": [{"type": "rich_text", "elements": [nested]}]}), "> a\n> b");
 }
 
 #[test]

@@ -29,12 +29,23 @@ const DELIVERY_KEYS: &str = "allowed_mentions api_key avatar avatar_url channel 
 /// Pairs of keys that identify a sender whose text already says what its other keys say: Grafana and Uptime Kuma.
 const SUMMARIZING_SENDERS: [[&str; 2]; 2] = [["alerts", "groupKey"], ["heartbeat", "monitor"]];
 
-/// Converts the body of a webhook request into a valid message text. Also returns whether it mentions everybody. `title`
-/// comes from a header, and is empty if there is none.
+/// What a payload says about mentioning everybody.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum MentionOfAll {
+    /// It has a tag such as `<!channel>`, which counts wherever it stands.
+    Tagged,
+    /// Nothing, so the text decides, as in a typed message.
+    ByText,
+    /// It forbids that. A bridge does so for the words of the people whom it relays.
+    Forbidden,
+}
+
+/// Converts the body of a webhook request into a valid message text. `title` comes from a header,
+/// and is empty if there is none.
 ///
 /// # Errors
 /// The body is malformed JSON, is not text, or has nothing to show.
-pub(crate) fn parse(body: &[u8], title: &str) -> Result<(String, bool), BodyError> {
+pub(crate) fn parse(body: &[u8], title: &str) -> Result<(String, MentionOfAll), BodyError> {
     let Body { payload, json, files } = body::parse(body)?;
     let mut message = Message::new(&());
     add_content(&mut message, &payload);
@@ -73,7 +84,14 @@ pub(crate) fn parse(body: &[u8], title: &str) -> Result<(String, bool), BodyErro
     if text.len() > MESSAGE_TEXT_BYTES_MAX {
         text.replace_range(text.floor_char_boundary(MESSAGE_TEXT_BYTES_MAX - CUT.len()).., CUT);
     }
-    Ok((text, message.converter.mentions.contains(&MENTION_ALL)))
+    let mention_of_all = if forbids_mentions_of_all(&payload) {
+        MentionOfAll::Forbidden
+    } else if message.converter.mentions.contains(&MENTION_ALL) {
+        MentionOfAll::Tagged
+    } else {
+        MentionOfAll::ByText
+    };
+    Ok((text, mention_of_all))
 }
 
 /// Adds what the payload has in the formats that are known. It adds nothing for any other payload.
@@ -108,11 +126,16 @@ fn add_content(message: &mut Message<'_>, payload: &Value) {
 
 /// Adds the `content` of a payload for Discord, where `@everyone` is a mention unless `allowed_mentions` excludes it.
 fn add_discord_text(message: &mut Message<'_>, payload: &Value) {
-    let allowed = payload["allowed_mentions"]["parse"].as_array();
-    message.converter.links_names = allowed.is_none_or(|kinds| kinds.iter().any(|kind| kind == "everyone"));
+    message.converter.links_names = !forbids_mentions_of_all(payload);
     let text = message.converter.markdown(text_of(&payload["content"]));
     message.converter.links_names = false;
     message.line(&text);
+}
+
+/// Whether a payload has Discord's `allowed_mentions`, and that does not list `everyone`.
+fn forbids_mentions_of_all(payload: &Value) -> bool {
+    let allowed = &payload["allowed_mentions"];
+    allowed.is_object() && items(&allowed["parse"]).iter().all(|kind| kind != "everyone")
 }
 
 /// Adds an embed of Discord, in the layout of an attachment of Slack.
