@@ -1,6 +1,6 @@
 //! A reply changes only the screen that has asked for it, and only while the user still waits there.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use client_core::command::{Command, Ticket};
 
@@ -23,12 +23,18 @@ pub(crate) struct Replies {
     origins: BTreeMap<Ticket, Moment>,
     /// Each write, with the place where the user has made it.
     writes: Vec<(Command, Place)>,
+    /// The commands that confirm the password. Once that is accepted the prompt closes, even if the user has gone back
+    /// into its field, because nothing is left to enter there.
+    confirmations: BTreeSet<Ticket>,
     /// When the user opened the last link.
     link: Option<Moment>,
     /// True from choosing a field or typing until Enter or a click.
     is_typing: bool,
     /// Whether the user has typed on this screen. Until then, its fields may follow the model.
     has_typed: bool,
+    /// Whether the user's last action was to quit, or to confirm that. A message that comes back meanwhile halts the quit
+    /// with a question.
+    is_quitting: bool,
 }
 
 impl Replies {
@@ -36,6 +42,7 @@ impl Replies {
         let is_key = matches!(action, Action::Key(_) | Action::ClearField);
         self.is_typing = is_key || matches!(action, Action::ClickField(_) | Action::Shortcut(Shortcut::Find));
         self.has_typed |= is_key;
+        self.is_quitting = matches!(action, Action::Quit) || (self.is_quitting && asks_about_quitting(before));
         if self.is_typing {
             self.now.keys += 1;
         }
@@ -65,14 +72,20 @@ impl Replies {
             }
             self.writes.push((command.clone(), origin.place.clone()));
         }
+        if matches!(command, Command::Reauthenticate(_)) {
+            self.confirmations.insert(ticket);
+        }
         self.origins.insert(ticket, origin);
     }
 
     /// Checks what an event has done to the screen.
     pub(crate) fn check(&self, cause: Cause, before: &Layout, after: &Layout) -> Result<(), Violation> {
-        let is_awaited = matches!(cause, Cause::Command(ticket) if self.still_waits(&self.origins[&ticket]));
+        let is_awaited = matches!(cause, Cause::Command(ticket) if self.awaits(ticket));
         if is_awaited || self.link.as_ref().is_some_and(|link| self.still_waits(link)) || is_handed_over(before, after)
         {
+            return Ok(());
+        }
+        if self.is_quitting && asks_about_quitting(after) {
             return Ok(());
         }
         let change = if before.place != after.place && !has_changed_aside(before, after) {
@@ -99,9 +112,18 @@ impl Replies {
         is_own && is_in_form && !before.is_stand_in && after.panel_depth == before.panel_depth + 1
     }
 
+    fn awaits(&self, ticket: Ticket) -> bool {
+        let origin = &self.origins[&ticket];
+        self.still_waits(origin) || (self.confirmations.contains(&ticket) && origin.place == self.now.place)
+    }
+
     fn still_waits(&self, since: &Moment) -> bool {
         since.place == self.now.place && (since.keys == self.now.keys || !self.is_typing)
     }
+}
+
+fn asks_about_quitting(layout: &Layout) -> bool {
+    layout.place.question.as_ref().is_some_and(|question| question.starts_with("Quit?"))
 }
 
 /// Whether a room has replaced the page that stood in for it, and the user can type on.
