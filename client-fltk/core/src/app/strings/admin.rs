@@ -197,6 +197,7 @@ pub const REPORT_PERSON: &str = "Report person";
 pub const REPORT_PERSON_ITEM: &str = "Report person…";
 pub const REPORTED_ROOM: &str = "Room";
 pub const OWN_PASSWORD: &str = "Your password";
+pub const PASSWORD_ACCEPTED: &str = "Your password was accepted. Press Continue.";
 pub const PASSWORD_NEEDED: &str = "Enter your password to do this. If you did not ask for it, press Cancel.";
 pub const LIMIT_DIRECT_MESSAGES: &str = "Limit direct messages";
 pub const LIMIT_DIRECT_MESSAGES_ABOUT: &str = "Only to and from administrators and bots.";

@@ -79,6 +79,18 @@ fn page_carries_on_after_the_password_was_entered() {
 }
 
 #[test]
+fn prompt_stays_while_the_user_types_the_password_again() {
+    let mut window = promoting();
+    refuse(&mut window, &promote_bo());
+    window.fill(Field::Password, "right").submit(Field::Password).fill(Field::Password, "ri");
+    assert!(window.answer_last(Ok(Answer::Done)).asked().is_empty());
+    assert!(is_prompting(&window));
+
+    assert_eq!(window.fill(Field::Password, "right").submit(Field::Password).asked(), [&promote_bo()]);
+    assert!(!is_prompting(&window));
+}
+
+#[test]
 fn paused_password_is_not_called_wrong() {
     let mut window = promoting();
     refuse(&mut window, &promote_bo());

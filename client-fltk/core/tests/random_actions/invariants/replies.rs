@@ -1,6 +1,6 @@
 //! A reply changes only the screen that has asked for it, and only while the user still waits there.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use client_core::command::{Command, Ticket};
 
@@ -23,9 +23,6 @@ pub(crate) struct Replies {
     origins: BTreeMap<Ticket, Moment>,
     /// Each write, with the place where the user has made it.
     writes: Vec<(Command, Place)>,
-    /// The commands that confirm the password. Once that is accepted the prompt closes, even if the user has gone back
-    /// into its field, because nothing is left to enter there.
-    confirmations: BTreeSet<Ticket>,
     /// When the user opened the last link.
     link: Option<Moment>,
     /// True from choosing a field or typing until Enter or a click.
@@ -72,9 +69,6 @@ impl Replies {
             }
             self.writes.push((command.clone(), origin.place.clone()));
         }
-        if matches!(command, Command::Reauthenticate(_)) {
-            self.confirmations.insert(ticket);
-        }
         self.origins.insert(ticket, origin);
     }
 
@@ -113,8 +107,7 @@ impl Replies {
     }
 
     fn awaits(&self, ticket: Ticket) -> bool {
-        let origin = &self.origins[&ticket];
-        self.still_waits(origin) || (self.confirmations.contains(&ticket) && origin.place == self.now.place)
+        self.still_waits(&self.origins[&ticket])
     }
 
     fn still_waits(&self, since: &Moment) -> bool {

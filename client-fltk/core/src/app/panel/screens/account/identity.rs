@@ -14,6 +14,11 @@ use crate::model::Text;
 pub(in crate::app::panel) struct ConfirmIdentity {
     password: Text,
     request: Pending,
+    /// True if the user has typed since the last Enter.
+    is_retyping: bool,
+    /// True if a password was accepted while the user was typing another. The prompt then stays until Enter, so that the
+    /// remaining keys do not reach the screen below.
+    is_accepted: bool,
 }
 
 impl Page for ConfirmIdentity {
@@ -35,17 +40,25 @@ impl Page for ConfirmIdentity {
         };
         let rows = vec![Row::text(instruction), Row::back(strings::CANCEL), button];
 
-        let status = self.request.is_waiting().then(|| Status::info(strings::ONE_MOMENT));
+        let status = if self.is_accepted {
+            Some(Status::info(strings::PASSWORD_ACCEPTED))
+        } else {
+            self.request.is_waiting().then(|| Status::info(strings::ONE_MOMENT))
+        };
         Content { status, ..Content::form(fields, rows) }
     }
 
     fn type_text(&mut self, _: Field, text: String, _: Context<'_>, _: &mut Output) -> Option<Event> {
         self.password = text.into();
+        self.is_retyping = true;
         None
     }
 
     fn submit(&mut self, _: Option<Field>, cx: Context<'_>, out: &mut Output) -> Option<Event> {
-        if !self.password.is_empty() && !self.request.is_waiting() {
+        if self.is_accepted {
+            out.act(Action::Confirm(Confirmation::PasswordAccepted));
+        } else if !self.password.is_empty() {
+            self.is_retyping = false;
             let password = Password::for_method(cx.method(), &std::mem::take(&mut self.password));
             self.request.ask(Command::Reauthenticate(password.wire().into()), out);
         }
@@ -56,7 +69,11 @@ impl Page for ConfirmIdentity {
         if let Err(failure) = self.request.claim(reply)? {
             return Some(Status::error_in(Field::Password, strings::password_failure(&failure)).into());
         }
-        out.act(Action::Confirm(Confirmation::PasswordAccepted));
+        if self.is_retyping {
+            self.is_accepted = true;
+        } else {
+            out.act(Action::Confirm(Confirmation::PasswordAccepted));
+        }
         None
     }
 }
