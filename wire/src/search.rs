@@ -43,7 +43,12 @@ pub fn fold(text: &str) -> String {
         text.to_ascii_lowercase()
     } else {
         // Phones turn two hyphens into a dash.
-        unaccented_except(text, changes_word).replace('—', "--").chars().filter(|&c| c != TATWEEL).map(plain).collect()
+        let unaccented = unaccented_except(text, changes_word).replace('—', "--");
+        let mut chars: Vec<char> = unaccented.chars().filter(|&c| c != TATWEEL).map(plain).collect();
+        for marks in chars.split_mut(|&c| thai_mark(c).is_none()) {
+            marks.sort_by_key(|&mark| thai_mark(mark));
+        }
+        String::from_iter(chars)
     };
     // A phrase may continue on the next line.
     if folded.contains('\n') { folded.replace('\n', " ") } else { folded }
@@ -53,6 +58,29 @@ pub fn fold(text: &str) -> String {
 fn changes_word(mark: char) -> bool {
     let is_part_of_telugu_vowel = matches!(mark, '\u{c55}' | '\u{c56}');
     VOICING_MARKS.contains(&mark) || is_part_of_telugu_vowel || is_southeast_asian(mark)
+}
+
+/// The signs that follow a Thai or Lao consonant, in their standard order. People type them in any order, because the
+/// result looks the same, and no normal form of Unicode sorts them.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum ThaiMark {
+    VowelAboveOrBelow,
+    Tone,
+    /// The ring of the vowel *am*, which NFKD separates from the rest.
+    Nikhahit,
+    VowelAfter,
+}
+
+fn thai_mark(c: char) -> Option<ThaiMark> {
+    match c {
+        '\u{e31}' | '\u{e34}'..='\u{e39}' | '\u{eb1}' | '\u{eb4}'..='\u{eb9}' | '\u{ebb}' => {
+            Some(ThaiMark::VowelAboveOrBelow)
+        }
+        '\u{e48}'..='\u{e4b}' | '\u{ec8}'..='\u{ecb}' => Some(ThaiMark::Tone),
+        '\u{e4d}' | '\u{ecd}' => Some(ThaiMark::Nikhahit),
+        '\u{e32}' | '\u{e33}' | '\u{eb2}' | '\u{eb3}' => Some(ThaiMark::VowelAfter),
+        _ => None,
+    }
 }
 
 /// Whether `c` is of the Thai, Lao, Tibetan, Myanmar or Khmer script, which put no spaces between words.
@@ -180,9 +208,11 @@ impl Query {
         let mut origins = Vec::new();
         let mut chars = text.char_indices().peekable();
         while let Some((at, c)) = chars.next() {
-            // Folding joins a kana and its voicing mark into one character.
-            let mark = chars.next_if(|(_, next)| VOICING_MARKS.contains(next));
-            let bytes = c.len_utf8() + mark.map_or(0, |(_, mark)| mark.len_utf8());
+            // Folding joins a kana and its voicing mark into one character, and sorts the marks of a Thai consonant.
+            let mut bytes = c.len_utf8();
+            while let Some((_, mark)) = chars.next_if(|&(_, c)| VOICING_MARKS.contains(&c) || thai_mark(c).is_some()) {
+                bytes += mark.len_utf8();
+            }
             folded += &fold(&text[at..at + bytes]);
             origins.resize(folded.len(), at);
         }
@@ -225,6 +255,10 @@ mod tests {
             ("ข้าว", "กินข้าวกัน", true),
             ("ข้าว", "อ่านข่าวแล้ว", false),
             ("ยา", "กิน**ยา**แล้ว", true),
+            ("น\u{e4d}\u{e49}า", "ดื่มน้ำเย็น", true),
+            ("น้ำ", "ดื่มนำ\u{e49}เย็น", true),
+            ("ท\u{e48}\u{e35}", "ที่นี่", true),
+            ("นำ", "ดื่มน้ำเย็น", false),
             ("ດູ", "ດີ", false),
             ("ປູ", "ປາ", false),
             ("ទឹក", "ខ្ញុំផឹកទឹកហើយ", true),
@@ -264,6 +298,7 @@ mod tests {
         };
         assert_eq!(hits("muller", "Zoë Mu\u{308}ller, MÜLLER"), ["Mu\u{308}ller", "MÜLLER"]);
         assert_eq!(hits("パス", "バスとﾊﾟｽ"), ["ﾊﾟｽ"]);
+        assert_eq!(hits("น้ำ", "ดื่มนำ\u{e49}เย็น"), ["นำ\u{e49}"]);
         assert_eq!(hits("stras", "die Straße"), ["Straß"]);
         assert_eq!(hits("abc bcd 42", "abcd 421 42"), ["abcd", "42"]);
     }
