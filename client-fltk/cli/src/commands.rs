@@ -6,7 +6,7 @@ use std::time::Duration;
 use client_core::app::describe::conversations::{in_order, is_begun, is_pinned, pin};
 use client_core::command::Credentials;
 use client_core::command::{Answer, Command, ListedDevice, Lost};
-use client_core::format::mention_starts;
+use client_core::format::mention_signs;
 use client_core::link::Link;
 use client_core::model::{
     Attachment, BLOCKED_MESSAGE, LinkState, Model, References, Role, Target, Write, WriteState, is_orphaned,
@@ -414,7 +414,7 @@ fn send(
             client.connect_unless(is_known)?;
         }
     }
-    if !queue && (reply_to.is_some() || mention_starts(&text).next().is_some()) {
+    if !queue && (reply_to.is_some() || mention_signs(&text).next().is_some()) {
         client.connect_unless(true)?;
     }
     let to = match reply_to {

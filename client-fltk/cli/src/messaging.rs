@@ -227,17 +227,20 @@ fn find_emoji(typed: &str) -> Option<&str> {
 /// mention that notifies nobody.
 pub(crate) fn mentioned(client: &mut Client, conversation: u64, text: &str) -> Vec<u64> {
     let can_ask = client.model.room(conversation).is_some() && client.model.link.state == LinkState::Online;
+    let mut known_members = vec![MENTION_ALL];
     if can_ask {
         for lookup in mentions::lookups(conversation, text) {
             // Without an answer, only those who are known already are found.
-            _ = client.ask(lookup);
+            if let Ok(Answer::Members { members, .. }) = client.ask(lookup) {
+                known_members.extend(members.iter().map(|member| member.person.user));
+            }
         }
     }
     let found = mentions::resolve(&client.model, conversation, text, &[]);
     for word in &found.unreached {
         warn(strings::notifies_nobody(word));
     }
-    for &user in found.users.iter().filter(|&&user| can_ask && user != MENTION_ALL) {
+    for &user in found.users.iter().filter(|user| can_ask && !known_members.contains(user)) {
         if let Ok(Answer::Members { members, .. }) = client.ask(mentions::membership_check(conversation, user))
             && members.iter().all(|member| member.person.user != user)
         {

@@ -7,7 +7,7 @@ use wire::v2::item::MENTION_ALL;
 use wire::v2::{Request, request};
 
 use crate::command::Command;
-use crate::format::{Formatted, mention_starts};
+use crate::format::{Formatted, MENTION_SIGNS, mention_signs};
 use crate::model::{Model, is_orphaned};
 
 /// The display name of a user, if a mention may use it: it is nobody else's, and has nothing that could be markup.
@@ -30,8 +30,8 @@ fn candidates<'m>(model: &'m Model, users: &[u64]) -> Vec<Candidate<'m>> {
 
 /// Requests for the members of a room whom a text may mention. The answers add them to the model, for [`find`].
 pub fn lookups(conversation: u64, text: &str) -> impl Iterator<Item = Command> {
-    mention_starts(text).take(MENTIONS_MAX).map(move |start| {
-        let name: String = text[start + 1..].chars().take_while(|c| c.is_alphanumeric()).take(NAME_CHARS_MAX).collect();
+    mention_signs(text).take(MENTIONS_MAX).map(move |sign| {
+        let name: String = text[sign.end..].chars().take_while(|c| c.is_alphanumeric()).take(NAME_CHARS_MAX).collect();
         Command::read(Request::Members(request::Members { conversation, pattern: &(name + "*"), ..Default::default() }))
     })
 }
@@ -52,18 +52,19 @@ pub fn find(model: &Model, conversation: u64, text: &str, chosen: &[u64]) -> Vec
 /// the members of a direct conversation, and in a room everybody whom this device knows.
 #[must_use]
 pub fn resolve(model: &Model, conversation: u64, text: &str, chosen: &[u64]) -> Mentions {
-    let Some(found) = model.conversations.get(&conversation).filter(|_| text.contains('@')) else {
+    let Some(found) = model.conversations.get(&conversation).filter(|_| text.contains(MENTION_SIGNS)) else {
         return Mentions::default();
     };
     let is_room = found.room.is_some();
-    let lowercase_text = text.to_ascii_lowercase();
+    let after_signs = mention_signs(text).flat_map(|sign| text[sign.end..].chars().take(NAME_CHARS_MAX));
+    let possible_names = String::from_iter(after_signs).to_ascii_lowercase();
     let mut people = Vec::new();
     for person in model.people.values() {
         let user = person.user;
         let is_candidate = if is_room { !person.gone && !is_orphaned(user) } else { found.members.contains_key(&user) };
         if is_candidate {
             // Checking that a display name is unique is slow, so it is done only for the names that the text contains.
-            let is_typed = lowercase_text.contains(&person.nickname.to_ascii_lowercase());
+            let is_typed = possible_names.contains(&person.nickname.to_ascii_lowercase());
             let display_name = if is_typed { display_name(model, user) } else { None };
             people.push(Candidate { user, username: &person.username, display_name });
         }

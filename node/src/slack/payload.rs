@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use markup::format::mention_starts;
+use markup::format::mention_signs;
 use serde_json::Value;
 
 use super::compose::{bold, gap_before, inline_code};
@@ -57,7 +57,7 @@ pub(super) fn dot(colour: &str) -> &'static str {
 
 /// The words of a text that begin with `@`, without that sign.
 fn mentioned_names(text: &str) -> BTreeSet<&str> {
-    let names = mention_starts(text).filter_map(|at| text[at + 1..].split(|c: char| !c.is_alphanumeric()).next());
+    let names = mention_signs(text).filter_map(|sign| text[sign.end..].split(|c: char| !c.is_alphanumeric()).next());
     names.filter(|name| !name.is_empty()).collect()
 }
 

@@ -95,7 +95,7 @@ fn search_takes_the_filters_of_the_search_field() {
         assert_eq!(found, expected, "{words:?}");
     }
     search(&["from:nobody"]).failed(REFUSED, "no user called nobody");
-    search(&["before:yesterday"]).failed(USAGE, "not a date");
+    search(&["before:yesterday"]).failed(USAGE, "year-month-day");
     search(&["from:me", "--from", "carol"]).failed(USAGE, "only one sender");
     cluster.finish();
 }

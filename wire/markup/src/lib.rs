@@ -7,3 +7,9 @@
 pub mod format;
 pub mod mentions;
 pub mod sanitize;
+
+/// Marks a text as forwarded, for a place that has no label for that. It would otherwise read as the sender's own words.
+#[must_use]
+pub fn forwarded(text: &dyn std::fmt::Display) -> String {
+    format!("[Forwarded] {text}")
+}

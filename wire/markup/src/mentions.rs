@@ -6,7 +6,7 @@
 use wire::limits::{MENTIONS_MAX, NAME_CHARS_MAX};
 use wire::v2::item::MENTION_ALL;
 
-use crate::format::{Formatted, SpanKind};
+use crate::format::{Formatted, MENTION_SIGNS, SpanKind};
 
 /// What follows the `@` that mentions everybody in a room.
 pub const ALL: &str = "all";
@@ -62,7 +62,7 @@ impl Audience<'_> {
     /// Finds whom `text` mentions.
     #[must_use]
     pub fn find(&self, text: &str) -> Mentions {
-        if !text.contains('@') {
+        if !text.contains(MENTION_SIGNS) {
             return Mentions::default();
         }
         let mut formatted = Formatted::parse(text);
@@ -121,10 +121,11 @@ fn display_names<'a>(people: &[Candidate<'a>]) -> impl Iterator<Item = (u64, &'a
 /// hardly meant as a mention.
 fn word_at(text: &str) -> Option<&str> {
     const INSIDE_NAMES: [char; 3] = ['.', '-', '_'];
-    let name = text.strip_prefix('@').filter(|name| name.starts_with(char::is_alphabetic))?;
+    let name = text.strip_prefix(MENTION_SIGNS).filter(|name| name.starts_with(char::is_alphabetic))?;
     let name_chars = name.chars().take_while(|c| c.is_alphanumeric() || INSIDE_NAMES.contains(c));
     let name_bytes: usize = name_chars.take(NAME_CHARS_MAX).map(char::len_utf8).sum();
-    Some(text[..'@'.len_utf8() + name_bytes].trim_end_matches(INSIDE_NAMES))
+    let sign_bytes = text.len() - name.len();
+    Some(text[..sign_bytes + name_bytes].trim_end_matches(INSIDE_NAMES))
 }
 
 #[cfg(test)]
@@ -166,6 +167,18 @@ mod tests {
         let room = Audience { people: vec![ANN], includes_all: true, ..Audience::default() };
         check(&room, "@Anna Lee, @anne. @anne and @ann_b, @Zoë?", &[1], &["@anne", "@ann_b", "@Zoë"]);
         check(&room, "a@b.org, 5 @ 3, @5pm, https://x.org/@zed\n```\n@Override\n```", &[], &[]);
+    }
+
+    #[test]
+    fn fullwidth_sign_begins_a_mention() {
+        let room = Audience { people: vec![ANN], includes_all: true, ..Audience::default() };
+        check(&room, "確認＠ann さん、＠all ＠zed a＠b.org", &[1, MENTION_ALL], &["＠zed"]);
+
+        let mut formatted = Formatted::parse("＠ann **hi**");
+        room.mark(&mut formatted);
+        formatted.rename_mentions(|_| ANN.display_name);
+        let parts = formatted.parts(0..formatted.text.len()).map(|(part, ..)| &formatted.text[part]);
+        assert_eq!(Vec::from_iter(parts), ["@Anna Lee", " ", "hi"]);
     }
 
     #[test]

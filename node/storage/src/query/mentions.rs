@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use chat_state::features::revisions::may_mention_all;
 use chat_state::state::{Lookup as _, Person};
+use markup::format::MENTION_SIGNS;
 use markup::mentions::{Audience, Candidate, Mentions, is_mentionable};
 
 use super::{QueryError, StateReader};
@@ -13,14 +14,14 @@ impl StateReader {
     /// Finds the members of a conversation whom `text` would mention if `user` sent it there. A mention of everybody
     /// counts only if the user may make one. Returns `None` if the user is not in the conversation.
     ///
-    /// It reads the names of all members, unless the text has no `@`.
+    /// It reads the names of all members, unless the text has none of the [`MENTION_SIGNS`].
     pub fn find_mentions(&self, user: u64, conversation: u64, text: &str) -> Result<Option<Mentions>, QueryError> {
         let room = self.joined(user, conversation)?;
         let is_in_direct = self.conversation(conversation)?.is_some_and(|direct| direct.members.contains(&user));
         if room.is_none() && !is_in_direct {
             return Ok(None);
         }
-        if !text.contains('@') {
+        if !text.contains(MENTION_SIGNS) {
             return Ok(Some(Mentions::default()));
         }
 

@@ -14,4 +14,4 @@ mod text;
 mod work;
 
 pub use links::link_target;
-pub use text::{Block, BlockKind, Formatted, SpanKind, Style, mention_starts};
+pub use text::{Block, BlockKind, Formatted, MENTION_SIGNS, SpanKind, Style, mention_signs};

@@ -9,6 +9,9 @@ use super::edges::continues_word;
 /// costs a client far more to lay out than a character does.
 pub(super) const PARTS_MAX: usize = 1000;
 
+/// The signs that begin a mention. Chinese and Japanese input methods type the second, fullwidth one.
+pub const MENTION_SIGNS: [char; 2] = ['@', '＠'];
+
 /// Separates the cells of a table, so that a copy can be pasted into a spreadsheet.
 pub(super) const CELL_SEPARATOR: &str = "\t";
 
@@ -182,9 +185,9 @@ impl Formatted {
 
     /// Yields the byte offset of each `@` that begins a word outside code and links, with the kind of text that it is in.
     pub(crate) fn possible_mentions(&self) -> impl Iterator<Item = (usize, SpanKind)> {
-        mention_starts(&self.text).take(PARTS_MAX).filter_map(|start| {
-            let (_, style, _) = self.parts(start..start + 1).next()?;
-            matches!(style.kind, SpanKind::Text | SpanKind::Mention(_)).then_some((start, style.kind))
+        mention_signs(&self.text).take(PARTS_MAX).filter_map(|sign| {
+            let (_, style, _) = self.parts(sign.clone()).next()?;
+            matches!(style.kind, SpanKind::Text | SpanKind::Mention(_)).then_some((sign.start, style.kind))
         })
     }
 
@@ -196,13 +199,14 @@ impl Formatted {
                 continue;
             };
             let Some(name) = name_of(user) else { continue };
-            self.text.replace_range(start + 1..end, name);
+            let mention = format!("@{name}");
+            self.text.replace_range(start..end, &mention);
             let ranges = self.spans[index..]
                 .iter_mut()
                 .map(|(range, _)| range)
                 .chain(self.blocks.iter_mut().map(|block| &mut block.range));
             for at in ranges.flat_map(|range| [&mut range.start, &mut range.end]).filter(|at| **at >= end) {
-                *at = *at - end + start + 1 + name.len();
+                *at = *at - end + start + mention.len();
             }
         }
     }
@@ -220,15 +224,15 @@ impl Formatted {
         let lowercase_text = self.text.to_ascii_lowercase();
 
         let mut found = Vec::new();
-        for start in mention_starts(&lowercase_text).take(PARTS_MAX) {
-            let rest = &lowercase_text[start + 1..];
+        for sign in mention_signs(&lowercase_text).take(PARTS_MAX) {
+            let rest = &lowercase_text[sign.end..];
             let longest_match = (1..=name_bytes_max.min(rest.len())).rev().find_map(|name_bytes| {
                 let (typed, after) = rest.split_at_checked(name_bytes)?;
                 let is_inside_word = after.strip_prefix(['.', '-', '_']).unwrap_or(after).starts_with(continues_word);
                 if is_inside_word { None } else { Some((*users_by_name.get(typed)?, name_bytes)) }
             });
             if let Some((user, name_bytes)) = longest_match
-                && self.mark(start..start + 1 + name_bytes, SpanKind::Mention(user))
+                && self.mark(sign.start..sign.end + name_bytes, SpanKind::Mention(user))
                 && !found.contains(&user)
             {
                 found.push(user);
@@ -238,10 +242,11 @@ impl Formatted {
     }
 }
 
-/// Yields the byte offset of each `@` that may begin a mention. This excludes the `@` in `ann@bob.org` and in
-/// `x.org/@bob`.
-pub fn mention_starts(text: &str) -> impl DoubleEndedIterator<Item = usize> {
-    text.match_indices('@')
-        .map(|(at, _)| at)
-        .filter(|&at| !text[..at].ends_with(|c| continues_word(c) || "/.=@".contains(c)))
+/// Yields the byte range of each of the [`MENTION_SIGNS`] that may begin a mention. This excludes the `@` in
+/// `ann@bob.org` and in `x.org/@bob`.
+pub fn mention_signs(text: &str) -> impl DoubleEndedIterator<Item = Range<usize>> {
+    let is_inside_word = |c| continues_word(c) || "/.=".contains(c) || MENTION_SIGNS.contains(&c);
+    text.match_indices(MENTION_SIGNS)
+        .map(|(at, sign)| at..at + sign.len())
+        .filter(move |sign| !text[..sign.start].ends_with(is_inside_word))
 }

@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 
 use wire::v2::Request;
 
-use super::membership;
 use super::recipient::{Check, RecipientCheck};
 use super::state::{Composer, Effect};
 use crate::app::base::{Action, Cmd, Compose, Destination, Output, Reply, TypeAhead};
@@ -534,10 +533,11 @@ impl Composers {
     pub(in crate::app) fn poll(&mut self, cx: Context<'_>, out: &mut Output) {
         if let Some(composer) = self.by_conversation.values_mut().find(|composer| composer.is_shown) {
             composer.poll_awaited_edit(cx.model, out);
+            let mut membership = std::mem::take(&mut composer.membership);
             // A name that is still being completed is not a mention yet.
             let text = if composer.completion().is_some() { "" } else { composer.text() };
-            let mentioned = membership::mentioned(composer.conversation, text, &composer.chosen, cx.model);
-            composer.membership.follow(composer.conversation, &mentioned, out);
+            membership.follow(composer.conversation, text, &composer.chosen, cx.model, out);
+            composer.membership = membership;
         }
         if is_due(self.save_at_ms, SAVE_AFTER_MS, cx.now_ms) || is_due(self.retry_at_ms, RETRY_DELAY_MS_MAX, cx.now_ms)
         {

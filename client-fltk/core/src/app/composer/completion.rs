@@ -15,7 +15,7 @@ use crate::app::describe::{people, rooms};
 use crate::app::strings;
 use crate::command::{Answer, Command};
 use crate::emoji;
-use crate::format::mention_starts;
+use crate::format::mention_signs;
 use crate::mentions::{self, ALL, SYNONYMS_OF_ALL};
 use crate::model::{Conversation, Model, Person};
 
@@ -193,8 +193,8 @@ impl Completer {
             let found = emoji::by_short_name(typed).into_iter().take(SHOWN_MAX);
             let candidates = found.map(|(emoji, name)| Candidate::of_emoji(emoji, name, typed)).collect();
             self.list = Some(Completion::new(start..caret, typed, candidates));
-        } else if let Some(start) = mention_at_end(before, previous.as_ref()) {
-            self.offer_people(model.conversations.get(&conversation)?, start..caret, &before[start + 1..], model, out);
+        } else if let Some((start, typed)) = mention_at_end(before, previous.as_ref()) {
+            self.offer_people(model.conversations.get(&conversation)?, start..caret, typed, model, out);
         }
         None
     }
@@ -281,15 +281,15 @@ fn emoji_name_at_end(text: &str, chars_min: usize) -> Option<(usize, &str)> {
     (is_name && name.len() >= chars_min && begins_word && !is_in_code).then_some((lead.len(), name))
 }
 
-/// If `text` ends with an unfinished mention, returns the byte offset of its `@`. A mention may contain spaces only
-/// while the `previous` list had candidates for it.
-fn mention_at_end(text: &str, previous: Option<&Completion>) -> Option<usize> {
+/// If `text` ends with an unfinished mention, returns the byte offset of its `@` and what follows that. A mention may
+/// contain spaces only while the `previous` list had candidates for it.
+fn mention_at_end<'t>(text: &'t str, previous: Option<&Completion>) -> Option<(usize, &'t str)> {
     let earliest = text.ceil_char_boundary(text.len().saturating_sub(NAME_CHARS_MAX));
-    let start = mention_starts(text).next_back().filter(|&start| start >= earliest)?;
-    let typed = &text[start + 1..];
-    let still_matches = previous.is_some_and(|list| list.range.start == start && !list.candidates.is_empty());
+    let sign = mention_signs(text).next_back().filter(|sign| sign.start >= earliest)?;
+    let typed = &text[sign.end..];
+    let still_matches = previous.is_some_and(|list| list.range.start == sign.start && !list.candidates.is_empty());
     let has_ended = typed.starts_with(' ') || typed.contains('\n') || (typed.contains(' ') && !still_matches);
-    (!has_ended).then_some(start)
+    (!has_ended).then_some((sign.start, typed))
 }
 
 /// Whether `person` is missing from the model, and `typed` is their user name or the first word of their display name.

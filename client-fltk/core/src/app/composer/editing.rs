@@ -11,6 +11,7 @@ use crate::app::describe::conversations::is_on_cluster;
 use crate::app::describe::{messages, rooms};
 use crate::app::files::Staging;
 use crate::command::Command;
+use crate::format::MENTION_SIGNS;
 use crate::mentions;
 use crate::model::{Composing, Draft, Model, Text, Write, WriteState};
 
@@ -24,7 +25,7 @@ impl Composer {
             return;
         }
         let caret = text.floor_char_boundary(caret);
-        let has_new_mention = text.matches('@').count() > self.text().matches('@').count();
+        let has_new_mention = text.matches(MENTION_SIGNS).count() > self.text().matches(MENTION_SIGNS).count();
         self.set_text(text);
         self.bytes_after_caret = text.len() - caret;
         if !self.is_shown {
@@ -35,7 +36,10 @@ impl Composer {
         }
         // The completion list looks up a name while it is typed. Pasted mentions bypass the list, so they are looked up
         // here.
-        if has_new_mention && !text[..caret].ends_with('@') && rooms::joined(cx.model, self.conversation).is_some() {
+        if has_new_mention
+            && !text[..caret].ends_with(MENTION_SIGNS)
+            && rooms::joined(cx.model, self.conversation).is_some()
+        {
             for lookup in mentions::lookups(self.conversation, text) {
                 out.send_quietly(lookup);
             }

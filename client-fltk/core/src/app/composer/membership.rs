@@ -1,23 +1,24 @@
-//! Finds out whether the people whom the composer mentions are in the room.
+//! Finds out whether the mentions in the composer will notify anybody.
 
 use std::collections::BTreeMap;
 
 use wire::v2::item::MENTION_ALL;
 
+use super::text::fits_one_message;
 use crate::app::base::{Output, Reply, Request};
 use crate::app::describe::rooms;
 use crate::command::Answer;
+use crate::format::MENTION_SIGNS;
 use crate::mentions;
-use crate::model::Model;
-
-/// Mentions are searched after every input, so texts longer than this number of bytes are not checked.
-const CHECKED_BYTES_MAX: usize = 2048;
+use crate::model::{Model, Text};
 
 /// Tracks whether each mentioned user is a member of the room. A result is forgotten when its mention is deleted,
 /// because membership can change.
 #[derive(Debug, Default)]
 pub(super) struct MembershipCheck {
     mentioned: BTreeMap<u64, Membership>,
+    /// The first word that looks like a mention but names nobody.
+    unreached: Option<Text>,
 }
 
 #[derive(Debug, Default)]
@@ -26,29 +27,29 @@ struct Membership {
     is_absent: bool,
 }
 
-/// Ids of the users whom `text` mentions. Empty if the conversation is not a joined room, or the text is too long to
-/// check.
-pub(super) fn mentioned(conversation: u64, text: &str, chosen: &[u64], model: &Model) -> Vec<u64> {
-    let is_checked = rooms::joined(model, conversation).is_some() && text.len() <= CHECKED_BYTES_MAX;
-    if is_checked { mentions::find(model, conversation, text, chosen) } else { Vec::new() }
-}
-
-/// The first word of `text` that looks like a mention but names nobody. `None` also if the text is too long to check.
-pub(super) fn unreached(conversation: u64, text: &str, chosen: &[u64], model: &Model) -> Option<String> {
-    if text.len() > CHECKED_BYTES_MAX {
-        return None;
-    }
-    mentions::resolve(model, conversation, text, chosen).unreached.into_iter().next()
-}
-
 impl MembershipCheck {
     /// Id of a mentioned user who is not a member of the room, if there is one.
     pub(super) fn absent(&self) -> Option<u64> {
         self.mentioned.iter().find(|(_, membership)| membership.is_absent).map(|(&user, _)| user)
     }
 
-    /// Updates the set of mentioned users to `users`, and asks the server whether each new one is a member.
-    pub(super) fn follow(&mut self, conversation: u64, users: &[u64], out: &mut Output) {
+    /// The first word of the text that looks like a mention but names nobody.
+    pub(super) fn unreached(&self) -> Option<&str> {
+        self.unreached.as_deref()
+    }
+
+    /// Finds the mentions in the composer's `text`, and asks the server whether each new person is a member. `chosen`
+    /// are the users who were picked from the completion list.
+    pub(super) fn follow(&mut self, conversation: u64, text: &str, chosen: &[u64], model: &Model, out: &mut Output) {
+        // This runs after every input, and a pasted text may be far longer than a message.
+        if !text.contains(MENTION_SIGNS) || !fits_one_message(text) {
+            *self = Self::default();
+            return;
+        }
+        let found = mentions::resolve(model, conversation, text, chosen);
+        self.unreached = found.unreached.into_iter().next().map(Text::from);
+
+        let users = if rooms::joined(model, conversation).is_some() { found.users } else { Vec::new() };
         self.mentioned.retain(|user, _| users.contains(user));
         for &user in users.iter().filter(|&&user| user != MENTION_ALL) {
             self.mentioned.entry(user).or_insert_with(|| {

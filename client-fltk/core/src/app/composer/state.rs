@@ -1,7 +1,7 @@
 //! The state of one composer, the draft that is stored for it, and the getters that views use.
 
 use super::completion::{Completer, Completion};
-use super::membership::{self, MembershipCheck};
+use super::membership::MembershipCheck;
 use super::recipient::RecipientCheck;
 use super::text::{fits_one_message, join_lines};
 use crate::app::base::{Request, Requests};
@@ -176,9 +176,9 @@ impl Composer {
             return Some(strings::not_in_room(&isolated(&model.name(absent))));
         }
         if !self.completer.is_active()
-            && let Some(word) = membership::unreached(self.conversation, self.text(), &self.chosen, model)
+            && let Some(word) = self.membership.unreached()
         {
-            return Some(strings::notifies_nobody(&isolated(&word)));
+            return Some(strings::notifies_nobody(&isolated(word)));
         }
         (!fits_one_message(&self.text)).then(|| strings::EDIT_TOO_LONG.to_owned())
     }

@@ -72,15 +72,17 @@ pub fn excerpt_of(message: &Message) -> String {
 
 /// Marks what is shown of a message as forwarded, if it was. It would otherwise read as the sender's own words.
 pub fn with_origin(message: &Message, shown: String) -> String {
-    if message.details().references.forwarded { strings::forwarded(&shown) } else { shown }
+    if message.details().references.forwarded { markup::forwarded(&shown) } else { shown }
 }
 
 /// The `excerpt` of a message as the list shows it. In a room it begins with the name of the `sender`.
 pub fn preview(model: &Model, conversation: u64, sender: u64, excerpt: String) -> String {
-    match Some(sender).filter(|&user| user != model.me() && model.room(conversation).is_some()) {
-        Some(user) if !model.may_reach(user, Exposure::Message(conversation)) => BLOCKED_MESSAGE.to_owned(),
-        Some(user) => format!("{}: {excerpt}", isolated(&model.name(user))),
-        None => excerpt,
+    if sender == model.me() || model.room(conversation).is_none() {
+        excerpt
+    } else if model.may_reach(sender, Exposure::Message(conversation)) {
+        format!("{}: {excerpt}", isolated(&model.name(sender)))
+    } else {
+        BLOCKED_MESSAGE.to_owned()
     }
 }
 

@@ -37,6 +37,9 @@ pub const JUMP_TO_DATE: &str = "Jump to date";
 pub const JUMP_TO_DATE_ITEM: &str = "Jump to date…";
 pub const DATE: &str = "Date";
 pub const DATE_FORMAT: &str = "Write the date as year-month-day, such as 2026-01-31.";
+pub const ONE_SENDER: &str = "A search can name only one sender.";
+pub const ONE_CONVERSATION: &str = "A search can name only one conversation.";
+pub const FILTER_WITHOUT_VALUE: &str = "To filter, leave out the space after the colon, as in from:ann.";
 pub const JUMP: &str = "Jump";
 pub const JUMP_TO_TODAY: &str = "Today";
 pub const JUMP_TO_YESTERDAY: &str = "Yesterday";
@@ -135,10 +138,6 @@ pub fn muted_until(time: &dyn Display) -> String {
 
 pub fn not_in_room(name: &dyn Display) -> String {
     format!("{name} is not in this room, and will not be notified.")
-}
-
-pub fn forwarded(text: &dyn Display) -> String {
-    format!("[Forwarded] {text}")
 }
 
 pub fn notifies_nobody(word: &dyn Display) -> String {

@@ -337,6 +337,8 @@ fn word_that_mentions_nobody_is_pointed_out() {
     let mut window = Window::in_room(Role::Member);
     let warning = window.type_text("thanks @zed, see you").chat().warning().unwrap();
     assert!(warning.contains("@zed") && warning.contains("will not notify"), "{warning}");
+    let long = format!("{}＠zed, see you", "word ".repeat(600));
+    assert!(Window::in_room(Role::Member).type_text(&long).chat().warning().unwrap().contains("＠zed"));
     assert_eq!(Window::in_room(Role::Member).type_text("@here, see `@zed` @5pm today").chat().warning(), None);
 }
 

@@ -36,6 +36,13 @@ fn filters_are_understood_as_a_phone_types_them() {
 }
 
 #[test]
+fn filter_that_cannot_work_is_explained() {
+    assert_eq!(search("key from:").status(), "");
+    assert!(search("key from: u2").status().contains("leave out the space"));
+    assert_eq!(search("from:me from:u2").status(), "A search can name only one sender.");
+}
+
+#[test]
 fn hit_shows_its_year_and_no_marks() {
     let text = format!("{} the **key**", "word ".repeat(300));
     let hits = vec![(CHAT, Message { text: text.into(), time_ms: 1_720_000_000_000, ..message(1, BO) })];

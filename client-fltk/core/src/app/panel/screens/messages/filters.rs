@@ -1,57 +1,56 @@
-//! The text of the search for messages: words, and filters such as `from:ann` or `in:"Cold room"`.
+//! Turns the text of the search for messages into a request.
 
 use wire::names::{Pattern, collide};
-use wire::search::QUOTES;
 
 use crate::app::describe::conversations;
 use crate::app::strings;
 use crate::command::MessageSearch;
+use crate::filters::{self, FilterError, Named, Word};
 use crate::model::{Model, Person, only};
 
 /// Why a text is not a valid query.
 pub(super) enum Invalid {
     /// `from:` names a person whom this device does not know. A server may know them.
     Sender(String),
-    /// The error message for a filter with an unknown conversation or an invalid date.
+    /// The error message for any other filter.
     Filter(String),
+}
+
+impl From<FilterError> for Invalid {
+    fn from(error: FilterError) -> Self {
+        Self::Filter(error.to_string())
+    }
 }
 
 /// Splits a text into its words and its filters. `looked_up` are people whom a server has found for `from:`.
 pub(super) fn parse(text: &str, looked_up: &[Person], model: &Model) -> Result<MessageSearch, Invalid> {
+    let id_of = |named: Named<'_>| match named {
+        Named::Sender(typed) => {
+            let name = typed.trim_matches('@');
+            sender(name, looked_up, model).ok_or_else(|| Invalid::Sender(name.into()))
+        }
+        Named::Conversation(typed) => {
+            let title = typed.trim_matches(['@', '#']);
+            conversation(title, model).ok_or_else(|| Invalid::Filter(strings::unknown_conversation(&title)))
+        }
+    };
     let mut search = MessageSearch::default();
-    let mut words = Vec::new();
-    let mut is_quoted = false;
-    let parts = text.split(|c: char| {
-        is_quoted ^= QUOTES.contains(&c);
-        c.is_whitespace() && !is_quoted
-    });
-    for part in parts.filter(|part| !part.is_empty()) {
-        let (filter, value) = part.split_once(':').unwrap_or_default();
-        let value = value.trim_matches(QUOTES).trim_matches(['@', '#']);
-        let day = |later_days| {
-            strings::parse_day(value, later_days).ok_or_else(|| Invalid::Filter(strings::DATE_FORMAT.into()))
-        };
-        // Ignore case, because phone keyboards capitalize the first letter.
-        match &*filter.to_ascii_lowercase() {
-            "from" | "in" | "before" | "after" | "on" if value.is_empty() => {}
-            "from" => search.sender = sender(value, looked_up, model).ok_or_else(|| Invalid::Sender(value.into()))?,
-            "in" => {
-                let found = conversation(value, model);
-                search.conversation = found.ok_or_else(|| Invalid::Filter(strings::unknown_conversation(&value)))?;
-            }
-            "has" if ["file", "files"].contains(&value) => search.has_file = true,
-            "is" if value == "pinned" => search.pinned = true,
-            "before" => search.until_ms = day(0)?.max(1),
-            "after" => search.since_ms = day(1)?,
-            "on" => {
-                search.since_ms = day(0)?;
-                search.until_ms = day(1)?;
-            }
-            _ => words.push(part),
+    let mut terms = Vec::new();
+    for word in filters::words(text) {
+        match word {
+            Word::Term(term) => terms.push(term),
+            Word::Filter(filter) => filter.apply(&mut search, id_of)?,
+            Word::Unfinished(_) => {}
         }
     }
-    search.pattern = words.join(" ");
+    search.pattern = terms.join(" ");
     Ok(search)
+}
+
+/// A hint for a text such as `from: ann`, which searches for the word "ann".
+pub(super) fn hint(text: &str) -> Option<&'static str> {
+    let mut from_unfinished = filters::words(text).skip_while(|word| !matches!(word, Word::Unfinished(_)));
+    from_unfinished.nth(1).map(|_| strings::FILTER_WITHOUT_VALUE)
 }
 
 /// The user with this user name, or else the only one of those `looked_up` who has it as a display name.

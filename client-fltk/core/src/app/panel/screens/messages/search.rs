@@ -77,7 +77,8 @@ impl Page for Search {
             rows.push(Row::link(strings::SEARCH_EVERYWHERE, Action::Go(everywhere)));
         }
         let content = Content::searchable(FormField::search(strings::SEARCH_HINT, &self.text), rows);
-        Content { status: self.hits.as_ref().and_then(Hits::status), ..content }
+        let status = self.hits.as_ref().and_then(Hits::status).or_else(|| filters::hint(&self.text).map(Status::info));
+        Content { status, ..content }
     }
 
     fn load(&mut self, cx: Context<'_>, out: &mut Output) -> Option<Event> {
