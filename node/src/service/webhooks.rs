@@ -4,6 +4,7 @@ use chat_state::features::{PostWebhook, PostWebhookWithMentions};
 use chat_state::op::EncodedOp;
 use chat_state::room::Webhook;
 use chat_state::state::Lookup as _;
+use markup::format::MENTION_SIGNS;
 use markup::mentions::{Audience, Mentions};
 use wire::limits::MENTIONS_MAX;
 use wire::replication::command::{Outcome, Refusal};
@@ -73,7 +74,8 @@ impl Webhooks {
 
     /// Posts a message and returns when it is committed. It counts towards the quota of the webhook's creator.
     ///
-    /// Returns the words of the text that look like a mention but have notified nobody.
+    /// Returns the words of the text that look like a mention but have notified nobody. For a retry with the same
+    /// idempotency key it returns none, because the members may have changed since the message was posted.
     pub(crate) async fn post(&self, webhook: Webhook, request: &Post<'_>) -> Result<Vec<String>, Rejection> {
         let Mentions { users: mut people, mut unreached } = self.mentions(webhook, request).await?;
         let mentions_all = match request.mention_of_all {
@@ -108,14 +110,14 @@ impl Webhooks {
             }
             Outcome::Refused(refusal) => return Err(Rejection::from(&refusal)),
             Outcome::Posted { reach, .. } => self.0.rate_limits.reached(webhook.user, request.text.len(), reach),
-            _ => {}
+            _ => unreached.clear(),
         }
         Ok(unreached)
     }
 
     /// Finds whom a message mentions among the members of the webhook's room.
     async fn mentions(&self, webhook: Webhook, request: &Post<'_>) -> Result<Mentions, Rejection> {
-        if !request.text.contains('@') {
+        if !request.text.contains(MENTION_SIGNS) {
             return Ok(Mentions::default());
         }
         // Another node may have added a member a moment ago. Without a majority the write fails anyway, and says why.

@@ -48,10 +48,12 @@ impl From<Value> for Body {
 pub(super) fn parse(body: &[u8]) -> Result<Body, BodyError> {
     let body = String::from_utf8_lossy(body);
     let body = body.trim_start_matches('\u{feff}').trim();
-    if begins_json_object(body) || body.starts_with('{') && body.ends_with('}') {
-        return Ok(parse_leniently(body)?);
+    // Plain text often begins with a brace or a bracket too, as in `{db1} down` or `[FIRING] db1`.
+    if body.starts_with('{')
+        && let Some(parsed) = parse_unless_text(body)?
+    {
+        return Ok(parsed);
     }
-    // Plain text often begins with a bracket too, as in `[FIRING] db1`.
     if body.starts_with('[')
         && let Ok(payload) = serde_json::from_str(body)
     {
@@ -64,6 +66,24 @@ pub(super) fn parse(body: &[u8]) -> Result<Body, BodyError> {
         return Err(BodyError::Binary);
     }
     Ok(json!({"message": body}).into())
+}
+
+/// Parses what may be JSON or plain text. Returns `None` for plain text, and an error only for a malformed JSON object.
+fn parse_unless_text(text: &str) -> serde_json::Result<Option<Body>> {
+    match parse_leniently(text) {
+        Ok(body) => Ok(Some(body)),
+        Err(error) if is_malformed_object(text) => Err(error),
+        Err(_) => Ok(None),
+    }
+}
+
+/// Whether a text begins with a brace, a quoted key and a colon, but not with a valid object. A valid object with more text
+/// after it is a part of a log.
+fn is_malformed_object(text: &str) -> bool {
+    let key_and_rest = text.strip_prefix('{').and_then(|inner| inner.trim_start().strip_prefix(['"', '\'']));
+    let after_key = key_and_rest.and_then(|rest| rest.split_once(['"', '\''])).map_or("", |(_, after)| after);
+    let first_value = serde_json::Deserializer::from_str(text).into_iter::<Value>().next();
+    after_key.trim_start().starts_with(':') && matches!(first_value, Some(Err(_)))
 }
 
 fn begins_json_object(text: &str) -> bool {
@@ -115,7 +135,10 @@ impl Form {
             let is_name = |name: &str| {
                 !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "_-.%[]".contains(c))
             };
-            let is_expected = |name: &str| !is_last_unencoded || is_content_key(name) || TRAILING_KEYS.contains(&name);
+            // As a field of its own, the end of `text=R&D=5 is fine` would be lost, because Slack's format ignores it.
+            let continues_text = piece.contains(' ') && fields.last().is_some_and(|field| field.name == "text");
+            let may_be_text = is_last_unencoded || continues_text;
+            let is_expected = |name: &str| !may_be_text || is_content_key(name) || TRAILING_KEYS.contains(&name);
             match piece.split_once('=').filter(|(name, _)| is_name(name) && is_expected(name)) {
                 // JSON that is not encoded may contain anything that looks like a field, so it takes the rest of the body.
                 Some((name, value)) if PAYLOAD_KEYS.contains(&name) && begins_json_object(value) => {
@@ -145,13 +168,14 @@ impl Form {
     fn into_body(self) -> Result<Body, BodyError> {
         if let Some(field) = self.fields.iter().find(|field| PAYLOAD_KEYS.contains(&field.name.as_str())) {
             let json = field.value.trim();
-            let body = parse_leniently(if json.starts_with('{') { up_to_last_brace(json) } else { json })?;
+            let parsed = parse_unless_text(if json.starts_with('{') { up_to_last_brace(json) } else { json })?;
+            let body = parsed.unwrap_or_else(|| json!({"message": json}).into());
             return Ok(Body { files: self.files, ..body });
         }
 
         let mut object = Map::new();
         for Field { name, value } in self.fields {
-            if LIST_KEYS.contains(&name.as_str()) && !value.trim().is_empty() {
+            if LIST_KEYS.contains(&name.as_str()) && value.trim_start().starts_with(['[', '{']) {
                 object.insert(name, parse_leniently(&value)?.payload);
             } else if let Some(Value::String(earlier)) = object.get_mut(&name) {
                 earlier.extend(["\n", &value]);

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use markup::format::{BlockKind, Formatted, SpanKind};
+use markup::format::{BlockKind, Formatted, MENTION_SIGNS, SpanKind};
 use percent_encoding::{AsciiSet, CONTROLS, percent_encode_byte, utf8_percent_encode};
 
 /// Characters at which clients would take a URL to end.
@@ -158,8 +158,8 @@ impl Joiner {
 
     /// Appends what a tag or an element of rich text has become, which may be a mention or a URL.
     pub(super) fn push_reference(&mut self, piece: &str) {
-        if piece.starts_with('@') {
-            self.push_apart(piece, "/.=@", End::Mention);
+        if piece.starts_with(MENTION_SIGNS) {
+            self.push_apart(piece, "/.=@＠", End::Mention);
         } else if piece.contains("://") && !piece.contains(' ') {
             self.push_apart(piece, "", End::Url);
         } else {

@@ -3,13 +3,17 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use markup::format::MENTION_SIGNS;
+use markup::mentions::{ALL, SYNONYMS_OF_ALL};
 use wire::v2::item::MENTION_ALL;
 
 use super::compose::{Joiner, Mark, bold, code_block, encoded_url, is_language, with_marks};
 use super::emoji::replace_names;
 
-/// Names that mention everybody.
-const BROADCASTS: [&str; 5] = ["channel", "here", "everyone", "group", "all"];
+/// Whether a name mentions everybody. Slack has `group` for private channels, in addition to our words.
+fn is_broadcast(name: &str) -> bool {
+    name == ALL || SYNONYMS_OF_ALL.contains(&name) || name == "group"
+}
 
 /// The people and rooms to which a text may refer. A webhook has none.
 pub(crate) trait Directory {
@@ -155,8 +159,7 @@ impl<'d> Converter<'d> {
         }
         replace_mentions(&text, |name| {
             let name = name.to_lowercase();
-            let (person, name) =
-                self.directory.person(&name).or(BROADCASTS.contains(&&*name).then_some((MENTION_ALL, "all")))?;
+            let (person, name) = self.directory.person(&name).or(is_broadcast(&name).then_some((MENTION_ALL, ALL)))?;
             self.mentions.insert(person);
             Some(name)
         })
@@ -177,9 +180,7 @@ impl<'d> Converter<'d> {
         let label = label.trim();
         let label_or = |fallback| if label.is_empty() { fallback } else { label };
         let (person, name) = match target.split_at_checked(1) {
-            Some(("!", group)) if BROADCASTS.contains(&group) => {
-                (Some(MENTION_ALL), if is_code { group } else { "all" })
-            }
+            Some(("!", group)) if is_broadcast(group) => (Some(MENTION_ALL), if is_code { group } else { ALL }),
             Some(("!", command)) if command.starts_with("date^") => return date_tag(command, label),
             Some(("!", group)) => (None, label_or(group.trim_start_matches("subteam^"))),
             Some(("@", id)) => self.directory.person(id).map_or((None, label_or(id)), |found| (Some(found.0), found.1)),
@@ -188,7 +189,7 @@ impl<'d> Converter<'d> {
             _ => return link(&replace_names(label), target),
         };
         self.mentions.extend(person.filter(|_| !is_code));
-        format!("@{}", name.trim_start_matches('@'))
+        format!("@{}", name.trim_start_matches(MENTION_SIGNS))
     }
 }
 
@@ -221,14 +222,15 @@ pub(super) fn date(seconds: &str, format: &str, fallback: &str) -> String {
 
 /// Replaces each `@name` that begins a word, and for which `replacement` has a name.
 pub(crate) fn replace_mentions<'n>(text: &str, mut replacement: impl FnMut(&str) -> Option<&'n str>) -> String {
-    let mut parts = text.split('@');
+    let mut parts = text.split(MENTION_SIGNS);
     let mut replaced = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
+    for (sign, part) in text.matches(MENTION_SIGNS).zip(parts) {
         let word = part.split(|c: char| !c.is_alphanumeric() && !"._-".contains(c)).next().unwrap_or_default();
-        let begins_word = !replaced.ends_with(|c: char| c.is_ascii_alphanumeric() || "/.=@".contains(c));
+        let begins_word =
+            !replaced.ends_with(|c: char| c.is_ascii_alphanumeric() || "/.=".contains(c) || MENTION_SIGNS.contains(&c));
         let mut names = [word, word.trim_end_matches(['.', '_', '-'])].into_iter().filter(|_| begins_word);
         let (new, old) = names.find_map(|name| Some((replacement(name)?, name))).unwrap_or_default();
-        replaced.extend(["@", new, &part[old.len()..]]);
+        replaced.extend([sign, new, &part[old.len()..]]);
     }
     replaced
 }
@@ -350,8 +352,7 @@ fn is_tag(inside: &str) -> bool {
         return is_whole && id.starts_with(char::is_alphanumeric) && !id.contains(char::is_whitespace);
     }
     if let Some(command) = target.strip_prefix('!') {
-        return is_whole
-            && (BROADCASTS.contains(&command) || command.starts_with("date^") || command.starts_with("subteam^"));
+        return is_whole && (is_broadcast(command) || command.starts_with("date^") || command.starts_with("subteam^"));
     }
     let url = target.trim_start_matches(' ');
     let after_scheme = url.trim_start_matches(|c: char| c.is_ascii_alphanumeric() || "+-.".contains(c));
@@ -375,8 +376,9 @@ fn unescaped(text: String) -> String {
 
 /// Adds the space that our quotations need. The sign of `>90%` must stay visible.
 fn with_our_quote(line: &str) -> String {
-    let quoted =
-        line.strip_prefix('>').filter(|rest| rest.starts_with(|c: char| c.is_alphabetic() || "*_\"@".contains(c)));
+    let quoted = line.strip_prefix('>').filter(|rest| {
+        rest.starts_with(|c: char| c.is_alphabetic() || "*_\"".contains(c) || MENTION_SIGNS.contains(&c))
+    });
     quoted.map_or_else(|| line.to_owned(), |quoted| format!("> {quoted}"))
 }
 

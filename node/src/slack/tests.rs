@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 use wire::v2::item::MENTION_ALL;
 
-use super::markup::{Converter, Directory};
+use super::markup::{Converter, Directory, replace_mentions};
 use super::payload::dot;
 use super::webhook::{MentionOfAll, parse};
 
@@ -310,6 +310,15 @@ fn mentions_notify_wherever_they_stand() {
 }
 
 #[test]
+fn fullwidth_sign_is_treated_like_an_ordinary_one() {
+    check(json!({"text": "hello", "username": "＠all"}), "`＠all`: hello");
+    check(json!({"text": "＠ann", "blocks": [{"type": "section", "text": text("mrkdwn", "down")}]}), "＠ann\ndown");
+    let relayed = json!({"content": "＠everyone", "allowed_mentions": {}}).to_string();
+    assert_eq!(parse(relayed.as_bytes(), "").unwrap(), ("＠everyone".into(), MentionOfAll::Forbidden));
+    assert_eq!(replace_mentions("＠ann @ann a＠ann", |_| Some("ann-2")), "＠ann-2 @ann-2 a＠ann");
+}
+
+#[test]
 fn nested_quotations_are_marked_once() {
     let quote = |inner| json!({"type": "rich_text_quote", "elements": [inner]});
     let nested = quote(quote(quote(json!({"type": "text", "text": "a\nb"}))));
@@ -408,6 +417,10 @@ fn accepts_forms() {
         ("text=R&D is 100%25 + more&username=bob", "**bob**: R&D is 100%25 + more"),
         ("text=http://a.io/?b=c+d&e=f", "http://a.io/?b=c+d&e=f"),
         ("text=a&text=b", "a\nb"),
+        ("text=R&D=5 is fine", "R&D=5 is fine"),
+        ("message=a b&host=x", "a b&host=x"),
+        ("payload={db1} is down", "{db1} is down"),
+        ("message=full&blocks=none", "full\n**blocks**: none"),
         ("attachments=%5B%7B%22text%22%3A%22a%22%7D%5D", "a"),
         (r#"payload={"text":"http://a.io/?b&text=c"}"#, "http://a.io/?b&text=c"),
         (&multipart, "a\n\nb\n📎 c.png (a webhook cannot post files)"),
@@ -422,6 +435,11 @@ fn plain_text_is_posted_as_it_was_sent() {
         "The backup failed: 100% + 2**8 &lt; <@x> :x: _a_",
         "[FIRING] db1",
         "{db1} is down",
+        "{db1} down {prod}",
+        "{text: down}",
+        r#"{"db1"} is down"#,
+        r#"{"host": "db1"} is down"#,
+        "{\"up\": 0}\n{\"up\": 1}",
         "load=5&free=0",
         "see http://a.io/?b=c&text=d",
         "--- report ---\n\nfine",
@@ -451,7 +469,8 @@ fn long_alarm_is_cut() {
 fn says_why_a_body_is_no_message() {
     for (body, reason) in [
         ("\x1f\0\0a", "not text"),
-        ("{text}", "line 1"),
+        (r#"{"text": }"#, "line 1"),
+        (r#"payload={"text": "cut"#, "line 1"),
         ("payload=[]", "nothing"),
         ("{}", "nothing"),
         ("text=", "nothing"),
@@ -515,7 +534,7 @@ proptest! {
     }
 
     #[test]
-    fn author_forms_no_mention_link_or_mark(name in r"(@all|www\.a\.io|http://a\.io|```|[*_~`|>\[\]()'\x07\n a-]){1,8}") {
+    fn author_forms_no_mention_link_or_mark(name in r"(@all|＠all|www\.a\.io|http://a\.io|```|[*_~`|>\[\]()'\x07\n a-]){1,8}") {
         let mut shown = shown(json!({"text": "a *b* `c`\n--- | ---\n```\nd\n```", "username": name}));
         prop_assert!(shown.mark_mentions(&[(MENTION_ALL, "all")]).is_empty());
         prop_assert!(spans(&shown, SpanKind::Link).is_empty());

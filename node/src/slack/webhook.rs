@@ -1,5 +1,6 @@
 //! Turns the body of a webhook request into one message. docs/user/webhooks.md lists what is shown.
 
+use markup::format::MENTION_SIGNS;
 use serde_json::{Map, Value};
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 use wire::text::{is_control, is_direction};
@@ -224,7 +225,7 @@ fn author_prefix(name: &str) -> String {
     if name.is_empty() {
         return name;
     }
-    let is_harmless = |c: char| !c.is_ascii_punctuation() || "-_.'".contains(c);
+    let is_harmless = |c: char| !MENTION_SIGNS.contains(&c) && (!c.is_ascii_punctuation() || "-_.'".contains(c));
     let is_plain = name.chars().all(is_harmless) && !name.to_ascii_lowercase().contains("www.");
     if is_plain { format!("**{name}**:") } else { format!("{}:", inline_code(&name)) }
 }

@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::Write as _;
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::process::{Command, Stdio};
 
 use harness::cluster::{Cluster, Node, run_to_end};
@@ -113,16 +113,27 @@ fn webhook_mentions_by_the_rule_of_typed_text_and_names_the_words_that_reach_nob
     ann.chat(&["room", "create", "lab", "bob"]).done();
     let url = ann.chat(&["room", "webhook", "lab", "Monitoring"]).done().trim().to_owned();
     let node = &cluster.nodes[0];
-    for (text, unreached) in [("@channel down", None), ("@bob down", None), ("`@bob` @cat @ann", Some("@cat"))] {
+    let check = |text: &str, unreached: Option<&str>| {
         let body = format!(r#"{{"text": "{text}"}}"#);
-        let head = request(&url[url.find("/hooks/").unwrap()..], &[&format!("Content-Length: {}", body.len())]);
+        let length = format!("Content-Length: {}", body.len());
+        let key = format!("Idempotency-Key: {}", text.as_bytes().escape_ascii());
+        let head = request(&url[url.find("/hooks/").unwrap()..], &[&length, &key]);
         let mut socket = dial(Ipv4Addr::LOCALHOST, node.address()).unwrap();
         let response = Response::to(&(head.replacen("GET", "POST", 1) + &body), &mut socket).unwrap();
         assert_eq!(response.body, b"ok");
         assert_eq!(response.header("samira-unreached"), unreached);
-    }
-    assert_eq!(column(&bob, "history #lab", "message", "mentions_me"), [true, true, false]);
-    assert_eq!(column(&ann, "history #lab", "message", "mentions_me"), [true, false, true]);
+    };
+    check("@channel down", None);
+    check("@bob down", None);
+    check("`@bob` @cat @ann", Some("@cat"));
+    check("＠bob down", None);
+    assert_eq!(column(&bob, "history #lab", "message", "mentions_me"), [true, true, false, true]);
+    assert_eq!(column(&ann, "history #lab", "message", "mentions_me"), [true, false, true, false]);
+
+    // A retry must not claim that the stored message has missed somebody who has left since.
+    ann.chat(&["room", "remove", "lab", "bob"]).done();
+    check("@bob down", None);
+    check("@bob still down", Some("@bob"));
     cluster.finish();
 }
 
@@ -172,31 +183,74 @@ fn shell_example_of_the_guide_posts() {
     cluster.finish();
 }
 
+/// A real Alertmanager with the configuration of the guide, but without TLS and with shorter delays.
+struct Alertmanager {
+    _process: Running,
+    address: SocketAddr,
+}
+
+impl Alertmanager {
+    fn start(cluster: &Cluster, url: &str) -> Alertmanager {
+        let directory = cluster.profile("alertmanager");
+        fs::create_dir_all(&directory).unwrap();
+        let config = example("user/webhooks.md", "yaml").replace("WEBHOOK_URL", url);
+        let config = Vec::from_iter(config.lines().filter(|line| !line.contains("ca_file"))).join("\n");
+        let config = config.replace("route:", "route:\n  group_wait: 0s\n  group_interval: 1s");
+        fs::write(directory.join("config.yml"), config).unwrap();
+
+        let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+        let mut command = Command::new("prometheus-alertmanager");
+        command.args(["--config.file=config.yml", "--storage.path=.", "--cluster.listen-address="]);
+        command.arg(format!("--web.listen-address={address}")).current_dir(&directory).stderr(Stdio::null());
+        Alertmanager { _process: Running(command.spawn().unwrap()), address }
+    }
+
+    /// Adds the alert `name`, and returns when Alertmanager has taken it.
+    fn alert(&self, name: &str, options: &[&str]) {
+        wait_until("Alertmanager to take the alert", || {
+            let mut amtool = Command::new("amtool");
+            amtool.arg(format!("--alertmanager.url=http://{}", self.address)).args(["alert", "add", name, "room=b12"]);
+            run_to_end(amtool.arg("--annotation=summary=Freezer 2 is above -70 C").args(options)).status.success()
+        });
+    }
+}
+
+#[test]
+#[ignore = "third-party"]
+fn alertmanager_delivers_across_a_leader_kill() {
+    let (cluster, ann, url) = with_webhook(3);
+    let leader = cluster.leader();
+    let follower = cluster.follower();
+    let url = format!("http://{}{}", cluster.nodes[follower].address(), &url[url.find("/hooks/").unwrap()..]);
+    let alertmanager = Alertmanager::start(&cluster, &url);
+    // Alertmanager sends no idempotency key, so an alert may arrive more than once.
+    let wait_for_alert = |name: &str| wait_until(name, || texts(&ann).iter().any(|text| text.contains(name)));
+    alertmanager.alert("BeforeKill", &[]);
+    wait_for_alert("BeforeKill");
+
+    cluster.nodes[leader].kill();
+    alertmanager.alert("DuringElection", &[]);
+    cluster.wait_new_leader(leader);
+    wait_for_alert("DuringElection");
+    cluster.start_together(&[leader]);
+
+    // The server in the URL may fail too. Alertmanager then retries until it is back.
+    cluster.nodes[follower].kill();
+    alertmanager.alert("WhileDown", &[]);
+    cluster.start_together(&[follower]);
+    wait_for_alert("WhileDown");
+    cluster.finish();
+}
+
 #[test]
 #[ignore = "third-party"]
 fn alertmanager_posts_an_alert_once_through_its_slack_receiver() {
     let (cluster, ann, url) = with_webhook(1);
-    let directory = cluster.profile("alertmanager");
-    fs::create_dir_all(&directory).unwrap();
-    let config = example("user/webhooks.md", "yaml").replace("WEBHOOK_URL", &url);
-    let config = Vec::from_iter(config.lines().filter(|line| !line.contains("ca_file"))).join("\n");
-    fs::write(directory.join("config.yml"), config.replace("route:", "route:\n  group_wait: 0s\n  group_interval: 1s"))
-        .unwrap();
-    let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
-    let mut alertmanager = Command::new("prometheus-alertmanager");
-    alertmanager.args(["--config.file=config.yml", "--storage.path=.", "--cluster.listen-address="]);
-    alertmanager.arg(format!("--web.listen-address={address}")).current_dir(&directory).stderr(Stdio::null());
-    let _alertmanager = Running(alertmanager.spawn().unwrap());
-    let alert = |more: &[&str]| {
-        let mut amtool = Command::new("amtool");
-        amtool.arg(format!("--alertmanager.url=http://{address}")).args(["alert", "add", "FreezerWarm", "room=b12"]);
-        run_to_end(amtool.arg("--annotation=summary=Freezer 2 is above -70 C").args(more)).status.success()
-    };
-
-    wait_until("Alertmanager to take the alert", || alert(&[]));
+    let alertmanager = Alertmanager::start(&cluster, &url);
+    alertmanager.alert("FreezerWarm", &[]);
     wait_until("the alert", || !texts(&ann).is_empty());
     // Its end comes after any repetition of the alert.
-    assert!(alert(&["--start=2020-01-01T00:00:00Z", "--end=2020-01-02T00:00:00Z"]));
+    alertmanager.alert("FreezerWarm", &["--start=2020-01-01T00:00:00Z", "--end=2020-01-02T00:00:00Z"]);
     let all = wait_for("its end", || Some(texts(&ann)).filter(|all| all.len() > 1));
     let [firing, resolved] = &all[..] else { panic!("{all:?}") };
     assert!(
