@@ -106,7 +106,7 @@ impl Content {
 fn shown_text(message: &Message) -> String {
     let beginning = &message.text[..message.text.floor_char_boundary(PARSED_BYTES_MAX)];
     let text = Formatted::parse(beginning).to_plain_text();
-    if message.details.references.forwarded { format!("[Forwarded] {text}") } else { text }
+    if message.details.references.forwarded { markup::forwarded(&text) } else { text }
 }
 
 /// The name under which a sender appears in a notification. Anybody can copy another person's nickname, so the unique

@@ -123,6 +123,8 @@ pub struct PageMessage {
     pub time_ms: u64,
     /// Text of the message, cut to [`Page::text_chars_max`].
     pub text: String,
+    /// Whether the message is a forwarded copy of another message.
+    pub forwarded: bool,
 }
 
 /// Leaves out the text, which must not be logged.
@@ -304,7 +306,10 @@ impl StateReader {
         page: Page,
     ) -> Result<Vec<PageMessage>, QueryError> {
         let mut statement = self.connection.prepare_cached(&format!(
-            "SELECT id, number, sender, time_ms, substr(text, 1, ?5) FROM messages
+            "SELECT id, number, sender, time_ms, substr(text, 1, ?5),
+                    EXISTS (SELECT 1 FROM details WHERE details.conversation = ?1 AND details.number = messages.number
+                                                        AND details.forwarded)
+             FROM messages
              WHERE conversation = ?1 AND number >= ?2 AND number < ?3 AND deleted = 0
              ORDER BY number {order} LIMIT ?4"
         ))?;
@@ -333,6 +338,7 @@ impl StateReader {
                 sender: u64_at(row, 2)?,
                 time_ms: u64_at(row, 3)?,
                 text,
+                forwarded: row.get(5)?,
             });
         }
         Ok(messages)

@@ -6,6 +6,8 @@ use harness::cluster::Cluster;
 use harness::legacy_client::{Call, CallError, Client};
 use wire::codec::Codec;
 
+use crate::chat_binary::signed_up;
+
 /// Texts of messages, each with whether the receiver had read it.
 type Shown = Vec<(String, bool)>;
 
@@ -131,6 +133,23 @@ fn legacy_chat_works_across_nodes_and_codecs() {
     let [json, samira1] = [Codec::Json, Codec::Samira1].map(|codec| move |address| Connector { address, codec });
     chat_scenario("js", json(leader), samira1(follower));
     chat_scenario("sj", samira1(follower), json(leader));
+    cluster.finish();
+}
+
+#[test]
+fn forwarded_message_is_marked_in_its_text() {
+    let (cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
+    let address = cluster.nodes[0].address();
+    Client::connect(address, Codec::Json).unwrap().signup("cat").unwrap();
+    bob.chat(&["send", "ann", "I resign"]).done();
+    ann.chat(&["forward", "bob", "1", "cat"]).done();
+    ann.chat(&["send", "cat", "I stay"]).done();
+    for codec in Codec::LEGACY {
+        let mut cat = Connector { address, codec }.log_in("cat");
+        let chat = cat.start_chat("cat", "ann").unwrap();
+        let texts = Vec::from_iter(shown(&mut cat, &chat, "cat").into_iter().map(|(text, _)| text));
+        assert_eq!(texts, ["[Forwarded] I resign", "I stay"]);
+    }
     cluster.finish();
 }
 

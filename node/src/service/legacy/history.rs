@@ -304,7 +304,7 @@ impl<'a> People<'a> {
             id: small(message.id),
             sender: name(sender),
             receiver: name(receiver),
-            content: message.text,
+            content: if message.forwarded { markup::forwarded(&message.text) } else { message.text },
             timestamp: Timestamp(message.time_ms).to_string(),
             read: u8::from(message.number <= mark),
         }
