@@ -182,22 +182,19 @@ impl Comparison<'_> {
 mod tests {
     use std::fs;
 
-    use chat_state::credential::StoredCredential;
-    use chat_state::features::accounts::password_digest;
     use chat_state::features::{Administer, Import};
     use chat_state::op::EncodedOp;
     use chat_state::resolve::Chat;
-    use node_storage::machine::state::StateDb;
-    use node_storage::testing::{Machine, as_operator, command, device_of, ops};
+    use node_storage::testing::{Machine, as_operator, ops};
     use serde_json::{Value, json};
     use tempfile::TempDir;
-    use wire::replication::op::Auth;
     use wire::v2::room::Room;
 
     use super::*;
     use crate::import_export::plan::{DatasetKeys, Plan, assign_names};
     use crate::import_export::readers::slack;
     use crate::import_export::readers::workspace::Export;
+    use crate::import_export::testing::{empty_state, log_in};
 
     struct Site {
         /// The file that lists the channel.
@@ -209,19 +206,8 @@ mod tests {
 
     impl Site {
         fn new() -> Site {
-            let directory = tempfile::tempdir().unwrap();
-            let path = directory.path().join("state.db");
-            Site {
-                list: "groups.json",
-                machine: Machine::on(StateDb::open(&path).unwrap()),
-                state: StateReader::open(&path).unwrap(),
-                directory,
-            }
-        }
-
-        fn log_in(&mut self) {
-            let login = Auth::Password { user: 1, digest: password_digest(&StoredCredential::<&str>::Unset) };
-            self.machine.apply(command(login, ops::add_device(device_of(1), "desk", None)));
+            let (directory, machine, state) = empty_state();
+            Site { list: "groups.json", directory, machine, state }
         }
 
         /// Applies the first `items` of an export with one channel.
@@ -284,7 +270,7 @@ mod tests {
         let mut site = Site::new();
         let posts = [post(10, "ann", "oops", 10), post(11, "cy", "erased", 11), post(12, "ann", "new", 12)];
         site.import(&["ann", "bob", "cy", "dee"], &posts[..1], usize::MAX);
-        site.log_in();
+        log_in(&mut site.machine);
         site.machine.write(1, ops::delete(Chat::Id(1), vec![1]));
         site.machine.write(1, ops::send(Chat::Id(1), "here"));
         for op in [Administer::SetAdmin { user: 2, admin: false }, Administer::Delete { user: 3, with_messages: true }]
@@ -302,7 +288,7 @@ mod tests {
     fn later_export_adds_nobody_to_a_room_that_was_made_private() {
         let mut site = Site { list: "channels.json", ..Site::new() };
         site.import(&["ann"], &[], usize::MAX);
-        site.log_in();
+        log_in(&mut site.machine);
         let key = slack::read(&site.directory.path().join("export"), None, 0).unwrap().data.room_keys[&1];
         let changed = site.state.imported_room(key).unwrap().unwrap().1.changed;
         site.machine.write(1, ops::configure(1, Room { name: "lab", history: true, changed, ..Room::default() }));

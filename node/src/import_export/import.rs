@@ -127,6 +127,9 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
     let had_accounts = earlier.map_or_else(|| state.has_accounts(), |earlier| Ok(earlier.had_accounts))?;
     let resumed_at_percent = earlier.map(|earlier| earlier.position * 100 / earlier.items);
     let mut report = Imported { dry_run: args.dry_run, resumed_at_percent, ..describe(&mut data, had_accounts) };
+    if resumed_at_percent == Some(100) {
+        original::report_as_repeated(&mut report.changes);
+    }
     compare::subtract_known(&data, state, &mut report)?;
     if attachments.is_none() {
         subtract_missing_files(&data, &files_directory, &mut report);

@@ -28,5 +28,7 @@ mod plan;
 mod readers;
 pub mod report;
 #[cfg(test)]
+mod testing;
+#[cfg(test)]
 mod tests;
 mod unclaimed;

@@ -29,7 +29,7 @@ pub(super) fn adapt(data: &mut Dataset, state: &StateReader, import: Option<Impo
         }
     }
     if !data.keys.identities.is_empty() {
-        renames::follow(data, state)?;
+        renames::follow(data, state, import)?;
     }
     skip_profiles_of_existing_accounts(data, state)?;
     keep_new_messages_unread(data, state, import)

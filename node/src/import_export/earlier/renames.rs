@@ -8,7 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chat_state::admin::ImportKey;
+use chat_state::admin::{ImportKey, ImportProgress};
 use chat_state::features::import::Item;
 use chat_state::message::Message;
 use chat_state::state::Lookup as _;
@@ -29,8 +29,12 @@ const SAMPLES_MAX: usize = 6;
 const SAME_TIME_MAX: usize = 8;
 
 /// Changes the keys of renamed people, their posts, and renamed rooms to those that an earlier import has stored. Also
-/// chooses the spare keys that this import stores.
-pub(super) fn follow(data: &mut Dataset, state: &StateReader) -> Result<(), QueryError> {
+/// chooses the spare keys that this import stores. `import` is the progress of this import, if it has begun.
+pub(super) fn follow(
+    data: &mut Dataset,
+    state: &StateReader,
+    import: Option<ImportProgress>,
+) -> Result<(), QueryError> {
     let main_room_keys = data.room_keys.clone();
     let mut matcher = Matcher {
         data,
@@ -42,7 +46,7 @@ pub(super) fn follow(data: &mut Dataset, state: &StateReader) -> Result<(), Quer
     matcher.match_main_keys()?;
     matcher.match_logins()?;
     matcher.match_authors()?;
-    matcher.match_mail_addresses()?;
+    matcher.match_mail_addresses(import)?;
     matcher.match_rooms()?;
     matcher.restore_post_keys()?;
     matcher.choose_spare_keys(&main_room_keys)
@@ -132,9 +136,9 @@ impl Matcher<'_> {
     }
 
     /// Matches the remaining people by their mail address.
-    fn match_mail_addresses(&mut self) -> Result<(), QueryError> {
-        // An address such as `office@` may have passed to somebody else, who must not get the private messages of its
-        // former holder. An account is therefore left alone if another user of the export has its name.
+    fn match_mail_addresses(&mut self, import: Option<ImportProgress>) -> Result<(), QueryError> {
+        // An address such as `office@` may have passed to somebody else, who must not share an account with its former
+        // holder. So the address alone is enough only for an unused account, whose name no other user of the export has.
         let mut holders = BTreeMap::new();
         for (&person, identity) in &self.data.keys.identities {
             if let Some(account) = self.state.imported(ImportKey::Person(user_name_key(&identity.name)))? {
@@ -142,12 +146,62 @@ impl Matcher<'_> {
             }
         }
         for OtherKey { number, key } in self.unique_keys(Identity::mail_key) {
-            let account = self.state.imported(ImportKey::Person(key))?;
-            if account.and_then(|account| holders.get(&account)).is_none_or(|&holder| holder == number) {
+            let Some(account) = self.state.imported(ImportKey::Person(key))? else { continue };
+            if self.accounts.id(number).is_some() || self.accounts.taken.contains(&account) {
+                continue;
+            }
+            let has_other_holder = holders.get(&account).is_some_and(|&holder| holder != number);
+            // A resumed import may have used the account itself. If an earlier run has passed the person, who has two
+            // items, without storing their main key, then it has accepted this match.
+            let was_accepted = import.is_some_and(|import| import.position > 2 * number);
+            if !has_other_holder
+                && (was_accepted || self.has_posts_for(account, number)? || self.is_unused(account, number)?)
+            {
                 self.match_person(number, key)?;
+            } else if let Some(user) = self.state.user(account)? {
+                let heading = "People who get a new account, because an earlier one with their mail address may be somebody else's";
+                let place = format_args!("{} beside {}", self.data.keys.identities[&number].name, user.name);
+                self.data.changes.note(heading, place);
             }
         }
         Ok(())
+    }
+
+    /// Whether `account` has received one of the direct messages that the export addresses to `person`.
+    fn has_posts_for(&self, account: u64, person: u64) -> Result<bool, QueryError> {
+        let samples = self.samples(|Sample { message, .. }| {
+            let conversation = self.data.conversation(message.conversation);
+            let is_for_person =
+                matches!(conversation, Some(Conversation::Direct { people, .. }) if people.contains(&person));
+            self.accounts.id(message.sender).filter(|_| is_for_person)
+        });
+        for (sender, posts) in samples {
+            let Some(conversation) = self.state.direct(sender, account)? else { continue };
+            for Sample { message: post, .. } in posts {
+                let messages = self.messages_at(conversation, post.time_ms)?;
+                if messages.iter().any(|it| it.sender == sender && it.text == post.text) {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
+    }
+
+    /// Whether `account` has no device, no message, no direct conversation, and no private room that `person` is not in.
+    fn is_unused(&self, account: u64, person: u64) -> Result<bool, QueryError> {
+        let has_contacts = self.state.contacts(account)?.iter().any(|&contact| contact != account);
+        if has_contacts || !self.state.devices(account)?.is_empty() {
+            return Ok(false);
+        }
+        let memberships = self.data.members.iter().filter(|member| member.person == person);
+        let own_rooms: BTreeSet<u64> = memberships.filter_map(|member| self.rooms.id(member.conversation)).collect();
+        let (rooms, _) = self.state.all_rooms(0, &Pattern::parse(""), 0, usize::MAX)?;
+        for listed in rooms {
+            if !listed.room.public && !own_rooms.contains(&listed.id) && self.state.is_in_room(account, listed.id)? {
+                return Ok(false);
+            }
+        }
+        Ok(!self.state.has_sent_messages(account)?)
     }
 
     /// Gives an unmatched person the account that has this `key`, if there is one and nobody else has it.

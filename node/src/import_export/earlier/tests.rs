@@ -1,16 +1,12 @@
 use std::fs;
 
-use chat_state::credential::StoredCredential;
 use chat_state::features::Import;
-use chat_state::features::accounts::password_digest;
 use chat_state::op::{EncodedOp, Prepare as _};
 use chat_state::resolve::Chat;
-use node_storage::machine::state::StateDb;
 use node_storage::query::StateReader;
-use node_storage::testing::{Machine, START_MS, as_operator, command, device_of, ops};
+use node_storage::testing::{Machine, START_MS, as_operator, ops};
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use wire::replication::op::Auth;
 use wire::v2::request::SetStatus;
 
 use super::adapt;
@@ -19,6 +15,7 @@ use crate::import_export::export;
 use crate::import_export::plan::{DatasetKeys, Plan, assign_names};
 use crate::import_export::readers::workspace::Export;
 use crate::import_export::readers::{mattermost, slack};
+use crate::import_export::testing::{empty_state, log_in};
 
 struct Site {
     machine: Machine,
@@ -32,10 +29,7 @@ struct Site {
 
 impl Site {
     fn new() -> Site {
-        let directory = tempfile::tempdir().unwrap();
-        let path = directory.path().join("state.db");
-        let machine = Machine::on(StateDb::open(&path).unwrap());
-        let state = StateReader::open(&path).unwrap();
+        let (directory, machine, state) = empty_state();
         Site { machine, state, directory, omits_spare_keys: false, items_per_run: usize::MAX }
     }
 
@@ -72,12 +66,6 @@ impl Site {
         self.import(|| mattermost::read(&path, START_MS).unwrap())
     }
 
-    /// Lets the first imported person write.
-    fn log_in(&mut self) {
-        let login = Auth::Password { user: 1, digest: password_digest(&StoredCredential::<&str>::Unset) };
-        self.machine.apply(command(login, ops::add_device(device_of(1), "desk", None)));
-    }
-
     /// The value of `key` in each line of the type `kind` of an export of the cluster.
     fn exported(&self, kind: &str, key: &str) -> Value {
         let mut bytes = Vec::new();
@@ -109,11 +97,20 @@ struct Source {
     /// Bob's membership in the channel, without its name.
     bob: Value,
     other_users: Vec<Value>,
+    /// Further lines at the end of the export, each with its type.
+    other_lines: Vec<(&'static str, Value)>,
 }
 
 impl Source {
     fn new() -> Source {
-        Source { first_user: user("ann", "ann@a"), channel: "lab", later: 0, bob: json!({}), other_users: Vec::new() }
+        Source {
+            first_user: user("ann", "ann@a"),
+            channel: "lab",
+            later: 0,
+            bob: json!({}),
+            other_users: Vec::new(),
+            other_lines: Vec::new(),
+        }
     }
 
     fn lines(&self) -> Vec<(&'static str, Value)> {
@@ -146,6 +143,7 @@ impl Source {
             direct(json!([ann, "bob"]), "private", 3000),
             direct(json!([ann, "bob", "cy"]), "to the group", 4000),
         ]);
+        lines.extend(self.other_lines.iter().cloned());
         lines
     }
 }
@@ -212,7 +210,7 @@ fn channel_with_a_new_url_continues_its_room() {
 fn deleted_post_of_a_renamed_user_does_not_come_back() {
     let mut site = Site::new();
     site.import_mattermost(&Source::new());
-    site.log_in();
+    log_in(&mut site.machine);
     site.machine.write(1, ops::delete(Chat::Id(1), vec![1]));
     site.import_mattermost(&Source { first_user: user("ann.lee", "ann@a"), ..Source::new() });
     assert_eq!(site.exported("message", "text"), json!(["yes", "private", "to the group"]));
@@ -226,6 +224,55 @@ fn new_holder_of_a_name_or_address_gets_a_new_account() {
     let data = site.import_mattermost(&Source { first_user: user("ann.lee", "ann@a"), other_users, ..Source::new() });
     assert_eq!(data.changed("keep their account"), ["ann.lee is ann"]);
     assert_eq!(site.exported("person", "name"), json!(["ann", "bob", "cy", "dee", "ann-2", "dee-2", "eve"]));
+}
+
+/// A direct message between Bob and `other`.
+fn direct_post(other: &str, author: &str) -> (&'static str, Value) {
+    ("direct_post", json!({"channel_members": ["bob", other], "user": author, "message": "secret", "create_at": 5000}))
+}
+
+#[test]
+fn new_user_does_not_get_the_account_of_a_departed_one_with_the_same_address() {
+    let dee = user("dee", "office@a");
+    let mut dee_in_lab = dee.clone();
+    dee_in_lab["teams"] = json!([{"name": "t", "channels": [{"name": "lab"}]}]);
+    let public_post = vec![
+        ("channel", json!({"team": "t", "name": "town", "type": "O"})),
+        ("post", json!({"team": "t", "channel": "town", "user": "dee", "message": "hi", "create_at": 5000})),
+    ];
+    for (departed, other_lines) in [
+        (dee.clone(), vec![direct_post("dee", "dee")]),
+        (dee.clone(), vec![direct_post("dee", "bob")]),
+        (dee, public_post),
+        (dee_in_lab, Vec::new()),
+    ] {
+        let mut site = Site::new();
+        site.import_mattermost(&Source { other_users: vec![departed], other_lines, ..Source::new() });
+        let data = site.import_mattermost(&Source { other_users: vec![user("eve", "office@a")], ..Source::new() });
+        assert_eq!(data.changed("get a new account"), ["eve beside dee"]);
+        assert_eq!(site.exported("person", "name"), json!(["ann", "bob", "cy", "dee", "eve"]));
+    }
+}
+
+#[test]
+fn renamed_user_without_posts_is_recognised_by_address_and_received_messages() {
+    let mut site = Site::new();
+    for name in ["dee", "d.kim"] {
+        let other_users = vec![user(name, "dee@a")];
+        site.import_mattermost(&Source { other_users, other_lines: vec![direct_post(name, "bob")], ..Source::new() });
+    }
+    assert_eq!(site.exported("person", "name"), json!(["ann", "bob", "cy", "dee"]));
+    assert_eq!(site.exported("message", "text"), json!(["tea?", "yes", "private", "to the group", "secret"]));
+}
+
+#[test]
+fn match_by_address_holds_when_the_import_resumes() {
+    let mut site = Site { items_per_run: 1, ..Site::new() };
+    site.import_mattermost(&Source { other_users: vec![user("dee", "dee@a")], ..Source::new() });
+    let other_lines = vec![direct_post("d.kim", "bob")];
+    site.import_mattermost(&Source { other_users: vec![user("d.kim", "dee@a")], other_lines, ..Source::new() });
+    assert_eq!(site.exported("person", "name"), json!(["ann", "bob", "cy", "dee"]));
+    assert_eq!(site.exported("message", "text"), json!(["tea?", "yes", "private", "to the group", "secret"]));
 }
 
 #[test]
@@ -246,7 +293,7 @@ fn later_export_keeps_a_status_from_here_and_leaves_unseen_messages_unread() {
     site.import_mattermost(&source);
     assert_eq!(site.exported("profile", "status"), json!(["from there"]));
 
-    site.log_in();
+    log_in(&mut site.machine);
     site.machine.write(1, SetStatus { status: "from here", seq: 0 }.prepare().unwrap());
     site.import_mattermost(&Source { later: 1, bob: json!({"last_viewed_at": 5000}), ..source });
     assert_eq!(site.exported("profile", "status"), json!(["from here"]));

@@ -17,6 +17,21 @@ use crate::import_export::malformed::{Malformed, Problem};
 use crate::import_export::report::{Changes, counted};
 use crate::service::is_digest;
 
+/// Heading in the report for the messages that [`Misdelivery`] keeps from their stored receiver.
+const WITHHELD: &str =
+    "Senders whose messages go to their own Notes to self, because the original has lost the real receiver";
+
+/// Replaces [`WITHHELD`] if the file is already imported. The cluster does not record which release has imported it.
+const NOT_MOVED: &str = "Senders whose messages the original has stored for the wrong person. This run moves none of \
+    them, so that person still sees them if release 0.1.0 has imported this file";
+
+/// Corrects the `changes` of a file that is already imported, whose messages stay where the first import has put them.
+pub(in crate::import_export) fn report_as_repeated(changes: &mut Changes) {
+    if let Some(senders) = changes.0.remove(WITHHELD) {
+        changes.0.insert(NOT_MOVED.to_owned(), senders);
+    }
+}
+
 /// Parses `UTC`, an offset such as `+02:00`, or the name of a zone in the system's database.
 pub(in crate::import_export) fn parse_zone(name: &str) -> Option<TimeZone> {
     if name == "UTC" {
@@ -157,10 +172,7 @@ impl Misdelivery {
 
     fn report(&self, changes: &mut Changes) {
         for ((sender, receiver), &count) in &self.withheld {
-            changes.note(
-                "Senders whose messages go to their own Notes to self, because the original has lost the real receiver",
-                format_args!("{sender} ({} stored for {receiver})", counted(count, "message")),
-            );
+            changes.note(WITHHELD, format_args!("{sender} ({} stored for {receiver})", counted(count, "message")));
         }
         for receiver in &self.doubtful {
             changes.note(
@@ -285,6 +297,16 @@ mod tests {
         ];
         assert_eq!(data.changed("Notes to self"), senders);
         assert_eq!(data.changed("longer name"), ["ann (for ann_lee)"]);
+    }
+
+    #[test]
+    fn repeated_import_does_not_claim_to_move_messages() {
+        let rows = "INSERT INTO users VALUES (5, 'ann_lee', '', '');
+                    INSERT INTO messages VALUES (1, 'ann_lee', 'ann', 'for bob', '2026-01-01T02:00:01', 0)";
+        let mut data = read_with(rows, |_| {}).unwrap();
+        report_as_repeated(&mut data.changes);
+        assert!(!data.changes.0.contains_key(WITHHELD));
+        assert_eq!(data.changed("still sees them"), ["ann_lee (1 message stored for ann)"]);
     }
 
     #[test]

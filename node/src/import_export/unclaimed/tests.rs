@@ -5,7 +5,6 @@ use chat_state::features::{AddDevice, Administer, Import, SignIn};
 use chat_state::op::EncodedOp;
 use chat_state::sign_in::SecondFactor;
 use chat_state::state::Lookup as _;
-use node_storage::machine::state::StateDb;
 use node_storage::query::StateReader;
 use node_storage::testing::{Machine, START_MS, as_operator, with_password};
 use serde_json::{Value, json};
@@ -19,6 +18,7 @@ use crate::import_export::logins::{Logins, UnmarkedFactors};
 use crate::import_export::plan::{DatasetKeys, Plan, assign_names};
 use crate::import_export::readers::workspace::Export;
 use crate::import_export::readers::{mattermost, samira, slack};
+use crate::import_export::testing::empty_state;
 
 struct Site {
     machine: Machine,
@@ -28,10 +28,7 @@ struct Site {
 
 impl Site {
     fn new() -> Site {
-        let directory = tempfile::tempdir().unwrap();
-        let path = directory.path().join("state.db");
-        let machine = Machine::on(StateDb::open(&path).unwrap());
-        let state = StateReader::open(&path).unwrap();
+        let (directory, machine, state) = empty_state();
         Site { machine, state, directory }
     }
 

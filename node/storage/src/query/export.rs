@@ -309,6 +309,12 @@ impl StateReader {
         Ok(self.connection.find_all(query, [sql(room)], |row| Ok((u64_at(row, 0)?, row.get(1)?)))?)
     }
 
+    /// Whether a user has sent any message. There is no index by sender, so this may read every message.
+    pub fn has_sent_messages(&self, user: u64) -> Result<bool, QueryError> {
+        let query = "SELECT id FROM messages WHERE sender = ?1 LIMIT 1";
+        Ok(self.connection.find_one(query, [sql(user)], |row| u64_at(row, 0))?.is_some())
+    }
+
     /// Whether an account was ever created.
     pub fn has_accounts(&self) -> Result<bool, QueryError> {
         Ok(self.count("SELECT EXISTS (SELECT 1 FROM users)", [])? != 0)
