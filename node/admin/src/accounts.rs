@@ -101,6 +101,9 @@ fn rename<C: Cluster>(
 
 fn reset_second_factor<C: Cluster>(cluster: &mut C, name: &str, yes: bool) -> Result<Output, C::Error> {
     let account = cluster.account(name)?;
+    if !account.second_factor {
+        return Ok(sentence(&account, "has no second factor, so nothing was changed"));
+    }
     let consequences = format!(
         "This removes the second factor of {}, and logs out all its devices. Make sure that its owner has asked. \
          If somebody else had turned it on, that person knows the password, so it must be changed too.",

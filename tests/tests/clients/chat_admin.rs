@@ -204,7 +204,7 @@ fn administrator_sees_how_accounts_log_in_and_resumes_logins() {
 
     run(&ann, "admin account resume-logins").done();
     run(&bob, "admin account resume-logins").failed(REFUSED, "administrator");
-    run(&ann, "admin account reset-two-factor bob").failed(USAGE, "logs out all its devices");
+    assert!(run(&ann, "admin account reset-two-factor bob").done().contains("has no second factor"));
 }
 
 #[test]

@@ -119,6 +119,10 @@ fn options_may_precede_commands_and_arguments_are_checked_before_a_question() {
     node(&format!("members remove {}", server.name)).failed(FAILED, "the only voter");
     node("account unlink nobody").failed(FAILED, "no user nobody");
     node("account link ann nobody").failed(FAILED, "no user nobody");
+    node("account link ann").failed(FAILED, "nothing was changed: ann: ");
+    node("account link --oidc ann=1").failed(FAILED, "nothing was changed: ann: ");
+    node("account reset-two-factor nobody").failed(FAILED, "no user nobody");
+    assert!(node("account reset-two-factor ann").done().contains("has no second factor"));
     node("ca rotate --finish").failed(FAILED, "only one CA");
     node("recover --trust-data").failed(FAILED, "in use");
     bob.chat(&["room", "set", "lab", "--days", "1"]).failed(REFUSED, "only an owner");

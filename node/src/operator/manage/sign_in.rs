@@ -56,12 +56,13 @@ impl Manager {
     }
 
     /// Runs `node account link`. Each argument is `ACCOUNT=EXTERNAL_NAME`, or for the directory just a name that is the same
-    /// in both places. If one account cannot be linked, the others are still tried. A user name that does not
-    /// exist stops the command before it asks.
+    /// in both places. A name that does not exist, here or in the directory, stops the command before it asks. Otherwise,
+    /// if one account cannot be linked, the others are still tried.
     pub(super) fn link(&mut self, arguments: &[String], target: LinkTarget, yes: bool) -> Result<Output, CommandError> {
         if target == LinkTarget::Provider && !arguments.iter().all(|argument| argument.contains('=')) {
             return Err(InputError::SubMissing.into());
         }
+        let mut problems = Vec::new();
         for argument in arguments {
             let (account, external_name) = argument.split_once('=').unwrap_or((argument, argument));
             if external_name.is_empty() {
@@ -70,6 +71,20 @@ impl Manager {
                 );
             }
             self.account(account)?;
+            // Without a question, one wrong name in a long list need not hold up the others.
+            if yes {
+                continue;
+            }
+            let answer = self.ask_for_steps(match target {
+                LinkTarget::Directory => SignIn::RequireInDirectory(external_name.into()),
+                LinkTarget::Provider => SignIn::RequireProvider,
+            })?;
+            if let Some(error) = answer.error {
+                problems.push(format!("{account}: {error}"));
+            }
+        }
+        if !problems.is_empty() {
+            return Err(CommandError::StepFailed { message: format!("nothing was changed: {}", problems.join(". ")) });
         }
         let names = escaped(&arguments.join(", "));
         let consequences =

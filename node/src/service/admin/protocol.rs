@@ -185,6 +185,10 @@ pub enum SignIn {
     /// Suspends the accounts of people who have left the LDAP directory. The list is empty at first. To confirm that many
     /// accounts may be suspended, repeat the request with the names from [`Steps::unconfirmed`].
     Sync(Vec<String>),
+    /// Fails unless the LDAP directory has a person with this name. It changes nothing.
+    RequireInDirectory(String),
+    /// Fails unless an OpenID Connect provider is configured. It changes nothing.
+    RequireProvider,
     /// Links the account in the first field to the person whose name in the LDAP directory is in the second field.
     LinkToDirectory(String, String),
     /// Links the account in the first field to the person whose `sub` claim at the provider is in the second field.

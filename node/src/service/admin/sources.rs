@@ -62,6 +62,14 @@ impl Operator<'_> {
             SignIn::TestProvider => self.test_provider(&sources.oidc_client()?, steps).await,
             SignIn::TestAll => self.test_configured_sources(steps).await,
             SignIn::Sync(confirmed) => self.sync(&confirmed, steps).await,
+            SignIn::RequireInDirectory(name) => {
+                find_entry(&sources.ldap_client()?, Key::Name(name)).await?;
+                Ok(())
+            }
+            SignIn::RequireProvider => {
+                sources.oidc_client()?;
+                Ok(())
+            }
             SignIn::LinkToDirectory(account, name) => self.link_to_directory(&account, name, steps).await,
             SignIn::LinkToProvider(account, sub) => self.link_to_provider(&account, &sub, steps).await,
             SignIn::Unlink(account) => {
