@@ -390,6 +390,7 @@ fn prepare(outbox: &Outbox, source: Source, name: &str) -> Result<Box<Prepared>,
         preview: Some(outbox.add(&preview[..], drop)?),
         width: width.into(),
         height: height.into(),
+        ..Attachment::default()
     };
     Ok(Box::new(Prepared { file, picture: Some(picture) }))
 }

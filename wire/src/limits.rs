@@ -285,6 +285,13 @@ pub const FILE_NAME_BYTES_MAX: usize = 255;
 /// Bytes of a media type (RFC 6838, 4.2).
 pub const MEDIA_TYPE_BYTES_MAX: usize = 127;
 
+/// Bytes of the description of an attachment, which is a few sentences. Those of [`ATTACHMENTS_MAX`] files fit a request
+/// beside a caption of 48 KiB.
+pub const FILE_DESCRIPTION_BYTES_MAX: usize = 512;
+
+/// Levels in the waveform of a recording. Each is drawn as one bar, and this many fill the widest bubble.
+pub const WAVEFORM_LEVELS_MAX: usize = 64;
+
 /// Bytes of the preview of a picture. Clients download previews without asking.
 pub const FILE_PREVIEW_BYTES_MAX: u64 = 128 << 10;
 

@@ -206,7 +206,14 @@ impl Command {
     pub fn mark_unread(conversation: u64, on: bool, me: u64) -> Self {
         let record =
             Record { table: request::MarkUnread::TABLE.to_owned(), key: conversation, value: if on { me } else { 0 } };
-        Self::write(Request::MarkUnread(request::MarkUnread { conversation, on, seq: 0 }), Some(record))
+        Self::write(Request::MarkUnread(request::MarkUnread { conversation, on, number: 0, seq: 0 }), Some(record))
+    }
+
+    /// Marks a conversation as unread from the message with this number on.
+    #[must_use]
+    pub fn mark_unread_from(conversation: u64, number: u64) -> Self {
+        let record = Record { table: request::MarkUnread::FROM_TABLE.to_owned(), key: conversation, value: number };
+        Self::write(Request::MarkUnread(request::MarkUnread { conversation, on: true, number, seq: 0 }), Some(record))
     }
 
     /// Pins a message for all members, or unpins it.

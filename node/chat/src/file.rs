@@ -3,7 +3,8 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use wire::limits::{FILE_NAME_BYTES_MAX, FILE_PREVIEW_BYTES_MAX, MEDIA_TYPE_BYTES_MAX};
+use wire::limits::{FILE_DESCRIPTION_BYTES_MAX, FILE_NAME_BYTES_MAX, FILE_PREVIEW_BYTES_MAX, MEDIA_TYPE_BYTES_MAX};
+use wire::v2::file::is_valid_waveform;
 
 /// A file, which is immutable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,6 +43,7 @@ pub struct Blob {
 
 /// A file in a message. [`wire::v2::file::Attachment`] describes the fields.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "EncodedAttachment", into = "EncodedAttachment")]
 #[expect(missing_docs)]
 pub struct Attachment {
     pub name: String,
@@ -50,9 +52,70 @@ pub struct Attachment {
     pub preview: Option<Blob>,
     pub width: u64,
     pub height: u64,
+    pub description: String,
+    pub playback: Option<Playback>,
+}
+
+/// Length and shape of an audio or video file. [`wire::v2::file::Playback`] describes the fields.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs)]
+pub struct Playback {
+    pub duration_ms: u64,
+    pub width: u64,
+    pub height: u64,
+    pub waveform: String,
+}
+
+/// An [`Attachment`] as the log, the database and the state hash hold it.
+#[derive(Serialize, Deserialize)]
+struct EncodedAttachment {
+    name: String,
+    media_type: String,
+    content: Blob,
+    extras: Extras,
+    width: u64,
+    height: u64,
+}
+
+/// The optional parts of an attachment. Release 0.1.0 has an `Option<Blob>` in this place, and postcard encodes that like
+/// the first two variants. So an attachment without the newer fields has the same bytes in both releases.
+#[derive(Serialize, Deserialize)]
+enum Extras {
+    None,
+    Preview(Blob),
+    Described { preview: Option<Blob>, description: String, playback: Option<Playback> },
+}
+
+impl From<Attachment> for EncodedAttachment {
+    fn from(attachment: Attachment) -> Self {
+        let is_described = attachment.is_described();
+        let Attachment { name, media_type, content, preview, width, height, description, playback } = attachment;
+        let extras = if is_described {
+            Extras::Described { preview, description, playback }
+        } else {
+            preview.map_or(Extras::None, Extras::Preview)
+        };
+        Self { name, media_type, content, extras, width, height }
+    }
+}
+
+impl From<EncodedAttachment> for Attachment {
+    fn from(EncodedAttachment { name, media_type, content, extras, width, height }: EncodedAttachment) -> Self {
+        let (preview, description, playback) = match extras {
+            Extras::None => (None, String::new(), None),
+            Extras::Preview(preview) => (Some(preview), String::new(), None),
+            Extras::Described { preview, description, playback } => (preview, description, playback),
+        };
+        Self { name, media_type, content, preview, width, height, description, playback }
+    }
 }
 
 impl Attachment {
+    /// Whether it has a field that release 0.1.0 cannot decode.
+    pub fn is_described(&self) -> bool {
+        !self.description.is_empty() || self.playback.is_some()
+    }
+
     /// The content, and the preview if there is one.
     pub fn blobs(&self) -> impl Iterator<Item = Blob> {
         [self.content].into_iter().chain(self.preview)
@@ -66,10 +129,12 @@ impl Attachment {
         self.name.len() <= FILE_NAME_BYTES_MAX
             && self.media_type.len() <= MEDIA_TYPE_BYTES_MAX
             && self.preview.is_none_or(|preview| preview.size <= FILE_PREVIEW_BYTES_MAX)
+            && self.description.len() <= FILE_DESCRIPTION_BYTES_MAX
+            && self.playback.as_ref().is_none_or(|playback| is_valid_waveform(&playback.waveform))
     }
 }
 
-/// Leaves out the name, which must not be logged.
+/// Leaves out the name and the description, which must not be logged.
 impl fmt::Debug for Attachment {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Attachment({:?}, {:?})", self.content, self.preview)

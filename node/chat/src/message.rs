@@ -13,7 +13,7 @@ use crate::room::Notice;
 // Upper bounds on the size of one mention, reaction and attachment in an encoded reply.
 const MENTION_BYTES_MAX: usize = 21;
 const REACTION_BYTES_MAX: usize = 96;
-const ATTACHMENT_BYTES_MAX: usize = 1024;
+const ATTACHMENT_BYTES_MAX: usize = 1280;
 
 /// A message that is not deleted.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,7 +52,7 @@ impl Message {
         self.text.len()
             + MENTION_BYTES_MAX * references.mentions.len()
             + REACTION_BYTES_MAX * reactions.len()
-            + ATTACHMENT_BYTES_MAX * references.files.len()
+            + references.files.iter().map(|file| ATTACHMENT_BYTES_MAX + file.description.len()).sum::<usize>()
     }
 }
 

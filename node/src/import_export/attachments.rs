@@ -70,6 +70,8 @@ impl Attachments {
             preview: None,
             width: 0,
             height: 0,
+            description: String::new(),
+            playback: None,
         };
         hashes.push(sha256);
         if size <= PICTURE_BYTES_MAX

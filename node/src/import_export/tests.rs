@@ -18,7 +18,7 @@ use wire::replication::command::{Command, Outcome};
 use wire::replication::entry::{Member, Membership, Payload};
 use wire::replication::op::{OPS, tag_of};
 use wire::v2::admin::Setting;
-use wire::v2::file::{Attachment, Blob};
+use wire::v2::file::{Attachment, Blob, Playback};
 use wire::v2::request::{
     Block, Bot, Forward, Hide, Notify, Pin, PinMessage, Send, SetPicture, SetPolicy, SetStatus, Webhook,
 };
@@ -29,13 +29,14 @@ use super::{export, readers};
 
 const NAMES: [&str; 4] = ["ann", "bob", "cat", "dan"];
 
-/// Ops that concern the servers, or whose state an export omits: devices, invitations, reports and unsent files.
+/// Ops that concern the servers, or whose state an export omits: devices, invitations, reports, unsent files, and the
+/// message at which a mark as unread begins.
 const NOT_DRAWN: &str =
     "reauthenticate signup register set_up import void login login_legacy add_device resume revoke bind_address \
     password rehash reset invite accept report upload discard forget_files
     quiet_hours set_push sign_in login_link reset_second_factor external restore_access count_attempt accept_attempt
     follow_source reserve_for_directory claim_reservation provider_sign_in
-    checkpoint_date confirm_date request_backup download_backup record_replacement";
+    checkpoint_date confirm_date request_backup download_backup record_replacement mark_unread_from";
 
 /// A write of any kind that changes what users see. Many are refused, which does no harm.
 fn draw([kind, conversation, number, other, bits]: [u64; 5], changed: u64) -> EncodedOp {
@@ -55,7 +56,7 @@ fn draw([kind, conversation, number, other, bits]: [u64; 5], changed: u64) -> En
         12 if c => prepare(&Hide { conversation, on: a || b, seq }),
         11 => ops::nickname(text),
         12 => ops::view_limit(50 + bits as u32),
-        13 if c => prepare(&wire::v2::request::MarkUnread { conversation, on: a || b, seq }),
+        13 if c => prepare(&wire::v2::request::MarkUnread { conversation, on: a || b, number: 0, seq }),
         13 => prepare(&Pin { conversation, pinned: a || b, seq }),
         14 => prepare(&Notify { conversation, notify: bits % 3, until_ms: bits, seq }),
         15 => prepare(&Block { user: other, on: a, seq }),
@@ -82,6 +83,8 @@ fn draw([kind, conversation, number, other, bits]: [u64; 5], changed: u64) -> En
                 preview: a.then_some(preview),
                 width: 3,
                 height: 4,
+                description: if b { text } else { "" },
+                playback: c.then_some(Playback { duration_ms: 5, waveform: "0f", ..Playback::default() }),
             }];
             prepare(&Send { conversation, text, files, ..Send::default() })
         }

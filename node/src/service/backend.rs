@@ -48,6 +48,9 @@ pub(crate) trait Cluster: Clone + Send + Sync + 'static {
     /// Whether the databases may grow; see [`node_consensus::raft::monitor::disk_space`].
     fn has_free_space(&self) -> bool;
 
+    /// The newest cluster version that all voters are known to support (docs/adr/0033).
+    fn version(&self) -> u16;
+
     /// Whether this process made a write.
     fn made(&self, by: Writer) -> bool;
 

@@ -258,6 +258,10 @@ impl RealCluster {
 }
 
 impl Cluster for RealCluster {
+    fn version(&self) -> u16 {
+        self.consensus.leadership.cluster_version()
+    }
+
     fn submit(&self, command: &Command<'_>, ticket: Ticket, linger: Duration) -> Result<(), ProposeError> {
         self.consensus.proposer.submit(command, ticket, linger)
     }

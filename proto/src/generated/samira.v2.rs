@@ -441,6 +441,24 @@ pub struct Attachment {
     pub width: u64,
     #[prost(uint64, tag = "6")]
     pub height: u64,
+    #[prost(string, tag = "7")]
+    pub description: ::prost::alloc::string::String,
+    #[prost(message, optional, tag = "8")]
+    pub playback: ::core::option::Option<Playback>,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct Playback {
+    #[prost(uint64, tag = "1")]
+    pub duration_ms: u64,
+    #[prost(uint64, tag = "2")]
+    pub width: u64,
+    #[prost(uint64, tag = "3")]
+    pub height: u64,
+    #[prost(string, tag = "4")]
+    pub waveform: ::prost::alloc::string::String,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1295,6 +1313,8 @@ pub struct MarkUnreadRequest {
     pub on: bool,
     #[prost(uint64, tag = "3")]
     pub seq: u64,
+    #[prost(uint64, tag = "4")]
+    pub number: u64,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]

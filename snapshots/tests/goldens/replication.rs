@@ -5,7 +5,7 @@ use chat_state::features::import::Item;
 use chat_state::features::messages::Recipient;
 use chat_state::features::receipts::ReceiptUpdate;
 use chat_state::features::*;
-use chat_state::file::{Attachment, Blob};
+use chat_state::file::{Attachment, Blob, Playback};
 use chat_state::message::{Details, Message, References};
 use chat_state::op::EncodedOp;
 use chat_state::push::Subscription;
@@ -107,6 +107,13 @@ fn ops_match_the_goldens() {
         preview,
         width: 4000,
         height: 3000,
+        description: String::new(),
+        playback: None,
+    };
+    let playback = Some(Playback { duration_ms: 2500, width: 640, height: 480, waveform: "0f".into() });
+    let described = References {
+        files: vec![Attachment { description: "gel".into(), playback, ..picture.clone() }],
+        ..References::default()
     };
     let references = References { reply_to: 300, mentions: vec![0, 2], files: vec![picture], forwarded: false };
     let details = Details { references: references.clone(), edited_ms: 301, ..Details::default() };
@@ -207,6 +214,8 @@ fn ops_match_the_goldens() {
                 post: PostWebhook { digest: HASH, key: None, text: "@al", mentions_all: false },
                 people: vec![5, 300],
             },
+            mark_unread_from: MarkUnreadFrom { conversation: 9, number: 300 },
+            send_described: SendMessage { to: Recipient::Chat(Chat::Id(9)), text: "hi", references: described },
             import_files: Import { digest: HASH, position: 300, items: vec![with_files] },
         }
     for (tag, op) in (0..).zip(OPS) {

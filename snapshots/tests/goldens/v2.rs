@@ -7,7 +7,7 @@ use wire::v2::admin::{
     AccountInfo, AdminAct, AuditEntry, BackupState, Finding, Invitation, NodeHealth, Report, Setting, Severity,
     SignupMode,
 };
-use wire::v2::file::{Attachment, Blob};
+use wire::v2::file::{Attachment, Blob, Playback};
 use wire::v2::item::{
     Conversation, Deleted, Device, Mark, Member, Message, Node, Person, Reaction, Record, Revised, Token,
 };
@@ -321,7 +321,7 @@ fn requests() -> Vec<Request<'static>> {
         Request::About(request::Nothing {}),
         Request::Accept(request::Accept { invitation: CODE, seq: 90 }),
         Request::Rename(request::Rename { user: 2, username: "bob", name: "Bob", seq: 91 }),
-        Request::MarkUnread(request::MarkUnread { conversation: 8, on: true, seq: 92 }),
+        Request::MarkUnread(request::MarkUnread { conversation: 8, on: true, number: 0, seq: 92 }),
         Request::PinMessage(request::PinMessage { conversation: 8, number: 12, pinned: true, seq: 93 }),
         Request::Forward(request::Forward { conversation: 8, user: 5, source: 3, number: 12, seq: 94 }),
         Request::Hide(request::Hide { conversation: 8, on: true, seq: 95 }),
@@ -732,12 +732,18 @@ fn attachments_match_the_goldens() {
         preview: Some(Blob { size: 40_000, ..preview }),
         width: 4000,
         height: 3000,
+        ..Attachment::default()
     };
     let (key, file) = (|key| Blob { key, ..Blob::default() }, |file| Blob { file, ..Blob::default() });
     let files = list([picture(key(77), key(78))]);
     request("send_files", 7, Request::Send(request::Send { conversation: 3, seq: 89, files, ..Default::default() }));
     let files = list([picture(file(4709), file(4710))]);
     event("message_files", Event::Message(Message { text: "[file: gel.jpg, 2.1 MB]", files, ..HELLO }));
+
+    let playback = Some(Playback { duration_ms: 2500, width: 640, height: 480, waveform: "08f" });
+    let content = Blob { size: 9000, ..key(79) };
+    let files = list([Attachment { name: "a.mp4", content, description: "gel", playback, ..Attachment::default() }]);
+    request("send_video", 7, Request::Send(request::Send { conversation: 3, seq: 90, files, ..Default::default() }));
 }
 
 #[test]

@@ -34,6 +34,7 @@ const OTHER_OPS: &[(&str, u16)] = &[
     ("download_backup", 124),
     ("record_replacement", 125),
     ("post_webhook_with_mentions", 126),
+    ("mark_unread_from", 127),
 ];
 
 /// Newest cluster version that this build can apply. An entry with a higher version stops the node, which could
@@ -63,6 +64,7 @@ const ADDED: &[(u16, u16)] = &[
     (tag_of("download_backup"), VERSION_0_2),
     (tag_of("record_replacement"), VERSION_0_2),
     (tag_of("post_webhook_with_mentions"), VERSION_0_2),
+    (tag_of("mark_unread_from"), VERSION_0_2),
 ];
 
 /// Length of [`OPS`]. It may grow, because a tag is a varint in the log.

@@ -306,6 +306,10 @@ pub const KEYS: &[&str] = &[
     "download",
     "unreached",
     "zone",
+    "description",
+    "playback",
+    "duration_ms",
+    "waveform",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

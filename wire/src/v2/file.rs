@@ -3,7 +3,7 @@
 use core::fmt;
 
 use super::content::messages;
-use crate::limits::{FILE_NAME_BYTES_MAX, MEDIA_TYPE_BYTES_MAX};
+use crate::limits::{FILE_NAME_BYTES_MAX, MEDIA_TYPE_BYTES_MAX, WAVEFORM_LEVELS_MAX};
 
 /// Pixels of the largest picture that is decoded, which is enough for a camera with "50 megapixels". A larger picture is
 /// treated as an ordinary file, because a PNG of 49 kB can decode to 1.6 GB.
@@ -38,6 +38,19 @@ messages! {
         file: u64,
     }
 
+    /// What a client needs to draw an audio or video file before it has downloaded it. All of it is the sender's claim.
+    #[derive(Copy, Eq)]
+    Playback<'a> as OwnedPlayback {
+        /// Length in milliseconds; 0 if unknown.
+        duration_ms: u64,
+        /// Width of a video in pixels; otherwise 0.
+        width: u64,
+        /// Height of a video in pixels; otherwise 0.
+        height: u64,
+        /// Loudness of a recording from start to end; see [`is_valid_waveform`].
+        waveform: &'a str => private,
+    }
+
     /// A file in a message. Nodes never look at its bytes, so the type and the dimensions are only the sender's claim.
     #[derive(Copy, Eq)]
     Attachment<'a> as OwnedAttachment {
@@ -47,12 +60,16 @@ messages! {
         media_type: &'a str => public,
         /// The file itself.
         content: Blob<'a>,
-        /// For a picture, a small JPEG of at most [`crate::limits::FILE_PREVIEW_BYTES_MAX`] bytes.
+        /// For a picture or a video, a small JPEG of at most [`crate::limits::FILE_PREVIEW_BYTES_MAX`] bytes.
         preview: Option<Blob<'a>>,
         /// Width of a picture in pixels; otherwise 0.
         width: u64,
         /// Height of a picture in pixels; otherwise 0.
         height: u64,
+        /// What the file shows, for those who cannot see it. At most [`crate::limits::FILE_DESCRIPTION_BYTES_MAX`] bytes.
+        description: &'a str => private,
+        /// Length and shape of an audio or video file.
+        playback: Option<Playback<'a>>,
     }
 }
 
@@ -88,6 +105,13 @@ pub fn is_valid_name(name: &str) -> bool {
 #[must_use]
 pub fn is_valid_media_type(text: &str) -> bool {
     text.len() <= MEDIA_TYPE_BYTES_MAX && text.bytes().all(|byte| byte.is_ascii_graphic())
+}
+
+/// Whether `text` has at most [`WAVEFORM_LEVELS_MAX`] levels. Each is a hexadecimal digit, from `0` for silence to `f` for
+/// the loudest part.
+#[must_use]
+pub fn is_valid_waveform(text: &str) -> bool {
+    text.len() <= WAVEFORM_LEVELS_MAX && text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
 /// Whether a browser may be told this media type. Any other, such as HTML or SVG, could run a script. Browsers

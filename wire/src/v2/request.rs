@@ -667,6 +667,8 @@ messages! {
         conversation: u64,
         /// Whether it has the mark afterwards.
         on: bool,
+        /// With `on`, the number of the first message that counts as unread; 0 for none in particular.
+        number: u64,
         /// Sequence number of the write.
         seq: u64,
     }
@@ -717,6 +719,9 @@ impl MarkUnread {
     /// Table of the records with the marks. The key is a conversation. The value is the id of the user, or of whoever has
     /// added them to that room.
     pub const TABLE: &str = "unread";
+
+    /// Table of the records that have the `number` of a mark. The key is a conversation.
+    pub const FROM_TABLE: &str = "unread_from";
 }
 
 impl Pin {

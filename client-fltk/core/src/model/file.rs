@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use wire::v2::file;
-pub use wire::v2::file::{OwnedAttachment as Attachment, OwnedBlob as Blob};
+pub use wire::v2::file::{OwnedAttachment as Attachment, OwnedBlob as Blob, OwnedPlayback as Playback};
 
 use super::{Message, References};
 

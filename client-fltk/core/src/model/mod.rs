@@ -55,7 +55,7 @@ pub use self::draft::{Composing, Draft, DraftState, Prepared};
 pub use admin::{BLOCKED_MESSAGE, reset_warning};
 pub use conversation::{Conversation, Delivery};
 pub use delta::{Delta, MessageSource, Summary};
-pub use file::{Attachment, Blob, UploadProgress};
+pub use file::{Attachment, Blob, Playback, UploadProgress};
 pub use item::{Account, Details, Message, Node, Notice, Person, Reaction, Receipts, Record, References, Text};
 pub use link::{Link, LinkState, Outage};
 pub use orphaned::is_orphaned;

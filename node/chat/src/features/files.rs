@@ -6,15 +6,15 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use wire::limits::{
-    ATTACHMENTS_MAX, FILE_NAME_BYTES_MAX, FILE_QUOTA_BYTES_MIN, ITEMS_PER_REQUEST_MAX, UNSENT_FILE_MS_MAX,
-    UNSENT_FILES_MAX,
+    ATTACHMENTS_MAX, FILE_DESCRIPTION_BYTES_MAX, FILE_NAME_BYTES_MAX, FILE_QUOTA_BYTES_MIN, ITEMS_PER_REQUEST_MAX,
+    UNSENT_FILE_MS_MAX, UNSENT_FILES_MAX,
 };
-use wire::replication::command::{FileRefusal, Outcome};
+use wire::replication::command::{FileRefusal, Outcome, Refusal};
 use wire::replication::op::Auth;
 use wire::v2::admin::Setting;
 use wire::v2::{Code, file};
 
-use crate::file::{Attachment, Blob, File, Stage, is_majority};
+use crate::file::{Attachment, Blob, File, Playback, Stage, is_majority};
 use crate::op::{Cost, Invalid, Op};
 use crate::rule::{Context, Rejection, RuleResult, change_number, refuse, require};
 use crate::state::{Change, Lookup, Rows, State};
@@ -181,6 +181,12 @@ pub(super) fn are_valid(files: &[Attachment]) -> bool {
         && files.iter().all(|one| one.is_bounded() && one.blobs().all(|blob| keys.insert(blob.file)))
 }
 
+/// Refuses attachments that a voter of release 0.1.0 cannot decode. It refuses the whole op then, and all replicas must have
+/// the same outcome.
+pub(super) fn require_decodable<E>(files: &[Attachment], at: Context) -> Result<(), Rejection<E>> {
+    require(at.has_0_2_rules() || !files.iter().any(Attachment::is_described), Refusal::Malformed)
+}
+
 /// Replaces the keys of the uploads of `user` by the ids of their files.
 pub(super) fn resolve_uploads<S: State>(
     state: &S,
@@ -228,12 +234,20 @@ pub(super) fn accept(files: &[file::Attachment<'_>]) -> Result<Vec<Attachment>, 
         return invalid(format!("a message can have at most {ATTACHMENTS_MAX} files"));
     }
     let blob = |blob: file::Blob<'_>| Blob { file: blob.key, size: blob.size };
-    let accept = |&file::Attachment { name, media_type, content, preview, width, height }: &file::Attachment<'_>| {
-        let name = wire::names::nfc(name);
-        let content = blob(content);
-        let preview = preview.map(blob);
-        let media_type = media_type.to_owned();
-        Attachment { name, media_type, content, preview, width, height }
+    let accept = |one: &file::Attachment<'_>| Attachment {
+        name: wire::names::nfc(one.name),
+        media_type: one.media_type.to_owned(),
+        content: blob(one.content),
+        preview: one.preview.map(blob),
+        width: one.width,
+        height: one.height,
+        description: one.description.to_owned(),
+        playback: one.playback.map(|file::Playback { duration_ms, width, height, waveform }| Playback {
+            duration_ms,
+            width,
+            height,
+            waveform: waveform.to_owned(),
+        }),
     };
     let files: Vec<Attachment> = files.iter().map(accept).collect();
     if !files.iter().all(|one| file::is_valid_name(&one.name)) {
@@ -243,6 +257,15 @@ pub(super) fn accept(files: &[file::Attachment<'_>]) -> Result<Vec<Attachment>, 
     }
     if !files.iter().all(|one| file::is_valid_media_type(&one.media_type)) {
         return invalid("invalid media type; expected one like image/png".to_owned());
+    }
+    if files.iter().any(|one| one.description.len() > FILE_DESCRIPTION_BYTES_MAX) {
+        return invalid(format!("the description of a file has at most {FILE_DESCRIPTION_BYTES_MAX} bytes"));
+    }
+    if files.iter().any(|one| one.description.contains(wire::text::is_control)) {
+        return invalid("the description of a file has no control characters but line feed and tab".to_owned());
+    }
+    if !files.iter().flat_map(|one| &one.playback).all(|playback| file::is_valid_waveform(&playback.waveform)) {
+        return invalid(format!("a waveform has at most {} hexadecimal digits", wire::limits::WAVEFORM_LEVELS_MAX));
     }
     Ok(files)
 }

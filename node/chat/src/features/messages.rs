@@ -90,7 +90,7 @@ impl Op for SendMessage<'_> {
     fn cost(&self) -> Cost {
         let may_open_conversation = !matches!(self.to, Recipient::Chat(_));
         Cost {
-            text_bytes: self.text.len(),
+            text_bytes: self.text.len() + self.references.files.iter().map(|one| one.description.len()).sum::<usize>(),
             needs_free_space: true,
             needs_quota: true,
             may_open_conversation,
@@ -112,6 +112,7 @@ impl Op for SendMessage<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        files::require_decodable(&self.references.files, at)?;
         let references = &mut self.references.clone();
         files::resolve_uploads(state, at.user, &mut references.files)?;
         self.to.post(state, at, self.text, references)

@@ -110,6 +110,7 @@ crate::op::ops! {
     download_backup: admin::DownloadBackup,
     record_replacement: admin::RecordReplacement<'a>,
     post_webhook_with_mentions: webhooks::PostWebhookWithMentions<'a>,
+    mark_unread_from: pins::MarkUnreadFrom,
 }
 
 #[cfg(test)]

@@ -24,16 +24,21 @@ pub(crate) const HIDDEN: Table = Table::new(request::Hide::TABLE);
 /// owner of the table, or the user who added the owner to a room.
 pub(crate) const UNREAD: Table = Table::new(request::MarkUnread::TABLE);
 
+/// Maps the id of a conversation in [`UNREAD`] to the number of the first message that counts as unread, if the user has
+/// chosen one.
+const UNREAD_FROM: Table = Table::new(request::MarkUnread::FROM_TABLE);
+
+/// Largest value of a record that a browser reads exactly from JSON.
+const RECORD_VALUE_MAX: u64 = (1 << 53) - 1;
+
 /// A write that sets or clears one per-user flag of a conversation.
 trait SetFlag: Tagged + Serialize {
-    /// The table that stores the flag, keyed by conversation id.
-    const TABLE: Table;
-
     /// Returns the id of the conversation whose flag is written.
     fn conversation(&self) -> u64;
 
-    /// Returns the value to store when `user` makes this write. The value 0 deletes the row, which clears the flag.
-    fn value(&self, user: u64) -> u64;
+    /// Returns the tables of the flag, which are keyed by conversation id, each with the value to store when `user` makes
+    /// this write. The value 0 deletes the row, which clears the flag.
+    fn rows(&self, user: u64) -> impl IntoIterator<Item = (Table, u64)>;
 }
 
 impl<F: SetFlag> Op for F {
@@ -51,7 +56,9 @@ impl<F: SetFlag> Op for F {
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         check_own_conversation(state, self.conversation(), at.user)?;
-        F::TABLE.put(state, at.user, self.conversation(), self.value(at.user))?;
+        for (table, value) in self.rows(at.user) {
+            table.put(state, at.user, self.conversation(), value)?;
+        }
         Ok(Outcome::Done)
     }
 
@@ -84,14 +91,12 @@ impl Prepare for request::Pin {
 }
 
 impl SetFlag for SetPinned {
-    const TABLE: Table = PINS;
-
     fn conversation(&self) -> u64 {
         self.conversation
     }
 
-    fn value(&self, _: u64) -> u64 {
-        self.pinned.into()
+    fn rows(&self, _: u64) -> impl IntoIterator<Item = (Table, u64)> {
+        [(PINS, self.pinned.into())]
     }
 }
 
@@ -111,14 +116,12 @@ impl Prepare for request::Hide {
 }
 
 impl SetFlag for Hide {
-    const TABLE: Table = HIDDEN;
-
     fn conversation(&self) -> u64 {
         self.conversation
     }
 
-    fn value(&self, _: u64) -> u64 {
-        self.on.into()
+    fn rows(&self, _: u64) -> impl IntoIterator<Item = (Table, u64)> {
+        [(HIDDEN, self.on.into())]
     }
 }
 
@@ -134,18 +137,40 @@ pub struct MarkUnread {
 
 impl Prepare for request::MarkUnread {
     fn prepare(&self) -> Result<EncodedOp, Invalid> {
-        Ok(EncodedOp::new(&MarkUnread { conversation: self.conversation, on: self.on }))
+        let Self { conversation, on, number, .. } = *self;
+        if on && number != 0 {
+            return Ok(EncodedOp::new(&MarkUnreadFrom { conversation, number }));
+        }
+        Ok(EncodedOp::new(&MarkUnread { conversation, on }))
     }
 }
 
 impl SetFlag for MarkUnread {
-    const TABLE: Table = UNREAD;
-
     fn conversation(&self) -> u64 {
         self.conversation
     }
 
-    fn value(&self, user: u64) -> u64 {
-        if self.on { user } else { 0 }
+    fn rows(&self, user: u64) -> impl IntoIterator<Item = (Table, u64)> {
+        [(UNREAD, if self.on { user } else { 0 }), (UNREAD_FROM, 0)]
+    }
+}
+
+/// Like [`MarkUnread`], and also stores where the unread messages begin. Read receipts never move back, so other people
+/// do not learn of it.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MarkUnreadFrom {
+    /// Id of the conversation.
+    pub conversation: u64,
+    /// Number of the first message that counts as unread. Clients ignore one that the conversation does not have.
+    pub number: u64,
+}
+
+impl SetFlag for MarkUnreadFrom {
+    fn conversation(&self) -> u64 {
+        self.conversation
+    }
+
+    fn rows(&self, user: u64) -> impl IntoIterator<Item = (Table, u64)> {
+        [(UNREAD, user), (UNREAD_FROM, self.number.min(RECORD_VALUE_MAX))]
     }
 }

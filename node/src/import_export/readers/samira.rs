@@ -112,11 +112,12 @@ fn picture(base64: &str) -> Result<Vec<u8>, LineError> {
 }
 
 fn attachment(
-    FileLine { name, media_type, content, preview, width, height }: FileLine,
+    FileLine { name, media_type, content, preview, width, height, description, playback }: FileLine,
 ) -> Result<Attachment, LineError> {
     require(is_valid_name(&name) && is_valid_media_type(&media_type), LineError::InvalidFile)?;
     let blob = |line: BlobLine| Blob { file: 0, size: line.size };
-    Ok(Attachment { name, media_type, content: blob(content), preview: preview.map(blob), width, height })
+    let preview = preview.map(blob);
+    Ok(Attachment { name, media_type, content: blob(content), preview, width, height, description, playback })
 }
 
 #[derive(Default)]

@@ -95,6 +95,10 @@ impl Inner {
 }
 
 impl Cluster for FakeCluster {
+    fn version(&self) -> u16 {
+        wire::replication::op::CLUSTER_VERSION
+    }
+
     async fn file_progress(&self, _: chat_state::file::File) -> node_consensus::files::replicate::Progress {
         node_consensus::files::replicate::Progress::Bytes(0)
     }

@@ -13,7 +13,7 @@ use node_storage::query::sync::{ChangedReceipts, Deletion, SyncChunk, client_cur
 use node_storage::query::timeline::HistoryPage;
 use node_storage::search;
 use wire::v2::admin::{AccountInfo, AuditEntry, Invitation, Report};
-use wire::v2::file::{Attachment, Blob};
+use wire::v2::file::{Attachment, Blob, Playback};
 use wire::v2::item::{self, Conversation, Deleted, Device, Mark, Member, Person, Reaction, Record, Revised};
 use wire::v2::reply::{Account, Changes, Conversations, Devices, Found, Members, Messages, Revisions, Users};
 use wire::v2::room::{Notice, Role, Room};
@@ -289,14 +289,19 @@ pub(super) fn message(message: &Message, receiver: u64) -> item::Message<'_> {
 
 fn attachments(files: &[file::Attachment]) -> Vec<Attachment<'_>> {
     let blob = |file::Blob { file, size }| Blob { file, size, ..Blob::default() };
-    let attachments = files.iter().map(|one| Attachment {
-        name: &one.name,
-        media_type: &one.media_type,
-        content: blob(one.content),
-        preview: one.preview.map(blob),
-        width: one.width,
-        height: one.height,
-    });
+    let attachments =
+        files.iter().map(|one| Attachment {
+            name: &one.name,
+            media_type: &one.media_type,
+            content: blob(one.content),
+            preview: one.preview.map(blob),
+            width: one.width,
+            height: one.height,
+            description: &one.description,
+            playback: one.playback.as_ref().map(|&file::Playback { duration_ms, width, height, ref waveform }| {
+                Playback { duration_ms, width, height, waveform }
+            }),
+        });
     attachments.collect()
 }
 

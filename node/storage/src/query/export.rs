@@ -8,7 +8,7 @@ use std::io;
 
 use chat_state::admin::{ImportKey, ImportProgress};
 use chat_state::credential::StoredCredential;
-use chat_state::file::{Attachment, Blob, File};
+use chat_state::file::{Attachment, Blob, File, Playback};
 use chat_state::message::{Details, Message, Reaction, References};
 use chat_state::room::Room;
 use chat_state::room::{Notice, RoomState};
@@ -148,6 +148,10 @@ pub struct FileLine {
     pub width: u64,
     #[serde(default)]
     pub height: u64,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub description: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub playback: Option<Playback>,
 }
 
 /// The bytes of an attachment or a preview, which are in a directory beside the export.
@@ -584,9 +588,18 @@ impl<'c> Export<'c> {
             files::file(self.connection, blob.file).map(|file| file.map(line))
         };
         let mut lines = Vec::new();
-        for Attachment { name, media_type, content, preview, width, height } in attachments {
+        for Attachment { name, media_type, content, preview, width, height, description, playback } in attachments {
             let preview = preview.map_or(Ok(None), blob)?;
-            lines.extend(blob(content)?.map(|content| FileLine { name, media_type, content, preview, width, height }));
+            lines.extend(blob(content)?.map(|content| FileLine {
+                name,
+                media_type,
+                content,
+                preview,
+                width,
+                height,
+                description,
+                playback,
+            }));
         }
         Ok(lines)
     }

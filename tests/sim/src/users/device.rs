@@ -234,6 +234,7 @@ impl Device {
                 messages().set_deletion((talk.id, own.number), WriteStatus::Unknown);
                 Command::delete(talk.id, vec![own.number])
             }
+            (8, Some(talk)) if talk.last_number % 4 == 3 => Command::mark_unread_from(talk.id, talk.last_number),
             (8, Some(talk)) if talk.last_number % 2 == 1 => Command::mark_unread(talk.id, rng.bool(), shown.me()),
             (8, Some(talk)) => pin(talk.id, rng.bool()),
             _ => send(rng),

@@ -19,9 +19,9 @@ use crate::mentions;
 use crate::model::{Composing, Model, Outgoing, Prepared, References, Target, Write, WriteState};
 use crate::sanitize::isolated;
 
-/// Longest text that is sent as the caption of attachments, in bytes. The rest of the message size limit is reserved
-/// for the text lines that describe the attachments.
-const CAPTION_BYTES_MAX: usize = 60 << 10;
+/// Longest text that is sent as the caption of attachments, in bytes. The rest of the request is reserved for the
+/// attachments, their descriptions, and the lines that stand for them in the text.
+const CAPTION_BYTES_MAX: usize = 48 << 10;
 
 impl Composer {
     /// Handles Enter. `text` is what the field contained; the view has already emptied it. A long text is split into

@@ -63,6 +63,7 @@ impl Op for SubmitReport<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        files::require_decodable(&self.screenshots, at)?;
         let Evidence { mut report, context } = self.copy_evidence(state, at)?;
         files::resolve_uploads(state, at.user, &mut report.screenshots)?;
 

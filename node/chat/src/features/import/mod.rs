@@ -287,12 +287,13 @@ impl Op for Import<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        // Release 0.1.0 cannot decode this act, and refuses the whole op. All replicas must have the same outcome.
-        let has_new_act = |item: &Item<'_>| {
+        // Release 0.1.0 cannot decode such a message, and refuses the whole op. All replicas must have the same outcome.
+        let needs_0_2 = |item: &Item<'_>| {
             let Item::Message { message, .. } = item else { return false };
             message.notice.is_some_and(|notice| notice.act == Act::Unpinned)
+                || message.details.references.files.iter().any(Attachment::is_described)
         };
-        require(at.has_0_2_rules() || !self.items.iter().any(has_new_act), Refusal::Malformed)?;
+        require(at.has_0_2_rules() || !self.items.iter().any(needs_0_2), Refusal::Malformed)?;
 
         let stored = state.import(&self.digest)?;
         let mut progress = match (stored, self.position, self.items.first()) {

@@ -3,12 +3,12 @@
 use chat_state::features::{Administer, BeginFile, DiscardFile, SetPolicy};
 use chat_state::op::{EncodedOp, Prepare as _};
 use chat_state::resolve::Chat;
-use wire::limits::{UNSENT_FILE_MS_MAX, UNSENT_FILES_MAX};
+use wire::limits::{FILE_DESCRIPTION_BYTES_MAX, UNSENT_FILE_MS_MAX, UNSENT_FILES_MAX, WAVEFORM_LEVELS_MAX};
 use wire::replication::command::Command;
 use wire::replication::command::FileRefusal::*;
 use wire::replication::entry::{Member, Membership, Payload};
 use wire::v2::admin::Setting;
-use wire::v2::file::{Attachment, Blob};
+use wire::v2::file::{Attachment, Blob, Playback};
 use wire::v2::request;
 
 use super::*;
@@ -203,4 +203,28 @@ fn forwards_obey_the_quota_and_the_size_limit() {
     assert_eq!(uploads.machine.write(ann, forward(second)), Outcome::Done, "an own file counts once");
     uploads.set_policy(Setting::FileMaxMb, 0);
     assert_eq!(uploads.machine.write(ann, forward(second)), refused(TooLarge(0).into()));
+}
+
+#[test]
+fn description_and_waveform_are_bounded_and_stored() {
+    let request = |description, waveform| {
+        let content = Blob { key: 1, size: 5, ..Blob::default() };
+        let playback = Some(Playback { duration_ms: 900, waveform, ..Playback::default() });
+        let files = vec![Attachment { name: "a.m4a", content, description, playback, ..Attachment::default() }];
+        request::Send { username: "bob", files, ..Default::default() }.prepare()
+    };
+    let too_long = "a".repeat(FILE_DESCRIPTION_BYTES_MAX + 1);
+    let longest = &too_long[1..];
+    assert!(request(&too_long, "").is_err());
+    assert!(request("\u{1b}[2J", "").is_err());
+    assert!(request("", &too_long[..=WAVEFORM_LEVELS_MAX]).is_err());
+    assert!(request("", "0g").is_err());
+
+    let mut uploads = Uploads::new();
+    let file = uploads.begin(1, 5);
+    uploads.store(file, &[1, 2]);
+    assert!(matches!(uploads.write(request(longest, "0f").unwrap()), Outcome::Sent { .. }));
+    let (_, stored) = uploads.reader.attached_file(uploads.users[1], file).unwrap().unwrap();
+    assert_eq!(stored.description, longest);
+    assert_eq!(stored.playback.unwrap().waveform, "0f");
 }

@@ -1,10 +1,13 @@
-//! Tests of pinned conversations.
+//! Tests of the flags that a user sets on a conversation.
 
 use chat_state::features::SetPinned;
-use chat_state::op::EncodedOp;
+use chat_state::op::{EncodedOp, Prepare as _};
 use wire::replication::command::{Outcome, Refusal};
+use wire::replication::op::Auth;
+use wire::v2::request::MarkUnread;
 
 use super::{Machine, ops};
+use crate::testing::device_of;
 
 #[test]
 fn pinning_is_per_member_and_idempotent() {
@@ -26,6 +29,27 @@ fn pinning_is_per_member_and_idempotent() {
         assert_eq!(m.write(user, EncodedOp::new(&SetPinned { conversation, pinned })), outcome);
         let sql = "SELECT ifnull(group_concat(owner || ':' || value || '@' || changed, ' ' ORDER BY owner), '')
                    FROM records WHERE name = 'pins'";
+        assert_eq!(db.query_row(sql, [], |row| row.get::<_, String>(0)).unwrap(), rows);
+    }
+}
+
+#[test]
+fn start_of_the_unread_messages_is_removed_with_their_mark() {
+    let (directory, mut m, _reader) = Machine::on_disk();
+    let [alice, _] = ["alice", "bob"].map(|name| m.signup(name));
+    m.write(alice, ops::open("bob"));
+    let db = rusqlite::Connection::open(directory.path().join("state.db")).unwrap();
+    let cases = [
+        (true, 7, "unread=1 unread_from=7"),
+        (true, 0, "unread=1"),
+        (true, 3, "unread=1 unread_from=3"),
+        (false, 3, ""),
+    ];
+    for (seq, (on, number, rows)) in (1..).zip(cases) {
+        let op = MarkUnread { conversation: 1, on, number, seq }.prepare().unwrap();
+        assert_eq!(m.apply(op.command(Auth::Sequenced { device: device_of(alice), seq })), Outcome::Done);
+        let sql = "SELECT ifnull(group_concat(name || '=' || value, ' ' ORDER BY name), '') FROM records
+                   WHERE name LIKE 'unread%' AND value != 0";
         assert_eq!(db.query_row(sql, [], |row| row.get::<_, String>(0)).unwrap(), rows);
     }
 }

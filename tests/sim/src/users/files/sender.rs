@@ -7,7 +7,9 @@ use std::thread::{self, sleep};
 
 use anyhow::{Context, Result, ensure};
 use client_core::command::{Command, Event};
-use client_core::model::{Attachment, Blob, LinkState, Model, Outgoing, References, Target, Write, WriteState};
+use client_core::model::{
+    Attachment, Blob, LinkState, Model, Outgoing, Playback, References, Target, Write, WriteState,
+};
 use client_native::net::driver::{Driver, Settings};
 use client_native::net::files::Outbox;
 use data_encoding::HEXLOWER;
@@ -131,7 +133,9 @@ fn act(driver: &Driver, model: &Model, rng: &mut Rng) -> Result<()> {
         _ => {
             let preview = (rng.u8(..4) == 0).then(|| blob(100, rng)).transpose()?;
             let content = blob(pick(rng, &SIZES), rng)?;
-            let files = vec![Attachment { name: "a.bin".into(), content, preview, ..Attachment::default() }];
+            // During an upgrade the node has to remove this, or the replicas of the older release would diverge.
+            let playback = preview.is_none().then(|| Playback { duration_ms: 1000, ..Playback::default() });
+            let files = vec![Attachment { name: "a.bin".into(), content, preview, playback, ..Attachment::default() }];
             let (to, references) = (Target::Username(READER.into()), References { files, ..References::default() });
             Command::Write(Write::Send { to, text: next_caption().into(), references })
         }
