@@ -17,7 +17,7 @@ const HEADERS = {
   "content-security-policy":
     "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; worker-src 'self'; style-src 'self'; img-src 'self' blob:; " +
     `manifest-src 'self'; connect-src 'self' wss: https:${location.protocol === "https:" ? "" : " ws: http:"}; ` +
-    `media-src https:${location.protocol === "https:" ? "" : " http:"}; ` +
+    `media-src blob: https:${location.protocol === "https:" ? "" : " http:"}; ` +
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'",
   "x-content-type-options": "nosniff",
   "referrer-policy": "no-referrer",

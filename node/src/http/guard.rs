@@ -34,7 +34,7 @@ macro_rules! policy {
             "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; worker-src 'self'; style-src 'self'; ",
             "img-src 'self' blob:; manifest-src 'self'; connect-src 'self' ",
             $schemes,
-            "; media-src ",
+            "; media-src blob: ",
             $media,
             "; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'"
         )
