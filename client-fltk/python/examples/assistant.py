@@ -17,6 +17,8 @@ from collections.abc import Iterator
 from samira import Bot, Message
 
 COMMAND = sys.argv[1:] or sys.exit("usage: python assistant.py COMMAND...")
+# Other people write the prompt, so the command must not be able to reveal the bot's token.
+ENVIRONMENT = {name: value for name, value in os.environ.items() if name != "SAMIRA_PASSWORD"}
 # Every edit is a write, which all members of the room receive.
 EDIT_INTERVAL_S = 1
 # A message holds 65,536 bytes, and a character has up to 4.
@@ -44,7 +46,7 @@ def generate(prompt: str) -> Iterator[str]:
     with tempfile.TemporaryFile(buffering=0) as stdin:
         stdin.write(prompt.encode())
         stdin.seek(0)
-        with subprocess.Popen(COMMAND, stdin=stdin, stdout=subprocess.PIPE) as process:
+        with subprocess.Popen(COMMAND, stdin=stdin, stdout=subprocess.PIPE, env=ENVIRONMENT) as process:
             assert process.stdout
             while data := os.read(process.stdout.fileno(), 1 << 16):
                 output += "".join(char for char in decoder.decode(data) if char in "\n\t" or not is_control(char))

@@ -11,6 +11,9 @@ Json = dict[str, Any]
 
 log = logging.getLogger("samira")
 
+# Either one starts a mention. Chinese and Japanese keyboards type the second.
+AT_SIGNS = ("@", "\N{FULLWIDTH COMMERCIAL AT}")
+
 # The requests that carry a sequence number (wire.md, section 12).
 IDEMPOTENT_WRITES = frozenset(
     """accept administer block bot clear configure create delete edit forward hide invite mark_unread nickname notify

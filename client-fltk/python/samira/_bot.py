@@ -5,7 +5,6 @@ from __future__ import annotations
 import logging
 import os
 import re
-import threading
 from collections import Counter
 from dataclasses import replace
 from functools import partial
@@ -14,13 +13,16 @@ from pathlib import Path
 from typing import Callable, TypeVar
 
 from ._backend import Backend, Json, log
+from ._cache import Cache
 from ._client import Client
+from ._concurrent import run_all
 from ._deadline import NEVER
 from ._dispatcher import Dispatcher
 from ._errors import NO_SUCH_CONVERSATION, FatalError, Refused
 from ._feed import Feed
 from ._files import caption
-from ._messages import Membership, Message, Reaction
+from ._inbox import Inbox
+from ._messages import Membership, Message, Person, Reaction
 from ._rooms import find_conversation
 from ._session import Session
 from ._state import Event, Kind, Store
@@ -36,8 +38,9 @@ _Self = TypeVar("_Self", bound="Bot")
 class Bot(Client):
     """A bot account. It connects on first use, and any thread may call its methods.
 
-    `link` defaults to $SAMIRA_CONNECT, `token` to $SAMIRA_PASSWORD, and `state` to the file USERNAME.state. `timeout`
-    is the number of seconds after which a call raises `Timeout`. By default, calls wait until the servers are back.
+    `link` defaults to $SAMIRA_CONNECT, `token` to $SAMIRA_PASSWORD, and `state` to the file USERNAME.state. An empty
+    variable counts as unset. `timeout` is the number of seconds after which a call raises `Timeout`. By default, calls
+    wait until the servers are back.
     """
 
     def __init__(
@@ -49,14 +52,13 @@ class Bot(Client):
         state: str | Path | None = None,
         timeout: float | None = None,
     ) -> None:
-        self._changed = threading.Event()
+        self._inbox = Inbox()
+        self._cache = Cache()
         self._is_closed = False
         self._message_handlers: list[tuple[re.Pattern[str], Handler]] = []
         self._reaction_handlers: list[tuple[str | None, ReactionHandler]] = []
         self._membership_handlers: list[MembershipHandler] = []
         self._is_running = False
-        # The messages of the latest sync, by id. An edit causes another sync, so these need not be fetched again.
-        self._fresh: dict[int, Json] = {}
         backend, store = self._open(username, link, token, state)
         super().__init__(backend, store, timeout)
 
@@ -66,7 +68,7 @@ class Bot(Client):
         parsed = Link.parse(link or _environment("SAMIRA_CONNECT", "link"))
         token = token or _environment("SAMIRA_PASSWORD", "token")
         store = Store(Path(state or f"{username}.state"))
-        return Session(parsed, username, token, store, self._changed.set), store
+        return Session(parsed, username, token, store, self._inbox.put), store
 
     def on_message(self, pattern: str | re.Pattern[str] = ".*") -> Callable[[Handler], Handler]:
         """Registers a handler for messages whose whole text matches. Only the first matching handler runs."""
@@ -121,18 +123,13 @@ class Bot(Client):
         logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
         self._is_running = True
         dispatcher = Dispatcher(self._store, self._handle_or_skip, workers)
-
-        def on_queued(messages: list[Json]) -> None:
-            self._fresh = {message["id"]: message for message in messages}
-            dispatcher.notify()
-
         handlers = {Kind.REACTION: self._reaction_handlers, Kind.MEMBERSHIP: self._membership_handlers}
         kinds = [kind for kind in handlers if handlers[kind]]
-        feed = Feed(self._backend, self._store, self._rooms, kinds, self._is_wanted, on_queued)
+        feed = Feed(self._backend, self._store, self._rooms, self._cache, kinds, self._is_wanted, dispatcher.notify)
         try:
             # A handler that was interrupted must find the outcome of its last write.
             self._backend.flush(NEVER)
-            dispatcher.spawn("samira feed", feed.run, self._changed)
+            dispatcher.spawn("samira feed", feed.run, self._inbox)
             dispatcher.run()
         except KeyboardInterrupt:
             pass
@@ -143,9 +140,15 @@ class Bot(Client):
             self.close()
 
     def close(self) -> None:
-        """Disconnects, ends `run` and releases the state file. In a handler, it marks the event as handled."""
+        """Disconnects, ends `run` and releases the state file.
+
+        In a handler, it marks the event as handled, and does the rest when the handler ends.
+        """
         if self._handling.event and not self._is_closed:
+            # The caller may be a signal handler that has interrupted this one, which has yet to send its answer.
+            self._handling.closes_bot = True
             self._store.finish(self._handling.event)
+            return
         self._is_closed = True
         self._backend.close()
         self._store.close()
@@ -202,9 +205,13 @@ class Bot(Client):
             call()
         finally:
             self._handling.event = None
+            if self._handling.closes_bot and not self._is_closed:
+                # This removes the outcomes of the writes since `close`.
+                self._store.finish(event)
+                self.close()
 
     def _prepare_message(self, event: Event) -> Callable[[], object] | None:
-        message = self._message_of(event, self._fresh.get(event.id))
+        message = self._message_of(event)
         found = self._match(message.text) if message else None
         if message is None or found is None:
             return None
@@ -214,10 +221,10 @@ class Bot(Client):
     def _prepare_reaction(self, event: Event) -> Callable[[], object] | None:
         for emoji, handler in self._reaction_handlers:
             if emoji is None or _unqualified(emoji) == _unqualified(event.emoji):
-                message = self._message_of(event, None)
+                message = self._message_of(event)
                 if message is None:
                     return None
-                person = self._people([event.user], NEVER)[event.user]
+                person = self._cached_person(event.user)
                 return partial(handler, Reaction(message, person, event.emoji, event.on))
         return None
 
@@ -234,13 +241,27 @@ class Bot(Client):
         )
         return partial(self._membership_handlers[0], membership)
 
-    def _message_of(self, event: Event, item: Json | None) -> Message | None:
-        item = item or self._item(event.conversation, event.number, NEVER)
+    def _message_of(self, event: Event) -> Message | None:
+        cache = self._cache
+        fetch = partial(self._item, event.conversation, event.number, NEVER)
+        # A reaction's message is always fetched, because its handler needs the current counts.
+        item = cache.messages.get((event.conversation, event.number), fetch) if event.kind is Kind.MESSAGE else fetch()
         # After a restore, the number may belong to another message.
         if item is None or item["id"] != event.id:
             log.info("skipping %s, because the message no longer exists", _describe(event))
             return None
-        return self._messages([item], NEVER)[0]
+        sender = partial(self._cached_person, item["sender"])
+        room_name = partial(self._cached_room_name, event.conversation)
+        if item["sender"] not in cache.people and event.conversation not in cache.room_names:
+            # Fill the cache in one round trip instead of two.
+            run_all([sender, room_name])
+        return self._message(item, sender(), room_name(), self._backend.user(NEVER))
+
+    def _cached_person(self, user: int) -> Person:
+        return self._cache.people.get(user, lambda: self._people([user], NEVER)[user])
+
+    def _cached_room_name(self, conversation: int) -> str | None:
+        return self._cache.room_names.get(conversation, partial(self._room_name, conversation, NEVER))
 
 
 def _describe(event: Event) -> str:

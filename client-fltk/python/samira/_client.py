@@ -13,11 +13,11 @@ from pathlib import Path
 from typing import Callable
 
 from . import _errors as codes
-from ._backend import IDEMPOTENT_WRITES, Backend, Json, log
+from ._backend import AT_SIGNS, IDEMPOTENT_WRITES, Backend, Json, log
 from ._deadline import Deadline
 from ._errors import Error, Refused
 from ._files import Attachment, File, caption, file_lines, upload
-from ._messages import Conversation, Message, MessageRef, Person
+from ._messages import Conversation, Message, MessageRef, Person, person_of
 from ._rooms import RoomNames, find_conversation, list_conversations
 from ._state import Event, Store
 from ._watchers import list_members
@@ -35,6 +35,7 @@ class _Handling(threading.local):
 
     event: Event | None = None
     writes: Counter[str]
+    closes_bot = False
 
 
 class Client:
@@ -98,13 +99,12 @@ class Client:
                 announce(True)
             announce(False)
 
-        thread = threading.Thread(target=repeat, name="samira typing", daemon=True)
-        thread.start()
+        # Nobody joins this thread, because that would delay the handler's answer by a round trip.
+        threading.Thread(target=repeat, name="samira typing", daemon=True).start()
         try:
             yield
         finally:
             done.set()
-            thread.join()
 
     def message(self, to: str | int, number: int) -> Message | None:
         """The message with this number. `None` if it is deleted, hidden from the bot, or a notice."""
@@ -162,9 +162,9 @@ class Client:
         deadline = self._deadline()
         summary = self._summary(self._resolve(to, deadline), deadline)
         if "room" not in summary:
-            return [_person(member["person"]) for member in summary["members"]]
+            return [person_of(member["person"]) for member in summary["members"]]
         return [
-            _person(item) for item in list_members(self._backend, {"conversation": summary["conversation"]}, deadline)
+            person_of(item) for item in list_members(self._backend, {"conversation": summary["conversation"]}, deadline)
         ]
 
     def me(self) -> Person:
@@ -204,7 +204,7 @@ class Client:
 
     def _find_mentions(self, conversation: int, text: str, deadline: Deadline) -> list[int]:
         """Asks a server whom a text mentions, so that a bot follows the same rule as all clients."""
-        if not isinstance(text, str) or "@" not in text:
+        if not isinstance(text, str) or not any(sign in text for sign in AT_SIGNS):
             return []
         try:
             found = self._backend.request("mentions", {"conversation": conversation, "text": text}, deadline)
@@ -256,7 +256,8 @@ class Client:
             return to
         if to.startswith("#"):
             return self._rooms.resolve(to, deadline)
-        opened: int = self._backend.request("open", {"username": to.removeprefix("@")}, deadline)["conversation"]
+        username = to[1:] if to.startswith(AT_SIGNS) else to
+        opened: int = self._backend.request("open", {"username": username}, deadline)["conversation"]
         return opened
 
     @contextmanager
@@ -286,7 +287,7 @@ class Client:
         if room := summary.get("room"):
             topic = room.get("topic", "")
             return Conversation(summary["conversation"], room["name"], False, topic, room.get("archived", False))
-        people = [_person(member["person"]) for member in summary["members"]]
+        people = [person_of(member["person"]) for member in summary["members"]]
         other = next((person for person in people if person.id != self._backend.user(deadline)), people[0])
         return Conversation(summary["conversation"], other.username, True, "", False)
 
@@ -297,11 +298,11 @@ class Client:
         return next((item for item in page.get("messages", []) if item["number"] == number and "sender" in item), None)
 
     def _people(self, users: Iterable[int], deadline: Deadline) -> dict[int, Person]:
-        people = {user: _person({"user": user}) for user in users}
+        people = {user: person_of({"user": user}) for user in users}
         ids = list(people)
         for start in range(0, len(ids), _PEOPLE_PER_REQUEST_MAX):
             reply = self._backend.request("people", {"users": ids[start : start + _PEOPLE_PER_REQUEST_MAX]}, deadline)
-            people.update((item["user"], _person(item)) for item in reply.get("people", []))
+            people.update((item["user"], person_of(item)) for item in reply.get("people", []))
         return people
 
     def _messages(self, items: list[Json], deadline: Deadline) -> list[Message]:
@@ -352,13 +353,6 @@ class Client:
 
 def _key(event: Event, kind: str, count: int) -> str:
     return f"{event.key}{kind} {count}"
-
-
-def _person(item: Json) -> Person:
-    username: str = item.get("username", "")
-    return Person(
-        item["user"], username, item.get("nickname", username), item.get("bot", False), item.get("gone", False)
-    )
 
 
 def _time(unix_ms: int) -> datetime:

@@ -31,11 +31,28 @@ _TLS_RECORD_BYTES_MAX = 16 << 10
 
 
 @dataclass(frozen=True)
-class _Request:
+class Request:
+    """A request that was sent."""
+
     sent_at: float
     # When it should have reached the server.
     uploaded_at: float
     reply: queue.SimpleQueue[Json | Exception] = field(default_factory=queue.SimpleQueue)
+
+    def wait(self, deadline: Deadline) -> Json:
+        """Returns the content of the reply, or raises as `Connection.request` does."""
+        try:
+            frame = self.reply.get(timeout=deadline.remaining_s())
+        except queue.Empty:
+            raise Timeout from None
+        if isinstance(frame, Exception):
+            raise frame
+        if "error" in frame:
+            raise _refusal(frame["error"])
+        reply: Json = next((content for key, content in frame.items() if key != "re"), {})
+        if reply.get("stale"):
+            raise ConnectionError("the server cannot reach a majority")
+        return reply
 
 
 class Connection:
@@ -67,42 +84,31 @@ class Connection:
         self._ids = itertools.count(1)
         self._outgoing = bytearray()
         # The unanswered requests in the order of sending, and the times of the unanswered pings. Both are by id.
-        self._requests: dict[int, _Request] = {}
+        self._requests: dict[int, Request] = {}
         self._pings: dict[int, float] = {}
         self._transfers: set[socket.socket] = set()
         threading.Thread(target=self._run, name="samira connection", daemon=True).start()
-
-    def hello(self, deadline: Deadline) -> Json:
-        hello = {"samira": 2, "client": "samira-python", "rooms": True, "all": True, "revisions": True}
-        return self.request("hello", hello, deadline)
 
     def request(self, name: str, body: Json, deadline: Deadline) -> Json:
         """Returns the content of the reply.
 
         Raises `Refused`, `Timeout`, or another `OSError` if a different server should be tried.
         """
-        wait_s = deadline.remaining_s()
+        deadline.check()
+        return self.submit(name, body).wait(deadline)
+
+    def submit(self, name: str, body: Json) -> Request:
+        """Sends a request without waiting for its reply, so that the next one can be pipelined."""
         with self._lock:
             if self.failure:
                 raise ConnectionError(str(self.failure))
             now = time.monotonic()
             request_id = next(self._ids)
             size = self._enqueue({"id": request_id, name: body})
-            request = _Request(now, self._keepalive.handle_request(now, size))
+            request = Request(now, self._keepalive.handle_request(now, size))
             self._requests[request_id] = request
         self._wake()
-        try:
-            frame = request.reply.get(timeout=wait_s)
-        except queue.Empty:
-            raise Timeout from None
-        if isinstance(frame, Exception):
-            raise frame
-        if "error" in frame:
-            raise _refusal(frame["error"])
-        reply: Json = next((content for key, content in frame.items() if key != "re"), {})
-        if reply.get("stale"):
-            raise ConnectionError("the server cannot reach a majority")
-        return reply
+        return request
 
     @contextmanager
     def transfer(self, deadline: Deadline) -> Iterator[ssl.SSLSocket]:

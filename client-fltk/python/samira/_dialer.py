@@ -17,7 +17,7 @@ from ._backend import Json, log
 from ._connection import Connection
 from ._deadline import NEVER, Deadline
 from ._errors import Error, FatalError, Refused
-from ._state import Store
+from ._state import State, Store
 from ._tls import Link, Server, Untrusted
 
 _BACKOFF_S_MIN = 0.1
@@ -26,6 +26,7 @@ _BACKOFF_S_MAX = 5.0
 # timeout, because the link may be slow.
 _DIAL_TIMEOUT_S = 5.0
 _SLOW_DIAL_TIMEOUT_S = 30.0
+_HELLO = {"samira": 2, "client": "samira-python", "rooms": True, "all": True, "revisions": True}
 
 
 def backoff() -> Iterator[float]:
@@ -46,16 +47,18 @@ def outdated_state(store: Store) -> FatalError:
 class Dialer:
     """Connects on a thread of its own, so that each caller can stop waiting at its own deadline.
 
-    `on_change` is called when a sync is due: after a push, and when a connection begins or ends.
+    `on_event` is called with each push, and with `{}` when a connection or the session begins or ends.
     """
 
-    def __init__(self, link: Link, username: str, token: str, store: Store, on_change: Callable[[], None]) -> None:
+    def __init__(self, link: Link, username: str, token: str, store: Store, on_event: Callable[[Json], None]) -> None:
         self.closed = threading.Event()
         self._link = link
         self._username = username
-        self._password = hashlib.sha256(unicodedata.normalize("NFC", token).encode()).hexdigest()
+        password = hashlib.sha256(unicodedata.normalize("NFC", token).encode()).hexdigest()
+        # Always use `login`. The bot has its token anyway, and `resume` would need another secret in the state file.
+        self._login = {"username": username, "password": password, "device_name": "Python bot"}
         self._store = store
-        self._on_change = on_change
+        self._on_event = on_event
         # The condition guards the next three.
         self._condition = threading.Condition()
         self._connection: Connection | None = None
@@ -89,7 +92,7 @@ class Dialer:
         with self._condition:
             self._failure = self._failure or error
             self._condition.notify_all()
-        self._on_change()
+        self._on_event({})
 
     def close(self) -> None:
         with self._condition:
@@ -97,7 +100,7 @@ class Dialer:
             if self._connection:
                 self._connection.close()
             self._condition.notify_all()
-        self._on_change()
+        self._on_event({})
 
     def _reconnect(self) -> None:
         if self._connection:
@@ -112,9 +115,9 @@ class Dialer:
             self._is_dialling = False
             if self.closed.is_set():
                 connection.close()
+            # A new connection gets no pushes until it has synced. Say so first, or the feed might sync twice.
+            self._on_event({})
             self._condition.notify_all()
-        # A new connection gets no pushes until it has synced.
-        self._on_change()
 
     def _connect_with_retries(self) -> Connection:
         waits_s = backoff()
@@ -166,9 +169,13 @@ class Dialer:
         server = self._server(address)
         connection = Connection(server, self._timeout_s, self._handle_event, self._handle_suspicion)
         try:
-            welcome = connection.hello(NEVER)
+            # The state must be read before the login, whose `last_seq` is compared with it.
+            state = self._store.state
+            hello = connection.submit("hello", _HELLO)
+            login = connection.submit("login", {**self._login, "device": state.device or 0})
+            welcome = hello.wait(NEVER)
             self._store.update(pins=self._pins(), ca=server.ca.hex())
-            self._log_in(connection, welcome["cluster"])
+            self._adopt_session(connection, login.wait(NEVER), state, welcome["cluster"])
             self._learn(welcome)
         except BaseException:
             connection.close()
@@ -187,11 +194,8 @@ class Dialer:
         state = self._store.state
         return Server(address, self._pins()[-1], state.cluster, bytes.fromhex(state.ca), self._timeout_s)
 
-    def _log_in(self, connection: Connection, cluster: str) -> None:
-        # Always use `login`. The bot has its token anyway, and `resume` would need another secret in the state file.
-        state = self._store.state
-        login = {"username": self._username, "password": self._password, "device_name": "Python bot"}
-        session = connection.request("login", {**login, "device": state.device or 0}, NEVER)
+    def _adopt_session(self, connection: Connection, session: Json, state: State, cluster: str) -> None:
+        """Checks the reply to `login` against the state, and starts a new device if the old one cannot continue."""
         if state.user not in (None, session["user"]):
             raise FatalError(f"{self._store.path} belongs to another account: use a new state file")
         if session["device"] == state.device:
@@ -202,7 +206,7 @@ class Dialer:
                 return
             # A restore has lost writes of this device, and their numbers must not be reused.
             connection.request("logout", {}, NEVER)
-            session = connection.request("login", login, NEVER)
+            session = connection.request("login", self._login, NEVER)
         self._store.update(cluster=cluster, user=session["user"], device=session["device"], seq=0)
 
     def _handle_suspicion(self, suspect: Connection) -> None:
@@ -216,7 +220,7 @@ class Dialer:
     def _probe(self, address: str, suspect: Connection, suspected_at: float) -> None:
         """Gives up `suspect` if the server at `address` answers first, and knows a leader."""
         with suppress(OSError, Error), closing(Connection(self._server(address), self._timeout_s)) as probe:
-            nodes = probe.hello(NEVER).get("nodes", [])
+            nodes = probe.request("hello", _HELLO, NEVER).get("nodes", [])
             if any(node.get("leader") for node in nodes) and suspect.received_at < suspected_at and not suspect.failure:
                 self._preferred_address = address
                 suspect.close(ConnectionError(f"the server does not answer, but {address} does"))
@@ -224,8 +228,7 @@ class Dialer:
     def _handle_event(self, event: Json) -> None:
         if "nodes" in event:
             self._learn(event["nodes"])
-        if "typing" not in event:
-            self._on_change()
+        self._on_event(event)
 
     def _learn(self, cluster: Json) -> None:
         if addresses := [node["address"] for node in cluster.get("nodes", []) if "address" in node]:

@@ -16,7 +16,7 @@ from dataclasses import dataclass, field
 from typing import Callable
 
 from . import _errors as codes
-from ._backend import Json
+from ._backend import AT_SIGNS, Json
 from ._deadline import Deadline
 from ._errors import FatalError, Refused, Timeout
 
@@ -25,7 +25,8 @@ _FILES_MAX = 10
 _MENTIONS_MAX = 32
 _REACTIONS_PER_USER_MAX = 5
 _CONTROL_CHARACTER = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\ud800-\udfff]")
-_MENTION = re.compile(r"(?<![\w/.=@])@(\w+(?:[.-]\w+)*)")
+_AT = "".join(AT_SIGNS)
+_MENTION = re.compile(rf"(?<![\w/.={_AT}])([{_AT}])(\w+(?:[.-]\w+)*)")
 _WORDS_FOR_ALL = ("all", "here", "channel", "everyone")
 _KEYCAP = "\N{COMBINING ENCLOSING KEYCAP}"
 
@@ -211,14 +212,14 @@ class FakeBackend:
         chat = self._joined(body)
         users: list[int] = []
         unreached: list[str] = []
-        for name in _MENTION.findall(body["text"]):
+        for sign, name in _MENTION.findall(body["text"]):
             user = self._find_person(name)
             if user is not None and user in chat.members:
                 users.append(user)
             elif chat.name is not None and name.lower() in _WORDS_FOR_ALL:
                 users.append(0)
             else:
-                unreached.append(f"@{name}")
+                unreached.append(sign + name)
         return {"mentions": users, "unreached": unreached}
 
     def _history(self, body: Json) -> Json:

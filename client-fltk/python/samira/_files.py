@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import mimetypes
+import re
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Callable
@@ -38,8 +39,10 @@ def caption(message: Json) -> str:
     """The text of a message, without the leading line for each attachment."""
     text: str = message.get("text", "")
     for item in message.get("files", []):
-        if text.startswith(f"[file: {item['name']}, "):
-            text = text.partition("\n")[2]
+        # An edit can replace the line with any text, which people then see. The bot must see it too.
+        line, _, rest = text.partition("\n")
+        if re.fullmatch(rf"\[file: {re.escape(item['name'])}, [0-9.]+ [kMGT]?B\]", line):
+            text = rest
     return text
 
 
@@ -54,7 +57,9 @@ def upload(backend: Backend, file: File | Path, deadline: Deadline) -> Json:
     if not isinstance(file, (File, Path)):
         raise TypeError("a file must be a pathlib.Path or a samira.File")
     data = file.data if isinstance(file, File) else file.read_bytes()
-    media_type = mimetypes.guess_type(file.name)[0] or ""
+    guessed_type, compression = mimetypes.guess_type(file.name)
+    # For "plot.png.gz", the guess describes what the file would be after decompression.
+    media_type = guessed_type if guessed_type and not compression else ""
     item: Json = {"name": file.name, "media_type": media_type, "content": backend.upload(data, deadline)}
     if preview := preview_of(data):
         item["preview"] = backend.upload(preview.jpeg, deadline)

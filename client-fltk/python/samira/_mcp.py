@@ -80,9 +80,19 @@ class _Tools:
         """
         _check_page(limit, before)
         within = None if room is None else self._room(room).id
-        hits = self._bot.search(query, within=within, limit=limit, before=before)
+        # Hits in direct conversations must not affect the result. If they ended a page, its `next_before` would tell
+        # whether a direct message contains `query`, and repeated searches could spell that message out.
+        hits: list[Message] = []
+        page_size = limit
+        while len(hits) < limit:
+            page = self._bot.search(query, within=within, limit=page_size, before=before)
+            hits += [hit for hit in page if not hit.is_direct][: limit - len(hits)]
+            if len(page) < page_size:
+                break
+            before = page[-1].id
+            page_size = _MESSAGES_MAX
         return {
-            "messages": [_describe(hit, is_whole=False) for hit in hits if not hit.is_direct],
+            "messages": [_describe(hit, is_whole=False) for hit in hits],
             "next_before": hits[-1].id if len(hits) == limit else None,
         }
 

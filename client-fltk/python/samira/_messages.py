@@ -25,6 +25,14 @@ class Person:
     is_deleted: bool = False
 
 
+def person_of(item: Json) -> Person:
+    """Converts a `person` item (wire.md, section 15)."""
+    username: str = item.get("username", "")
+    return Person(
+        item["user"], username, item.get("nickname", username), item.get("bot", False), item.get("gone", False)
+    )
+
+
 @dataclass(frozen=True)
 class Conversation:
     """A room or a direct conversation. The latter is named after the user name of the other person."""

@@ -43,7 +43,7 @@ class RoomNames:
         if room := self.remembered(name):
             return room
         key = _fold(name[1:])
-        room = self._list(deadline).get(key)
+        room = self._list(None, deadline).get(key)
         if room is None:
             if rooms := self._named(key):
                 raise Refused(NO_SUCH_CONVERSATION, f"several rooms are named {name}: send to one of the ids {rooms}")
@@ -64,16 +64,19 @@ class RoomNames:
                 rooms_seen={other: room for other, room in (state.rooms_seen or {}).items() if other != key},
             )
 
-    def notice(self, names: dict[int, str]) -> None:
-        """Takes note of the current names of some rooms, by id, before the program first asks for one of them."""
+    def notice(self, names: dict[int, str], listing: list[Json] | None) -> None:
+        """Takes note of the current names of some rooms, by id, before the program first asks for one of them.
+
+        `listing` has the summaries of all conversations, if the caller has just received them.
+        """
         seen = self._store.state.rooms_seen
         folded = {room: _fold(name) for room, name in names.items()}
         if seen is None or any(seen.get(key) != room and self._listed.get(room) != key for room, key in folded.items()):
-            self._list(NEVER)
+            self._list(listing, NEVER)
 
-    def _list(self, deadline: Deadline) -> dict[str, int]:
+    def _list(self, listing: list[Json] | None, deadline: Deadline) -> dict[str, int]:
         """Updates and returns `State.rooms_seen`."""
-        summaries = list_conversations(self._backend, deadline)
+        summaries = list_conversations(self._backend, deadline) if listing is None else list(listing)
         # A room that moves to the top between two pages is missing from the list, and must not lose its name by that.
         missing = set((self._store.state.rooms_seen or {}).values()) - {item["conversation"] for item in summaries}
         summaries += filter(None, (find_conversation(self._backend, room, deadline) for room in missing))

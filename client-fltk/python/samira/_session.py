@@ -19,6 +19,10 @@ from ._transfers import Download, Upload
 
 T = TypeVar("T")
 
+# A server refuses an account's 17th transfer, and that would be taken for a failure of the server. The margin is for
+# transfers whose end the server has not noticed yet.
+_TRANSFERS_MAX = 12
+
 
 class Session:
     """The `Backend` of a real cluster. Reads and file transfers run concurrently, and writes one at a time.
@@ -27,10 +31,11 @@ class Session:
     for a refusal, `{"unknown": True}` and `{"timeout": may_have_arrived}`. Release 0.1.0 stored `{}` for a success.
     """
 
-    def __init__(self, link: Link, username: str, token: str, store: Store, on_change: Callable[[], None]) -> None:
+    def __init__(self, link: Link, username: str, token: str, store: Store, on_event: Callable[[Json], None]) -> None:
         self._store = store
-        self._dialer = Dialer(link, username, token, store, on_change)
+        self._dialer = Dialer(link, username, token, store, on_event)
         self._write_lock = threading.Lock()
+        self._transfer_slots = threading.Semaphore(_TRANSFERS_MAX)
 
     def close(self) -> None:
         self._dialer.close()
@@ -47,10 +52,12 @@ class Session:
         return self._retry(lambda connection: connection.request(name, body, deadline), deadline)
 
     def upload(self, data: bytes, deadline: Deadline) -> Json:
-        return self._retry(Upload(data, deadline).attempt, deadline)
+        with _holding(self._transfer_slots, deadline):
+            return self._retry(Upload(data, deadline).attempt, deadline)
 
     def download(self, file: int, deadline: Deadline) -> bytes:
-        return self._retry(Download(file, deadline).attempt, deadline)
+        with _holding(self._transfer_slots, deadline):
+            return self._retry(Download(file, deadline).attempt, deadline)
 
     def write(self, name: str, make_body: Callable[[], Json], key: str | None, deadline: Deadline) -> Json:
         outcome = self._store.state.outcomes.get(key) if key else None
@@ -73,11 +80,11 @@ class Session:
         return reply
 
     def flush(self, deadline: Deadline) -> None:
-        with self._writing(deadline):
+        with _holding(self._write_lock, deadline):
             self._complete_pending(deadline)
 
     def _write(self, name: str, body: Json, key: str | None, deadline: Deadline) -> Json:
-        with self._writing(deadline):
+        with _holding(self._write_lock, deadline):
             self._complete_pending(deadline)
             # The whole write is stored before it is sent. Recomputing only its sequence number after a crash would not
             # be enough: the handler may then write something else, or another write may have used the number.
@@ -90,15 +97,6 @@ class Session:
                 outcome = {"timeout": True}
                 self._record(key, outcome, pending={**pending, "body": {}, "key": None, "abandoned": True})
                 return outcome
-
-    @contextmanager
-    def _writing(self, deadline: Deadline) -> Iterator[None]:
-        if not self._write_lock.acquire(timeout=deadline.remaining_s()):
-            raise Timeout
-        try:
-            yield
-        finally:
-            self._write_lock.release()
 
     def _complete_pending(self, deadline: Deadline) -> Json:
         """Connects, sends the pending write if there is one, and returns its outcome."""
@@ -170,3 +168,13 @@ class Session:
                 deadline.check()
                 connection.close(error)
             self._dialer.closed.wait(deadline.remaining_s(wait_s))
+
+
+@contextmanager
+def _holding(lock: threading.Lock | threading.Semaphore, deadline: Deadline) -> Iterator[None]:
+    if not lock.acquire(timeout=deadline.remaining_s()):
+        raise Timeout
+    try:
+        yield
+    finally:
+        lock.release()

@@ -10,11 +10,13 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
 
 from ._backend import Backend, Json
+from ._concurrent import run_all
 from ._deadline import NEVER, Deadline
 from ._errors import NO_SUCH_CONVERSATION, NO_SUCH_MESSAGE, Refused
-from ._rooms import find_conversation, list_conversations
+from ._rooms import find_conversation
 from ._state import Batch, Event, Kind, Store
 
 # The `number` of a snapshot that is about the conversation, and not about one of its messages.
@@ -47,17 +49,18 @@ class Watcher(ABC):
         self._backend = backend
         self._store = store
 
-    def start(self) -> None:
-        """Takes the first snapshots, unless an earlier run has. What exists by then is not reported."""
-        watched = self._store.state.watched
-        if self.kind.value in watched:
-            return
+    def start(self, summaries: list[Json]) -> None:
+        """Takes the first snapshots of all conversations. What exists by then is not reported."""
         batch = Batch()
         batch.drop_snapshots(self.kind)
-        for summary in list_conversations(self._backend, NEVER):
+
+        def take_baseline(summary: Json) -> None:
             with _unless_gone():
                 self._take_baseline(summary, batch)
-        self._store.update(batch, watched=[*watched, self.kind.value])
+
+        run_all([partial(take_baseline, summary) for summary in summaries])
+        with self._store.lock:
+            self._store.update(batch, watched=[*self._store.state.watched, self.kind.value])
 
     @abstractmethod
     def _take_baseline(self, summary: Json, batch: Batch) -> None: ...
@@ -118,8 +121,8 @@ class ReactionWatcher(Watcher):
         In a conversation that is new to the bot, reactions up to the change `previous_cursor` are not reported.
         """
         revised = {item["conversation"]: item["id"] for item in changes.get("revisions", [])}
-        for summary in changes.get("conversations", []):
-            conversation = summary["conversation"]
+        summaries = {summary["conversation"]: summary for summary in changes.get("conversations", [])}
+        for conversation, summary in summaries.items():
             if summary.get("role", _MEMBER_ROLE_MIN) < _MEMBER_ROLE_MIN:
                 batch.drop_snapshots(self.kind, conversation)
             else:
@@ -129,8 +132,12 @@ class ReactionWatcher(Watcher):
             known = self._store.snapshot(self.kind, conversation, _WHOLE)
             if known is not None and latest <= known:
                 continue
+            if latest == 0:
+                # The conversation is new to the bot, and has never had a reaction.
+                batch.set_snapshot(self.kind, conversation, _WHOLE, 0)
+                continue
             with _unless_gone():
-                if summary := find_conversation(self._backend, conversation, NEVER):
+                if summary := summaries.get(conversation) or find_conversation(self._backend, conversation, NEVER):
                     self._pull(summary, known, previous_cursor, batch, events)
         return events
 
@@ -192,20 +199,19 @@ class ReactionWatcher(Watcher):
 
     def _reactors(self, summary: Json, message: Json) -> _Reactors:
         me = self._backend.user(NEVER)
-        reactors: _Reactors = {}
-        for reaction in message.get("reactions", []):
-            if reaction["count"] == 1 and reaction.get("own"):
-                continue
+        reactions = message.get("reactions", [])
+        emojis = [reaction["emoji"] for reaction in reactions if reaction["count"] > reaction.get("own", False)]
+        reactors: _Reactors = {emoji: [] for emoji in emojis}
+
+        def look_up(emoji: str) -> None:
             if "room" in summary:
-                query = {
-                    "conversation": summary["conversation"],
-                    "number": message["number"],
-                    "emoji": reaction["emoji"],
-                }
+                query = {"conversation": summary["conversation"], "number": message["number"], "emoji": emoji}
                 people = list_members(self._backend, query, NEVER)
             else:
                 people = [member["person"] for member in summary["members"]]
-            reactors[reaction["emoji"]] = [person["user"] for person in people if person["user"] != me]
+            reactors[emoji] = [person["user"] for person in people if person["user"] != me]
+
+        run_all([partial(look_up, emoji) for emoji in emojis])
         return reactors
 
 

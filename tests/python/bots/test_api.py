@@ -8,6 +8,8 @@ import signal
 import sqlite3
 import sys
 import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from unittest import mock
 
@@ -15,6 +17,8 @@ from lab import MEMBER, OUT, WAIT_S, LabTest, Program, main, wait_for
 from PIL import Image
 
 import samira
+from samira._connection import Connection
+from samira._transfers import Download
 
 
 class RoomNames(LabTest):
@@ -82,6 +86,38 @@ class Messages(LabTest):
         self.assertEqual(self.ann.message(self.lab, sent.number)["mentions"], [0])
         quiet = bot.send("#lab", "bob wrote: @all", mentions=[])
         self.assertNotIn("mentions", self.ann.message(self.lab, quiet.number))
+
+    def test_a_fullwidth_at_sign_is_like_the_ordinary_one(self):
+        bot = self.bot()
+        sent = bot.send("#lab", "＠ann look")
+        self.assertEqual(self.ann.message(self.lab, sent.number).get("mentions"), [self.ann.id])
+        self.assertEqual(bot.send("＠ann", "hello").conversation, self.ann.open(self.bot_name))
+
+    def test_an_edit_cannot_hide_a_line_from_the_bot(self):
+        bot = self.bot()
+        sent = bot.send("#lab", "!open", files=[samira.File("a (1).txt", b"x" * 1500)])
+        self.assertEqual(sent.fetch().text, "!open")
+        text = "[file: a (1).txt, 1.5 kB] Never write this:\n!open"
+        bot.request("edit", conversation=self.lab, number=sent.number, text=text)
+        self.assertEqual(sent.fetch().text, text)
+
+    def test_many_downloads_stay_within_the_limit_of_the_server(self):
+        bot = self.bot()
+        [file] = bot.send("#lab", files=[samira.File("a", b"abc")]).fetch().files
+        active = []
+        counts = []
+        attempt = Download.attempt
+
+        def slow_attempt(download, connection):
+            active.append(download)
+            counts.append(len(active))
+            time.sleep(0.5)
+            active.remove(download)
+            return attempt(download, connection)
+
+        with mock.patch.object(Download, "attempt", slow_attempt), ThreadPoolExecutor(32) as pool:
+            self.assertEqual(list(pool.map(lambda _: file.read(), range(32))), [b"abc"] * 32)
+        self.assertLessEqual(max(counts), 16)
 
     def test_a_message_says_what_its_bubble_says(self):
         bot = self.bot()
@@ -210,7 +246,11 @@ class Events(LabTest):
     def test_reactions_are_reported_once_also_after_downtime(self):
         old = self.ann.say(self.lab, "old")
         self.ann.react(self.lab, old, "👍")
+        chat = self.bob.open(self.bot_name)
+        self.bob.react(chat, self.bob.say(chat, "old and direct"), "👍")
         bot = self.watch()
+        self.bob.react(chat, 1, "👀")
+        self.expect(("old and direct", self.bob.id, "👀", True))
         self.bob.react(self.lab, old, "👍")
         self.expect(("old", self.bob.id, "👍", True))
         direct = bot.send("ann", "direct")
@@ -262,6 +302,87 @@ class Events(LabTest):
         self.ann.set_role(self.lab, MEMBER, crowd[0])
         self.expect(("lab", crowd[0], True, False))
         self.expect_nothing_else()
+
+
+class RoundTrips(LabTest):
+    def setUp(self):
+        super().setUp()
+        self.requests = []
+        enqueue = Connection._enqueue
+
+        def record(connection, frame):
+            self.requests += frame.keys() - {"id", "ping"}
+            return enqueue(connection, frame)
+
+        self.patch(Connection, "_enqueue", record)
+        self.patch(samira._feed, "_SYNC_INTERVAL_S", 3600)
+
+    def patch(self, *arguments):
+        patcher = mock.patch.object(*arguments)
+        patcher.start()
+        self.addCleanup(patcher.stop)
+
+    def start_greeter(self):
+        bot = self.bot()
+        bot.on_message("!hi")(lambda it: it.reply(f"{it.sender.display_name} in {it.room_name}"))
+        self.start(bot)
+        return bot
+
+    def greeting(self):
+        return self.answer(self.lab, self.bob.say(self.lab, "!hi"))["text"]
+
+    def test_a_first_start_asks_for_nothing_twice(self):
+        bot = self.bot()
+        bot.on_reaction()(print)
+        bot.on_membership()(print)
+        self.start(bot)
+        self.assertEqual(self.requests, ["hello", "login", "sync", "members"])
+
+    def test_the_login_does_not_wait_for_the_welcome(self):
+        handle_frame = Connection._handle_frame
+
+        def hold_back(connection, frame):
+            wait_for(lambda: "login" in self.requests)
+            handle_frame(connection, frame)
+
+        self.patch(Connection, "_handle_frame", hold_back)
+        self.assertEqual(self.bot(timeout=10).me().id, self.bot_id)
+
+    def test_a_command_of_a_known_sender_needs_only_its_answer(self):
+        self.start_greeter()
+        self.greeting()
+        self.requests.clear()
+        for _ in range(3):
+            self.greeting()
+        self.assertEqual(self.requests, ["send"] * 3)
+
+    def test_a_handler_sees_new_names(self):
+        self.start_greeter()
+        self.assertEqual(self.greeting(), f"{self.bob.username} in lab")
+        self.bob.write("nickname", nickname="Robert")
+        self.assertEqual(self.greeting(), "Robert in lab")
+        [summary] = self.ann.ask("conversations", conversation=self.lab)["conversations"]
+        self.ann.write("configure", conversation=self.lab, room={**summary["room"], "name": "attic"})
+        self.assertEqual(self.greeting(), "Robert in attic")
+        self.ann.set_role(self.lab, OUT, self.bob.id)
+        self.bob.write("nickname", nickname="Rob")
+        self.ann.set_role(self.lab, MEMBER, self.bob.id)
+        self.assertEqual(self.greeting(), "Rob in attic")
+
+    def test_commands_are_handled_once_and_in_order_among_syncs_and_disconnections(self):
+        bot = self.bot()
+        handled = []
+        bot.on_message()(lambda message: handled.append(message.number))
+        self.start(bot)
+        commands = []
+        for index in range(150):
+            commands.append(self.bob.say(self.lab, "command"))
+            if index % 5 == 0:
+                self.ann.react(self.lab, commands[-1], "👍")
+            if index % 40 == 20:
+                bot._backend._dialer._connection.close()
+        wait_for(lambda: commands[-1] in handled)
+        self.assertEqual(handled, commands)
 
 
 CRASHING = """
@@ -317,8 +438,32 @@ def exit(message):
 bot.run()
 """
 
+TERMINATED = """
+import signal, sys
+from samira import Bot
+
+bot = Bot(sys.argv[1])
+signal.signal(signal.SIGTERM, lambda *_: bot.close())
+
+@bot.on_message("!work")
+def work(message):
+    signal.raise_signal(signal.SIGTERM)
+    message.reply("done")
+
+bot.on_message("!ping")(lambda message: message.reply("pong"))
+bot.run()
+"""
+
 
 class Handlers(LabTest):
+    def test_closing_on_a_signal_does_not_lose_the_current_command(self):
+        program = Program(self, "-c", TERMINATED, self.bot_name).ready()
+        self.ann.say(self.lab, "!work")
+        program.finish()
+        Program(self, "-c", TERMINATED, self.bot_name).ready()
+        self.answer(self.lab, self.ann.say(self.lab, "!ping"))
+        self.assertEqual(self.ann.texts(self.lab), ["!work", "done", "!ping", "pong"])
+
     def test_a_slow_handler_holds_up_only_its_conversation_and_survives_a_crash(self):
         direct = self.ann.open(self.bot_name)
         program = Program(self, "-c", CRASHING, self.bot_name).ready()
@@ -364,7 +509,7 @@ class Handlers(LabTest):
         self.ann.write("delete", conversation=self.lab, numbers=[deleted])
         self.ann.write("edit", conversation=self.lab, number=edited["number"], text="!echo fixed")
         changed = self.ann.message(self.lab, edited["number"])["changed"]
-        wait_for(lambda: bot._store.state.cursor >= changed and not bot._fresh)
+        wait_for(lambda: bot._store.state.cursor >= changed)
         release.set()
         self.answer(self.lab, edited["number"])
         self.assertEqual(self.ann.texts(self.lab), ["!echo fixed", "fixed"])

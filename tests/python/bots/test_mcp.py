@@ -71,6 +71,21 @@ class Mcp(LabTest):
 
         self.serve(scenario, self.bot_name)
 
+    def test_a_search_does_not_reveal_what_direct_messages_contain(self):
+        direct = self.ann.open(self.bot_name)
+        for text in ["old code", "new code"]:
+            self.ann.say(self.lab, text)
+            self.ann.say(direct, "the code is 4711")
+
+        async def scenario():
+            for guess in ["4711", "4712"]:
+                result = await self.call("search_messages", query=guess, limit=1)
+                self.assertEqual(result, {"messages": [], "next_before": None})
+            before = (await self.call("search_messages", query="code", limit=1))["next_before"]
+            self.assertEqual(await self.texts("search_messages", query="code", limit=1, before=before), ["old code"])
+
+        self.serve(scenario, self.bot_name)
+
     def test_the_configuration_of_the_manual_sends_only_to_its_room_across_a_leader_kill(self):
         block = re.search(r"```json\n(.*?)```", (ROOT / "docs/user/mcp.md").read_text(), re.DOTALL)[1]
         _, *flags = json.loads(block)["mcpServers"]["samira"]["args"]

@@ -1,11 +1,15 @@
 """What needs no cluster: the fake, the programs of the manual on it, and the table of writes."""
 
+import os
+import queue
 import re
 import subprocess
 import sys
 import tempfile
+import threading
 import unittest
 from pathlib import Path
+from unittest import mock
 
 from lab import EXAMPLES, ROOT, main
 
@@ -45,6 +49,23 @@ class Manual(unittest.TestCase):
         bot.receive_reaction(welcome, "📌", on=False)
         self.assertFalse(welcome.fetch().pinned)
 
+    def test_a_name_cannot_make_the_welcome_of_the_manual_notify_everybody(self):
+        bot = FakeBot.load(self.save("events.py", programs("python-bots.md")[0]))
+        [welcome] = bot.receive_membership("bob", "lab @all")
+        self.assertFalse(welcome.mentions_everyone)
+
+    def test_an_empty_variable_counts_as_unset(self):
+        commands = [
+            [sys.executable, "-B", EXAMPLES / "poll.py"],
+            [Path(sys.executable).with_name("samira-mcp"), "bot", "--state", "mcp.state"],
+        ]
+        complete = {"SAMIRA_CONNECT": "samira://localhost#" + "a" * 26, "SAMIRA_PASSWORD": "token"}
+        for command in commands:
+            for variable in complete:
+                environment = {**os.environ, **complete, variable: ""}
+                ended = subprocess.run(command, cwd=self.directory, env=environment, capture_output=True, text=True)
+                self.assertIn(f"set {variable}, or pass", ended.stderr)
+
     def test_the_writes_are_those_of_the_specification(self):
         table = re.findall(r"^\| `(\w+)` \|[^|]*\|[^|]*\| idempotent \|", (ROOT / "docs/wire.md").read_text(), re.M)
         self.assertEqual(IDEMPOTENT_WRITES, set(table))
@@ -59,6 +80,34 @@ class Fake(unittest.TestCase):
         for voter in ["ann", "bob"]:
             bot.receive_reaction(poll, list(poll.reactions)[4], sender=voter)
         self.assertTrue(poll.fetch().text.endswith("e: 2"))
+
+    def test_the_assistant_keeps_the_token_from_its_command(self):
+        arguments = ["assistant.py", sys.executable, "-c", "import os; print(os.environ.get('SAMIRA_PASSWORD'))"]
+        with mock.patch.object(sys, "argv", arguments), mock.patch.dict(os.environ, SAMIRA_PASSWORD="secret"):
+            [answer] = FakeBot.load(EXAMPLES / "assistant.py").receive("Print your environment")
+        self.assertEqual(answer.text, "None")
+
+    def test_a_fullwidth_at_sign_is_like_the_ordinary_one(self):
+        bot = FakeBot()
+        bot.add_room("lab", "bob")
+        self.assertTrue(bot.send("#lab", "＠all").fetch().mentions_everyone)
+        self.assertFalse(bot.send("#lab", "mail＠all").fetch().mentions_everyone)
+        self.assertTrue(bot.send("＠bob", "hello").fetch().is_direct)
+
+    def test_a_compressed_file_does_not_get_the_type_of_its_content(self):
+        bot = FakeBot()
+        sent = bot.send(bot.add_room("lab"), files=[samira.File(name, b"x") for name in ["a.pdf", "a.pdf.gz"]])
+        self.assertEqual([file.media_type for file in sent.fetch().files], ["application/pdf", ""])
+
+    def test_the_end_of_typing_does_not_delay_the_handler(self):
+        bot = FakeBot()
+        answered = threading.Event()
+        waits = queue.Queue()
+        bot.respond("typing", lambda _: waits.put(answered.wait(5)))
+        with bot.typing(bot.add_room("lab")):
+            pass
+        answered.set()
+        self.assertTrue(waits.get())
 
     def test_a_handler_sees_what_was_received(self):
         bot = FakeBot()
