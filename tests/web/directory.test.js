@@ -36,6 +36,11 @@ test("guessing at OpenLDAP", async (t) => {
   const head = await bind(t, node, "head", { from: SCHOOL });
   await node.command("account", "promote", "head");
 
+  await t.test("only the login that creates the account is a first login", async (t) => {
+    assert.equal(head.first_login, true);
+    assert.ok(!(await bind(t, node, "head", { from: SCHOOL })).first_login);
+  });
+
   await t.test("a guesser at the school's address locks nobody out of a known device or network", async (t) => {
     await bind(t, node, "head", { from: HOME });
     const lockOut = async () => {

@@ -310,6 +310,7 @@ pub const KEYS: &[&str] = &[
     "playback",
     "duration_ms",
     "waveform",
+    "first_login",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

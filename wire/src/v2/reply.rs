@@ -144,6 +144,8 @@ messages! {
         admin: bool,
         /// Time at which the current password was set with a reset link, in milliseconds since 1970, UTC; 0 if it was not.
         reset_ms: u64,
+        /// Whether this `sign_in` has created the account, or has claimed one that an import reserved.
+        first_login: bool,
     }
 
     /// Content of [`Reply::Changes`]: everything that has changed up to `cursor`.

@@ -20,6 +20,7 @@ use wire::v2::{Code, Reply};
 
 use super::admin::{CodeDigest, find_code};
 use super::external::directory::{self, Attempt, Checked, Client};
+use super::origin::Origin;
 use super::rejection::Rejection;
 use super::requester::{Done, Requester, Update};
 use super::{answer, checks, render};
@@ -85,7 +86,7 @@ pub(super) async fn enter<C: Cluster>(
     secure: bool,
     requester: Requester,
 ) -> Result<Done, Rejection> {
-    let is_new = matches!(enter, Authenticate::SignUp { .. });
+    let origin = if matches!(enter, Authenticate::SignUp { .. }) { Origin::SignUp } else { Origin::Existing };
     let entered = match enter {
         Authenticate::SignUp { username, nickname, password, device_name, invitation } => {
             check_admission(backend, invitation).await?;
@@ -105,14 +106,14 @@ pub(super) async fn enter<C: Cluster>(
         Authenticate::Resume { device, token, incarnation } => resume(backend, device, token, incarnation).await?,
         Authenticate::SerialLink { device, token } => resume_on_serial_link(backend, device, token).await?,
     };
-    open_session(backend, entered, is_new, requester).await
+    open_session(backend, entered, origin, requester).await
 }
 
 /// Replies to a successful login.
 pub(super) async fn open_session<C: Cluster>(
     backend: &Backend<C>,
     entered: Authenticated,
-    is_new: bool,
+    origin: Origin,
     requester: Requester,
 ) -> Result<Done, Rejection> {
     let Authenticated { user, device, token, stale } = entered;
@@ -136,9 +137,10 @@ pub(super) async fn open_session<C: Cluster>(
         last_seq,
         stale,
         // Wrong passwords from before the sign-up do not concern the owner.
-        failed_logins: if is_new { 0 } else { failed.into() },
+        failed_logins: if origin == Origin::SignUp { 0 } else { failed.into() },
         admin: account.admin,
         reset_ms,
+        first_login: origin == Origin::FirstLogin,
     };
     let who = Identity { user, device, read_only: stale };
     let update = Update::LoggedIn { who, token_hash: token.as_ref().map(token_hash) };

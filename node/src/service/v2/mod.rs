@@ -33,6 +33,7 @@ mod files;
 mod form;
 pub(crate) mod health;
 mod job;
+mod origin;
 mod presence;
 mod push_subscription;
 mod queries;

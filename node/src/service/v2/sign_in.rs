@@ -30,6 +30,7 @@ use super::external::access::{CREDENTIALS_BYTES_MAX, read_barrier, sources, unco
 use super::external::accounts::{self, Verified, require_expected_account};
 use super::external::directory::{self, Attempt, Checked, Client};
 use super::external::provider::{self, Admitted};
+use super::origin::Origin;
 use super::rejection::Rejection;
 use super::requester::{Done, Requester};
 use super::{answer, checks};
@@ -78,11 +79,11 @@ pub(super) async fn run<C: Cluster>(
 ) -> Result<Done, Rejection> {
     match job {
         SignInJob::SignIn { request, secure } => {
-            let authenticated = match sign_in(backend, &request, secure).await {
+            let (authenticated, origin) = match sign_in(backend, &request, secure).await {
                 Err(rejection) if is_wrong_code(&rejection) => return Err(blame_clocks(backend, rejection, requester)),
                 result => result?,
             };
-            open_session(backend, authenticated, false, requester).await
+            open_session(backend, authenticated, origin, requester).await
         }
         SignInJob::ProviderChallenge { redirect_uri, prompt } => {
             provider_challenge(backend, &redirect_uri, prompt, requester).await
@@ -168,7 +169,7 @@ async fn sign_in<C: Cluster>(
     backend: &Backend<C>,
     request: &OwnedSignIn,
     secure: bool,
-) -> Result<Authenticated, Rejection> {
+) -> Result<(Authenticated, Origin), Rejection> {
     let name = checks::device_name(&request.device_name)?;
     let method =
         Method::from_number(request.method).ok_or_else(|| Rejection::new(Code::Malformed, "unknown method"))?;
@@ -182,7 +183,7 @@ async fn sign_in<C: Cluster>(
     // An authorization code works only once. Check for a majority first, so that the code is not spent on a login that
     // cannot be committed.
     read_barrier(backend).await?;
-    let FirstFactor { user, credential } = verify_first_factor(backend, method, request).await?;
+    let FirstFactor { user, origin, credential } = verify_first_factor(backend, method, request).await?;
     require_expected_account(request, user)?;
 
     let (auth, proof) = match &credential {
@@ -197,7 +198,7 @@ async fn sign_in<C: Cluster>(
     let device = new_device_id(backend.entropy).map_err(no_randomness)?;
     let op = SignIn { former: request.device, new: AddDevice { device, name, token_hash }, proof };
     match propose_login(backend, auth, op, &credential).await? {
-        Outcome::DeviceAdded { device } => Ok(Authenticated { user, device, token, stale: false }),
+        Outcome::DeviceAdded { device } => Ok((Authenticated { user, device, token, stale: false }, origin)),
         Outcome::Refused(refusal) => Err(Rejection::from(&refusal)),
         _ => Err(unconfirmed()),
     }
@@ -224,6 +225,7 @@ async fn propose_login<C: Cluster>(
 /// The account that the first factor of a login has identified, and the credential that was verified.
 struct FirstFactor {
     user: u64,
+    origin: Origin,
     credential: Credential,
 }
 
@@ -259,14 +261,14 @@ async fn verify_first_factor<C: Cluster>(
         return Err(unconfirmed());
     }
 
-    let user = accounts::find_or_create(backend, &person, request).await?;
-    Ok(FirstFactor { user, credential })
+    let (user, origin) = accounts::find_or_create(backend, &person, request).await?;
+    Ok(FirstFactor { user, origin, credential })
 }
 
 async fn verify_login_link<C: Cluster>(backend: &Backend<C>, code: &str) -> Result<FirstFactor, Rejection> {
     // Login links share a table with invitations and password reset links. Only login links have a `login_ms`.
     let link = find_code(backend, CodeDigest::of(code), |found| found.invitation.login_ms != 0).await?.value;
-    Ok(FirstFactor { user: link.invitation.user, credential: Credential::LoginLink })
+    Ok(FirstFactor { user: link.invitation.user, origin: Origin::Existing, credential: Credential::LoginLink })
 }
 
 async fn verify_local_password<C: Cluster>(
@@ -277,7 +279,11 @@ async fn verify_local_password<C: Cluster>(
     let login =
         backend.check_login::<Rejection>(&request.username, request.password.to_string(), request.device).await?;
     let account = login.value.ok_or_else(wrong_credentials)?;
-    Ok(FirstFactor { user: account.id, credential: Credential::Stored(account.password_hash) })
+    Ok(FirstFactor {
+        user: account.id,
+        origin: Origin::Existing,
+        credential: Credential::Stored(account.password_hash),
+    })
 }
 
 async fn verify_directory_password<C: Cluster>(

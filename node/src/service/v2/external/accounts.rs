@@ -19,6 +19,7 @@ use crate::service::auth::source_names;
 use crate::service::auth::sources::Source;
 use crate::service::backend::{Backend, Cluster};
 use crate::service::v2::admin::{CodeDigest, find_code};
+use crate::service::v2::origin::Origin;
 use crate::service::v2::rejection::Rejection;
 use crate::service::v2::{answer, checks};
 
@@ -31,7 +32,7 @@ pub(in crate::service::v2) struct Verified {
     pub(in crate::service::v2) reservation_keys: Vec<String>,
 }
 
-/// Returns the id of the person's account, after updating it with what the source has said.
+/// Returns the id and the origin of the person's account, after updating it with what the source has said.
 ///
 /// If the request has a password reset link, the account of that link is linked to the person. Otherwise a person without
 /// an account gets the one that an import has reserved for them, or else a new one.
@@ -39,22 +40,24 @@ pub(in crate::service::v2) async fn find_or_create<C: Cluster>(
     backend: &Backend<C>,
     person: &Verified,
     request: &OwnedSignIn,
-) -> Result<u64, Rejection> {
+) -> Result<(u64, Origin), Rejection> {
     let has_reset_link = !request.invitation.is_empty();
-    let user = match linked_account(backend, person).await? {
-        Some(user) if !has_reset_link || user == request.user => user,
+    let (user, origin) = match linked_account(backend, person).await? {
+        Some(user) if !has_reset_link || user == request.user => (user, Origin::Existing),
         _ => {
-            if has_reset_link {
+            let origin = if has_reset_link {
                 claim_reset_link(backend, person, request).await?;
+                Origin::Existing
             } else {
                 claim_reservation_or_create(backend, person, request).await?;
-            }
+                Origin::FirstLogin
+            };
             read_barrier(backend).await?;
-            linked_account(backend, person).await?.ok_or_else(unconfirmed)?
+            (linked_account(backend, person).await?.ok_or_else(unconfirmed)?, origin)
         }
     };
     follow_source(backend, person, user).await?;
-    Ok(user)
+    Ok((user, origin))
 }
 
 async fn linked_account<C: Cluster>(backend: &Backend<C>, person: &Verified) -> Result<Option<u64>, Rejection> {
