@@ -10,22 +10,28 @@
 //! * `editing`: typing, and the switch between a new message, a reply and an edit.
 //! * `sending`: Enter, and the messages that wait before they reach the driver.
 //! * `completion`: the lists after `@` and `:`. `membership` warns of a mention that reaches nobody.
+//! * `formatting`: the keys and the bar for styles. `paste` converts HTML, and both write their marks through `styled`.
 //! * `recipient`: the check of a name that the user entered before a server had answered the search.
 
 mod all;
 mod completion;
 mod editing;
+mod formatting;
 mod membership;
 mod offer;
+mod paste;
 mod recipient;
 mod sending;
 mod state;
+mod styled;
 mod text;
 
 pub(super) use all::Composers;
 pub use all::Input;
 pub use completion::{Candidate, Completion};
+pub use formatting::{Edit, Format};
 pub use offer::Offer;
+pub use paste::Clipboard;
 pub use state::Composer;
 pub(super) use state::Effect;
 pub use text::{FIELD_BYTES_MAX, fits_one_message, trimmed};

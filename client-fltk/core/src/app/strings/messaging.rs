@@ -179,3 +179,9 @@ pub const HELP_SECTIONS: [(&str, &[(&str, &str)]); 4] = [
     ("On a message", &[("Reply", "R"), ("React", "A"), ("Edit", "E"), ("Select", "Space"), ("Delete", "Delete")]),
 ];
 pub const DATE_HINT: &str = "year-month-day";
+
+pub const FORMAT_BOLD: &str = "Bold (Ctrl+B)";
+pub const FORMAT_ITALIC: &str = "Italic (Ctrl+I)";
+pub const FORMAT_STRIKETHROUGH: &str = "Strikethrough (Ctrl+Shift+X)";
+pub const FORMAT_CODE: &str = "Code (Ctrl+Shift+M)";
+pub const FORMAT_QUOTE: &str = "Quote";
