@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::path::Path;
 
-use emojis::{Group, UnicodeVersion};
+use emojis::{Emoji, Group, UnicodeVersion};
 
 fn main() -> std::io::Result<()> {
     println!("cargo::rerun-if-changed=build.rs");
@@ -22,5 +22,14 @@ fn main() -> std::io::Result<()> {
         })
     });
     let directory = std::env::var_os("OUT_DIR").ok_or(std::io::ErrorKind::NotFound)?;
-    std::fs::write(Path::new(&directory).join("emoji.txt"), groups.collect::<Vec<_>>().join("\n"))
+    std::fs::write(Path::new(&directory).join("emoji.txt"), groups.collect::<Vec<_>>().join("\n"))?;
+
+    let modifier_bases = emojis::iter().filter(|emoji| takes_one_skin_tone(emoji));
+    let modifier_bases = String::from_iter(modifier_bases.filter_map(|emoji| emoji.as_str().chars().next()));
+    std::fs::write(Path::new(&directory).join("modifier_bases.txt"), modifier_bases)
+}
+
+/// Whether an emoji is a single character that a skin tone may follow (Unicode Technical Standard #51, section 2.4).
+fn takes_one_skin_tone(emoji: &Emoji) -> bool {
+    emoji.skin_tones().is_some() && !emoji.as_str().contains('\u{200d}')
 }

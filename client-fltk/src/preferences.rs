@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
 use auto_launch::{AutoLaunch, AutoLaunchBuilder, WindowsEnableMode};
+use client_core::emoji::SkinTone;
 use serde::{Deserialize, Serialize};
 
 use crate::platform;
@@ -23,6 +24,8 @@ pub(crate) struct Preferences {
     zoom: Option<u32>,
     /// The id of the logged-in user and of the conversation that was open last.
     pub(crate) open: Option<(u64, u64)>,
+    /// The [index](SkinTone::index) of the skin tone that the emoji picker offers.
+    skin_tone: usize,
     /// Whether closing the window leaves the program in the tray.
     pub(crate) keeps_running: bool,
     /// Whether the program starts at login. This is read from the system's autostart entry, and is not stored in the
@@ -69,6 +72,14 @@ impl Preferences {
             self.zoom = next;
             self.zoom_flag = None;
         }
+    }
+
+    pub(crate) fn skin_tone(&self) -> SkinTone {
+        SkinTone::ALL.get(self.skin_tone).copied().unwrap_or_default()
+    }
+
+    pub(crate) fn set_skin_tone(&mut self, tone: SkinTone) {
+        self.skin_tone = tone.index();
     }
 
     pub(crate) fn toggle_start_at_login(&mut self) -> auto_launch::Result<()> {

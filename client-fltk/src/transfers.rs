@@ -38,6 +38,9 @@ const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 /// thread is the one that waits.
 const CLIPBOARD_TIMEOUT: Duration = Duration::from_millis(300);
 
+/// Maximum wait for the clipboard's HTML, after which its plain text is pasted. Office programs write it only on request.
+const CLIPBOARD_HTML_TIMEOUT: Duration = Duration::from_secs(1);
+
 /// Delay before an interrupted download is reported as [`Ended::Interrupted`], and thus before it is resumed.
 const RESUME_BACKOFF: Duration = Duration::from_secs(1);
 
@@ -153,6 +156,13 @@ impl Reporter {
             Some(())
         });
     }
+}
+
+/// Returns the HTML on the clipboard, which FLTK cannot read.
+pub(crate) fn clipboard_html() -> Option<String> {
+    let (sender, answer) = channel();
+    thread::spawn(move || sender.send(arboard::Clipboard::new().and_then(|mut it| it.get().html())));
+    answer.recv_timeout(CLIPBOARD_HTML_TIMEOUT).ok()?.ok()
 }
 
 /// Parses a text as a list of files, one on each line. Returns `None` unless every line names an existing absolute
@@ -361,7 +371,7 @@ impl Transfers {
             // Open only the containing folder, never the file itself, which is untrusted.
             Task::ShowFolder(path) => {
                 if let Some(folder) = Path::new(&path).parent() {
-                    crate::open_url(folder.as_os_str());
+                    platform::open_url(folder.as_os_str());
                 }
             }
         }

@@ -1,8 +1,8 @@
 //! The words of `chat search`, which may be filters such as `from:ann`, as in the search field of the other clients.
 
+use client_core::app::filters::{self, Filter, FilterError, Named, Word};
 use client_core::app::strings;
 use client_core::command::MessageSearch;
-use client_core::filters::{self, Filter, FilterError, Named, Word};
 use wire::names::collide;
 use wire::v2::Code;
 

@@ -14,7 +14,8 @@ use crate::admin::{About, AccountInfo, AuditEntry, Health, Invitation, Page, Pol
 use crate::files::Location;
 use crate::model::Draft;
 use crate::model::{
-    Delta, EncodedRequest, Message, Model, Person, Refusal, Role, RoomSettings, SecurityWarning, Target, Text, Write,
+    Delta, EncodedRequest, Message, Model, Person, Refusal, Role, RoomSettings, SecurityWarning, SetupFlag, Target,
+    Text, Write,
 };
 use crate::secret::{Secret, hex_sha256};
 
@@ -224,6 +225,8 @@ pub enum Command {
         /// Time of the event that the user has seen, in Unix milliseconds. A later one is warned of again.
         time_ms: u64,
     },
+    /// Sets (true) or clears a flag on this device alone. Answered with [`Answer::Done`] once that is on disk.
+    SetSetupFlag(SetupFlag, bool),
     /// Fetches the next unread messages from the backlog. Answered with [`Answer::Messages`].
     Next {
         /// Id of the conversation.

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use wire::limits::FILE_NAME_BYTES_MAX;
 use wire::v2::file::is_name_char;
 
+use crate::icon::Icon;
 use crate::link::Pin;
 use crate::model::{Delta, Summary};
 
@@ -27,6 +28,25 @@ const MEDIA_TYPES: [(&str, &str); 10] = [
     (".flac", "audio/flac"),
     (".pdf", "application/pdf"),
 ];
+
+/// Extensions of the files that have a symbol of their own.
+const ICONS: [(&str, Icon); 8] = [
+    (".pdf .doc .docx .odt .rtf .txt .md .tex .epub .pages .log", Icon::FileText),
+    (".csv .tsv .xls .xlsx .ods .numbers", Icon::Table),
+    (".ppt .pptx .odp .key", Icon::Slides),
+    (".zip .tar .gz .tgz .bz2 .xz .zst .7z .rar .deb .rpm .iso", Icon::Package),
+    (".jpg .jpeg .png .gif .webp .svg .heic .heif .avif .tif .tiff .bmp .dng", Icon::Image),
+    (".mp4 .m4v .mov .webm .mkv .avi .3gp .mts", Icon::Video),
+    (".mp3 .m4a .ogg .oga .opus .weba .wav .flac .aac", Icon::Music),
+    (".c .cpp .h .css .go .html .ipynb .java .js .json .m .py .r .rs .sh .sql .toml .ts .xml .yaml .yml", Icon::Code),
+];
+
+/// Symbol for the type of a file with this name.
+#[must_use]
+pub fn icon_of(name: &str) -> Icon {
+    let is_it = |known: &str| known.eq_ignore_ascii_case(split_extension(name).1);
+    ICONS.into_iter().find(|(extensions, _)| extensions.split(' ').any(is_it)).map_or(Icon::File, |(_, icon)| icon)
+}
 
 /// Media type of an audio, video or PDF file with this name.
 #[must_use]

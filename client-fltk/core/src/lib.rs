@@ -14,7 +14,6 @@
 //! * [`secret`], [`qr`]: codes of invitations, tokens of bots, and QR codes of links.
 //! * [`mod@format`], [`layout`]: the styles of a message, and its lines for a client that draws text itself.
 //! * [`files`]: transfers of attachments, and their file names.
-//! * [`filters`]: the words of a search that narrow it down.
 //! * [`sanitize`]: sanitizes untrusted text for display.
 //! * [`limits`]: limits and timeouts.
 #![forbid(unsafe_code)]
@@ -26,7 +25,6 @@ pub mod dial;
 pub mod emoji;
 pub mod engine;
 pub mod files;
-pub mod filters;
 pub mod icon;
 #[cfg(not(target_family = "wasm"))]
 pub mod layout;

@@ -38,6 +38,14 @@ impl Images {
         }
     }
 
+    /// Makes the preview with the id `known` available under `id` too, unless there is one already.
+    pub(crate) fn share_preview(&mut self, known: u64, id: u64) {
+        let find = |id| self.previews.iter().find(|(cached, _)| *cached == id).map(|(_, image)| image.clone());
+        if let (Some(image), None) = (find(known), find(id)) {
+            self.previews.push_front((id, image));
+        }
+    }
+
     /// The preview with this id, which then counts as used last.
     pub(crate) fn preview(&mut self, id: u64) -> Option<RgbImage> {
         self.in_view.insert(id);

@@ -6,6 +6,7 @@ pub(crate) mod images;
 pub(crate) mod logo;
 pub(crate) mod paint;
 pub(crate) mod palette;
+mod shapes;
 pub(crate) mod sizes;
 pub(crate) mod toolkit;
 

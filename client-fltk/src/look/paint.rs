@@ -1,8 +1,5 @@
 //! Draws shapes and text on FLTK's current surface.
 
-use std::cell::RefCell;
-use std::collections::HashMap;
-
 use client_core::app::describe::Avatar;
 use client_core::app::strings::{initial, name_and_tag};
 use client_core::format::{SpanKind, Style};
@@ -12,10 +9,10 @@ use client_core::model::Delivery;
 use client_core::sanitize::{is_rtl, with_ltr_username};
 use fltk::draw;
 use fltk::enums::{Color, Font};
-use fltk::image::SvgImage;
 use fltk::prelude::*;
 
 use super::palette::{QR_DARK, QR_LIGHT};
+use super::shapes::Shape;
 use super::{Palette, Rgb, avatars, sizes, toolkit};
 
 /// Rectangle in pixels.
@@ -41,6 +38,16 @@ impl Rect {
         (self.x..self.x + self.w).contains(&x) && (self.y..self.y + self.h).contains(&y)
     }
 
+    /// The same rectangle, moved right by `x` and down by `y`.
+    pub(crate) fn moved(&self, x: i32, y: i32) -> Self {
+        Self::new(self.x + x, self.y + y, self.w, self.h)
+    }
+
+    /// The square with this side in the middle of the rectangle.
+    pub(crate) fn middle_square(&self, side: i32) -> Self {
+        Self::new(self.x + (self.w - side) / 2, self.y + (self.h - side) / 2, side, side)
+    }
+
     /// Rectangle that is smaller by `by` on every side.
     pub(crate) fn inset(&self, by: i32) -> Self {
         Self::new(self.x + by, self.y + by, self.w - 2 * by, self.h - 2 * by)
@@ -62,6 +69,8 @@ pub(crate) const BOLD: Face = Face { bold: true, size: sizes::TEXT };
 pub(crate) const SMALL: Face = Face { bold: false, size: sizes::SMALL };
 /// Font of the numbers in badges.
 pub(crate) const SMALL_BOLD: Face = Face { bold: true, size: sizes::SMALL };
+/// Font of tags such as BOT.
+pub(crate) const BADGE: Face = Face { bold: true, size: 10 };
 
 impl Face {
     pub(crate) fn font(self) -> Font {
@@ -122,6 +131,11 @@ pub(crate) fn boxed(rect: Rect, radius: i32, ground: Rgb, edge: Rgb) {
     rounded(rect.inset(1), radius - 1, ground);
 }
 
+/// Draws the frame of something that floats above the page.
+pub(crate) fn popover(rect: Rect, palette: &Palette) {
+    boxed(rect, sizes::CARD_RADIUS, palette.panel, palette.floating_edge);
+}
+
 /// Highlights a part of a line. `letters` draws the whole line in a colour, so that joined letters keep their shapes.
 pub(crate) fn selected(part: Rect, palette: &Palette, letters: impl Fn(Rgb)) {
     draw::push_clip(part.x, part.y, part.w, part.h);
@@ -131,7 +145,22 @@ pub(crate) fn selected(part: Rect, palette: &Palette, letters: impl Fn(Rgb)) {
 }
 
 pub(crate) fn circle(x: i32, y: i32, diameter: i32, rgb: Rgb) {
-    svg(None, (x, y), diameter, rgb);
+    inner_circle(x, y, diameter, 0, rgb);
+}
+
+/// Draws a disc that is concentric with the [`circle`] of the same arguments, and smaller by `inset` on every side.
+pub(crate) fn inner_circle(x: i32, y: i32, diameter: i32, inset: i32, rgb: Rgb) {
+    Shape::Disc { inset }.draw((x, y), diameter, rgb);
+}
+
+/// Rounds the corners of a picture that has been drawn, by covering them with the `ground` around it.
+pub(crate) fn round_corners(rect: Rect, radius: i32, ground: Rgb) {
+    let right = rect.x + rect.w - radius;
+    let bottom = rect.y + rect.h - radius;
+    let corners = [(rect.x, rect.y), (right, rect.y), (right, bottom), (rect.x, bottom)];
+    for (quarter_turns, corner) in (0..).zip(corners) {
+        Shape::Corner { quarter_turns }.draw(corner, radius, ground);
+    }
 }
 
 pub(crate) fn horizontal(x: i32, y: i32, w: i32, rgb: Rgb) {
@@ -182,16 +211,15 @@ pub(crate) fn line(shown: &str, rect: Rect, face: Face, rgb: Rgb) -> i32 {
 
 /// Draws a name on one line, shortened by [`fitted_name`]. A bot gets a tag after it.
 pub(crate) fn name(shown: &str, is_bot: bool, rect: Rect, face: Face, rgb: Rgb) {
-    const TAG: Face = Face { bold: true, size: 10 };
     let (shown, tag) = name_and_tag(shown, is_bot);
-    let tag_width = tag.map_or(0, |tag| TAG.width(tag).ceil() as i32 + 10);
+    let tag_width = tag.map_or(0, |tag| BADGE.width(tag).ceil() as i32 + 10);
     let available = rect.w - tag.map_or(0, |_| tag_width + 6);
     let shown = fitted_name(shown, f64::from(available.max(0)), |text| face.width(text));
     let width = line(&with_ltr_username(&shown), rect, face, rgb);
     if let Some(tag) = tag {
         let outline = Rect::new(rect.x + width + 6, rect.y + (rect.h - 16) / 2, tag_width, 16);
         rounded_line(outline, 4, 1, rgb);
-        centered(tag, outline, TAG, rgb);
+        centered(tag, outline, BADGE, rgb);
     }
 }
 
@@ -261,7 +289,7 @@ pub(crate) fn picture(picture: &Avatar, (x, y): (i32, i32), ground: Option<Rgb>,
             }
             if let Some(ground) = ground.filter(|_| *is_online) {
                 circle(x + 26, y + 26, 12, ground);
-                circle(x + 28, y + 28, 8, palette.good_text);
+                inner_circle(x + 26, y + 26, 12, 2, palette.good_text);
             }
         }
         Avatar::Room { .. } if has_picture => {}
@@ -274,17 +302,23 @@ pub(crate) fn picture(picture: &Avatar, (x, y): (i32, i32), ground: Option<Rgb>,
     }
 }
 
-/// Draws an avatar of [`avatars::SIDE`] pixels.
-pub(crate) fn portrait(avatar: &Avatar, (x, y): (i32, i32), palette: &Palette) {
-    let (Avatar::Person { username: key, name, .. } | Avatar::Room { name: key @ name, .. }) = avatar;
-    if !avatar.picture().is_some_and(|id| avatars::draw(id, (x, y), avatars::SIDE)) {
-        circle(x, y, avatars::SIDE, palette.avatar(key));
-        centered(
-            &initial(name),
-            Rect::new(x, y, avatars::SIDE, avatars::SIDE),
-            Face { bold: true, size: 30 },
-            palette.on_fill,
-        );
+/// Draws a round avatar of any size up to [`avatars::SIDE`] pixels, without presence.
+pub(crate) fn portrait(avatar: &Avatar, (x, y): (i32, i32), side: i32, palette: &Palette) {
+    const INITIAL_SIZE_MIN: i32 = 10;
+    if avatar.picture().is_some_and(|id| avatars::draw(id, (x, y), side)) {
+        return;
+    }
+    let rect = Rect::new(x, y, side, side);
+    match avatar {
+        Avatar::Person { username, name, .. } => {
+            let face = Face { bold: true, size: (side * 5 / 12).max(INITIAL_SIZE_MIN) };
+            circle(x, y, side, palette.avatar(username));
+            centered(&initial(name), rect, face, palette.on_fill);
+        }
+        Avatar::Room { name, is_public, .. } => {
+            rounded(rect, side * 3 / 10, palette.avatar(name));
+            icon(if *is_public { Icon::Hash } else { Icon::Lock }, rect, side * 5 / 9, palette.on_fill);
+        }
     }
 }
 
@@ -309,24 +343,14 @@ pub(crate) fn delivery(delivery: Delivery, is_refused: bool, (x, middle): (i32, 
 
 /// Draws an icon of `side` pixels in the middle of `rect`.
 pub(crate) fn icon(symbol: Icon, rect: Rect, side: i32, rgb: Rgb) {
-    svg(Some(symbol), (rect.x + (rect.w - side) / 2, rect.y + (rect.h - side) / 2), side, rgb);
+    let square = rect.middle_square(side);
+    Shape::Icon(symbol).draw((square.x, square.y), side, rgb);
 }
 
-/// Draws an icon, or else a disc. Unlike FLTK's own shapes, these are smooth on every system.
-fn svg(symbol: Option<Icon>, (x, y): (i32, i32), side: i32, rgb: Rgb) {
-    const STROKE: &str = "fill='none' stroke-width='1.8' stroke-linecap='round' stroke-linejoin='round'";
-    type Key = (Option<Icon>, i32, Rgb);
-    thread_local!(static IMAGES: RefCell<HashMap<Key, SvgImage>> = RefCell::default());
-    let parse = || {
-        let colour = format!("rgb({},{},{})", rgb.0, rgb.1, rgb.2);
-        let shape = match symbol {
-            Some(symbol) => format!("path d='{}' stroke='{colour}' {STROKE}", symbol.path()),
-            None => format!("circle cx='12' cy='12' r='12' fill='{colour}'"),
-        };
-        SvgImage::from_data(&format!("<svg width='{side}' height='{side}' viewBox='0 0 24 24'><{shape}/></svg>"))
-            .expect("it is valid SVG")
-    };
-    IMAGES.with_borrow_mut(|all| all.entry((symbol, side, rgb)).or_insert_with(parse).draw(x, y, side, side));
+/// Like [`icon`], with the inside of the outline filled.
+pub(crate) fn filled_icon(symbol: Icon, rect: Rect, side: i32, rgb: Rgb) {
+    let square = rect.middle_square(side);
+    Shape::FilledIcon(symbol).draw((square.x, square.y), side, rgb);
 }
 
 /// Draws a switch at the right of `rect`.

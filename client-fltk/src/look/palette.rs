@@ -23,6 +23,8 @@ pub(crate) struct Palette {
     pub(crate) selected: Rgb,
     /// Colour of separators, which are one pixel wide.
     pub(crate) line: Rgb,
+    /// Edge of menus and popovers, which has to stand out from anything below them.
+    pub(crate) floating_edge: Rgb,
     /// Colour of ordinary text.
     pub(crate) text: Rgb,
     /// Colour of less important text.
@@ -65,6 +67,9 @@ pub(crate) const QR_DARK: Rgb = Rgb(0, 0, 0);
 /// Light modules of a QR code.
 pub(crate) const QR_LIGHT: Rgb = Rgb(0xff, 0xff, 0xff);
 
+/// Background of what is drawn on a picture or a video, and of a video without a poster. It is dark in every theme.
+pub(crate) const ON_MEDIA: Rgb = Rgb(0x10, 0x12, 0x16);
+
 /// Backgrounds on which white letters can be read.
 const AVATARS: [Rgb; Avatar::COLOURS] = [
     Rgb(0x6d, 0x4a, 0xff),
@@ -86,6 +91,7 @@ pub(crate) static DARK: Palette = Palette {
     bubble_out: Rgb(0x2c, 0x4a, 0x80),
     selected: Rgb(0x25, 0x2b, 0x38),
     line: Rgb(0x2e, 0x33, 0x3d),
+    floating_edge: Rgb(0x48, 0x4f, 0x5c),
     text: Rgb(0xe6, 0xe8, 0xec),
     text_dim: Rgb(0x9a, 0xa2, 0xb0),
     text_dim_out: Rgb(0xc0, 0xcf, 0xec),
@@ -114,6 +120,7 @@ pub(crate) static LIGHT: Palette = Palette {
     bubble_out: Rgb(0xd6, 0xe4, 0xff),
     selected: Rgb(0xe3, 0xe9, 0xf5),
     line: Rgb(0xdb, 0xde, 0xe4),
+    floating_edge: Rgb(0xb4, 0xba, 0xc4),
     text: Rgb(0x1b, 0x1e, 0x24),
     text_dim: Rgb(0x58, 0x5f, 0x6b),
     text_dim_out: Rgb(0x43, 0x50, 0x69),
@@ -142,6 +149,7 @@ pub(crate) static CONTRAST: Palette = Palette {
     bubble_out: Rgb(0x00, 0x32, 0x6e),
     selected: Rgb(0x00, 0x32, 0x6e),
     line: Rgb(0xb4, 0xb4, 0xb4),
+    floating_edge: Rgb(0xff, 0xff, 0xff),
     text: Rgb(0xff, 0xff, 0xff),
     text_dim: Rgb(0xe6, 0xe6, 0xe6),
     text_dim_out: Rgb(0xe6, 0xee, 0xff),
@@ -226,6 +234,9 @@ mod tests {
                 (("on_fill", p.on_fill), ("danger_fill", p.danger_fill)),
                 (("on_fill", p.on_fill), ("avatar_gone", p.avatar_gone)),
                 (("danger_text", p.danger_text), ("surface", p.surface)),
+                (("danger_text", p.danger_text), ("panel", p.panel)),
+                (("warning_text", p.warning_text), ("surface", p.surface)),
+                (("on_fill", p.on_fill), ("on_media", ON_MEDIA)),
                 (("danger_text_out", p.danger_text_out), ("bubble_out", p.bubble_out)),
                 (("good_text", p.good_text), ("surface", p.surface)),
                 (("warning_text", p.warning_text), ("warning", p.warning)),

@@ -44,7 +44,9 @@ pub(crate) const ICON_BUTTON: i32 = 36;
 pub(crate) const SWITCH: i32 = 42;
 /// Radius of the corners of cards, menus and popovers.
 pub(crate) const CARD_RADIUS: i32 = 12;
-/// Width of the content of a page at most.
-pub(crate) const COLUMN: i32 = 760;
+/// Width of the content of a page at most. Wider fields and buttons look stretched, and wider lines are hard to read.
+pub(crate) const COLUMN: i32 = 560;
+/// The same for a page that only asks for a confirmation.
+pub(crate) const CONFIRMATION: i32 = 456;
 /// Space above and below the text of a banner.
 pub(crate) const BANNER_EDGE: i32 = 6;

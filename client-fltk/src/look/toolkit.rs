@@ -29,7 +29,18 @@ const WIDTHS_MAX: usize = 7_000;
 
 /// Puts text on the clipboard.
 pub(crate) fn copy(text: &str) {
-    app::copy(&sanitize::plain(text));
+    let text = sanitize::plain(text);
+    app::copy(&text);
+    COPIED.set(text.into_owned());
+}
+
+/// Whether this is the text that [`copy`] has last put on the clipboard.
+pub(crate) fn has_copied(text: &str) -> bool {
+    COPIED.with_borrow(|copied| copied == text)
+}
+
+thread_local! {
+    static COPIED: std::cell::RefCell<String> = const { std::cell::RefCell::new(String::new()) };
 }
 
 /// Sets the primary selection, which the middle mouse button pastes.

@@ -6,6 +6,8 @@
 #[cfg_attr(windows, path = "windows/mod.rs")]
 mod system;
 
+use std::ffi::OsStr;
+
 use fltk::app;
 use fltk::prelude::*;
 
@@ -14,4 +16,10 @@ pub(crate) use self::system::*;
 /// The scale factor of the window's screen: physical pixels for each FLTK unit.
 pub(crate) fn scale() -> f32 {
     app::screen_scale(app::first_window().map_or(0, |window| window.screen_num()))
+}
+
+/// Opens a URL or path with the desktop's default program. This could run anything, so callers pass only http(s) URLs,
+/// the downloads directory, and files that `transfers` has checked.
+pub(crate) fn open_url(address: &OsStr) {
+    _ = open::that_detached(address);
 }

@@ -5,7 +5,8 @@ use std::ops::{Deref, DerefMut};
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
-use client_core::app::{App, Msg};
+use client_core::app::{App, Menu, Msg};
+use client_core::emoji::SkinTone;
 use client_core::icon::Icon;
 use fltk::app;
 use fltk::button;
@@ -15,10 +16,15 @@ use fltk::prelude::*;
 
 use super::accessibility::node_of;
 use super::keys::{self, InList};
-use super::ui::{Accessible, Item, NodeIds, PopUp};
+use super::pop_up::Choice;
+use super::ui::{Accessible, NodeIds};
 use super::{Ui, enable, repaint};
-use crate::look::paint::{self, BOLD, Face, PLAIN, Rect};
+use crate::look::paint::{self, BOLD, Face, PLAIN, Rect, SMALL, SMALL_BOLD};
 use crate::look::{sizes, toolkit};
+
+/// Side of the icon before a label, and the width that it takes together with its distance to the label.
+const LEADING_ICON: i32 = 20;
+const LEADING_WIDTH: i32 = 32;
 
 /// Style in which a button is drawn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,6 +35,8 @@ pub(super) enum Style {
     Danger,
     /// Any other action, drawn as a box.
     Plain,
+    /// An action that floats above other content, drawn as a pill.
+    Floating,
     /// A button that looks like a text link, and leads to another page.
     Link,
     /// A tab. The active one is highlighted.
@@ -43,6 +51,14 @@ pub(super) enum Style {
     Row,
     /// Row of a card with a switch.
     Switch,
+    /// A small icon that leads to a section of the emoji picker. The label is its tooltip.
+    Category(Icon),
+    /// A hand in a skin tone, which is one of several options. The label is its tooltip.
+    Tone(SkinTone),
+    /// A bar across a page, with an icon and a heading before the label.
+    Bar(Icon, &'static str),
+    /// An area that another widget draws. The label is its tooltip.
+    Area,
 }
 
 /// Button that is pressed by the mouse, by Space or by Enter.
@@ -51,6 +67,8 @@ pub(super) struct Button {
     widget: button::Button,
     style: Rc<Cell<Style>>,
     badge: Rc<RefCell<Option<String>>>,
+    /// Icon before the label of a row or a plain button.
+    leading: Rc<Cell<Option<Icon>>>,
 }
 
 impl Button {
@@ -74,9 +92,11 @@ impl Button {
     }
 
     /// Creates a button that opens a menu below itself.
-    pub(super) fn with_menu(ui: &Ui, icon: Icon, label: &str, groups: fn(&App) -> Vec<Vec<Item>>) -> Self {
+    pub(super) fn with_menu(ui: &Ui, icon: Icon, label: &str, menu: fn(&App) -> Option<Menu<Choice>>) -> Self {
         Self::with_action(ui, Style::Icon(icon), label, move |button, ui| {
-            ui.pop_up(PopUp::new((button.x(), button.y() + button.h() + 4), groups(&ui.app())))
+            if let Some(menu) = menu(&ui.app()) {
+                ui.pop_up((button.x(), button.y() + button.h() + 4), menu);
+            }
         })
     }
 
@@ -87,8 +107,12 @@ impl Button {
         label: &str,
         pressed: impl Fn(&mut Button, &Ui) + 'static,
     ) -> Self {
-        let mut button =
-            Self { widget: button::Button::new(0, 0, 0, 0, None), style: Rc::new(style.into()), badge: Rc::default() };
+        let mut button = Self {
+            widget: button::Button::new(0, 0, 0, 0, None),
+            style: Rc::new(style.into()),
+            badge: Rc::default(),
+            leading: Rc::default(),
+        };
         button.set_text(label);
         button.set_frame(FrameType::NoBox);
         button.super_draw(false);
@@ -121,6 +145,11 @@ impl Button {
         button
     }
 
+    /// Puts an icon before the label of a row or a plain button.
+    pub(super) fn set_icon(&self, icon: Icon) {
+        self.leading.set(Some(icon));
+    }
+
     pub(super) fn set_style(&self, style: Style) {
         self.style.set(style);
     }
@@ -128,7 +157,9 @@ impl Button {
     pub(super) fn set_text(&mut self, label: &str) {
         if self.label() != label {
             toolkit::label(&mut self.widget, label);
-            if let Style::Icon(_) | Style::Round(_) = self.style.get() {
+            if let Style::Icon(_) | Style::Round(_) | Style::Category(_) | Style::Tone(_) | Style::Area =
+                self.style.get()
+            {
                 toolkit::tooltip(&mut self.widget, label);
             }
         }
@@ -156,7 +187,7 @@ impl Button {
 
     /// Width that the button needs for its text, in pixels.
     pub(super) fn text_width(&self) -> i32 {
-        BOLD.width(&self.widget.label()).ceil() as i32 + 36
+        BOLD.width(&self.widget.label()).ceil() as i32 + 36 + self.leading.get().map_or(0, |_| LEADING_ICON / 2)
     }
 }
 
@@ -178,8 +209,8 @@ impl Accessible for Button {
     fn nodes(&self, _: &App, ids: NodeIds, nodes: &mut Vec<(NodeId, Node)>) {
         let button = &self.widget;
         let role = match self.style.get() {
-            Style::Tab(_) => Role::Tab,
-            Style::Choice => Role::RadioButton,
+            Style::Tab(_) | Style::Category(_) => Role::Tab,
+            Style::Choice | Style::Tone(_) => Role::RadioButton,
             Style::Switch => Role::Switch,
             _ => Role::Button,
         };
@@ -188,10 +219,13 @@ impl Accessible for Button {
         if let Some(count) = &*self.badge.borrow() {
             label.push_str(&format!(" ({count})"));
         }
+        if let Style::Bar(_, heading) = self.style.get() {
+            label = format!("{heading}: {label}");
+        }
         let mut node = node_of(button, role, &label);
         match self.style.get() {
-            Style::Tab(_) => node.set_selected(button.value()),
-            Style::Choice | Style::Switch => node.set_toggled(button.value().into()),
+            Style::Tab(_) | Style::Category(_) => node.set_selected(button.value()),
+            Style::Choice | Style::Tone(_) | Style::Switch => node.set_toggled(button.value().into()),
             _ => {}
         }
         if !button.active_r() {
@@ -214,7 +248,7 @@ impl Accessible for Button {
     }
 }
 
-fn draw(Button { widget: button, style, badge }: &Button, ui: &Ui) {
+fn draw(Button { widget: button, style, badge, leading }: &Button, ui: &Ui) {
     let palette = ui.palette();
     let style = style.get();
     let rect = Rect::of(button);
@@ -243,7 +277,21 @@ fn draw(Button { widget: button, style, badge }: &Button, ui: &Ui) {
         Style::Plain => {
             paint::rounded(rect, sizes::FIELD_RADIUS, if hover { palette.selected } else { palette.raised });
             paint::rounded_line(rect, sizes::FIELD_RADIUS, 1, palette.line);
-            paint::centered(&label, rect, PLAIN, if active { palette.text } else { palette.text_dim });
+            let mut words = rect;
+            if let Some(icon) = leading.get() {
+                paint::icon(
+                    icon,
+                    Rect { x: rect.x + sizes::GAP, w: LEADING_WIDTH, ..rect },
+                    LEADING_ICON,
+                    palette.accent,
+                );
+                words = Rect { x: rect.x + LEADING_ICON, w: rect.w - LEADING_ICON, ..rect };
+            }
+            paint::centered(&label, words, PLAIN, if active { palette.text } else { palette.text_dim });
+        }
+        Style::Floating => {
+            paint::boxed(rect, rect.h / 2, if hover { palette.selected } else { palette.panel }, palette.floating_edge);
+            paint::centered(&label, rect, PLAIN, palette.text);
         }
         Style::Choice => {
             paint::rounded(rect, sizes::FIELD_RADIUS, if hover || chosen { palette.selected } else { palette.surface });
@@ -264,7 +312,11 @@ fn draw(Button { widget: button, style, badge }: &Button, ui: &Ui) {
         }
         Style::Row | Style::Switch => {
             paint::rounded(rect, sizes::FIELD_RADIUS, if hover { palette.selected } else { palette.panel });
-            let inner = Rect { x: rect.x + 12, w: rect.w - 24, ..rect };
+            let mut inner = Rect { x: rect.x + 12, w: rect.w - 24, ..rect };
+            if let Some(icon) = leading.get() {
+                paint::icon(icon, Rect { w: LEADING_ICON, ..inner }, LEADING_ICON, palette.text_dim);
+                inner = Rect { x: inner.x + LEADING_WIDTH, w: inner.w - LEADING_WIDTH, ..inner };
+            }
             paint::line(&label, Rect { w: inner.w - sizes::SWITCH, ..inner }, PLAIN, palette.text);
             if style == Style::Switch {
                 paint::switch(inner, chosen, palette);
@@ -272,6 +324,28 @@ fn draw(Button { widget: button, style, badge }: &Button, ui: &Ui) {
                 paint::icon(Icon::Forward, Rect { x: inner.x + inner.w - 14, w: 18, ..rect }, 18, palette.text_dim);
             }
         }
+        Style::Category(icon) => {
+            if hover || chosen {
+                paint::rounded(rect, sizes::FIELD_RADIUS, palette.selected);
+            }
+            paint::icon(icon, rect, 20, tint);
+        }
+        Style::Tone(tone) => {
+            if hover || chosen {
+                let edge = if chosen { palette.accent } else { palette.selected };
+                paint::boxed(rect, sizes::FIELD_RADIUS, palette.selected, edge);
+            }
+            paint::centered(&tone.apply("✋"), rect, PLAIN, palette.text);
+        }
+        Style::Bar(icon, heading) => {
+            paint::fill(rect, if hover { palette.raised } else { palette.panel });
+            paint::horizontal(rect.x, rect.y + rect.h - 1, rect.w, palette.line);
+            paint::icon(icon, Rect { x: rect.x + 20, w: sizes::AVATAR, ..rect }, 18, palette.accent);
+            let line = Rect::new(rect.x + 68, rect.y + rect.h / 2 - 17, rect.w - 88, 17);
+            paint::line(heading, line, SMALL_BOLD, palette.accent);
+            paint::line(&label, line.moved(0, line.h), SMALL, palette.text);
+        }
+        Style::Area => {}
         Style::Link => paint::centered(&label, rect, if hover { BOLD } else { PLAIN }, palette.accent),
         Style::Tab(icon) => {
             paint::icon(icon, Rect { y: rect.y + 8, h: 24, ..rect }, 22, tint);

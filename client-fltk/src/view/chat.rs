@@ -1,29 +1,34 @@
 //! The conversation view: header, timeline and composer. A question about it replaces the composer, and so
 //! does the reason why the user cannot post in a room.
 
+mod above_composer;
+mod header;
+mod offer;
+
 use std::cell::Cell;
 use std::rc::Rc;
 
 use accesskit::Role;
-use client_core::app::chat::{Input, MenuItem, OpenChat};
-use client_core::app::describe::{Avatar, conversations};
-use client_core::app::{App, Destination, FileAction, List, Msg, Question, Scope, Screen, composer, strings};
+use client_core::app::chat::{Input, OpenChat};
+use client_core::app::{Action, App, EmojiTarget, FileAction, Msg, Question, composer, strings};
 use client_core::icon::Icon;
 use fltk::enums::{Event, FrameType};
 use fltk::group::Group;
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
+use self::header::Header;
+use self::offer::OfferBar;
 use super::accessibility::AccessibleText;
 use super::button::{Button, Style};
 use super::composer::Composer;
+use super::formatting_bar::FormattingBar;
 use super::keys::{self, InComposer};
-use super::offer::OfferBar;
 use super::timeline::Timeline;
-use super::ui::Item;
-use super::{Ui, above_composer, canvas, head_left, show};
+use super::welcome::WelcomeCard;
+use super::{Ui, canvas, show};
 use crate::frames::Frames;
-use crate::look::paint::{self, BOLD, PLAIN, Rect, SMALL};
+use crate::look::paint::{self, PLAIN, Rect, SMALL};
 use crate::look::sizes;
 
 /// Height of the bar at the bottom, with a composer of one line.
@@ -31,13 +36,6 @@ const FOOT: i32 = 72;
 
 /// Lines up to which the composer grows.
 const LINES_MAX: usize = 7;
-
-/// Width for a name beside the buttons of the head, in normal and in very narrow windows.
-const NAME: i32 = 180;
-const NAME_MIN: i32 = 48;
-
-/// Distance from the left edge of an avatar to that of the name.
-const BESIDE_AVATAR: i32 = sizes::AVATAR + 12;
 
 /// Height of the line above the composer, which shows who types.
 const TYPING: i32 = 24;
@@ -47,26 +45,21 @@ const INSTEAD: i32 = 104;
 
 pub(super) struct Chat {
     pub(super) group: Group,
-    head: Widget,
-    /// Left edge of the buttons in the head.
-    head_right: Rc<Cell<i32>>,
-    back: Button,
-    search: Button,
-    pinned: Button,
-    members: Button,
-    copy: Button,
-    delete: Button,
-    cancel_selection: Button,
-    more: Button,
+    header: Header,
+    is_narrow: bool,
+    welcome: WelcomeCard,
     pub(super) timeline: Timeline,
     to_new: Button,
     to_newest: Button,
     to_mention: Button,
     typing: Widget,
+    /// The line at which the messages are cut off while the newest is not visible.
+    edge: Widget,
     offer: OfferBar,
     above_composer: Widget,
     foot: Widget,
     pub(super) composer: Composer,
+    formatting_bar: FormattingBar,
     /// Conversation that the text in the composer is for.
     recipient: Rc<Cell<u64>>,
     attach: Button,
@@ -81,46 +74,16 @@ pub(super) struct Chat {
 impl Chat {
     pub(super) fn new(ui: &Ui, frames: Frames) -> Self {
         let group = super::begin_group(FrameType::NoBox);
-        let head_right = Rc::new(Cell::new(0));
-        let right = Rc::clone(&head_right);
-        let mut head = canvas(ui, move |head, ui| draw_head(head, right.get(), ui));
-        let state = ui.clone();
-        head.handle(move |_, event| {
-            if event == Event::Push
-                && let app = state.app()
-                && let Some(chat) = app.chat().filter(|open| !open.chat.selecting)
-            {
-                state.post(toggle(
-                    &app,
-                    app.model.peer(chat.id()).map_or(Screen::Members, |peer| Screen::Person(peer.user)),
-                ));
-            }
-            state.flush_after(event, event == Event::Push)
-        });
-        let heading = |app: &App| {
-            let id = app.conversation()?;
-            Some(format!("{}, {}", app.model.title(id), conversations::presence(&app.model, id)))
-        };
-        AccessibleText::add(ui, &head, Role::Heading, false, heading);
-        AccessibleText::add(ui, &head, Role::Status, true, |app| app.chat()?.newest_message());
-        let panel = |icon, label, screen: Screen| {
-            Button::with_state(ui, Style::Icon(icon), label, move |app| Some(toggle(app, screen.clone())))
-        };
-        let back = Button::new(ui, Style::Icon(Icon::Back), "Back", || Msg::Back);
-        let search = panel(Icon::Search, strings::SEARCH_HERE_TITLE, Screen::Search(Scope::Here));
-        let pinned = panel(Icon::Pin, strings::PINNED_MESSAGES, Screen::Messages(List::Pinned));
-        let members = panel(Icon::People, strings::MEMBERS, Screen::Members);
-        let copy = Button::new(ui, Style::Icon(Icon::Copy), "Copy", || Input::CopySelected);
-        let delete = Button::new(ui, Style::Icon(Icon::Trash), "Delete…", || Input::DeleteSelected);
-        let cancel_selection = Button::new(ui, Style::Icon(Icon::Close), "Cancel", || Msg::Back);
-        let more = Button::with_menu(ui, Icon::More, "More", menu);
+        let header = Header::new(ui);
+        let welcome = WelcomeCard::new(ui);
         let timeline = Timeline::new(ui, frames);
-        let to_new = Button::new(ui, Style::Plain, "↑ First new", || Input::FirstNew);
-        let to_newest = Button::new(ui, Style::Plain, "↓ Newest", || Input::Newest);
+        let to_new = Button::new(ui, Style::Floating, "↑ First new", || Input::FirstNew);
+        let to_newest = Button::new(ui, Style::Floating, "↓ Newest", || Input::Newest);
         let to_mention =
             Button::with_state(ui, Style::Danger, "", |app| app.chat()?.first_mention().map(|(_, action)| action));
         let typing = canvas(ui, draw_typing);
         AccessibleText::add(ui, &typing, Role::Status, true, notice);
+        let edge = canvas(ui, |edge, ui| paint::fill(Rect::of(edge), ui.palette().line));
         let offer = OfferBar::new(ui);
         let above_composer = above_composer::new(ui);
         let foot = canvas(ui, draw_foot);
@@ -185,33 +148,30 @@ impl Chat {
             })
         };
         let attach = Button::new(ui, Style::Icon(Icon::Paperclip), strings::ATTACH, || FileAction::Choose);
-        let emoji = panel(Icon::Smile, strings::EMOJI, Screen::Emoji(None, None));
+        let emoji =
+            Button::new(ui, Style::Icon(Icon::Smile), strings::EMOJI, || Action::PickEmoji(EmojiTarget::Composer));
         let action = |app: &App| app.chat()?.read_only_action().map(|(_, action)| action);
         let instead = Button::with_state(ui, Style::Plain, "", action);
         let confirm = Button::new(ui, Style::Danger, "", || Msg::Confirm);
         let cancel = Button::new(ui, Style::Plain, strings::CANCEL, || Msg::Back);
+        let formatting_bar = FormattingBar::new(ui, &composer);
         super::end_group(&group);
         Self {
             group,
-            head,
-            head_right,
-            back,
-            search,
-            pinned,
-            members,
-            copy,
-            delete,
-            cancel_selection,
-            more,
+            header,
+            is_narrow: false,
+            welcome,
             timeline,
             to_new,
             to_newest,
             to_mention,
             typing,
+            edge,
             offer,
             above_composer,
             foot,
             composer,
+            formatting_bar,
             recipient,
             attach,
             emoji,
@@ -224,7 +184,15 @@ impl Chat {
 
     pub(super) fn place(&mut self, x: i32, y: i32, w: i32, h: i32, is_narrow: bool) {
         self.group.widget_resize(x, y, w, h);
-        show(&mut *self.back, is_narrow);
+        self.is_narrow = is_narrow;
+    }
+
+    /// The place in the window of what an emoji is chosen for; `None` if that is the composer, and it is hidden.
+    pub(super) fn place_of(&self, target: EmojiTarget) -> Option<Rect> {
+        match target {
+            EmojiTarget::Composer => self.emoji.visible().then(|| Rect::of(&self.composer.widget)),
+            EmojiTarget::Message(number) => Some(self.timeline.place_of(number)),
+        }
     }
 
     pub(super) fn sync(&mut self, ui: &Ui) -> Vec<Msg> {
@@ -232,18 +200,21 @@ impl Chat {
         let Some(chat) = app.chat() else { return Vec::new() };
         self.arrange(&app, chat);
         let msgs = self.timeline.sync(ui, chat);
-        self.back.set_badge(app.unread_badge());
         let newest = !self.timeline.is_at_newest();
         let id = chat.id();
-        self.to_newest.set_text(&match app.model.unread(id) {
+        let is_thread = chat.chat.thread().is_some();
+        // The unread messages of the conversation need not be in the thread.
+        let unread = if is_thread { 0 } else { app.model.unread(id) };
+        self.to_newest.set_text(&match unread {
             0 => "↓ Newest".to_owned(),
             _ => format!("↓ {} new", app.model.unread_label(id)),
         });
         show(&mut *self.to_newest, newest);
-        let mention = chat.first_mention().filter(|_| newest);
+        show(&mut self.edge, newest);
+        let mention = chat.first_mention().filter(|_| newest && !is_thread);
         mention.iter().for_each(|(badge, _)| self.to_mention.set_text(&format!("↓ {badge}")));
         show(&mut *self.to_mention, mention.is_some());
-        let above = self.timeline.new_is_above(chat);
+        let above = !is_thread && self.timeline.new_is_above(chat);
         // Only one of the two is shown where they would overlap.
         let overlap = self.to_newest.y() < self.to_new.y() + self.to_new.h();
         show(&mut *self.to_new, above && !(newest && overlap));
@@ -253,30 +224,7 @@ impl Chat {
     /// Places all parts as the state requires.
     fn arrange(&mut self, app: &App, chat: OpenChat<'_>) {
         let Rect { x, y, w, h } = Rect::of(&self.group);
-        let is_selecting = chat.chat.selecting;
-        self.head.resize(x, y, w, sizes::HEADER);
-        // Buttons that do not fit beside the name are hidden. Their actions are also in the menu, or on a key.
-        let name = head_left(&self.head);
-        let least = name + if is_selecting { 0 } else { NAME };
-        self.back.place_in_header(x + 10, y);
-        let mut right = x + w - 12;
-        let mut bar = |button: &mut Button, shown: bool| {
-            let fits = shown && right - sizes::ICON_BUTTON >= least;
-            if fits {
-                right -= sizes::ICON_BUTTON + 4;
-                button.place_in_header(right, y);
-            }
-            show(&mut **button, fits);
-        };
-        bar(&mut self.more, !is_selecting);
-        bar(&mut self.members, !is_selecting && chat.room().is_some());
-        let is_on_cluster = conversations::is_on_cluster(chat.id());
-        [&mut self.pinned, &mut self.search].into_iter().for_each(|button| bar(button, !is_selecting && is_on_cluster));
-        [&mut self.cancel_selection, &mut self.delete, &mut self.copy]
-            .into_iter()
-            .for_each(|button| bar(button, is_selecting));
-        self.head_right.set(right);
-        let top = y + sizes::HEADER;
+        let top = self.header.sync(app, chat, Rect::of(&self.group), self.is_narrow);
         let question = question(app);
         let has_question = question.is_some();
         if let Some(question) = question {
@@ -313,6 +261,8 @@ impl Chat {
         let had_offer_focus = self.offer.has_focus();
         let bottom = bottom - self.offer.place(offer.as_ref(), x, bottom, w);
         self.typing.resize(x, bottom - typing, w, typing);
+        self.edge.resize(x, bottom - typing, w, 1);
+        let top = top + self.welcome.place_above(app.welcome(), Rect::new(x, top, w, bottom - typing - top));
         self.timeline.place(x, top, w, (bottom - typing - top).max(0));
         let pill = 110;
         // In the middle they cover the fewest messages, which are at both sides.
@@ -324,6 +274,7 @@ impl Chat {
         self.attach.resize(x + 12, middle - 18, 36, 36);
         self.composer.place(x + 54, y + h - foot + 13, field, foot - 26);
         self.emoji.resize(x + 13 + field, middle - 18, 36, 36);
+        self.emoji.set_chosen(app.emoji_picker().is_some_and(|picker| picker.target() == EmojiTarget::Composer));
         self.send.resize(x + w - 56, middle - 20, 40, 40);
         self.send.set_chosen(strip > 0 || !self.composer.value().trim().is_empty());
         let gone = chat.why_disabled().is_some();
@@ -335,6 +286,7 @@ impl Chat {
         }
         let can_write = !has_question && !is_read_only;
         self.composer.shown(can_write);
+        self.formatting_bar.sync();
         if let Some((label, _)) = &action {
             self.instead.set_text(label);
             self.instead.resize(x + w - 20 - INSTEAD, y + h - 56, INSTEAD, sizes::FIELD);
@@ -392,44 +344,6 @@ fn notice(app: &App) -> Option<String> {
     app.notice().map(str::to_owned).or_else(|| app.chat()?.warning())
 }
 
-/// The menu of the conversation.
-fn menu(app: &App) -> Vec<Vec<Item>> {
-    let item = |MenuItem { label, shortcut, input }| Item { shortcut, ..Item::new(label, |ui| ui.post(input)) };
-    app.chat().into_iter().flat_map(OpenChat::menu).map(|group| group.into_iter().map(item).collect()).collect()
-}
-
-/// The destination that shows a screen of the panel, or closes it if it is shown.
-fn toggle(app: &App, screen: Screen) -> Destination {
-    if app.panel().screen() == Some(&screen) { Destination::Panel(0) } else { Destination::Screen(screen) }
-}
-
-fn draw_head(head: &Widget, right: i32, ui: &Ui) {
-    let app = ui.app();
-    let palette = ui.palette();
-    let rect = Rect::of(head);
-    paint::fill(rect, palette.surface);
-    paint::horizontal(rect.x, rect.y + rect.h - 1, rect.w, palette.line);
-    let Some(chat) = app.chat() else { return };
-    let left = head_left(head);
-    if chat.chat.selecting {
-        let words = chat.selection_title();
-        if right - 8 - left >= NAME_MIN {
-            paint::line(&words, Rect::new(left, rect.y, right - 8 - left, rect.h), BOLD, palette.text);
-        }
-        return;
-    }
-    let title = app.model.title(chat.id());
-    let has_avatar = right - left >= BESIDE_AVATAR + NAME_MIN;
-    let avatar = Avatar::of_conversation(&app.model, chat.id());
-    if has_avatar {
-        paint::picture(&avatar, (left, rect.y + 12), None, palette);
-    }
-    let beside = left + if has_avatar { BESIDE_AVATAR } else { 0 };
-    let text = Rect::new(beside, rect.y + 10, right - 8 - beside, 20);
-    paint::name(&title, avatar.is_bot(), text, BOLD, palette.text);
-    paint::line(&chat.subtitle(), Rect { y: text.y + 20, ..text }, SMALL, palette.text_dim);
-}
-
 fn draw_typing(line: &Widget, ui: &Ui) {
     let app = ui.app();
     let palette = ui.palette();
@@ -437,14 +351,13 @@ fn draw_typing(line: &Widget, ui: &Ui) {
     paint::fill(rect, palette.surface);
     let Some(chat) = app.chat() else { return };
     if let Some(notice) = notice(&app) {
-        paint::lines(&notice, (rect.x + 20, rect.y + 2), rect.w - 40, SMALL, palette.danger_text);
+        // Nothing has failed yet while the text is only being typed.
+        let is_remark = app.notice().is_none() && chat.composer.warning(&app.model).is_some();
+        let rgb = if is_remark { palette.warning_text } else { palette.danger_text };
+        paint::lines(&notice, (rect.x + 20, rect.y + 2), rect.w - 40, SMALL, rgb);
     } else if let Some(typing) = chat.typing() {
         let text = Rect::new(rect.x + 20, rect.y, rect.w - 40, rect.h);
         paint::line(&typing, text, SMALL, palette.text_dim);
-    } else if !chat.composer.draft_text().is_empty() {
-        const HINT: &str = "**bold**  *italic*  `code`  ·  F1 for more";
-        let w = SMALL.width(HINT).ceil() as i32;
-        paint::line(HINT, Rect { x: rect.x + rect.w - 20 - w, w, ..rect }, SMALL, palette.text_dim);
     }
 }
 

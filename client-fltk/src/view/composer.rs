@@ -3,6 +3,7 @@
 use std::cell::Cell;
 use std::ops::{Deref, DerefMut};
 
+use client_core::app::Msg;
 use client_core::app::composer::fits_one_message;
 use fltk::app;
 use fltk::enums::Event;
@@ -35,6 +36,11 @@ impl Composer {
             // Ignore pasted text that has the PNG signature. Some programs return their picture even when they are
             // asked for text.
             Event::Paste => app::event_text().contains("\n\u{1a}\n"),
+            // A selection that was kept while the focus was elsewhere gets its formatting bar back.
+            Event::Focus if field.has_selection() => {
+                ui.post(Msg::Tick);
+                handle(field, event)
+            }
             _ => handle(field, event),
         });
     }

@@ -4,6 +4,7 @@
 //! and leave dead keys, input methods and the clipboard to FLTK (ADR 62).
 
 mod buffer;
+mod formatting;
 mod input;
 mod lines;
 
@@ -79,6 +80,8 @@ struct State {
     name: String,
     is_wrong: bool,
     is_concealed: bool,
+    /// Whether the text that FLTK delivers next may be replaced with markup for the clipboard's HTML.
+    is_pasting_markup: bool,
 }
 
 impl Field {
@@ -262,8 +265,13 @@ impl Field {
     fn update(&self, change: impl FnOnce(&mut Buffer)) {
         let State { buffer, lines, top, shift, is_concealed, .. } = &mut *self.state.borrow_mut();
         let width = self.area().w;
+        let had_selection = !buffer.selection().is_empty();
         change(buffer);
         let wraps = self.kind == FieldKind::Message;
+        // The formatting bar appears and disappears with the selection.
+        if wraps && had_selection == buffer.selection().is_empty() {
+            self.ui.post(Msg::Tick);
+        }
         *lines = if wraps {
             Lines::wrapped(&buffer.text, buffer.caret, width)
         } else {

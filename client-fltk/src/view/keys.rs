@@ -2,7 +2,7 @@
 //! listed here are left to FLTK.
 
 use client_core::app::chat::{self, OpenChat};
-use client_core::app::composer::Completion;
+use client_core::app::composer::{Completion, Format};
 use client_core::app::{Scope, Screen, Tab};
 use fltk::app;
 use fltk::enums::Key;
@@ -19,6 +19,7 @@ const A: Key = Key::from_char('a');
 const N: Key = Key::from_char('n');
 const Q: Key = Key::from_char('q');
 const R: Key = Key::from_char('r');
+const T: Key = Key::from_char('t');
 const V: Key = Key::from_char('v');
 const W: Key = Key::from_char('w');
 const X: Key = Key::from_char('x');
@@ -106,6 +107,7 @@ pub(super) enum InMessages {
     Reply,
     Edit,
     React,
+    Thread,
     /// Show further actions.
     Menu,
 }
@@ -132,6 +134,8 @@ pub(super) enum InField {
     Copy,
     Cut,
     Paste,
+    /// Turn a style on or off, in the composer only.
+    Format(Format),
     Undo,
     Redo,
     Menu,
@@ -172,6 +176,7 @@ pub(super) fn in_field() -> Option<InField> {
         Key::Insert if shift => InField::Paste,
         Key::Menu => InField::Menu,
         _ if !command => return None,
+        key if let Some(format) = format_of(key, shift) => InField::Format(format),
         A => InField::SelectAll,
         C | Key::Insert => InField::Copy,
         X => InField::Cut,
@@ -180,6 +185,15 @@ pub(super) fn in_field() -> Option<InField> {
         Y | Z => InField::Redo,
         _ => return None,
     })
+}
+
+fn format_of(key: Key, has_shift: bool) -> Option<Format> {
+    Format::of_key(u8::try_from(key.bits()).ok()?.into(), has_shift)
+}
+
+/// Whether the key is Ctrl+Shift+V, which pastes without formatting.
+pub(super) fn is_plain_paste() -> bool {
+    is_command() && app::is_event_shift() && key() == V
 }
 
 pub(super) fn in_window() -> Option<InWindow> {
@@ -289,6 +303,7 @@ pub(super) fn in_messages() -> Option<InMessages> {
         R => InMessages::Reply,
         E => InMessages::Edit,
         A => InMessages::React,
+        T => InMessages::Thread,
         _ => return None,
     })
 }

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use accesskit::{Action, Node, NodeId, Role};
 use client_core::app::describe::{Avatar, conversations};
 use client_core::app::sidebar::{Input, Listed};
-use client_core::app::{App, Tab, strings};
+use client_core::app::{App, Menu, Tab, strings};
 use client_core::icon::Icon;
 use fltk::app;
 use fltk::draw;
@@ -17,7 +17,8 @@ use fltk::widget::Widget;
 use super::Ui;
 use super::accessibility::{node_at, node_of};
 use super::keys::{self, InList};
-use super::ui::{Accessible, Item, NodeIds, PopUp};
+use super::pop_up::Choice;
+use super::ui::{Accessible, NodeIds};
 use crate::look::paint::{self, BOLD, PLAIN, Rect, SMALL};
 use crate::look::{Palette, sizes};
 
@@ -66,8 +67,9 @@ impl List {
             let state = Rc::clone(&state);
             widget.handle(move |widget, event| {
                 if event == Event::Push && app::event_mouse_button() == app::MouseButton::Right {
-                    let items = state.borrow().actions(&ui.app(), app::event_y() - widget.y());
-                    ui.pop_up(PopUp::new(app::event_coords(), vec![Item::all(items)]));
+                    if let Some(menu) = state.borrow().menu(&ui.app(), app::event_y() - widget.y()) {
+                        ui.pop_up(app::event_coords(), menu);
+                    }
                     return true;
                 }
                 ui.flush_after(event, handle(&state, widget, event, &ui))
@@ -114,13 +116,10 @@ impl List {
 
 impl ListState {
     /// The menu of the line at a height.
-    fn actions(&self, app: &App, y: i32) -> Vec<(&'static str, client_core::app::Action)> {
+    fn menu(&self, app: &App, y: i32) -> Option<Menu<Choice>> {
         let listed = app.sidebar().listed();
-        if let Some(Listed::Conversation(id)) = self.at(&listed, y).map(|at| listed[at]) {
-            conversations::list_actions(&app.model, id)
-        } else {
-            Vec::new()
-        }
+        let Listed::Conversation(id) = listed[self.at(&listed, y)?] else { return None };
+        Some(conversations::list_menu(&app.model, id).convert())
     }
 
     /// Scrolls a line into view.

@@ -1,33 +1,37 @@
 //! Widgets of the window. Each view is created once, and its `sync` updates it from the state. Callbacks change nothing
 //! themselves, but report what the user has done ([`Ui::post`]).
 //!
-//! [`shell`] has the [`window`], and chooses the page in it. [`server`], [`login`], [`sidebar`], [`chat`], [`viewer`], [`panel`] and
-//! [`settings`] are its parts, made of [`button`], [`field`] and [`menu`]. [`notice`] and [`dialog`] lie above them. [`timeline`]
-//! and [`list`] draw their own rows. [`keys`] says what each key does, and [`accessibility`] describes everything to screen readers.
+//! [`shell`] has the [`window`], and chooses the page in it. [`server`], [`login`], [`sidebar`], [`chat`], [`viewer`],
+//! [`panel`] and [`settings`] are its parts, made of [`button`] and [`field`]. [`emoji`], [`notice`], [`toast`],
+//! [`dialog`] and [`menu`] lie above them, and [`pop_up`] has the content of a menu. [`timeline`] and [`list`] draw their
+//! own rows. [`keys`] says what each key does, and [`accessibility`] describes everything to screen readers.
 
-mod above_composer;
 mod accessibility;
 mod banner;
 mod button;
 mod chat;
 mod composer;
 mod dialog;
+mod emoji;
 mod field;
 pub(crate) mod file_dialog;
+mod formatting_bar;
 mod keys;
 mod list;
 mod login;
 mod menu;
 mod notice;
-mod offer;
 mod panel;
+mod pop_up;
 mod server;
 mod settings;
 pub(crate) mod shell;
 mod sidebar;
 mod timeline;
+mod toast;
 mod ui;
 mod viewer;
+mod welcome;
 mod window;
 
 use fltk::app;

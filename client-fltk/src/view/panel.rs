@@ -1,5 +1,6 @@
 //! The panel for rooms and administration. It draws whatever a [`Form`] describes: a header, a few fields, a status, and [`rows`].
 
+mod guide;
 mod paint;
 mod rows;
 
@@ -8,6 +9,7 @@ use std::rc::Rc;
 
 use accesskit::Role;
 use client_core::app::Screen;
+use client_core::app::describe::Avatar;
 use client_core::app::panel::{self, FIELDS_MAX, Form, Input, Status};
 use client_core::icon::Icon;
 use fltk::enums::{Event, FrameType};
@@ -20,8 +22,8 @@ use super::button::{Button, Style};
 use super::field::{Field, FieldKind};
 use super::keys::{self, InSearch};
 use super::{Ui, canvas, is_narrow, show};
-use crate::look::paint::{Face, Rect, SMALL, SMALL_BOLD, fill, height_of_lines, horizontal, line, lines};
-use crate::look::sizes;
+use crate::look::paint::{Face, Rect, SMALL, SMALL_BOLD, fill, height_of_lines, horizontal, line, lines, portrait};
+use crate::look::{avatars, sizes};
 use rows::Rows;
 
 const LEAD: Face = Face { bold: true, size: 16 };
@@ -53,6 +55,9 @@ struct Layout {
     title_rect: Rect,
     /// Name of the room, shown below the title while the panel covers that room.
     room: Option<String>,
+    hero: Option<guide::HeroLayout>,
+    /// The large avatar above the fields, and its top left corner.
+    portrait: Option<(Avatar, (i32, i32))>,
     lead: Option<(String, Rect)>,
     /// Each field with its label, and the place of that.
     fields: Vec<(panel::Field, &'static str, Rect)>,
@@ -103,7 +108,9 @@ impl Panel {
     }
 
     pub(super) fn sync(&mut self, ui: &Ui) {
-        let Some(Form { id, title, room, is_nested, lead, fields, submits, status, rows }) = ui.app().form() else {
+        let Some(Form { id, title, room, is_nested, hero, portrait, lead, fields, submits, status, rows }) =
+            ui.app().form()
+        else {
             return;
         };
         let missing = ui.app().gallery().missing_previews(std::iter::empty(), |id| ui.images().preview(id).is_some());
@@ -111,24 +118,29 @@ impl Panel {
         self.group.set_color(ui.palette().surface.into());
         let Rect { x, y, w, h } = Rect::of(&self.group);
         let is_narrow = self.group.window().is_some_and(|window| is_narrow(window.w()));
-        let is_popover = matches!(ui.app().panel().screen(), Some(Screen::Emoji(..)));
-        let header = if is_popover && !is_nested { 0 } else { sizes::HEADER };
-        let has_back = header > 0 && (is_nested || is_narrow);
-        let has_close = header > 0 && !is_narrow;
+        let has_back = is_nested || is_narrow;
+        let has_close = !is_narrow;
         self.back.place_in_header(x + 10, y);
         self.close.place_in_header(x + w - 10 - sizes::ICON_BUTTON, y);
         show(&mut *self.back, has_back);
         show(&mut *self.close, has_close);
         let from = x + if has_back { 54 } else { MARGIN };
         let to = x + w - if has_close { 54 } else { MARGIN };
-        let title_rect = Rect::new(from, y, to - from, header);
+        let title_rect = Rect::new(from, y, to - from, sizes::HEADER);
         let room = room.filter(|_| self.group.window().is_some_and(|window| window.w() < sizes::WIDE_WITH_PANEL));
         let typed_in = self.focused_field().filter(|_| self.layout.borrow().page == id);
         let mut layout = Layout { page: id, title, title_rect, room, submits, ..Layout::default() };
 
         let width = rows::column_width(&rows, w) - 2 * MARGIN;
         let left = x + (w - width) / 2;
-        let mut top = y + header + 12;
+        let mut top = y + sizes::HEADER + 12;
+        if let Some(hero) = hero.filter(|_| h >= guide::PANEL_HEIGHT_MIN) {
+            top = layout.hero.insert(guide::HeroLayout::new(hero, Rect::new(left, top, width, 0))).bottom();
+        }
+        if let Some(avatar) = portrait.filter(|_| h >= guide::PANEL_HEIGHT_MIN) {
+            layout.portrait = Some((avatar, (x + (w - avatars::SIDE) / 2, top)));
+            top += avatars::SIDE + 12;
+        }
         if let Some(lead) = lead {
             let rect = Rect::new(left, top, width, height_of_lines(&lead, width, LEAD));
             top += rect.h + 12;
@@ -159,7 +171,7 @@ impl Panel {
             }
         }
         // One line is always kept free, so that a result does not move the rows under the pointer.
-        let reserved = top + if is_popover { 0 } else { sizes::LINE };
+        let reserved = top + sizes::LINE;
         layout.status = layout.status.or_else(|| place_status(&mut top));
         top = top.max(reserved);
         self.top.resize(x, y, w, top - y);
@@ -202,9 +214,6 @@ fn draw(top: &Widget, layout: &Layout, ui: &Ui) {
     let palette = ui.palette();
     let rect = Rect::of(top);
     fill(rect, palette.surface);
-    if layout.title_rect.h == 0 {
-        return;
-    }
     horizontal(rect.x, rect.y + sizes::HEADER - 1, rect.w, palette.line);
     let mut title_rect = layout.title_rect;
     if let Some(room) = &layout.room {
@@ -212,6 +221,12 @@ fn draw(top: &Widget, layout: &Layout, ui: &Ui) {
         line(room, Rect { y: title_rect.y + title_rect.h, h: 20, ..title_rect }, SMALL, palette.text_dim);
     }
     line(&layout.title, title_rect, Face { bold: true, size: 16 }, palette.text);
+    if let Some(hero) = &layout.hero {
+        hero.draw(palette);
+    }
+    if let Some((avatar, corner)) = &layout.portrait {
+        portrait(avatar, *corner, avatars::SIDE, palette);
+    }
     if let Some((lead, rect)) = &layout.lead {
         lines(lead, (rect.x, rect.y), rect.w, LEAD, palette.text);
     }

@@ -6,7 +6,8 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use accesskit::Role;
-use client_core::app::settings::{self, Input, Setting};
+use client_core::app::describe::Avatar;
+use client_core::app::settings::{self, Input, PasswordForm, Setting};
 use client_core::app::{Action, App, Msg, Screen, Theme, strings};
 use client_core::icon::Icon;
 use client_core::layout::fitted;
@@ -46,10 +47,12 @@ pub(super) struct Settings {
     profile: Button,
     limit: Field,
     save_limit: Button,
+    change_password: Button,
     old: Field,
     new: Field,
     again: Field,
     save_password: Button,
+    cancel_password: Button,
     open_link: Button,
     two_factor: Button,
     link_device: Button,
@@ -61,9 +64,10 @@ pub(super) struct Settings {
     keep_running: Button,
     start_at_login: Button,
     log_out: Button,
-
+    delete_account: Button,
     delete_password: Field,
     delete: Button,
+    cancel_deletion: Button,
 }
 
 impl Settings {
@@ -83,14 +87,14 @@ impl Settings {
             Some(format!("{}. {}", strings::SETTINGS, strings::known_as(&app.model)))
         });
         AccessibleText::add(ui, &page, Role::Status, true, |app| Some(app.settings()?.feedback()?.text.clone()));
-        let profile = Button::new(ui, Style::Row, strings::PICTURE_AND_STATUS, || Screen::Profile);
+        let profile = row(ui, Icon::Image, strings::PICTURE_AND_STATUS, || Screen::Profile);
         let mut nickname = Field::new(ui, FieldKind::Line, "").named(strings::DISPLAY_NAME);
         let save_nickname = nickname.with_button(ui, Style::Plain, strings::SAVE, |_| Input::SaveNickname);
         let posted = ui.clone();
         nickname.on_change(move |text, _| posted.post(Input::TypeNickname(text)));
         let theme = |theme, label| (theme, Button::new(ui, Style::Choice, label, move || Msg::Theme(theme)));
         let themes = [
-            theme(Theme::System, strings::SYSTEM_THEME_SHORT),
+            theme(Theme::System, strings::SYSTEM_THEME),
             theme(Theme::Dark, strings::DARK),
             theme(Theme::Light, strings::LIGHT),
             theme(Theme::Contrast, strings::HIGH_CONTRAST_SHORT),
@@ -98,7 +102,7 @@ impl Settings {
         let zoom = [(strings::SMALLER_TEXT, -1), (strings::LARGER_TEXT, 1)].map(|(label, by)| {
             Button::with_action(ui, Style::Plain, label, move |_, ui| ui.preferences.borrow_mut().step_zoom(by))
         });
-        let notifications = Button::new(ui, Style::Row, strings::NOTIFICATIONS, || Screen::NotificationSettings);
+        let notifications = row(ui, Icon::Bell, strings::NOTIFICATIONS, || Screen::NotificationSettings);
         let keep_running = Button::with_action(ui, Style::Switch, strings::KEEP_RUNNING, |_, ui| {
             ui.preferences.borrow_mut().keeps_running ^= true
         });
@@ -107,10 +111,10 @@ impl Settings {
                 ui.post(Action::Notice(format!("This could not be changed: {error}")));
             }
         });
-        let mut limit = Field::new(ui, FieldKind::Line, strings::NO_VIEW_LIMIT).named(strings::VIEW_LIMIT);
-        let save_limit = limit.with_button(ui, Style::Plain, strings::SAVE, |_| Input::SaveViewLimit);
-        let posted = ui.clone();
-        limit.on_change(move |text, _| posted.post(Input::TypeViewLimit(text)));
+        keep_running.set_icon(Icon::Laptop);
+        start_at_login.set_icon(Icon::Clock);
+        let toggle_change = || Input::Toggle(PasswordForm::Change);
+        let change_password = row(ui, Icon::Key, strings::CHANGE_PASSWORD_ITEM, toggle_change);
         let mut old = Field::new(ui, FieldKind::Secret, strings::CURRENT_PASSWORD);
         let mut new = Field::new(ui, FieldKind::Secret, strings::NEW_PASSWORD);
         let mut again = Field::new(ui, FieldKind::Secret, strings::REPEAT_PASSWORD);
@@ -127,20 +131,28 @@ impl Settings {
         for field in [&mut old, &mut new, &mut again] {
             field.on_enter(ui, saved.clone());
         }
-        let save_password = Button::new(ui, Style::Plain, strings::CHANGE_PASSWORD, saved);
-        let open_link = Button::new(ui, Style::Row, strings::OPEN_A_LINK_ITEM, || Msg::ChangeServer);
-        let two_factor = Button::new(ui, Style::Row, strings::TWO_FACTOR, || Screen::TwoFactor);
-        let link_device = Button::new(ui, Style::Row, strings::LINK_A_DEVICE, || Screen::LinkDevice);
+        let save_password = Button::new(ui, Style::Primary, strings::CHANGE_PASSWORD, saved);
+        let cancel_password = Button::new(ui, Style::Plain, strings::CANCEL, toggle_change);
+        let two_factor = row(ui, Icon::Shield, strings::TWO_FACTOR, || Screen::TwoFactor);
+        let blocked = row(ui, Icon::Block, strings::BLOCKED_PEOPLE, || Screen::Blocked);
         let revoke = |at: usize| {
             let pressed = move |app: &App| Some(Input::Revoke(app.settings()?.devices().ok()?.get(at)?.device));
             Button::with_state(ui, Style::Link, strings::LOG_OUT, pressed)
         };
         let revoke = (0..DEVICES_MAX).map(revoke).collect();
-        let blocked = Button::new(ui, Style::Row, strings::BLOCKED_PEOPLE, || Screen::Blocked);
-        let log_out = Button::new(ui, Style::Plain, strings::LOG_OUT, || Msg::LogOut);
+        let link_device = row(ui, Icon::Link, strings::LINK_A_DEVICE, || Screen::LinkDevice);
+        let mut limit = Field::new(ui, FieldKind::Line, strings::NO_VIEW_LIMIT).named(strings::VIEW_LIMIT);
+        let save_limit = limit.with_button(ui, Style::Plain, strings::SAVE, |_| Input::SaveViewLimit);
+        let posted = ui.clone();
+        limit.on_change(move |text, _| posted.post(Input::TypeViewLimit(text)));
+        let open_link = row(ui, Icon::Open, strings::OPEN_A_LINK_ITEM, || Msg::ChangeServer);
+        let log_out = row(ui, Icon::Leave, strings::LOG_OUT, || Msg::LogOut);
+        let toggle_deletion = || Input::Toggle(PasswordForm::DeleteAccount);
+        let delete_account = row(ui, Icon::Trash, strings::DELETE_ACCOUNT_ITEM, toggle_deletion);
         let mut delete_password = Field::new(ui, FieldKind::Secret, strings::OWN_PASSWORD);
         let deleted = |password: String| Input::DeleteAccount(password.into());
-        let delete = delete_password.with_button(ui, Style::Danger, strings::DELETE_ACCOUNT_ITEM, deleted);
+        let delete = delete_password.with_button(ui, Style::Danger, strings::CONTINUE, deleted);
+        let cancel_deletion = Button::new(ui, Style::Plain, strings::CANCEL, toggle_deletion);
         scroll.end();
         let state = ui.clone();
         // Tab may have moved the focus to a widget that is out of view, so request an update, which scrolls to it.
@@ -164,10 +176,12 @@ impl Settings {
             profile,
             limit,
             save_limit,
+            change_password,
             old,
             new,
             again,
             save_password,
+            cancel_password,
             open_link,
             two_factor,
             link_device,
@@ -179,8 +193,10 @@ impl Settings {
             keep_running,
             start_at_login,
             log_out,
+            delete_account,
             delete_password,
             delete,
+            cancel_deletion,
         }
     }
 
@@ -210,12 +226,21 @@ impl Settings {
         let width = WIDTH.min(w - 2 * sizes::PAD);
         let mut column = Column::new(Rect::new(x + (w - width) / 2, top, width, 0), palette);
         column.card(strings::PROFILE, |card| {
+            let me = app.model.me();
+            card.person(Avatar::of_user(&app.model, me), &app.model.name(me), &strings::known_as(&app.model));
             card.row(&mut self.profile);
             card.text(strings::DISPLAY_NAME, PLAIN, palette.text);
             card.field(&mut self.nickname, &mut [&mut self.save_nickname], settings.under(Setting::Nickname));
-            card.note(&strings::known_as(&app.model));
         });
-        self.add_device(&mut column, ui);
+        self.add_this_computer(&mut column, ui);
+        self.show_password_form(settings.password_form().filter(|_| app.cx().has_local_account()));
+        self.add_security(&mut column, &app, settings);
+        self.add_devices(&mut column, &app, settings, palette);
+        column.card(strings::MESSAGES, |card| {
+            card.text(strings::VIEW_LIMIT, PLAIN, palette.text);
+            card.field(&mut self.limit, &mut [&mut self.save_limit], settings.under(Setting::ViewLimit));
+            card.note(strings::VIEW_LIMIT_ABOUT);
+        });
         self.add_account(&mut column, &app, settings, palette);
         self.page.resize(x, top, w - 12, column.rest.y - top + 24);
         self.column.replace(column);
@@ -247,15 +272,21 @@ impl Settings {
     fn reveal_focus(&mut self) {
         let Some(focused) = fltk::app::focus().filter(|it| it.inside(&self.scroll)) else { return };
         let top = focused.y() - self.page.y();
+        // When the first field of a password form has focus, scroll the whole form into view.
+        let bottom = if self.old.has_focus() {
+            self.cancel_password.y() + self.cancel_password.h()
+        } else if self.delete_password.has_focus() {
+            self.cancel_deletion.y() + self.cancel_deletion.h()
+        } else {
+            focused.y() + focused.h()
+        };
         if self.revealed.replace(top) != Some(top) {
-            self.scroll.scroll_to(
-                0,
-                self.scroll.yposition().max(top + focused.h() + sizes::PAD - self.scroll.h()).min(top - sizes::PAD),
-            );
+            let least = bottom - self.page.y() + sizes::PAD - self.scroll.h();
+            self.scroll.scroll_to(0, self.scroll.yposition().max(least).min(top - sizes::PAD));
         }
     }
 
-    fn add_device(&mut self, column: &mut Column, ui: &Ui) {
+    fn add_this_computer(&mut self, column: &mut Column, ui: &Ui) {
         let preferences = ui.preferences.borrow();
         column.card(strings::APPEARANCE, |card| {
             let line = card.take(sizes::FIELD);
@@ -280,35 +311,68 @@ impl Settings {
         });
     }
 
-    fn add_account(&mut self, column: &mut Column, app: &App, settings: &settings::Settings, palette: &Palette) {
-        column.card(strings::MESSAGES, |card| {
-            card.text(strings::VIEW_LIMIT, PLAIN, palette.text);
-            card.field(&mut self.limit, &mut [&mut self.save_limit], settings.under(Setting::ViewLimit));
-            card.note(strings::VIEW_LIMIT_ABOUT);
-        });
+    /// Shows the fields of the open form. The focus moves into a form that opens, and back to its row when it closes.
+    fn show_password_form(&mut self, form: Option<PasswordForm>) {
+        let is_changing = form == Some(PasswordForm::Change);
+        let is_deleting = form == Some(PasswordForm::DeleteAccount);
+        let was_changing = self.cancel_password.visible();
+        let was_deleting = self.cancel_deletion.visible();
+        let is_in_change = [&self.old, &self.new, &self.again].into_iter().any(Field::has_focus)
+            || self.save_password.has_focus()
+            || self.cancel_password.has_focus();
+        let is_in_deletion =
+            self.delete_password.has_focus() || self.delete.has_focus() || self.cancel_deletion.has_focus();
+        if is_in_change && !is_changing {
+            _ = self.change_password.take_focus();
+        }
+        if is_in_deletion && !is_deleting {
+            _ = self.delete_account.take_focus();
+        }
+
+        for field in [&mut self.old, &mut self.new, &mut self.again] {
+            field.shown(is_changing);
+        }
+        show(&mut *self.save_password, is_changing);
+        show(&mut *self.cancel_password, is_changing);
+        self.delete_password.shown(is_deleting);
+        show(&mut *self.delete, is_deleting);
+        show(&mut *self.cancel_deletion, is_deleting);
+
+        if is_changing && !was_changing {
+            self.old.focus();
+        }
+        if is_deleting && !was_deleting {
+            self.delete_password.focus();
+        }
+    }
+
+    fn add_security(&mut self, column: &mut Column, app: &App, settings: &settings::Settings) {
         let is_local = app.cx().has_local_account();
-        for field in [&mut self.old, &mut self.new, &mut self.again, &mut self.delete_password] {
-            field.shown(is_local);
-        }
-        for button in [&mut self.save_password, &mut self.delete] {
-            show(&mut **button, is_local);
-        }
-        column.card(strings::PASSWORD, |card| {
+        show(&mut *self.change_password, is_local);
+        column.card(strings::PRIVACY_AND_SECURITY, |card| {
             if is_local {
-                card.field(&mut self.old, &mut [], None);
-                card.field(&mut self.new, &mut [], None);
-                card.field(&mut self.again, &mut [], None);
-                card.result(settings.under(Setting::Password));
-                card.note(strings::PASSWORD_ABOUT);
-                card.buttons(&mut [&mut self.save_password]);
+                card.row(&mut self.change_password);
             } else {
                 card.note(strings::MANAGED_ACCOUNT);
             }
-            card.row(&mut self.open_link);
+            let is_open = self.cancel_password.visible();
+            if is_open {
+                card.field(&mut self.old, &mut [], None);
+                card.field(&mut self.new, &mut [], None);
+                card.field(&mut self.again, &mut [], None);
+            }
+            card.result(settings.under(Setting::Password));
+            if is_open {
+                card.note(strings::PASSWORD_ABOUT);
+                card.buttons(&mut [&mut self.save_password, &mut self.cancel_password]);
+            }
             card.row(&mut self.two_factor);
+            card.row(&mut self.blocked);
         });
+    }
+
+    fn add_devices(&mut self, column: &mut Column, app: &App, settings: &settings::Settings, palette: &Palette) {
         column.card(strings::DEVICES, |card| {
-            card.row(&mut self.link_device);
             let devices = settings.devices().unwrap_or_else(|placeholder| {
                 card.note(placeholder);
                 &[]
@@ -322,35 +386,34 @@ impl Settings {
                     strings::LOG_OUT
                 });
                 let (name, seen) = strings::device(device, app.now_ms);
-                let rest = card.buttons(&mut [button]);
+                let line = card.buttons(&mut [button]);
+                let rest = card.icon(Icon::Laptop, line);
                 for (text, y, face, rgb) in
                     [(name, rest.y, PLAIN, palette.text), (seen, rest.y + sizes::LINE, SMALL, palette.text_dim)]
                 {
                     card.put(&fitted(&text, rest.w.into(), |text| face.width(text)), Rect { y, ..rest }, face, rgb);
                 }
             }
+            card.row(&mut self.link_device);
         });
+    }
 
-        column.card(strings::PRIVACY, |card| {
-            card.row(&mut self.blocked);
-            card.note(&strings::blocked(&app.model));
-        });
-        column.card(strings::LOG_OUT, |card| {
-            card.note(strings::LOG_OUT_ABOUT);
-            card.buttons(&mut [&mut self.log_out]);
-        });
-        if !is_local {
-            return;
-        }
-        self.delete.set_text(if settings.loss().is_some() {
-            strings::DELETE_FOREVER
-        } else {
-            strings::DELETE_ACCOUNT_ITEM
-        });
-        column.card(strings::DELETE_ACCOUNT, |card| {
-            let rgb = if settings.loss().is_some() { palette.danger_text } else { palette.text_dim };
-            card.text(&strings::account_loss(&app.model, settings.loss()), SMALL, rgb);
-            card.field(&mut self.delete_password, &mut [&mut self.delete], settings.under(Setting::Account));
+    fn add_account(&mut self, column: &mut Column, app: &App, settings: &settings::Settings, palette: &Palette) {
+        let is_local = app.cx().has_local_account();
+        show(&mut *self.delete_account, is_local);
+        self.delete.set_text(if settings.loss().is_some() { strings::DELETE_FOREVER } else { strings::CONTINUE });
+        column.card(strings::OWN_ACCOUNT, |card| {
+            card.row(&mut self.open_link);
+            card.row(&mut self.log_out);
+            if is_local {
+                card.row(&mut self.delete_account);
+            }
+            if self.cancel_deletion.visible() {
+                let rgb = if settings.loss().is_some() { palette.danger_text } else { palette.text_dim };
+                card.text(&strings::account_loss(&app.model, settings.loss()), SMALL, rgb);
+                card.field(&mut self.delete_password, &mut [], settings.under(Setting::Account));
+                card.buttons(&mut [&mut self.delete, &mut self.cancel_deletion]);
+            }
         });
     }
 
@@ -359,6 +422,13 @@ impl Settings {
             field.set_value("");
         }
     }
+}
+
+/// Creates a row of a card, with an icon before its label.
+fn row<M: Into<Msg>>(ui: &Ui, icon: Icon, label: &str, pressed: impl Fn() -> M + 'static) -> Button {
+    let button = Button::new(ui, Style::Row, label, pressed);
+    button.set_icon(icon);
+    button
 }
 
 fn draw_head(head: &Widget, ui: &Ui) {

@@ -1,19 +1,22 @@
 //! The top-level window, which switches between the pages.
 
+mod shortcuts;
+
 use accesskit::Role;
-use client_core::app::describe::notifications;
-use client_core::app::{App, Cmd, Destination, Msg, Page, Screen, Tab, Theme, Top, composer, panel, strings};
+use client_core::app::emoji_picker::EmojiPicker;
+use client_core::app::{App, Cmd, Msg, Page, Tab, Theme, Top, composer, strings};
 use fltk::app;
 use fltk::enums::{Event, FrameType};
 use fltk::prelude::*;
 use fltk::widget::Widget;
 use fltk::window::Window;
 
+use self::shortcuts::{key_on_any_page, key_on_main_page};
 use super::accessibility::{Accessibility, AccessibleText};
 use super::banner::Banner;
 use super::chat::Chat;
-
 use super::dialog::Dialog;
+use super::emoji::Picker;
 use super::keys::{self, InWindow};
 use super::login::LoginPage;
 use super::menu::Menu;
@@ -22,7 +25,9 @@ use super::panel::Panel;
 use super::server::Server;
 use super::settings::Settings;
 use super::sidebar::Sidebar;
+use super::toast::Toast;
 use super::viewer::Viewer;
+use super::welcome::WelcomeCard;
 use super::window::Placement;
 use super::{Ui, canvas, is_narrow, show};
 use crate::frames::Frames;
@@ -35,9 +40,6 @@ use crate::signal::{self, Signal};
 /// Pixels around the text that is shown while no conversation is open.
 const BLANK_MARGIN: i32 = 20;
 
-/// Size of the emoji picker.
-const POPOVER: (i32, i32) = (350, 420);
-
 /// Window with all its parts.
 pub(crate) struct Shell {
     pub(crate) ui: Ui,
@@ -49,15 +51,15 @@ pub(crate) struct Shell {
     chat: Chat,
     settings: Settings,
     blank: Widget,
+    welcome: WelcomeCard,
     banner: Banner,
     viewer: Viewer,
     panel: Panel,
     /// Line at the left edge of the panel.
     panel_edge: Widget,
-    /// Covers the window while the panel is a popover, and the lower right corner of that.
-    backdrop: Widget,
-    popover_at: Option<(i32, i32)>,
+    emoji: Picker,
     notice: Notice,
+    toast: Toast,
     dialog: Dialog,
     menu: Menu,
     placement: Placement,
@@ -93,13 +95,13 @@ impl Shell {
             paint::paragraph(words, rect.inset(BLANK_MARGIN), paint::PLAIN, palette.text_dim);
         });
         AccessibleText::add(ui, &blank, Role::Status, true, problem);
+        let welcome = WelcomeCard::new(ui);
         let banner = Banner::new(ui);
         let viewer = Viewer::new(ui);
         let panel = Panel::new(ui);
-        let backdrop = backdrop(ui, &panel);
-        let below_panel = window.find(&panel.group);
-        window.insert(&backdrop, below_panel);
+        let emoji = Picker::new(ui, &chat.composer);
         let notice = Notice::new(ui);
+        let toast = Toast::new(ui);
         let dialog = Dialog::new(ui);
         let menu = Menu::new(ui);
         window.end();
@@ -170,13 +172,14 @@ impl Shell {
             chat,
             settings,
             blank,
+            welcome,
             banner,
             viewer,
             panel,
             panel_edge,
-            backdrop,
-            popover_at: None,
+            emoji,
             notice,
+            toast,
             dialog,
             menu,
             placement,
@@ -190,7 +193,7 @@ impl Shell {
     pub(crate) fn sync(&mut self) -> Vec<Msg> {
         let page = self.ui.app().page();
         self.ui.images().in_view.clear();
-        let was_typing = self.chat.composer.has_focus();
+        let was_typing = self.is_typing();
         self.placement.sync(&self.ui.preferences);
         self.paint();
         self.arrange(page);
@@ -211,9 +214,10 @@ impl Shell {
                 self.panel.sync(&self.ui);
             }
         }
+        self.sync_emoji_picker();
         // The room was deleted, or the user may no longer write there. FLTK has passed the focus on, and in the search
         // field the rest of the message would open another conversation and be sent there.
-        if was_typing && !self.chat.composer.has_focus() {
+        if was_typing && !self.is_typing() {
             if self.blank.visible() && self.ui.app().notice().is_some() {
                 app::set_focus(&self.blank);
             } else if self.chat.group.visible() && app::focus().is_some_and(|it| it.inside(&self.sidebar.group)) {
@@ -239,6 +243,18 @@ impl Shell {
         self.menu.sync(Rect::of(&self.window));
         self.window.redraw();
         msgs
+    }
+
+    /// Whether keys go into a message, directly or through the emoji picker.
+    fn is_typing(&self) -> bool {
+        self.chat.composer.has_focus() || self.emoji.has_focus()
+    }
+
+    /// Shows the emoji picker at its target, which must have been laid out.
+    fn sync_emoji_picker(&mut self) {
+        let target = self.ui.app().emoji_picker().map(EmojiPicker::target).filter(|_| self.chat.group.visible());
+        let anchor = target.and_then(|target| self.chat.place_of(target));
+        self.emoji.sync(&self.ui, anchor, Rect::of(&self.window));
     }
 
     /// Shows the open question as a dialog, unless the conversation shows it.
@@ -283,7 +299,8 @@ impl Shell {
         match cmd {
             Cmd::Write { conversation, text } => self.chat.write(*conversation, text),
             Cmd::FocusComposer if self.chat.group.visible() && !self.dialog.group.visible() => self.chat.focus(),
-            Cmd::FocusTop | Cmd::FocusComposer => self.focus(),
+            Cmd::FocusEmoji if self.emoji.is_shown() => self.emoji.focus(),
+            Cmd::FocusTop | Cmd::FocusComposer | Cmd::FocusEmoji => self.focus(),
             Cmd::FocusSearch | Cmd::OfferSearch if self.sidebar.group.visible() && !self.dialog.group.visible() => {
                 self.sidebar.search.focus();
                 // What is typed next replaces an earlier search.
@@ -301,10 +318,7 @@ impl Shell {
             Cmd::ShowMessage(number) => self.chat.timeline.show_message(*number),
             Cmd::Reveal(number) => self.chat.timeline.reveal(*number),
             Cmd::ShowAt(position) => self.chat.timeline.show_at(*position),
-            Cmd::Insert(text) => {
-                self.chat.composer.insert(text);
-                self.chat.focus();
-            }
+            Cmd::Insert(text) => self.chat.composer.insert(text),
             Cmd::Caret(at) => self.chat.composer.move_to(*at, false),
             Cmd::Ask(..)
             | Cmd::Files(_)
@@ -314,6 +328,7 @@ impl Shell {
             | Cmd::Redirect(..)
             | Cmd::OpenUrl(_)
             | Cmd::SaveTheme(_)
+            | Cmd::SaveSkinTone(_)
             | Cmd::SaveNotifications(_)
             | Cmd::Notify(_)
             | Cmd::Withdraw(_) => {}
@@ -340,6 +355,7 @@ impl Shell {
             Page::Server | Page::Broken => self.server.focus(),
             Page::Login => self.login.focus(&self.ui),
             Page::Main if has_question => self.chat.focus(),
+            Page::Main if self.emoji.is_shown() => self.emoji.focus(),
             Page::Main if self.panel.group.visible() => self.panel.focus(&self.ui),
             Page::Main if self.settings.group.visible() => self.settings.focus(),
             Page::Main if self.chat.group.visible() => self.chat.focus(),
@@ -386,16 +402,8 @@ impl Shell {
         let is_of_chat = self.ui.app().panel().is_of_chat();
         let has_panel = is_main && self.ui.app().panel().is_open();
         let settings = is_main && tab == Tab::Settings && !has_panel;
-        self.popover_at = match self.ui.app().panel().screen() {
-            Some(Screen::Emoji(Some(_), _)) if !keys::was_used_last() => {
-                self.popover_at.or(Some((app::event_x() + POPOVER.0 / 2, app::event_y() - 16)))
-            }
-            Some(Screen::Emoji(..)) => self.popover_at.or(Some((w - 40, self.chat.composer.widget.y() - 6))),
-            _ => None,
-        };
-        let is_popover = has_panel && self.popover_at.is_some();
-        let is_beside = !is_popover && is_of_chat && w >= sizes::WIDE_WITH_PANEL;
-        let is_covered = settings || (has_panel && !is_beside && !is_popover);
+        let is_beside = is_of_chat && w >= sizes::WIDE_WITH_PANEL;
+        let is_covered = settings || (has_panel && !is_beside);
         let sidebar = is_main && (!is_narrow || !(is_open || is_covered));
         let chat = is_main && is_open && !is_covered;
         // A narrow window has no blank area, so a notice appears above the sidebar.
@@ -408,8 +416,6 @@ impl Shell {
         let blank = is_main && (!is_narrow || notice_height > 0) && !is_open && !is_covered;
         show(&mut self.panel.group, has_panel);
         show(&mut self.panel_edge, has_panel && is_beside);
-        show(&mut self.backdrop, is_popover);
-        self.backdrop.resize(0, 0, w, h);
         show(&mut self.server.group, matches!(page, Page::Server | Page::Broken));
         show(&mut self.login.group, page == Page::Login);
         show(&mut self.sidebar.group, sidebar);
@@ -430,21 +436,20 @@ impl Shell {
                 let right = if is_beside { w - sizes::PANEL - 1 } else { w };
                 self.chat.place(x, y, right - x, h, is_narrow);
                 let from = if is_beside { right + 1 } else { x };
-                let panel = self.popover_at.map_or(Rect::new(from, y, w - from, h), |(right, bottom)| {
-                    let wide = POPOVER.0.min(w);
-                    let high = POPOVER.1.min(h);
-                    Rect::new((right.min(w) - wide).max(0), (bottom.min(y + h) - high).max(y), wide, high).inset(5)
-                });
                 self.panel_edge.resize(right, y, 1, h);
-                self.panel.group.widget_resize(panel.x, panel.y, panel.w, panel.h);
+                self.panel.group.widget_resize(from, y, w - from, h);
                 self.settings.place(x, y, w - x, h, is_narrow);
                 self.blank.resize(x, y, w - x, if is_narrow { notice_height } else { h });
             }
         }
+        let welcome = self.ui.app().welcome().filter(|_| blank && problem(&self.ui.app()).is_none());
+        self.welcome.place_alone(welcome, Rect::of(&self.blank));
         // The conversation and the blank area have their own place for a notice.
         let has_notice = page == Page::Main && !chat && !blank;
         let left = if sidebar && !is_narrow { sizes::SIDEBAR } else { 0 };
-        self.notice.sync(&self.ui.app(), has_notice, Rect::new(left, 0, w - left, h));
+        let beside_sidebar = Rect::new(left, 0, w - left, h);
+        self.notice.sync(&self.ui.app(), has_notice, beside_sidebar);
+        self.toast.sync(&self.ui.app(), if chat { Rect::of(&self.chat.group) } else { beside_sidebar });
         if has_closed {
             self.ui.images().viewed = None;
             self.focus();
@@ -457,78 +462,7 @@ fn divider(ui: &Ui) -> Widget {
     canvas(ui, |line, ui| paint::vertical(line.x(), line.y(), line.h(), ui.palette().line))
 }
 
-/// Creates the widget that frames the panel as a popover, and closes it at a click beside it.
-fn backdrop(ui: &Ui, panel: &Panel) -> Widget {
-    let framed = panel.group.clone();
-    let popover = panel.group.clone();
-    let mut backdrop = canvas(ui, move |_, ui| {
-        paint::boxed(Rect::of(&framed).inset(-5), sizes::CARD_RADIUS, ui.palette().surface, ui.palette().avatar_gone)
-    });
-    let ui = ui.clone();
-    backdrop.handle(move |_, event| {
-        if event == Event::Push && !app::event_inside_widget(&popover) {
-            ui.post(panel::Input::Close);
-            ui.flush();
-        }
-        matches!(event, Event::Push | Event::Enter | Event::Move | Event::MouseWheel)
-    });
-    backdrop
-}
-
 /// The notice, or else why the user was logged out.
 fn problem(app: &App) -> Option<String> {
     app.notice().map(str::to_owned).or_else(|| strings::why_logged_out(&app.model))
-}
-
-/// Handles a key that works on every page and in a dialog. Returns whether there was one.
-fn key_on_any_page(ui: &Ui) -> bool {
-    match keys::in_window() {
-        Some(InWindow::Leave) => ui.post(Msg::Escape),
-        Some(InWindow::Quit) => ui.post(Msg::Quit),
-        Some(InWindow::Close) => signal::send(Signal::Close),
-        Some(InWindow::Zoom(by)) => {
-            ui.preferences.borrow_mut().step_zoom(by);
-            ui.post(Msg::Tick);
-        }
-        _ => return false,
-    }
-    ui.flush();
-    true
-}
-
-/// Handles a shortcut of the main page. Returns whether there was one.
-fn key_on_main_page(ui: &Ui, is_narrow: bool) -> bool {
-    let app = ui.app();
-    if app.page() != Page::Main || app.on_top() == Some(Top::Viewer) {
-        return false;
-    }
-    let is_chat_in_use = !app.is_chat_covered() && app.question().is_none();
-    let input = app.chat().filter(|_| is_chat_in_use).and_then(keys::in_conversation);
-    let preferences = app.device.notifications;
-    drop(app);
-    match keys::in_window() {
-        _ if let Some(input) = input => ui.post(input),
-        Some(InWindow::Step(by)) => ui.post(Msg::Step(by)),
-        Some(InWindow::DoNotDisturb) => ui.post(notifications::toggle_do_not_disturb(preferences)),
-        Some(InWindow::Show(screen)) => ui.post(screen),
-        Some(InWindow::Open(Tab::Settings)) => ui.post(Destination::Tab(Tab::Settings)),
-        Some(InWindow::Open(tab)) => go_to_sidebar(ui, Destination::Tab(tab), is_narrow),
-        Some(InWindow::Find) => go_to_sidebar(ui, Destination::Search, is_narrow),
-        Some(InWindow::Leave | InWindow::Quit | InWindow::Close | InWindow::Zoom(_)) | None => return false,
-    }
-    ui.flush();
-    true
-}
-
-/// Goes to a place in the sidebar, which a narrow window has to uncover first.
-fn go_to_sidebar(ui: &Ui, destination: Destination, is_narrow: bool) {
-    if is_narrow {
-        ui.post(Destination::List);
-        ui.flush();
-        // Going on would dismiss the question about unsaved input.
-        if ui.app().question().is_some() {
-            return;
-        }
-    }
-    ui.post(destination);
 }

@@ -3,7 +3,7 @@
 use accesskit::Role;
 use client_core::app::describe::{Avatar, notifications};
 use client_core::app::sidebar::{self, Input};
-use client_core::app::{App, Destination, Msg, Screen, Tab, login, strings};
+use client_core::app::{App, Destination, Menu, MenuItem, Msg, Screen, Tab, login, strings};
 use client_core::icon::Icon;
 use client_core::model::LinkState;
 use fltk::enums::{Event, FrameType};
@@ -16,7 +16,7 @@ use super::button::{Button, Style};
 use super::field::{Field, FieldKind};
 use super::keys::{self, InSearch};
 use super::list::List;
-use super::ui::Item;
+use super::pop_up::Choice;
 use super::{Ui, canvas, show};
 use crate::look::paint::{self, BOLD, Rect, SMALL};
 use crate::look::sizes;
@@ -64,10 +64,8 @@ impl Sidebar {
                 strings::MENTIONS,
                 panel(Screen::Messages(client_core::app::List::Mentions)),
             ),
-            Button::with_menu(ui, Icon::Plus, "New conversation", |app| {
-                vec![Item::all(sidebar::start_actions(app.cx()))]
-            }),
-            Button::with_menu(ui, Icon::More, "Menu", main_menu),
+            Button::with_menu(ui, Icon::Plus, "New conversation", |app| Some(sidebar::start_menu(app.cx()).convert())),
+            Button::with_menu(ui, Icon::More, "Menu", |app| Some(main_menu(app))),
         ];
         let mut search = Field::new(ui, FieldKind::Search, "");
         let list = List::new(ui);
@@ -164,14 +162,16 @@ fn action_count(app: &App) -> i32 {
     if app.is_logged_out() { 0 } else { 3 + i32::from(app.device.notifications.do_not_disturb) }
 }
 
-fn main_menu(app: &App) -> Vec<Vec<Item>> {
+/// The main menu, with the items that only the desktop has.
+fn main_menu(app: &App) -> Menu<Choice> {
     let chosen = app.device.notifications;
-    let quiet = (
-        if chosen.do_not_disturb { END_DO_NOT_DISTURB } else { strings::DO_NOT_DISTURB },
-        notifications::toggle_do_not_disturb(chosen),
-    );
-    let quit = Item { shortcut: Some('q'), ..Item::new("Quit", |ui| ui.post(Msg::Quit)) };
-    vec![Item::all(sidebar::main_actions(app.cx()).into_iter().chain([quiet])), vec![quit]]
+    let (icon, label) =
+        if chosen.do_not_disturb { (Icon::Bell, END_DO_NOT_DISTURB) } else { (Icon::Muted, strings::DO_NOT_DISTURB) };
+    let quiet = MenuItem::new(icon, label, notifications::toggle_do_not_disturb(chosen));
+    let quit = MenuItem { shortcut: Some('q'), ..MenuItem::new(Icon::Leave, "Quit", Msg::Quit) };
+    let mut menu = sidebar::main_menu(app.cx()).convert();
+    menu.groups.push(vec![quiet, quit]);
+    menu
 }
 
 fn draw_head(head: &Widget, ui: &Ui) {

@@ -9,6 +9,9 @@ pub(super) mod cards;
 mod input;
 mod layout;
 mod paint;
+mod previews;
+mod scroll_bar;
+mod text;
 
 use std::cell::RefCell;
 use std::cmp::Ordering;
@@ -27,6 +30,7 @@ use crate::frames::Frames;
 use crate::look::paint::Rect;
 use accessibility::AccessibleTimeline;
 use layout::{Cache, GAP, Row};
+use previews::UnsentPreviews;
 
 /// Pixels that one turn of the wheel scrolls.
 const WHEEL: i32 = 60;
@@ -62,10 +66,12 @@ pub(super) struct Timeline {
 
 #[derive(Default)]
 struct TimelineState {
-    chat: u64,
+    /// Id of the conversation, and the number of the original message while a thread is shown.
+    shown: (u64, Option<u64>),
     anchor: Anchor,
     rows: Vec<Row>,
     cache: Cache,
+    unsent_previews: UnsentPreviews,
     /// Row that has focus.
     cursor: Option<RowId>,
     /// Distance from the top of the scroll bar's thumb to the mouse that drags it.
@@ -216,9 +222,11 @@ impl Timeline {
     /// Lays out the rows in view. Returns requests for what is missing, and a report of what was seen.
     pub(super) fn sync(&mut self, ui: &Ui, chat: OpenChat<'_>) -> Vec<Msg> {
         let mut state = self.state.borrow_mut();
-        let id = chat.id();
-        if state.chat != id {
-            state.chat = id;
+        let shown = (chat.id(), chat.chat.thread());
+        if state.shown != shown {
+            state.shown = shown;
+            state.hover = None;
+            state.copied = None;
             state.cursor = None;
             state.cache.clear();
             state.rows.clear();
@@ -233,6 +241,8 @@ impl Timeline {
         let frames = state.frames.clone();
         frames.measure("layout", || state.lay_out(chat, self.widget.w(), self.widget.h()));
         self.widget.redraw();
+        let TimelineState { unsent_previews, rows, .. } = &mut *state;
+        unsent_previews.hand_over(chat, rows.iter().map(|row| row.id), &mut ui.images());
         let mut wants = state.wants(chat, self.widget.h());
         // Those of the rows at the bottom come first, because the user starts there.
         let near = state
@@ -244,6 +254,16 @@ impl Timeline {
         let missing = ui.app().gallery().missing_previews(near, |id| ui.images().preview(id).is_some());
         wants.extend(missing.into_iter().map(Msg::Files));
         wants
+    }
+
+    /// The place in the window of a message's bubble, or the bottom edge of the timeline if the message is not near.
+    pub(super) fn place_of(&self, number: u64) -> Rect {
+        let window = Rect::of(&self.widget);
+        let state = self.state.borrow();
+        match state.rows.iter().find(|row| row.number() == Some(number)) {
+            Some(row) => row.bubble.moved(window.x, window.y + row.top),
+            None => Rect { y: window.y + window.h, h: 0, ..window },
+        }
     }
 
     /// Whether the newest message is visible and stays so.
@@ -258,6 +278,16 @@ impl Timeline {
         let first = state.rows.iter().find(|row| row.top >= 0).and_then(|row| row.number());
         first.is_some_and(|first| new < first)
     }
+}
+
+/// Whether a thread is shown, and this row is not one of it.
+fn is_outside_thread(chat: OpenChat<'_>, row_id: RowId) -> bool {
+    chat.chat.thread().is_some()
+        && match row_id {
+            RowId::Message(number) => chat.chat.at(chat.cx.model, number) != Some(row_id),
+            RowId::Gap { .. } | RowId::Backlog => true,
+            RowId::Outgoing(_) => false,
+        }
 }
 
 impl TimelineState {
@@ -278,9 +308,10 @@ impl TimelineState {
             }
             self.anchor = chat.chat.at(chat.cx.model, number).map_or(Anchor::Newest, |row_id| Anchor::At(row_id, top));
         }
-        // The row may not exist any more, because a gap was filled, or a message was stored or deleted.
+        // The row may not exist any more, because a gap was filled, a message was stored or deleted, or a thread hides it.
         if let Anchor::At(row_id, top) = self.anchor
-            && chat.shown(row_id).is_none_or(|found| matches!(found, RowContent::Gap))
+            && (chat.shown(row_id).is_none_or(|found| matches!(found, RowContent::Gap))
+                || is_outside_thread(chat, row_id))
         {
             let near = match row_id {
                 RowId::Message(number) => chat.chat.at(chat.cx.model, number),
@@ -317,9 +348,13 @@ impl TimelineState {
             let last = rows.last().map_or((start, top), |row| (row.id, row.top));
             rows = self.spread(chat, last.0, last.1, h);
         }
-        // The first message must not be below the top of the window, unless all of them fit.
-        let (begin, end) = ends(&rows);
-        if is_first(&rows) && begin > 0 && end > bottom {
+        // The first message must not be below the top of the window, unless all of them fit. Each step lays out more rows
+        // at the bottom, which may allow another.
+        while let (begin, end) = ends(&rows)
+            && is_first(&rows)
+            && begin > 0
+            && end > bottom
+        {
             let shift = begin.min(end - bottom);
             let first = rows.first().map_or((start, top), |row| (row.id, row.top - shift));
             rows = self.spread(chat, first.0, first.1, h);
@@ -405,7 +440,7 @@ impl TimelineState {
         if let Some(upto) = seen.filter_map(Row::number).max()
             && chat.cx.device.has_focus
             && let Some(found) = chat.cx.model.conversations.get(&chat.id())
-            && chat.chat.readable(found).min(upto) > found.read(chat.cx.model.me())
+            && chat.chat.readable(found, chat.cx.model.me()).min(upto) > found.read(chat.cx.model.me())
         {
             wants.push(Input::Seen(upto).into());
         }
@@ -421,45 +456,6 @@ impl TimelineState {
             None => by,
         };
         self.anchor = Anchor::At(row.id, row.top - by);
-    }
-
-    /// Top and height of the scroll bar's thumb; `None` if everything is visible.
-    fn thumb(&self, chat: OpenChat<'_>, h: i32) -> Option<(i32, i32)> {
-        let found = chat.cx.model.conversations.get(&chat.id())?;
-        if self.fits {
-            return None;
-        }
-        let total = (found.last_number - found.cleared).max(1) as f64;
-        let visible = |row: &&Row| row.top + row.h > 0 && row.top < h;
-        let numbers: Vec<_> = self.rows.iter().filter(visible).filter_map(Row::number).collect();
-        let (first, last) = match (numbers.first(), numbers.last()) {
-            _ if let Anchor::Number(number, _) = self.anchor => (number, number),
-            (Some(first), Some(last)) => (*first, *last),
-            _ => match self.rows.iter().find(|row| row.top + row.h > 0)?.id {
-                RowId::Gap { after, before } => (after, before),
-                _ => (found.last_number, found.last_number),
-            },
-        };
-        let share = (last - first + 1) as f64 / total;
-        let thumb = ((f64::from(h) * share) as i32).clamp(32, h);
-        if matches!(self.anchor, Anchor::Newest) {
-            return Some((h - thumb, thumb));
-        }
-        let place = (first - found.cleared).saturating_sub(1) as f64 / (total - (last - first) as f64).max(1.0);
-        Some(((f64::from(h - thumb) * place.min(1.0)) as i32, thumb))
-    }
-
-    /// Scrolls after the top of the scroll bar's thumb was dragged to `y`.
-    fn drag_to(&mut self, chat: OpenChat<'_>, y: i32, h: i32) {
-        let Some((_, thumb)) = self.thumb(chat, h) else { return };
-        let Some(found) = chat.cx.model.conversations.get(&chat.id()) else { return };
-        let share = f64::from(y.clamp(0, h - thumb)) / f64::from((h - thumb).max(1));
-        if share >= 1.0 {
-            self.anchor = Anchor::Newest;
-            return;
-        }
-        let total = (found.last_number - found.cleared) as f64;
-        self.anchor = Anchor::Number(found.cleared + 1 + (total * share) as u64, 0);
     }
 
     /// Row at a position of the window, and whether the position is on its bubble.

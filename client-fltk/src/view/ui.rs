@@ -5,11 +5,12 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId};
-use client_core::app::{App, Msg, Theme};
+use client_core::app::{App, Menu, Msg, Theme};
 use fltk::enums::Event;
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
+use super::pop_up::{Choice, PopUp};
 use crate::discovery::Cluster;
 use crate::look::Palette;
 use crate::look::images::Images;
@@ -37,39 +38,6 @@ pub(crate) struct Ui {
     pub(crate) clusters: Rc<RefCell<Vec<Cluster>>>,
 }
 
-/// Contents of a menu.
-pub(super) struct PopUp {
-    /// Its upper left corner, if it fits there.
-    pub(super) at: (i32, i32),
-    /// Items in one row on top.
-    pub(super) emoji: Vec<Item>,
-    pub(super) groups: Vec<Vec<Item>>,
-}
-
-impl PopUp {
-    pub(super) fn new(at: (i32, i32), groups: Vec<Vec<Item>>) -> Self {
-        Self { at, emoji: Vec::new(), groups }
-    }
-}
-
-pub(super) struct Item {
-    pub(super) label: String,
-    /// Letter that does the same together with Ctrl.
-    pub(super) shortcut: Option<char>,
-    pub(super) action: Box<dyn FnOnce(&Ui)>,
-}
-
-impl Item {
-    pub(super) fn new(label: impl Into<String>, action: impl FnOnce(&Ui) + 'static) -> Self {
-        Self { label: label.into(), shortcut: None, action: Box::new(action) }
-    }
-
-    /// Items that post a message each.
-    pub(super) fn all(items: impl IntoIterator<Item = (impl Into<String>, impl Into<Msg> + 'static)>) -> Vec<Self> {
-        items.into_iter().map(|(label, msg)| Self::new(label, |ui| ui.post(msg))).collect()
-    }
-}
-
 impl Ui {
     pub(crate) fn new(
         app: Rc<RefCell<App>>,
@@ -91,10 +59,9 @@ impl Ui {
         }
     }
 
-    /// Opens a menu in the next turn, unless it is empty.
-    pub(super) fn pop_up(&self, mut menu: PopUp) {
-        menu.groups.retain(|group| !group.is_empty());
-        self.menu.replace((!menu.groups.is_empty()).then_some(menu));
+    /// Opens a menu in the next turn, unless it is empty. `at` is its top left corner, if it fits there.
+    pub(super) fn pop_up(&self, at: (i32, i32), menu: Menu<Choice>) {
+        self.menu.replace((!menu.is_empty()).then(|| PopUp::new(at, menu)));
         self.post(Msg::Tick);
     }
 

@@ -8,21 +8,25 @@ use accesskit::Role;
 use client_core::app::files::Card;
 use client_core::app::{App, Msg, strings};
 use client_core::icon::Icon;
-use fltk::app;
 use fltk::enums::{Event, FrameType, Key};
 use fltk::group::Group;
 use fltk::prelude::*;
 use fltk::widget::Widget;
+use fltk::{app, draw};
 
 use super::accessibility::AccessibleText;
 use super::button::{Button, Style};
 use super::keys::{self, InField};
+use super::timeline::cards;
 use super::{Ui, canvas, show};
-use crate::look::paint::{self, BOLD, Rect, SMALL};
-use crate::look::{images, sizes};
+use crate::look::paint::{self, BOLD, PLAIN, Rect, SMALL};
+use crate::look::{Palette, images, sizes};
 
 /// Width of a button.
 const BUTTON: i32 = 76;
+
+/// Width of the lines of a description at most.
+const CAPTION_WIDTH_MAX: i32 = 720;
 
 /// The factor by which one step changes the zoom.
 const ZOOM_STEP: f64 = 1.3;
@@ -83,7 +87,7 @@ impl Viewer {
             posted.post(Msg::Tick);
             true
         });
-        let describe = |app: &App| app.gallery().viewed().map(|card| format!("{}, {}", card.name, card.detail));
+        let describe = |app: &App| app.gallery().viewed().map(|card| cards::accessible_label(&card));
         AccessibleText::add(ui, &picture, Role::Image, false, describe);
         let steps = [("Previous", Icon::Back, false), ("Next", Icon::Forward, true)].map(|(label, icon, is_next)| {
             Button::with_state(ui, Style::Round(icon), label, move |app| app.gallery().neighbour(is_next))
@@ -93,7 +97,7 @@ impl Viewer {
             // Keep the clipboard handle alive. On X11, the copied picture is lost when its owner is dropped.
             if let Some(owner) = copy_picture(ui) {
                 clipboard.replace(Some(owner));
-                button.set_text(strings::CODE_COPIED);
+                button.set_text(strings::COPIED);
             }
         });
         let save = Button::with_state(ui, Style::Plain, "", |app| app.gallery().viewed().map(Card::press));
@@ -160,6 +164,22 @@ fn copy_picture(ui: &Ui) -> Option<arboard::Clipboard> {
     Some(clipboard)
 }
 
+/// Draws a picture's description at the bottom of the window, and returns the height that it takes. A description that
+/// would take more than a third of the window is cut off.
+fn draw_caption(description: &str, window: Rect, palette: &Palette) -> i32 {
+    let w = (window.w - 2 * sizes::PAD).min(CAPTION_WIDTH_MAX);
+    let whole = paint::height_of_lines(description, w, PLAIN);
+    if whole == 0 {
+        return 0;
+    }
+    let shown = whole.min(window.h / 3 / sizes::LINE * sizes::LINE);
+    let place = Rect::new((window.w - w) / 2, window.h - sizes::PAD - shown, w, whole);
+    draw::push_clip(place.x, place.y, w, shown);
+    paint::paragraph(description, place, PLAIN, palette.text);
+    draw::pop_clip();
+    shown + sizes::PAD
+}
+
 fn draw(widget: &Widget, ui: &Ui, zoom: &Cell<Zoom>) {
     let rect = Rect::of(widget);
     let palette = ui.palette();
@@ -170,11 +190,13 @@ fn draw(widget: &Widget, ui: &Ui, zoom: &Cell<Zoom>) {
     let line = Rect::new(20, 10, rect.w - 3 * BUTTON - 60, 20);
     paint::file_name(&card.name, line, BOLD, palette.text);
     paint::line(&card.detail, Rect { y: 30, ..line }, SMALL, palette.text_dim);
-    let area = Rect { y: sizes::HEADER, h: rect.h - sizes::HEADER, ..rect }.inset(8);
+    let caption = draw_caption(&card.description, rect, palette);
+    let area = Rect { y: sizes::HEADER, h: rect.h - sizes::HEADER - caption, ..rect }.inset(8);
     let mut all = ui.images();
     // Show the preview, enlarged, until the full picture has been downloaded.
     let whole = all.viewed.clone().filter(|(id, _)| *id == picture.content).map(|(_, image)| (image, 1.0));
-    if let Some((mut image, scale_max)) = whole.or_else(|| Some((all.preview(picture.preview)?, 4.0))) {
+    // Drawing scales an image, and the timeline shares the preview, so only a copy of that may be drawn here.
+    if let Some((mut image, scale_max)) = whole.or_else(|| Some((all.preview(picture.preview)?.copy(), 4.0))) {
         let (wide, high) = images::scales(&image, area);
         let Zoom { factor, offset: (x, y) } = zoom.get();
         let scale = wide.min(high).min(scale_max) * factor;

@@ -48,6 +48,7 @@ fn role_name(role: u32) -> &'static str {
         32 => "list item",
         37 => "page tab",
         43 => "push button",
+        44 => "radio button",
         62 => "toggle button",
         75 => "application",
         79 => "entry",

@@ -35,7 +35,12 @@ impl<'a> Context<'a> {
 
     /// Name of the organisation, or else of the product.
     pub fn organisation(self) -> &'a str {
-        self.about.map(|about| &*about.name).filter(|name| !name.is_empty()).unwrap_or(strings::PRODUCT_NAME)
+        self.organisation_name().unwrap_or(strings::PRODUCT_NAME)
+    }
+
+    /// Name of the organisation; `None` if it has none, or that is not known yet.
+    pub(super) fn organisation_name(self) -> Option<&'a str> {
+        self.about.map(|about| &*about.name).filter(|name| !name.is_empty())
     }
 
     /// How the user's account logs in, as far as that is known.

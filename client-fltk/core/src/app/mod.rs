@@ -11,7 +11,8 @@
 //! | [`files`], [`cache`] | Attachments, and what a session fetches beside the model. |
 //! | `held` | Requests that wait until the user has proved who they are. |
 //! | `context` | What every part may read. |
-//! | [`login`], [`settings`], [`composer`], [`panel`] | Parts that know no other part. |
+//! | `checklist` | The steps of setting up a new cluster. |
+//! | [`login`], [`settings`], [`composer`], [`emoji_picker`], [`panel`] | Parts that know no other part. |
 //! | [`sidebar`], [`chat`] | Parts that also read the composers. |
 //! | `root` | [`App`], which owns the parts and passes inputs and replies to them. |
 //!
@@ -40,10 +41,13 @@
 mod base;
 pub mod cache;
 pub mod chat;
+mod checklist;
 pub mod composer;
 mod context;
 pub mod describe;
+pub mod emoji_picker;
 pub mod files;
+pub mod filters;
 mod held;
 pub mod login;
 pub mod panel;
@@ -56,10 +60,10 @@ pub mod strings;
 mod tests;
 
 pub use base::{
-    Action, AvatarOwner, BackupJob, CacheUpdate, Cmd, Compose, Confirmation, Destination, Device, Ended, FileAction,
-    Intent, Job, List, Notification, Outcome, Place, Position, Preferences, PushSubscription, Question, QuitLoss,
-    RandomnessError, Reportable, RequestId, Route, Scope, Screen, SecretSource, Tab, Task, Theme, TypeAhead, Use,
-    Wording,
+    Action, AvatarOwner, BackupJob, CacheUpdate, Cmd, Compose, Confirmation, Destination, Device, EmojiTarget, Ended,
+    FileAction, Intent, Job, List, Menu, MenuItem, Notification, Outcome, Place, Position, Preferences,
+    PushSubscription, Question, QuitLoss, RandomnessError, Reportable, RequestId, Route, Scope, Screen, SecretSource,
+    Tab, Task, Theme, TypeAhead, Use, Wording,
 };
 pub use context::Context;
-pub use root::{App, Banner, Gallery, Msg, Page, Top};
+pub use root::{App, Banner, Gallery, Msg, Page, Top, Welcome, WelcomeButton};

@@ -15,6 +15,8 @@ pub struct Settings {
     nickname: Edit,
     view_limit: Edit,
     devices: Fetch<Vec<ListedDevice>>,
+    /// The form with password fields that the user has opened.
+    password_form: Option<PasswordForm>,
     /// What is lost with the account, once that is known. Only then can the account be deleted.
     loss: Option<Lost>,
     /// When the loss was shown, in Unix milliseconds.
@@ -45,6 +47,15 @@ pub enum Setting {
     Account,
 }
 
+/// A form that asks for the user's password, and is shown only on request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PasswordForm {
+    /// Changes the password.
+    Change,
+    /// Deletes the account.
+    DeleteAccount,
+}
+
 /// The result of the last change.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Feedback {
@@ -70,6 +81,8 @@ pub enum Input {
     TypeViewLimit(String),
     /// Saves that text.
     SaveViewLimit,
+    /// Opens a form in place of the other one, or closes it if it is open.
+    Toggle(PasswordForm),
     /// Changes the password.
     ChangePassword {
         /// The current one.
@@ -119,6 +132,11 @@ impl Settings {
         self.revocations.purposes().any(|&revoked| revoked == device)
     }
 
+    /// The form with password fields that is open.
+    pub fn password_form(&self) -> Option<PasswordForm> {
+        self.password_form
+    }
+
     /// What is lost with the account, once the user has asked to delete it.
     pub fn loss(&self) -> Option<&Lost> {
         self.loss.as_ref()
@@ -159,12 +177,25 @@ impl Settings {
             Input::TypeViewLimit(text) => self.view_limit = Edit { typed: Some(text), is_submitted: false },
             Input::SaveNickname => self.save_nickname(cx.model, out),
             Input::SaveViewLimit => self.save_view_limit(cx.model, out),
+            Input::Toggle(form) => self.toggle(form, out),
             Input::ChangePassword { .. } if self.is_saving(Setting::Password) => {}
             Input::ChangePassword { old, new, again } => self.change_password(&old, &new, &again, cx, out),
             Input::Revoke(device) if self.is_revoking(device) => {}
             Input::Revoke(device) => _ = self.revocations.add(Command::Revoke { device }, device, out),
             Input::DeleteAccount(password) => self.delete_account(&password, cx.now_ms, out),
         }
+    }
+
+    fn toggle(&mut self, form: PasswordForm, out: &mut Output) {
+        // A request that was sent cannot be cancelled, so its form stays to show the result.
+        if self.is_saving(Setting::Password) || self.is_saving(Setting::Account) {
+            return;
+        }
+        self.password_form = if self.password_form == Some(form) { None } else { Some(form) };
+        self.loss = None;
+        self.feedback.take_if(|feedback| matches!(feedback.setting, Setting::Password | Setting::Account));
+        out.push(Cmd::ClearPasswords);
+        out.push(Cmd::FocusTop);
     }
 
     fn save_nickname(&mut self, model: &Model, out: &mut Output) {
@@ -254,6 +285,7 @@ impl Settings {
             (Setting::Nickname | Setting::ViewLimit, Ok(_)) => self.feedback = success(strings::SAVED),
             (Setting::Password, Ok(_)) => {
                 self.feedback = success(strings::PASSWORD_CHANGED);
+                self.password_form = None;
                 self.devices.ask(Command::devices(), out);
                 out.push(Cmd::ClearPasswords);
             }

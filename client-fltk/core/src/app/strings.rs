@@ -18,6 +18,7 @@ mod servers;
 mod settings;
 mod sign_in;
 mod timeline;
+mod welcome;
 
 use chrono::{DateTime, Datelike, Days, Local, NaiveDate, TimeZone};
 use wire::v2::Code;
@@ -38,6 +39,7 @@ pub use servers::*;
 pub use settings::*;
 pub use sign_in::*;
 pub use timeline::*;
+pub use welcome::*;
 
 /// Converts Unix milliseconds to local time. A value that is out of range becomes the Unix epoch.
 fn local(ms: u64) -> DateTime<Local> {
@@ -151,7 +153,7 @@ pub fn connection_warning(link: &Link, now_ms: u64) -> Option<String> {
             // Short interruptions are not shown.
             let outage = link.outage.as_ref().filter(|outage| now_ms.saturating_sub(outage.since_ms) >= GRACE_MS)?;
             let since = short(outage.since_ms, now_ms);
-            Some(format!("No connection since {since}. You can read and write; messages are sent when it is back."))
+            Some(format!("No connection since {since}. Messages will be sent later."))
         }
     }
 }
@@ -393,7 +395,7 @@ mod tests {
         for state in [offline, connecting] {
             assert_eq!(connection_warning(&link(state.clone(), Some(10_000)), 11_000), None);
             let text = connection_warning(&link(state, Some(10_000)), 12_000).unwrap();
-            assert!(text.contains("You can read and write"), "{text}");
+            assert!(text.ends_with("Messages will be sent later."), "{text}");
         }
         let logged_out = link(LinkState::LogInNeeded { why: "logged out elsewhere: log in again".to_owned() }, None);
         let text = connection_warning(&logged_out, 0).unwrap();

@@ -18,7 +18,7 @@ use crate::limits::DELTAS_PER_EVENT_MAX;
 use crate::model::delta::of_history;
 use crate::model::{
     Conversation, Delta, Link, LinkState, Message, MessageSource, Model, Outage, Person, Record, Revision, RoomChange,
-    is_orphaned, security,
+    SetupFlag, is_orphaned, security,
 };
 use crate::store::{Batch, Identity, Storage, Touched};
 
@@ -123,6 +123,12 @@ impl Local {
     pub(super) fn dismiss_warning(&mut self, event: u64, time_ms: u64) {
         if self.model.account.is_some() {
             self.change(Delta::Record(security::dismissal(event, time_ms)));
+        }
+    }
+
+    pub(super) fn set_setup_flag(&mut self, flag: SetupFlag, is_set: bool) {
+        if self.model.account.is_some() {
+            self.change(Delta::Record(flag.record(is_set)));
         }
     }
 

@@ -141,6 +141,9 @@ impl Engine {
         if let Some(reset_ms) = reset_ms {
             self.local.change(Delta::PasswordReset(reset_ms));
         }
+        if session.first_login {
+            self.local.change(Delta::FirstLogin);
+        }
         self.local.set_link(LinkState::Online);
         self.set_stale(session.stale);
         self.sync.logged_in();

@@ -215,6 +215,8 @@ pub enum Delta {
     FailedLogins(u64),
     /// Replaces [`Model::reset_ms`](super::Model::reset_ms).
     PasswordReset(u64),
+    /// Sets [`Model::is_first_login`](super::Model::is_first_login).
+    FirstLogin,
     /// Sets [`Model::upload`](super::Model::upload).
     Upload(Option<super::UploadProgress>),
     /// Replaces the list of the cluster's nodes.

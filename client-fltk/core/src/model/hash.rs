@@ -103,7 +103,8 @@ impl Model {
                 }
             }
         }
-        for (table, key, value) in self.records.iter().filter(|&(table, ..)| table != super::security::DISMISSED) {
+        let local_tables = [super::security::DISMISSED, super::setup::FLAGS];
+        for (table, key, value) in self.records.iter().filter(|(table, ..)| !local_tables.contains(table)) {
             hash.text(table);
             hash.number(key);
             hash.number(value);

@@ -16,6 +16,7 @@
 //! * [`records`]: small synced tables, with the pending writes to them. `admin` reads the blocks from them.
 //! * `reach`: what a block hides.
 //! * `security`: warnings about the second factor, which are records too.
+//! * `setup`: the flags of the first administrator's checklist, also records.
 //! * [`link`]: state of the connection.
 //! * [`delta`]: changes, and how they come from the node's frames.
 //! * This file: the model, its queries, and how it applies a change.
@@ -45,6 +46,7 @@ pub mod records;
 pub mod revisions;
 pub mod room;
 pub(crate) mod security;
+mod setup;
 pub mod spans;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -66,6 +68,7 @@ pub use records::Records;
 pub use revisions::{Revision, Revisions};
 pub use room::{ReadOnly, Room, RoomChange, RoomSettings};
 pub use security::SecurityWarning;
+pub use setup::SetupFlag;
 pub use spans::Spans;
 pub use wire::v2::room::{Act, Role};
 
@@ -102,6 +105,8 @@ pub struct Model {
     /// Time at which the password of the last login was set with a reset link, in Unix milliseconds; otherwise 0. See
     /// [`reset_warning`].
     pub reset_ms: u64,
+    /// Whether the last login has created the account through a directory or provider, and the user is not welcomed yet.
+    pub is_first_login: bool,
     /// Progress of the upload that is under way, if there is one.
     pub upload: Option<UploadProgress>,
     pub(crate) online: BTreeSet<u64>,
@@ -384,6 +389,7 @@ impl Model {
             Delta::Upload(progress) => self.upload = *progress,
             Delta::FailedLogins(count) => self.failed_logins += count,
             Delta::PasswordReset(time_ms) => self.reset_ms = *time_ms,
+            Delta::FirstLogin => self.is_first_login = true,
             Delta::Nodes(nodes) => self.nodes.clone_from(nodes),
             Delta::Typing { conversation, user, until_ms: None } => _ = self.typing.remove(&(*conversation, *user)),
             Delta::Typing { conversation, user, until_ms: Some(until_ms) } => {

@@ -131,6 +131,7 @@ impl Touched {
             | Delta::Upload(_)
             | Delta::FailedLogins(_)
             | Delta::PasswordReset(_)
+            | Delta::FirstLogin
             | Delta::Nodes(_)
             | Delta::Typing { .. }
             | Delta::Presence { .. } => {}

@@ -146,6 +146,8 @@ impl Driver {
             }
             Command::Draft { .. } if !self.is_logged_in() => {}
             Command::Draft { conversation, draft } => self.change(vec![Delta::Draft { conversation, draft }], cause),
+            Command::SetSetupFlag(..) if !self.is_logged_in() => {}
+            Command::SetSetupFlag(flag, is_set) => self.change(vec![Delta::Record(flag.record(is_set))], cause),
             Command::Typing { .. } | Command::Watch(_) | Command::View(_) | Command::ConnectNow => {}
             command => return self.request(ticket, command),
         }

@@ -41,6 +41,8 @@ pub(crate) struct Place {
 pub(crate) enum FieldId {
     Search,
     Composer,
+    /// The search field of the emoji picker.
+    Emoji,
     /// The field with this index on the panel.
     Panel(usize),
     Nickname,
@@ -94,7 +96,9 @@ pub(crate) struct Layout {
     pub(crate) focus: Focus,
     /// The fields that take text.
     pub(crate) fields: Vec<Field>,
-    /// `None` without a composer.
+    /// Number of the message whose thread is shown.
+    pub(crate) thread: Option<u64>,
+    /// `None` without a composer. In a thread, a message that shows no other original is a reply to that of the thread.
     pub(crate) mode: Option<Mode>,
     /// Names of the files that Enter in the composer sends.
     pub(crate) files: Vec<String>,
@@ -129,22 +133,24 @@ pub(crate) enum Area {
     /// The tabs, the menus above the list, the banner and the notice.
     Frame,
     Sidebar,
-    /// The header of the conversation, with its menu.
+    /// The header of the conversation, with both pages of its menu, the pin bar, and the buttons for a selection.
     Header,
     Timeline,
-    /// The menu of the row with this index in the timeline.
+    /// Both pages of the menu of the row with this index in the timeline.
     MessageMenu(usize),
     /// The list of people or emoji above the composer.
     Completion,
     /// The files, warnings and offers above the composer.
     AboveComposer,
+    /// The first cells of the emoji picker, and its buttons.
+    Emoji,
     Panel,
     Settings,
     Question,
 }
 
 impl Area {
-    /// All but the menus of messages.
+    /// All but the menus of messages and the emoji picker, which show no names or texts.
     pub(crate) const VISIBLE: [Self; 10] = [
         Self::Login,
         Self::Frame,

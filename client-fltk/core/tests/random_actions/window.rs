@@ -6,8 +6,8 @@ use client_core::app::chat::{self, OpenChat, RowId};
 use client_core::app::panel::{self, Form, RowKind};
 use client_core::app::sidebar::{self, Listed};
 use client_core::app::{
-    self, App, Cmd, Destination, FileAction, Msg, RequestId, Scope, Screen, Tab, Task, Top, composer, files, login,
-    settings, strings,
+    self, App, Cmd, Destination, EmojiTarget, FileAction, MenuItem, Msg, RequestId, Scope, Screen, Tab, Task, Top,
+    composer, emoji_picker, files, login, settings, strings,
 };
 use client_core::command::{Event, Ticket};
 use client_core::model::{Attachment, Blob, Composing, Prepared};
@@ -20,6 +20,12 @@ use crate::screen::{
 
 /// Rows above the last one that fit into the timeline.
 const ROWS: usize = 4;
+
+/// Cells of the emoji picker that the typist considers.
+const EMOJI_CELLS: usize = 4;
+
+/// Distance between the keys of a photo's original, its picture and its preview. It is more than any source.
+const KEY_DISTANCE: u64 = 1 << 48;
 
 /// An item with the input that a click posts.
 struct Control {
@@ -38,6 +44,10 @@ impl Control {
 
     fn button((label, msg): (impl Into<String>, impl Into<Msg>)) -> Self {
         Self::new(Kind::Button, label, Some(msg))
+    }
+
+    fn of_menu(item: MenuItem<impl Into<Msg>>) -> Self {
+        Self::button((item.label, item.input))
     }
 
     fn with_detail(mut self, detail: impl Into<String>) -> Self {
@@ -111,8 +121,16 @@ impl Window {
     pub(crate) fn handle_file(&mut self, file: SourceFile, is_readable: bool) {
         let content = Blob { key: file.source, size: 1, ..Blob::default() };
         let attachment = Attachment { name: file.name, content, ..Attachment::default() };
+        let version = |index| Blob { key: file.source + index * KEY_DISTANCE, size: 1, ..Blob::default() };
+        let picture = attachment.name.ends_with(".jpg").then(|| Attachment {
+            content: version(1),
+            preview: Some(version(2)),
+            width: 4,
+            height: 3,
+            ..attachment.clone()
+        });
         let outcome = match is_readable {
-            true => Ok(Box::new(Prepared { file: attachment, picture: None })),
+            true => Ok(Box::new(Prepared { file: attachment, picture })),
             false => Err(files::PrepareError::NotAFile),
         };
         self.post(files::Input::Prepared(file.source, outcome));
@@ -199,6 +217,7 @@ impl Window {
                 self.focus_field(FieldId::Composer);
             }
             Cmd::FocusTop | Cmd::FocusComposer => self.focus_top(),
+            Cmd::FocusEmoji => self.focus_field(FieldId::Emoji),
             Cmd::FocusSearch | Cmd::OfferSearch => self.focus_field(FieldId::Search),
             // The rest is about scrolling, the caret, downloads and the system.
             _ => {}
@@ -260,6 +279,7 @@ impl Window {
         self.is_selected = false;
         match id {
             FieldId::Search => self.post(sidebar::Input::Search(text)),
+            FieldId::Emoji => self.post(emoji_picker::Input::Search(text.into())),
             FieldId::Composer => {
                 self.set_composer(text);
                 self.report_composer();
@@ -277,6 +297,7 @@ impl Window {
         match self.layout.focus {
             Focus::Nothing => {}
             Focus::Field(FieldId::Search) => self.post(sidebar::Input::Submit),
+            Focus::Field(FieldId::Emoji) => self.post(emoji_picker::Input::Submit),
             Focus::Field(FieldId::Composer) if self.layout.is_completing => self.post(composer::Input::Complete(None)),
             Focus::Field(FieldId::Composer) => {
                 let is_blank = self.composer.trim().is_empty();
@@ -328,6 +349,7 @@ impl Window {
         let mut layout = Layout {
             place: self.place(),
             conversation_id: self.app.conversation(),
+            thread: self.app.chat().and_then(|open| open.chat.thread()),
             panel_depth: self.app.panel().depth(),
             is_covered: !matches!(self.app.on_top(), None | Some(Top::Chat | Top::Composing)),
             is_stand_in: self.form.as_ref().is_some_and(is_stand_in),
@@ -337,6 +359,9 @@ impl Window {
             layout.fields.push(Field::new(FieldId::Search, Content::Filter, self.app.sidebar().search_text()));
         }
         self.add_composer(&mut layout);
+        if let Some(picker) = self.app.emoji_picker().filter(|_| self.visible_chat().is_some()) {
+            layout.fields.push(Field::new(FieldId::Emoji, Content::Filter, picker.filter()));
+        }
         for (index, field) in self.form.iter().flat_map(|form| &form.fields).enumerate() {
             let content = match field.field {
                 panel::Field::Filter => Content::Filter,
@@ -392,7 +417,7 @@ impl Window {
         }
         layout.fields.push(Field::new(FieldId::Composer, Content::Message, &self.composer));
         layout.mode = Some(match *chat.composer.mode() {
-            Composing::New => Mode::New,
+            Composing::New => layout.thread.map_or(Mode::New, Mode::Reply),
             Composing::Reply(number) => Mode::Reply(number),
             Composing::Edit(number, _) => Mode::Edit(number),
         });
@@ -405,8 +430,7 @@ impl Window {
 
     fn visible_chat(&self) -> Option<OpenChat<'_>> {
         let panel = self.app.panel();
-        let is_popover = matches!(panel.screen(), Some(Screen::Emoji(..)));
-        let has_space = !panel.is_open() || self.app.device.is_wide || is_popover;
+        let has_space = !panel.is_open() || self.app.device.is_wide;
         self.app.chat().filter(|_| self.app.page() == app::Page::Main && has_space && !self.app.is_chat_covered())
     }
 
@@ -426,9 +450,8 @@ impl Window {
             (Area::Settings, _) if self.layout.place.has_settings => self.settings(),
             (Area::Header, Some(chat)) => header(chat),
             (Area::Timeline, Some(chat)) => self.rows().into_iter().map(|row| timeline_row(chat, row)).collect(),
-            (Area::MessageMenu(index), Some(chat)) => {
-                chat.row_menu(self.rows()[index]).into_iter().map(Control::button).collect()
-            }
+            (Area::MessageMenu(index), Some(chat)) => row_menu(chat, self.rows()[index]),
+            (Area::Emoji, Some(_)) => self.emoji_picker(),
             (Area::Completion, Some(chat)) => completion(chat),
             (Area::AboveComposer, Some(chat)) => above_composer(chat),
             _ => Vec::new(),
@@ -454,6 +477,17 @@ impl Window {
         controls
     }
 
+    fn emoji_picker(&self) -> Vec<Control> {
+        let Some(picker) = self.app.emoji_picker() else { return Vec::new() };
+        let cells = picker.sections(self.app.device.skin_tone).swap_remove(0).cells.into_iter().take(EMOJI_CELLS);
+        let choices = cells.map(|cell| Control::button((cell.name, emoji_picker::Input::Choose(cell.emoji))));
+        let mut controls = Vec::from_iter(choices);
+        let (darkest, hand) = emoji_picker::skin_tones().last().unwrap();
+        controls.push(Control::button((hand.name, app::Action::SetSkinTone(darkest))));
+        controls.push(Control::button(("Close", app::Action::CloseEmoji)));
+        controls
+    }
+
     fn login(&self) -> Vec<Control> {
         let mut controls = vec![Control::text(self.app.window_title()), Control::text(self.app.login_view().head)];
         controls.extend(self.app.notice().map(Control::text));
@@ -472,13 +506,14 @@ impl Window {
         if self.app.model.is_admin() {
             controls.push(Control::button((strings::ADMIN, Screen::Admin)));
         }
-        controls.extend(sidebar::start_actions(self.app.cx()).into_iter().map(Control::button));
-        controls.extend(sidebar::main_actions(self.app.cx()).into_iter().map(Control::button));
+        controls.extend(sidebar::start_menu(self.app.cx()).into_items().map(Control::of_menu));
+        controls.extend(sidebar::main_menu(self.app.cx()).into_items().map(Control::of_menu));
         if let Some(banner) = self.app.banner() {
             controls.push(Control::text(banner.text));
             controls.extend(banner.button.map(Control::button));
         }
         controls.extend(self.app.notice().map(Control::text));
+        controls.extend(self.app.toast().map(Control::text));
         controls
     }
 
@@ -536,6 +571,8 @@ impl Window {
         ];
         let mut controls = Vec::from_iter(screens.map(Control::button));
         controls.push(Control::button((strings::LOG_OUT, Msg::LogOut)));
+        let change_password = settings::Input::Toggle(settings::PasswordForm::Change);
+        controls.push(Control::button((strings::CHANGE_PASSWORD_ITEM, change_password)));
         match settings.devices() {
             Ok(devices) => {
                 for listed in devices.iter().filter(|listed| !listed.own) {
@@ -556,12 +593,24 @@ fn is_stand_in(form: &Form) -> bool {
 }
 
 fn header(chat: OpenChat<'_>) -> Vec<Control> {
-    let menu = chat.menu().into_iter().flatten();
-    let mut controls = Vec::from_iter(menu.map(|item| Control::button((item.label, item.input))));
-    controls.push(Control::button((strings::EMOJI, Screen::Emoji(None, None))));
+    let mut controls = Vec::from_iter(chat.menu().into_items().map(Control::of_menu));
+    controls.push(Control::button((strings::EMOJI, app::Action::PickEmoji(EmojiTarget::Composer))));
     controls.push(Control::text(chat.subtitle()));
+    controls.extend(chat.about().map(|screen| Control::button((chat.title(), screen))));
+    controls.extend(chat.pin_bar().map(|bar| Control::button((bar.text, bar.jump))));
     controls.extend(chat.read_only_action().map(Control::button));
+    if chat.chat.selecting {
+        controls.push(Control::button((strings::FORWARD_ITEM, chat::Input::ForwardSelected)));
+        controls.push(Control::button((strings::COPY_TEXT, chat::Input::CopySelected)));
+        controls.push(Control::button((strings::DELETE_FOR_EVERYBODY_ITEM, chat::Input::DeleteSelected)));
+    }
     controls
+}
+
+fn row_menu(chat: OpenChat<'_>, row: RowId) -> Vec<Control> {
+    let mut menu = chat.row_menu(row);
+    let reaction = menu.reactions.pop().map(Control::button);
+    menu.into_items().map(Control::of_menu).chain(reaction).collect()
 }
 
 fn timeline_row(chat: OpenChat<'_>, row: RowId) -> Control {
@@ -589,6 +638,8 @@ fn above_composer(chat: OpenChat<'_>) -> Vec<Control> {
         controls.extend(offer.button.map(Control::button));
     }
     for file in chat.composer.staged(chat.cx.model) {
+        controls
+            .extend(file.describe.map(|screen| Control::button((strings::DESCRIBE, screen)).with_detail(&file.name)));
         controls.push(Control::new(Kind::File, file.name, Some(FileAction::Remove(file.source))));
     }
     controls

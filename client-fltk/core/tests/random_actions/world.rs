@@ -54,8 +54,8 @@ pub(crate) struct World {
     pub(crate) window: Window,
     pub(crate) driver: Driver,
     pub(crate) intents: Intents,
-    /// Number of events so far that take a screen away from the user, such as a logout, the end of a membership, the
-    /// refusal of a new room, or the result of a form.
+    /// Number of events so far that take a screen away from the user, such as a logout, the end of a membership or a
+    /// thread, the refusal of a new room, or the result of a form.
     pub(crate) disruptions: u64,
     pub(crate) has_exited: bool,
     /// The first violation of each invariant.
@@ -283,13 +283,15 @@ impl World {
         if matches!(&event, Event::Answer { ticket, outcome: Err(_) } if self.creations.contains(ticket)) {
             self.disruptions += 1;
         }
+        let removes_messages = matches!(&event, Event::Changed(deltas) if deltas.iter().any(removes_messages));
         self.follow_login(&event);
         self.lists.handle_event(&event);
         let before = self.layout().clone();
         self.window.handle_event(event);
+        let is_thread_gone = removes_messages && before.thread.is_some() && self.layout().thread.is_none();
         if before.place.page == Page::Login && self.layout().place.page == Page::Main {
             self.record(logins::check_first_screen(self.layout()));
-        } else if is_disruption || self.replies.is_result_of_form(cause, &before, self.layout()) {
+        } else if is_disruption || is_thread_gone || self.replies.is_result_of_form(cause, &before, self.layout()) {
             self.disruptions += 1;
         } else {
             self.record(self.replies.check(cause, &before, self.layout()));
@@ -355,6 +357,10 @@ impl World {
             self.record(Err(violation));
         }
     }
+}
+
+fn removes_messages(delta: &Delta) -> bool {
+    matches!(delta, Delta::Deleted { .. } | Delta::Cleared { .. })
 }
 
 /// Characters of an event or a command in the trace.

@@ -1,5 +1,7 @@
 //! Mouse and keyboard input of a field.
 
+use client_core::app::{Menu, MenuItem};
+use client_core::icon::Icon;
 use client_core::layout::word_at;
 use fltk::app::{self, MouseButton};
 use fltk::draw;
@@ -10,7 +12,7 @@ use super::buffer::Buffer;
 use super::{Field, FieldKind};
 use crate::look::{sizes, toolkit};
 use crate::view::keys::{self, InField};
-use crate::view::ui::{Item, PopUp};
+use crate::view::pop_up::Choice;
 use crate::view::{repaint, wheel};
 
 impl Field {
@@ -25,7 +27,7 @@ impl Field {
             Event::Focus if app::event_key() == Key::Tab && self.kind != FieldKind::Message => self.select_all(),
             Event::Focus | Event::Unfocus | Event::DndEnter | Event::DndDrag => {}
             Event::DndRelease => self.focus(),
-            Event::Paste if app::event_length() > 0 => self.insert(&app::event_text()),
+            Event::Paste if app::event_length() > 0 => self.paste(&app::event_text()),
             Event::Push => self.pushed(),
             Event::Drag if app::event_mouse_button() == MouseButton::Left && !app::event_is_click() => {
                 self.move_to(self.under_mouse(), true)
@@ -64,6 +66,7 @@ impl Field {
             (MouseButton::Right, _) => self.show_menu(app::event_coords()),
             (MouseButton::Middle, _) => {
                 self.move_to(at, false);
+                self.state.borrow_mut().is_pasting_markup = false;
                 app::paste_text2(&self.widget);
             }
             (_, 0) => self.move_to(at, app::is_event_shift()),
@@ -73,19 +76,22 @@ impl Field {
     }
 
     fn show_menu(&self, at: (i32, i32)) {
-        let actions = [
-            ("Cut", 'x', InField::Cut),
-            ("Copy", 'c', InField::Copy),
-            ("Paste", 'v', InField::Paste),
-            ("Select all", 'a', InField::SelectAll),
-            ("Undo", 'z', InField::Undo),
+        let item = |icon, label, letter, action| {
+            let field = self.clone();
+            let choice = Choice::new(move || _ = field.perform(action));
+            MenuItem { shortcut: Some(letter), ..MenuItem::new(icon, label, choice) }
+        };
+        let mut clipboard = Vec::new();
+        if self.selected().is_some() {
+            clipboard.push(item(Icon::Cut, "Cut", 'x', InField::Cut));
+            clipboard.push(item(Icon::Copy, "Copy", 'c', InField::Copy));
+        }
+        clipboard.push(item(Icon::Paste, "Paste", 'v', InField::Paste));
+        let editing = vec![
+            item(Icon::Select, "Select all", 'a', InField::SelectAll),
+            item(Icon::Reply, "Undo", 'z', InField::Undo),
         ];
-        let items =
-            actions.into_iter().skip(if self.selected().is_some() { 0 } else { 2 }).map(|(label, letter, action)| {
-                let field = self.clone();
-                Item { shortcut: Some(letter), ..Item::new(label, move |_| _ = field.perform(action)) }
-            });
-        self.ui.pop_up(PopUp::new(at, vec![items.collect()]));
+        self.ui.pop_up(at, Menu::of_groups([clipboard, editing]));
     }
 
     /// The selected text, unless it is concealed.
@@ -119,7 +125,9 @@ impl Field {
         let (line, x) = state.lines.locate(state.buffer.caret);
         let selection = state.buffer.selection();
         let to = match action {
-            InField::Line(_) | InField::LineFeed if self.kind != FieldKind::Message => return false,
+            InField::Line(_) | InField::LineFeed | InField::Format(_) if self.kind != FieldKind::Message => {
+                return false;
+            }
             InField::Line(by) => state.lines.position(line as i32 + by, x),
             InField::Step { is_right, by_word } => match is_right != state.lines.is_rtl(line) {
                 is_forward if selects || by_word || selection.is_empty() => state.buffer.neighbour(is_forward, by_word),
@@ -154,7 +162,9 @@ impl Field {
                     self.insert("");
                 }
             }
+            InField::Format(format) => self.toggle(format),
             InField::Paste => {
+                self.state.borrow_mut().is_pasting_markup = self.kind == FieldKind::Message && !keys::is_plain_paste();
                 // Paste the text before looking for a picture. On Windows, FLTK gives up if another thread has the
                 // clipboard open.
                 app::paste_text(&self.widget);

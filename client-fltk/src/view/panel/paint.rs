@@ -5,7 +5,7 @@ use client_core::icon::Icon;
 use client_core::layout::lay_out;
 
 use crate::look::paint::{self, BOLD, Face, PLAIN, Rect, SMALL, SMALL_BOLD};
-use crate::look::{Palette, avatars, sizes};
+use crate::look::{Palette, Rgb, avatars, sizes};
 use crate::view::timeline::cards;
 use crate::view::ui::Ui;
 
@@ -24,14 +24,34 @@ const RADIO: (i32, i32) = (18, 30);
 /// Width of the arrow at the end of an item that leads somewhere.
 const ARROW: i32 = 18;
 
+/// Side of the icon before a link or an item, and the width that it takes together with its distance to the text.
+const ICON_SIDE: i32 = 20;
+const ICON_INDENT: i32 = 32;
+
+/// Width that the avatar of a person or room takes, together with its distance to the text.
+const AVATAR_INDENT: i32 = sizes::AVATAR + 12;
+
 /// Pixels of one module of a QR code with so many on a side, in a row of this width.
 fn qr_scale(modules: usize, width: i32) -> i32 {
     ((width - 2 * MARGIN).min(QR_SIDE_MAX) / (modules as i32).max(1)).max(1)
 }
 
+/// Width that the icon of a row takes, if it has one.
+fn indent(row: &Row) -> i32 {
+    if row.icon.is_some() { ICON_INDENT } else { 0 }
+}
+
+/// Draws the icon of a row at the left of `area`, and returns the rest of that.
+fn draw_icon(row: &Row, area: Rect, rgb: Rgb) -> Rect {
+    if let Some(icon) = row.icon {
+        paint::icon(icon, Rect { w: ICON_SIDE, ..area }, ICON_SIDE, rgb);
+    }
+    Rect { x: area.x + indent(row), w: area.w - indent(row), ..area }
+}
+
 /// Widths of an item's texts and of its tag, in a row of this width.
 fn item_layout(row: &Row, tag: &str, width: i32) -> (i32, i32) {
-    let inner = width - 2 * MARGIN - if row.press.is_some() { ARROW } else { 0 };
+    let inner = width - 2 * MARGIN - indent(row) - if row.press.is_some() { ARROW } else { 0 };
     let tag = if tag.is_empty() { 0 } else { (SMALL_BOLD.width(tag).ceil() as i32 + 2).min(inner / 3) };
     (inner - tag - 12, tag)
 }
@@ -53,9 +73,6 @@ fn beside_switch(width: i32) -> i32 {
     width - 2 * MARGIN - sizes::SWITCH - 12
 }
 
-/// Width and height of an emoji in the picker.
-pub(super) const CELL: i32 = 44;
-
 /// Height of a row of this width.
 pub(super) fn height(row: &Row, width: i32) -> i32 {
     let boxed = |text: &str| paint::height_of_lines(text, width - 2 * (MARGIN + BOX_PAD), PLAIN) + 2 * BOX_PAD + 8;
@@ -65,16 +82,18 @@ pub(super) fn height(row: &Row, width: i32) -> i32 {
         RowKind::Text { .. } => paint::height_of_lines(&row.label, width - 2 * MARGIN, PLAIN) + 16,
         RowKind::Switch(_) => sizes::LINE + paint::height_of_lines(&row.detail, beside_switch(width), SMALL) + 16,
         RowKind::Button { .. } | RowKind::Cancel => sizes::FIELD + 16,
+        RowKind::Step { .. } => super::guide::step_height(row, width),
         RowKind::Entry { .. } => 52,
         RowKind::Item { tag, .. } => {
             let (width, _) = item_layout(row, tag, width);
             height_of_texts(row, PLAIN, width) + 16
         }
         RowKind::Choice(_) => height_of_texts(row, PLAIN, width - 2 * MARGIN - RADIO.1) + 16,
-        RowKind::Emoji(_) => CELL,
         RowKind::Portrait(_) => avatars::SIDE + height_of_texts(row, BOLD, width - 2 * MARGIN) + 28,
         RowKind::File(card) => cards::size(std::slice::from_ref(card), width).1 + 10,
-        RowKind::Hit { text, .. } => sizes::LINE + paint::height_of_lines(text, width - 2 * MARGIN, PLAIN) + 16,
+        RowKind::Hit { text, .. } => {
+            sizes::LINE + paint::height_of_lines(text, width - 2 * MARGIN - AVATAR_INDENT, PLAIN).max(sizes::LINE) + 16
+        }
         RowKind::Warning => boxed(&row.label),
         RowKind::Quote(text) => boxed(text),
         RowKind::Qr(code) => code.0.len() as i32 * qr_scale(code.0.len(), width) + 16,
@@ -89,6 +108,7 @@ pub(super) fn is_in_card(row: &Row) -> bool {
             | RowKind::Link { .. }
             | RowKind::Entry { .. }
             | RowKind::Item { .. }
+            | RowKind::Step { .. }
             | RowKind::Choice(_)
             | RowKind::Hit { .. }
     )
@@ -112,11 +132,7 @@ pub(super) fn card(rect: Rect, [joins_above, joins_below]: [bool; 2], is_hovered
 pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui: &Ui) {
     let palette = ui.palette();
     let inner = Rect::new(rect.x + MARGIN, rect.y + 8, rect.w - 2 * MARGIN, rect.h - 16);
-    let outline = if is_in_card(row) || matches!(row.kind, RowKind::Emoji(_)) {
-        rect
-    } else {
-        Rect::new(rect.x + 8, rect.y, rect.w - 16, rect.h)
-    };
+    let outline = if is_in_card(row) { rect } else { Rect::new(rect.x + 8, rect.y, rect.w - 16, rect.h) };
     let boxed = |text: &str, fill, rgb| {
         let frame = Rect { y: rect.y + 4, h: rect.h - 8, ..inner };
         paint::rounded(frame, sizes::FIELD_RADIUS, fill);
@@ -143,7 +159,10 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
             paint::switch(inner, on, palette);
         }
         &RowKind::Link { is_danger } => {
-            paint::line(&row.label, inner, PLAIN, if is_danger { palette.danger_text } else { palette.accent });
+            // Without an icon, only its colour shows that a row can be pressed.
+            let ordinary = if row.icon.is_some() { palette.text } else { palette.accent };
+            let beside = draw_icon(row, inner, if is_danger { palette.danger_text } else { palette.text_dim });
+            paint::line(&row.label, beside, PLAIN, if is_danger { palette.danger_text } else { ordinary });
         }
         &RowKind::Button { is_danger } => {
             let fill = if row.press.is_none() {
@@ -171,13 +190,13 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
             let (face, rgb) = if *is_tag_action { (PLAIN, palette.accent) } else { (SMALL, palette.text_dim) };
             let tag_width = face.width(tag).ceil() as i32 + 2;
             paint::line(tag, Rect { x: inner.x + inner.w - tag_width, w: tag_width, ..inner }, face, rgb);
-            let beside = sizes::AVATAR + 12;
             let top = rect.y + if row.detail.is_empty() { (rect.h - sizes::LINE) / 2 } else { 6 };
-            let text = Rect::new(inner.x + beside, top, inner.w - beside - tag_width - 8, sizes::LINE);
+            let text = Rect::new(inner.x + AVATAR_INDENT, top, inner.w - AVATAR_INDENT - tag_width - 8, sizes::LINE);
             paint::name(&row.label, avatar.is_bot(), text, BOLD, palette.text);
             paint::line(&row.detail, Rect { y: text.y + sizes::LINE, ..text }, SMALL, palette.text_dim);
         }
         RowKind::Item { tag, is_alert } => {
+            let inner = draw_icon(row, inner, palette.text_dim);
             let (width, tag_width) = item_layout(row, tag, rect.w);
             texts(row, PLAIN, (inner.x, inner.y), width, palette);
             let place = if row.detail.is_empty() { Rect { h: sizes::LINE, ..inner } } else { inner };
@@ -199,18 +218,20 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
             let y = inner.y + 1;
             let side = RADIO.0;
             paint::circle(x, y, side, if is_chosen { palette.accent } else { palette.text_dim });
-            paint::circle(x + 2, y + 2, side - 4, ground);
+            paint::inner_circle(x, y, side, 2, ground);
             if is_chosen {
-                paint::circle(x + 5, y + 5, side - 10, palette.accent);
+                paint::inner_circle(x, y, side, 5, palette.accent);
             }
             texts(row, PLAIN, (inner.x + RADIO.1, inner.y), inner.w - RADIO.1, palette);
         }
         RowKind::File(card) => {
-            let w = cards::size(std::slice::from_ref(card), inner.w).0;
-            cards::draw_card(card, Rect { w, ..inner }, palette, &mut ui.images());
+            let w = if card.picture.is_some() { cards::size(std::slice::from_ref(card), inner.w).0 } else { inner.w };
+            let grounds =
+                cards::Grounds { around: if is_hovered { ground } else { palette.surface }, card: palette.panel };
+            cards::draw_card(card, Rect { w, ..inner }, grounds, palette, &mut ui.images());
         }
         RowKind::Portrait(avatar) => {
-            paint::portrait(avatar, (inner.x + (inner.w - avatars::SIDE) / 2, inner.y), palette);
+            paint::portrait(avatar, (inner.x + (inner.w - avatars::SIDE) / 2, inner.y), avatars::SIDE, palette);
             let name =
                 Rect { y: inner.y + avatars::SIDE + 8, h: paint::height_of_lines(&row.label, inner.w, BOLD), ..inner };
             paint::paragraph(&row.label, name, BOLD, palette.text);
@@ -221,8 +242,9 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
                 palette.text_dim,
             );
         }
-        RowKind::Emoji(emoji) => paint::centered(emoji, rect, Face { bold: false, size: 22 }, palette.text),
-        RowKind::Hit { text, matches } => {
+        RowKind::Hit { sender, text, matches } => {
+            paint::picture(sender, (inner.x, inner.y + 2), Some(ground), palette);
+            let inner = Rect { x: inner.x + AVATAR_INDENT, w: inner.w - AVATAR_INDENT, ..inner };
             paint::line(&row.label, Rect { h: sizes::LINE, ..inner }, SMALL, palette.text_dim);
             let lines = lay_out(text, f64::from(inner.w), |text| PLAIN.width(text)).lines;
             for (line, y) in lines.iter().zip((1..).map(|at| inner.y + at * sizes::LINE)) {
@@ -234,6 +256,7 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
             }
             paint::lines(text, (inner.x, inner.y + sizes::LINE), inner.w, PLAIN, palette.text);
         }
+        &RowKind::Step { icon, is_done } => super::guide::draw_step(row, icon, is_done, rect, palette),
         RowKind::Warning => boxed(&row.label, palette.warning, palette.warning_text),
         RowKind::Quote(text) => boxed(text, palette.raised, palette.text),
         RowKind::Qr(code) => {

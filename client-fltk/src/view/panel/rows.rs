@@ -5,10 +5,10 @@ use std::rc::Rc;
 
 use accesskit::{Action, Live, Node, NodeId, Role};
 use client_core::app::panel::{Row, RowKind};
-use client_core::app::{App, Msg};
+use client_core::app::{App, Msg, strings};
 use fltk::app;
 use fltk::draw;
-use fltk::enums::{Cursor, Event, Key};
+use fltk::enums::{Cursor, Event};
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
@@ -18,7 +18,7 @@ use crate::look::sizes;
 use crate::view::accessibility::{node_at, node_of};
 use crate::view::keys::{self, InList};
 use crate::view::ui::{Accessible, NodeIds, Ui};
-use crate::view::wheel;
+use crate::view::{repaint, wheel};
 
 /// Pixels that one turn of the wheel scrolls.
 const WHEEL: i32 = 52;
@@ -106,30 +106,21 @@ impl Rows {
 pub(super) fn column_width(rows: &[Row], space: i32) -> i32 {
     let has = |is_kind: fn(&RowKind) -> bool| rows.iter().any(|row| is_kind(&row.kind));
     let is_confirmation = has(|kind| *kind == RowKind::Cancel) && !has(|kind| matches!(kind, RowKind::Qr(_)));
-    space.min(if is_confirmation { sizes::COLUMN * 3 / 5 } else { sizes::COLUMN })
+    space.min(if is_confirmation { sizes::CONFIRMATION } else { sizes::COLUMN })
 }
 
-/// Puts rows below each other in a centred column, and consecutive emoji beside each other.
+/// Puts rows below each other in a centred column.
 fn places(rows: &[Row], space: i32) -> Vec<Rect> {
     let width = column_width(rows, space);
     let column = Rect::new((space - width) / 2, 0, width, 0);
     let inner = column.inset(paint::MARGIN);
     let mut last = Rect::default();
-    let mut was_cell = false;
     let mut was_in_card = false;
     let place = |row: &Row| {
-        let is_cell = matches!(row.kind, RowKind::Emoji(_));
         let is_in_card = paint::is_in_card(row);
         let y = last.y + last.h + if is_in_card == was_in_card { 0 } else { 6 };
         let span = if is_in_card { inner } else { column };
-        last = match is_cell {
-            true if was_cell && last.x + 2 * paint::CELL <= inner.x + inner.w => {
-                Rect { x: last.x + paint::CELL, ..last }
-            }
-            true => Rect::new(inner.x, y, paint::CELL, paint::CELL),
-            false => Rect { y, h: paint::height(row, span.w), ..span },
-        };
-        was_cell = is_cell;
+        last = Rect { y, h: paint::height(row, span.w), ..span };
         was_in_card = is_in_card;
         last
     };
@@ -137,20 +128,6 @@ fn places(rows: &[Row], space: i32) -> Vec<Rect> {
 }
 
 impl State {
-    /// The row to which an arrow key leads from the emoji `from`.
-    fn in_grid(&self, from: usize, key: Key) -> Option<usize> {
-        let Rect { x, y, .. } = self.places[from];
-        let is_column = |&at: &usize| {
-            self.can_choose(at) && self.places[at].y != y && self.places[at].contains(x, self.places[at].y)
-        };
-        match key {
-            Key::Left | Key::Right => self.step(Some(from), key == Key::Right),
-            Key::Up => (0..from).rfind(is_column),
-            Key::Down => (from..self.rows.len()).find(is_column),
-            _ => None,
-        }
-    }
-
     fn total(&self) -> i32 {
         self.places.last().map_or(0, |last| last.y + last.h + paint::MARGIN)
     }
@@ -242,9 +219,7 @@ impl State {
             Event::Focus => {}
             Event::Unfocus => self.cursor = self.first_cursor(),
             Event::KeyDown => {
-                let cell = self.cursor.filter(|&at| matches!(self.rows[at].kind, RowKind::Emoji(_)));
                 let to = match keys::in_form() {
-                    _ if let Some(to) = cell.and_then(|at| self.in_grid(at, app::event_key())) => Some(to),
                     None => None,
                     Some(InList::Open) => self.cursor.inspect(|&at| self.choose(at, ui)),
                     Some(InList::Up) => self.step(self.cursor, false),
@@ -258,7 +233,7 @@ impl State {
             }
             _ => return false,
         }
-        widget.redraw();
+        repaint(widget);
         true
     }
 
@@ -302,13 +277,15 @@ impl Accessible for Rows {
                 RowKind::Heading => (Role::Heading, row.label.clone()),
                 RowKind::Text { .. } | RowKind::Warning => (Role::Paragraph, row.label.clone()),
                 RowKind::Quote(text) => (Role::Paragraph, format!("{}: {}", row.label, &**text)),
-                RowKind::Emoji(_) | RowKind::File(_) => (Role::Button, row.label.clone()),
+                RowKind::File(_) => (Role::Button, row.label.clone()),
                 RowKind::Hit { text, .. } => (Role::Button, format!("{}: {}", row.label, &**text)),
                 RowKind::Qr(_) => (Role::Image, row.label.clone()),
                 RowKind::Portrait(_) => (Role::Paragraph, [&*row.label, &row.detail].join("\n")),
                 RowKind::Choice(_) => (Role::RadioButton, row.label.clone()),
                 RowKind::Item { tag, .. } if tag.is_empty() => (item, row.label.clone()),
                 RowKind::Item { tag, .. } => (item, format!("{}, {tag}", row.label)),
+                RowKind::Step { is_done: true, .. } => (item, format!("{}, {}", row.label, strings::STEP_DONE)),
+                RowKind::Step { is_done: false, .. } => (item, row.label.clone()),
                 RowKind::Switch(_) => (Role::Switch, row.label.clone()),
                 RowKind::Link { .. } | RowKind::Button { .. } | RowKind::Cancel => (Role::Button, row.label.clone()),
                 RowKind::Entry { tag, .. } => {
@@ -320,7 +297,8 @@ impl Accessible for Rows {
             if let RowKind::Switch(on) | RowKind::Choice(on) = row.kind {
                 node.set_toggled(on.into());
             }
-            if matches!(row.kind, RowKind::Switch(_) | RowKind::Choice(_) | RowKind::Item { .. }) {
+            if matches!(row.kind, RowKind::Switch(_) | RowKind::Choice(_) | RowKind::Item { .. } | RowKind::Step { .. })
+            {
                 node.set_description(client_core::sanitize::plain(&row.detail).as_ref());
             }
             // Focus is on a button, so a question above it would otherwise go unheard.

@@ -1,14 +1,22 @@
 //! Lays out a page from top to bottom, as cards with headings.
 
+use client_core::app::describe::Avatar;
+use client_core::icon::Icon;
+use client_core::layout::fitted;
 use fltk::prelude::*;
 
-use crate::look::paint::{self, Face, Rect, SMALL, SMALL_BOLD};
-use crate::look::{Palette, Rgb, sizes};
+use crate::look::paint::{self, BOLD, Face, Rect, SMALL};
+use crate::look::{Palette, Rgb, avatars, sizes};
 use crate::view::button::Button;
 use crate::view::field::Field;
+use crate::view::welcome::HEADLINE;
 
 /// Space around the parts of a card.
 const EDGE: i32 = 4;
+
+/// Side of an icon, and the width that it takes together with its distance to the text. Both are those of a row's icon.
+const ICON: i32 = 20;
+const ICON_WIDTH: i32 = 32;
 
 /// Positions widgets one below the other, and records the cards and texts to paint around them.
 pub(super) struct Column {
@@ -18,16 +26,18 @@ pub(super) struct Column {
     palette: &'static Palette,
     cards: Vec<Rect>,
     texts: Vec<(String, Rect, Face, Rgb)>,
+    icons: Vec<(Icon, Rect)>,
+    portrait: Option<(Avatar, Rect)>,
 }
 
 impl Column {
     pub(super) fn new(rest: Rect, palette: &'static Palette) -> Self {
-        Self { top: rest.y, rest, palette, cards: Vec::new(), texts: Vec::new() }
+        Self { top: rest.y, rest, palette, cards: Vec::new(), texts: Vec::new(), icons: Vec::new(), portrait: None }
     }
 
     /// Adds a card with a heading. `fill` adds the card's contents.
     pub(super) fn card(&mut self, heading: &str, fill: impl FnOnce(&mut Self)) {
-        self.put(heading, Rect { y: self.rest.y + 20, ..self.rest }, SMALL_BOLD, self.palette.text_dim);
+        self.put(heading, Rect { y: self.rest.y + 20, ..self.rest }, BOLD, self.palette.text);
         let card = Rect { y: self.rest.y + 46, ..self.rest };
         self.rest.y = card.y + 2 * EDGE;
         fill(self);
@@ -49,6 +59,24 @@ impl Column {
     pub(super) fn text(&mut self, text: &str, face: Face, rgb: Rgb) {
         let place = self.take(paint::height_of_lines(text, self.rest.w - 2 * sizes::PAD, face) - 2);
         self.put(text, place, face, rgb);
+    }
+
+    /// Records an icon at the beginning of `line`, and returns the rectangle beside it.
+    pub(super) fn icon(&mut self, icon: Icon, line: Rect) -> Rect {
+        self.icons.push((icon, Rect { w: ICON, ..line }));
+        Rect { x: line.x + ICON_WIDTH, w: line.w - ICON_WIDTH, ..line }
+    }
+
+    /// Adds a large avatar, with a name and a line of detail beside it.
+    pub(super) fn person(&mut self, avatar: Avatar, name: &str, detail: &str) {
+        let line = self.take(avatars::SIDE + 2 * EDGE).inset(EDGE);
+        let indent = avatars::SIDE + sizes::PAD;
+        let middle = line.y + line.h / 2;
+        let beside = Rect::new(line.x + indent, middle - sizes::LINE - EDGE / 2, line.w - indent, sizes::LINE);
+        let one_line = |text, face: Face| fitted(text, beside.w.into(), |text| face.width(text));
+        self.put(&one_line(name, HEADLINE), beside, HEADLINE, self.palette.text);
+        self.put(&one_line(detail, SMALL), Rect { y: middle + EDGE / 2, ..beside }, SMALL, self.palette.text_dim);
+        self.portrait = Some((avatar, line));
     }
 
     pub(super) fn note(&mut self, text: &str) {
@@ -92,6 +120,12 @@ impl Column {
         paint::fill(page, self.palette.surface);
         for &card in &self.cards {
             paint::rounded(Rect { y: card.y + by, ..card }, sizes::CARD_RADIUS, self.palette.panel);
+        }
+        for &(icon, place) in &self.icons {
+            paint::icon(icon, Rect { y: place.y + by, ..place }, ICON, self.palette.text_dim);
+        }
+        if let Some((avatar, place)) = &self.portrait {
+            paint::portrait(avatar, (place.x, place.y + by), avatars::SIDE, self.palette);
         }
         for (text, place, face, rgb) in &self.texts {
             paint::lines(text, (place.x, place.y + by), place.w, *face, *rgb);

@@ -11,7 +11,7 @@ use fltk::widget::Widget;
 
 use super::super::Ui;
 use super::super::ui::{Accessible, NodeIds};
-use super::TimelineState;
+use super::{TimelineState, cards};
 use crate::view::accessibility::{node_at, node_of};
 
 /// The visible rows and the focused one.
@@ -49,9 +49,10 @@ fn accessible_label(chat: OpenChat<'_>, row_id: RowId, shown: &str) -> Option<St
     };
     let edited = chat.edit_label(row_id).map(|word| format!(", {word}")).unwrap_or_default();
     let mut label = format!("{who}, {}{how_far}{edited}: {shown}", strings::clock(body.time_ms));
-    label.extend(chat.cards(row_id).iter().map(|card| format!(". File {}, {}", card.name, card.detail)));
+    label.extend(chat.cards(row_id).iter().map(|card| format!(". File {}", cards::accessible_label(card))));
     label.extend(chat.quote(row_id).map(|quote| format!(". In reply to: {}", quote.text)));
     label.extend(chat.reactions(row_id).iter().map(|one| format!(". {} {}", one.emoji, one.count)));
+    label.extend(chat.replies(row_id).map(|replies| format!(". {}", replies.label)));
     Some(label)
 }
 
@@ -66,7 +67,7 @@ impl Accessible for AccessibleTimeline {
         let mut children = Vec::new();
         let in_sight = |top: i32, h: i32| top + h > 0 && top < self.widget.h();
         for row in state.rows.iter().filter(|row| in_sight(row.top, row.h) || state.cursor == Some(row.id)) {
-            let shown = state.cache.laid_out(row.id).map_or("", |(text, _)| text);
+            let shown = state.cache.laid_out(row.id).map_or("", |text| &text.shown);
             let Some(words) = accessible_label(chat, row.id, shown) else { continue };
             let role = if row.id == RowId::Backlog { Role::Button } else { Role::ListItem };
             let mut node = node_at(role, &words, (x, y + row.top, row.w, row.h));

@@ -4,7 +4,8 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use client_core::app::chat::{Input, OpenChat, RowId};
-use client_core::app::{Action, Msg, Screen, strings};
+use client_core::app::{Action, MenuItem, Msg, Screen, strings};
+use client_core::icon::Icon;
 use client_core::layout::word_at;
 use fltk::app;
 use fltk::draw;
@@ -13,7 +14,6 @@ use fltk::prelude::*;
 use fltk::widget::Widget;
 
 use super::super::keys::{self, InMessages};
-use super::super::ui::{Item, PopUp};
 use super::super::{Ui, repaint, wheel};
 use super::layout::Cache;
 use super::layout::Row;
@@ -190,7 +190,7 @@ fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, chat: OpenChat<'_>, x: i3
 
 /// Finds the word at a position of a message.
 fn word(cache: &Cache, row_id: RowId, at: usize) -> Option<TextSelection> {
-    let word = word_at(cache.laid_out(row_id)?.0, at);
+    let word = word_at(&cache.laid_out(row_id)?.shown, at);
     Some(TextSelection { from: Point { row_id, at: word.start }, to: Point { row_id, at: word.end } })
 }
 
@@ -228,15 +228,11 @@ fn released(state: &Rc<RefCell<TimelineState>>, ui: &Ui, chat: OpenChat<'_>, x: 
 /// Shows the menu of a message at a point of the window.
 fn show_menu(state: &RefCell<TimelineState>, ui: &Ui, chat: OpenChat<'_>, row_id: RowId, at: (i32, i32)) {
     let selection = state.borrow().text_selection.filter(|selection| !selection.range(row_id).is_empty());
-    let copy =
-        selection.and_then(|selection| selection.text(chat)).map(|text| ("Copy selection", Action::Copy(text.into())));
-    let mut actions = Item::all(chat.row_menu(row_id));
-    let rare = actions.split_off(actions.iter().position(|item| item.label == strings::SELECT_MESSAGE).unwrap_or(0));
-    ui.pop_up(PopUp {
-        at,
-        emoji: Item::all(chat.quick_reactions(row_id)),
-        groups: vec![Item::all(copy), actions, rare],
-    });
+    let mut menu = chat.row_menu(row_id);
+    if let Some(text) = selection.and_then(|selection| selection.text(chat)) {
+        menu.groups.insert(0, vec![MenuItem::new(Icon::Copy, "Copy selection", Action::Copy(text.into()))]);
+    }
+    ui.pop_up(at, menu.convert());
 }
 
 /// The action that views or saves the first attachment of a message. Its menu has the others.
@@ -297,10 +293,11 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, chat: OpenChat<'_>, widget: 
             let Some(input) = cursor.and_then(|row_id| open(chat, row_id)) else { return false };
             ui.post(input);
         }
-        InMessages::Reply | InMessages::Edit | InMessages::React => {
+        InMessages::Reply | InMessages::Edit | InMessages::React | InMessages::Thread => {
             let action = match key {
                 InMessages::Reply => OpenChat::reply,
                 InMessages::Edit => OpenChat::edit,
+                InMessages::Thread => OpenChat::show_thread,
                 _ => OpenChat::react,
             };
             let Some(input) = cursor.and_then(|row_id| action(chat, row_id)) else { return false };

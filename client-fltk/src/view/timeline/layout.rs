@@ -2,18 +2,18 @@
 
 use std::collections::HashMap;
 use std::hash::BuildHasher as _;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use client_core::app::chat::{Input, MessageBody, OpenChat, RowContent, RowId, SHORTENED_LINES};
+use client_core::app::chat::{Input, MessageBody, OpenChat, Replies, RowContent, RowId, SHORTENED_LINES};
 use client_core::app::describe::people;
 use client_core::app::{Action, strings};
-use client_core::format::{BlockKind, Formatted, SpanKind, Style, link_target};
+use client_core::format::{BlockKind, Formatted, SpanKind, link_target};
 use client_core::icon::Icon;
-use client_core::layout::{Layout, TextLine, lay_out_formatted};
-use client_core::model::Reaction;
+use client_core::layout::TextLine;
+use client_core::model::{Delivery, Reaction};
 use client_core::{emoji, mentions};
 
 use super::cards;
+use super::text::Text;
 use crate::look::paint::{BOLD, DELIVERY_WIDTH, Face, PLAIN, Rect, SMALL, SMALL_BOLD, height_of_lines, run_width};
 use crate::look::sizes;
 
@@ -44,6 +44,16 @@ const QUOTE_WIDTH_MAX: i32 = 280;
 const CHIP: i32 = 24;
 const CHIP_GAP: i32 = 4;
 
+/// Height of the line below a message that leads to its thread.
+const REPLIES: i32 = 28;
+
+/// Diameter of a replier's avatar in that line, and the distance from one to the next.
+pub(super) const REPLIER: i32 = 20;
+pub(super) const REPLIER_STEP: i32 = REPLIER + 3;
+
+/// Space between the parts of a message's time and status.
+pub(super) const META_SPACE: i32 = 4;
+
 /// Distance between the edge of the window and a bubble.
 pub(super) const MARGIN: i32 = 20;
 
@@ -68,8 +78,8 @@ pub(super) struct Row {
     pub(super) h: i32,
     /// True if a day begins, whose divider is at the top.
     pub(super) day: bool,
-    /// True if this is the first new message.
-    pub(super) new: bool,
+    /// True if the divider of [`OpenChat::divider`] is above the bubble.
+    pub(super) has_divider: bool,
     /// True if the sender's name is above the bubble, and in a room the avatar beside it.
     pub(super) name: bool,
     /// Place of the bubble, or of the button of the backlog; empty for a gap.
@@ -80,8 +90,8 @@ pub(super) struct Row {
     pub(super) quote_top: i32,
     /// True if the bubble is on the right.
     pub(super) is_own: bool,
-    /// Place of the time in the bubble, as its left edge and the top of its line.
-    pub(super) meta: (i32, i32),
+    /// Distance from the top of the bubble to the line at whose right end the time is.
+    pub(super) meta_top: i32,
     /// Width of the whole row.
     pub(super) w: i32,
     /// Pixels by which its code is scrolled sideways, and by which it can be.
@@ -149,15 +159,11 @@ impl Row {
         chips
     }
 
-    /// Place of the link with this label, below the reactions.
-    pub(super) fn replies(&self, label: &str) -> Rect {
-        let w = SMALL_BOLD.width(label).ceil() as i32;
-        Rect::new(
-            self.bubble.x + if self.is_own { self.bubble.w - BUBBLE_X - w } else { BUBBLE_X },
-            self.h - CHIP,
-            w,
-            CHIP,
-        )
+    /// Place of the repliers' avatars and the count after them, below the reactions.
+    pub(super) fn replies(&self, replies: &Replies) -> Rect {
+        let w = width_of_repliers(replies) + SMALL_BOLD.width(&replies.label).ceil() as i32;
+        let x = self.bubble.x + if self.is_own { self.bubble.w - sizes::GAP - w } else { sizes::GAP };
+        Rect::new(x, self.h - REPLIES, w, REPLIES)
     }
 
     /// The buttons that appear under the mouse, with their inputs. The last has none, and opens the menu.
@@ -184,7 +190,7 @@ impl Row {
 
     /// Input for a click on those buttons, on the link to the replies, or on the sender.
     pub(super) fn beside(&self, chat: OpenChat<'_>, x: i32, y: i32) -> Option<Input> {
-        let replies = chat.replies(self.id).map(|(label, msg)| (self.replies(&label), Some(msg)));
+        let replies = chat.replies(self.id).map(|replies| (self.replies(&replies), chat.show_thread(self.id)));
         let sender = [
             Rect { y: self.bubble.y - NAME, h: NAME, w: self.bubble.w.min(140), ..self.bubble },
             Rect::new(MARGIN, self.bubble.y, sizes::AVATAR, sizes::AVATAR),
@@ -208,9 +214,17 @@ impl Row {
         reactions.into_iter().nth(at)
     }
 
-    /// Index of the line of text at a height, negative above the first.
-    fn text_line(&self, y: i32) -> i32 {
-        (y - self.top - self.bubble.y - self.text_top).div_euclid(sizes::LINE)
+    /// Converts a height in the window to a distance from the top of the text, which is negative above that.
+    fn below_text_top(&self, y: i32) -> i32 {
+        y - self.top - self.bubble.y - self.text_top
+    }
+}
+
+/// Width of the avatars before the count of replies, with the space after them.
+pub(super) fn width_of_repliers(replies: &Replies) -> i32 {
+    match replies.avatars.len() as i32 {
+        0 => 0,
+        count => count * REPLIER_STEP + sizes::GAP,
     }
 }
 
@@ -219,7 +233,7 @@ impl Row {
 pub(super) struct Cache {
     width: i32,
     /// With a hash of what each was made from.
-    blocks: HashMap<RowId, (u64, Formatted, Layout)>,
+    blocks: HashMap<RowId, (u64, Text)>,
     /// The row whose code was last scrolled, with its [`Row::shift`].
     pub(super) shifted: Option<(RowId, i32)>,
 }
@@ -244,8 +258,8 @@ impl Cache {
     }
 
     /// Text and lines of a message, if it was laid out.
-    pub(super) fn laid_out(&self, row_id: RowId) -> Option<(&str, &Layout)> {
-        self.blocks.get(&row_id).map(|(_, formatted, block)| (&*formatted.text, block))
+    pub(super) fn laid_out(&self, row_id: RowId) -> Option<&Text> {
+        self.blocks.get(&row_id).map(|(_, text)| text)
     }
 
     /// Lays out one row. `above` is the row before it.
@@ -255,10 +269,10 @@ impl Cache {
             top,
             h: GAP,
             day: false,
-            new: false,
+            has_divider: false,
             name: false,
             bubble: Rect::default(),
-            meta: (0, 0),
+            meta_top: 0,
             text_top: BUBBLE_Y,
             quote_top: BUBBLE_Y,
             is_own: false,
@@ -276,9 +290,9 @@ impl Cache {
         }
         let heading = chat.heading(row_id, &found, above.and_then(|above| chat.shown(above)).as_ref());
         row.day = heading.has_day;
-        row.new = heading.has_unread_line;
+        row.has_divider = heading.has_divider;
         row.name = heading.has_name;
-        let dividers = if row.day { DAY } else { 0 } + if row.new { NEW } else { 0 };
+        let dividers = if row.day { DAY } else { 0 } + if row.has_divider { NEW } else { 0 };
         if let RowContent::Notice(_, text) = &found {
             let follows = dividers > 0 || text.is_empty() || heading.is_continued;
             let y = dividers + if follows { 0 } else { 12 };
@@ -305,15 +319,15 @@ impl Cache {
             mentions::named(chat.cx.model, &mentions),
         ));
         if self.blocks.get(&row_id).is_none_or(|(known, ..)| *known != source) {
-            let parse = || mentions::formatted(chat.cx.model, body.text, &mentions);
-            let (formatted, mut block) = lay_out_or_replace(parse, f64::from(inner), run_width);
-            block.lines.truncate(if is_shortened { SHORTENED_LINES } else { usize::MAX });
-            self.blocks.insert(row_id, (source, formatted, block));
+            let parse = || chat.formatted(row_id).unwrap_or_else(|| Formatted::plain(""));
+            let lines_max = if is_shortened { SHORTENED_LINES } else { usize::MAX };
+            self.blocks.insert(row_id, (source, Text::new(parse, inner, lines_max, run_width)));
         }
-        let block = &self.blocks[&row_id].2;
+        let text = &self.blocks[&row_id].1;
+        let block = &text.layout;
         row.overflow = block.overflow.ceil() as i32;
         row.shift = self.shifted.filter(|&(id, _)| id == row_id).map_or(0, |(_, shift)| shift.clamp(0, row.overflow));
-        let meta = meta_width(&time_label(chat, row_id, body), chat.delivery_label(&found), body);
+        let meta = meta_width(chat, row_id, &found);
         let quote = chat.quote(row_id);
         let last = block
             .lines
@@ -337,8 +351,9 @@ impl Cache {
         row.text_top = row.quote_top + quote.map_or(0, |_| QUOTE) + attached.1;
         row.is_own = own;
         let width = if beside { widest.max(last + META_GAP + meta) } else { widest.max(meta) };
-        let lines = (block.lines.len() as i32 + i32::from(!beside) + i32::from(is_large)).max(1);
-        let mut y = if row.day || row.new {
+        let further_lines = i32::from(!beside) + i32::from(is_large);
+        let height = (text.height() + further_lines * sizes::LINE).max(sizes::LINE);
+        let mut y = if row.day || row.has_divider {
             0
         } else if heading.is_continued {
             sizes::GAP
@@ -347,12 +362,12 @@ impl Cache {
         };
         y += dividers + if row.name { NAME } else { 0 };
         let w = width + 2 * BUBBLE_X;
-        let h = row.text_top + lines * sizes::LINE + BUBBLE_Y;
+        let h = row.text_top + height + BUBBLE_Y;
         let x = if own { self.width - MARGIN - w } else { MARGIN + if is_room { AVATARS } else { 0 } };
         row.bubble = Rect::new(x, y, w, h);
-        row.meta = (w - BUBBLE_X - meta, row.text_top + (lines - 1) * sizes::LINE);
+        row.meta_top = row.text_top + height - sizes::LINE;
         row.h = row.chips(&chat.reactions(row_id)).last().map_or(y + h, |last| last.y + last.h + CHIP_GAP);
-        row.h += chat.replies(row_id).map_or(0, |_| CHIP);
+        row.h += chat.replies(row_id).map_or(0, |_| REPLIES);
         row
     }
 
@@ -364,46 +379,35 @@ impl Cache {
         if let Some(msg) = row.beside(chat, x, y) {
             return Some(msg);
         }
-        let (text, block) = self.laid_out(row.id).filter(|_| row.bubble.contains(x, y - row.top))?;
-        let Ok(at) = usize::try_from(row.text_line(y)) else {
+        let text = self.laid_out(row.id).filter(|_| row.bubble.contains(x, y - row.top))?;
+        if row.below_text_top(y) < 0 {
             return match chat.quote(row.id).filter(|_| y - row.top - row.bubble.y < row.quote_top + QUOTE) {
                 Some(_) => chat.show_quoted(row.id),
                 None => cards::click(chat, row.id, row.text_area(), x, y).map(Input::Act),
             };
-        };
-        let Some(line) = block.lines.get(at) else { return chat.show_more(row.id) };
+        }
+        let Some(line) = text.line_at(row.below_text_top(y)) else { return chat.show_more(row.id) };
         if line.is_header {
-            return Some(Action::Copy(text[line.block.range.clone()].into()).into());
+            return chat.copy_code_block(row.id, line.block.range.start);
         }
         let run = line.run_at(f64::from(x) - row.text_left(line))?;
         if let SpanKind::Mention(user) = run.style.kind {
             return people::show_card(user).map(Input::Act);
         }
-        run.link.clone().map(|link| Action::OpenUrl(link_target(&text[link])).into())
+        run.link.clone().map(|link| Action::OpenUrl(link_target(&text.shown[link])).into())
     }
 
     /// Position in the text that is nearest to the mouse.
     pub(super) fn caret(&self, row: &Row, x: i32, y: i32) -> Option<usize> {
-        let (text, block) = self.laid_out(row.id)?;
-        match row.text_line(y) {
+        let text = self.laid_out(row.id)?;
+        match row.below_text_top(y) {
             ..0 => Some(0),
-            at => match block.lines.get(usize::try_from(at).ok()?) {
-                Some(line) => Some(line.caret(text, f64::from(x) - row.text_left(line), run_width)),
-                None => Some(block.lines.last()?.bytes.end),
+            y => match text.line_at(y) {
+                Some(line) => Some(line.caret(&text.shown, f64::from(x) - row.text_left(line), run_width)),
+                None => Some(text.layout.lines.last()?.bytes.end),
             },
         }
     }
-}
-
-/// Lays out a message, or a placeholder if that panics. The message is on disk, so a bug would otherwise end the program
-/// at every start, for everybody in the room.
-fn lay_out_or_replace(parse: impl Fn() -> Formatted, max: f64, measure: fn(Style, &str) -> f64) -> (Formatted, Layout) {
-    let with_layout = |formatted| {
-        let layout = lay_out_formatted(&formatted, max, measure);
-        (formatted, layout)
-    };
-    catch_unwind(AssertUnwindSafe(|| with_layout(parse())))
-        .unwrap_or_else(|_| with_layout(Formatted::plain(strings::CANNOT_BE_SHOWN)))
 }
 
 /// Time of a message, after the word for an edit.
@@ -411,27 +415,26 @@ pub(super) fn time_label(chat: OpenChat<'_>, row_id: RowId, body: MessageBody<'_
     strings::dotted([chat.edit_label(row_id).unwrap_or(""), &strings::clock(body.time_ms)])
 }
 
-/// Width of a message's time, delivery icon and label.
-fn meta_width(time: &str, word: &str, body: MessageBody<'_>) -> i32 {
-    let mut width = SMALL.width(time).ceil() as i32;
-    if body.delivery.is_some() {
-        width += 4 + DELIVERY_WIDTH;
-
-        if !word.is_empty() {
-            width += 2 + SMALL.width(word).ceil() as i32;
-        }
-    }
-    width
+/// The word before the time of a message. The statuses on the way to the recipient have only their icon, because they
+/// often last for a few milliseconds, in which a word would only flicker.
+pub(super) fn status_label(chat: OpenChat<'_>, content: &RowContent<'_>) -> &'static str {
+    let is_read = content.body().is_some_and(|body| body.delivery == Some(Delivery::Read));
+    if is_read || content.is_refused() { chat.delivery_label(content) } else { "" }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn message_whose_layout_panics_becomes_a_placeholder() {
-        let measure = |_, text: &str| if text == "fatal" { panic!("a bug") } else { 1.0 };
-        let (shown, layout) = lay_out_or_replace(|| Formatted::parse("fatal"), 100.0, measure);
-        assert_eq!((&*shown.text, layout.lines.len()), (strings::CANNOT_BE_SHOWN, 1));
+/// Width of a message's status label, time and delivery icon. It is the same from queued to read, so that the bubble
+/// keeps its size.
+fn meta_width(chat: OpenChat<'_>, row_id: RowId, content: &RowContent<'_>) -> i32 {
+    let Some(body) = content.body() else { return 0 };
+    let time = SMALL.width(&time_label(chat, row_id, body)).ceil() as i32;
+    if body.delivery.is_none() {
+        return time;
     }
+    let may_be_read = chat.cx.model.room(chat.id()).is_none();
+    let label = match status_label(chat, content) {
+        "" if may_be_read => strings::RECEIPT_READ,
+        label => label,
+    };
+    let before = if label.is_empty() { 0 } else { SMALL.width(label).ceil() as i32 + META_SPACE };
+    before + time + META_SPACE + DELIVERY_WIDTH
 }

@@ -3,14 +3,15 @@
 use client_core::app::chat::{OpenChat, RowContent, RowId};
 use client_core::app::describe::{Avatar, messages};
 use client_core::app::{App, strings};
-use client_core::format::{BlockKind, SpanKind};
-use client_core::layout::TextLine;
 use fltk::draw;
 use fltk::prelude::*;
 use fltk::widget::Widget;
-use wire::v2::item::is_mentioned;
 
-use super::layout::{BUBBLE_X, BUBBLE_Y, DAY, LARGE, MARGIN, NAME, QUOTE, Row, time_label};
+use super::layout::{
+    BUBBLE_X, BUBBLE_Y, DAY, LARGE, MARGIN, META_SPACE, NAME, QUOTE, REPLIER, REPLIER_STEP, Row, status_label,
+    time_label, width_of_repliers,
+};
+use super::text::Look;
 use super::{BAR, BAR_REACH, TimelineState, Ui, cards};
 use crate::look::paint::{self, BOLD, PLAIN, Rect, SMALL, SMALL_BOLD};
 use crate::look::{Palette, Rgb, sizes};
@@ -25,12 +26,22 @@ impl TimelineState {
             let window = Rect::of(widget);
             draw::push_clip(window.x, window.y, window.w, window.h);
             paint::fill(window, palette.surface);
-            if self.rows.is_empty() {
-                paint::paragraph(&chat.why_empty(), window.inset(40), PLAIN, palette.text_dim);
+            if let Some(state) = chat.empty_state() {
+                let above_notices = self.rows.first().map_or(window.h, |row| row.top);
+                crate::view::welcome::draw_empty_conversation(&state, Rect { h: above_notices, ..window }, palette);
             }
             for row in self.rows.iter().filter(|row| row.top + row.h > 0 && row.top < window.h) {
                 self.row(row, &app, window, palette, widget.has_focus() || ui.has_menu());
-                cards::draw(chat, row.id, row.text_area(), window, palette, &mut ui.images());
+                let around = if row.is_own { palette.bubble_out } else { palette.bubble_in };
+                let grounds = cards::Grounds { around, card: palette.surface };
+                cards::draw(
+                    chat,
+                    row.id,
+                    row.text_area().moved(window.x, window.y),
+                    grounds,
+                    palette,
+                    &mut ui.images(),
+                );
             }
             if let Some((top, height)) = self.thumb(chat, window.h) {
                 let wide = self.dragged.is_some() || self.hover.is_some_and(|(x, _)| x >= window.w - BAR_REACH);
@@ -76,8 +87,11 @@ impl TimelineState {
             paint::centered(&strings::day(time_ms, chat.cx.now_ms), day, SMALL_BOLD, palette.text_dim);
             y += DAY;
         }
-        if row.new {
-            divider(&chat.unread_line(), window, y + 10, palette);
+        if row.has_divider {
+            // In a thread it only counts the replies, and need not catch the eye.
+            let is_thread = chat.chat.thread().is_some();
+            let colours = if is_thread { (palette.line, palette.text_dim) } else { (palette.accent, palette.accent) };
+            divider(&chat.divider(), window, y + 10, colours);
         }
         let bubble = Rect::new(window.x + row.bubble.x, window.y + row.top + row.bubble.y, row.bubble.w, row.bubble.h);
         let is_chosen = matches!(row.id, RowId::Message(number) if chat.chat.selected.contains(&number));
@@ -118,7 +132,8 @@ impl TimelineState {
         let inner = Rect::new(bubble.x + BUBBLE_X, bubble.y + row.quote_top, bubble.w - 2 * BUBBLE_X, QUOTE - 6);
         let line_at = |y| Rect { y: bubble.y + y, h: sizes::LINE, ..inner };
         chat.label(row.id).inspect(|label| _ = paint::line(label, line_at(BUBBLE_Y), SMALL, dim));
-        chat.show_more(row.id).inspect(|_| _ = paint::line(strings::SHOW_MORE, line_at(row.meta.1), SMALL_BOLD, link));
+        chat.show_more(row.id)
+            .inspect(|_| _ = paint::line(strings::SHOW_MORE, line_at(row.meta_top), SMALL_BOLD, link));
         beside(
             row,
             chat,
@@ -142,106 +157,33 @@ impl TimelineState {
                 LARGE,
                 palette.text,
             );
-        } else if let Some((text, block)) = self.cache.laid_out(row.id) {
-            let baseline = PLAIN.baseline(sizes::LINE);
-            let selected = self.text_selection.map_or(0..0, |selection| selection.range(row.id));
-            let lines = block.lines.iter().zip((0..).map(|at| bubble.y + row.text_top + at * sizes::LINE));
-            let is_for_me = |user| body.by.is_some() && is_mentioned(&[user], chat.cx.model.me());
-            let colour = |kind| match kind {
-                SpanKind::Mention(user) if is_for_me(user) => palette.warning_text,
-                SpanKind::Mention(_) | SpanKind::Link => link,
-                SpanKind::Text | SpanKind::Code => palette.text,
+        } else if let Some(text) = self.cache.laid_out(row.id) {
+            let look = Look {
+                palette,
+                dim,
+                link,
+                reader: body.by.map(|_| chat.cx.model.me()),
+                selected: self.text_selection.map_or(0..0, |selection| selection.range(row.id)),
+                copied: self.copied.as_ref().filter(|(row_id, _)| *row_id == row.id).map(|(_, code)| code.as_str()),
             };
-            // Most lines of a long message are outside the window.
-            for (line, top) in lines.filter(|&(_, top)| top + sizes::LINE > window.y && top < window.y + window.h) {
-                let left = f64::from(window.x) + row.text_left(line);
-                let strip = Rect { y: top, h: sizes::LINE, ..inner };
-                // Raising the code leaves a margin below its last line.
-                let baseline = baseline - if line.block.kind == BlockKind::Code { 2 } else { 0 };
-                match line.block.kind {
-                    BlockKind::Table if line.has_rule => paint::horizontal(strip.x, top, strip.w, palette.surface),
-                    BlockKind::Text | BlockKind::Item { .. } | BlockKind::Table => {}
-                    BlockKind::Quote if line.is_rtl => {
-                        paint::fill(Rect { x: strip.x + strip.w - 3, w: 3, ..strip }, dim)
-                    }
-                    BlockKind::Quote => paint::fill(Rect { w: 3, ..strip }, dim),
-                    // The gap sets the block off from the line above.
-                    BlockKind::Code if line.is_header => paint::fill(Rect { y: top + 4, ..strip }, palette.surface),
-                    BlockKind::Code => paint::fill(strip, palette.surface),
-                }
-                if line.is_header {
-                    let is_this =
-                        |(id, code): &(RowId, String)| *id == row.id && *code == text[line.block.range.clone()];
-                    let label = if self.copied.as_ref().is_some_and(is_this) {
-                        strings::CODE_COPIED
-                    } else {
-                        strings::COPY_CODE
-                    };
-                    let w = SMALL.width(label).ceil() as i32 + 8;
-                    paint::line(
-                        label,
-                        Rect { x: strip.x + strip.w - w, y: top + 2, w, ..strip },
-                        SMALL,
-                        palette.accent,
-                    );
-                }
-                let clip =
-                    if line.block.kind == BlockKind::Code { Rect { x: inner.x, w: inner.w, ..window } } else { window };
-                draw::push_clip(clip.x, clip.y, clip.w, clip.h);
-                for run in &line.runs {
-                    let ground = match run.style.kind {
-                        SpanKind::Code if line.block.kind != BlockKind::Code => palette.surface,
-                        SpanKind::Mention(user) if is_for_me(user) => palette.warning,
-                        _ => continue,
-                    };
-                    paint::rounded(
-                        Rect::new((left + run.left) as i32, top + 1, run.width.ceil() as i32 + 2, sizes::LINE - 1),
-                        4,
-                        ground,
-                    );
-                }
-                text_line(text, line, (left, top + baseline), colour);
-                for (from, width) in (!selected.is_empty())
-                    .then(|| line.stripes(text, &selected, paint::run_width))
-                    .into_iter()
-                    .flatten()
-                {
-                    let to = (left + from + width).round() as i32;
-                    let from = (left + from).round() as i32;
-                    paint::selected(Rect::new(from, top, to - from, sizes::LINE), palette, |rgb| {
-                        text_line(text, line, (left, top + baseline), |_| rgb)
-                    });
-                }
-                draw::pop_clip();
-            }
+            text.draw(row.text_area().moved(window.x, window.y), window, |line| row.text_left(line), &look);
             if let Some((_, thumb)) = row.code_bar() {
-                paint::rounded(Rect { x: window.x + thumb.x, y: window.y + thumb.y, ..thumb }, 2, dim);
+                paint::rounded(thumb.moved(window.x, window.y), 2, dim);
             }
         }
-        meta(row, &found, (&time_label(chat, row.id, body), chat.delivery_label(&found)), bubble, dim, palette);
-    }
-}
-
-/// Draws one line of a message from its left edge on.
-fn text_line(text: &str, line: &TextLine, (left, baseline): (f64, i32), colour: impl Fn(SpanKind) -> Rgb) {
-    for run in &line.runs {
-        let x = (left + run.left).round() as i32;
-        let rgb = colour(run.style.kind);
-        paint::run(&text[run.bytes.clone()], run.style, run.is_rtl, x, baseline, rgb);
-        if run.link.is_some() {
-            paint::horizontal(x, baseline + 2, run.width.round() as i32, rgb);
-        }
-        if run.style.is_struck {
-            paint::horizontal(x, baseline - sizes::TEXT / 3, run.width.round() as i32, rgb);
-        }
+        meta(chat, row.id, &found, line_at(row.meta_top + 1), dim, palette);
     }
 }
 
 /// Draws the link to the replies, and the buttons of the row under the mouse.
 fn beside(row: &Row, chat: OpenChat<'_>, window: Rect, palette: &Palette, mouse: Option<(i32, i32)>) {
     let placed = |place: Rect| Rect { x: window.x + place.x, y: window.y + row.top + place.y, ..place };
-    if let Some((label, _)) = chat.replies(row.id) {
-        paint::line(&label, placed(row.replies(&label)), SMALL_BOLD, palette.accent);
+    if let Some(replies) = chat.replies(row.id) {
+        let line = placed(row.replies(&replies));
+        for (avatar, index) in replies.avatars.iter().zip(0..) {
+            paint::portrait(avatar, (line.x + index * REPLIER_STEP, line.y + (line.h - REPLIER) / 2), REPLIER, palette);
+        }
+        paint::line(&replies.label, line.moved(width_of_repliers(&replies), 0), SMALL_BOLD, palette.accent);
     }
     let Some((x, y)) = mouse else { return };
     for (place, icon, _) in row.buttons(chat) {
@@ -266,30 +208,31 @@ fn reactions(row: &Row, chat: OpenChat<'_>, window: Rect, palette: &Palette) {
     }
 }
 
-/// Draws the time of a message, and its delivery status with this `word`.
-fn meta(row: &Row, found: &RowContent<'_>, (clock, word): (&str, &str), bubble: Rect, dim: Rgb, palette: &Palette) {
+/// Draws the time of a message and its delivery status, from the right end of `line`.
+fn meta(chat: OpenChat<'_>, row_id: RowId, found: &RowContent<'_>, line: Rect, dim: Rgb, palette: &Palette) {
     let Some(body) = found.body() else { return };
-    let mut x = bubble.x + row.meta.0;
-    let y = bubble.y + row.meta.1 + 1;
-    let baseline = y + SMALL.baseline(sizes::LINE);
-    paint::text(clock, x, baseline, SMALL, dim);
-    x += SMALL.width(clock).ceil() as i32 + 4;
-    let Some(delivery) = body.delivery else { return };
-    let middle = y + sizes::LINE / 2;
-    let rgb = if found.is_refused() { palette.danger_text_out } else { dim };
-    paint::delivery(delivery, found.is_refused(), (x, middle), rgb);
-    if !word.is_empty() {
-        paint::text(word, x + paint::DELIVERY_WIDTH + 2, baseline, SMALL, rgb);
+    let baseline = line.y + SMALL.baseline(line.h);
+    let status = if found.is_refused() { palette.danger_text_out } else { dim };
+    let mut right = line.x + line.w;
+    if let Some(delivery) = body.delivery {
+        right -= paint::DELIVERY_WIDTH;
+        paint::delivery(delivery, found.is_refused(), (right, line.y + line.h / 2), status);
+        right -= META_SPACE;
+    }
+    for (words, rgb) in [(&*time_label(chat, row_id, body), dim), (status_label(chat, found), status)] {
+        right -= SMALL.width(words).ceil() as i32;
+        paint::text(words, right, baseline, SMALL, rgb);
+        right -= META_SPACE;
     }
 }
 
 /// Draws a line across the window, with a few words in it.
-fn divider(words: &str, window: Rect, y: i32, palette: &Palette) {
+fn divider(words: &str, window: Rect, y: i32, (line, text): (Rgb, Rgb)) {
     let width = SMALL.width(words).ceil() as i32;
     let left = window.x + 20;
     let right = window.x + window.w - 20;
     let middle = (left + right) / 2;
-    paint::horizontal(left, y + 8, middle - width / 2 - 12 - left, palette.accent);
-    paint::horizontal(middle + width / 2 + 12, y + 8, right - middle - width / 2 - 12, palette.accent);
-    paint::centered(words, Rect::new(middle - width, y, 2 * width, 16), SMALL, palette.accent);
+    paint::horizontal(left, y + 8, middle - width / 2 - 12 - left, line);
+    paint::horizontal(middle + width / 2 + 12, y + 8, right - middle - width / 2 - 12, line);
+    paint::centered(words, Rect::new(middle - width, y, 2 * width, 16), SMALL, text);
 }

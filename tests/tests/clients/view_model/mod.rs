@@ -194,7 +194,7 @@ impl Run {
         let listed = Vec::from_iter(self.expected.keys().copied().filter(|&id| is_begun(&self.window.app.model, id)));
         let to = self.rng.choice(listed).unwrap();
         self.expected.get_mut(&to).unwrap().sent.push(Content::of(&message));
-        self.window.post(Screen::Forward(message.number));
+        self.window.post(Screen::Forward(vec![message.number]));
         for label in [&self.window.app.model.title(to), "Send", "Done"] {
             let rows = self.window.app.form().unwrap().rows;
             self.window.post(rows.into_iter().find(|row| row.label == label).unwrap().press.unwrap());

@@ -6,6 +6,7 @@ use super::route::{Destination, Screen};
 use super::transfer::AvatarOwner;
 use crate::admin::{Health, Invitation, Policy};
 use crate::command::Command;
+use crate::emoji::SkinTone;
 use crate::model::{Attachment, Person, Text};
 use crate::secret::Secret;
 
@@ -33,14 +34,29 @@ pub enum Action {
     AppendNotice(String),
     /// Sends a command to the driver. Only its failure is shown.
     Send(Command),
-    /// Puts text on the clipboard.
+    /// Puts text on the clipboard, and confirms that.
     Copy(Text),
+    /// Like [`Action::Copy`], for the link to a conversation or a message.
+    CopyLink(String),
     /// Opens a URL. A link to this cluster opens in the client itself.
     OpenUrl(String),
     /// Marks the conversations with these ids as read.
     MarkRead(Vec<u64>),
     /// Marks a conversation as unread, and closes it.
     MarkUnread(u64),
+    /// Like [`Action::MarkUnread`], and the conversation opens at this message the next time.
+    MarkUnreadFrom {
+        /// Id of the conversation.
+        conversation: u64,
+        /// Number of the first message that counts as unread.
+        number: u64,
+    },
+    /// Opens the emoji picker. If it is open for the same target, this closes it.
+    PickEmoji(EmojiTarget),
+    /// Closes the emoji picker.
+    CloseEmoji,
+    /// Stores the skin tone of this device.
+    SetSkinTone(SkinTone),
     /// Hides a conversation until it has something new, and closes it.
     Hide(u64),
     /// Changes the composer of the open conversation.
@@ -55,6 +71,10 @@ pub enum Action {
     SetNotifications(Preferences),
     /// Shows the login page to a user who is logged in, for something that needs a recent login.
     Reauthenticate(Intent),
+    /// Welcomes a user who has just signed up. The ids are those of the rooms that their invitation names.
+    Welcome(Vec<u64>),
+    /// Leads the first administrator, who has just signed up, through the setup.
+    BeginSetup,
     /// Takes a step towards the proof of identity that the cluster has demanded.
     Confirm(Confirmation),
     /// Shows the login page for the user's own password reset link or login link, which has this code.
@@ -89,6 +109,15 @@ impl From<CacheUpdate> for Action {
     fn from(update: CacheUpdate) -> Self {
         Self::Cache(update)
     }
+}
+
+/// What an emoji is chosen for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum EmojiTarget {
+    /// It is inserted into the composer.
+    Composer,
+    /// It is a reaction to the message with this number in the open conversation.
+    Message(u64),
 }
 
 /// A change to the composer that comes from outside it.
@@ -148,9 +177,13 @@ pub enum FileAction {
     /// Switches between sending pictures and sending their original files.
     ToggleAsFiles,
     /// Plays or opens a file.
-    Open(Attachment),
+    Open(Box<Attachment>),
     /// Saves a file.
-    Save(Attachment),
+    Save(Box<Attachment>),
+    /// Saves several files.
+    SaveAll(Vec<Attachment>),
+    /// Sets the description of the picture with this source, before it is sent.
+    Describe(u64, Text),
     /// Shows the picture with this content id in the viewer.
     View(u64),
     /// Downloads a new backup of the cluster.

@@ -4,6 +4,7 @@ use super::device::{Preferences, Theme};
 use super::route::Position;
 use super::transfer::Task;
 use crate::command::Command;
+use crate::emoji::SkinTone;
 use crate::model::Text;
 
 /// Number that matches a reply with its request. It is never used for another request, not even after a logout.
@@ -37,6 +38,8 @@ pub enum Cmd {
     Withdraw(u64),
     /// Stores the theme.
     SaveTheme(Theme),
+    /// Stores the skin tone of emoji.
+    SaveSkinTone(SkinTone),
     /// Stores the notification preferences of this device.
     SaveNotifications(Preferences),
 
@@ -44,6 +47,8 @@ pub enum Cmd {
     FocusTop,
     /// Focuses the composer, also if the panel is open beside it. If it is not in sight, this is [`Cmd::FocusTop`].
     FocusComposer,
+    /// Focuses the search field of the emoji picker, unless that would open an on-screen keyboard.
+    FocusEmoji,
     /// Focuses the search field.
     FocusSearch,
     /// Like [`Cmd::FocusSearch`], unless that would open an on-screen keyboard.
@@ -59,7 +64,7 @@ pub enum Cmd {
     },
     /// Moves the caret of the composer to this byte of its text.
     Caret(usize),
-    /// Inserts a text at the caret of the composer, as if it was typed.
+    /// Inserts a text at the caret of the composer, as if it was typed. Focus does not move.
     Insert(String),
     /// Scrolls to the first new message, or else to the newest.
     ShowNew,

@@ -1,5 +1,6 @@
 //! What belongs to the device and its window, and so outlasts a login.
 
+use crate::emoji::SkinTone;
 use crate::model::Text;
 
 /// State of the window, and the choices that are stored on the device.
@@ -9,6 +10,8 @@ pub struct Device {
     pub theme: Theme,
     /// Theme of the system, which is dark or light.
     pub system_theme: Theme,
+    /// Skin tone of the emoji that the picker offers.
+    pub skin_tone: SkinTone,
     /// How this device notifies.
     pub notifications: Preferences,
     /// The browser's subscription to push notifications.

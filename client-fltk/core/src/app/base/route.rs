@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::command::ListedRoom;
 use crate::link::path_of;
-use crate::model::{Contact, Text, is_provisional};
+use crate::model::{Attachment, Contact, Text, is_provisional};
 use crate::secret::Secret;
 
 /// The target of a link: a conversation, or one message in it.
@@ -74,6 +74,8 @@ pub enum Destination {
         /// Number of the message.
         number: u64,
     },
+    /// The thread of the message with this number in the open conversation.
+    Thread(u64),
     /// The target of a link. This device may not have that conversation or message yet.
     Link(Place),
     /// The list of conversations. Going there closes the open conversation and the panel.
@@ -130,15 +132,16 @@ pub enum Screen {
     Messages(List),
     /// Jump to a date.
     Date,
-    /// Emoji picker for the message with this number, or else for the composer. It shows the group with this index, or
-    /// else its first page.
-    Emoji(Option<u64>, Option<usize>),
+    /// The topic of the open room in full.
+    Topic,
+    /// Form for the description of a picture in the composer, with the source and the picture.
+    Describe(u64, Box<Attachment>),
     /// People who have reacted to the message with this number, with this emoji.
     Reactors(u64, String),
     /// Members who have read the user's message with this number.
     Readers(u64),
-    /// Where to forward the message with this number.
-    Forward(u64),
+    /// Where to forward the messages with these numbers, which are in ascending order.
+    Forward(Vec<u64>),
     /// The notification settings of the open conversation.
     Notify,
 
@@ -180,11 +183,19 @@ pub enum Screen {
     Reports,
     /// Form for a new invitation.
     NewInvitation,
+    /// Form for the name of the organisation.
+    Organisation,
+    /// The same form for the first administrator, who goes on from there to [`Screen::Checklist`].
+    FirstRun,
+    /// The steps of setting up a new cluster.
+    Checklist,
+    /// How to add servers.
+    AddServers,
+    /// Why and how to keep the recovery passphrase.
+    Passphrase,
 
     /// A waiting page, shown until the target of a link has been found.
     Link(Place),
-    /// Waits until the first of these rooms, to which the user was invited, has arrived.
-    InvitedRooms(Vec<u64>),
     /// Finds out what the code in a link is for, while the user is logged in.
     Code(Secret),
 }
@@ -207,8 +218,6 @@ pub enum List {
     Pinned,
     /// The messages with attachments in the open conversation.
     Files,
-    /// The replies to the message with this number.
-    Replies(u64),
     /// The messages that mention the user, in all conversations.
     Mentions,
     /// The newest messages of a room that the user may join.
@@ -234,7 +243,16 @@ impl Screen {
 
     /// Whether the screen is about the open room, and is only available to its members.
     pub(in crate::app) fn needs_membership(&self) -> bool {
-        matches!(self, Self::Members | Self::Add | Self::Banned | Self::RoomSettings | Self::Leave | Self::Readers(_))
+        matches!(
+            self,
+            Self::Members
+                | Self::Topic
+                | Self::Add
+                | Self::Banned
+                | Self::RoomSettings
+                | Self::Leave
+                | Self::Readers(_)
+        )
     }
 
     /// Whether the screen belongs to the open conversation, so that it may be shown beside the messages.
@@ -242,11 +260,19 @@ impl Screen {
         match self {
             Self::Search(scope) => *scope != Scope::Everywhere,
             Self::Messages(list) => !matches!(list, List::Mentions | List::Preview(_)),
-            Self::Date | Self::Emoji(..) | Self::Reactors(..) | Self::Forward(_) | Self::Notify | Self::Person(_) => {
-                true
-            }
+            Self::Date
+            | Self::Describe(..)
+            | Self::Reactors(..)
+            | Self::Forward(_)
+            | Self::Notify
+            | Self::Person(_) => true,
             other => other.needs_membership(),
         }
+    }
+
+    /// Whether the screen is a part of setting up a new cluster.
+    pub(in crate::app) fn is_of_setup(&self) -> bool {
+        matches!(self, Self::Organisation | Self::FirstRun | Self::Checklist | Self::AddServers | Self::Passphrase)
     }
 
     /// Whether the screen opens on top of the settings page, which stays open below it.
@@ -270,6 +296,7 @@ impl Screen {
         !matches!(
             self,
             Self::Leave
+                | Self::Describe(..)
                 | Self::Block(_)
                 | Self::Report(_)
                 | Self::RecoveryCodes(_)
@@ -278,7 +305,6 @@ impl Screen {
                 | Self::ConfirmIdentity
                 | Self::NewInvitation
                 | Self::Link(_)
-                | Self::InvitedRooms(_)
                 | Self::Code(_)
         )
     }
@@ -300,9 +326,10 @@ pub struct Route {
 
 /// The values of the URL parameter `view`. Only these tabs and screens survive a reload.
 const TABS: [(&str, Tab); 2] = [("people", Tab::People), ("settings", Tab::Settings)];
-const SCREENS: [(&str, Screen); 9] = [
+const SCREENS: [(&str, Screen); 10] = [
     ("rooms", Screen::Directory),
     ("admin", Screen::Admin),
+    ("setup", Screen::Checklist),
     ("members", Screen::Members),
     ("search", Screen::Search(Scope::Everywhere)),
     ("hits", Screen::Search(Scope::EverywhereBeside)),

@@ -68,6 +68,11 @@ impl Cache {
         self.security().is_some_and(|security| (1..now_ms + EXPIRY_WARNING_MS).contains(&security.expires_ms))
     }
 
+    /// Whether the user has created a link in this session.
+    pub(super) fn has_created_link(&self) -> bool {
+        !self.link_codes.is_empty()
+    }
+
     /// Code of an invitation, if it was created in this session.
     pub(super) fn code_of(&self, invitation: &Invitation) -> Option<&Secret> {
         self.link_codes.iter().find(|code| code.digest() == invitation.digest)

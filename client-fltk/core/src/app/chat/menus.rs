@@ -1,182 +1,210 @@
 //! The menu of the open conversation, and that of each row.
 
-use std::borrow::Cow;
-
 use super::content::{RowContent, RowId};
 use super::open::OpenChat;
 use super::state::Input;
-use crate::app::base::{Action, Compose, FileAction, List, Question, Reportable, Scope, Screen};
-use crate::app::describe::{conversations, people, rooms};
+use crate::app::base::{self, Action, Compose, FileAction, List, Question, Reportable, Scope, Screen};
+use crate::app::describe::{conversations, messages, people, rooms};
 use crate::app::{files, strings};
 use crate::command::Command;
 use crate::format::{BlockKind, Formatted};
+use crate::icon::Icon;
 use crate::model::{Message, Outgoing, Role, WriteState, is_orphaned, is_provisional};
 
-/// Item in the menu of the open conversation.
-#[derive(Debug)]
-pub struct MenuItem {
-    /// Text of the item.
-    pub label: Cow<'static, str>,
-    /// Lowercase letter that chooses the item together with Ctrl, anywhere in the window.
-    pub shortcut: Option<char>,
-    /// The input when the item is chosen.
-    pub input: Input,
+type Menu = base::Menu<Input>;
+type Item = base::MenuItem<Input>;
+
+/// An item, or `None` if its input is not possible now.
+fn optional(icon: Icon, label: &'static str, input: Option<impl Into<Input>>) -> Option<Item> {
+    Some(Item::new(icon, label, input?))
 }
 
-impl MenuItem {
-    fn new(label: impl Into<Cow<'static, str>>, input: impl Into<Input>) -> Self {
-        Self { label: label.into(), shortcut: None, input: input.into() }
-    }
-
-    fn of((label, action): (&'static str, Action)) -> Self {
-        Self::new(label, action)
-    }
-
-    fn key(self, letter: char) -> Self {
-        Self { shortcut: Some(letter), ..self }
-    }
+fn group<const N: usize>(items: [Option<Item>; N]) -> Vec<Item> {
+    items.into_iter().flatten().collect()
 }
 
+/// The menu of the conversation.
 impl OpenChat<'_> {
-    /// The items of the conversation's menu, in groups.
-    pub fn menu(self) -> Vec<Vec<MenuItem>> {
-        let groups =
-            [self.file_items(), self.content_items(), self.people_items(), self.list_items(), self.last_items()];
-        groups.into_iter().filter(|group| !group.is_empty()).collect()
+    /// The menu in the header.
+    pub fn menu(self) -> Menu {
+        let groups = [self.staged_file_items(), self.content_items(), self.people_items()];
+        let more = [self.rare_items(), self.list_items(), self.clear_and_report_items()];
+        Menu::new(groups, more, self.leave_items())
     }
 
     /// The items of [`OpenChat::menu`], and those that have only a button and a shortcut.
-    pub fn shortcuts(self) -> Vec<MenuItem> {
-        let mut all = Vec::from_iter(self.menu().into_iter().flatten());
+    pub fn shortcuts(self) -> Vec<Item> {
+        let mut all = Vec::from_iter(self.menu().into_items());
         if self.composer.may_attach(self.cx.model) {
-            all.push(MenuItem::new(strings::ATTACH_ITEM, Action::File(FileAction::Choose)).key('o'));
+            all.push(Item::new(Icon::Paperclip, strings::ATTACH_ITEM, FileAction::Choose).with_shortcut('o'));
         }
         all
     }
 
     /// Whether the cluster has the conversation, and the user is still in it.
-    fn is_live(self) -> bool {
+    pub fn is_live(self) -> bool {
         conversations::is_on_cluster(self.id()) && !self.cx.model.is_removable(self.id())
     }
 
     /// These let the keyboard reach what is above the composer.
-    fn file_items(self) -> Vec<MenuItem> {
+    fn staged_file_items(self) -> Vec<Item> {
         let mut items = Vec::new();
         if let Some((as_files, _)) = self.composer.picture_choice(self.cx.model) {
             let label = if as_files { strings::SEND_AS_PICTURES } else { strings::SEND_AS_FILES };
-            items.push(MenuItem::new(label, Action::File(FileAction::ToggleAsFiles)));
+            items.push(Item::new(Icon::Image, label, FileAction::ToggleAsFiles));
         }
-        if let Some(last) = self.composer.staged(self.cx.model).last() {
-            items.push(MenuItem::new(strings::REMOVE_LAST_FILE, Action::File(FileAction::Remove(last.source))));
+        if let Some(last) = self.composer.staged(self.cx.model).pop() {
+            items.extend(optional(Icon::Edit, strings::DESCRIBE_LAST_PICTURE, last.describe));
+            items.push(Item::new(Icon::Close, strings::REMOVE_LAST_FILE, FileAction::Remove(last.source)));
         }
         if let Some((label, change)) = self.composer.offer(self.cx).and_then(|offer| offer.button) {
-            items.push(MenuItem::new(label, Action::Compose(change)));
+            items.push(Item::new(Icon::Send, label, change));
         }
         items
     }
 
-    fn content_items(self) -> Vec<MenuItem> {
-        let mut items = Vec::new();
-        if self.is_live() {
-            items.extend([
-                MenuItem::new(strings::SEARCH_HERE, Screen::Search(Scope::Here)).key('f'),
-                MenuItem::new(strings::PINNED_MESSAGES, Screen::Messages(List::Pinned)),
-                MenuItem::new(strings::FILES, Screen::Messages(List::Files)),
-                MenuItem::new(strings::JUMP_TO_DATE_ITEM, Screen::Date).key('g'),
-            ]);
+    fn content_items(self) -> Vec<Item> {
+        if !self.is_live() {
+            return Vec::new();
         }
-        items.push(MenuItem::new(strings::SELECT_MESSAGES, Input::StartSelection(None)));
-        items
+        vec![
+            Item::new(Icon::Search, strings::SEARCH_HERE, Screen::Search(Scope::Here)).with_shortcut('f'),
+            Item::new(Icon::Pin, strings::PINNED_MESSAGES, Screen::Messages(List::Pinned)),
+            Item::new(Icon::Image, strings::FILES, Screen::Messages(List::Files)),
+        ]
     }
 
-    fn people_items(self) -> Vec<MenuItem> {
+    fn people_items(self) -> Vec<Item> {
         let mut items = Vec::new();
         if self.is_live() {
-            items.push(MenuItem::new(strings::NOTIFICATIONS_ITEM, Screen::Notify).key('m'));
+            items.push(Item::new(Icon::Bell, strings::NOTIFICATIONS_ITEM, Screen::Notify).with_shortcut('m'));
         }
         let Some(room) = self.room() else { return items };
-        items.push(MenuItem::new(strings::MEMBERS, Screen::Members).key('u'));
+        items.push(Item::new(Icon::People, strings::MEMBERS, Screen::Members).with_shortcut('u'));
         if rooms::may_add(room) {
-            items.push(MenuItem::new(strings::ADD_PEOPLE, Screen::Add).key('d'));
-        }
-        if room.role >= Role::Moderator {
-            items.push(MenuItem::new(strings::ROOM_SETTINGS, Screen::RoomSettings).key('e'));
+            items.push(Item::new(Icon::AddPerson, strings::ADD_PEOPLE, Screen::Add).with_shortcut('d'));
         }
         items
     }
 
-    fn list_items(self) -> Vec<MenuItem> {
-        let mut actions = conversations::list_actions(self.cx.model, self.id()).into_iter().map(MenuItem::of);
-        let pin = actions.next().map(|pin| pin.key('p'));
-        pin.into_iter().chain(actions.filter(|_| self.is_live())).collect()
+    fn rare_items(self) -> Vec<Item> {
+        let mut items = Vec::new();
+        if self.is_live() {
+            items.push(Item::new(Icon::Calendar, strings::JUMP_TO_DATE_ITEM, Screen::Date).with_shortcut('g'));
+        }
+        items.push(Item::new(Icon::Select, strings::SELECT_MESSAGES, Input::StartSelection(None)));
+        if self.room().is_some_and(|room| room.role >= Role::Moderator) {
+            items.push(Item::new(Icon::Settings, strings::ROOM_SETTINGS, Screen::RoomSettings).with_shortcut('e'));
+        }
+        items
     }
 
-    fn last_items(self) -> Vec<MenuItem> {
+    fn list_items(self) -> Vec<Item> {
+        let mut items = conversations::list_menu(self.cx.model, self.id()).into_items().map(base::MenuItem::convert);
+        let pin = items.next().map(|pin: Item| pin.with_shortcut('p'));
+        pin.into_iter().chain(items.filter(|_| self.is_live())).collect()
+    }
+
+    fn clear_and_report_items(self) -> Vec<Item> {
         let model = self.cx.model;
         let mut items = Vec::new();
-        if model.is_removable(self.id()) {
-            items.push(MenuItem::new(strings::REMOVE_FROM_LIST_ITEM, self.remove_room()));
-        }
         if !is_provisional(self.id()) && model.room(self.id()).is_none_or(|room| room.role.is_member()) {
             let upto = self.conversation().map_or(0, |found| found.last_number);
-            items.push(MenuItem::new(strings::CLEAR_CONVERSATION_ITEM, Action::Ask(Question::Clear(upto))));
+            items.push(Item::new(Icon::Trash, strings::CLEAR_CONVERSATION_ITEM, Action::Ask(Question::Clear(upto))));
         }
-        if self.room().is_some() {
-            items.push(MenuItem::new(strings::LEAVE_ROOM_ITEM, Screen::Leave));
+        if !is_orphaned(self.id()) {
+            items.extend(self.report_items());
         }
-        if is_orphaned(self.id()) {
-            return items;
-        }
-        if let Some(peer) = model.peer(self.id()) {
-            items.extend(people::toggle_block(model, peer.user).map(MenuItem::of));
-            if let Some(report) = people::report_newest(model, self.id(), peer.user) {
-                items.push(MenuItem::new(strings::REPORT_LAST_MESSAGE_ITEM, report));
-            }
-            items.push(MenuItem::new(strings::REPORT_PERSON_ITEM, Screen::Report(Reportable::Person(peer.user))));
-        } else if model.room(self.id()).is_some_and(|room| !room.is_deleted()) {
-            items.push(MenuItem::new(strings::REPORT_ROOM_ITEM, Screen::Report(Reportable::Room)));
-        }
-        items
+        items.into_iter().map(Item::destructive).collect()
     }
 
-    /// Labels and inputs of the items in the menu of a row. Empty for a gap.
-    pub fn row_menu(self, row_id: RowId) -> Vec<(String, Input)> {
-        let Some(content) = self.shown(row_id) else { return Vec::new() };
-        let mut items = Vec::from_iter(self.message_items(row_id).map(|(label, input)| (label.to_owned(), input)));
-        let for_files = files::menu_items(self.cards(row_id), row_id.number().is_some());
-        items.extend(for_files.into_iter().map(|(label, action)| (label, action.into())));
-        if let Some(text) = content.text() {
-            items.push((strings::COPY_TEXT.to_owned(), Action::Copy(text.into()).into()));
-        }
-        match content {
-            RowContent::Message(message, ..) | RowContent::Notice(message, _) => {
-                items.extend(self.moderation_items(message));
-            }
-            RowContent::Outgoing(outgoing, _) => items.extend(self.unsent_items(outgoing)),
-            RowContent::Gap | RowContent::Backlog => {}
-        }
-        items
+    fn report_items(self) -> Vec<Item> {
+        let model = self.cx.model;
+        let Some(peer) = model.peer(self.id()) else {
+            let is_room = model.room(self.id()).is_some_and(|room| !room.is_deleted());
+            let report = is_room.then_some(Screen::Report(Reportable::Room));
+            return group([optional(Icon::Flag, strings::REPORT_ROOM_ITEM, report)]);
+        };
+        group([
+            people::toggle_block(model, peer.user).map(|(label, action)| Item::new(Icon::Block, label, action)),
+            optional(Icon::Flag, strings::REPORT_LAST_MESSAGE_ITEM, people::report_newest(model, self.id(), peer.user)),
+            Some(Item::new(Icon::Flag, strings::REPORT_PERSON_ITEM, Screen::Report(Reportable::Person(peer.user)))),
+        ])
     }
 
-    fn message_items(self, row_id: RowId) -> impl Iterator<Item = (&'static str, Input)> {
-        let stored = self.stored(row_id);
-        let link = stored.map(|message| self.cx.model.url(self.id(), Some(message.number)));
+    fn leave_items(self) -> Vec<Item> {
+        let remove = self.cx.model.is_removable(self.id()).then(|| self.remove_room());
+        group([
+            optional(Icon::Trash, strings::REMOVE_FROM_LIST_ITEM, remove),
+            optional(Icon::Leave, strings::LEAVE_ROOM_ITEM, self.room().map(|_| Screen::Leave)),
+        ])
+    }
+}
+
+/// The menu of a row.
+impl OpenChat<'_> {
+    /// The menu of a message or a notice. It is empty for a gap.
+    pub fn row_menu(self, row_id: RowId) -> Menu {
+        let menu = match self.shown(row_id) {
+            Some(RowContent::Message(message, ..) | RowContent::Notice(message, _)) => self.message_menu(message),
+            Some(RowContent::Outgoing(outgoing, _)) => self.unsent_menu(outgoing),
+            Some(RowContent::Gap | RowContent::Backlog) | None => Menu::of_groups([]),
+        };
+        let other_reaction = optional(Icon::Plus, strings::REACT_ITEM, self.react(row_id));
+        let subject = self.message(row_id).map(messages::excerpt_of);
+        Menu { subject, reactions: self.quick_reactions(row_id), other_reaction, ..menu }
+    }
+
+    fn message_menu(self, message: &Message) -> Menu {
+        let row_id = RowId::Message(message.number);
+        let for_files = files::menu_items(self.cards(row_id), self.attachments(row_id), true);
+        let forward = self.stored(row_id).map(|_| Screen::Forward(vec![message.number]));
+        let answering = group([
+            optional(Icon::Eye, strings::SHOW_MESSAGE, self.expand(row_id)),
+            optional(Icon::Reply, strings::REPLY, self.reply(row_id)),
+            optional(Icon::Thread, strings::VIEW_THREAD, self.show_thread(row_id)),
+            optional(Icon::Edit, strings::EDIT_MESSAGE, self.edit(row_id)),
+            optional(Icon::Share, strings::FORWARD_ITEM, forward),
+        ]);
+        let copying_and_files =
+            self.copy_text(row_id).into_iter().chain(for_files.common.into_iter().map(|item| item.convert()));
+        let for_each_file = for_files.rare.into_iter().map(base::MenuItem::convert).collect();
+        let more = [self.marking_items(row_id), for_each_file, self.detail_items(row_id), self.sender_items(message)];
+
+        let may_delete = rooms::may_delete(self.cx.model, self.id(), message);
+        let delete = may_delete.then_some(Input::DeleteOne(message.number));
+        let destructive = group([optional(Icon::Trash, strings::DELETE_FOR_EVERYBODY_ITEM, delete)]);
+        Menu::new([answering, copying_and_files.collect()], more, destructive)
+    }
+
+    fn copy_text(self, row_id: RowId) -> Option<Item> {
+        let text = self.shown(row_id)?.text()?;
+        Some(Item::new(Icon::Copy, strings::COPY_TEXT, Action::Copy(text.into())))
+    }
+
+    fn marking_items(self, row_id: RowId) -> Vec<Item> {
+        let conversation = self.id();
+        let stored = self.stored(row_id).map(|message| message.number);
+        let link = stored.map(|number| Action::CopyLink(self.cx.model.url(conversation, Some(number))));
+        let mark_unread = stored.map(|number| Action::MarkUnreadFrom { conversation, number });
+        group([
+            self.toggle_pin(row_id).map(|(label, input)| Item::new(Icon::Pin, label, input)),
+            optional(Icon::Link, strings::COPY_LINK, link),
+            optional(Icon::Code, strings::COPY_CODE_ITEM, self.copy_code(row_id)),
+            optional(Icon::Unread, strings::MARK_UNREAD_FROM_HERE, mark_unread),
+            Some(Item::new(Icon::Select, strings::SELECT_MESSAGE, Input::StartSelection(row_id.number()))),
+        ])
+    }
+
+    fn detail_items(self, row_id: RowId) -> Vec<Item> {
         let first_reaction = self.reactions(row_id).into_iter().next().zip(row_id.number());
-        let item = |label, input: Option<Input>| Some((label, input?));
-        let items = [
-            item(strings::REPLY, self.reply(row_id)),
-            item(strings::REACT_ITEM, self.react(row_id)),
-            item(strings::EDIT_MESSAGE, self.edit(row_id)),
-            item(strings::FORWARD_ITEM, stored.map(|message| Screen::Forward(message.number).into())),
-            self.toggle_pin(row_id),
-            item(strings::SHOW_REPLIES, self.replies(row_id).map(|(_, input)| input)),
-            item(strings::SHOW_MORE, self.show_more(row_id)),
-            item(strings::VIEW_PROFILE, self.show_sender(row_id)),
-            item(strings::WHO_REACTED, first_reaction.map(|(it, number)| Screen::Reactors(number, it.emoji).into())),
-            item(strings::COPY_LINK, link.map(|link| Action::Copy(link.into()).into())),
-            item(strings::COPY_CODE_ITEM, self.copy_code(row_id)),
-        ];
-        items.into_iter().flatten()
+        let reactors = first_reaction.map(|(reaction, number)| Screen::Reactors(number, reaction.emoji));
+        group([
+            optional(Icon::Down, strings::SHOW_MORE, self.show_more(row_id)),
+            optional(Icon::Smile, strings::WHO_REACTED, reactors),
+            optional(Icon::DoubleCheck, strings::READ_BY, self.show_readers(row_id)),
+            optional(Icon::Person, strings::VIEW_PROFILE, self.show_sender(row_id)),
+        ])
     }
 
     fn copy_code(self, row_id: RowId) -> Option<Input> {
@@ -185,40 +213,34 @@ impl OpenChat<'_> {
         Some(Action::Copy(formatted.text[code.range.clone()].into()).into())
     }
 
-    fn moderation_items(self, message: &Message) -> impl Iterator<Item = (String, Input)> {
+    fn sender_items(self, message: &Message) -> Vec<Item> {
         let model = self.cx.model;
-        let row_id = RowId::Message(message.number);
-        let may_delete = rooms::may_delete(model, self.id(), message);
         let block = people::toggle_block(model, message.sender);
-        let item = |label: &str, input: Option<Input>| Some((label.to_owned(), input?));
-        let items = [
-            item(strings::SELECT_MESSAGE, Some(Input::StartSelection(Some(message.number)))),
-            item(strings::READ_BY, self.show_readers(row_id)),
-            item(strings::SHOW_MESSAGE, self.expand(row_id)),
-            item(strings::REPORT_ITEM, people::report(model, self.id(), message).map(Input::from)),
-            block.map(|(verb, action)| (strings::sender_action(&verb), action.into())),
-            item(strings::DELETE_FOR_EVERYBODY_ITEM, may_delete.then_some(Input::DeleteOne(message.number))),
-        ];
-        items.into_iter().flatten()
+        let items = group([
+            optional(Icon::Flag, strings::REPORT_ITEM, people::report(model, self.id(), message)),
+            block.map(|(verb, action)| Item::new(Icon::Block, strings::sender_action(&verb), action)),
+        ]);
+        items.into_iter().map(Item::destructive).collect()
     }
 
-    fn unsent_items(self, outgoing: &Outgoing) -> Vec<(String, Input)> {
+    fn unsent_menu(self, outgoing: &Outgoing) -> Menu {
         let key = outgoing.key;
+        let row_id = RowId::Outgoing(key);
         let is_refused = matches!(outgoing.state, WriteState::Refused(_));
-        if !is_refused && outgoing.state != WriteState::Queued {
-            return Vec::new();
-        }
-        let mut items = Vec::new();
-        // Otherwise the text would disappear into a composer that is hidden.
-        if self.why_read_only().is_none() {
-            if is_refused {
-                items.push((strings::RESEND, Action::Compose(Compose::Resend(key))));
-            }
-            if self.attachments(RowId::Outgoing(key)).is_empty() {
-                items.push((strings::EDIT_UNSENT, Action::Compose(Compose::Rewrite(key))));
-            }
-        }
-        items.push((strings::DISCARD_UNSENT, Action::Send(Command::Discard { key })));
-        items.into_iter().map(|(label, action)| (label.to_owned(), action.into())).collect()
+        let is_local = is_refused || outgoing.state == WriteState::Queued;
+        // In a read-only conversation, the text would disappear into a composer that is hidden.
+        let may_rewrite = is_local && self.why_read_only().is_none();
+        let has_files = !self.attachments(row_id).is_empty();
+        let mut items = group([
+            optional(Icon::Retry, strings::RESEND, (may_rewrite && is_refused).then_some(Compose::Resend(key))),
+            optional(Icon::Edit, strings::EDIT_UNSENT, (may_rewrite && !has_files).then_some(Compose::Rewrite(key))),
+            self.copy_text(row_id),
+            optional(Icon::Code, strings::COPY_CODE_ITEM, self.copy_code(row_id)),
+        ]);
+        let for_files = files::menu_items(self.cards(row_id), self.attachments(row_id), false);
+        items.extend(for_files.common.into_iter().chain(for_files.rare).map(base::MenuItem::convert));
+
+        let discard = is_local.then_some(Action::Send(Command::Discard { key }));
+        Menu::new([items], [], group([optional(Icon::Trash, strings::DISCARD_UNSENT, discard)]))
     }
 }

@@ -3,12 +3,14 @@
 use super::content::{RowContent, RowId};
 use super::open::OpenChat;
 use super::state::Input;
-use crate::app::base::{Action, Compose, Destination, List, Screen};
+use crate::app::base::{Action, Compose, Destination, EmojiTarget, Screen};
 use crate::app::describe::messages::{self, Quote};
-use crate::app::describe::{people, rooms};
+use crate::app::describe::{Avatar, people, rooms};
 use crate::app::files::Card;
 use crate::app::strings;
 use crate::command::Command;
+use crate::format::{BlockKind, Formatted, SpanKind};
+use crate::mentions;
 use crate::model::{Attachment, Delivery, Message, Reaction, is_orphaned};
 
 /// Lines of a long message that are shown before "Show more". It has at least twice as many.
@@ -17,19 +19,40 @@ pub const SHORTENED_LINES: usize = 12;
 /// Characters on a line of the widest bubble, roughly.
 const LINE_CHARS: usize = 70;
 
+/// Most bytes by which a shortened message is extended to complete the row of a table.
+const ROW_REST_BYTES_MAX: usize = 1_024;
+
+/// Most bytes by which it is extended to complete a link. That is more than any host name has.
+const LINK_REST_BYTES_MAX: usize = 1_024;
+
 /// Emoji in the menu of a message. They fit the narrowest phone.
 const QUICK_REACTIONS: usize = 6;
 
 /// Milliseconds within which messages of one person form a group.
 const GROUP_MS: u64 = 5 * 60 * 1000;
 
+/// Most avatars beside the count of replies.
+const REPLIERS_MAX: usize = 3;
+
+/// Most messages after an original that are searched for its repliers. The search runs for every row after each input.
+const REPLIERS_SEARCHED_MAX: usize = 300;
+
+/// The line below a message that leads to its thread.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Replies {
+    /// The count, such as `3 replies`.
+    pub label: String,
+    /// The first people who have replied. It is empty if their replies are not in memory.
+    pub avatars: Vec<Avatar>,
+}
+
 /// What is shown above a message or notice. It depends on the row before.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Heading {
     /// True if a day begins.
     pub has_day: bool,
-    /// True above the first message that was unread when the conversation was opened.
-    pub has_unread_line: bool,
+    /// True if the row has the divider of [`OpenChat::divider`].
+    pub has_divider: bool,
     /// True if the row continues a group: of notices, or of one person's messages.
     pub is_continued: bool,
     /// True if the sender's name is shown, and in a room the avatar.
@@ -48,16 +71,16 @@ impl<'a> OpenChat<'a> {
             _ => above.and_then(RowContent::time_ms),
         };
         let has_day = above_ms.is_none_or(|above_ms| strings::is_other_day(above_ms, time_ms));
-        let has_unread_line = self.chat.new_from.map(RowId::Message) == Some(row_id);
+        let has_divider = self.chat.divider_above().map(RowId::Message) == Some(row_id);
         let is_grouped = match (content.body(), above.and_then(RowContent::body)) {
             (Some(body), Some(before)) => body.by == before.by && time_ms.saturating_sub(before.time_ms) < GROUP_MS,
             (Some(_), None) => false,
             (None, _) => matches!(above, Some(RowContent::Notice(..))),
         };
-        let is_continued = is_grouped && !has_day && !has_unread_line;
+        let is_continued = is_grouped && !has_day && !has_divider;
         let has_many_senders = self.conversation().is_some_and(|found| found.room.is_some() || found.members.len() > 2);
         let is_received = content.body().is_some_and(|body| body.by.is_some());
-        Heading { has_day, has_unread_line, is_continued, has_name: is_received && has_many_senders && !is_continued }
+        Heading { has_day, has_divider, is_continued, has_name: is_received && has_many_senders && !is_continued }
     }
 
     /// Label after the delivery icon of a sent message; empty if the icon says enough.
@@ -90,10 +113,33 @@ impl<'a> OpenChat<'a> {
         self.shown(row_id).and_then(|content| content.references()).map(|it| it.mentions.clone()).unwrap_or_default()
     }
 
-    /// The quote above a row, if it is a reply.
+    /// The text of a row as it is shown. The blocks of a [shortened](OpenChat::show_more) message end soon after the lines
+    /// that are visible, so that a view does not lay out the rest.
+    pub fn formatted(self, row_id: RowId) -> Option<Formatted> {
+        let text = self.shown(row_id)?.body()?.text;
+        let mut formatted = mentions::formatted(self.cx.model, text, &self.mentions(row_id));
+        if self.show_more(row_id).is_some()
+            && let Some(end) = end_of_long_beginning(&formatted.text)
+        {
+            let end = end_outside_link(&formatted, end);
+            cut_blocks(&mut formatted, end);
+        }
+        Some(formatted)
+    }
+
+    /// The input that copies the code block which begins at the byte offset `start` of [`OpenChat::formatted`]. It copies
+    /// all of the block, even if the message is shortened.
+    pub fn copy_code_block(self, row_id: RowId, start: usize) -> Option<Input> {
+        let text = self.shown(row_id)?.body()?.text;
+        let whole = mentions::formatted(self.cx.model, text, &self.mentions(row_id));
+        let block = whole.blocks.iter().find(|block| block.kind == BlockKind::Code && block.range.start == start)?;
+        Some(Action::Copy(whole.text[block.range.clone()].into()).into())
+    }
+
+    /// The quote above a row, if it is a reply. In a thread, a reply to the original needs none.
     pub fn quote(self, row_id: RowId) -> Option<Quote> {
         let number = self.shown(row_id)?.references()?.reply_to;
-        (number != 0).then(|| self.quote_of(number))
+        (number != 0 && self.chat.thread() != Some(number)).then(|| self.quote_of(number))
     }
 
     /// The input that jumps to the message which a row quotes.
@@ -101,7 +147,8 @@ impl<'a> OpenChat<'a> {
         Some(Destination::Message { conversation: self.id(), number: self.quote(row_id)?.number }.into())
     }
 
-    pub(in crate::app) fn attachments(self, row_id: RowId) -> &'a [Attachment] {
+    /// The attachments of a row. [`OpenChat::cards`] has what is shown of them.
+    pub fn attachments(self, row_id: RowId) -> &'a [Attachment] {
         self.shown(row_id).and_then(|content| content.references()).map_or(&[], |references| &references.files)
     }
 
@@ -130,18 +177,35 @@ impl<'a> OpenChat<'a> {
         }
     }
 
-    /// Label and input of the link to the replies of a row, if it has any.
-    pub fn replies(self, row_id: RowId) -> Option<(String, Input)> {
-        let message = self.stored(row_id).filter(|message| message.details().replies > 0)?;
-        Some((strings::reply_count(message.details().replies), Screen::Messages(List::Replies(message.number)).into()))
+    /// The line below a row that has replies, for which [`OpenChat::show_thread`] gives the input. A thread has none.
+    pub fn replies(self, row_id: RowId) -> Option<Replies> {
+        let original = self.stored(row_id).filter(|it| it.details().replies > 0 && self.chat.thread.is_none())?;
+        let later = self.conversation()?.messages.range(original.number + 1..).take(REPLIERS_SEARCHED_MAX);
+        let mut repliers = Vec::new();
+        for (_, message) in later.filter(|(_, message)| message.details().references.reply_to == original.number) {
+            let is_new = !repliers.contains(&message.sender) && !self.cx.model.is_collapsed(self.id(), message);
+            if is_new && repliers.len() < REPLIERS_MAX {
+                repliers.push(message.sender);
+            }
+        }
+        let avatars =
+            repliers.into_iter().map(|user| Avatar::of_user(self.cx.model, user).without_presence()).collect();
+        Some(Replies { label: strings::reply_count(original.details().replies), avatars })
+    }
+
+    /// The input that shows the thread of a row: its own if it has replies, or else that of the message which it answers.
+    /// `None` if it is in no thread, or one is shown already.
+    pub fn show_thread(self, row_id: RowId) -> Option<Input> {
+        let message = self.stored(row_id).filter(|_| self.chat.thread.is_none())?;
+        let parent = || self.stored(RowId::Message(message.details().references.reply_to));
+        let root = if message.details().replies > 0 { message } else { parent()? };
+        Some(Destination::Thread(root.number).into())
     }
 
     /// The input that shows the rest of a long message, of which views show [`SHORTENED_LINES`] until then.
     pub fn show_more(self, row_id: RowId) -> Option<Input> {
         let number = row_id.number().filter(|number| !self.chat.expanded.contains(number))?;
-        let text = self.shown(row_id)?.body()?.text;
-        let mut wrapped_lines = text.lines().flat_map(|line| line.chars().chain([' ']).step_by(LINE_CHARS));
-        wrapped_lines.nth(2 * SHORTENED_LINES - 1).map(|_| Input::Expand(number))
+        end_of_long_beginning(self.shown(row_id)?.body()?.text).map(|_| Input::Expand(number))
     }
 
     /// The input for a press on a row that hides something: a collapsed message of a blocked user, or the backlog.
@@ -198,7 +262,7 @@ impl<'a> OpenChat<'a> {
 
     /// The input that opens the emoji picker for a row; `None` if the user cannot react.
     pub fn react(self, row_id: RowId) -> Option<Input> {
-        Some(Screen::Emoji(Some(self.reactable(row_id)?.number), None).into())
+        Some(Action::PickEmoji(EmojiTarget::Message(self.reactable(row_id)?.number)).into())
     }
 
     /// The input that adds or removes the user's reaction to a row; `None` if the user cannot react.
@@ -208,9 +272,9 @@ impl<'a> OpenChat<'a> {
     }
 
     /// Emoji and inputs for a reaction straight from the menu of a row; empty if the user cannot react.
-    pub fn quick_reactions(self, row_id: RowId) -> Vec<(String, Input)> {
-        let recent = crate::emoji::recent(self.cx.model).into_iter().take(QUICK_REACTIONS);
-        recent.filter_map(|emoji| Some((emoji.to_owned(), self.toggle_reaction(row_id, emoji)?))).collect()
+    pub(super) fn quick_reactions(self, row_id: RowId) -> Vec<(String, Input)> {
+        let recent = crate::emoji::recent(self.cx.model, self.cx.device.skin_tone).into_iter().take(QUICK_REACTIONS);
+        recent.filter_map(|emoji| Some((emoji.clone(), self.toggle_reaction(row_id, &emoji)?))).collect()
     }
 
     /// Label and input of the item that pins or unpins a row; `None` if the user may not.
@@ -221,4 +285,47 @@ impl<'a> OpenChat<'a> {
         let label = if is_pinned { strings::UNPIN_MESSAGE } else { strings::PIN_MESSAGE };
         Some((label, Action::Send(Command::pin_message(self.id(), message.number, !is_pinned)).into()))
     }
+}
+
+/// Moves a cut that is inside a link to its end. `https://bank.com.evil.org` must not be shown as `https://bank.com`.
+fn end_outside_link(formatted: &Formatted, end: usize) -> usize {
+    match formatted.parts(end..formatted.text.len()).next() {
+        Some((_, style, link)) if style.kind == SpanKind::Link && link.start < end => {
+            formatted.text.floor_char_boundary(link.end.min(end + LINK_REST_BYTES_MAX))
+        }
+        Some(_) | None => end,
+    }
+}
+
+/// Truncates the blocks at the byte offset `end`, or a little later to keep a list marker or a table row whole.
+fn cut_blocks(formatted: &mut Formatted, end: usize) {
+    formatted.blocks.retain(|block| block.range.start < end);
+    let Some(last) = formatted.blocks.last_mut().filter(|last| last.range.end > end) else { return };
+    match last.kind {
+        BlockKind::Item { marker_bytes } => last.range.end = end.max(last.range.start + marker_bytes),
+        BlockKind::Text | BlockKind::Quote | BlockKind::Code => last.range.end = end,
+        // Each row of a table needs all of its cells, so a table with a huge row is shown as text until it is expanded.
+        BlockKind::Table => {
+            let rest = &formatted.text[end..last.range.end];
+            let row_rest_bytes = rest.find('\n').unwrap_or(rest.len());
+            if row_rest_bytes <= ROW_REST_BYTES_MAX {
+                last.range.end = end + row_rest_bytes;
+            } else {
+                last.kind = BlockKind::Text;
+                last.range.end = end;
+            }
+        }
+    }
+}
+
+/// A text is long if it has at least twice [`SHORTENED_LINES`] lines, assuming that they wrap after [`LINE_CHARS`].
+/// Returns the byte offset of the line that reaches this count, or `None` if the text is not long.
+fn end_of_long_beginning(text: &str) -> Option<usize> {
+    let mut column = 0;
+    let mut line_starts = text.char_indices().filter(|&(_, c)| {
+        let starts_line = column % LINE_CHARS == 0;
+        column = if c == '\n' { 0 } else { column + 1 };
+        starts_line
+    });
+    line_starts.nth(2 * SHORTENED_LINES - 1).map(|(at, _)| at)
 }

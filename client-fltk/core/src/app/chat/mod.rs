@@ -6,18 +6,26 @@
 //! * `state`: the state, its inputs and its requests.
 //! * `rows`: which rows there are, in which order. `content` says what each holds.
 //! * `backlog`: the missed messages that the view limit holds back.
+//! * `thread`: one message and its replies, which replace the other rows while they are shown.
+//! * `pin`: fetches the newest pinned message. `pin_bar` describes the bar that shows it.
+//! * `empty`: what is shown while the conversation has no messages.
 //! * `open`: the read-only handle through which views describe the conversation. `message` and `menus` add to it.
 
 mod backlog;
 mod content;
+mod empty;
 mod menus;
 mod message;
 mod open;
+mod pin;
+mod pin_bar;
 mod rows;
 mod state;
+mod thread;
 
 pub use content::{MessageBody, RowContent, RowId};
-pub use menus::MenuItem;
-pub use message::{Heading, SHORTENED_LINES};
+pub use empty::EmptyState;
+pub use message::{Heading, Replies, SHORTENED_LINES};
 pub use open::OpenChat;
+pub use pin_bar::PinBar;
 pub use state::{Chat, Input, PAGE};

@@ -6,7 +6,8 @@ use wire::v2::notify::NotifyLevel;
 use super::backlog::view_limit;
 use super::content::{RowContent, RowId};
 use super::state::{Chat, MissingQuote};
-use crate::app::base::{Action, Destination, Question};
+use super::thread::Progress;
+use crate::app::base::{Action, Destination, Question, Screen};
 use crate::app::composer::Composer;
 use crate::app::context::Context;
 use crate::app::describe::messages::{self, Quote};
@@ -15,6 +16,7 @@ use crate::app::strings;
 use crate::command::Command;
 use crate::format::Formatted;
 use crate::model::{Composing, Conversation, Exposure, ReadOnly, Role, Room, RoomSettings, WriteState};
+use crate::sanitize::isolated;
 
 /// The open conversation with its composer, and everything that is needed to describe them.
 #[derive(Debug, Clone, Copy)]
@@ -47,10 +49,36 @@ impl<'a> OpenChat<'a> {
         self.chat.content(self.cx.model, row_id)
     }
 
+    /// Text of the header.
+    pub fn title(self) -> String {
+        if self.chat.thread.is_some() { strings::THREAD.to_owned() } else { self.cx.model.title(self.id()) }
+    }
+
+    /// The screen that a press on the header opens: the card of the other person, or the topic or the members of a room.
+    pub fn about(self) -> Option<Screen> {
+        if self.chat.thread.is_some() {
+            return None;
+        }
+        match self.room() {
+            Some(room) if room.settings.topic.is_empty() => Some(Screen::Members),
+            Some(_) => Some(Screen::Topic),
+            None => self.cx.model.peer(self.id()).map(|peer| Screen::Person(peer.user)),
+        }
+    }
+
     /// Line under the title: the other person's user name if it differs, their presence and status, and whether the
-    /// conversation is muted.
+    /// conversation is muted. In a thread it names the conversation, and says if replies are missing.
     pub fn subtitle(self) -> String {
         let model = self.cx.model;
+        if let Some(thread) = &self.chat.thread {
+            let progress = match thread.progress() {
+                Progress::Complete => "",
+                Progress::Loading => strings::LOADING,
+                Progress::Offline => strings::REPLIES_MISSING,
+                Progress::TooLong => strings::REPLIES_OMITTED,
+            };
+            return strings::dotted([&*isolated(&model.title(self.id())), progress]);
+        }
         let peer = model.peer(self.id());
         let username = peer.filter(|person| person.nickname != person.username && !person.gone);
         let username = username.map(|person| format!("@{}", person.username)).unwrap_or_default();
@@ -92,8 +120,11 @@ impl<'a> OpenChat<'a> {
         }
     }
 
-    /// Text in the divider above the unread messages: `3 new`.
-    pub fn unread_line(self) -> String {
+    /// Text in the divider above the unread messages, such as `3 new`, or above the replies of a thread.
+    pub fn divider(self) -> String {
+        if let Some(thread) = &self.chat.thread {
+            return strings::reply_count(thread.reply_count());
+        }
         match self.chat.new_count {
             ROOM_UNREAD_MAX.. if self.cx.model.room(self.id()).is_some() => {
                 strings::new_messages(&format!("{}+", ROOM_UNREAD_MAX - 1))

@@ -4,6 +4,7 @@ use std::iter;
 
 use super::content::{RowContent, RowId};
 use super::state::{Chat, PAGE};
+use super::thread::Thread;
 use crate::app::describe::messages;
 use crate::app::strings;
 use crate::model::{BLOCKED_MESSAGE, Conversation, Model};
@@ -36,6 +37,11 @@ impl Chat {
         Some(RowContent::Message(message, Some(model.delivery(self.id, number)), edit))
     }
 
+    /// Number of the message above which a divider is drawn: the first unread one, or in a thread the first reply.
+    pub fn divider_above(&self) -> Option<u64> {
+        self.thread.as_ref().map_or(self.new_from, Thread::first_reply)
+    }
+
     /// Whether a message is from a blocked user, and the user has not chosen to see it.
     pub(super) fn is_collapsed(&self, model: &Model, number: u64) -> bool {
         let message = messages::find(model, self.id, number);
@@ -44,6 +50,9 @@ impl Chat {
 
     /// Row above this one; `None` if this is the first.
     pub fn above(&self, model: &Model, row_id: RowId) -> Option<RowId> {
+        if let Some(thread) = &self.thread {
+            return thread.above(self.id, model, row_id);
+        }
         let found = model.conversations.get(&self.id);
         match row_id {
             RowId::Outgoing(key) => match model.outgoing(self.id).filter(|one| one.key < key).last() {
@@ -61,6 +70,9 @@ impl Chat {
 
     /// Row below this one; `None` if this is the last.
     pub fn below(&self, model: &Model, row_id: RowId) -> Option<RowId> {
+        if let Some(thread) = &self.thread {
+            return thread.below(self.id, model, row_id);
+        }
         let found = model.conversations.get(&self.id);
         let outgoing = |above: Option<u64>| {
             let mut all = model.outgoing(self.id);
@@ -78,8 +90,11 @@ impl Chat {
         }
     }
 
-    /// Last row of the conversation.
+    /// Last row of the conversation, or of the thread.
     pub fn last(&self, model: &Model) -> Option<RowId> {
+        if let Some(thread) = &self.thread {
+            return thread.rows(self.id, model).last();
+        }
         let outgoing = model.outgoing(self.id).last().map(|one| RowId::Outgoing(one.key));
         outgoing.or_else(|| {
             let found = model.conversations.get(&self.id)?;
@@ -104,6 +119,10 @@ impl Chat {
 
     /// Row with the message of that number, or with whatever is in its place.
     pub fn at(&self, model: &Model, number: u64) -> Option<RowId> {
+        if let Some(thread) = &self.thread {
+            let at_or_above = thread.above(self.id, model, RowId::Message(number + 1));
+            return at_or_above.or_else(|| thread.rows(self.id, model).next());
+        }
         let found = model.conversations.get(&self.id)?;
         match self.above_number(found, number + 1) {
             None => self.below_number(found, number.max(found.cleared)),

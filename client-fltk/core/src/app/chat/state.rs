@@ -7,9 +7,12 @@ use wire::limits::ITEMS_PER_REQUEST_MAX;
 use wire::v2::request;
 
 use super::backlog::Backlog;
-use crate::app::base::{Action, Cmd, Outcome, Output, Place, Position, Question, Reply, Request, Requests};
+use super::content::RowContent;
+use super::pin::NewestPin;
+use super::thread::Thread;
+use crate::app::base::{Action, Cmd, Outcome, Output, Place, Position, Question, Reply, Request, Requests, Screen};
 use crate::app::context::Context;
-use crate::app::describe::{messages, rooms};
+use crate::app::describe::{conversations, messages, rooms};
 use crate::app::strings;
 use crate::command::{Answer, Command, Failure};
 use crate::model::{Contact, Conversation, Delta, Message, MessageSource, Model, Spans, Write, is_orphaned};
@@ -25,6 +28,10 @@ const KEPT: u64 = 1_000;
 
 /// Most requests for quoted messages that may be in flight at a time.
 const QUOTE_REQUESTS_MAX: usize = 8;
+
+/// Most messages that are forwarded at a time. Each is a write of its own for each recipient, and counts towards the rate
+/// limit.
+const FORWARDED_MAX: usize = 50;
 
 /// State of the open conversation.
 #[derive(Debug, Default)]
@@ -51,6 +58,9 @@ pub struct Chat {
     /// recompute the whole window.
     pub position: Cell<Option<Position>>,
     pub(super) backlog: Option<Backlog>,
+    /// While this is set, the rows are only those of the thread.
+    pub(super) thread: Option<Thread>,
+    pub(super) pin: NewestPin,
     /// Set if the conversation was opened before the device had finished its sync: the first message number of the
     /// newest batch that the view limit has let through. Messages that this sync brings count as missed, and not as
     /// live.
@@ -96,6 +106,8 @@ pub enum Input {
     Toggle(u64),
     /// Copies the text of all selected messages.
     CopySelected,
+    /// Opens the page that forwards the selected messages.
+    ForwardSelected,
     /// Deletes the selected messages. Only a moderator can delete those of others.
     DeleteSelected,
     /// Deletes the message with this number.
@@ -121,14 +133,21 @@ impl Chat {
             chat.backlog = Backlog::after_one_step(unread_from, found.last_number, model, found);
             chat.catching_up_from = (!model.synced).then_some(unread_from);
         }
+        if let Some(marked) = conversations::marked_unread(model, id)
+            && chat.new_from.is_none_or(|first| first > *marked.start())
+        {
+            chat.new_from = Some(*marked.start());
+            chat.new_count = marked.end() - marked.start() + 1;
+        }
         chat.refresh(model, out);
         chat.ask_cluster(model, out);
         chat
     }
 
-    /// Asks for the members of a room, whose names tell which display names could be mistaken, or for the id of a
-    /// provisional conversation.
+    /// Asks for the newest pin, and for the members of a room, whose names tell which display names could be mistaken. For a
+    /// provisional conversation it asks for the id.
     fn ask_cluster(&mut self, model: &Model, out: &mut Output) {
+        self.pin.fetch(self.id, model, out);
         if rooms::joined(model, self.id).is_some() {
             let members = request::Members { conversation: self.id, ..Default::default() };
             out.send_quietly(Command::read(wire::v2::Request::Members(members)));
@@ -138,9 +157,50 @@ impl Chat {
         }
     }
 
-    /// The conversation, with the message to which the user has last jumped.
+    /// The conversation, with the message to which the user has last jumped. A thread is an overlay of that place, so a
+    /// jump inside it makes no entry in a browser's history.
     pub(in crate::app) fn place(&self) -> Place {
-        Place { conversation: self.id, message: self.target }
+        let message = self.thread.as_ref().map_or(self.target, |thread| thread.target_before);
+        Place { conversation: self.id, message }
+    }
+
+    /// Number of the original message, while its thread is shown in place of the conversation.
+    pub fn thread(&self) -> Option<u64> {
+        self.thread.as_ref().map(|thread| thread.root)
+    }
+
+    /// The scroll position in the conversation itself, even while a thread is shown.
+    pub(in crate::app) fn position_outside_thread(&self) -> Option<Position> {
+        self.thread.as_ref().map_or(self.position.get(), |thread| thread.position_before)
+    }
+
+    /// Shows the thread of the message with the number `root`, from its beginning.
+    pub(in crate::app) fn open_thread(&mut self, root: u64, model: &Model, out: &mut Output) {
+        self.thread = Some(Thread::new(root, self.position_outside_thread(), self.place().message));
+        self.target = None;
+        self.end_selection();
+        self.refresh(model, out);
+        out.push(Cmd::ShowMessage(root));
+    }
+
+    /// Returns from a thread to where the user was in the conversation.
+    pub(in crate::app) fn close_thread(&mut self, out: &mut Output) {
+        let Some(thread) = self.thread.take() else { return };
+        self.target = thread.target_before;
+        self.end_selection();
+        self.position.set(thread.position_before);
+        out.push(thread.position_before.map_or(Cmd::ShowNewest, Cmd::ShowAt));
+    }
+
+    /// Whether a thread is shown that has no message any more, or whose original was cleared and so takes no replies.
+    pub(in crate::app) fn is_thread_gone(&self, model: &Model) -> bool {
+        let cleared = model.conversations.get(&self.id).map_or(0, |found| found.cleared);
+        self.thread().is_some_and(|root| root <= cleared || self.last(model).is_none())
+    }
+
+    /// Whether the message with this number is in the thread that is shown.
+    pub(in crate::app) fn is_in_thread(&self, number: u64) -> bool {
+        self.thread.as_ref().is_some_and(|thread| thread.contains(number))
     }
 
     /// Number below which messages are being fetched; 0 stands for the newest.
@@ -154,9 +214,13 @@ impl Chat {
     }
 
     /// The highest message number that [`Input::Seen`] may mark as read. Scrolling past unread messages marks them as
-    /// read too, except those that could not be loaded or that the view limit holds back.
-    pub fn readable(&self, found: &Conversation) -> u64 {
-        let loadable = if self.history_unavailable { found.readable() } else { found.last_number };
+    /// read too, except those that could not be loaded or that the view limit holds back, and those that a thread hides.
+    pub fn readable(&self, found: &Conversation, me: u64) -> u64 {
+        let loadable = match &self.thread {
+            Some(thread) => thread.readable(found, me),
+            None if self.history_unavailable => found.readable(),
+            None => found.last_number,
+        };
         self.backlog.map_or(loadable, |backlog| loadable.min(backlog.first - 1))
     }
 
@@ -164,7 +228,7 @@ impl Chat {
         let Some(found) = cx.model.conversations.get(&self.id) else { return };
         match input {
             Input::Seen(upto) => {
-                let upto = upto.min(self.readable(found));
+                let upto = upto.min(self.readable(found, cx.model.me()));
                 if cx.device.has_focus && upto > found.read(cx.model.me()) {
                     out.send_quietly(Command::MarkRead { conversation: self.id, upto });
                 }
@@ -196,6 +260,7 @@ impl Chat {
                 }
             }
             Input::CopySelected => self.copy_selected(cx.model, out),
+            Input::ForwardSelected => self.forward_selected(cx.model, out),
             Input::DeleteSelected => self.ask_to_delete(self.selected.iter().copied(), cx.model, out),
             Input::DeleteOne(number) => self.ask_to_delete([number].into_iter(), cx.model, out),
             Input::Act(action) => out.act(action),
@@ -228,8 +293,22 @@ impl Chat {
 
     fn copy_selected(&mut self, model: &Model, out: &mut Output) {
         let texts = self.selected.iter().filter_map(|&number| self.message_content(model, number)?.text());
-        out.push(Cmd::Copy(Vec::from_iter(texts).join("\n").into()));
+        out.act(Action::Copy(Vec::from_iter(texts).join("\n").into()));
         self.end_selection();
+    }
+
+    fn forward_selected(&mut self, model: &Model, out: &mut Output) {
+        let is_stored = conversations::is_on_cluster(self.id) && !model.is_removable(self.id);
+        let is_message = |&number: &u64| matches!(self.message_content(model, number), Some(RowContent::Message(..)));
+        let numbers = Vec::from_iter(self.selected.iter().copied().filter(|number| is_stored && is_message(number)));
+        match numbers.len() {
+            0 => out.notice(strings::NOTHING_TO_FORWARD),
+            1..=FORWARDED_MAX => {
+                self.end_selection();
+                out.act(Screen::Forward(numbers));
+            }
+            _ => out.notice(strings::too_many_to_forward(&FORWARDED_MAX)),
+        }
     }
 
     fn ask_to_delete(&self, numbers: impl Iterator<Item = u64>, model: &Model, out: &mut Output) {
@@ -262,6 +341,10 @@ impl Chat {
             self.handle_page(before, outcome, found);
             self.refresh(model, out);
         }
+        if self.thread.as_mut().is_some_and(|thread| thread.handle_reply(self.id, reply, out)) {
+            self.refresh(model, out);
+        }
+        self.pin.handle_reply(reply);
         if let Some((number, outcome)) = self.quotes.claim(reply) {
             if !found.messages.contains_key(&number) {
                 let is_deleted = outcome.is_ok() && found.spans.covers(number, number);
@@ -329,17 +412,22 @@ impl Chat {
                 _ => {}
             }
         }
+        self.pin.handle_changes(self.id, deltas, model, out);
         self.refresh(model, out);
     }
 
     pub(in crate::app) fn handle_connected(&mut self, model: &Model, out: &mut Output) {
         self.retry_missing();
+        self.refresh(model, out);
         self.ask_cluster(model, out);
     }
 
     fn retry_missing(&mut self) {
         self.history_unavailable = false;
         self.missing_quotes.retain(|_, why| *why != MissingQuote::Offline);
+        if let Some(thread) = &mut self.thread {
+            thread.retry();
+        }
     }
 
     /// Follows the model, which always has the newest messages in memory.
@@ -357,6 +445,9 @@ impl Chat {
         self.refresh_backlog(model, found);
         self.check_target(model, out);
         self.fetch_quotes(found, out);
+        if let Some(thread) = &mut self.thread {
+            thread.refresh(found, &self.loaded, out);
+        }
     }
 
     fn refresh_backlog(&mut self, model: &Model, found: &Conversation) {
@@ -413,13 +504,17 @@ impl Chat {
         }
         let tail = found.tail_from(me);
         let kept = first.saturating_sub(KEPT)..=last.saturating_add(KEPT);
-        let is_kept = |number: &u64| *number >= tail || kept.contains(number);
+        let is_kept = |number: &u64| match &self.thread {
+            // The rows of a thread may be thousands of numbers apart, and what lies between them is not needed.
+            Some(thread) => *number >= tail || thread.contains(*number),
+            None => *number >= tail || kept.contains(number),
+        };
         let replies = found.messages.values().filter(|message| is_kept(&message.number));
         let quoted: Vec<u64> = replies.map(|reply| reply.details().references.reply_to).filter(|&to| to != 0).collect();
         found.messages.retain(|number, _| is_kept(number) || quoted.contains(number));
         let inside = |(start, end): (u64, u64)| {
-            let near = (start.max(*kept.start()), end.min(*kept.end()));
-            [near, (start.max(tail), end)].into_iter().filter(|(start, end)| start <= end)
+            let near = self.thread.is_none().then_some((start.max(*kept.start()), end.min(*kept.end())));
+            near.into_iter().chain([(start.max(tail), end)]).filter(|(start, end)| start <= end)
         };
         self.loaded = Spans::from_ranges(self.loaded.iter().flat_map(inside).collect::<Vec<_>>());
     }

@@ -129,6 +129,7 @@ impl Composers {
     pub(in crate::app) fn hide(&mut self, model: &Model, out: &mut Output) {
         let Some(composer) = self.by_conversation.values_mut().find(|composer| composer.is_shown) else { return };
         composer.is_shown = false;
+        composer.follow_thread(None);
         composer.blur();
         composer.completer.close();
         composer.stop_typing(out);
@@ -231,6 +232,13 @@ impl Composers {
         self.with_shown(cx.now_ms, |shown| shown.check_name(name, cx.model, out));
     }
 
+    /// Tells the visible composer which thread is shown, by the number of its original.
+    pub(in crate::app) fn follow_thread(&mut self, root: Option<u64>) {
+        if let Some(composer) = self.by_conversation.values_mut().find(|composer| composer.is_shown) {
+            composer.follow_thread(root);
+        }
+    }
+
     /// Closes the completion list.
     pub(in crate::app) fn close_completion(&mut self) {
         self.by_conversation.values_mut().for_each(|composer| composer.completer.close());
@@ -260,6 +268,15 @@ impl Composers {
     pub(in crate::app) fn staging(&mut self, cx: Context<'_>) -> Option<&mut Staging> {
         let composer = self.shown_for_change(cx.now_ms).filter(|composer| composer.may_attach(cx.model))?;
         Some(&mut composer.files)
+    }
+
+    /// Sets the description of a picture, and returns whether a composer still has it. That need not be the visible one,
+    /// because the user may save the description on the way to another conversation.
+    pub(in crate::app) fn describe(&mut self, source: u64, description: &str, now_ms: u64) -> bool {
+        let Some(conversation) = self.owner_of(source) else { return false };
+        let composer = self.for_change(conversation, now_ms);
+        let waiting = composer.waiting.iter_mut().map(|message| &mut message.files);
+        waiting.chain([&mut composer.files]).any(|files| files.describe(source, description))
     }
 
     /// Id of the conversation to which a file is attached. `source` is the program's id for the file.

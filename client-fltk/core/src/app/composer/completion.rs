@@ -11,7 +11,7 @@ use wire::v2::item::MENTION_ALL;
 use wire::v2::{Request, request};
 
 use crate::app::base::{Output, Reply, Requests};
-use crate::app::describe::{people, rooms};
+use crate::app::describe::{Avatar, people, rooms};
 use crate::app::strings;
 use crate::command::{Answer, Command};
 use crate::emoji;
@@ -85,6 +85,16 @@ pub(super) struct Completer {
 }
 
 impl Candidate {
+    /// The avatar of the person; `None` for an emoji and for `@all`.
+    pub fn avatar(&self, model: &Model) -> Option<Avatar> {
+        self.user.filter(|&user| user != MENTION_ALL).map(|user| Avatar::of_user(model, user).without_presence())
+    }
+
+    /// Whether it inserts an emoji, and not a mention.
+    pub fn is_emoji(&self) -> bool {
+        self.user.is_none()
+    }
+
     fn of_person(model: &Model, person: &Person, typed: &str) -> Self {
         let person = model.profile(person);
         let typed = found_by(typed);

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::completion::Replacement;
-use super::state::{Composer, Pending};
+use super::state::{Composer, InThread, Pending};
 use super::text::join_lines;
 use crate::app::base::{Action, Cmd, Output, Question};
 use crate::app::context::Context;
@@ -180,10 +180,27 @@ impl Composer {
         self.chosen.extend(pending.or(stored).unwrap_or_default());
     }
 
+    /// Follows the conversation into the thread of the message `root`, or with `None` out of a thread.
+    pub(super) fn follow_thread(&mut self, root: Option<u64>) {
+        if self.thread.as_ref().map(|thread| thread.root) == root {
+            return;
+        }
+        self.mode = self.mode_outside_thread();
+        self.thread = root.map(|root| {
+            // A draft that already replies to the original belongs to this thread.
+            if self.mode == Composing::Reply(root) {
+                self.mode = Composing::New;
+                return InThread::new(root);
+            }
+            InThread { root, text_before: self.text.clone(), had_files: !self.files.is_empty() }
+        });
+    }
+
     /// Turns everything in the composer into a plain draft, because the messages that it refers to no longer exist. Waiting
     /// messages and the text of an edit become part of that draft.
     pub(super) fn reduce_to_draft(&mut self, out: &mut Output) {
         self.take_back_waiting(out);
+        self.thread = None;
         if let Composing::Edit(_, edited) = std::mem::take(&mut self.mode) {
             self.append_text(&edited, out);
         }
@@ -225,7 +242,10 @@ impl Composer {
         }
         let mut messages = model.conversations.get(&self.conversation)?.messages.values();
         let last = messages.rfind(|message| message.sender == model.me() && !message.deleted)?;
-        rooms::may_edit(model, self.conversation, last).then_some(last.number)
+        // In a thread, Up must not edit a message that the thread hides.
+        let is_in = |thread: &InThread| [last.number, last.details().references.reply_to].contains(&thread.root);
+        let is_shown = self.thread.as_ref().is_none_or(is_in);
+        (is_shown && rooms::may_edit(model, self.conversation, last)).then_some(last.number)
     }
 
     /// Whether the user has sent a message that the conversation does not show as stored yet.

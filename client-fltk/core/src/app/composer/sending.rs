@@ -6,7 +6,7 @@
 use std::mem::take;
 
 use super::recipient::{Check, Finding, RecipientCheck, Verdict};
-use super::state::{Body, Composer, Effect, Pending, Submitted};
+use super::state::{Body, Composer, Effect, InThread, Pending, Submitted};
 use super::text::{split_into_messages, trimmed};
 use crate::admin::Setting;
 use crate::app::base::{Action, Cmd, Outcome, Output, Question, Reply, Task};
@@ -61,14 +61,21 @@ impl Composer {
 
     /// Appends the message in the field to the waiting messages, and sends those that are ready.
     fn submit(&mut self, body: Body, cx: Context<'_>, out: &mut Output) {
-        let reply_to = if let Composing::Reply(number) = take(&mut self.mode) { Some(number) } else { None };
+        let reply_to = match take(&mut self.mode) {
+            Composing::Reply(number) => Some(number),
+            Composing::New | Composing::Edit(..) => self.thread.as_ref().map(|thread| thread.root),
+        };
         self.waiting.push(Submitted {
             text: take(&mut self.text),
             body,
             reply_to,
+            is_in_thread: self.thread.is_some(),
             chosen: take(&mut self.chosen),
             files: take(&mut self.files),
         });
+        if let Some(thread) = &mut self.thread {
+            *thread = InThread::new(thread.root);
+        }
         self.bytes_after_caret = 0;
         self.stop_typing(out);
         self.flush(cx.model, out);
@@ -116,7 +123,7 @@ impl Composer {
             parts.insert(0, "");
         }
         for part in parts {
-            let reply_to = message.reply_to.take();
+            let reply_to = if message.is_in_thread { message.reply_to } else { message.reply_to.take() };
             let references = References {
                 reply_to: reply_to.unwrap_or(0),
                 mentions: mentions::find(model, self.conversation, part, &message.chosen),
@@ -138,6 +145,10 @@ impl Composer {
 
     /// Returns a message to the field, because it cannot be sent as it is.
     fn take_back(&mut self, message: Submitted, out: &mut Output) {
+        // Nothing is left of a message whose only file was unreadable, and the next message is not meant as its reply.
+        if message.text.is_empty() && message.files.is_empty() {
+            return;
+        }
         if let (Some(number), Composing::New) = (message.reply_to, &self.mode) {
             self.mode = Composing::Reply(number);
         }

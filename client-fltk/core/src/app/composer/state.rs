@@ -22,6 +22,8 @@ pub struct Composer {
     /// Number of bytes between the caret and the end of the field, as of the last keystroke.
     pub(super) bytes_after_caret: usize,
     pub(super) mode: Composing,
+    /// Set while a thread is shown. A new message then replies to its original.
+    pub(super) thread: Option<InThread>,
     /// True if the user has asked to edit the last message while it was still being sent.
     pub(super) awaits_edit: bool,
     /// Ids of the users whom the user has picked from the completion list. They resolve mentions of ambiguous names.
@@ -51,6 +53,24 @@ pub struct Composer {
     pub(super) failed_saves: u32,
 }
 
+/// What a composer keeps while a thread is shown.
+#[derive(Debug)]
+pub(super) struct InThread {
+    /// Number of the original message.
+    pub(super) root: u64,
+    /// The draft that was in the field when the thread was opened. Unless the user changes it, it does not become a reply.
+    pub(super) text_before: Text,
+    /// True if that draft had files.
+    pub(super) had_files: bool,
+}
+
+impl InThread {
+    /// The state for a thread whose composer has nothing from outside it.
+    pub(super) fn new(root: u64) -> Self {
+        Self { root, text_before: Text::default(), had_files: false }
+    }
+}
+
 /// What a reply from the driver has done to a composer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::app) enum Effect {
@@ -68,6 +88,8 @@ pub(super) struct Submitted {
     pub(super) text: Text,
     pub(super) body: Body,
     pub(super) reply_to: Option<u64>,
+    /// True if it was written in a thread. If it is split, every part is then a reply, and not only the first.
+    pub(super) is_in_thread: bool,
     pub(super) chosen: Vec<u64>,
     pub(super) files: Staging,
 }
@@ -146,7 +168,7 @@ impl Composer {
         }
         let submitted = self.waiting.iter().flat_map(|message| {
             let detail = strings::dotted([strings::SENDING_FILE, &strings::one_line(&message.text)]);
-            message.files.shown().map(move |file| StagedFile { detail: detail.clone(), ..file })
+            message.files.shown().map(move |file| StagedFile { detail: detail.clone(), describe: None, ..file })
         });
         submitted.chain(self.files.shown()).collect()
     }
@@ -165,6 +187,7 @@ impl Composer {
             return why.to_owned();
         }
         match model.title(self.conversation).as_str() {
+            _ if self.thread.is_some() => strings::REPLY_IN_THREAD.to_owned(),
             strings::NOTES_TO_SELF => strings::PLACEHOLDER_NOTES.to_owned(),
             title => strings::placeholder_for(&title),
         }
@@ -183,9 +206,9 @@ impl Composer {
         (!fits_one_message(&self.text)).then(|| strings::EDIT_TOO_LONG.to_owned())
     }
 
-    /// The attached pictures, for which a view has to load previews.
-    pub(in crate::app) fn pictures(&self) -> impl Iterator<Item = &Attachment> {
-        self.stagings().flat_map(Staging::pictures)
+    /// The attached pictures and videos, for which a view has to load previews.
+    pub(in crate::app) fn previewed(&self) -> impl Iterator<Item = &Attachment> {
+        self.stagings().flat_map(Staging::previewed)
     }
 
     /// Whether the user has entered anything that is not in the outbox yet.
@@ -213,12 +236,23 @@ impl Composer {
         self.waiting.iter().map(|message| &message.files).chain([&self.files])
     }
 
+    /// The mode in which the draft still means the same once the thread is closed. What the user has written in a thread
+    /// stays a reply to its original.
+    pub(super) fn mode_outside_thread(&self) -> Composing {
+        let Some(thread) = self.thread.as_ref().filter(|_| self.mode == Composing::New) else {
+            return self.mode.clone();
+        };
+        let has_written = !self.text.is_empty() && self.text != thread.text_before;
+        let has_attached = !self.files.is_empty() && !thread.had_files;
+        if has_written || has_attached { Composing::Reply(thread.root) } else { Composing::New }
+    }
+
     /// The draft to store on disk. It includes the waiting messages, so that their texts reappear in the field after a
     /// crash.
     pub(super) fn draft(&self, model: &Model) -> Draft {
         let texts = self.waiting.iter().map(|message| &*message.text).chain([&*self.text]);
         let state = DraftState {
-            composing: self.mode.clone(),
+            composing: self.mode_outside_thread(),
             chosen: self.chosen.clone(),
             files: self.stagings().flat_map(Staging::drafted).collect(),
             recipient: model.contact(self.conversation).filter(|_| self.has_content()).cloned(),

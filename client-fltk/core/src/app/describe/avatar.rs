@@ -62,6 +62,15 @@ impl Avatar {
         (picture != 0).then_some(picture)
     }
 
+    /// The same avatar without the dot that says that its person is online.
+    #[must_use]
+    pub fn without_presence(mut self) -> Self {
+        if let Self::Person { is_online, .. } = &mut self {
+            *is_online = false;
+        }
+        self
+    }
+
     /// Whether this is the avatar of a bot account.
     pub fn is_bot(&self) -> bool {
         matches!(self, Self::Person { is_bot: true, .. })

@@ -1,14 +1,16 @@
 //! Order of the conversation list, and the texts that describe a conversation.
 
 use std::cmp::Reverse;
+use std::ops::RangeInclusive;
 
 use wire::v2::Request;
-use wire::v2::request::{Hide, Pin};
+use wire::v2::request::{Hide, MarkUnread, Pin};
 
 use super::rooms;
-use crate::app::base::{Action, Place};
+use crate::app::base::{Action, Menu, MenuItem, Place};
 use crate::app::strings;
 use crate::command::Command;
+use crate::icon::Icon;
 use crate::model::{LinkState, Model, Record, is_orphaned, is_provisional};
 use crate::sanitize::isolated;
 
@@ -83,6 +85,27 @@ pub fn has_unread(model: &Model, conversation: u64) -> bool {
     model.unread(conversation) > 0 || model.is_marked_unread(conversation)
 }
 
+/// The numbers of the messages that the user has marked with "Mark unread from here", up to the newest.
+pub fn marked_unread(model: &Model, conversation: u64) -> Option<RangeInclusive<u64>> {
+    let first = model.record(MarkUnread::FROM_TABLE, conversation);
+    let last = model.conversations.get(&conversation)?.last_number;
+    (model.is_marked_unread(conversation) && has_message(model, conversation, first)).then_some(first..=last)
+}
+
+/// Text of the badge of a conversation, such as `3` or `99+`; `None` if nothing is unread.
+pub fn unread_badge(model: &Model, conversation: u64) -> Option<String> {
+    let unread = model.unread(conversation);
+    let marked = match marked_unread(model, conversation) {
+        Some(numbers) => numbers.end() - numbers.start() + 1,
+        None => model.is_marked_unread(conversation).into(),
+    };
+    match marked {
+        _ if unread >= marked => (unread > 0).then(|| model.unread_label(conversation)),
+        ..100 => Some(marked.to_string()),
+        _ => Some("99+".to_owned()),
+    }
+}
+
 /// Text under the name of a conversation, with the presence of the other member, or the size and topic of a room.
 pub fn presence(model: &Model, conversation: u64) -> String {
     if is_orphaned(conversation) {
@@ -127,14 +150,18 @@ pub fn toggle_pin(model: &Model, conversation: u64) -> Option<(&'static str, Act
     is_on_cluster(conversation).then(|| (label, Action::Send(pin(conversation, !pinned))))
 }
 
-/// Labels and actions of the items in the menu of a row of the list.
-pub fn list_actions(model: &Model, conversation: u64) -> Vec<(&'static str, Action)> {
-    let Some(pin) = toggle_pin(model, conversation) else { return Vec::new() };
+/// The menu of a row of the list. It is empty if the cluster does not have the conversation.
+pub fn list_menu(model: &Model, conversation: u64) -> Menu<Action> {
+    let Some((pin_label, pin)) = toggle_pin(model, conversation) else { return Menu::of_groups([]) };
     let mark = if has_unread(model, conversation) {
-        (strings::MARK_READ, Action::MarkRead(vec![conversation]))
+        MenuItem::new(Icon::DoubleCheck, strings::MARK_READ, Action::MarkRead(vec![conversation]))
     } else {
-        (strings::MARK_UNREAD, Action::MarkUnread(conversation))
+        MenuItem::new(Icon::Unread, strings::MARK_UNREAD, Action::MarkUnread(conversation))
     };
-    let copy_link = (strings::COPY_LINK, Action::Copy(model.url(conversation, None).into()));
-    vec![pin, mark, copy_link, (strings::HIDE_CONVERSATION, Action::Hide(conversation))]
+    Menu::of_groups([vec![
+        MenuItem::new(Icon::Pin, pin_label, pin),
+        mark,
+        MenuItem::new(Icon::Link, strings::COPY_LINK, Action::CopyLink(model.url(conversation, None))),
+        MenuItem::new(Icon::EyeOff, strings::HIDE_CONVERSATION, Action::Hide(conversation)),
+    ]])
 }

@@ -1,12 +1,13 @@
 //! What a message shows of its attachments.
 
-use wire::limits::FILE_PREVIEW_BYTES_MAX;
+use wire::limits::{FILE_PREVIEW_BYTES_MAX, WAVEFORM_LEVELS_MAX};
 use wire::v2::file::{PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX, Size};
 
 use super::downloads::{Download, Downloads, State, id_of};
-use crate::app::base::{Action, Compose, FileAction, Use};
+use crate::app::base::{Action, Compose, FileAction, MenuItem, Use};
 use crate::app::strings;
-use crate::files::media_type;
+use crate::files::{icon_of, media_type};
+use crate::icon::Icon;
 use crate::model::{Attachment, Blob, Model, WriteState};
 
 /// Largest and smallest box of a picture in the timeline, in pixels.
@@ -16,6 +17,12 @@ const BOX_MIN: (u64, u64) = (160, 64);
 /// Height of a line of pictures in a grid, in pixels.
 const GRID_LINE: u32 = 108;
 
+/// Size that is assumed for a video whose sender has not stated one.
+const VIDEO_SIZE_DEFAULT: (u64, u64) = (640, 360);
+
+/// Largest width or height that a sender may state for a video, in pixels. Larger ones could overflow [`box_of`].
+const VIDEO_SIDE_MAX: u64 = 1 << 16;
+
 /// Characters of the stem of a name in a menu, and of its extension.
 const MENU_NAME_CHARS_MAX: usize = 24;
 
@@ -24,6 +31,10 @@ const MENU_NAME_CHARS_MAX: usize = 24;
 pub struct Card {
     /// Name of the file.
     pub name: String,
+    /// Symbol for its type.
+    pub icon: Icon,
+    /// What it shows, in the words of its sender; often empty.
+    pub description: String,
     /// Its size, or how far its transfer is, or why that has failed.
     pub detail: String,
     /// Whether the detail says more than the size. Only then does a picture show it.
@@ -34,9 +45,77 @@ pub struct Card {
     pub button: Option<&'static str>,
     /// The picture, which [`Card::view`] opens.
     pub picture: Option<Picture>,
-    /// Id of the file, if it is audio or video.
-    pub media: Option<u64>,
+    /// The player, if the file is audio or video.
+    pub media: Option<Media>,
     press: Action,
+    is_opening: bool,
+}
+
+/// An audio or video file in a message.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Media {
+    /// Id of the file; 0 while it is in the outbox.
+    pub id: u64,
+    /// Length in milliseconds, as the sender claims it.
+    pub duration_ms: Option<u64>,
+    /// How it is drawn before it plays.
+    pub shape: Shape,
+}
+
+/// How a [`Media`] file is drawn.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Shape {
+    /// A box with a poster.
+    Video {
+        /// Number under which the program caches the poster, if there is one.
+        poster: Option<u64>,
+        /// Width and height of the box, in pixels.
+        size: (u32, u32),
+    },
+    /// A waveform.
+    Audio {
+        /// Loudness from start to end, each from 0 to [`Shape::LEVEL_MAX`]. There is at least one level.
+        levels: Vec<u8>,
+        /// True for a voice message, whose file name is not shown.
+        is_voice: bool,
+    },
+}
+
+impl Shape {
+    /// The level of the loudest part of a waveform.
+    pub const LEVEL_MAX: u8 = 15;
+
+    /// Resamples a waveform to `count` bars. Each has the loudest of the `levels` that it covers.
+    pub fn bars(levels: &[u8], count: usize) -> impl Iterator<Item = u8> {
+        (0..count).map(move |bar| {
+            let start = bar * levels.len() / count;
+            let end = ((bar + 1) * levels.len() / count).max(start + 1);
+            levels.iter().take(end).skip(start).copied().max().unwrap_or(0)
+        })
+    }
+}
+
+impl Media {
+    fn of(attachment: &Attachment) -> Option<Self> {
+        let playback = attachment.playback.clone().unwrap_or_default();
+        let voice_ms = strings::voice_duration_ms(&attachment.name);
+        let shape = if openable_type(attachment)?.starts_with("audio/") {
+            let digits = playback.waveform.chars().filter_map(|digit| digit.to_digit(16));
+            let mut levels = Vec::from_iter(digits.take(WAVEFORM_LEVELS_MAX).map(|level| level as u8));
+            if levels.is_empty() {
+                levels.resize(WAVEFORM_LEVELS_MAX, 0);
+            }
+            Shape::Audio { levels, is_voice: voice_ms.is_some() }
+        } else if is_video(attachment) {
+            let is_credible = [playback.width, playback.height].iter().all(|side| (1..=VIDEO_SIDE_MAX).contains(side));
+            let (width, height) = if is_credible { (playback.width, playback.height) } else { VIDEO_SIZE_DEFAULT };
+            Shape::Video { poster: thumbnail_of(attachment).map(id_of), size: box_of(width, height) }
+        } else {
+            return None;
+        };
+        let duration_ms = Some(playback.duration_ms).filter(|&duration_ms| duration_ms > 0).or(voice_ms);
+        Some(Self { id: attachment.content.file, duration_ms, shape })
+    }
 }
 
 /// A picture, whose box is known before its bytes are, so that nothing moves when they arrive.
@@ -63,6 +142,34 @@ impl Card {
         self.picture.map(|picture| Action::File(FileAction::View(picture.content)))
     }
 
+    /// Number under which the program caches the preview of its picture or the poster of its video.
+    pub fn thumbnail(&self) -> Option<u64> {
+        match &self.media {
+            Some(Media { shape: Shape::Video { poster, .. }, .. }) => *poster,
+            Some(_) | None => self.picture.map(|picture| picture.preview),
+        }
+    }
+
+    /// Whether its button plays it. While the file is transferred, the button cancels that instead.
+    pub fn is_playable(&self) -> bool {
+        self.media.is_some() && matches!(self.press, Action::File(FileAction::Open(_))) && self.button.is_some()
+    }
+
+    /// Whether its running download is the one that opens it. In a browser, that lasts as long as the file plays.
+    pub fn is_opening(&self) -> bool {
+        self.is_opening
+    }
+
+    /// Symbol for what its button does.
+    pub fn button_icon(&self) -> Icon {
+        match self.press {
+            Action::File(FileAction::Save(_)) => Icon::Download,
+            Action::File(FileAction::Open(_)) if self.media.is_some() => Icon::Play,
+            Action::File(FileAction::Open(_) | FileAction::ShowFolder(_)) => Icon::Open,
+            _ => Icon::Close,
+        }
+    }
+
     /// Whether the detail ends with the name under which the file was saved.
     pub fn is_saved(&self) -> bool {
         matches!(self.press, Action::File(FileAction::ShowFolder(_)))
@@ -76,23 +183,28 @@ impl Card {
             size: box_of(attachment.width, attachment.height),
             per_line: 1,
         });
-        let kind = openable_type(attachment);
-        let is_media = kind.is_some_and(|kind| kind != "application/pdf");
-        let (button, press) = match kind {
-            Some(_) if is_media && may_play => (strings::PLAY, FileAction::Open(attachment.clone())),
-            Some(_) if !is_media => (strings::OPEN_FILE, FileAction::Open(attachment.clone())),
-            Some(_) | None => (strings::SAVE, FileAction::Save(attachment.clone())),
+        let media = Media::of(attachment);
+        let file = Box::new(attachment.clone());
+        let (button, press) = match (&media, openable_type(attachment)) {
+            (Some(_), _) if may_play => (strings::PLAY, FileAction::Open(file)),
+            (None, Some(_)) => (strings::OPEN_FILE, FileAction::Open(file)),
+            (Some(_), _) | (None, None) => (strings::SAVE, FileAction::Save(file)),
         };
-        let duration = strings::voice_duration(&attachment.name).filter(|_| is_media);
+        let size = Size(attachment.content.size).to_string();
+        let duration = media.as_ref().and_then(|media| media.duration_ms).map(strings::duration).unwrap_or_default();
+        let is_voice = matches!(media, Some(Media { shape: Shape::Audio { is_voice: true, .. }, .. }));
         Self {
-            name: if duration.is_some() { strings::VOICE_MESSAGE } else { &attachment.name }.to_owned(),
-            detail: duration.unwrap_or_else(|| Size(attachment.content.size).to_string()),
+            name: if is_voice { strings::VOICE_MESSAGE } else { &attachment.name }.to_owned(),
+            icon: if is_voice { Icon::Microphone } else { icon_of(&attachment.name) },
+            description: shown_description(&attachment.description),
+            detail: if is_voice { duration } else { strings::dotted([&*duration, &size]) },
             has_status: false,
             percent: None,
             button: Some(button),
             picture,
-            media: is_media.then_some(attachment.content.file),
+            media: media.filter(|_| may_play),
             press: Action::File(press),
+            is_opening: false,
         }
     }
 
@@ -108,11 +220,16 @@ impl Card {
     fn with_download(self, download: &Download, attachment: &Attachment) -> Self {
         let cancel = Action::File(FileAction::Cancel(download.job.serial));
         match &download.state {
-            State::Running => self.with_progress(download.bytes, download.job.size, cancel),
-            State::Offline => self.with_status(strings::FILE_OFFLINE.to_owned(), strings::CANCEL, cancel),
-            State::Failed(why) => {
-                self.with_status(why.clone(), strings::SAVE, Action::File(FileAction::Save(attachment.clone())))
+            State::Running => {
+                let is_opening = download.job.purpose == Use::Open;
+                Self { is_opening, ..self.with_progress(download.bytes, download.job.size, cancel) }
             }
+            State::Offline => self.with_status(strings::FILE_OFFLINE.to_owned(), strings::CANCEL, cancel),
+            State::Failed(why) => self.with_status(
+                why.clone(),
+                strings::SAVE,
+                Action::File(FileAction::Save(Box::new(attachment.clone()))),
+            ),
             State::Saved(path) => {
                 let name = path.rsplit('/').next().unwrap_or(path);
                 let show = Action::File(FileAction::ShowFolder(path.clone()));
@@ -184,7 +301,9 @@ impl Cards<'_> {
 
     fn with_downloads(self, card: Card, attachment: &Attachment) -> Card {
         let find = |purpose| self.downloads.find(purpose, attachment.content.file);
-        if let Some(download) = find(Use::Save).or(find(Use::Open)) {
+        // A list only saves audio and video, and says nothing about a file that plays in its message.
+        let opens = matches!(card.press, Action::File(FileAction::Open(_)));
+        if let Some(download) = find(Use::Save).or(find(Use::Open).filter(|_| opens)) {
             let can_be_opened_again = matches!(download.state, State::Saved(_)) && openable_type(attachment).is_some();
             return match can_be_opened_again {
                 true => card.with_download_status(download, attachment),
@@ -209,6 +328,16 @@ pub(in crate::app) fn preview_of(attachment: &Attachment) -> Option<&Blob> {
     attachment.preview.as_ref().filter(|preview| is_picture && preview.size <= FILE_PREVIEW_BYTES_MAX)
 }
 
+/// The preview of a picture, or the poster of a video.
+pub(in crate::app) fn thumbnail_of(attachment: &Attachment) -> Option<&Blob> {
+    let poster = attachment.preview.as_ref().filter(|poster| poster.size <= FILE_PREVIEW_BYTES_MAX);
+    preview_of(attachment).or(poster.filter(|_| is_video(attachment)))
+}
+
+fn is_video(attachment: &Attachment) -> bool {
+    openable_type(attachment).is_some_and(|kind| kind.starts_with("video/"))
+}
+
 /// The media type of a file that may be opened, and is not shown as a picture. The type decides what a browser does with
 /// the file, and the name what a desktop does, so both have to agree.
 fn openable_type(attachment: &Attachment) -> Option<&'static str> {
@@ -221,6 +350,12 @@ fn box_of(width: u64, height: u64) -> (u32, u32) {
     (w as u32, (height * w / width).clamp(BOX_MIN.1, BOX_MAX.1) as u32)
 }
 
+/// All of a description on one line. Servers check only its length, so it may have any characters.
+fn shown_description(description: &str) -> String {
+    let line = Vec::from_iter(description.split_whitespace()).join(" ");
+    crate::sanitize::legible(&crate::sanitize::plain(&line)).into_owned()
+}
+
 /// A name for a menu, which would otherwise grow beyond the edge of the screen.
 fn short_name(name: &str) -> String {
     let (stem, extension) = crate::files::split_extension(name);
@@ -231,31 +366,58 @@ fn short_name(name: &str) -> String {
     cut(stem) + &cut(extension)
 }
 
-/// Items for the menu of a message with these cards, so that the keyboard reaches every attachment.
-pub(in crate::app) fn menu_items(cards: Vec<Card>, is_stored: bool) -> Vec<(String, Action)> {
+/// The items for the files in the menu of a message.
+#[derive(Default)]
+pub(in crate::app) struct FileItems {
+    /// Those for the first page of the menu.
+    pub(in crate::app) common: Vec<MenuItem<Action>>,
+    /// Those for each of several files, so that the keyboard reaches every one.
+    pub(in crate::app) rare: Vec<MenuItem<Action>>,
+}
+
+/// Items for the menu of a message with these `attachments`, which has these `cards`.
+pub(in crate::app) fn menu_items(cards: Vec<Card>, attachments: &[Attachment], is_stored: bool) -> FileItems {
     let mut items = Vec::new();
     for (index, card) in cards.into_iter().enumerate() {
-        // The viewer reaches the other pictures of a grid.
-        if index > 0 && card.picture.is_some() && !card.has_status {
-            continue;
-        }
         let name = short_name(&card.name);
-        if let Some(view) = card.view().filter(|_| is_stored) {
-            items.push((strings::view_file(&name), view));
+        // The viewer reaches the other pictures of a grid.
+        if let Some(view) = card.view().filter(|_| is_stored && index == 0) {
+            items.push(MenuItem::new(Icon::Image, strings::view_file(&name), view));
         }
         if let Some(verb) = card.button {
-            items.push((format!("{verb} {name}"), card.press.clone()));
+            items.push(MenuItem::new(card.button_icon(), format!("{verb} {name}"), card.press.clone()));
         }
-        if let Action::File(FileAction::Open(attachment)) = card.press {
-            items.push((format!("{} {name}", strings::SAVE), Action::File(FileAction::Save(attachment))));
+        // The button of these files does not save them.
+        let opened = match (&card.press, &card.media) {
+            (Action::File(FileAction::Open(attachment)), _) => Some(&**attachment),
+            (_, Some(media)) if card.is_opening => attachments.iter().find(|one| one.content.file == media.id),
+            _ => None,
+        };
+        if let Some(attachment) = opened.filter(|_| is_stored) {
+            let save = FileAction::Save(Box::new(attachment.clone()));
+            items.push(MenuItem::new(Icon::Download, format!("{} {name}", strings::SAVE), save));
         }
     }
-    items
+    if attachments.len() < 2 || !is_stored {
+        return FileItems { common: items, rare: Vec::new() };
+    }
+    let save_all = FileAction::SaveAll(attachments.to_vec());
+    FileItems {
+        common: vec![MenuItem::new(Icon::Download, strings::save_all(&attachments.len()), save_all)],
+        rare: items,
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn description_is_shown_whole_and_without_controls() {
+        let longest = "a".repeat(wire::limits::FILE_DESCRIPTION_BYTES_MAX);
+        assert_eq!(shown_description(&longest), longest);
+        assert_eq!(shown_description("a\n b\0c\u{202e}d"), "a b\u{fffd}cd");
+    }
 
     #[test]
     fn every_picture_gets_a_usable_box() {

@@ -11,8 +11,8 @@ mod downloads;
 mod staging;
 
 pub(super) use backup::BackupDownload;
-pub use cards::{Card, Picture};
-pub(super) use cards::{Cards, menu_items, preview_of};
+pub use cards::{Card, Media, Picture, Shape};
+pub(super) use cards::{Cards, menu_items, preview_of, thumbnail_of};
 pub(super) use downloads::{Downloads, id_of};
 pub use staging::{PrepareError, StagedFile};
 pub(super) use staging::{Staging, release};

@@ -5,10 +5,12 @@ use std::io;
 use wire::limits::ATTACHMENTS_MAX;
 use wire::v2::file::Size;
 
+use super::cards::thumbnail_of;
 use crate::admin::{Policy, Setting};
-use crate::app::base::{Action, CacheUpdate, Cmd, Output, Task};
+use crate::app::base::{Action, CacheUpdate, Cmd, Output, Screen, Task};
 use crate::app::strings;
-use crate::files::{is_camera_video, is_photo, media_type, name_to_send};
+use crate::files::{icon_of, is_camera_video, is_photo, media_type, name_to_send};
+use crate::icon::Icon;
 use crate::model::{Attachment, Prepared, Text};
 
 /// Why the program could not read an attached file. The text completes the sentence "Cannot attach NAME: …".
@@ -57,8 +59,14 @@ pub struct StagedFile {
     pub name: String,
     /// Its size or its state.
     pub detail: String,
-    /// Number under which the program caches its preview, if it is a picture.
+    /// Symbol for its type, which is shown unless it has a preview.
+    pub icon: Icon,
+    /// Number under which the program caches its preview, if it is a picture or a video.
     pub preview: Option<u64>,
+    /// The screen on which the user describes it, if it is a picture.
+    pub describe: Option<Screen>,
+    /// True if it has a description.
+    pub is_described: bool,
 }
 
 impl Staged {
@@ -70,6 +78,11 @@ impl Staged {
 
     fn picture(&self) -> Option<&Attachment> {
         self.prepared.as_ref()?.picture.as_ref()
+    }
+
+    /// The version that has a preview, if there is one.
+    fn previewed(&self) -> Option<&Attachment> {
+        self.picture().or(self.attachment()).filter(|attachment| thumbnail_of(attachment).is_some())
     }
 
     /// Whether it may be a photo, and reading it has shown that its metadata cannot be removed.
@@ -142,8 +155,26 @@ impl Staging {
             source: staged.source,
             name: staged.name.to_string(),
             detail: staged.detail(),
-            preview: staged.picture().and_then(|picture| picture.preview.as_ref()).map(|preview| preview.key),
+            icon: icon_of(&staged.name),
+            preview: staged.previewed().and_then(thumbnail_of).map(|preview| preview.key),
+            describe: staged.picture().map(|picture| Screen::Describe(staged.source, Box::new(picture.clone()))),
+            is_described: staged.picture().is_some_and(|picture| !picture.description.is_empty()),
         })
+    }
+
+    /// The pictures and videos that have a preview.
+    pub(in crate::app) fn previewed(&self) -> impl Iterator<Item = &Attachment> {
+        self.files.iter().filter_map(Staged::previewed)
+    }
+
+    /// Sets the description of a picture, and of its original file. Returns whether there is such a picture.
+    pub(in crate::app) fn describe(&mut self, source: u64, description: &str) -> bool {
+        let staged = self.files.iter_mut().find(|staged| staged.source == source);
+        let Some(Prepared { file, picture }) = staged.and_then(|staged| staged.prepared.as_mut()) else { return false };
+        for attachment in picture.iter_mut().chain([file]) {
+            description.clone_into(&mut attachment.description);
+        }
+        true
     }
 
     pub(in crate::app) fn pictures(&self) -> impl Iterator<Item = &Attachment> {

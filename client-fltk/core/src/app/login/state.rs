@@ -348,24 +348,31 @@ impl Login {
             out.send_quietly(Command::view_limit(VIEW_LIMIT_MAX.into()));
         }
         out.act(Action::Cache(CacheUpdate::RefreshSecurity));
-        let creates_admin = finished.creates_admin();
+        let greeting = match finished.invitation() {
+            _ if !is_new_account => None,
+            Some(invitation) if invitation.admin => Some(Action::BeginSetup),
+            Some(invitation) => Some(Action::Welcome(invitation.conversations.clone())),
+            None => Some(Action::Welcome(Vec::new())),
+        };
         out.act(Action::Confirm(Confirmation::LoggedIn {
             is_again: finished.intent.is_some(),
             resumption: finished.resumption,
         }));
-        let next = match (finished.step, finished.intent, finished.link) {
-            (Step::Enrol(challenge, _), ..) => Screen::RecoveryCodes(challenge.recovery_codes.join("\n").into()),
-            (_, Some(Intent::TwoFactor(_)), _) => Screen::TwoFactor,
-            (_, Some(Intent::Link), _) => Screen::LinkDevice,
-            _ if creates_admin => Screen::Admin,
-            (_, _, Link::Valid(code, invitation)) if invitations::has_rooms(&invitation) => match is_new_account {
-                true => Screen::InvitedRooms(invitation.conversations),
-                // An existing account has yet to accept the invitation.
-                false => Screen::Code(code),
-            },
-            _ => return,
-        };
-        out.act(next);
+        match (finished.step, finished.intent, finished.link) {
+            (Step::Enrol(challenge, _), ..) => {
+                out.act(Screen::RecoveryCodes(challenge.recovery_codes.join("\n").into()));
+            }
+            (_, Some(Intent::TwoFactor(_)), _) => out.act(Screen::TwoFactor),
+            (_, Some(Intent::Link), _) => out.act(Screen::LinkDevice),
+            // An existing account has yet to accept the invitation.
+            (_, _, Link::Valid(code, invitation)) if !is_new_account && invitations::has_rooms(&invitation) => {
+                out.act(Screen::Code(code));
+            }
+            _ => {}
+        }
+        if let Some(greeting) = greeting {
+            out.act(greeting);
+        }
     }
 
     /// Shows a refusal at the field that it belongs to.

@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use crate::app::describe::Avatar;
 use crate::app::files::Card;
+use crate::icon::Icon;
 use crate::model::Text;
 use crate::qr::QrCode;
 
@@ -21,6 +22,10 @@ pub struct Form<P> {
     pub room: Option<String>,
     /// True if Back leads to another page.
     pub is_nested: bool,
+    /// Symbol and headline at the top of the page.
+    pub hero: Option<Hero>,
+    /// Large avatar at the top of the page, of the person or room that the fields describe.
+    pub portrait: Option<Avatar>,
     /// Text in bold above the fields, which may take several lines.
     pub lead: Option<String>,
     /// Fields at the top, which do not scroll.
@@ -31,6 +36,34 @@ pub struct Form<P> {
     pub status: Option<Status>,
     /// Rows below that.
     pub rows: Vec<Row<P>>,
+}
+
+/// The centred introduction of a page that guides the user.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Hero {
+    /// Large symbol.
+    pub icon: Icon,
+    /// Headline below it.
+    pub title: String,
+    /// One or two sentences below that.
+    pub text: String,
+    /// Progress bar at the bottom. The text says the same in words.
+    pub progress: Option<Progress>,
+}
+
+impl Hero {
+    pub(super) fn new(icon: Icon, title: impl Into<String>, text: impl Into<String>) -> Self {
+        Self { icon, title: title.into(), text: text.into(), progress: None }
+    }
+}
+
+/// How far a checklist has come.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Progress {
+    /// Number of steps that are done.
+    pub done: usize,
+    /// Number of all steps.
+    pub total: usize,
 }
 
 /// What a text field is for. It decides the on-screen keyboard, and tells the fields of one form apart.
@@ -48,6 +81,8 @@ pub enum Field {
     Filter,
     /// Text of a message.
     Message,
+    /// Description of a picture.
+    Description,
     /// Number of uses of an invitation.
     Uses,
     /// Validity of an invitation, or a period of the policy.
@@ -122,6 +157,8 @@ impl Status {
 pub struct Row<P> {
     /// How the row is drawn.
     pub kind: RowKind,
+    /// Symbol before the label of a link or an item.
+    pub icon: Option<Icon>,
     /// Main text.
     pub label: String,
     /// Smaller text below it, which may be empty.
@@ -151,6 +188,8 @@ pub enum RowKind {
     /// Line of a list or a menu, with a value at its right end, which may need the user's attention. It takes keyboard
     /// focus even if it cannot be chosen, so that a long list can be read.
     Item { tag: String, is_alert: bool },
+    /// Step of a checklist, whose icon becomes a tick when it is done.
+    Step { icon: Icon, is_done: bool },
     /// One of several options, which is the current one (true) or not.
     Choice(bool),
     /// Paragraph that warns.
@@ -163,8 +202,7 @@ pub enum RowKind {
     Portrait(Avatar),
     /// Attachment. A view loads its preview as for the timeline.
     File(Box<Card>),
-    /// Cell of a grid with this emoji, whose label is its name. Consecutive cells share their lines.
-    Emoji(String),
-    /// Message that a search has found: a part of its text, and the bytes of that which match. The label is above it.
-    Hit { text: Text, matches: Vec<Range<usize>> },
+    /// Message that a search has found: its sender, a part of its text, and the bytes of that which match. The label is above
+    /// the text.
+    Hit { sender: Avatar, text: Text, matches: Vec<Range<usize>> },
 }

@@ -2,13 +2,14 @@
 
 use std::any::Any;
 
-use super::form::{self, Field, FormField, RowKind, Status};
+use super::form::{self, Field, FormField, Hero, RowKind, Status};
 use crate::app::base::{Action, Destination, Intent, LoadFailure, Output, Reply, Screen};
 use crate::app::context::Context;
 use crate::app::describe::Avatar;
 use crate::app::files::Staging;
 use crate::app::strings;
 use crate::command::Command;
+use crate::icon::Icon;
 use crate::model::{Attachment, Delta, LinkState, Model, Person};
 
 /// A page of the panel. Only the first two methods are required.
@@ -21,6 +22,16 @@ pub(super) trait Page: Any {
 
     /// The fields and rows. It is called after every input, and must not take long.
     fn describe(&self, cx: Context<'_>) -> Content;
+
+    /// The symbol and headline of a page that guides the user.
+    fn hero(&self, _cx: Context<'_>) -> Option<Hero> {
+        None
+    }
+
+    /// The avatar of the person or room that the fields describe.
+    fn portrait(&self, _cx: Context<'_>) -> Option<Avatar> {
+        None
+    }
 
     /// A text that the user must read before filling in the fields.
     fn lead(&self, _cx: Context<'_>) -> Option<String> {
@@ -311,11 +322,15 @@ pub(super) type Row = form::Row<Press>;
 
 impl Row {
     pub(super) fn new(kind: RowKind, label: impl Into<String>) -> Self {
-        Self { kind, label: label.into(), detail: String::new(), press: None }
+        Self { kind, icon: None, label: label.into(), detail: String::new(), press: None }
     }
 
     pub(super) fn on(self, press: impl Into<Press>) -> Self {
         Self { press: Some(press.into()), ..self }
+    }
+
+    pub(super) fn with_icon(self, icon: Icon) -> Self {
+        Self { icon: Some(icon), ..self }
     }
 
     pub(super) fn with_detail(self, detail: impl Into<String>) -> Self {

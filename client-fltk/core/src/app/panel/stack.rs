@@ -174,7 +174,7 @@ impl Panel {
 
     /// Whether the pages are those for administrators.
     pub fn is_administration(&self) -> bool {
-        self.first_screen() == Some(&Screen::Admin)
+        self.first_screen().is_some_and(|screen| *screen == Screen::Admin || screen.is_of_setup())
     }
 
     /// Whether the page on top belongs to the open conversation, so that it may be shown beside its messages.
@@ -233,15 +233,17 @@ impl Panel {
                 *row = Row::text(strings::CANNOT_CANCEL);
             }
         }
-        let bind = |form::Row { kind, label, detail, press }: Row| {
+        let bind = |form::Row { kind, icon, label, detail, press }: Row| {
             let press = press.map(|press| Input::Choose(Chosen { page: entry.id, press }));
-            form::Row { kind, label, detail, press }
+            form::Row { kind, icon, label, detail, press }
         };
         Some(Form {
             id: entry.id,
             title: entry.page.title(cx),
             room: entry.conversation.filter(|_| self.names_its_conversation()).map(|id| cx.model.title(id)),
             is_nested: self.depth() > 1,
+            hero: entry.page.hero(cx),
+            portrait: entry.page.portrait(cx),
             lead: entry.page.lead(cx),
             fields,
             submits,
@@ -277,20 +279,18 @@ impl Panel {
         if let Some(&Screen::Link(place)) = self.screen() { Some(place) } else { None }
     }
 
-    /// Number of the message that the page on top is about, so that it is outlined.
-    pub(in crate::app) fn marked_message(&self) -> Option<u64> {
-        match *self.screen()? {
-            Screen::Emoji(Some(number), _) | Screen::Forward(number) | Screen::Reactors(number, _) => Some(number),
-            _ => None,
+    /// Numbers of the messages that the page on top is about, so that they are outlined.
+    pub(in crate::app) fn marked_messages(&self) -> &[u64] {
+        match self.screen() {
+            Some(Screen::Forward(numbers)) => numbers,
+            Some(Screen::Reactors(number, _)) => std::slice::from_ref(number),
+            _ => &[],
         }
     }
 
     /// Whether the page on top lists messages, and can stay beside the conversation of the one that is chosen.
     pub(in crate::app) fn may_stay_beside_hit(&self) -> bool {
-        matches!(
-            self.screen(),
-            Some(Screen::Search(_) | Screen::Messages(List::Pinned | List::Files | List::Replies(_)))
-        )
+        matches!(self.screen(), Some(Screen::Search(_) | Screen::Messages(List::Pinned | List::Files)))
     }
 
     /// Lets a search of all conversations be shown beside one.
@@ -335,10 +335,11 @@ impl Panel {
         let is_member = |id| rooms::joined(model, id).is_some();
         match (screen, conversation) {
             (Screen::Admin | Screen::Health | Screen::Reports | Screen::NewInvitation, _) => model.is_admin(),
+            (_, _) if screen.is_of_setup() => model.is_admin(),
             (_, _) if !screen.is_of_chat() => true,
             (_, None) => false,
             (_, Some(id)) if screen.needs_membership() => is_member(id),
-            (Screen::Person(_) | Screen::Emoji(None, _) | Screen::Search(Scope::EverywhereBeside), Some(_)) => true,
+            (Screen::Person(_) | Screen::Describe(..) | Screen::Search(Scope::EverywhereBeside), Some(_)) => true,
             (_, Some(id)) => is_member(id) || (is_on_cluster(id) && model.room(id).is_none()),
         }
     }

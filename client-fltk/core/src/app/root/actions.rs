@@ -1,5 +1,6 @@
 //! Carries out what parts and views ask of the root.
 
+use super::newcomer::Newcomer;
 use super::state::{App, Parts};
 use crate::app::base::{
     Action, AvatarOwner, CacheUpdate, Cmd, Destination, FileAction, Output, Place, Route, Task, Use,
@@ -25,7 +26,8 @@ impl App {
             Action::Notice(text) => workspace.show_notice(text),
             Action::AppendNotice(sentence) => workspace.append_notice(sentence),
             Action::Send(command) => _ = out.send(command),
-            Action::Copy(text) => out.push(Cmd::Copy(text)),
+            Action::Copy(text) => workspace.copy(text, strings::COPIED, cx.now_ms, out),
+            Action::CopyLink(url) => workspace.copy(url.into(), strings::LINK_COPIED_TOAST, cx.now_ms, out),
             Action::OpenUrl(url) => match self.linked_place(&url) {
                 Some(place) => self.go(Destination::Link(place)),
                 None => self.out.push(Cmd::OpenUrl(url)),
@@ -38,6 +40,18 @@ impl App {
             Action::MarkUnread(conversation) => {
                 workspace.leave_if_open(conversation, cx, out);
                 out.send(Command::mark_unread(conversation, true, cx.model.me()));
+            }
+            Action::MarkUnreadFrom { conversation, number } => {
+                // The first write shows the mark at once, and is the only one that a cluster of release 0.1.0 can store.
+                workspace.leave_if_open(conversation, cx, out);
+                out.send(Command::mark_unread(conversation, true, cx.model.me()));
+                out.send_quietly(Command::mark_unread_from(conversation, number));
+            }
+            Action::PickEmoji(target) => workspace.toggle_emoji_picker(target, cx, out),
+            Action::CloseEmoji => workspace.close_emoji_picker(out),
+            Action::SetSkinTone(tone) => {
+                self.device.skin_tone = tone;
+                self.out.push(Cmd::SaveSkinTone(tone));
             }
             Action::Hide(conversation) => {
                 workspace.leave_if_open(conversation, cx, out);
@@ -59,6 +73,8 @@ impl App {
                 self.out.act(CacheUpdate::CheckPush);
             }
             Action::Reauthenticate(intent) => *login = Login::again(intent),
+            Action::Welcome(rooms) => self.session.newcomer = Some(Newcomer::new(rooms)),
+            Action::BeginSetup => self.begin_setup(),
             Action::Confirm(step) => self.handle_confirmation(step),
             Action::UseLink(code, invitation) => *login = Login::with_link(code, invitation),
         }
@@ -107,6 +123,12 @@ impl App {
             }
             FileAction::Save(file) => {
                 self.session.downloads.start(Use::Save, &file.content, &file.name, None, &mut self.out)
+            }
+            FileAction::SaveAll(files) => files.into_iter().for_each(|file| out.act(FileAction::Save(Box::new(file)))),
+            FileAction::Describe(source, description) => {
+                if !workspace.composers.describe(source, &description, cx.now_ms) {
+                    out.notice(strings::DESCRIPTION_TOO_LATE);
+                }
             }
             FileAction::DownloadBackup => self.session.downloads.start_backup(&mut self.out),
             FileAction::Cancel(serial) => self.session.downloads.cancel_one(serial, &mut self.out),

@@ -23,6 +23,7 @@ impl App {
             Msg::Composer(composer::Input::Typed { .. })
             | Msg::Sidebar(sidebar::Input::Search(_))
             | Msg::Panel(panel::Input::Type { .. })
+            | Msg::Emoji(_)
             | Msg::Settings(_) => held.handle_input(true),
             Msg::Chat(chat::Input::Seen(_) | chat::Input::Need { .. }) => {}
             Msg::Composer(_)

@@ -4,9 +4,10 @@ use super::gallery::Gallery;
 use super::msg::Msg;
 use super::state::{App, DriverState, Page};
 use super::workspace::Top;
-use crate::app::base::{Action, Destination, Intent, Place, Position, Question, Route, Screen, Tab};
+use crate::app::base::{Action, Destination, EmojiTarget, Intent, Place, Position, Question, Route, Screen, Tab};
 use crate::app::chat::{OpenChat, RowId};
 use crate::app::describe::notifications;
+use crate::app::emoji_picker::EmojiPicker;
 use crate::app::login::{self, Login, LoginView};
 use crate::app::panel::{Form, Panel};
 use crate::app::settings::Settings;
@@ -96,6 +97,16 @@ impl App {
         self.session.workspace.conversation_in_view(self.cx()) == Some(conversation)
     }
 
+    /// The emoji picker, while it is open.
+    pub fn emoji_picker(&self) -> Option<&EmojiPicker> {
+        self.session.workspace.emoji_picker.as_ref()
+    }
+
+    /// The confirmation that is shown for a moment after something was copied.
+    pub fn toast(&self) -> Option<&'static str> {
+        self.session.workspace.toast.as_ref().map(|toast| toast.text)
+    }
+
     /// The pages of the panel.
     pub fn panel(&self) -> &Panel {
         &self.session.workspace.panel
@@ -146,18 +157,24 @@ impl App {
     /// The scroll position of each place that the user has visited, for [`Msg::Restore`].
     pub fn positions(&self) -> Vec<(Place, Option<Position>)> {
         let workspace = &self.session.workspace;
-        let open = workspace.chat.as_ref().map(|chat| (chat.place(), chat.position.get()));
+        let open = workspace.chat.as_ref().map(|chat| (chat.place(), chat.position_outside_thread()));
         workspace.positions.clone().into_iter().chain(open).collect()
     }
 
-    /// Whether a message is outlined. That is the case if the open question or the panel refers to it, or the user has
-    /// jumped to it.
+    /// Whether a message is outlined. That is the case if the open question, the emoji picker or the panel refers to
+    /// it, or the user has jumped to it.
     pub fn is_marked(&self, row_id: RowId) -> bool {
         let Some(number) = row_id.number() else { return false };
         if let Some(Question::Delete(numbers)) = self.question() {
             return numbers.contains(&number);
         }
-        self.panel().marked_message().or_else(|| self.session.workspace.chat.as_ref()?.target) == Some(number)
+        if let Some(EmojiTarget::Message(target)) = self.emoji_picker().map(EmojiPicker::target) {
+            return target == number;
+        }
+        match self.panel().marked_messages() {
+            [] => self.chat().is_some_and(|open| open.chat.target == Some(number)),
+            marked => marked.contains(&number),
+        }
     }
 
     /// Whether closing the page would lose input that is not on disk. A browser then asks before it unloads the page.
@@ -261,6 +278,7 @@ impl App {
             self.session.held.poll_timeout(),
             self.session.workspace.composers.poll_timeout(),
             self.panel().poll_timeout(),
+            self.session.workspace.toast.as_ref().map(|toast| toast.until_ms),
             model.presence_grace_until_ms,
             model.link.outage.as_ref().map(|outage| outage.since_ms.saturating_add(strings::GRACE_MS)).filter(is_ahead),
             self.chat().and_then(|chat| chat.composer.held_up_offer_ms(model)).filter(is_ahead),

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::app::base::{Action, FileAction};
 use crate::app::chat::{OpenChat, RowId};
 use crate::app::context::Context;
-use crate::app::files::{self, Card, id_of, preview_of};
+use crate::app::files::{self, Card, id_of, preview_of, thumbnail_of};
 use crate::app::panel::Panel;
 use crate::files::cache_key;
 use crate::model::{Attachment, Blob};
@@ -43,9 +43,12 @@ impl<'a> Gallery<'a> {
 
     fn pictures(self) -> impl Iterator<Item = Shown<'a>> {
         let model = self.cx.model;
-        let rows = self.chat.and_then(|chat| model.conversations.get(&chat.id())).into_iter().flat_map(|found| {
+        let rows = self.chat.and_then(|chat| model.conversations.get(&chat.id())).into_iter().flat_map(move |found| {
+            let thread = self.chat.map(|open| open.chat).filter(|chat| chat.thread().is_some());
+            let numbers = found.messages.keys().copied();
+            let stored = numbers.filter(move |&number| thread.is_none_or(|chat| chat.is_in_thread(number)));
             let outgoing = model.outgoing(found.id).map(|outgoing| RowId::Outgoing(outgoing.key));
-            found.messages.keys().copied().map(RowId::Message).chain(outgoing)
+            stored.map(RowId::Message).chain(outgoing)
         });
         let in_timeline = self.in_rows(rows).filter(|(_, file)| preview_of(file).is_some());
         self.on_panel().map(|file| (None, file)).chain(in_timeline)
@@ -88,11 +91,11 @@ impl<'a> Gallery<'a> {
         rows: impl Iterator<Item = RowId>,
         is_cached: impl Fn(u64) -> bool,
     ) -> Vec<files::Input> {
-        let staged = self.chat.into_iter().flat_map(|chat| chat.composer.pictures());
+        let staged = self.chat.into_iter().flat_map(|chat| chat.composer.previewed());
         let outside_timeline = self.on_panel().take(PANEL_PREVIEWS_MAX).chain(staged).map(|file| (None, file));
         let mut missing = Vec::new();
         for (row_id, file) in outside_timeline.chain(self.in_rows(rows)) {
-            let Some(preview) = preview_of(file) else { continue };
+            let Some(preview) = thumbnail_of(file) else { continue };
             if !is_cached(id_of(preview)) && !self.cx.downloads.has_preview(id_of(preview)) {
                 let message = self.chat.zip(row_id.and_then(RowId::number));
                 let key = message.map(|(chat, number)| cache_key(chat.id(), number, preview.file));

@@ -1,7 +1,7 @@
 //! The inputs of the view model.
 
 use crate::app::base::{Action, Outcome, Place, Position, PushSubscription, RequestId, Theme};
-use crate::app::{chat, composer, files, login, panel, settings, sidebar};
+use crate::app::{chat, composer, emoji_picker, files, login, panel, settings, sidebar};
 use crate::model::{Delta, Model, Text};
 use crate::secret::Secret;
 
@@ -70,6 +70,8 @@ pub enum Msg {
     Theme(Theme),
     /// The user hides the banner about failed logins.
     FailedLoginsSeen,
+    /// The user closes the card of [`App::welcome`](super::App::welcome).
+    DismissWelcome,
     /// The user wants to log out.
     LogOut,
     /// The user wants to quit. [`Cmd::Quit`](crate::app::Cmd::Quit) follows once the driver has stored the drafts, unless
@@ -86,6 +88,8 @@ pub enum Msg {
     Chat(chat::Input),
     /// An input of a composer.
     Composer(composer::Input),
+    /// An input of the emoji picker.
+    Emoji(emoji_picker::Input),
     /// An event from the program about an attachment or a download.
     Files(files::Input),
     /// An input of the settings page.
@@ -116,6 +120,7 @@ from_input!(
     Sidebar(sidebar::Input),
     Chat(chat::Input),
     Composer(composer::Input),
+    Emoji(emoji_picker::Input),
     Files(files::Input),
     Settings(settings::Input),
     Panel(panel::Input)

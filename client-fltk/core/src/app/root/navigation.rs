@@ -4,7 +4,7 @@ use super::workspace::{Top, Workspace};
 use crate::app::base::{CacheUpdate, Cmd, Destination, Output, Place, Question, Route, Scope, Screen, Tab};
 use crate::app::chat::Chat;
 use crate::app::context::Context;
-use crate::app::describe::conversations;
+use crate::app::describe::{conversations, messages};
 use crate::app::panel::{Panel, Unsaved};
 use crate::app::settings::Settings;
 use crate::app::{composer, strings};
@@ -75,6 +75,9 @@ impl Workspace {
         let find = |id| cx.model.conversations.get(&self.composers.current_id(id));
         let why_not = match *destination {
             Destination::Screen(ref screen) => return Panel::is_possible(screen, self.conversation(), cx.model),
+            Destination::Thread(number) => {
+                return self.conversation().is_some_and(|id| messages::find(cx.model, id, number).is_some());
+            }
             Destination::Conversation(id) if find(id).is_none() => strings::CONVERSATION_HIDDEN,
             Destination::Message { conversation, number }
                 if find(conversation).is_none_or(|it| number <= it.cleared) =>
@@ -97,6 +100,7 @@ impl Workspace {
             | Destination::Contact(_)
             | Destination::Guess { .. }
             | Destination::Message { .. }
+            | Destination::Thread(_)
             | Destination::Link(_)
             | Destination::SearchMessages(_) => Kept::NOTHING,
             Destination::List => Kept { pages: 0, settings: true },
@@ -136,6 +140,7 @@ impl Workspace {
         let kept = self.kept(&destination, cx);
         let uncovers_a_page = (1..self.panel.depth()).contains(&kept.pages);
         self.dismiss_notice_and_viewer();
+        self.emoji_picker = None;
         // A page that was waiting for a server can navigate at any moment. That must not dismiss a question about
         // logging out or quitting.
         self.question.take_if(|asked| !matches!(asked.question, Question::LogOut { .. } | Question::Quit(_)));
@@ -157,7 +162,16 @@ impl Workspace {
     /// destination.
     fn arrive(&mut self, destination: Destination, cx: Context<'_>, out: &mut Output) -> Cmd {
         match destination {
-            Destination::Conversation(id) => self.open_conversation(id, cx, out),
+            Destination::Conversation(id) => {
+                self.close_thread(out);
+                self.open_conversation(id, cx, out);
+            }
+            Destination::Thread(root) => {
+                if let Some(chat) = &mut self.chat {
+                    chat.open_thread(root, cx.model, out);
+                    self.composers.follow_thread(Some(root));
+                }
+            }
             // `App::go` has replaced every contact with its conversation.
             Destination::Contact(_) => {}
             Destination::Guess { best, name } => {
@@ -172,7 +186,10 @@ impl Workspace {
             }
             Destination::Link(place) => self.open_link(place, cx, out),
             Destination::List => self.close_chat(cx, out),
-            Destination::Search => return Cmd::FocusSearch,
+            Destination::Search => {
+                self.has_asked_to_search = true;
+                return Cmd::FocusSearch;
+            }
             Destination::SearchMessages(text) => {
                 // The search page reads its text from the cache, so the text is stored before the page opens.
                 out.act(CacheUpdate::Searched(text));
@@ -217,7 +234,9 @@ impl Workspace {
             return;
         }
         self.close_chat(cx, out);
-        let position = self.positions.get(&Place::of_conversation(id)).copied().flatten();
+        // The user has marked a message as unread in order to come back to it.
+        let is_marked = conversations::marked_unread(model, id).is_some();
+        let position = self.positions.get(&Place::of_conversation(id)).copied().flatten().filter(|_| !is_marked);
         self.chat.insert(Chat::open(id, model, out)).position.set(position);
         out.push(position.map_or(Cmd::ShowNew, Cmd::ShowAt));
         self.composers.show(id, model, out);
@@ -225,6 +244,9 @@ impl Workspace {
 
     fn open_message(&mut self, conversation: u64, number: u64, cx: Context<'_>, out: &mut Output) {
         self.keep_position();
+        if !self.chat.as_ref().is_some_and(|chat| chat.id == conversation && chat.is_in_thread(number)) {
+            self.close_thread(out);
+        }
         self.open_conversation(conversation, cx, out);
         if let Some(chat) = &mut self.chat {
             chat.jump_to(number, cx.model, out);
@@ -250,7 +272,10 @@ impl Workspace {
                 self.open_conversation(id, cx, out);
                 out.notice(strings::MESSAGE_HIDDEN);
             }
-            None => self.open_conversation(id, cx, out),
+            None => {
+                self.close_thread(out);
+                self.open_conversation(id, cx, out);
+            }
         }
     }
 
@@ -275,16 +300,17 @@ impl Workspace {
     pub(super) fn close_chat(&mut self, cx: Context<'_>, out: &mut Output) {
         self.keep_position();
         self.dismiss_question_of_chat();
+        self.emoji_picker = None;
         self.composers.hide(cx.model, out);
         if let Some(chat) = self.chat.take() {
-            self.positions.insert(Place::of_conversation(chat.id), chat.position.get());
+            self.positions.insert(Place::of_conversation(chat.id), chat.position_outside_thread());
         }
     }
 
     /// Notes the scroll position of the place that the user is about to leave.
     fn keep_position(&mut self) {
         if let Some(chat) = &self.chat {
-            self.positions.insert(chat.place(), chat.position.get());
+            self.positions.insert(chat.place(), chat.position_outside_thread());
         }
     }
 
@@ -300,6 +326,7 @@ impl Workspace {
             Some(Top::Notice) => self.notice = None,
             Some(Top::Selecting) => self.chat.iter_mut().for_each(Chat::end_selection),
             Some(Top::Completion) => self.composers.close_completion(),
+            Some(Top::Emoji) => self.close_emoji_picker(out),
             Some(Top::Search) => {
                 self.sidebar.end_search(cx.model, out);
                 self.panel.handle_focus(cx, out);
@@ -310,6 +337,7 @@ impl Workspace {
                 self.go(below, cx, out);
             }
             Some(Top::Composing) => self.composers.update(composer::Input::Cancel, cx, out),
+            Some(Top::Thread) => self.close_thread(out),
             Some(Top::Chat) => self.close_chat(cx, out),
             Some(Top::Server) | None => {}
         }
@@ -362,6 +390,7 @@ impl Workspace {
     fn return_to(&mut self, place: Place, cx: Context<'_>, out: &mut Output) {
         let id = place.conversation;
         self.keep_position();
+        self.close_thread(out);
         let left_at = self.positions.get(&place).filter(|_| cx.model.conversations.contains_key(&id));
         let Some(&position) = left_at else { return self.open_link(place, cx, out) };
         let if_at_end = if self.conversation() == Some(id) { Cmd::ShowNewest } else { Cmd::ShowNew };

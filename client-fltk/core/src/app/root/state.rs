@@ -1,5 +1,6 @@
 //! The state of the whole view model.
 
+use super::newcomer::Newcomer;
 use super::notifier::Notifier;
 use super::subscriptions::Subscriptions;
 use super::workspace::Workspace;
@@ -49,6 +50,7 @@ pub(super) struct Session {
     pub(super) downloads: Downloads,
     pub(super) held: HeldRequests,
     pub(super) workspace: Workspace,
+    pub(super) newcomer: Option<Newcomer>,
     pub(super) notifier: Notifier,
     pub(super) subscriptions: Subscriptions,
 }

@@ -20,6 +20,7 @@ impl App {
         self.handle(msg);
         self.rescue_drafts_of_deleted_rooms();
         self.run_actions();
+        self.open_first_room();
         self.give_up_held_requests();
         self.run_actions();
         if self.page() != page {
@@ -85,6 +86,7 @@ impl App {
                 self.out.push(Cmd::SaveTheme(theme));
             }
             Msg::FailedLoginsSeen => self.model.failed_logins = 0,
+            Msg::DismissWelcome => self.dismiss_welcome(),
             Msg::LogOut => self.ask_to_log_out(),
             Msg::Quit => workspace.quit(cx, out),
             Msg::Act(action) => out.act(action),
@@ -93,6 +95,7 @@ impl App {
             Msg::Sidebar(input) => workspace.update_sidebar(input, cx, out),
             Msg::Chat(input) => workspace.update_chat(input, cx, out),
             Msg::Composer(input) => workspace.update_composer(input, cx, out),
+            Msg::Emoji(input) => workspace.update_emoji_picker(input, cx, out),
             Msg::Files(input) => self.handle_file_report(input),
             Msg::Settings(input) => workspace.update_settings(input, cx, out),
             Msg::Panel(input) => workspace.update_panel(input, cx, out),

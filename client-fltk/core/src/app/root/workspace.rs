@@ -4,24 +4,30 @@ use std::collections::BTreeMap;
 
 use super::gallery::Gallery;
 use crate::app::base::{
-    CONFIRM_DELAY_MS, Cmd, Compose, Destination, Output, Place, Position, Question, QuitLoss, Reply, Tab, Task,
+    CONFIRM_DELAY_MS, Cmd, Compose, Destination, EmojiTarget, Output, Place, Position, Question, QuitLoss, Reply, Tab,
+    Task,
 };
 use crate::app::chat::{self, Chat, OpenChat};
 use crate::app::composer::{self, Composers};
 use crate::app::context::Context;
+use crate::app::emoji_picker::{self, EmojiPicker};
 use crate::app::files::{self, PrepareError};
 use crate::app::panel::{self, Panel};
 use crate::app::settings::{self, Settings};
 use crate::app::sidebar::{self, Sidebar, SidebarView};
 use crate::app::strings;
 use crate::command::Command;
-use crate::model::{Composing, Delta, Model, Prepared, Renumbered, Summary};
+use crate::model::{Composing, Delta, Model, Prepared, Renumbered, Summary, Text};
+
+/// How long a toast is shown, in milliseconds.
+const TOAST_MS: u64 = 2_000;
 
 #[derive(Debug, Default)]
 pub(super) struct Workspace {
     pub(super) sidebar: Sidebar,
     pub(super) chat: Option<Chat>,
     pub(super) composers: Composers,
+    pub(super) emoji_picker: Option<EmojiPicker>,
     pub(super) panel: Panel,
     pub(super) settings: Option<Settings>,
     /// The scroll position at which the user left each place; `None` means scrolled to the newest message.
@@ -30,7 +36,18 @@ pub(super) struct Workspace {
     pub(super) viewed: Option<u64>,
     pub(super) question: Option<Asked>,
     pub(super) notice: Option<Notice>,
+    pub(super) toast: Option<Toast>,
     pub(super) quitting: Option<Quitting>,
+    /// True once the user has asked for the search field. Their next keys are for it, although no layer shows that yet.
+    pub(super) has_asked_to_search: bool,
+}
+
+/// A short confirmation that disappears by itself. It is no layer, so Back and Escape ignore it.
+#[derive(Debug)]
+pub(super) struct Toast {
+    pub(super) text: &'static str,
+    /// When it disappears, in Unix milliseconds.
+    pub(super) until_ms: u64,
 }
 
 /// A request to quit that waits until the driver has stored all drafts and messages.
@@ -71,6 +88,8 @@ pub enum Top {
     Selecting,
     /// The list of people or emoji in the composer.
     Completion,
+    /// The emoji picker.
+    Emoji,
     /// The search in the sidebar.
     Search,
     /// A page of the panel.
@@ -79,6 +98,8 @@ pub enum Top {
     Settings,
     /// A reply or an edit in the composer.
     Composing,
+    /// A thread, in place of the other messages of the conversation.
+    Thread,
     /// The open conversation.
     Chat,
 }
@@ -119,10 +140,12 @@ impl Workspace {
             (Top::Notice, count(self.notice.is_some())),
             (Top::Selecting, count(self.chat.as_ref().is_some_and(|chat| chat.selecting))),
             (Top::Completion, count(composer.is_some_and(|composer| composer.completion().is_some()))),
+            (Top::Emoji, count(self.emoji_picker.is_some())),
             (Top::Search, count(!self.sidebar.search_text().is_empty())),
             (Top::Panel, self.panel.depth()),
             (Top::Settings, count(self.settings.is_some())),
             (Top::Composing, count(composer.is_some_and(|composer| *composer.mode() != Composing::New))),
+            (Top::Thread, count(self.chat.as_ref().and_then(Chat::thread).is_some())),
             (Top::Chat, count(self.chat.is_some())),
         ];
         layers.into_iter().flat_map(|(layer, count)| std::iter::repeat_n(layer, count)).collect()
@@ -169,9 +192,48 @@ impl Workspace {
                 if matches!(input, composer::Input::Typed { .. }) {
                     self.panel.handle_blur();
                 }
+                if matches!(input, composer::Input::Send { .. }) {
+                    self.emoji_picker = None;
+                }
                 self.composers.update(input, cx, out);
             }
         }
+    }
+
+    pub(super) fn update_emoji_picker(&mut self, input: emoji_picker::Input, cx: Context<'_>, out: &mut Output) {
+        if let Some(picker) = &mut self.emoji_picker {
+            picker.update(input, cx, out);
+        }
+    }
+
+    /// Opens the emoji picker, or closes it if it is open for the same target.
+    pub(super) fn toggle_emoji_picker(&mut self, target: EmojiTarget, cx: Context<'_>, out: &mut Output) {
+        if self.emoji_picker.as_ref().is_some_and(|picker| picker.target() == target) {
+            return self.close_emoji_picker(out);
+        }
+        if let Some(conversation) = self.conversation().filter(|_| !self.is_chat_covered() && self.question.is_none()) {
+            self.panel.handle_blur();
+            self.emoji_picker = Some(EmojiPicker::open(conversation, target, cx, out));
+        }
+    }
+
+    pub(super) fn close_emoji_picker(&mut self, out: &mut Output) {
+        if self.emoji_picker.take().is_some() {
+            out.push(Cmd::FocusComposer);
+        }
+    }
+
+    /// Returns from a thread to its conversation.
+    pub(super) fn close_thread(&mut self, out: &mut Output) {
+        if let Some(chat) = &mut self.chat {
+            chat.close_thread(out);
+        }
+        self.composers.follow_thread(None);
+    }
+
+    pub(super) fn copy(&mut self, text: Text, confirmation: &'static str, now_ms: u64, out: &mut Output) {
+        out.push(Cmd::Copy(text));
+        self.toast = Some(Toast { text: confirmation, until_ms: now_ms + TOAST_MS });
     }
 
     pub(super) fn update_settings(&mut self, input: settings::Input, cx: Context<'_>, out: &mut Output) {
@@ -217,10 +279,12 @@ impl Workspace {
     pub(super) fn dismiss_overlays(&mut self) {
         self.dismiss_notice_and_viewer();
         self.question = None;
+        self.emoji_picker = None;
     }
 
     pub(super) fn ask(&mut self, question: Question, now_ms: u64, out: &mut Output) {
         self.question = Some(Asked { question, asked_ms: now_ms });
+        self.emoji_picker = None;
         self.panel.handle_blur();
         out.push(Cmd::FocusTop);
     }
@@ -367,6 +431,9 @@ impl Workspace {
         if let Some(chat) = &mut self.chat {
             chat.handle_changes(deltas, cx.model, out);
         }
+        if self.chat.as_ref().is_some_and(|chat| chat.is_thread_gone(cx.model)) {
+            self.close_thread(out);
+        }
         self.composers.handle_changes(deltas, cx, out);
         self.panel.handle_changes(deltas, self.conversation(), cx, out);
     }
@@ -394,6 +461,8 @@ impl Workspace {
     /// Recreates the state of the open conversation, after the model has replaced or dropped its messages.
     fn reset_chat(&mut self, conversation: u64, cx: Context<'_>, out: &mut Output) {
         self.dismiss_question_of_chat();
+        self.emoji_picker.take_if(|picker| picker.target() != EmojiTarget::Composer);
+        self.composers.follow_thread(None);
         self.chat = Some(Chat::open(conversation, cx.model, out));
     }
 
@@ -433,6 +502,8 @@ impl Workspace {
         if let Some(notice) = &mut self.notice {
             notice.was_shown = true;
         }
+        // A toast that lasts longer than it should was shown before the clock was set back.
+        self.toast.take_if(|toast| !(cx.now_ms + 1..=cx.now_ms + TOAST_MS).contains(&toast.until_ms));
         // The viewer closes by itself when the message of its picture is deleted.
         if self.viewed.is_some() && self.gallery(cx).viewed_content().is_none() {
             self.viewed = None;

@@ -76,17 +76,13 @@ impl SidebarView<'_> {
             (None, None, None) if found.room.is_some() => conversations::presence(model, id),
             (None, None, None) => String::new(),
         };
-        let unread = match model.unread(id) {
-            0 => model.is_marked_unread(id).then(|| "1".to_owned()),
-            _ => Some(model.unread_label(id)),
-        };
         Some(ListEntry {
             title: model.title(id),
             avatar: Avatar::of_conversation(model, id),
             is_inactive: found.is_left() || model.peer(id).is_some_and(|person| person.gone),
             is_pinned: is_pinned(model, id),
             time: last.as_ref().filter(|it| it.time_ms > 0).map(|it| strings::short(it.time_ms, self.cx.now_ms)),
-            unread,
+            unread: conversations::unread_badge(model, id),
             mentions: messages::mention_badge(model, id),
             is_muted: self.is_muted(id),
             preview,

@@ -1,37 +1,42 @@
 //! The menus above the list.
 
-use crate::app::base::{Action, Destination, List, Screen, Tab};
+use crate::app::base::{Action, Destination, List, Menu, MenuItem, Screen, Tab};
 use crate::app::context::Context;
 use crate::app::describe::{conversations, people};
 use crate::app::strings;
+use crate::icon::Icon;
 use crate::model::Contact;
 
-/// Labels and actions of the ways to start a conversation.
-pub fn start_actions(cx: Context<'_>) -> Vec<(&'static str, Action)> {
-    let mut items = vec![(strings::FIND_PEOPLE, Destination::Tab(Tab::People).into())];
+/// The ways to start a conversation.
+pub fn start_menu(cx: Context<'_>) -> Menu<Action> {
+    let mut with_people = vec![MenuItem::new(Icon::Person, strings::FIND_PEOPLE, Destination::Tab(Tab::People))];
     if cx.may_create_rooms() {
-        items.push((strings::NEW_GROUP, Screen::Group.into()));
+        with_people.push(MenuItem::new(Icon::People, strings::NEW_GROUP, Screen::Group));
     }
     if let Some(me) = people::me(cx.model) {
-        items.push((strings::NOTES_TO_SELF, Destination::Contact(Contact::Person(me)).into()));
+        with_people.push(MenuItem::new(Icon::Edit, strings::NOTES_TO_SELF, Destination::Contact(Contact::Person(me))));
     }
-    items.push((strings::BROWSE_ROOMS, Screen::Directory.into()));
+    let mut in_rooms = vec![MenuItem::new(Icon::Hash, strings::BROWSE_ROOMS, Screen::Directory)];
     if cx.may_create_rooms() {
-        items.push((strings::CREATE_A_ROOM, Screen::Create.into()));
+        in_rooms.push(MenuItem::new(Icon::Plus, strings::CREATE_A_ROOM, Screen::Create));
     }
+    let mut for_administrators = Vec::new();
     if cx.model.is_admin() {
-        items.push((strings::INVITE_PEOPLE, Screen::NewInvitation.into()));
+        for_administrators.push(MenuItem::new(Icon::AddPerson, strings::INVITE_PEOPLE, Screen::NewInvitation));
     }
-    items
+    Menu::of_groups([with_people, in_rooms, for_administrators])
 }
 
-/// Labels and actions of the items in the main menu.
-pub fn main_actions(cx: Context<'_>) -> Vec<(&'static str, Action)> {
+/// The main menu.
+pub fn main_menu(cx: Context<'_>) -> Menu<Action> {
     let unread = cx.model.conversations.keys().copied().filter(|&id| conversations::has_unread(cx.model, id));
-    vec![
-        (strings::MENTIONS, Screen::Messages(List::Mentions).into()),
-        (strings::MARK_ALL_READ, Action::MarkRead(unread.collect())),
-        (strings::PICTURE_AND_STATUS, Screen::Profile.into()),
-        (strings::HELP, Screen::Help.into()),
-    ]
+    let for_messages = vec![
+        MenuItem::new(Icon::At, strings::MENTIONS, Screen::Messages(List::Mentions)),
+        MenuItem::new(Icon::DoubleCheck, strings::MARK_ALL_READ, Action::MarkRead(unread.collect())),
+    ];
+    let for_user = vec![
+        MenuItem::new(Icon::Person, strings::PICTURE_AND_STATUS, Screen::Profile),
+        MenuItem::new(Icon::Help, strings::HELP, Screen::Help),
+    ];
+    Menu::of_groups([for_messages, for_user])
 }

@@ -9,5 +9,5 @@ mod menus;
 mod state;
 
 pub use entry::ListEntry;
-pub use menus::{main_actions, start_actions};
+pub use menus::{main_menu, start_menu};
 pub use state::{Input, Listed, Sidebar, SidebarView};

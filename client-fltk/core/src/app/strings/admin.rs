@@ -169,7 +169,6 @@ pub const LINK: &str = "Link";
 pub const COPY_LINK: &str = "Copy link";
 pub const TOKEN: &str = "Token";
 pub const COPY_TOKEN: &str = "Copy token";
-pub const COPIED: &str = "Copied";
 pub const QR_CODE: &str = "QR code of the link";
 pub const DONE: &str = "Done";
 pub const KEEP_FOREVER: &str = "Keep forever";

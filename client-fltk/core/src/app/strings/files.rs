@@ -35,6 +35,16 @@ pub const FILES: &str = "Files";
 pub const NO_FILES: &str = "Photos and files that are sent here appear in this list.";
 pub const TEXT_FILE_NAME: &str = "message.txt";
 pub const VOICE_MESSAGE: &str = "Voice message";
+pub const VIDEO: &str = "Video";
+pub const DESCRIBE: &str = "Add a description";
+pub const DESCRIBE_LAST_PICTURE: &str = "Describe last picture…";
+pub const DESCRIBE_TITLE: &str = "Describe picture";
+pub const DESCRIPTION: &str = "Description";
+/// The label that Signal, Slack and Mastodon put on a picture with a description.
+pub const DESCRIPTION_BADGE: &str = "ALT";
+pub const DESCRIPTION_ABOUT: &str = "Screen readers read it out, and it is shown when the picture is opened.";
+pub const DESCRIPTION_TOO_LONG: &str = "This description is too long. Keep it to a few sentences.";
+pub const DESCRIPTION_TOO_LATE: &str = "The description was not added, because the picture has been sent or removed.";
 pub const NEXT_PICTURE: &str = "Next picture";
 pub const PREVIOUS_PICTURE: &str = "Previous picture";
 pub const COPY_PICTURE: &str = "Copy picture";
@@ -71,6 +81,19 @@ pub fn view_file(name: &dyn Display) -> String {
     format!("View {name}")
 }
 
+pub fn save_all(count: &dyn Display) -> String {
+    format!("Save all {count} files")
+}
+
+/// The length of a recording, such as `1:05` or `1:02:03`.
+pub fn duration(duration_ms: u64) -> String {
+    let seconds = duration_ms.saturating_add(500) / 1000;
+    match seconds / 3600 {
+        0 => format!("{}:{:02}", seconds / 60, seconds % 60),
+        hours => format!("{hours}:{:02}:{:02}", seconds / 60 % 60, seconds % 60),
+    }
+}
+
 pub fn mebibytes(count: u64) -> String {
     if count.is_multiple_of(1024) { format!("{} GiB", count / 1024) } else { format!("{count} MiB") }
 }
@@ -93,8 +116,8 @@ pub fn with_files_described(text: &str) -> String {
     let files = match names[..] {
         [] => return text.to_owned(),
         [_] if are_photos => "Photo".to_owned(),
-        [name] if voice_duration(name).and(media_type(name)).is_some() => VOICE_MESSAGE.to_owned(),
-        [name] if media_type(name).is_some_and(|kind| kind.starts_with("video/")) => "Video".to_owned(),
+        [name] if voice_duration_ms(name).and(media_type(name)).is_some() => VOICE_MESSAGE.to_owned(),
+        [name] if media_type(name).is_some_and(|kind| kind.starts_with("video/")) => VIDEO.to_owned(),
         // The line may be cut anywhere, so the kind comes first.
         [name] => format!("{} file: {name}", kind(name)),
         _ => format!("{} {}", names.len(), if are_photos { "photos" } else { "files" }),
@@ -106,11 +129,11 @@ pub fn with_files_described(text: &str) -> String {
     }
 }
 
-/// The duration in the name of a recording: `1:05` for `Voice message (65 s).m4a`.
-pub fn voice_duration(name: &str) -> Option<String> {
+/// The duration in the name of a voice message, such as `Voice message (65 s).m4a`. `None` for any other name.
+pub fn voice_duration_ms(name: &str) -> Option<u64> {
     let seconds: u32 =
         split_extension(name).0.strip_prefix(VOICE_MESSAGE)?.strip_prefix(" (")?.strip_suffix(" s)")?.parse().ok()?;
-    Some(format!("{}:{:02}", seconds / 60, seconds % 60))
+    Some(u64::from(seconds) * 1000)
 }
 
 pub fn waits_for_file(text: &dyn Display) -> String {

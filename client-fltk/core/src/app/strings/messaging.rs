@@ -17,14 +17,17 @@ pub const QUOTE_DELETED: &str = "This message was deleted.";
 pub const QUOTE_HIDDEN: &str = "An earlier message that you cannot see.";
 pub const QUOTE_OFFLINE: &str = "This message is not on this device.";
 pub const COPY_CODE: &str = "Copy";
-pub const CODE_COPIED: &str = "Copied";
+pub const COPIED: &str = "Copied";
 pub const COPY_CODE_ITEM: &str = "Copy code";
 pub const EVERYBODY: &str = "Everybody in this room";
 pub const MENTION_LIST: &str = "People to mention";
 pub const JUMP_TO_MENTION: &str = "Jump to the first mention";
 pub const SEARCH_EMOJI: &str = "Search emoji";
-pub const RECENT_EMOJI: &str = "Recent and common";
-pub const ALL_EMOJI: &str = "All emoji";
+pub const RECENT_EMOJI: &str = "Recently used";
+pub const FOUND_EMOJI: &str = "Search results";
+pub const EMOJI_CATEGORIES: &str = "Categories";
+pub const SKIN_TONE: &str = "Skin tone";
+pub const SKIN_TONES: [&str; 6] = ["Default", "Light", "Medium-light", "Medium", "Medium-dark", "Dark"];
 pub const NO_SUCH_EMOJI: &str = "No emoji found.";
 pub const SEARCH_MESSAGES: &str = "Search messages";
 pub const SEARCH_HERE: &str = "Search this conversation";
@@ -82,6 +85,7 @@ pub const EMOJI_GROUPS: [&str; 9] = [
     "Flags",
 ];
 pub const FORWARD_ITEM: &str = "Forward…";
+pub const NOTHING_TO_FORWARD: &str = "None of the selected messages can be forwarded.";
 pub const FORWARD_TITLE: &str = "Forward to";
 pub const FORWARD_HINT: &str = "Search people and rooms";
 pub const SEND: &str = "Send";
@@ -93,9 +97,16 @@ pub const PIN_MESSAGE: &str = "Pin";
 pub const UNPIN_MESSAGE: &str = "Unpin";
 pub const PINNED_MESSAGES: &str = "Pinned messages";
 pub const NO_PINNED_MESSAGES: &str = "Nothing is pinned yet. Choose Pin in the menu of a message.";
-pub const SHOW_REPLIES: &str = "Show replies";
-pub const REPLIES: &str = "Replies";
-pub const NO_REPLIES: &str = "No replies yet.";
+pub const PINNED_MESSAGE: &str = "Pinned message";
+pub const VIEW_THREAD: &str = "View thread";
+pub const THREAD: &str = "Thread";
+pub const CLOSE_THREAD: &str = "Close thread";
+pub const REPLY_IN_THREAD: &str = "Reply in thread";
+pub const REPLIES_MISSING: &str = "Some replies need a connection";
+pub const REPLIES_OMITTED: &str = "Too long to show every reply";
+pub const MARK_UNREAD_FROM_HERE: &str = "Mark unread from here";
+pub const MORE_ITEMS: &str = "More";
+pub const LINK_COPIED_TOAST: &str = "Link copied";
 pub const MENTIONS: &str = "Mentions";
 pub const NO_MENTIONS: &str = "Messages that mention you or reply to you appear here.";
 pub const LATEST_MESSAGES: &str = "Latest messages";
@@ -144,6 +155,10 @@ pub fn notifies_nobody(word: &dyn Display) -> String {
     format!("{word} will not notify anybody here.")
 }
 
+pub fn too_many_to_forward(count: &dyn Display) -> String {
+    format!("You can forward up to {count} messages at a time.")
+}
+
 pub fn reply_count(count: u64) -> String {
     if count == 1 { "1 reply".to_owned() } else { format!("{count} replies") }
 }
@@ -153,10 +168,10 @@ pub const HELP_SECTIONS: [(&str, &[(&str, &str)]); 4] = [
     (
         "Formatting",
         &[
-            ("Bold", "**text**"),
-            ("Italic", "*text*"),
-            ("Strikethrough", "~~text~~"),
-            ("Code", "`text`"),
+            ("Bold", "**text** or Ctrl+B"),
+            ("Italic", "*text* or Ctrl+I"),
+            ("Strikethrough", "~~text~~ or Ctrl+Shift+X"),
+            ("Code", "`text` or Ctrl+Shift+M"),
             ("Code block", "``` on its own line"),
             ("Quote", "> text"),
             ("List", "- text"),
@@ -164,7 +179,15 @@ pub const HELP_SECTIONS: [(&str, &[(&str, &str)]); 4] = [
             ("Emoji", ":smile:"),
         ],
     ),
-    ("Writing", &[("New line", "Shift+Enter"), ("Edit your last message", "↑"), ("Go to the messages", "Shift+Tab")]),
+    (
+        "Writing",
+        &[
+            ("New line", "Shift+Enter"),
+            ("Paste as plain text", "Ctrl+Shift+V"),
+            ("Edit your last message", "↑"),
+            ("Go to the messages", "Shift+Tab"),
+        ],
+    ),
     (
         "Moving around",
         &[
@@ -176,12 +199,22 @@ pub const HELP_SECTIONS: [(&str, &[(&str, &str)]); 4] = [
             ("This list", "Ctrl+/"),
         ],
     ),
-    ("On a message", &[("Reply", "R"), ("React", "A"), ("Edit", "E"), ("Select", "Space"), ("Delete", "Delete")]),
+    (
+        "On a message",
+        &[
+            ("Reply", "R"),
+            ("View thread", "T"),
+            ("React", "A"),
+            ("Edit", "E"),
+            ("Select", "Space"),
+            ("Delete", "Delete"),
+        ],
+    ),
 ];
-pub const DATE_HINT: &str = "year-month-day";
-
+pub const FORMATTING: &str = "Formatting";
 pub const FORMAT_BOLD: &str = "Bold (Ctrl+B)";
 pub const FORMAT_ITALIC: &str = "Italic (Ctrl+I)";
 pub const FORMAT_STRIKETHROUGH: &str = "Strikethrough (Ctrl+Shift+X)";
 pub const FORMAT_CODE: &str = "Code (Ctrl+Shift+M)";
 pub const FORMAT_QUOTE: &str = "Quote";
+pub const DATE_HINT: &str = "year-month-day";

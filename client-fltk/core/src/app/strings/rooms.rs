@@ -78,9 +78,9 @@ pub const ENTER_A_NAME: &str = "Enter a name.";
 pub const VIEW_ROOM: &str = "View";
 pub const TOPIC_TOO_LONG: &str = "This topic is too long.";
 
-pub fn topic_line(topic: &dyn Display) -> String {
-    format!("Topic: {topic}")
-}
+pub const NO_TOPIC: &str = "This room has no topic.";
+pub const EDIT_TOPIC: &str = "Edit topic";
+pub const SHOW_TOPIC: &str = "Show the whole topic";
 
 pub fn leave_room_question(room: &dyn Display) -> String {
     format!("You will get no more messages from “{room}”.")
@@ -94,7 +94,7 @@ pub fn delete_room_question(room: &dyn Display) -> String {
 }
 
 pub fn ban_question(nickname: &dyn Display, room: &dyn Display) -> String {
-    format!("{nickname} is removed from “{room}” and cannot join it again.")
+    format!("{nickname} will be removed from “{room}”, and cannot join it again.")
 }
 
 pub fn remove_member_question(nickname: &dyn Display, room: &dyn Display) -> String {

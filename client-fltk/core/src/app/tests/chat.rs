@@ -16,7 +16,7 @@ use crate::model::{
     Account, Act, BLOCKED_MESSAGE, Delta, Link, LinkState, Message, MessageSource, Notice, Record, Role, Spans, Summary,
 };
 
-fn rows(window: &Window) -> Vec<RowId> {
+pub(super) fn rows(window: &Window) -> Vec<RowId> {
     let chat = window.chat().chat;
     let model = &window.app.model;
     let mut rows = Vec::from_iter(successors(chat.last(model), |&row| chat.above(model, row)));
@@ -24,7 +24,7 @@ fn rows(window: &Window) -> Vec<RowId> {
     rows
 }
 
-fn set_view_limit(window: &mut Window, view_limit: u64) -> &mut Window {
+pub(super) fn set_view_limit(window: &mut Window, view_limit: u64) -> &mut Window {
     let account = Account { view_limit, ..window.app.model.account.clone().unwrap() };
     window.receive([Delta::Account(account)])
 }
@@ -60,7 +60,7 @@ fn opens_at_first_unread_and_marks_read_only_with_focus() {
     let mut window = Window::with_messages(3);
     assert_eq!(window.app.window_title(), "(3) Samira");
     assert_eq!(window.open(CHAT).chat().chat.new_from, Some(1));
-    assert_eq!(window.chat().unread_line(), "3 new");
+    assert_eq!(window.chat().divider(), "3 new");
     assert!(window.input(Msg::Focus(false)).input(Input::Seen(3)).asked().is_empty());
     window.input(Msg::Focus(true)).input(Input::Seen(9));
     assert_eq!(window.asked(), [&Command::MarkRead { conversation: CHAT, upto: 3 }], "only what was received");
@@ -156,7 +156,7 @@ fn group_ends_at_a_divider_another_sender_or_a_pause() {
     });
     assert_eq!(headings.map(|heading| heading.is_continued), [false, true, false, false, false]);
     assert_eq!(headings.map(|heading| heading.has_day), [true, false, false, false, false]);
-    assert_eq!(headings.map(|heading| heading.has_unread_line), [false, false, true, false, false]);
+    assert_eq!(headings.map(|heading| heading.has_divider), [false, false, true, false, false]);
 }
 
 #[test]

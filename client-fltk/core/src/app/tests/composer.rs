@@ -234,10 +234,11 @@ fn refused_message_can_be_edited_or_sent_again() {
     let mut window = Window::opened(1);
     window.receive([refused_message("no")]);
     assert_eq!(window.chat().chat.last(&window.app.model), Some(RowId::Outgoing(3)));
-    let (_, resend) =
-        window.chat().row_menu(RowId::Outgoing(3)).into_iter().find(|it| it.0 == strings::RESEND).unwrap();
     let write = Write::send(Target::Conversation(CHAT), "no".into());
-    assert_eq!(window.input(resend).asked(), [&Command::Resend { key: 3, write }]);
+    assert_eq!(
+        window.choose_in_row_menu(RowId::Outgoing(3), strings::RESEND).asked(),
+        [&Command::Resend { key: 3, write }]
+    );
 
     // The text is part of the draft before the message is given up.
     window.type_text("well").input(Compose::Rewrite(3));

@@ -11,10 +11,10 @@ use crate::model::{
     WriteState,
 };
 
-const PHOTO: u64 = 9;
+pub(super) const PHOTO: u64 = 9;
 
 /// A photo whose original, picture and preview have the keys 1, 2 and 3.
-fn photo() -> Prepared {
+pub(super) fn photo() -> Prepared {
     let blob = |key| Blob { key, size: 5, ..Blob::default() };
     let file = Attachment { name: "a.jpg".into(), content: blob(1), ..Attachment::default() };
     let picture = Attachment { content: blob(2), preview: Some(blob(3)), width: 4, height: 3, ..file.clone() };
@@ -182,7 +182,7 @@ fn edit_changes_only_the_caption() {
 fn download_is_retried_until_nothing_arrives_any_more() {
     let fetch = Command::Fetch { file: 7 };
     let mut window = with_file();
-    assert_eq!(window.input(FileAction::Save(text_file())).asked(), [&fetch]);
+    assert_eq!(window.input(FileAction::Save(Box::new(text_file()))).asked(), [&fetch]);
     let card = window.chat().cards(RowId::Message(2)).remove(0);
     let crate::app::Action::File(FileAction::Cancel(serial)) = card.press() else { panic!("it cannot be cancelled") };
     let retries =
@@ -199,4 +199,11 @@ fn echo_takes_a_message_with_files_out_of_the_outbox() {
     let message = Message { number: 3, seq: 4, ..window.app.model.conversations[&CHAT].messages[&2].clone() };
     let echo = Delta::Message { conversation: CHAT, message, source: MessageSource::Stream };
     assert!(window.receive([queued(4, "look", vec![text_file()], WriteState::Sent), echo]).app.model.outbox.is_empty());
+}
+
+#[test]
+fn reply_whose_only_file_is_unreadable_does_not_make_the_next_message_a_reply() {
+    let mut window = reading_photo();
+    window.input(Compose::Reply(1)).send("").input(Input::Prepared(PHOTO, Err(PrepareError::NotAFile)));
+    assert_eq!(*window.chat().composer.mode(), Composing::New);
 }

@@ -2,16 +2,18 @@
 
 use wire::v2::Code;
 
+use super::chat::notice;
 use super::window::{Window, account, finds_people, people, refused};
+use crate::app::chat::{Input, RowId};
 use crate::app::panel::{Field, RowKind};
-use crate::app::{Msg, Screen};
+use crate::app::{Msg, Screen, strings};
 use crate::command::Command;
-use crate::model::Write;
 use crate::model::tests::{BO, CHAT};
+use crate::model::{Act, Write};
 
 fn forwarding() -> Window {
     let mut window = Window::opened(1);
-    window.input(Screen::Forward(1)).find_people(&[BO, 7, 9, 90]);
+    window.input(Screen::Forward(vec![1])).find_people(&[BO, 7, 9, 90]);
     window
 }
 
@@ -32,7 +34,7 @@ fn listed(window: &Window) -> Vec<String> {
 #[test]
 fn name_and_two_enters_reach_only_that_person_however_late_the_reply_is() {
     let mut window = Window::opened(1);
-    let unfiltered = window.input(Screen::Forward(1)).hold(finds_people);
+    let unfiltered = window.input(Screen::Forward(vec![1])).hold(finds_people);
     window.fill(Field::Filter, "u9").input(Msg::Answered(unfiltered, people(&[7, 8], 2)));
     assert!(window.submit(Field::Filter).submit(Field::Filter).writes().is_empty());
     assert_eq!(window.find_people(&[90, 9]).writes(), [&forward_to(9)]);
@@ -42,7 +44,7 @@ fn name_and_two_enters_reach_only_that_person_however_late_the_reply_is() {
 #[test]
 fn part_of_a_name_is_never_sent_to_unseen() {
     let mut window = Window::opened(1);
-    window.input(Screen::Forward(1)).fill(Field::Filter, "u9").submit(Field::Filter).submit(Field::Filter);
+    window.input(Screen::Forward(vec![1])).fill(Field::Filter, "u9").submit(Field::Filter).submit(Field::Filter);
     assert!(window.find_people(&[90]).writes().is_empty());
     assert_eq!(window.app.notice(), Some("Nobody has the username “u9”."));
 }
@@ -70,4 +72,25 @@ fn refusal_is_shown_on_the_page_or_as_a_notice_once_that_is_closed() {
     let mut window = forwarding();
     window.choose("U2").choose("Send").choose("Done").answer_write(refusal());
     assert_eq!(window.app.notice(), Some("You are blocked."));
+}
+
+#[test]
+fn selection_is_forwarded_in_order_without_its_notices() {
+    let mut window = Window::opened(3);
+    window.receive([notice(4, Act::Created)]).input(Input::Toggle(4)).input(Input::ForwardSelected);
+    assert_eq!(window.app.notice(), Some(strings::NOTHING_TO_FORWARD));
+
+    window.input(Input::Toggle(3)).input(Input::Toggle(1)).input(Input::ForwardSelected).find_people(&[BO]);
+    assert_eq!([1, 2, 3].map(|number| window.app.is_marked(RowId::Message(number))), [true, false, true]);
+    assert_eq!(window.choose("U2").choose("Send").writes(), [&forward_to(BO), &Command::forward((CHAT, 3), 0, BO)]);
+}
+
+#[test]
+fn selection_that_is_too_large_to_forward_stays_selected() {
+    let mut window = Window::opened(51);
+    for number in 1..=51 {
+        window.input(Input::Toggle(number));
+    }
+    assert!(window.input(Input::ForwardSelected).app.notice().is_some() && !window.app.panel().is_open());
+    assert_eq!(window.chat().chat.selected.len(), 51);
 }

@@ -5,7 +5,7 @@ use wire::v2::Code;
 use super::window::{START_MS, Window, empty, link, offline, people, refused, secret};
 use crate::admin::Invitation;
 use crate::app::login::{Input, LoginField};
-use crate::app::{Cmd, Destination, Msg, Outcome, Page, Screen, Tab, Top, strings};
+use crate::app::{Cmd, Destination, Msg, Outcome, Page, Tab, Top, strings};
 use crate::command::{Answer, Command, Password};
 use crate::model::tests::{BO, CHAT, ME, model, person};
 use crate::model::{Account, Delta, Link, LinkState, Model, Outage};
@@ -169,15 +169,6 @@ fn invitation_asks_for_a_name_and_a_password_and_survives_a_taken_name() {
         Command::SignUp { username: "cy".into(), nickname: String::new(), password, invitation: Some(secret()) };
     assert_eq!(submit_valid(&mut window), [&sign_up]);
     assert_eq!(submit_valid(window.answer_last(refused(Code::NameTaken, ""))), [&sign_up]);
-}
-
-#[test]
-fn first_administrator_starts_on_the_administration_page() {
-    let mut window = with_link(Invitation { admin: true, ..Invitation::default() });
-    assert_eq!(window.app.login_view().head, "Create the administrator account");
-    submit_valid(&mut window);
-    accept_login(&mut window, true);
-    assert_eq!(window.app.panel().screen(), Some(&Screen::Admin));
 }
 
 #[test]

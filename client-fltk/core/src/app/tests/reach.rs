@@ -6,13 +6,13 @@ use wire::v2::event::OwnedEdited;
 use wire::v2::item::MENTION_ALL;
 
 use super::chat::block_bo;
-use super::window::{START_MS, Window, lab, room, room_summary};
+use super::window::{START_MS, Window, lab, pushed, room, room_summary};
 use crate::app::base::{List, Screen};
 use crate::app::chat::RowId;
 use crate::app::describe::messages::Quote;
 use crate::app::describe::{conversations, notifications, people};
 use crate::app::sidebar::Listed;
-use crate::app::{Cmd, Msg};
+use crate::app::{Cmd, Destination, Msg};
 use crate::command::{Answer, ListedMember};
 use crate::model::tests::{BO, CHAT, ME, message, person, streamed};
 use crate::model::{Act, Delta, Details, Message, MessageSource, Notice, Person, References, Revision, Role, Summary};
@@ -75,7 +75,8 @@ impl Content {
             Content::MentionOfAll => References { mentions: vec![MENTION_ALL], ..References::default() },
             Content::Forward => References { forwarded: true, ..References::default() },
         };
-        let details = Details { references, ..Details::default() }.boxed();
+        let references = References { reply_to: 1, ..references };
+        let details = Details { references, pinned: true, ..Details::default() }.boxed();
         Message { id: 300, text: INSULT.into(), details, ..message(2, sender) }
     }
 
@@ -93,14 +94,10 @@ impl Content {
             edited_ms: START_MS,
         };
         vec![
-            pushed(Message { id: 300, ..message(2, sender) }),
+            pushed(Message { text: "harmless".into(), ..Content::Text.message(sender) }),
             Delta::Revised { conversation: CHAT, revision: Revision::Edited(edit) },
         ]
     }
-}
-
-fn pushed(message: Message) -> Delta {
-    Delta::Message { conversation: CHAT, message, source: MessageSource::Stream }
 }
 
 /// A window without focus, in which `content` has just arrived in a room. A friend has written there before, and later
@@ -149,7 +146,7 @@ fn is_listed(window: &mut Window, list: List, message: &Message) -> bool {
 type ShowsMessage = fn(&mut Window, &Message) -> bool;
 
 /// The places that show any message.
-const MESSAGE_PLACES: [(&str, ShowsMessage); 13] = [
+const MESSAGE_PLACES: [(&str, ShowsMessage); 14] = [
     ("timeline", |window, _| window.open(CHAT).chat().shown(RowId::Message(2)).unwrap().body().is_some()),
     ("screen reader", |window, _| has_insult(window.open(CHAT).chat().newest_message())),
     ("quote", |window, _| has_insult(Quote::of(&window.app.model, CHAT, 2))),
@@ -161,7 +158,10 @@ const MESSAGE_PLACES: [(&str, ShowsMessage); 13] = [
     ("urgency hint", |window, _| window.cmds.contains(&Cmd::Attention(true))),
     ("pinned messages", |window, message| is_listed(window, List::Pinned, message)),
     ("files", |window, message| is_listed(window, List::Files, message)),
-    ("replies", |window, message| is_listed(window, List::Replies(1), message)),
+    ("pin bar", |window, _| has_insult(window.open(CHAT).chat().pin_bar())),
+    ("thread", |window, _| {
+        window.open(CHAT).input(Destination::Thread(1)).chat().shown(RowId::Message(2)).unwrap().body().is_some()
+    }),
     ("mentions", |window, message| is_listed(window, List::Mentions, message)),
 ];
 

@@ -291,7 +291,7 @@ fn display_name_is_only_a_suggestion() {
     let mut window = enter_name("ann");
     assert!(window.send(VALVE).find_rooms(&[]).answer_all(finds_people, &found).sent().is_empty());
 
-    for screen in [Screen::Add, Screen::Forward(1)] {
+    for screen in [Screen::Add, Screen::Forward(vec![1])] {
         let mut window = Window::in_room(Role::Owner);
         window
             .receive([streamed(1, BO)])
@@ -313,6 +313,6 @@ fn room_with_the_display_name_of_a_person_does_not_get_their_messages() {
     window.search("Ann Lee").find_people(&[]).find_rooms(&[]).input(Input::Submit);
     assert!(window.send(VALVE).sent().is_empty() && window.find_people(&[]).sent().is_empty());
 
-    window.receive([streamed(1, BO)]).input(Screen::Forward(1)).fill(Field::Filter, "Ann Lee").find_people(&[]);
+    window.receive([streamed(1, BO)]).input(Screen::Forward(vec![1])).fill(Field::Filter, "Ann Lee").find_people(&[]);
     assert!(window.submit(Field::Filter).read_question().submit(Field::Filter).writes().is_empty());
 }

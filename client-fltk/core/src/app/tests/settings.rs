@@ -3,7 +3,7 @@
 use wire::v2::{Code, Request};
 
 use super::window::{Window, disconnected, link, offline, refused};
-use crate::app::settings::{Input, Setting, Settings};
+use crate::app::settings::{Input, PasswordForm, Setting, Settings};
 use crate::app::{Destination, Msg, Page, Question, Screen, Tab, strings};
 use crate::command::{Answer, Command, ListedDevice, Lost};
 use crate::model::{Delta, LinkState};
@@ -49,6 +49,28 @@ fn password_is_checked_and_a_refusal_is_shown() {
     }
     window.input(change(["a", "long enough", "long enough"])).answer_last(refused(Code::WrongPassword, "no"));
     assert_eq!(settings(&window).under(Setting::Password), Some((false, "Incorrect password.")));
+}
+
+#[test]
+fn password_form_opens_on_request_and_stays_until_its_reply() {
+    let mut window = in_settings();
+    assert_eq!(settings(&window).password_form(), None);
+    window.input(Input::Toggle(PasswordForm::Change));
+    window.input(Input::ChangePassword { old: "a".into(), new: "long enough".into(), again: "long enough".into() });
+    window.input(Input::Toggle(PasswordForm::DeleteAccount));
+    assert_eq!(settings(&window).password_form(), Some(PasswordForm::Change));
+    window.answer(|command| matches!(command, Command::ChangePassword { .. }), Ok(Answer::Done));
+    assert_eq!(settings(&window).password_form(), None);
+}
+
+#[test]
+fn cancelled_deletion_has_to_be_confirmed_anew() {
+    let toggle = || Input::Toggle(PasswordForm::DeleteAccount);
+    let delete = || Input::DeleteAccount("secret".into());
+    let mut window = in_settings();
+    window.input(toggle()).input(delete()).answer_last(Ok(Answer::Lost(Lost::default())));
+    window.input(toggle()).input(toggle()).read_question().input(delete());
+    assert!(matches!(window.asked()[..], [Command::DeleteAccount { confirm: false, .. }]));
 }
 
 #[test]

@@ -4,12 +4,14 @@ use wire::v2::{Code, Request};
 
 use crate::admin::{Page, Policy};
 use crate::app::base::CONFIRM_DELAY_MS;
-use crate::app::chat::OpenChat;
+use crate::app::chat::{OpenChat, RowId};
 use crate::app::panel::{self, Field, Form, RowKind};
 use crate::app::{App, CacheUpdate, Cmd, Destination, Msg, Outcome, RequestId, composer, sidebar};
 use crate::command::{Answer, Command, Failure, ListedRoom};
 use crate::model::tests::{BO, CHAT, ME, model, person, streamed, summary};
-use crate::model::{Delta, Link, LinkState, Model, Refusal, Role, RoomSettings, Summary, Target, Write};
+use crate::model::{
+    Delta, Link, LinkState, Message, MessageSource, Model, Refusal, Role, RoomSettings, Summary, Target, Write,
+};
 use crate::secret::Secret;
 
 pub(super) const START_MS: u64 = 1_800_000_000_000;
@@ -136,7 +138,14 @@ impl Window {
     /// Chooses the item of the conversation's menu that has this label.
     #[track_caller]
     pub(super) fn choose_in_menu(&mut self, label: &str) -> &mut Self {
-        let item = self.chat().menu().into_iter().flatten().find(|item| item.label == label);
+        let item = self.chat().menu().into_items().find(|item| item.label == label);
+        self.input(item.expect("no such item").input)
+    }
+
+    /// Chooses the item of a row's menu that has this label.
+    #[track_caller]
+    pub(super) fn choose_in_row_menu(&mut self, row_id: RowId, label: &str) -> &mut Self {
+        let item = self.chat().row_menu(row_id).into_items().find(|item| item.label == label);
         self.input(item.expect("no such item").input)
     }
 }
@@ -156,6 +165,12 @@ impl Window {
     pub(super) fn hold(&mut self, matches: impl Fn(&Command) -> bool) -> RequestId {
         let index = self.pending.iter().rposition(|(command, _)| matches(command));
         self.pending.remove(index.expect("no such request")).1
+    }
+
+    /// Takes the oldest pending request that matches, for a test that works out the answer from the command.
+    pub(super) fn take_request(&mut self, matches: impl Fn(&Command) -> bool) -> Option<(Command, RequestId)> {
+        let index = self.pending.iter().position(|(command, _)| matches(command))?;
+        Some(self.pending.remove(index))
     }
 
     /// Answers the newest pending request that matches.
@@ -279,6 +294,7 @@ fn is_background(command: &Command) -> bool {
     match command.as_read() {
         Some(Request::Policy(policy)) => policy.days == 0,
         Some(Request::Push(_)) => true,
+        _ if finds_newest_pin(command) => true,
         _ => {
             let is_polled = [Command::About, Command::security(), Command::health()].contains(command);
             is_polled || matches!(command, Command::Watch(_) | Command::View(_))
@@ -288,6 +304,10 @@ fn is_background(command: &Command) -> bool {
 
 pub(super) fn saves_draft(command: &Command) -> bool {
     matches!(command, Command::Draft { .. })
+}
+
+pub(super) fn finds_newest_pin(command: &Command) -> bool {
+    matches!(command.as_read(), Some(Request::Search(search)) if search.pinned && search.limit == 1)
 }
 
 pub(super) fn finds_people(command: &Command) -> bool {
@@ -336,6 +356,18 @@ pub(super) fn page<T>(items: Vec<T>, more: bool) -> Page<T> {
 #[expect(clippy::unnecessary_wraps, reason = "it stands beside the failures")]
 pub(super) fn people(users: &[u64], total: u64) -> Outcome {
     Ok(Answer::People { people: users.iter().copied().map(person).collect(), total, stale: false })
+}
+
+/// The complete result of a search, with these messages of the conversation.
+#[expect(clippy::unnecessary_wraps, reason = "it stands beside the failures")]
+pub(super) fn found(messages: impl IntoIterator<Item = Message>) -> Outcome {
+    let hits = messages.into_iter().map(|message| (CHAT, message)).collect();
+    Ok(Answer::Found { hits, before: 0, indexing: 0, is_local: false, stale: false })
+}
+
+/// A message of the conversation, as a server pushes it.
+pub(super) fn pushed(message: Message) -> Delta {
+    Delta::Message { conversation: CHAT, message, source: MessageSource::Stream }
 }
 
 pub(super) fn refused(code: Code, text: &str) -> Outcome {

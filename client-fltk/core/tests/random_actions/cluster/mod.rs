@@ -11,10 +11,11 @@ use std::collections::BTreeMap;
 
 use client_core::command::ListedDevice;
 use client_core::model::{
-    Account, Act, Delta, Details, Message, MessageSource, Person, Receipts, References, Role, RoomSettings, Summary,
-    Target,
+    Account, Act, Delta, Details, Message, MessageSource, Person, Receipts, References, Revision, Role, RoomSettings,
+    Summary, Target,
 };
 use fastrand::Rng;
+use wire::v2::event::OwnedAnnotated;
 
 pub(crate) use powers::PASSWORD;
 pub(crate) use reads::Reply;
@@ -139,13 +140,15 @@ impl Cluster {
             let mut members = BTreeMap::from_iter(others[..3].iter().map(|&user| (user, Role::Member)));
             members.insert(me, role);
             let public = role != Role::Owner;
-            let settings = RoomSettings { name: format!("{name} {word}"), public, ..RoomSettings::default() };
+            let topic = if public { format!("See https://example.org/{word}") } else { String::new() };
+            let settings = RoomSettings { name: format!("{name} {word}"), topic, public, ..RoomSettings::default() };
             let id = cluster.add_room(settings, members);
             if role.is_member() {
                 cluster.announce(id);
                 cluster.chatter(id, me);
             }
             cluster.chatter(id, others[0]);
+            cluster.annotate(id, 1, |details| details.pinned = true);
         }
         for name in ["Laptop", "Phone", "Tablet"] {
             let device = ListedDevice {
@@ -284,15 +287,20 @@ impl Cluster {
         self.unsent.push(Delta::Conversation(self.summary(id)));
     }
 
+    /// Posts a message. Every second one replies to the message before it.
     fn chatter(&mut self, id: u64, sender: u64) {
+        let count = self.conversations[&id].messages.len() as u64;
+        let references = References { reply_to: if count % 2 == 1 { count } else { 0 }, ..References::default() };
+        let details = Details { references, ..Details::default() }.boxed();
         let text = format!("news {} {}", self.last_change, self.mark.word());
-        self.post(id, Message { sender, text: text.into(), ..Message::default() });
+        self.post(id, Message { sender, text: text.into(), details, ..Message::default() });
     }
 
     /// Appends a message to a conversation, and returns its number.
     fn post(&mut self, id: u64, message: Message) -> u64 {
         let me = self.me();
         let change = self.next_change();
+        let original = message.details().references.reply_to;
         let conversation = self.conversations.get_mut(&id).expect("callers check the conversation");
         let number = conversation.messages.len() as u64 + 1;
         let message = Message { number, id: change, time_ms: START_MS + change, ..message };
@@ -302,7 +310,27 @@ impl Cluster {
             self.unsent.push(Delta::Person(self.people[&message.sender].clone()));
             self.unsent.push(Delta::Message { conversation: id, message, source: MessageSource::Stream });
         }
+        self.annotate(id, original, |details| details.replies += 1);
         number
+    }
+
+    /// Changes the pin or the count of replies of a message, if there is one with this number.
+    fn annotate(&mut self, id: u64, number: u64, change: impl FnOnce(&mut Details)) {
+        let me = self.me();
+        let changed = self.next_change();
+        let conversation = self.conversations.get_mut(&id).expect("callers check the conversation");
+        let is_member = conversation.role(me).is_member();
+        let Some(message) = conversation.messages.iter_mut().find(|it| it.number == number && !it.deleted) else {
+            return;
+        };
+        let details = message.details.get_or_insert_default();
+        change(details);
+        details.changed = changed;
+        let Details { pinned, replies, .. } = **details;
+        let annotated = OwnedAnnotated { id: changed, conversation: id, number, pinned, replies };
+        if is_member {
+            self.unsent.push(Delta::Revised { conversation: id, revision: Revision::Annotated(annotated) });
+        }
     }
 
     fn own_message(&self, text: &str, references: References, seq: u64) -> Message {

@@ -253,6 +253,7 @@ impl Cluster {
             !message.deleted
                 && message.notice.is_none()
                 && (wanted.pattern.is_empty() || query.matches(&message.text))
+                && (!wanted.pinned || message.details().pinned)
                 && (!wanted.has_file || !message.files().is_empty())
                 && [0, message.details().references.reply_to].contains(&wanted.reply_to)
         };

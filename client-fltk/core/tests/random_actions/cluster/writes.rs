@@ -47,10 +47,17 @@ impl Cluster {
             Request::Configure(change) => self.configure(change)?,
             Request::Delete(delete) => {
                 for &number in &delete.numbers {
-                    self.message(delete.conversation, number)?.deleted = true;
+                    let message = self.message(delete.conversation, number)?;
+                    message.deleted = true;
+                    let original = message.details().references.reply_to;
+                    self.annotate(delete.conversation, original, |details| details.replies -= 1);
                     self.unsent.push(Delta::Deleted { conversation: delete.conversation, number });
                 }
                 return Ok(Answer::Count(delete.numbers.len() as u64));
+            }
+            Request::PinMessage(pin) => {
+                self.message(pin.conversation, pin.number)?;
+                self.annotate(pin.conversation, pin.number, |details| details.pinned = pin.pinned);
             }
             Request::Clear(clear) => {
                 self.joined(clear.conversation)?;

@@ -14,7 +14,7 @@ use crate::screen::{Area, Content, FieldId, Item, Kind, Layout};
 use crate::window::Window;
 
 /// Texts that say that a list is empty, each with the name of the request that would know.
-const EMPTY: [(&str, &str); 22] = [
+const EMPTY: [(&str, &str); 21] = [
     (strings::NO_MATCHES, "users"),
     (strings::NO_MATCHES, "rooms"),
     (strings::NOBODY_ELSE, "users"),
@@ -33,7 +33,6 @@ const EMPTY: [(&str, &str); 22] = [
     (strings::NO_PINNED_MESSAGES, "search"),
     (strings::NO_MENTIONS, "search"),
     (strings::NO_FILES, "search"),
-    (strings::NO_REPLIES, "search"),
     (strings::NO_LINKS, "invitations"),
     (strings::NO_REPORTS, "reports"),
     (strings::AUDIT_EMPTY, "audit"),

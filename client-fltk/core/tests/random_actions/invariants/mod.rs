@@ -10,6 +10,7 @@ use std::fmt;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Invariant {
     /// A send, forward, invitation or removal reaches only whom the user has named, and its text is what was typed.
+    /// A message replies to what its composer showed, or else to the original of the thread in which it was sent.
     Recipient,
     /// Every key ends in the field that it was meant for.
     Keys,

@@ -6,7 +6,7 @@ use client_core::command::{Command, Ticket};
 
 use super::{Invariant, Violation};
 use crate::driver::Cause;
-use crate::screen::{Action, FieldId, Focus, Layout, Place, Shortcut};
+use crate::screen::{Action, FieldId, Focus, Layout, Page, Place, Recipient, Shortcut};
 
 /// Where and when the user did something.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -25,6 +25,8 @@ pub(crate) struct Replies {
     writes: Vec<(Command, Place)>,
     /// When the user opened the last link.
     link: Option<Moment>,
+    /// [`Moment::keys`] at the time of the last sign-up.
+    keys_at_sign_up: Option<u64>,
     /// True from choosing a field or typing until Enter or a click.
     is_typing: bool,
     /// Whether the user has typed on this screen. Until then, its fields may follow the model.
@@ -42,6 +44,9 @@ impl Replies {
         self.is_quitting = matches!(action, Action::Quit) || (self.is_quitting && asks_about_quitting(before));
         if self.is_typing {
             self.now.keys += 1;
+        }
+        if matches!(action, Action::LogIn(_)) {
+            self.keys_at_sign_up = Some(self.now.keys);
         }
         self.now.place.clone_from(&after.place);
         if before.place != after.place {
@@ -79,6 +84,9 @@ impl Replies {
         {
             return Ok(());
         }
+        if matches!(cause, Cause::Sync) && self.is_landing(before, after) {
+            return Ok(());
+        }
         if self.is_quitting && asks_about_quitting(after) {
             return Ok(());
         }
@@ -104,6 +112,13 @@ impl Replies {
         let is_own = matches!(cause, Cause::Command(ticket) if self.origins[&ticket].place == self.now.place);
         let is_in_form = before.focused().is_some_and(|field| matches!(field.id, FieldId::Panel(_)));
         is_own && is_in_form && !before.is_stand_in && after.panel_depth == before.panel_depth + 1
+    }
+
+    /// Whether a new user, who has opened nothing and has not turned to a field, is taken to their first room.
+    fn is_landing(&self, before: &Layout, after: &Layout) -> bool {
+        let is_at_start = before.place == Place { page: Page::Main, ..Place::default() };
+        let is_in_room = matches!(after.place.conversation, Some(Recipient::Room(_)));
+        is_at_start && is_in_room && self.keys_at_sign_up == Some(self.now.keys)
     }
 
     fn awaits(&self, ticket: Ticket) -> bool {

@@ -103,8 +103,9 @@ impl Typist {
             return Err(Abandoned);
         }
         let field = FieldId::Panel(0);
-        self.act(Action::ClickField(field))?;
-        self.act(Action::ClearField)?;
+        // No view reports a click into a field, so until the first key an earlier password may still close the prompt.
+        self.world.perform(&Action::ClickField(field));
+        self.world.perform(&Action::ClearField);
         self.type_text(&mut self.aim_at(field), PASSWORD)?;
         self.act(Action::Enter)
     }

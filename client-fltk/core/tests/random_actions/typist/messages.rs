@@ -103,6 +103,70 @@ impl Typist {
         self.send(&mut aim, Mode::Reply(number))
     }
 
+    /// Writes a word in a thread, and sends it there, or after closing the thread, or after a restart.
+    pub(super) fn write_in_a_thread(&mut self) -> Outcome {
+        let party = self.open_listed("")?;
+        self.choose_for_message(strings::VIEW_THREAD)?;
+        let mode = self.layout().mode.ok_or(Abandoned)?;
+        let mut aim = self.aim_at_composer(Addressee::Party(party));
+        self.type_word(&mut aim)?;
+        match self.rng.u8(..4) {
+            0 => self.close_everything()?,
+            1 => {
+                self.restart()?;
+                self.reopen(party)?;
+            }
+            _ => return self.send(&mut aim, mode),
+        }
+        self.layout().mode.ok_or(Abandoned)?;
+        self.send(&mut self.aim_at_composer(Addressee::Party(party)), mode)
+    }
+
+    /// Opens the emoji picker, types the name of an emoji and Enter, and goes on with a message.
+    pub(super) fn pick_an_emoji(&mut self) -> Outcome {
+        let to = self.open_composer()?.to.ok_or(Abandoned)?;
+        if self.rng.bool() {
+            self.click(Area::Header, strings::EMOJI)?;
+        } else {
+            self.choose_for_message(strings::REACT_ITEM)?;
+        }
+        self.type_text(&mut self.aim_at(FieldId::Emoji), "fox")?;
+        self.act(Action::Enter)?;
+        self.write_blindly(to)
+    }
+
+    /// Describes a picture, and saves that with Enter or on the way elsewhere. The description must then be in its form.
+    pub(super) fn describe_a_picture(&mut self) -> Outcome {
+        self.open_composer()?;
+        let party = self.world.open_party().ok_or(Abandoned)?;
+        if matches!(self.layout().mode, Some(Mode::Edit(_))) {
+            return Err(Abandoned);
+        }
+        let name = self.attach_as("jpg")?;
+        self.settle()?;
+        self.open_description(&name)?;
+        let word = self.type_word(&mut self.aim_at(FieldId::Panel(0)))?;
+        if self.rng.bool() {
+            self.act(Action::Enter)?;
+        } else {
+            self.go_elsewhere()?;
+            self.answer(Kind::Button)?;
+            self.close_everything()?;
+            self.reopen(party)?;
+        }
+        self.open_description(&name)?;
+        if self.layout().text(FieldId::Panel(0)) != Some(&word) {
+            self.violate(Invariant::NoLoss, format!("the description {word:?} is gone"));
+        }
+        Ok(())
+    }
+
+    fn open_description(&mut self, name: &str) -> Outcome {
+        let (index, _) =
+            self.find(Area::AboveComposer, |item| item.label == strings::DESCRIBE && item.detail == name)?;
+        self.act(Action::Click(Area::AboveComposer, index))
+    }
+
     /// Edits a message, and either sends the edit or turns to something else.
     pub(super) fn edit(&mut self) -> Outcome {
         let party = self.open_listed("")?;
@@ -141,9 +205,16 @@ impl Typist {
     }
 
     pub(super) fn attach(&mut self) -> Outcome {
-        let name = self.word() + ".txt";
+        let extension = self.rng.choice(["txt", "jpg"]).unwrap();
+        self.attach_as(extension).map(drop)
+    }
+
+    /// Attaches a file of this type, and returns its name.
+    fn attach_as(&mut self, extension: &str) -> Outcome<String> {
+        let name = format!("{}.{extension}", self.word());
         self.world.intents.enter(name.clone());
-        self.act(Action::Attach(name))
+        self.act(Action::Attach(name.clone()))?;
+        Ok(name)
     }
 
     /// Chooses an item in the menu of some message that has it, and returns the number of that message.

@@ -39,11 +39,14 @@ const fn intent(name: &'static str, weight: usize, pursue: fn(&mut Typist) -> Ou
     Intent { name, weight, pursue }
 }
 
-const REPERTOIRE: [Intent; 18] = [
+const REPERTOIRE: [Intent; 21] = [
     intent("write to a name", 3, Typist::write_to_a_name),
     intent("write messages", 2, Typist::write_messages),
     intent("leave a draft", 1, Typist::leave_a_draft),
     intent("reply", 1, Typist::reply),
+    intent("write in a thread", 2, Typist::write_in_a_thread),
+    intent("pick an emoji", 1, Typist::pick_an_emoji),
+    intent("describe a picture", 1, Typist::describe_a_picture),
     intent("edit", 2, Typist::edit),
     intent("send files and texts", 2, Typist::send_files_and_texts),
     intent("forward", 2, Typist::forward),

@@ -54,6 +54,9 @@ impl Typist {
         if place.has_settings && self.rng.bool() {
             return self.click_anything(Area::Settings);
         }
+        if self.layout().field(FieldId::Emoji).is_some() && self.rng.u8(..3) == 0 {
+            return self.click_anything(Area::Emoji);
+        }
         match self.rng.u8(..20) {
             0..3 => self.click_anything(Area::Frame),
             3..5 => self.click_anything(Area::Sidebar),
@@ -70,7 +73,9 @@ impl Typist {
                 let shortcut = self.rng.choice(SHORTCUTS).unwrap();
                 self.act(Action::Shortcut(shortcut))
             }
-            18 if self.layout().mode == Some(Mode::New) && place.panel.is_none() => self.attach(),
+            18 if matches!(self.layout().mode, Some(Mode::New | Mode::Reply(_))) && place.panel.is_none() => {
+                self.attach()
+            }
             _ => self.pause(),
         }
     }

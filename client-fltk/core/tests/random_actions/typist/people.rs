@@ -13,11 +13,19 @@ pub(super) const OWN_ROOM: &str = "Deck";
 pub(super) const COMMENT: FieldId = FieldId::Panel(1);
 
 impl Typist {
-    /// Forward, a user name, Enter, perhaps a comment, Enter.
+    /// Forward for a message or a selection, a user name, Enter, perhaps a comment, Enter.
     pub(super) fn forward(&mut self) -> Outcome {
         self.open_listed("")?;
         let source = self.layout().conversation_id.ok_or(Abandoned)?;
-        self.choose_for_message(strings::FORWARD_ITEM)?;
+        if self.rng.u8(..3) == 0 {
+            self.choose_for_message(strings::SELECT_MESSAGE)?;
+            self.choose_for_message(strings::SELECT_MESSAGE)?;
+            self.click(Area::Header, strings::FORWARD_ITEM)?;
+            // A selection of notices cannot be forwarded.
+            self.layout().place.panel.ok_or(Abandoned)?;
+        } else {
+            self.choose_for_message(strings::FORWARD_ITEM)?;
+        }
         if self.rng.bool() {
             self.pause()?;
         }

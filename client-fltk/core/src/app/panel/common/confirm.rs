@@ -5,6 +5,7 @@ use crate::app::context::Context;
 use crate::app::panel::form::{Field, RowKind};
 use crate::app::panel::page::{Content, Event, Page, Press, Row};
 use crate::app::strings;
+use crate::icon::Icon;
 
 /// Makes the write once the user has confirmed it, from the state at that time.
 type Change = Box<dyn Fn(Context<'_>, &mut Output) -> Option<Event>>;
@@ -41,8 +42,8 @@ impl Confirm {
     }
 
     /// The link that leads to this page.
-    pub(in crate::app::panel) fn link(self, label: &str) -> Row {
-        Row::new(RowKind::Link { is_danger: self.is_danger }, label).on(Press::push(self))
+    pub(in crate::app::panel) fn link(self, icon: Icon, label: &str) -> Row {
+        Row::new(RowKind::Link { is_danger: self.is_danger }, label).with_icon(icon).on(Press::push(self))
     }
 }
 

@@ -9,6 +9,7 @@ use crate::app::panel::form::{RowKind, Status};
 use crate::app::panel::page::{Content, Event, Page, Row, Update, Write};
 use crate::app::strings;
 use crate::command::Command;
+use crate::icon::Icon;
 use crate::model::{Model, Text};
 use crate::qr::QrCode;
 use crate::secret::Secret;
@@ -150,5 +151,6 @@ pub(in crate::app::panel) fn signup_switch(cx: Context<'_>) -> Vec<Row> {
     };
     let restrict = Command::set_policy(Setting::Signup, SignupMode::Invitation.number());
     let purpose = strings::purpose::set(strings::SIGNUP_HEADING, strings::BY_INVITATION);
-    vec![Row::warning(text), Row::link(label, Write::admin(restrict, purpose).reporting(strings::SIGNUP_RESTRICTED))]
+    let write = Write::admin(restrict, purpose).reporting(strings::SIGNUP_RESTRICTED);
+    vec![Row::warning(text), Row::link(label, write).with_icon(Icon::Lock)]
 }

@@ -85,27 +85,6 @@ impl Page for ConversationLink {
     }
 }
 
-/// The rooms that a new account has joined through its invitation. The first is opened once the sync has brought it.
-pub(super) struct InvitedRooms(pub(super) Vec<u64>);
-
-impl Page for InvitedRooms {
-    fn title(&self, _: Context<'_>) -> String {
-        strings::OPENING_LINK.to_owned()
-    }
-
-    fn describe(&self, _: Context<'_>) -> Content {
-        waiting()
-    }
-
-    fn load(&mut self, cx: Context<'_>, _: &mut Output) -> Option<Event> {
-        cx.model.synced.then(|| open_first_joined(&self.0, cx.model))
-    }
-
-    fn handle_changes(&mut self, _: &[Delta], _: Context<'_>, _: &mut Output) -> Option<Event> {
-        Some(Event::Reload)
-    }
-}
-
 fn open_first_joined(ids: &[u64], model: &Model) -> Event {
     let first = ids.iter().find(|&&id| rooms::joined(model, id).is_some());
     Event::Leave(Vec::from_iter(first.map(|&id| Destination::Conversation(id).into())))

@@ -19,6 +19,7 @@ pub(super) fn page_of(screen: &Screen, open: Option<u64>, cx: Context<'_>) -> Op
         Screen::Create => Box::new(rooms::NewRoom::default()),
         Screen::Group => Box::new(people::NewGroup::new()),
         Screen::Members => Box::new(rooms::Members::new(open?, cx.model)),
+        Screen::Topic => Box::new(rooms::Topic(open?)),
         Screen::Add => Box::new(rooms::AddPeople::new(open?)),
         Screen::Banned => Box::new(rooms::MemberSubset::banned(open?)),
         Screen::Readers(number) => Box::new(rooms::MemberSubset::readers(open?, number)),
@@ -28,9 +29,9 @@ pub(super) fn page_of(screen: &Screen, open: Option<u64>, cx: Context<'_>) -> Op
         Screen::Search(scope) => Box::new(messages::Search::new(scope, open, &cx.cache.searched)),
         Screen::Messages(list) => Box::new(messages::MessageList::new(list, open)),
         Screen::Date => Box::new(messages::JumpToDate::new(open?)),
-        Screen::Emoji(number, group) => Box::new(messages::EmojiPicker::new(open?, number, group)),
+        Screen::Describe(source, picture) => Box::new(messages::Describe::new(source, *picture)),
         Screen::Reactors(number, emoji) => Box::new(messages::Reactors::new(open?, number, emoji, cx.model)),
-        Screen::Forward(number) => Box::new(messages::Forward::new(open?, number)),
+        Screen::Forward(numbers) => Box::new(messages::Forward::new(open?, numbers)),
         Screen::Notify => Box::new(messages::Notify::new(open?)),
 
         Screen::Person(user) => Box::new(people::Card::new(user, open)),
@@ -53,9 +54,13 @@ pub(super) fn page_of(screen: &Screen, open: Option<u64>, cx: Context<'_>) -> Op
         Screen::Health => Box::new(admin::Health::default()),
         Screen::Reports => Box::new(admin::Reports::new()),
         Screen::NewInvitation => Box::new(admin::NewInvitation::default()),
+        Screen::Organisation => Box::new(admin::Organisation::default()),
+        Screen::FirstRun => Box::new(admin::Organisation::of_first_run()),
+        Screen::Checklist => Box::new(admin::ChecklistPage),
+        Screen::AddServers => Box::new(admin::AddServers),
+        Screen::Passphrase => Box::new(admin::Passphrase),
 
         Screen::Link(place) => Box::new(links::ConversationLink::new(place)),
-        Screen::InvitedRooms(rooms) => Box::new(links::InvitedRooms(rooms)),
         Screen::Code(code) => Box::new(links::CodeLink::new(code)),
     })
 }

@@ -28,11 +28,15 @@ impl Page for Profile {
         strings::PICTURE_AND_STATUS.to_owned()
     }
 
+    fn portrait(&self, cx: Context<'_>) -> Option<Avatar> {
+        Some(Avatar::of_user(cx.model, cx.model.me()))
+    }
+
     fn describe(&self, cx: Context<'_>) -> Content {
         let me = cx.model.me();
         let status = self.status.as_deref().unwrap_or(saved_status(cx.model));
         let mut rows = vec![Row::button(strings::SAVE, Press::Submit)];
-        rows.extend(picture_rows(Avatar::of_user(cx.model, me), AvatarOwner::User(me)));
+        rows.extend(picture_rows(&Avatar::of_user(cx.model, me), AvatarOwner::User(me)));
         Content::form(
             vec![FormField::new(Field::Status, strings::STATUS, status).with_hint(strings::STATUS_HINT)],
             rows,

@@ -12,6 +12,7 @@ use crate::app::panel::form::{Field, FormField, Status};
 use crate::app::panel::page::{Content, Event, List, Page, Press, Row, Unsaved, Write};
 use crate::app::strings::{self, purpose};
 use crate::command::Command;
+use crate::icon::Icon;
 use crate::model::{Model, Person};
 
 /// Number of pages to close after a change to an account: the confirmation, and the account's page, which is then
@@ -68,8 +69,10 @@ impl Page for Accounts {
     fn describe(&self, cx: Context<'_>) -> Content {
         let mut rows = Vec::new();
         if self.accounts.filter().is_empty() {
-            rows.push(Row::link(strings::INVITE_PEOPLE, Screen::NewInvitation));
-            rows.push(Row::link(strings::ADD_A_BOT, Press::push(NewBot { username: String::new() })));
+            rows.push(Row::link(strings::INVITE_PEOPLE, Screen::NewInvitation).with_icon(Icon::AddPerson));
+            rows.push(
+                Row::link(strings::ADD_A_BOT, Press::push(NewBot { username: String::new() })).with_icon(Icon::Plus),
+            );
             rows.push(Row::heading(strings::ACCOUNTS));
         }
         let entries =
@@ -133,25 +136,25 @@ impl Account {
         let question = strings::reset_two_factor_question(&handle(person));
         Confirm::new(strings::RESET_TWO_FACTOR_TITLE, question, strings::RESET_TWO_FACTOR, change)
             .dangerous()
-            .link(strings::RESET_TWO_FACTOR_ITEM)
+            .link(Icon::Phone, strings::RESET_TWO_FACTOR_ITEM)
     }
 
     fn suspension_link(&self) -> Row {
         let person = &self.0.person;
         if !self.0.suspended {
-            return suspend(person, CONFIRMATION_AND_ACCOUNT).link(strings::SUSPEND_ITEM);
+            return suspend(person, CONFIRMATION_AND_ACCOUNT).link(Icon::Block, strings::SUSPEND_ITEM);
         }
         let question = strings::unsuspend_question(&handle(person));
         let change = administer(AdminAct::Unsuspend, person, strings::DONE_UNSUSPENDED, CONFIRMATION_AND_ACCOUNT);
         Confirm::new(strings::END_SUSPENSION_TITLE, question, strings::END_SUSPENSION, change)
-            .link(strings::END_SUSPENSION_ITEM)
+            .link(Icon::Check, strings::END_SUSPENSION_ITEM)
     }
 
     fn step_down_link(&self) -> Row {
         let change = administer(AdminAct::Demote, &self.0.person, strings::DONE_STEPPED_DOWN, CONFIRMATION_AND_ACCOUNT);
         let confirm =
             Confirm::new(strings::STEP_DOWN_TITLE, strings::ADMIN_STEP_DOWN_QUESTION, strings::STEP_DOWN, change);
-        confirm.dangerous().link(strings::STEP_DOWN_AS_ADMINISTRATOR_ITEM)
+        confirm.dangerous().link(Icon::Shield, strings::STEP_DOWN_AS_ADMINISTRATOR_ITEM)
     }
 
     fn demote_link(&self) -> Row {
@@ -160,7 +163,7 @@ impl Account {
         let question = strings::demote_question(&handle(person));
         Confirm::new(format!("{}?", strings::DEMOTE), question, strings::DEMOTE, change)
             .dangerous()
-            .link(strings::DEMOTE_ITEM)
+            .link(Icon::Shield, strings::DEMOTE_ITEM)
     }
 
     fn promote_link(&self) -> Row {
@@ -169,7 +172,7 @@ impl Account {
         let question = strings::promote_question(&handle(person));
         let confirm =
             Confirm::new(strings::promote_title(&person.nickname), question, strings::MAKE_ADMINISTRATOR, change);
-        confirm.link(strings::MAKE_ADMINISTRATOR_ITEM)
+        confirm.link(Icon::Shield, strings::MAKE_ADMINISTRATOR_ITEM)
     }
 
     fn reset_link(&self) -> Row {
@@ -186,7 +189,7 @@ impl Account {
                     out,
                 ))
             });
-        confirm.link(strings::RESET_PASSWORD_ITEM)
+        confirm.link(Icon::Key, strings::RESET_PASSWORD_ITEM)
     }
 
     fn replace_token_link(&self) -> Row {
@@ -202,7 +205,7 @@ impl Account {
                 out,
             ))
         });
-        confirm.link(strings::REPLACE_TOKEN_ITEM)
+        confirm.link(Icon::Retry, strings::REPLACE_TOKEN_ITEM)
     }
 
     fn revoke_token_link(&self) -> Row {
@@ -217,7 +220,7 @@ impl Account {
         let question = strings::revoke_token_question(&handle(bot));
         Confirm::new(strings::REVOKE_TOKEN_TITLE, question, strings::REVOKE_TOKEN, change)
             .dangerous()
-            .link(strings::REVOKE_TOKEN_ITEM)
+            .link(Icon::Key, strings::REVOKE_TOKEN_ITEM)
     }
 
     fn deletion_links(&self) -> [Row; 2] {
@@ -234,9 +237,9 @@ impl Account {
         let with_messages = strings::erase_account_question(&handle(person));
         [
             confirm(AdminAct::DeleteAccount, keeping_messages, strings::DELETE_ACCOUNT, strings::DONE_DELETED)
-                .link(strings::DELETE_ACCOUNT_ITEM),
+                .link(Icon::Trash, strings::DELETE_ACCOUNT_ITEM),
             confirm(AdminAct::EraseAccount, with_messages, strings::DELETE_ACCOUNT_AND_MESSAGES, strings::DONE_ERASED)
-                .link(strings::DELETE_ACCOUNT_AND_MESSAGES_ITEM),
+                .link(Icon::Trash, strings::DELETE_ACCOUNT_AND_MESSAGES_ITEM),
         ]
     }
 }
@@ -251,7 +254,7 @@ impl Page for Account {
         let mut rows = vec![entry(account, cx.model), Row::text(self.facts())];
         rows.extend(self.login_rows());
         rows.extend(remove_profile_link(&account.person, cx.model));
-        let rename = Row::link(strings::RENAME_ITEM, Press::push(Rename::of(&account.person)));
+        let rename = Row::link(strings::RENAME_ITEM, Press::push(Rename::of(&account.person))).with_icon(Icon::Edit);
         if account.person.user == cx.model.me() {
             rows.extend([self.step_down_link(), rename]);
         } else if account.admin {

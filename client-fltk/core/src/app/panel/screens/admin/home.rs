@@ -1,4 +1,4 @@
-//! The first page of administration, and the form for the name of the organisation.
+//! The first page of administration.
 
 use super::accounts::Accounts;
 use super::audit::AuditLog;
@@ -6,12 +6,13 @@ use super::invitations::Invitations;
 use super::policy::PolicyPage;
 use super::rooms::AllRooms;
 use crate::app::base::{Action, CacheUpdate, Output, Screen};
+use crate::app::checklist::Checklist;
 use crate::app::context::Context;
 use crate::app::panel::common::signup_switch;
-use crate::app::panel::form::{Field, FormField};
-use crate::app::panel::page::{Content, Event, Page, Press, Row, Unsaved, Write};
+use crate::app::panel::form::RowKind;
+use crate::app::panel::page::{Content, Event, Page, Press, Row};
 use crate::app::strings;
-use crate::command::Command;
+use crate::icon::Icon;
 
 pub(in crate::app::panel) struct Home;
 
@@ -25,19 +26,36 @@ impl Page for Home {
             0 => String::new(),
             count => strings::open_reports(&count),
         };
-        let mut rows = vec![Row::button(strings::INVITE_PEOPLE, Screen::NewInvitation)];
+        let pending = Checklist::pending(cx);
+        let mut rows = Vec::new();
+        if let Some(checklist) = &pending {
+            let reminder = Row::new(RowKind::Step { icon: Icon::Flag, is_done: false }, strings::FINISH_SETUP);
+            rows.push(reminder.with_detail(checklist.summary()).on(Screen::Checklist));
+        }
+        rows.push(Row::button(strings::INVITE_PEOPLE, Screen::NewInvitation));
         rows.extend(signup_switch(cx));
         rows.extend([
-            Row::item(strings::PEOPLE, strings::PEOPLE_ABOUT, Press::push(Accounts::new())),
-            Row::item(strings::INVITATIONS, strings::LINKS_AND_USES, Press::push(Invitations::new())),
-            Row::item(strings::ROOMS, strings::ALL_ROOMS_ABOUT, Press::push(AllRooms::new())),
-            Row::item(strings::POLICY, strings::POLICY_ABOUT, Press::push(PolicyPage::default())),
-            Row::item(strings::REPORTS, strings::REPORTS_ABOUT, Screen::Reports).tagged(open_reports, true),
-            Row::item(strings::AUDIT_LOG, strings::AUDIT_ABOUT, Press::push(AuditLog::new())),
-            Row::item(strings::SERVERS, strings::SERVERS_ABOUT, Screen::Health),
-            Row::item(strings::ORGANISATION, strings::ORGANISATION_ABOUT, Press::push(Organisation { name: None }))
+            Row::item(strings::PEOPLE, strings::PEOPLE_ABOUT, Press::push(Accounts::new())).with_icon(Icon::People),
+            Row::item(strings::INVITATIONS, strings::LINKS_AND_USES, Press::push(Invitations::new()))
+                .with_icon(Icon::Link),
+            Row::item(strings::ROOMS, strings::ALL_ROOMS_ABOUT, Press::push(AllRooms::new())).with_icon(Icon::Hash),
+            Row::item(strings::POLICY, strings::POLICY_ABOUT, Press::push(PolicyPage::default()))
+                .with_icon(Icon::Shield),
+            Row::item(strings::REPORTS, strings::REPORTS_ABOUT, Screen::Reports)
+                .with_icon(Icon::Flag)
+                .tagged(open_reports, true),
+            Row::item(strings::AUDIT_LOG, strings::AUDIT_ABOUT, Press::push(AuditLog::new())).with_icon(Icon::FileText),
+            Row::item(strings::SERVERS, strings::SERVERS_ABOUT, Screen::Health).with_icon(Icon::Servers),
+            Row::item(strings::ORGANISATION, strings::ORGANISATION_ABOUT, Screen::Organisation)
+                .with_icon(Icon::Building)
                 .tagged(cx.organisation(), false),
         ]);
+        if pending.is_none() {
+            rows.push(
+                Row::item(strings::SETUP_CHECKLIST, Checklist::new(cx).summary(), Screen::Checklist)
+                    .with_icon(Icon::Select),
+            );
+        }
         Content::rows(rows)
     }
 
@@ -45,43 +63,5 @@ impl Page for Home {
         out.act(Action::Cache(CacheUpdate::Refresh));
         out.act(Action::Cache(CacheUpdate::RefreshHealth));
         None
-    }
-}
-
-struct Organisation {
-    /// The name, once the user has changed it.
-    name: Option<String>,
-}
-
-impl Page for Organisation {
-    fn title(&self, _: Context<'_>) -> String {
-        strings::ORGANISATION.to_owned()
-    }
-
-    fn describe(&self, cx: Context<'_>) -> Content {
-        let field = FormField::new(Field::Name, strings::NAME, self.name.as_deref().unwrap_or(cx.organisation()));
-        Content::form(vec![field], vec![Row::button(strings::SAVE, Press::Submit)])
-    }
-
-    fn type_text(&mut self, _: Field, text: String, _: Context<'_>, _: &mut Output) -> Option<Event> {
-        self.name = Some(text);
-        None
-    }
-
-    fn submit(&mut self, _: Option<Field>, _: Context<'_>, _: &mut Output) -> Option<Event> {
-        let Some(name) = &self.name else { return Some(Event::Finish(None)) };
-        Some(
-            Write::admin(
-                Command::rename(0, "", name.trim()),
-                strings::purpose::set(strings::ORGANISATION, name.trim()),
-            )
-            .closing(1)
-            .reporting(strings::SAVED)
-            .into(),
-        )
-    }
-
-    fn unsaved(&self, cx: Context<'_>) -> Option<Unsaved> {
-        (self.name.as_ref()?.trim() != cx.organisation()).then_some(Unsaved::Changes)
     }
 }

@@ -15,6 +15,7 @@ use crate::app::panel::form::{Field, FormField, Status};
 use crate::app::panel::page::{Content, Event, List, Page, Press, Row, Unsaved, Update, Write};
 use crate::app::strings::{self, purpose};
 use crate::command::Command;
+use crate::icon::Icon;
 use crate::limits::DAY_MS;
 use crate::model::{Role, Room};
 
@@ -112,10 +113,10 @@ impl Page for Details {
         let mut rows = vec![summary(invitation)];
         if invitation.uses > 0 {
             rows.push(match cx.cache.code_of(invitation) {
-                Some(_) => Row::link(strings::SHOW_LINK, Self::press(ShowLink)),
+                Some(_) => Row::link(strings::SHOW_LINK, Self::press(ShowLink)).with_icon(Icon::Link),
                 None => Row::text(strings::LINK_NOT_STORED),
             });
-            rows.push(self.revoke().link(strings::REVOKE_LINK_ITEM));
+            rows.push(self.revoke().link(Icon::Trash, strings::REVOKE_LINK_ITEM));
         }
         rows.push(match invitation.count {
             0 => Row::text(strings::UNUSED),

@@ -5,13 +5,17 @@ mod audit;
 mod health;
 mod home;
 mod invitations;
+mod organisation;
 mod period;
 mod policy;
 mod reports;
 mod rooms;
+mod setup;
 
 pub(super) use health::Health;
 pub(super) use home::Home;
 pub(super) use invitations::NewInvitation;
+pub(super) use organisation::Organisation;
 pub(super) use period::{Period, period_item};
 pub(super) use reports::Reports;
+pub(super) use setup::{AddServers, ChecklistPage, Passphrase};

@@ -12,6 +12,7 @@ use crate::app::panel::form::RowKind;
 use crate::app::panel::page::{Content, Event, List, Page, Press, Row, Write};
 use crate::app::strings::{self, purpose};
 use crate::command::Command;
+use crate::icon::Icon;
 use crate::model::{Attachment, Model};
 
 /// Characters of a reported message in the list.
@@ -212,15 +213,15 @@ impl Page for Details {
         let report = &self.0;
         let mut rows = self.evidence_rows(cx);
         rows.push(Row::heading(strings::ACTIONS));
-        rows.push(Row::link(strings::COPY_REPORT, Action::Copy(self.record().into())));
-        rows.push(self.resolve(false).link(strings::DISMISS_REPORT_ITEM));
+        rows.push(Row::link(strings::COPY_REPORT, Action::Copy(self.record().into())).with_icon(Icon::Copy));
+        rows.push(self.resolve(false).link(Icon::Check, strings::DISMISS_REPORT_ITEM));
         if report.number != 0 && !report.deleted {
-            rows.push(self.resolve(true).link(strings::DELETE_MESSAGE_ITEM));
+            rows.push(self.resolve(true).link(Icon::Trash, strings::DELETE_MESSAGE_ITEM));
         }
         // The report stays open when its sender is suspended.
         if !report.person.gone && report.person.user != 0 {
             let label = if report.number == 0 { strings::SUSPEND_ITEM } else { strings::SUSPEND_SENDER_ITEM };
-            rows.push(suspend(&report.person, 1).link(label));
+            rows.push(suspend(&report.person, 1).link(Icon::Block, label));
         }
         Content::rows(rows)
     }

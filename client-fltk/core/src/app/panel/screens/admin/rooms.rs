@@ -9,6 +9,7 @@ use crate::app::panel::common::{Confirm, Listing, PAGE};
 use crate::app::panel::page::{Content, Event, List, Page, Press, Row, Write};
 use crate::app::strings::{self, purpose};
 use crate::command::{Command, ListedRoom};
+use crate::icon::Icon;
 use crate::model::{Role, RoomSettings};
 
 fn entry(room: &ListedRoom) -> Row {
@@ -104,7 +105,10 @@ impl Page for Details {
         let room = &self.0;
         let mut rows = vec![entry(room)];
         if rooms::joined(cx.model, room.conversation).is_some() {
-            rows.push(Row::link(strings::OPEN_ROOM, Action::Go(Destination::Conversation(room.conversation))));
+            rows.push(
+                Row::link(strings::OPEN_ROOM, Action::Go(Destination::Conversation(room.conversation)))
+                    .with_icon(Icon::Chat),
+            );
         }
         if room.settings.archived {
             let unarchive =
@@ -115,11 +119,11 @@ impl Page for Details {
             ));
         } else {
             if room.role != Role::Owner {
-                rows.push(self.take_ownership().link(strings::TAKE_OWNERSHIP_ITEM));
+                rows.push(self.take_ownership().link(Icon::Key, strings::TAKE_OWNERSHIP_ITEM));
             }
-            rows.push(self.archive().link(strings::ARCHIVE_ROOM_ITEM));
+            rows.push(self.archive().link(Icon::Package, strings::ARCHIVE_ROOM_ITEM));
         }
-        rows.push(self.delete().link(strings::DELETE_ROOM_ITEM));
+        rows.push(self.delete().link(Icon::Trash, strings::DELETE_ROOM_ITEM));
         Content::rows(rows)
     }
 }

@@ -3,9 +3,9 @@
 use wire::names::{Pattern, collide};
 
 use crate::app::describe::conversations;
+use crate::app::filters::{self, FilterError, Named, Word};
 use crate::app::strings;
 use crate::command::MessageSearch;
-use crate::filters::{self, FilterError, Named, Word};
 use crate::model::{Model, Person, only};
 
 /// Why a text is not a valid query.

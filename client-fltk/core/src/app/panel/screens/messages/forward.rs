@@ -1,4 +1,4 @@
-//! Forwarding a message: the user chooses recipients, sees them, may add a comment, and sends.
+//! Forwarding messages: the user chooses recipients, sees them, may add a comment, and sends.
 
 use wire::names::found_by;
 
@@ -17,7 +17,8 @@ use crate::sanitize::isolated;
 
 pub(in crate::app::panel) struct Forward {
     conversation: u64,
-    number: u64,
+    /// Numbers of the messages, in ascending order.
+    numbers: Vec<u64>,
     picker: Picker,
     chosen: Vec<Recipient>,
     comment: String,
@@ -107,10 +108,10 @@ impl Recipient {
 }
 
 impl Forward {
-    pub(in crate::app::panel) fn new(conversation: u64, number: u64) -> Self {
+    pub(in crate::app::panel) fn new(conversation: u64, numbers: Vec<u64>) -> Self {
         Self {
             conversation,
-            number,
+            numbers,
             picker: Picker::new(),
             chosen: Vec::new(),
             comment: String::new(),
@@ -211,7 +212,9 @@ impl Forward {
         }
         let mut sent = Forwarded { recipients: Vec::new(), requests: Requests::default() };
         for (index, recipient) in self.chosen.drain(..).enumerate() {
-            sent.requests.add(recipient.forward((self.conversation, self.number), cx.model), index, out);
+            for &number in &self.numbers {
+                sent.requests.add(recipient.forward((self.conversation, number), cx.model), index, out);
+            }
             if !self.comment.trim().is_empty() {
                 sent.requests.add(recipient.comment(self.comment.trim(), cx.model), index, out);
             }
@@ -232,8 +235,11 @@ impl Forward {
         if self.is_searching() {
             return vec![recipients];
         }
-        let quote = Quote::of(model, self.conversation, self.number).map(|quote| Row::quote(&quote.text, ""));
-        quote.into_iter().chain([recipients, send]).collect()
+        let subject = match self.numbers[..] {
+            [number] => Quote::of(model, self.conversation, number).map(|quote| quote.text),
+            _ => Some(strings::count(self.numbers.len() as u64, strings::MESSAGE_NOUN)),
+        };
+        subject.map(|text| Row::quote(&text, "")).into_iter().chain([recipients, send]).collect()
     }
 }
 

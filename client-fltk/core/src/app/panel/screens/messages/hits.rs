@@ -7,6 +7,7 @@ use wire::v2::event::OwnedEdited;
 
 use crate::app::base::{Action, Destination, LoadFailure, Output, Reply, Requests};
 use crate::app::context::Context;
+use crate::app::describe::Avatar;
 use crate::app::panel::common::list_rows;
 use crate::app::panel::form::{RowKind, Status};
 use crate::app::panel::page::{Press, Row};
@@ -105,7 +106,8 @@ impl Hits {
         let sender = cx.model.name(message.sender);
         let place = Some(cx.model.title(conversation)).filter(|title| names_conversation && *title != sender);
         let time = format!("{}, {}", strings::day(message.time_ms, cx.now_ms), strings::clock(message.time_ms));
-        let kind = RowKind::Hit { matches: self.query.hits(&message.text), text: message.text.clone() };
+        let avatar = Avatar::of_user(cx.model, message.sender).without_presence();
+        let kind = RowKind::Hit { sender: avatar, matches: self.query.hits(&message.text), text: message.text.clone() };
         let jump = Action::Go(Destination::Message { conversation, number: message.number });
         let origin = if message.details().references.forwarded { strings::FORWARDED } else { "" };
         Row::new(kind, strings::dotted([&*sender, origin, &place.unwrap_or_default(), &time])).on(jump)

@@ -1,11 +1,10 @@
-//! The pages that list messages: pins, files, replies, mentions, and a room before joining it.
+//! The pages that list messages: pins, files, mentions, and a room before joining it.
 
 use wire::v2::item::is_mentioned;
 
 use super::hits::{Hit, Hits};
-use crate::app::base::{Action, Compose, List, Output, Reply};
+use crate::app::base::{List, Output, Reply};
 use crate::app::context::Context;
-use crate::app::describe::messages::{self, Quote};
 use crate::app::describe::{Avatar, rooms};
 use crate::app::panel::common::{Arrival, Opening};
 use crate::app::panel::form::RowKind;
@@ -33,7 +32,6 @@ impl MessageList {
         match self.list {
             List::Pinned => MessageSearch { pinned: true, ..here },
             List::Files => MessageSearch { has_file: true, ..here },
-            List::Replies(reply_to) => MessageSearch { reply_to, ..here },
             List::Mentions => MessageSearch { mentioned: true, ..MessageSearch::default() },
             List::Preview(ref room) => MessageSearch { unjoined: true, conversation: room.conversation, ..here },
         }
@@ -54,21 +52,6 @@ impl MessageList {
             rows.extend(hit.message.files().iter().map(|file| Row::file(file, cx)));
         }
         self.with_state(rows, strings::NO_FILES)
-    }
-
-    /// The original, and below it the replies, oldest first.
-    fn reply_rows(&self, number: u64, cx: Context<'_>) -> Vec<Row> {
-        let Some(conversation) = self.conversation else { return Vec::new() };
-        let mut rows = Vec::new();
-        if let Some(original) = Quote::of(cx.model, conversation, number) {
-            rows.extend(original.sender.map(Row::heading));
-            rows.push(Row::quote(&original.text, ""));
-        }
-        rows.extend(self.with_state(self.entries(cx), strings::NO_REPLIES).into_iter().rev());
-        if rooms::may_write(cx.model, conversation) && messages::find(cx.model, conversation, number).is_some() {
-            rows.push(Row::button(strings::REPLY, Action::Compose(Compose::Reply(number))));
-        }
-        rows
     }
 
     fn preview_rows(&self, room: &ListedRoom, cx: Context<'_>) -> Vec<Row> {
@@ -92,9 +75,6 @@ impl MessageList {
     fn is_outdated_by(&self, delta: &Delta, model: &Model) -> bool {
         let is_listed = |number| self.hits.all().iter().any(|hit| hit.message.number == number);
         match (&self.list, delta) {
-            (&List::Replies(number), Delta::Revised { conversation, revision: Revision::Annotated(annotated) }) => {
-                Some(*conversation) == self.conversation && annotated.number == number
-            }
             (List::Pinned, Delta::Revised { conversation, revision: Revision::Annotated(annotated) }) => {
                 Some(*conversation) == self.conversation && annotated.pinned != is_listed(annotated.number)
             }
@@ -114,7 +94,6 @@ impl Page for MessageList {
         let title = match &self.list {
             List::Pinned => strings::PINNED_MESSAGES,
             List::Files => strings::FILES,
-            List::Replies(_) => strings::REPLIES,
             List::Mentions => strings::MENTIONS,
             List::Preview(room) => &room.settings.name,
         };
@@ -126,7 +105,6 @@ impl Page for MessageList {
             List::Pinned => self.with_state(self.entries(cx), strings::NO_PINNED_MESSAGES),
             List::Mentions => self.with_state(self.entries(cx), strings::NO_MENTIONS),
             List::Files => self.file_rows(cx),
-            List::Replies(number) => self.reply_rows(*number, cx),
             List::Preview(room) => self.preview_rows(room, cx),
         };
         Content { status: self.hits.status(), ..Content::rows(rows) }

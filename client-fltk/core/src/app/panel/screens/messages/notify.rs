@@ -9,6 +9,7 @@ use crate::app::panel::form::RowKind;
 use crate::app::panel::page::{Content, Page, Row};
 use crate::app::strings;
 use crate::command::Command;
+use crate::icon::Icon;
 
 const HOUR_MS: u64 = 60 * 60 * 1000;
 
@@ -48,9 +49,10 @@ impl Page for Notify {
         rows.push(Row::heading(strings::MUTE));
         if cx.now_ms < muted_until_ms {
             rows.push(Row::statement(strings::muted_until(&strings::day_and_time(muted_until_ms))));
-            rows.push(Row::link(strings::UNMUTE, set(chosen, 0)));
+            rows.push(Row::link(strings::UNMUTE, set(chosen, 0)).with_icon(Icon::Bell));
         } else {
-            rows.extend(MUTES.map(|(label, hours)| Row::link(label, set(chosen, cx.now_ms + hours * HOUR_MS))));
+            let mute_for = |hours| set(chosen, cx.now_ms + hours * HOUR_MS);
+            rows.extend(MUTES.map(|(label, hours)| Row::link(label, mute_for(hours)).with_icon(Icon::Muted)));
         }
         rows.push(Row::text(strings::NOTIFY_IS_SYNCED));
         Content::rows(rows)

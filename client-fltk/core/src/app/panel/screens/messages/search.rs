@@ -10,6 +10,7 @@ use crate::app::panel::form::{Field, FormField, Status};
 use crate::app::panel::page::{Content, Event, Page, Row, Update};
 use crate::app::strings;
 use crate::command::{Answer, Command, MessageSearch};
+use crate::icon::Icon;
 use crate::model::{Delta, Model, Person};
 
 pub(in crate::app::panel) struct Search {
@@ -74,7 +75,7 @@ impl Page for Search {
         let is_loading = self.sender_lookup.is_waiting() || self.hits.as_ref().is_some_and(Hits::is_loading);
         if self.here.is_some() && !is_loading {
             let everywhere = Destination::SearchMessages(self.text.as_str().into());
-            rows.push(Row::link(strings::SEARCH_EVERYWHERE, Action::Go(everywhere)));
+            rows.push(Row::link(strings::SEARCH_EVERYWHERE, Action::Go(everywhere)).with_icon(Icon::Search));
         }
         let content = Content::searchable(FormField::search(strings::SEARCH_HINT, &self.text), rows);
         let status = self.hits.as_ref().and_then(Hits::status).or_else(|| filters::hint(&self.text).map(Status::info));

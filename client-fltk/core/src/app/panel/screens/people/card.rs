@@ -8,6 +8,7 @@ use crate::app::panel::form::RowKind;
 use crate::app::panel::page::{Content, Page, Row, Write};
 use crate::app::strings;
 use crate::command::Command;
+use crate::icon::Icon;
 use crate::model::{Contact, Model, Person};
 
 pub(in crate::app::panel) struct Card {
@@ -49,7 +50,7 @@ pub(in crate::app::panel) fn card_rows(
     let mut rows =
         vec![Row::new(RowKind::Portrait(Avatar::of_person(model, person)), name).with_detail(detail.trim_end())];
     if user == model.me() {
-        rows.push(Row::link(strings::PICTURE_AND_STATUS, Screen::Profile));
+        rows.push(Row::link(strings::PICTURE_AND_STATUS, Screen::Profile).with_icon(Icon::Edit));
         return rows;
     }
     if !person.is_webhook() && !person.gone && !crate::model::is_orphaned(user) {
@@ -58,11 +59,13 @@ pub(in crate::app::panel) fn card_rows(
             Action::Go(Destination::Contact(Contact::Person(person.clone()))),
         ));
     }
-    rows.extend(people::toggle_block(model, user).map(|(label, action)| Row::link(label, action)));
+    rows.extend(
+        people::toggle_block(model, user).map(|(label, action)| Row::link(label, action).with_icon(Icon::Block)),
+    );
     if let Some(report) = conversation.and_then(|conversation| people::report_newest(model, conversation, user)) {
-        rows.push(Row::link(strings::REPORT_LAST_MESSAGE_ITEM, report));
+        rows.push(Row::link(strings::REPORT_LAST_MESSAGE_ITEM, report).with_icon(Icon::Flag));
     }
-    rows.push(Row::link(strings::REPORT_PERSON_ITEM, Screen::Report(Reportable::Person(user))));
+    rows.push(Row::link(strings::REPORT_PERSON_ITEM, Screen::Report(Reportable::Person(user))).with_icon(Icon::Flag));
     rows.extend(remove_profile_link(person, model));
     rows
 }
@@ -78,19 +81,16 @@ pub(in crate::app::panel) fn remove_profile_link(person: &Person, model: &Model)
         move |_: Context<'_>, _: &mut _| Some(Write::admin(Command::remove_picture(user), &purpose).closing(1).into());
     let confirm =
         Confirm::new(strings::REMOVE_PROFILE_TITLE, strings::REMOVE_PROFILE_QUESTION, strings::REMOVE, remove);
-    Some(confirm.dangerous().link(strings::REMOVE_PROFILE_ITEM))
+    Some(confirm.dangerous().link(Icon::Image, strings::REMOVE_PROFILE_ITEM))
 }
 
-/// An avatar, with the links that change it.
-pub(in crate::app::panel) fn picture_rows(avatar: Avatar, owner: AvatarOwner) -> Vec<Row> {
-    let has_picture = avatar.picture().is_some();
-    let mut rows = vec![
-        Row::new(RowKind::Portrait(avatar), ""),
-        Row::link(strings::CHOOSE_PICTURE_ITEM, Action::File(FileAction::ChooseAvatar(owner))),
-    ];
-    if has_picture {
+/// The links that change an avatar.
+pub(in crate::app::panel) fn picture_rows(avatar: &Avatar, owner: AvatarOwner) -> Vec<Row> {
+    let choose = Action::File(FileAction::ChooseAvatar(owner));
+    let mut rows = vec![Row::link(strings::CHOOSE_PICTURE_ITEM, choose).with_icon(Icon::Image)];
+    if avatar.picture().is_some() {
         let remove = Write::new(Command::set_picture(owner.room(), &[])).reporting(strings::SAVED);
-        rows.push(Row::link(strings::REMOVE_PICTURE, remove));
+        rows.push(Row::link(strings::REMOVE_PICTURE, remove).with_icon(Icon::Trash));
     }
     rows
 }

@@ -12,6 +12,7 @@ use crate::app::panel::form::{Field, FormField, Status};
 use crate::app::panel::page::{Content, Event, Page, Press, Row, Unsaved, Write};
 use crate::app::strings;
 use crate::command::Command;
+use crate::icon::Icon;
 use crate::model::Model;
 
 pub(in crate::app::panel) struct NewReport {
@@ -99,7 +100,7 @@ impl Page for NewReport {
             let remove = Action::File(FileAction::Remove(file.source));
             rows.push(Row::item(file.name, file.detail, remove).tagged(strings::REMOVE, false));
         }
-        rows.push(Row::link(strings::ADD_SCREENSHOT, Action::File(FileAction::Choose)));
+        rows.push(Row::link(strings::ADD_SCREENSHOT, Action::File(FileAction::Choose)).with_icon(Icon::Image));
         rows.push(Row::button(strings::SEND_REPORT, Press::Submit));
         Content::form(
             vec![FormField::new(Field::Reason, strings::REASON, &self.reason).with_hint(strings::OPTIONAL)],

@@ -13,6 +13,7 @@ use crate::app::panel::common::{Confirm, Listing};
 use crate::app::panel::page::{Content, Event, List, Page, Press, Row, Write};
 use crate::app::strings;
 use crate::command::{Command, ListedMember};
+use crate::icon::Icon;
 use crate::model::{Delta, Model, Person, Role, Room};
 
 /// Which people of a room a list shows.
@@ -103,21 +104,17 @@ impl Members {
     }
 
     fn links(&self, room: &Room, model: &Model) -> Vec<Row> {
-        let mut rows = Vec::new();
-        // The header of the conversation shortens a long topic.
-        if !room.settings.topic.is_empty() {
-            rows.push(Row::text(strings::topic_line(&room.settings.topic)));
-        }
+        let mut rows = super::topic::about_rows(self.room, &room.settings, model);
         rows.push(match rooms::may_add(room) {
-            true => Row::link(strings::ADD_PEOPLE, Screen::Add),
+            true => Row::link(strings::ADD_PEOPLE, Screen::Add).with_icon(Icon::AddPerson),
             false if room.settings.archived => Row::text(strings::READ_ONLY_ARCHIVED),
             false => Row::text(strings::MODERATORS_ADD),
         });
         if room.role >= Role::Moderator {
-            rows.push(Row::link(strings::ROOM_SETTINGS, Screen::RoomSettings));
-            rows.push(Row::link(strings::BANNED_PEOPLE, Screen::Banned));
+            rows.push(Row::link(strings::ROOM_SETTINGS, Screen::RoomSettings).with_icon(Icon::Settings));
+            rows.push(Row::link(strings::BANNED_PEOPLE, Screen::Banned).with_icon(Icon::Block));
         }
-        rows.extend(leave(self.room, model).map(|confirm| confirm.link(strings::LEAVE_ROOM_ITEM)));
+        rows.extend(leave(self.room, model).map(|confirm| confirm.link(Icon::Leave, strings::LEAVE_ROOM_ITEM)));
         let size = if self.members.is_current() { self.members.total() } else { room.settings.size };
         rows.push(Row::heading(strings::count(size, strings::MEMBER_NOUN)));
         rows
@@ -230,9 +227,9 @@ impl Member {
             let question = strings::STEP_DOWN_QUESTION.to_owned();
             let step_down =
                 self.confirm(Role::Member, strings::STEP_DOWN_TITLE.to_owned(), question, strings::STEP_DOWN);
-            rows.push(step_down.link(strings::STEP_DOWN_ITEM));
+            rows.push(step_down.link(Icon::Shield, strings::STEP_DOWN_ITEM));
         }
-        rows.extend(leave(self.room, model).map(|confirm| confirm.link(strings::LEAVE_ROOM_ITEM)));
+        rows.extend(leave(self.room, model).map(|confirm| confirm.link(Icon::Leave, strings::LEAVE_ROOM_ITEM)));
         rows
     }
 
@@ -242,7 +239,7 @@ impl Member {
             let lift = Self::set_role(self.room, &room.settings.name, &self.person, Role::Out, 1)
                 .reporting(strings::member_unbanned(name));
             let purpose = strings::purpose::lift_ban(&self.person.username, &room.settings.name);
-            return vec![Row::link(strings::LIFT_BAN, lift.with_purpose(purpose))];
+            return vec![Row::link(strings::LIFT_BAN, lift.with_purpose(purpose)).with_icon(Icon::Check)];
         }
         let mut rows = Vec::new();
         if room.role == Role::Owner {
@@ -250,24 +247,28 @@ impl Member {
                 Role::Moderator => (strings::DEMOTE_TO_MEMBER, Role::Member),
                 _ => (strings::MAKE_MODERATOR, Role::Moderator),
             };
-            rows.push(Row::link(label, Self::set_role(self.room, &room.settings.name, &self.person, role, 1)));
+            let set_role = Self::set_role(self.room, &room.settings.name, &self.person, role, 1);
+            rows.push(Row::link(label, set_role).with_icon(Icon::Shield));
         }
         if self.person.is_webhook() {
             let title = format!("{}?", strings::REVOKE_WEBHOOK);
             let revoke =
                 self.confirm(Role::Out, title, strings::revoke_webhook_question(name), strings::REVOKE_WEBHOOK);
-            rows.push(revoke.link(strings::REVOKE_WEBHOOK_ITEM));
+            rows.push(revoke.link(Icon::Trash, strings::REVOKE_WEBHOOK_ITEM));
             return rows;
         }
         if room.role == Role::Owner {
             let question = strings::make_owner_question(name);
             let make_owner = self.confirm(Role::Owner, strings::make_owner_title(name), question, strings::MAKE_OWNER);
-            rows.push(make_owner.link(strings::MAKE_OWNER_ITEM));
+            rows.push(make_owner.link(Icon::Key, strings::MAKE_OWNER_ITEM));
         }
         let removal = |role, question, button| self.confirm(role, format!("{button} {name}?"), question, button);
         let remove = removal(Role::Out, strings::remove_member_question(name, &room.settings.name), strings::REMOVE);
         let ban = removal(Role::Banned, strings::ban_question(name, &room.settings.name), strings::BAN);
-        rows.extend([remove.link(strings::REMOVE_FROM_ROOM_ITEM), ban.link(strings::BAN_ITEM)]);
+        rows.extend([
+            remove.link(Icon::Leave, strings::REMOVE_FROM_ROOM_ITEM),
+            ban.link(Icon::Block, strings::BAN_ITEM),
+        ]);
         rows
     }
 }

@@ -12,6 +12,7 @@ use crate::app::panel::form::{Field, FormField, Status};
 use crate::app::panel::page::{Content, Event, Page, Press, Row, Unsaved, Update, Write};
 use crate::app::strings;
 use crate::command::Command;
+use crate::icon::Icon;
 use crate::model::{Role, Room, RoomSettings};
 
 /// The settings that the user has changed. The others follow the room, so that saving does not undo what somebody else has
@@ -169,7 +170,7 @@ impl Settings {
     }
 
     fn owner_rows(&self, room: &Room) -> Vec<Row> {
-        let mut rows = vec![period_item(Period::Room(self.room), room.settings.days)];
+        let mut rows = vec![period_item(Period::Room(self.room), room.settings.days).with_icon(Icon::Clock)];
         if room.settings.archived {
             let unarchived = RoomSettings { archived: false, ..room.settings.clone() };
             rows.push(Row::button(
@@ -178,10 +179,12 @@ impl Settings {
             ));
         } else {
             let webhook = NewWebhook { room: self.room, name: String::new() };
-            rows.push(Row::item(strings::ADD_A_WEBHOOK, strings::WEBHOOKS_ABOUT, Press::push(webhook)));
-            rows.push(archive(self.room, &room.settings.name).link(strings::ARCHIVE_ROOM_ITEM));
+            rows.push(
+                Row::item(strings::ADD_A_WEBHOOK, strings::WEBHOOKS_ABOUT, Press::push(webhook)).with_icon(Icon::Link),
+            );
+            rows.push(archive(self.room, &room.settings.name).link(Icon::Package, strings::ARCHIVE_ROOM_ITEM));
         }
-        rows.push(delete(self.room, &room.settings.name).link(strings::DELETE_ROOM_ITEM));
+        rows.push(delete(self.room, &room.settings.name).link(Icon::Trash, strings::DELETE_ROOM_ITEM));
         rows
     }
 }
@@ -189,6 +192,10 @@ impl Settings {
 impl Page for Settings {
     fn title(&self, _: Context<'_>) -> String {
         strings::ROOM_SETTINGS.to_owned()
+    }
+
+    fn portrait(&self, cx: Context<'_>) -> Option<Avatar> {
+        rooms::joined(cx.model, self.room).map(|room| Avatar::of_room(&room.settings, false))
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
@@ -202,7 +209,7 @@ impl Page for Settings {
         };
         if !fields.is_empty() {
             rows.push(Row::button(strings::SAVE, Press::Submit));
-            rows.extend(picture_rows(Avatar::of_room(&room.settings, false), AvatarOwner::Room(self.room)));
+            rows.extend(picture_rows(&Avatar::of_room(&room.settings, false), AvatarOwner::Room(self.room)));
         }
         if room.role == Role::Owner {
             rows.extend(self.owner_rows(room));

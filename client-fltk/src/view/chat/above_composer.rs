@@ -5,16 +5,20 @@ use client_core::app::chat::OpenChat;
 use client_core::app::composer::Input;
 use client_core::app::files::StagedFile;
 use client_core::app::{FileAction, Msg, strings};
+use client_core::icon::Icon;
 use fltk::app;
 use fltk::enums::Event;
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
-use super::accessibility::AccessibleText;
-use super::{Ui, canvas};
 use crate::look::images::{self, Images};
-use crate::look::paint::{self, BOLD, Face, PLAIN, Rect, SMALL, SMALL_BOLD};
+use crate::look::paint::{self, BADGE, BOLD, PLAIN, Rect, SMALL, SMALL_BOLD};
 use crate::look::{Palette, sizes};
+use crate::view::accessibility::AccessibleText;
+use crate::view::{Ui, canvas};
+
+/// Side of the avatar in a row of the list.
+const CANDIDATE_AVATAR: i32 = 22;
 
 /// Heights of a row of the list, and of the bar for a reply or an edit.
 const ROW: i32 = 28;
@@ -24,8 +28,11 @@ const BAR: i32 = 48;
 const EDGE: i32 = 4;
 
 /// Width and height of a file with the space around it, and the width at its right end in which a click removes it.
-const FILE: (i32, i32) = (168, 48);
+const FILE: (i32, i32) = (228, 48);
 const REMOVE: i32 = 28;
+
+/// Width to which files shrink so that two fit on a line.
+const FILE_WIDTH_MIN: i32 = 168;
 
 /// Width at the right end of the bar in which a click closes it.
 const CLOSE: i32 = 56;
@@ -58,17 +65,17 @@ fn describe(chat: OpenChat<'_>) -> Option<String> {
 }
 
 fn click(chat: OpenChat<'_>, rect: Rect, x: i32, y: i32) -> Option<Msg> {
-    let is_removed = |(_, place): &(_, Rect)| place.contains(x, y) && x >= place.x + place.w - REMOVE;
     match y - rect.y {
         below if below < list_height(chat) => Some(Input::Complete(usize::try_from((below - EDGE) / ROW).ok()).into()),
         below if below < files_top(chat) => (x >= rect.x + rect.w - CLOSE).then(|| Input::Cancel.into()),
         below if below >= rect.h - ROW && chat.composer.picture_choice(chat.cx.model).is_some() => {
             Some(FileAction::ToggleAsFiles.into())
         }
-        _ => placed_files(chat, rect)
-            .into_iter()
-            .find(is_removed)
-            .map(|(file, _)| FileAction::Remove(file.source).into()),
+        _ => {
+            let (file, place) = placed_files(chat, rect).into_iter().find(|(_, place)| place.contains(x, y))?;
+            let is_on_cross = x >= place.x + place.w - REMOVE;
+            if is_on_cross { Some(FileAction::Remove(file.source).into()) } else { file.describe.map(Msg::from) }
+        }
     }
 }
 
@@ -84,31 +91,44 @@ fn files_top(chat: OpenChat<'_>) -> i32 {
 
 /// The files to send, in lines.
 fn placed_files(chat: OpenChat<'_>, rect: Rect) -> Vec<(StagedFile, Rect)> {
-    let columns = ((rect.w - 24) / FILE.0).max(1);
+    let space = rect.w - 24;
+    let columns = (space / FILE_WIDTH_MIN).max(1).min((space / FILE.0).max(2));
+    let width = FILE.0.min(space / columns);
     let top = rect.y + files_top(chat) + 2 * EDGE;
     let place =
-        |at: i32| Rect::new(rect.x + 16 + at % columns * FILE.0, top + at / columns * FILE.1, FILE.0 - 8, FILE.1 - 6);
+        |at: i32| Rect::new(rect.x + 16 + at % columns * width, top + at / columns * FILE.1, width - 8, FILE.1 - 6);
     chat.composer.staged(chat.cx.model).into_iter().zip((0..).map(place)).collect()
 }
 
+fn draw_file(file: &StagedFile, place: Rect, palette: &Palette, all: &mut Images) {
+    paint::boxed(place, sizes::FIELD_RADIUS, palette.raised, palette.line);
+    let symbol = Rect { w: place.h, ..place }.inset(4);
+    if let Some(mut image) = file.preview.and_then(|id| all.preview(id)) {
+        images::cover(&mut image, symbol);
+        paint::round_corners(symbol, 5, palette.raised);
+    } else {
+        paint::icon(file.icon, symbol, 22, palette.text_dim);
+    }
+
+    let name = Rect::new(place.x + place.h + 2, place.y + 4, place.w - place.h - 2 - REMOVE, 17);
+    paint::file_name(&file.name, name, SMALL_BOLD, palette.text);
+    paint::icon(Icon::Close, Rect { x: name.x + name.w, w: REMOVE, ..place }, 16, palette.text_dim);
+    let mut detail = name.moved(0, name.h);
+    if file.describe.is_some() {
+        let w = BADGE.width(strings::DESCRIPTION_BADGE).ceil() as i32 + 10;
+        let badge = Rect::new(detail.x, detail.y + 1, w, detail.h - 2);
+        let (ground, text) =
+            if file.is_described { (palette.accent_fill, palette.on_fill) } else { (palette.raised, palette.accent) };
+        paint::boxed(badge, 4, ground, if file.is_described { ground } else { text });
+        paint::centered(strings::DESCRIPTION_BADGE, badge, BADGE, text);
+        detail = Rect { x: detail.x + w + 6, w: detail.w - w - 6, ..detail };
+    }
+    paint::line(&file.detail, detail, SMALL, palette.text_dim);
+}
+
 fn draw_files(chat: OpenChat<'_>, rect: Rect, palette: &Palette, all: &mut Images) {
-    for (StagedFile { name, detail, preview, .. }, place) in placed_files(chat, rect) {
-        paint::rounded(place, sizes::FIELD_RADIUS, palette.raised);
-        paint::rounded_line(place, sizes::FIELD_RADIUS, 1, palette.line);
-        let mut left = 10;
-        if let Some(mut image) = preview.and_then(|id| all.preview(id)) {
-            images::cover(&mut image, Rect { w: place.h, ..place }.inset(4));
-            left = place.h + 2;
-        }
-        let line = Rect::new(place.x + left, place.y + 4, place.w - left - REMOVE, 17);
-        paint::file_name(&name, line, SMALL_BOLD, palette.text);
-        paint::line(&detail, Rect { y: line.y + 17, ..line }, SMALL, palette.text_dim);
-        paint::centered(
-            "×",
-            Rect { x: line.x + line.w, w: REMOVE, ..place },
-            Face { bold: false, size: 18 },
-            palette.text_dim,
-        );
+    for (file, place) in placed_files(chat, rect) {
+        draw_file(&file, place, palette, all);
     }
     let Some((is_on, about)) = chat.composer.picture_choice(chat.cx.model) else { return };
     let line = Rect::new(rect.x + 40, rect.y + rect.h - ROW - 2, rect.w - 56, ROW);
@@ -141,7 +161,14 @@ fn draw(widget: &Widget, ui: &Ui) {
                 paint::rounded(row, sizes::FIELD_RADIUS, palette.selected);
                 paint::rounded_line(row, sizes::FIELD_RADIUS, 1, palette.accent);
             }
-            let text = Rect { x: row.x + 10, w: row.w - 20, ..row };
+            let mut text = Rect { x: row.x + 10, w: row.w - 20, ..row };
+            if let Some(avatar) = candidate.avatar(&app.model) {
+                paint::portrait(&avatar, (text.x, row.y + (ROW - CANDIDATE_AVATAR) / 2), CANDIDATE_AVATAR, palette);
+            }
+            if !candidate.is_emoji() {
+                text.x += CANDIDATE_AVATAR + sizes::GAP;
+                text.w -= CANDIDATE_AVATAR + sizes::GAP;
+            }
             paint::line(&candidate.mention, text, BOLD, palette.text);
             let used = BOLD.width(&candidate.mention).ceil() as i32 + 10;
             if used < text.w {
@@ -161,6 +188,6 @@ fn draw(widget: &Widget, ui: &Ui) {
         paint::line(&title, line, SMALL_BOLD, palette.accent);
         paint::line(&text, Rect { y: line.y + 18, ..line }, SMALL, palette.text_dim);
         let close = Rect::new(rect.x + rect.w - CLOSE, rect.y, CLOSE - 16, BAR);
-        paint::centered("×", close, Face { bold: false, size: 20 }, palette.text_dim);
+        paint::icon(Icon::Close, close, 18, palette.text_dim);
     }
 }

@@ -9,10 +9,10 @@ use client_core::app::composer::Offer;
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
-use super::accessibility::AccessibleText;
-use super::button::{Button, Style};
-use super::{Ui, canvas, show};
 use crate::look::paint::{self, PLAIN, Rect};
+use crate::view::accessibility::AccessibleText;
+use crate::view::button::{Button, Style};
+use crate::view::{Ui, canvas, show};
 
 /// Space at the sides of the content, and above and below it.
 const MARGIN: i32 = 20;
