@@ -1,6 +1,7 @@
 // Stores, uploads and downloads the contents of attachments, which stay in the browser's blobs. Only pictures are
 // copied whole into WebAssembly memory. The page calls this module from `src/browser/files.rs`, and the worker from
 // `worker/src/upload.rs`.
+import { inspect } from "./playback.js";
 import { Picture, Sha256 } from "./web.js";
 
 // These limits must match those in `client_core::files` and `wire::limits`.
@@ -49,12 +50,39 @@ export function receiveBlob({ data: { key, blob } }) {
  * memory.
  */
 async function write(key, blob, port) {
-  if (!port && !inMemory.has(key)) return transact("readwrite", (files) => (blob ? files.put(blob, key) : files.delete(key)));
-  receiveBlob({ data: { key, blob } });
-  port?.postMessage({ key, blob });
+  if (port || inMemory.has(key)) {
+    receiveBlob({ data: { key, blob } });
+    port?.postMessage({ key, blob });
+  } else if (blob) {
+    await putBlob(key, blob);
+  } else {
+    if (lastCopy?.key === key) lastCopy = undefined;
+    await transact("readwrite", (files) => files.delete(key));
+  }
 }
 
-const read = async (key) => inMemory.get(key) ?? transact("readonly", (files) => files.get(key));
+/** WebKit refuses blobs in a private session. It accepts their bytes, which have to pass through memory. */
+async function putBlob(key, blob) {
+  const put = (value) => transact("readwrite", (files) => files.put(value, key));
+  try {
+    await put(blob);
+  } catch (error) {
+    if (error?.name === "QuotaExceededError") throw error;
+    await put(await blob.arrayBuffer());
+  }
+}
+
+/** The last file that was read as bytes. An upload would otherwise read all of it again for each of its pieces. */
+let lastCopy;
+
+async function read(key) {
+  if (inMemory.has(key)) return inMemory.get(key);
+  if (lastCopy?.key === key) return lastCopy.blob;
+  const stored = await transact("readonly", (files) => files.get(key));
+  if (!(stored instanceof ArrayBuffer)) return stored;
+  lastCopy = { key, blob: new Blob([stored]) };
+  return lastCopy.blob;
+}
 
 /** Deletes a file. Errors are ignored, because the worker deletes any leftovers at its next start. */
 export function release(key, port) {
@@ -100,23 +128,37 @@ const inCache = (mode, act) => transact(mode, act, "previews").catch(() => {});
 
 export const evict = (first, last) => inCache("readwrite", (cache) => cache.delete(IDBKeyRange.bound(first, last)));
 
-function addToCache(key, blob) {
+/** Stores bytes and not a blob, which WebKit would refuse in a private session. */
+function addToCache(key, bytes) {
   inCache("readwrite", (cache) => {
     cache.index("time").getAllKeys().onsuccess = ({ target }) => target.result.slice(0, 1 - CACHED_MAX).forEach((old) => cache.delete(old));
-    return cache.put({ blob, time: Date.now() }, key);
+    return cache.put({ bytes, time: Date.now() }, key);
   });
 }
 
-/** Resolves to the cached blob with `cacheKey`, or, if that is not given, to the outbox's blob with `id`. */
-export const readLocal = async (id, cacheKey) => (cacheKey ? (await inCache("readonly", (cache) => cache.get(cacheKey)))?.blob : read(id));
+/** Resolves to the cached picture with `cacheKey`, or, if that is not given, to the outbox's blob with `id`. */
+export async function readLocal(id, cacheKey) {
+  if (!cacheKey) return read(id);
+  const cached = await inCache("readonly", (cache) => cache.get(cacheKey));
+  // Entries that release 0.1.0 has written hold a blob.
+  return cached?.bytes ?? cached?.blob;
+}
 
 // The functions below turn the user's files into attachments.
 
 const sources = new Map();
 let page;
 
-/** Pictures are prepared one at a time, because a decoded photo takes 48 MB or more. */
-let lastPicture = Promise.resolve();
+let lastDecoding = Promise.resolve();
+
+/**
+ * Runs `decode` after all earlier ones, because a decoded photo takes 48 MB or more. Resolves to its result, or to
+ * `undefined` if it fails.
+ */
+function decodeInTurn(decode) {
+  lastDecoding = lastDecoding.then(decode).catch(() => {});
+  return lastDecoding;
+}
 
 /** A random number from 1 to 2^52, which is exact as a double. */
 const randomKey = () => Number(crypto.getRandomValues(new BigUint64Array(1))[0] >> 12n) + 1;
@@ -153,9 +195,11 @@ export const choose = () => pick({ multiple: true }).then(offer);
 export const chooseAvatar = () => pick({ accept: "image/*" }).then(([file]) => withPicture(file, false, (picture) => picture.avatar()));
 
 function pick(options) {
-  // Keep a reference to the input, because Safari reports nothing if it is garbage-collected before the user has
-  // chosen.
-  const input = (page.input = Object.assign(document.createElement("input"), { type: "file", ...options }));
+  // The input must be in the document, or Safari may report nothing. It stays there if the user cancels.
+  page.input?.remove();
+  const input = Object.assign(document.createElement("input"), { type: "file", hidden: true, ...options });
+  page.input = input;
+  document.body.append(input);
   input.click();
   return new Promise((resolve) => (input.onchange = () => resolve(input.files)));
 }
@@ -233,7 +277,11 @@ async function previewOf(picture, bitmap) {
     const bytes = picture.preview();
     return bytes && new Blob([bytes]);
   }
-  const canvas = scaled(bitmap, Math.min(1, PREVIEW_SIDE / Math.max(bitmap.width, bitmap.height)));
+  return toPreview(scaled(bitmap, Math.min(1, PREVIEW_SIDE / Math.max(bitmap.width, bitmap.height))));
+}
+
+/** Resolves to the best JPEG of a canvas that is small enough for a preview, if there is one. */
+async function toPreview(canvas) {
   for (const quality of [0.8, 0.6, 0.35, 0.1]) {
     const preview = await toJpeg(canvas, quality);
     if (preview.size <= PREVIEW_BYTES_MAX) return preview;
@@ -272,6 +320,13 @@ function asPicture(file) {
   });
 }
 
+/** Resolves to the `playback` of an audio or video file and to its `poster`, as far as the browser can decode it. */
+async function asMedia(file, mediaType) {
+  const { playback, frame } = await inspect(file, mediaType, PREVIEW_SIDE);
+  const poster = frame && isCanvasReadable() ? await toPreview(frame) : undefined;
+  return { playback, poster };
+}
+
 async function store(blob, port) {
   const [key, hash] = [randomKey(), new Sha256()];
   for (let at = 0; at < blob.size; at += SLICE_BYTES) hash.update(new Uint8Array(await blob.slice(at, at + SLICE_BYTES).arrayBuffer()));
@@ -281,14 +336,20 @@ async function store(blob, port) {
 
 /**
  * Copies a chosen file into the outbox. Resolves to an array with the JSON of its `Attachment` as a plain file,
- * followed by that as a picture if it is one.
+ * followed by that as a picture if it is one. `mediaType` is what its name says, and may be empty.
  */
-export async function prepare(source, name, port) {
+export async function prepare(source, name, mediaType, port) {
   const file = sources.get(source);
   sources.delete(source);
   if (!file.size) throw new Error("it is empty");
-  const forms = [{ name, media_type: "", content: await store(file, port), preview: null, width: 0, height: 0 }];
-  const picture = await (lastPicture = lastPicture.then(() => asPicture(file)).catch(() => {}));
+  const original = { name, content: await store(file, port) };
+  const forms = [original];
+  if (/^(audio|video)\//.test(mediaType)) {
+    const media = await decodeInTurn(() => asMedia(file, mediaType));
+    original.playback = media?.playback;
+    if (media?.poster) original.preview = await store(media.poster, port);
+  }
+  const picture = !original.playback && (await decodeInTurn(() => asPicture(file)));
   if (picture) {
     const { width, height } = picture;
     const [content, preview] = [await store(picture.content, port), await store(picture.preview, port)];
@@ -374,7 +435,13 @@ export function saveFrom(url, name) {
     return true;
   }
   // Browsers ignore `download` for another node, and an error response would then replace this page.
-  const tab = window.open(link.href);
+  return openTab(link.href);
+}
+
+/** Opens a URL in a new tab. Returns false if the browser has blocked that, as Safari does soon after a click. */
+export function openTab(url) {
+  // With the feature `noopener`, the result would always be null.
+  const tab = window.open(url);
   if (tab) tab.opener = null;
   return Boolean(tab);
 }
@@ -385,7 +452,7 @@ export async function show(id, bytes, kind, cacheKey) {
   const url = checked && URL.createObjectURL(checked);
   const isShown = url && (await new Promise((end) => Object.assign(new Image(), { src: url, onload: end, onerror: () => end() })));
   if (!isShown) throw new Error("this picture cannot be shown");
-  if (cacheKey) addToCache(cacheKey, checked);
+  if (cacheKey) addToCache(cacheKey, await checked.arrayBuffer());
   const [urls, countMax] = loaded[kind];
   const [[oldest, obsolete]] = urls.set(id, url);
   if (urls.size > countMax && urls.delete(oldest)) URL.revokeObjectURL(obsolete);

@@ -4,14 +4,15 @@
 (function () {
   var WORKER = "{{base}}/worker.js";
 
+  // Set the theme before the first paint, so that a light theme does not flash dark.
+  var theme = "system";
   try {
-    // Set the theme before the first paint, so that a light theme does not flash dark.
-    var theme = localStorage.getItem("theme");
-    if (theme === "system") theme = matchMedia("(prefers-color-scheme: light)").matches && "light";
-    document.documentElement.dataset.theme = theme || "dark";
+    theme = localStorage.getItem("theme") || theme;
   } catch (denied) {
     // Storage is denied. The WebAssembly module reports that to the user later.
   }
+  if (theme === "system") theme = matchMedia("(prefers-color-scheme: light)").matches ? "light" : "dark";
+  document.documentElement.dataset.theme = theme;
 
   function whenLoaded(action) {
     if (document.readyState === "complete") action();
@@ -54,7 +55,17 @@
     // The WebAssembly module will start a worker itself.
   }
 
-  Promise.all([import("{{base}}/web.js"), fetch("{{base}}/web_bg.wasm"), import("{{base}}/files.js"), import("{{base}}/media.js"), import("{{base}}/push.js")])
+  // Request the modules that web.js imports along with it, which saves round trips.
+  Promise.all([
+    import("{{base}}/web.js"),
+    fetch("{{base}}/web_bg.wasm"),
+    import("{{base}}/files.js"),
+    import("{{base}}/media.js"),
+    import("{{base}}/playback.js"),
+    import("{{base}}/player.js"),
+    import("{{base}}/push.js"),
+    import("{{base}}/recorder.js"),
+  ])
     .then(function (loaded) {
       return loaded[0].default({ module_or_path: loaded[1] }).then(function () {
         return new Promise(whenLoaded).then(function () {

@@ -1,11 +1,11 @@
-// Avatars, the player, the recorder and the gestures of the viewer. `src/browser/files.rs` calls these functions.
+// Avatars, and the gestures of the viewer. `src/browser/files.rs` calls these functions.
 
-import { filledCanvas, pictureUrl, sleep } from "./files.js";
+import { filledCanvas, pictureUrl } from "./files.js";
 
 const ZOOM_MAX = 8;
 const SWIPE_PX = 60;
 
-/** Defines the page's two custom elements. `needAvatar` gets the id of each avatar that comes into view. */
+/** Defines the element `samira-avatar`. `needAvatar` gets the id of each avatar that comes into view. */
 export function startMedia(needAvatar) {
   const inView = new IntersectionObserver((entries) => {
     for (const { target, isIntersecting } of entries) if (isIntersecting && !target.paint()) needAvatar(Number(target.dataset.id));
@@ -28,95 +28,11 @@ export function startMedia(needAvatar) {
       inView.unobserve(this);
     }
   }
-  // A message's row is rebuilt when somebody reacts to it. The media element then moves to the new row, and keeps
-  // playing.
-  class Player extends HTMLElement {
-    connectedCallback() {
-      if (playing?.id === Number(this.dataset.id)) this.append(playing.media);
-    }
-    disconnectedCallback() {
-      queueMicrotask(() => playing && !playing.media.isConnected && stop());
-    }
-  }
   customElements.define("samira-avatar", Avatar);
-  customElements.define("samira-player", Player);
   watchViewer();
 }
 
 export const showAvatar = (id) => document.querySelectorAll(`samira-avatar[data-id="${id}"]`).forEach((avatar) => avatar.paint());
-
-// The audio and video player. Only one file plays at a time, because each player holds a transfer open.
-
-let playing;
-
-function stop() {
-  const { media, end } = playing;
-  playing = undefined;
-  media.remove();
-  media.removeAttribute("src");
-  media.load();
-  end();
-}
-
-/**
- * Streams a file in its message's row. Resolves when the player is removed, or to a string with the reason if the
- * stream was interrupted and needs a new URL.
- */
-export function play(id, isVideo, url) {
-  const time = playing?.id === id ? playing.media.currentTime : 0;
-  if (playing) stop();
-  const slot = [...document.querySelectorAll(`samira-player[data-id="${id}"]`)].at(-1);
-  if (!slot) return Promise.resolve();
-  const media = document.createElement(isVideo ? "video" : "audio");
-  slot.append(Object.assign(media, { crossOrigin: "anonymous", controls: true, autoplay: true, playsInline: true, src: url, currentTime: time }));
-  return new Promise((end, fail) => {
-    playing = { id, media, end };
-    media.onerror = async () => {
-      // Browsers report a refused request in the same way as an unknown format, so send a test request to tell them
-      // apart.
-      const isServed = await fetch(url, { headers: { range: "bytes=0-0" } }).then(({ ok }) => ok, () => false);
-      if (!isServed || media.error?.code === MediaError.MEDIA_ERR_NETWORK) return sleep(1000).then(() => end("the connection was lost"));
-      fail(new Error("this browser cannot play it"));
-      if (playing?.media === media) stop();
-    };
-  });
-}
-
-// The recorder for voice messages.
-
-/**
- * Recording formats with their file extensions, in order of preference. Every browser can play the first, but not all
- * can record it.
- */
-const FORMATS = [["audio/mp4;codecs=mp4a.40.2", "m4a"], ["audio/webm", "weba"], ["audio/mp4", "m4a"]];
-
-const MICROPHONE_ERRORS = {
-  NotAllowedError: "The microphone is blocked. Allow it in the browser's settings for this site",
-  NotFoundError: "No microphone was found",
-};
-
-let recording;
-
-export async function record() {
-  const [mimeType, extension] = FORMATS.find(([type]) => window.MediaRecorder?.isTypeSupported(type)) ?? [];
-  if (!navigator.mediaDevices || !mimeType) throw new Error("Voice messages need HTTPS and a current browser");
-  const stream = await navigator.mediaDevices.getUserMedia({ audio: true }).catch(({ name }) => {
-    throw new Error(MICROPHONE_ERRORS[name] ?? "The microphone cannot be used. Another program may have it");
-  });
-  endRecording("");
-  const recorder = new MediaRecorder(stream, { mimeType, audioBitsPerSecond: 48_000 });
-  recording = { recorder, extension, data: new Promise((resolve) => (recorder.ondataavailable = ({ data }) => resolve(data))) };
-  recorder.start();
-}
-
-export async function endRecording(name) {
-  if (!recording) return;
-  const { recorder, extension, data } = recording;
-  recording = undefined;
-  if (recorder.state !== "inactive") recorder.stop();
-  for (const track of recorder.stream.getTracks()) track.stop();
-  return new File([await data], `${name}.${extension}`);
-}
 
 // The picture viewer.
 

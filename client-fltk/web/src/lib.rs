@@ -9,8 +9,9 @@
 //! * [`ui`]: the handle through which views read the view model and post inputs.
 //! * [`session`]: connects the view model to the engine in the worker.
 //! * [`shell`]: the frame, with [`login`], [`sidebar`], [`conversation`], [`panel`] and [`settings`] inside.
+//! * [`welcome`]: what greets a new user, and the parts of the first administrator's checklist.
 //! * [`question`], [`focus`]: the modal dialog above those views, and the rules for the keyboard focus.
-//! * [`widgets`], [`strings`], [`leptos`]: the building blocks of the views.
+//! * [`widgets`], [`gestures`], [`strings`], [`leptos`]: the building blocks of the views.
 //! * [`browser`]: history, notifications, files, the service worker and the window.
 
 // cargo-machete cannot read the manifest of this crate.
@@ -19,6 +20,7 @@
 mod browser;
 mod conversation;
 mod focus;
+mod gestures;
 mod leptos;
 mod login;
 mod media;
@@ -30,6 +32,7 @@ mod shell;
 mod sidebar;
 mod strings;
 mod ui;
+mod welcome;
 mod widgets;
 
 // It is a dependency only for its feature `wasmbind`.

@@ -2,7 +2,8 @@
 
 use std::collections::HashMap;
 
-use client_core::app::panel::{self, FormField, Input, RowKind, Status};
+use client_core::app::describe::Avatar;
+use client_core::app::panel::{self, FormField, Hero, Input, RowKind, Status};
 use client_core::app::{App, Screen};
 use wasm_bindgen::JsCast;
 
@@ -12,6 +13,7 @@ use crate::leptos::{ev, html};
 use crate::media::is_touch;
 use crate::strings;
 use crate::ui::Ui;
+use crate::welcome;
 use crate::widgets::field::{self, Field, Kind};
 use crate::widgets::{self, Icon, Style, avatar, block, icon, icon_button, menu, paragraph, show_some, text};
 
@@ -21,6 +23,8 @@ struct Form {
     title: String,
     room: Option<String>,
     is_nested: bool,
+    hero: Option<Hero>,
+    portrait: Option<Avatar>,
     lead: Option<String>,
     fields: Vec<FormField>,
     status: Option<Status>,
@@ -33,6 +37,7 @@ struct Row {
     /// cannot land on somebody else.
     key: u64,
     kind: RowKind,
+    symbol: Option<Icon>,
     label: String,
     detail: String,
     is_enabled: bool,
@@ -40,18 +45,30 @@ struct Row {
 
 impl Form {
     fn of(app: &App) -> Self {
-        let Some(panel::Form { title, room, is_nested, lead, fields, status, rows, .. }) = app.form() else {
+        let Some(panel::Form { title, room, is_nested, hero, portrait, lead, fields, status, rows, .. }) = app.form()
+        else {
             return Self::default();
         };
         let keys = keys(&rows);
-        let row = |(panel::Row { kind, label, detail, press }, key)| Row {
+        let row = |(panel::Row { kind, icon, label, detail, press }, key)| Row {
             key,
             kind,
+            symbol: icon,
             label,
             detail,
             is_enabled: press.is_some(),
         };
-        Self { title, room, is_nested, lead, fields, status, rows: rows.into_iter().zip(keys).map(row).collect() }
+        Self {
+            title,
+            room,
+            is_nested,
+            hero,
+            portrait,
+            lead,
+            fields,
+            status,
+            rows: rows.into_iter().zip(keys).map(row).collect(),
+        }
     }
 
     fn field(&self, key: u64) -> Option<&FormField> {
@@ -118,6 +135,10 @@ fn screen(ui: Ui, page: u64) -> AnyView {
     let default_button = html::button().attr("hidden", true).into_any();
     let lead = show_some(Memo::new(move |_| shown.read().lead.clone()), |lead| text("form-lead", lead));
     let content = vec![
+        show_some(Memo::new(move |_| shown.read().hero.clone()), welcome::hero),
+        show_some(Memo::new(move |_| shown.read().portrait.clone()), |picture| {
+            block("portrait", vec![avatar(&picture)])
+        }),
         lead,
         field::form("stack", move || submit(ui, page), vec![fields, default_button]),
         field::result("panel-status".to_owned(), status),
@@ -178,6 +199,7 @@ fn input_of(field: panel::Field) -> (&'static str, Kind) {
         panel::Field::Start => ("panel-start", Kind::Text),
         panel::Field::End => ("panel-end", Kind::Text),
         panel::Field::Filter => ("panel-filter", Kind::Search),
+        panel::Field::Description => ("panel-description", Kind::Text),
         panel::Field::Uses => ("panel-uses", Kind::Number),
         panel::Field::Days => ("panel-days", Kind::Number),
         panel::Field::Message => ("panel-message", Kind::Text),
@@ -195,12 +217,13 @@ fn text_field(ui: Ui, page: u64, shown: Memo<Form>, key: u64) -> AnyView {
     })
 }
 
-fn row(ui: Ui, Row { key, kind, label, detail, is_enabled }: Row) -> AnyView {
+fn row(ui: Ui, Row { key, kind, symbol, label, detail, is_enabled }: Row) -> AnyView {
     let lines = |label: AnyView| {
         let detail = (!detail.is_empty()).then(|| text("detail", &detail));
         block("lines", [label].into_iter().chain(detail).collect())
     };
     let plain = || lines(text("", &label));
+    let leading = || symbol.map(widgets::leading).into_any();
     let chevron = || is_enabled.then(|| icon(Icon::Forward)).into_any();
     let (class, toggle, content) = match kind {
         RowKind::Heading => return html::h3().class("heading").child(label).into_any(),
@@ -219,12 +242,7 @@ fn row(ui: Ui, Row { key, kind, label, detail, is_enabled }: Row) -> AnyView {
         RowKind::Qr(code) => return widgets::qr_code(&code, label),
         RowKind::Button { is_danger: true } => (Style::Danger.class(), None, vec![text("", &label)]),
         RowKind::Button { is_danger: false } => (Style::Primary.class(), None, vec![text("", &label)]),
-        RowKind::Emoji(emoji) => {
-            let picture =
-                html::span().attr("role", "img").attr("aria-label", label.clone()).attr("title", label.clone());
-            ("emoji", None, vec![picture.child(emoji).into_any()])
-        }
-        RowKind::Hit { text: found, matches } => {
+        RowKind::Hit { sender, text: found, matches } => {
             let mut parts = Vec::new();
             let mut done = 0;
             for range in matches {
@@ -233,18 +251,24 @@ fn row(ui: Ui, Row { key, kind, label, detail, is_enabled }: Row) -> AnyView {
                 parts.push(text("match", &found[range]));
             }
             parts.push(text("", &found[done..]));
-            ("row", None, vec![block("lines", vec![text("detail", &label), block("snippet", parts)])])
+            let lines = block("lines", vec![text("detail", &label), block("snippet", parts)]);
+            ("row hit", None, vec![avatar(&sender), lines])
         }
         RowKind::File(card) => ("row file", None, crate::conversation::files::listed(ui, &card)),
         RowKind::Cancel => (Style::Plain.class(), None, vec![text("", &label)]),
         RowKind::Link { is_danger } => {
-            (if is_danger { "row action danger" } else { "row action" }, None, vec![plain()])
+            (if is_danger { "row action danger" } else { "row action" }, None, vec![leading(), plain()])
         }
         RowKind::Switch(is_on) => ("row", Some(("switch", is_on)), vec![plain(), text("switch", "")]),
         RowKind::Choice(is_on) => ("row", Some(("radio", is_on)), vec![text("radio", ""), plain()]),
-        RowKind::Item { tag, is_alert } => {
-            ("row", None, vec![plain(), text(if is_alert { "value alert" } else { "value" }, tag), chevron()])
+        RowKind::Step { icon: symbol, is_done } => {
+            ("row step", None, vec![welcome::step_mark(symbol, is_done), plain(), chevron()])
         }
+        RowKind::Item { tag, is_alert } => (
+            "row",
+            None,
+            vec![leading(), plain(), text(if is_alert { "value alert" } else { "value" }, tag), chevron()],
+        ),
         RowKind::Entry { avatar: picture, tag, is_tag_action } => {
             let tag = text(if is_tag_action { "value pill" } else { "value" }, tag);
             ("row", None, vec![avatar(&picture), lines(widgets::name(&label, picture.is_bot())), tag])

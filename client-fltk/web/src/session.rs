@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use client_core::app::{Action, App, Cmd, Msg, Page, Preferences, RandomnessError, RequestId, Theme, login};
 use client_core::command::{Event, Ticket};
+use client_core::emoji::SkinTone;
 use client_core::link::Link;
 use client_core::secret::Secret;
 use web_sys::SharedWorker;
@@ -47,6 +48,7 @@ pub(crate) fn start(worker_url: &str, worker: Option<SharedWorker>, certificate:
     let mut app = App::new(secret);
     app.device.theme = saved_theme();
     app.device.notifications = saved_notifications();
+    app.device.skin_tone = SkinTone::parse(&preferences::get(preferences::SKIN_TONE).unwrap_or_default());
     app.server = window().location().host().unwrap_or_default();
     app.device.page_url = window().location().origin().ok().map(|origin| origin + "/");
     let ui = Ui::new(app, move |ui, cmd| session.perform(ui, cmd));
@@ -63,8 +65,9 @@ pub(crate) fn start(worker_url: &str, worker: Option<SharedWorker>, certificate:
     (ui, session)
 }
 
+/// The theme that the user has chosen, or else the system's. `main.js` follows the same rule.
 fn saved_theme() -> Theme {
-    Theme::named(&preferences::get(preferences::THEME).unwrap_or_default())
+    preferences::get(preferences::THEME).map_or(Theme::System, |name| Theme::named(&name))
 }
 
 fn saved_notifications() -> Preferences {
@@ -127,6 +130,7 @@ impl Session {
                 _ = window().location().assign(&url);
             }
             Cmd::SaveTheme(theme) => preferences::set(preferences::THEME, theme.name()),
+            Cmd::SaveSkinTone(tone) => preferences::set(preferences::SKIN_TONE, &tone.index().to_string()),
             Cmd::SaveNotifications(chosen) => preferences::set(preferences::NOTIFICATION_STYLE, &chosen.to_words()),
             // These commands are for the desktop. In a browser, the page's URL determines the cluster, notifications
             // replace the urgency hint, and only the user can close the tab.
@@ -134,6 +138,7 @@ impl Session {
             Cmd::Write { .. }
             | Cmd::FocusTop
             | Cmd::FocusComposer
+            | Cmd::FocusEmoji
             | Cmd::FocusSearch
             | Cmd::OfferSearch
             | Cmd::ClearPasswords

@@ -1,7 +1,7 @@
 //! Page for the settings of the account and of this browser.
 
 use client_core::app::describe::{Avatar, notifications};
-use client_core::app::settings::{Input, Setting, Settings};
+use client_core::app::settings::{Input, PasswordForm, Setting, Settings};
 use client_core::app::{App, Cmd, Msg, Screen, Theme, quiet_hours};
 use client_core::model::Model;
 
@@ -11,7 +11,7 @@ use crate::leptos::{ev, html};
 use crate::strings;
 use crate::ui::Ui;
 use crate::widgets::field::{self, Feedback, Field, Kind};
-use crate::widgets::{self, Icon, Style, block, button, icon, icon_button, paragraph, show, text};
+use crate::widgets::{self, Icon, Style, block, button, icon, icon_button, leading, paragraph, show, text};
 
 const NICKNAME: Field = Field::new("own-nickname", strings::DISPLAY_NAME, Kind::Text);
 const VIEW_LIMIT: Field =
@@ -21,6 +21,9 @@ const NEW_PASSWORD: Field = Field::new("new-password", strings::NEW_PASSWORD, Ki
 const REPEATED_PASSWORD: Field = Field::new("repeated-password", strings::REPEAT_PASSWORD, Kind::NewPassword);
 const LAST_PASSWORD: Field = Field::new("last-password", strings::OWN_PASSWORD, Kind::Password);
 
+/// The icons of [`notifications::switches`], in their order.
+const SWITCH_ICONS: [Icon; 3] = [Icon::Muted, Icon::Speaker, Icon::Eye];
+
 pub(crate) fn view(ui: Ui, alerts: Alerts) -> AnyView {
     ui.on_command(|cmd| {
         if *cmd == Cmd::ClearPasswords {
@@ -29,44 +32,16 @@ pub(crate) fn view(ui: Ui, alerts: Alerts) -> AnyView {
             }
         }
     });
+    let profile = html::div().class("rows").attr("role", "group").attr("aria-label", strings::PROFILE);
+    let link_device = opener(ui, Icon::Link, strings::LINK_A_DEVICE, |_| String::new(), Screen::LinkDevice);
     let sections = vec![
-        section(strings::PROFILE, vec![portrait(ui), nickname(ui)]),
-        section(strings::NOTIFICATIONS, vec![notifications(ui, alerts)]),
+        profile.child(vec![portrait(ui), nickname(ui)]).into_any(),
         section(strings::APPEARANCE, vec![themes(ui)]),
-        section(
-            strings::MESSAGES,
-            vec![
-                view_limit(ui),
-                opener(ui, strings::BLOCKED_PEOPLE, |app| strings::blocked(&app.model), Screen::Blocked),
-            ],
-        ),
-        section(
-            strings::PASSWORD,
-            vec![
-                if_local(ui, password),
-                opener(
-                    ui,
-                    strings::TWO_FACTOR,
-                    |app| {
-                        app.cx()
-                            .cache
-                            .security()
-                            .map_or("", |it| if it.second_factor { strings::ON } else { "" })
-                            .into()
-                    },
-                    Screen::TwoFactor,
-                ),
-            ],
-        ),
-        section(
-            strings::DEVICES,
-            vec![
-                devices(ui),
-                block("row", vec![button(Style::Plain, strings::LINK_A_DEVICE, move || ui.post(Screen::LinkDevice))]),
-            ],
-        ),
-        section(strings::LOG_OUT, vec![log_out(ui)]),
-        section(strings::DELETE_ACCOUNT, vec![if_local(ui, delete_account)]),
+        section(strings::NOTIFICATIONS, vec![notifications(ui, alerts)]),
+        section(strings::PRIVACY_AND_SECURITY, security(ui)),
+        section(strings::DEVICES, vec![devices(ui), link_device]),
+        section(strings::MESSAGES, vec![view_limit(ui)]),
+        section(strings::OWN_ACCOUNT, account(ui)),
     ];
     let title = html::h2().attr("tabindex", "-1").child(strings::SETTINGS).into_any();
     let back = icon_button(Icon::Back, strings::BACK, move |_| ui.post(Msg::Back));
@@ -78,10 +53,14 @@ pub(crate) fn view(ui: Ui, alerts: Alerts) -> AnyView {
         .into_any()
 }
 
-/// Moves the focus to the first field with an error. If there is none, focuses the heading, unless the focus is already
-/// in the page.
+/// Moves the focus to the first field with an error, or else into the open password form. Otherwise focuses the heading,
+/// unless the focus is already in the page.
 pub(crate) fn focus() {
-    if !widgets::focus(".settings [aria-invalid=true]") && !widgets::is_focus_on(".settings *") {
+    let is_placed = widgets::focus(".settings [aria-invalid=true]")
+        || widgets::is_focus_on(".settings input")
+        || widgets::focus(".settings .password-form input")
+        || widgets::is_focus_on(".settings *");
+    if !is_placed {
         widgets::focus(".settings h2");
     }
 }
@@ -95,8 +74,8 @@ fn feedback(ui: Ui, setting: Setting) -> Memo<Feedback> {
     ui.memo(move |app| app.settings()?.under(setting).map(|(is_done, text)| (is_done, text.to_owned())))
 }
 
-fn save(ui: Ui, setting: Setting, label: &'static str) -> AnyView {
-    field::submit(Style::Plain, ui.memo(move |app| (label, !is_saving(app, setting))))
+fn save(ui: Ui, setting: Setting) -> AnyView {
+    field::submit(Style::Plain, ui.memo(move |app| (strings::SAVE, !is_saving(app, setting))))
 }
 
 fn is_saving(app: &App, setting: Setting) -> bool {
@@ -122,17 +101,18 @@ impl TextSetting {
     fn view(self, ui: Ui, about: AnyView) -> AnyView {
         let text = ui.memo(move |app| app.settings().map(|it| (self.text)(it, &app.model)).unwrap_or_default());
         let field = self.field.bound(text, feedback(ui, self.setting), move |text| ui.post((self.typed)(text)));
-        let line = block("inline", vec![field, save(ui, self.setting, strings::SAVE)]);
+        let line = block("inline", vec![field, save(ui, self.setting)]);
         field::form("row stack", move || ui.post(self.save.clone()), vec![line, about])
     }
 }
 
 fn portrait(ui: Ui) -> AnyView {
-    let avatar = widgets::show_some(ui.memo(|app| Some(Avatar::of_user(&app.model, app.model.me()))), |own| {
-        widgets::avatar(&own)
+    let own = ui.memo(|app| Some((Avatar::of_user(&app.model, app.model.me()), app.model.name(app.model.me()))));
+    let content = widgets::show_some(own, |(avatar, name)| {
+        let lines = block("lines", vec![widgets::name(&name, false), text("detail", strings::PICTURE_AND_STATUS)]);
+        vec![widgets::avatar(&avatar.without_presence()), lines, icon(Icon::Forward)].into_any()
     });
-    let content = vec![avatar, block("lines", vec![text("", strings::PICTURE_AND_STATUS)]), icon(Icon::Forward)];
-    html::button().class("row").on(ev::click, move |_| ui.post(Screen::Profile)).child(content).into_any()
+    html::button().class("row own-profile").on(ev::click, move |_| ui.post(Screen::Profile)).child(content).into_any()
 }
 
 fn nickname(ui: Ui) -> AnyView {
@@ -178,12 +158,19 @@ fn themes(ui: Ui) -> AnyView {
     block("row themes", all.into_iter().map(choice).collect())
 }
 
-fn switch(label: &'static str, detail: &'static str, is_on: bool, set: impl Fn(bool) + 'static) -> AnyView {
+fn switch(
+    symbol: Icon,
+    label: &'static str,
+    detail: &'static str,
+    is_on: bool,
+    set: impl Fn(bool) + 'static,
+) -> AnyView {
     html::button()
         .class("row")
         .attr("role", "switch")
         .attr("aria-checked", widgets::aria(is_on))
         .on(ev::click, move |_| set(!is_on))
+        .child(leading(symbol))
         .child(block("lines", vec![text("", label), text("detail", detail)]))
         .child(text("switch", ""))
         .into_any()
@@ -196,35 +183,105 @@ fn notifications(ui: Ui, alerts: Alerts) -> AnyView {
             Permission::Denied => strings::NOTIFICATIONS_DENIED,
             Permission::Undecided | Permission::Granted => strings::SHOW_NOTIFICATIONS_ABOUT,
         };
-        switch(strings::SHOW_NOTIFICATIONS, detail, alerts.notifies(), move |is_on| alerts.set_notifies(is_on))
+        switch(Icon::Bell, strings::SHOW_NOTIFICATIONS, detail, alerts.notifies(), move |is_on| {
+            alerts.set_notifies(is_on)
+        })
     });
     let chosen = ui.memo(|app| app.device.notifications);
-    let others = (0..3).map(|at| {
+    let others = SWITCH_ICONS.into_iter().enumerate().map(|(at, symbol)| {
         let switch_at = move || notifications::switches(chosen.get()).into_iter().nth(at).expect("there are three");
         show(move || {
             let shown = switch_at();
-            switch(shown.label, shown.detail, shown.is_on, move |_| ui.post(shown.toggle.clone()))
+            switch(symbol, shown.label, shown.detail, shown.is_on, move |_| ui.post(shown.toggle.clone()))
         })
     });
-    let push = opener(ui, strings::LOCKED_PHONE, |app| app.cx().cache.push.summary().to_owned(), Screen::Push);
-    let quiet = opener(ui, strings::QUIET_HOURS, |app| quiet_hours::summary(&app.model), Screen::QuietHours);
+    let push =
+        opener(ui, Icon::Phone, strings::LOCKED_PHONE, |app| app.cx().cache.push.summary().to_owned(), Screen::Push);
+    let quiet =
+        opener(ui, Icon::Clock, strings::QUIET_HOURS, |app| quiet_hours::summary(&app.model), Screen::QuietHours);
     [notify, push].into_iter().chain(others).chain([quiet]).collect::<Vec<_>>().into_any()
 }
 
 /// Row that opens a screen of the panel.
-fn opener(ui: Ui, label: &'static str, detail: fn(&App) -> String, screen: Screen) -> AnyView {
+fn opener(ui: Ui, symbol: Icon, label: &'static str, detail: fn(&App) -> String, screen: Screen) -> AnyView {
     let detail = ui.memo(detail);
     html::button()
         .class("row")
         .on(ev::click, move |_| ui.post(screen.clone()))
+        .child(leading(symbol))
         .child(block("lines", vec![text("", label), show(move || text("detail", detail.get()))]))
         .child(icon(Icon::Forward))
         .into_any()
 }
 
-fn if_local(ui: Ui, form: fn(Ui) -> AnyView) -> AnyView {
+fn security(ui: Ui) -> Vec<AnyView> {
     let is_local = ui.memo(|app| app.cx().has_local_account());
-    show(move || if is_local.get() { form(ui) } else { block("row", vec![text("detail", strings::MANAGED_ACCOUNT)]) })
+    let password = show(move || {
+        if is_local.get() {
+            disclosure(ui, PasswordForm::Change)
+        } else {
+            block("row", vec![leading(Icon::Key), block("lines", vec![text("detail", strings::MANAGED_ACCOUNT)])])
+        }
+    });
+    let two_factor = |app: &App| {
+        let is_on = app.cx().cache.security().is_some_and(|security| security.second_factor);
+        if is_on { strings::ON.to_owned() } else { String::new() }
+    };
+    vec![
+        password,
+        opener(ui, Icon::Shield, strings::TWO_FACTOR, two_factor, Screen::TwoFactor),
+        opener(ui, Icon::Block, strings::BLOCKED_PEOPLE, |app| strings::blocked(&app.model), Screen::Blocked),
+    ]
+}
+
+fn account(ui: Ui) -> Vec<AnyView> {
+    let log_out = html::button()
+        .class("row")
+        .on(ev::click, move |_| ui.post(Msg::LogOut))
+        .child(leading(Icon::Leave))
+        .child(block("lines", vec![text("", strings::LOG_OUT)]));
+    let is_local = ui.memo(|app| app.cx().has_local_account());
+    vec![log_out.into_any(), show(move || is_local.get().then(|| disclosure(ui, PasswordForm::DeleteAccount)))]
+}
+
+/// Row that opens a form with password fields below itself.
+fn disclosure(ui: Ui, form: PasswordForm) -> AnyView {
+    let (id, class, symbol, label) = match form {
+        PasswordForm::Change => ("change-password", "row", Icon::Key, strings::CHANGE_PASSWORD_ITEM),
+        PasswordForm::DeleteAccount => ("delete-account", "row destructive", Icon::Trash, strings::DELETE_ACCOUNT_ITEM),
+    };
+    let is_open = ui.memo(move |app| app.settings().and_then(Settings::password_form) == Some(form));
+    // The form closes when the password has been changed, so its row reports that.
+    let success = ui.memo(move |app| {
+        let (is_success, text) = app.settings()?.under(Setting::Password)?;
+        (is_success && form == PasswordForm::Change).then(|| (true, text.to_owned()))
+    });
+    let row = html::button()
+        .class(class)
+        .attr("id", id)
+        .attr("aria-expanded", move || widgets::aria(is_open.get()))
+        .on(ev::click, move |_| ui.post(Input::Toggle(form)))
+        .child(leading(symbol))
+        .child(block("lines", vec![text("", label), field::result(format!("{id}-result"), success)]))
+        .child(icon(Icon::Forward));
+    let was_open = StoredValue::new(false);
+    let fields = show(move || {
+        let has_closed = was_open.get_value() && !is_open.get();
+        was_open.set_value(is_open.get());
+        // The focus would otherwise be lost with the form.
+        if has_closed && widgets::is_focus_on(&format!("#{id} + .password-form *")) {
+            widgets::focus(&format!("#{id}"));
+        }
+        is_open.get().then(|| match form {
+            PasswordForm::Change => password(ui),
+            PasswordForm::DeleteAccount => delete_account(ui),
+        })
+    });
+    vec![row.into_any(), fields].into_any()
+}
+
+fn form_buttons(ui: Ui, form: PasswordForm, submit: AnyView) -> AnyView {
+    block("form-buttons", vec![submit, button(Style::Plain, strings::CANCEL, move || ui.post(Input::Toggle(form)))])
 }
 
 fn password(ui: Ui) -> AnyView {
@@ -238,9 +295,10 @@ fn password(ui: Ui) -> AnyView {
     let none = Memo::new(|_| None);
     let mut content = Vec::from([OLD_PASSWORD, NEW_PASSWORD, REPEATED_PASSWORD].map(|field| field.view(none)));
     content.push(field::result("password-result".to_owned(), feedback(ui, Setting::Password)));
-    content.push(save(ui, Setting::Password, strings::CHANGE_PASSWORD));
     content.push(paragraph("about", strings::PASSWORD_ABOUT));
-    field::form("row stack", change, content)
+    let state = ui.memo(|app| (strings::CHANGE_PASSWORD, !is_saving(app, Setting::Password)));
+    content.push(form_buttons(ui, PasswordForm::Change, field::submit(Style::Primary, state)));
+    field::form("row stack password-form", change, content)
 }
 
 fn devices(ui: Ui) -> AnyView {
@@ -251,7 +309,7 @@ fn devices(ui: Ui) -> AnyView {
     let placeholder = ui.memo(|app| app.settings()?.devices().err().map(str::to_owned));
     let placeholder = widgets::show_some(placeholder, |why| block("row", vec![text("detail", why)]));
     // Rows are keyed by device id, so that a click or the focus cannot land on another device when the list changes.
-    block("rows", vec![widgets::keyed(ids, move |id| device(ui, id)), placeholder])
+    vec![widgets::keyed(ids, move |id| device(ui, id)), placeholder].into_any()
 }
 
 fn device(ui: Ui, id: u64) -> AnyView {
@@ -262,7 +320,7 @@ fn device(ui: Ui, id: u64) -> AnyView {
         Some((strings::device(listed, app.now_ms), (!listed.own).then_some(label)))
     });
     widgets::show_some(state, move |((name, seen), revoke_label)| {
-        let mut content = vec![block("lines", vec![text("", name), text("detail", seen)])];
+        let mut content = vec![leading(Icon::Laptop), block("lines", vec![text("", name), text("detail", seen)])];
         if let Some(label) = revoke_label {
             content.push(button(Style::Link, label, move || ui.post(Input::Revoke(id))));
         }
@@ -270,21 +328,16 @@ fn device(ui: Ui, id: u64) -> AnyView {
     })
 }
 
-fn log_out(ui: Ui) -> AnyView {
-    let log_out = button(Style::Plain, strings::LOG_OUT, move || ui.post(Msg::LogOut));
-    block("row stack", vec![paragraph("about", strings::LOG_OUT_ABOUT), log_out])
-}
-
 fn delete_account(ui: Ui) -> AnyView {
     let state = ui.memo(|app| {
         let is_counted = app.settings().and_then(Settings::loss).is_some();
-        let label = if is_counted { strings::DELETE_FOREVER } else { strings::DELETE_ACCOUNT_ITEM };
+        let label = if is_counted { strings::DELETE_FOREVER } else { strings::CONTINUE };
         (label, !is_saving(app, Setting::Account))
     });
     let content = vec![
         LAST_PASSWORD.view(feedback(ui, Setting::Account)),
         about(ui, |app| strings::account_loss(&app.model, app.settings().and_then(Settings::loss))),
-        field::submit(Style::Danger, state),
+        form_buttons(ui, PasswordForm::DeleteAccount, field::submit(Style::Danger, state)),
     ];
-    field::form("row stack", move || ui.post(Input::DeleteAccount(LAST_PASSWORD.value().into())), content)
+    field::form("row stack password-form", move || ui.post(Input::DeleteAccount(LAST_PASSWORD.value().into())), content)
 }

@@ -14,7 +14,7 @@ use crate::leptos::{ev, html};
 use crate::session::Session;
 use crate::ui::Ui;
 use crate::widgets::{self, Icon, Style, block, button, icon, icon_button, paragraph, show, show_some};
-use crate::{conversation, login, panel, question, settings, sidebar, strings};
+use crate::{conversation, login, panel, question, settings, sidebar, strings, welcome};
 
 pub(crate) fn view(ui: Ui, session: Session, installation: Installation, alerts: Alerts) -> AnyView {
     let page = ui.memo(|app| if app.is_login_loading() { Page::Server } else { app.page() });
@@ -105,7 +105,7 @@ fn columns(ui: Ui, alerts: Alerts, is_hidden: Memo<bool>) -> AnyView {
     let pane = ui.memo(Pane::of);
     let has_settings = Memo::new(move |_| Vec::from_iter((pane.get() == Pane::Settings).then_some(0)));
     let content = vec![
-        block("blank", vec![icon(Icon::Chat), paragraph("", strings::CHOOSE_CONVERSATION)]),
+        welcome::blank(ui),
         block("open", vec![conversation::view(ui)]),
         widgets::keyed(has_settings, move |_| settings::view(ui, alerts)),
         panel::view(ui),
@@ -120,6 +120,8 @@ fn columns(ui: Ui, alerts: Alerts, is_hidden: Memo<bool>) -> AnyView {
             vec![paragraph("", notice), icon_button(Icon::Close, strings::DISMISS, move |_| ui.post(Msg::Back))],
         )
     });
+    let confirmation =
+        show_some(ui.memo(App::toast), |text| block("toast done", vec![icon(Icon::Check), paragraph("", text)]));
     html::div()
         .class("columns")
         .attr("hidden", move || is_hidden.get())
@@ -128,6 +130,7 @@ fn columns(ui: Ui, alerts: Alerts, is_hidden: Memo<bool>) -> AnyView {
         .child(html::main().child(content))
         .child(sidebar::tabs(ui))
         .child(html::div().attr("role", "alert").class("toasts").child(toast))
+        .child(html::div().attr("role", "status").class("toasts").child(confirmation))
         .into_any()
 }
 

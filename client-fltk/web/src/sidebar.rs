@@ -1,11 +1,12 @@
 //! Sidebar with the user's name, the search field and the list, and the tabs below it.
 
 use client_core::app::describe::Avatar;
-use client_core::app::describe::conversations::list_actions;
-use client_core::app::sidebar::{Input, ListEntry, Listed, main_actions, start_actions};
-use client_core::app::{Action, App, Context, Destination, List, Screen, Tab};
+use client_core::app::describe::conversations::list_menu;
+use client_core::app::sidebar::{Input, ListEntry, Listed, main_menu, start_menu};
+use client_core::app::{Action, App, Context, Destination, List, Menu, Screen, Tab};
 use client_core::model::{Delivery, LinkState};
 
+use crate::gestures::{self, Gesture};
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
 use crate::media::is_wide;
@@ -59,7 +60,7 @@ fn head(ui: Ui) -> AnyView {
         let titles = vec![html::h1().child(widgets::name(&name, false)).into_any(), text(health, status)];
         block("account", vec![avatar(&picture), block("titles", titles)])
     });
-    let with_menu = |symbol, label, items: fn(Context<'_>) -> Vec<(&'static str, Action)>| {
+    let with_menu = |symbol, label, items: fn(Context<'_>) -> Menu<Action>| {
         icon_button(symbol, label, move |event| menu::open(ui, menu::below(&event), ui.with(|app| items(app.cx()))))
     };
     let mentions = icon_button(Icon::At, strings::MENTIONS, move |_| show_screen(ui, Screen::Messages(List::Mentions)));
@@ -68,8 +69,8 @@ fn head(ui: Ui) -> AnyView {
         vec![
             account,
             mentions,
-            with_menu(Icon::Plus, strings::NEW_CONVERSATION, start_actions),
-            with_menu(Icon::More, strings::MENU, main_actions),
+            with_menu(Icon::Plus, strings::NEW_CONVERSATION, start_menu),
+            with_menu(Icon::More, strings::MENU, main_menu),
         ],
     )
 }
@@ -79,20 +80,24 @@ fn conversations(ui: Ui) -> AnyView {
         let id = |listed| if let Listed::Conversation(id) = listed { Some(id) } else { None };
         app.sidebar().listed().into_iter().filter_map(id).collect()
     });
+    let open_menu = move |id, at| menu::open(ui, at, ui.with(|app| list_menu(&app.model, id)));
+    gestures::attach(".listed[data-id]", move |target, gesture| {
+        let id = widgets::closest(target, ".listed").and_then(|row| row.get_attribute("data-id")?.parse().ok());
+        if let (Some(id), Gesture::LongPress(at)) = (id, gesture) {
+            open_menu(id, at);
+        }
+    });
     widgets::keyed(ids, move |id| {
         let entry = ui.memo(move |app| app.sidebar().entry(id));
         let is_open = ui.memo(move |app| Place::of(app) == Place::Chats && app.conversation() == Some(id));
         html::button()
             .class("listed")
+            .attr("data-id", id.to_string())
             .attr("aria-current", move || widgets::aria(is_open.get()))
             .on(ev::click, move |_| ui.post(Destination::Conversation(id)))
             .on(ev::contextmenu, move |event| {
                 event.prevent_default();
-                menu::open(
-                    ui,
-                    (event.client_x().into(), event.client_y().into()),
-                    ui.with(|app| list_actions(&app.model, id)),
-                );
+                open_menu(id, (event.client_x().into(), event.client_y().into()));
             })
             .child(show_some(entry, summary))
             .into_any()
@@ -228,7 +233,7 @@ fn empty(ui: Ui) -> AnyView {
         sidebar.listed().is_empty().then(|| (sidebar.why_empty(), sidebar.is_new_user(), app.cx().may_create_rooms()))
     });
     show_some(state, move |(why, is_new_user, may_create)| {
-        let mut content = vec![paragraph("", why)];
+        let mut content = vec![crate::welcome::greeting(ui), paragraph("", why)];
         if is_new_user {
             let step = |label, screen: Screen| button(Style::Plain, label, move || show_screen(ui, screen.clone()));
             content.push(button(Style::Primary, strings::FIND_PEOPLE, move || ui.post(Destination::Tab(Tab::People))));

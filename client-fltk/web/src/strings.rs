@@ -75,7 +75,13 @@ pub(crate) const COMPOSER: &str = "Message";
 pub(crate) const SEND_MESSAGE: &str = "Send";
 pub(crate) const RECORD: &str = "Record a voice message";
 pub(crate) const RECORDING: &str = "Recording";
-pub(crate) const FORMATTING_HINT: &str = "**bold**  *italic*  `code`  · More…";
+pub(crate) const STOP_RECORDING: &str = "Stop and listen";
+pub(crate) const DISCARD_RECORDING: &str = "Discard recording";
+pub(crate) const PAUSE: &str = "Pause";
+pub(crate) const POSITION: &str = "Position";
+pub(crate) const SPEED: &str = "Speed";
+pub(crate) const EDIT_DESCRIPTION: &str = "Edit the description";
+pub(crate) const TAB_BLOCKED: &str = "The browser has blocked the new tab";
 pub(crate) const NOT_COPIED: &str = "Not copied";
 
 pub(crate) fn expired_certificate(day: &str) -> String {

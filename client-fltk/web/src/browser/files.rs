@@ -14,7 +14,6 @@ use wasm_bindgen_futures::{JsFuture, spawn_local};
 use web_sys::MessagePort;
 use wire::v2::file::PICTURE_PIXELS_MAX;
 
-use crate::leptos::prelude::window;
 use crate::strings;
 use crate::ui::Ui;
 
@@ -24,7 +23,7 @@ extern "C" {
     fn choose();
     /// Reports each `File` in the array to the view model as a new attachment, before the call returns.
     pub(crate) fn offer(files: Array);
-    fn prepare(source: f64, name: &str, port: Option<MessagePort>) -> Promise;
+    fn prepare(source: f64, name: &str, media_type: &str, port: Option<MessagePort>) -> Promise;
     fn release(key: f64, port: Option<MessagePort>);
     fn keep(source: f64, text: &str);
     #[wasm_bindgen(js_name = chooseAvatar)]
@@ -35,6 +34,8 @@ extern "C" {
     fn save(blob: &JsValue, name: &str);
     #[wasm_bindgen(js_name = saveFrom)]
     fn save_from(url: &str, name: &str) -> bool;
+    #[wasm_bindgen(js_name = openTab)]
+    fn open_tab(url: &str) -> bool;
     fn show(id: f64, bytes: &JsValue, kind: &str, cache_key: Option<String>) -> Promise;
     fn cancel(serial: f64);
     #[wasm_bindgen(js_name = pictureUrl)]
@@ -47,15 +48,36 @@ extern "C" {
     fn start_media(need_avatar: JsValue);
     #[wasm_bindgen(js_name = showAvatar)]
     fn show_avatar(id: f64);
-    fn play(id: f64, is_video: bool, url: &str) -> Promise;
-    /// Starts recording a voice message. If that fails, the promise is rejected with a message for the user.
-    pub(crate) fn record() -> Promise;
-    /// Stops the recording. The promise resolves to a `File` whose name is `name` plus an extension.
-    #[wasm_bindgen(js_name = endRecording)]
-    pub(crate) fn end_recording(name: &str) -> Promise;
     /// Puts the picture in the viewer on the clipboard.
     #[wasm_bindgen(js_name = copyPicture)]
     pub(crate) fn copy_picture() -> Promise;
+}
+
+#[wasm_bindgen(raw_module = "./player.js")]
+extern "C" {
+    #[wasm_bindgen(js_name = startPlayer)]
+    fn start_player();
+    fn play(serial: f64, id: f64, is_video: bool, url: &str) -> Promise;
+    #[wasm_bindgen(js_name = cancelPlayer)]
+    fn cancel_player(serial: f64);
+}
+
+#[wasm_bindgen(raw_module = "./recorder.js")]
+extern "C" {
+    /// Starts recording a voice message. If that fails, the promise is rejected with a message for the user.
+    pub(crate) fn record() -> Promise;
+    /// Length of the recording so far.
+    #[wasm_bindgen(js_name = recordedMs)]
+    pub(crate) fn recorded_ms() -> u32;
+    /// Loudness of the recording from start to end, as hexadecimal digits.
+    #[wasm_bindgen(js_name = recordedWaveform)]
+    pub(crate) fn recorded_waveform() -> String;
+    /// Turns the microphone off. The promise resolves to a URL that plays the recording, unless that has ended.
+    #[wasm_bindgen(js_name = stopRecording)]
+    pub(crate) fn stop_recording() -> Promise;
+    /// Ends the recording. The promise resolves to a `File` whose name is `name` plus an extension.
+    #[wasm_bindgen(js_name = endRecording)]
+    pub(crate) fn end_recording(name: &str) -> Promise;
 }
 
 /// An incremental SHA-256 hasher for `files.js`. The browser's own can only hash a whole file at once, and is available
@@ -135,6 +157,7 @@ pub(crate) fn attach(ui: Ui) {
     let offered =
         move |source: f64, name, size: f64| ui.post(Input::Add { source: source as u64, name, size: size as u64 });
     let progressed = move |serial: f64, bytes: f64| ui.post(Input::Progress(serial as u64, bytes as u64));
+    start_player();
     start_media(Closure::<dyn Fn(f64)>::new(move |id| ui.post(Input::NeedAvatar(id as u64))).into_js_value());
     start(
         Closure::<dyn Fn(f64, String, f64)>::new(offered).into_js_value(),
@@ -152,7 +175,7 @@ pub(crate) fn perform(ui: Ui, task: Task, port: Option<MessagePort>) {
         }),
         Task::Keep(source, text) => keep(source as f64, &text),
         Task::Prepare(source, name) => {
-            let forms = prepare(source as f64, &name, port);
+            let forms = prepare(source as f64, &name, media_type(&name).unwrap_or_default(), port);
             spawn_local(async move { ui.post(prepared(source, settled(forms).await)) });
         }
         Task::Release(key) => release(key as f64, port),
@@ -163,7 +186,10 @@ pub(crate) fn perform(ui: Ui, task: Task, port: Option<MessagePort>) {
             let ended = if has_begun { Ended::Done(None) } else { Ended::Failed(strings::POP_UP_BLOCKED.to_owned()) };
             ui.post(Input::Ended(job.serial, ended));
         }
-        Task::Cancel(serial) => cancel(serial as f64),
+        Task::Cancel(serial) => {
+            cancel(serial as f64);
+            cancel_player(serial as f64);
+        }
         // The browser does not reveal where it has saved a file, so the page never offers "Show in folder".
         Task::ShowFolder(_) => {}
     }
@@ -199,12 +225,10 @@ async fn attempt(job: Job, from: Source, may_cache: bool) -> Result<Ended, Rejec
             settled(download(job.serial as f64, &url(&from), job.size as f64, &from.digest)).await?
         }
         Source::Node(from) => match media_type(&job.name).filter(|&kind| kind != "application/pdf") {
-            Some(kind) => settled(play(id, kind.starts_with("video"), &url(&from))).await?,
+            Some(kind) => settled(play(job.serial as f64, id, kind.starts_with("video"), &url(&from))).await?,
             // Open the node's URL and not a blob URL, which would give the untrusted file this page's origin.
-            None => {
-                _ = window().open_with_url_and_target_and_features(&url(&from), "_blank", "noopener,noreferrer");
-                JsValue::NULL
-            }
+            None if open_tab(&url(&from)) => JsValue::NULL,
+            None => return Ok(Ended::Failed(strings::TAB_BLOCKED.to_owned())),
         },
     };
     match job.purpose {
@@ -232,7 +256,7 @@ impl fmt::Display for Rejected {
 
 impl std::error::Error for Rejected {}
 
-/// Waits for a promise of `files.js`, `media.js` or the browser, and returns its value.
+/// Waits for a promise of the page's scripts or of the browser, and returns its value.
 pub(crate) async fn settled(promise: Promise) -> Result<JsValue, Rejected> {
     JsFuture::from(promise).await.map_err(|error| Rejected(error.unchecked_into()))
 }

@@ -7,6 +7,7 @@ use crate::leptos::prelude::window;
 
 /// The key of the colour theme. `main.js` reads it too, before the WebAssembly module has loaded.
 pub(crate) const THEME: &str = "theme";
+pub(crate) const SKIN_TONE: &str = "skin-tone";
 pub(crate) const NOTIFICATIONS: &str = "notifications";
 pub(crate) const NOTIFICATION_STYLE: &str = "notification-style";
 pub(crate) const SHARED_COMPUTER: &str = "shared-computer";

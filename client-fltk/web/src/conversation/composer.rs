@@ -1,7 +1,7 @@
 //! The field for writing messages, and its button.
 
 use client_core::app::composer::{FIELD_BYTES_MAX, Input, fits_one_message, trimmed};
-use client_core::app::{Cmd, FileAction, Screen, panel};
+use client_core::app::{Action, Cmd, EmojiTarget, FileAction};
 use wasm_bindgen::JsCast;
 use web_sys::{HtmlElement, KeyboardEvent};
 
@@ -57,7 +57,6 @@ impl Composer {
                     [field.selection_start(), field.selection_end()].map(|at| at.ok().flatten().unwrap_or(0));
                 _ = field.set_range_text_with_start_and_end_and_mode(text, start, end, "end");
                 self.handle_input();
-                focus(self.ui);
             }
             &Cmd::Caret(at) => {
                 let at = self.text().get(..at).map_or(0, |before| before.encode_utf16().count()) as u32;
@@ -94,19 +93,9 @@ impl Composer {
             .on(ev::mousedown, |event| event.prevent_default())
             .on(ev::click, move |_| self.send())
             .child(icon(Icon::Send));
-        let show = move |screen: Screen| {
-            if ui.with(|app| app.panel().screen() == Some(&screen)) {
-                ui.post(panel::Input::Close)
-            } else {
-                ui.post(screen)
-            }
-        };
-        let emoji = widgets::icon_button(Icon::Smile, strings::EMOJI, move |_| show(Screen::Emoji(None, None)));
-        let hint = html::button()
-            .class("hint")
-            .attr("tabindex", "-1")
-            .on(ev::click, move |_| show(Screen::Help))
-            .child(strings::FORMATTING_HINT);
+        let emoji = widgets::icon_button(Icon::Smile, strings::EMOJI, move |_| {
+            ui.post(Action::PickEmoji(EmojiTarget::Composer))
+        });
         let field = html::div()
             .class("composer-field")
             .attr("data-text", move || self.mirror.get())
@@ -120,7 +109,7 @@ impl Composer {
             field.into_any(),
             send.into_any(),
             super::voice::view(ui),
-            hint.into_any(),
+            super::formatting::view(self.field),
         ];
         html::div().class("composer").attr("hidden", move || is_hidden.get()).child(parts).into_any()
     }
@@ -132,13 +121,14 @@ impl Composer {
         // Windows reports AltGr as Ctrl and Alt.
         let is_command = event.meta_key() || (event.ctrl_key() && !event.alt_key());
         let is_text = match event.key().as_str() {
-            key if is_command => key == "v",
+            key if is_command => key.eq_ignore_ascii_case("v"),
             " " => !is_on("button, input, audio, video"),
             "Dead" | "Process" | "Backspace" => true,
             key => key.chars().count() == 1,
         };
         let is_stray = is_on(".conversation *") || (is_on("body") && self.ui.with(|app| !app.panel().is_open()));
-        if is_text && is_stray && !event.default_prevented() {
+        let is_in_picker = is_on(&format!("{0}, {0} *", super::emoji::PICKER));
+        if is_text && is_stray && !is_in_picker && !event.default_prevented() {
             self.field.get_untracked().inspect(|field| _ = field.focus());
         }
     }

@@ -44,6 +44,7 @@ pub(super) fn view(ui: Ui, field: Composer) -> AnyView {
         context(ui),
         super::files::staged(ui),
         field.view(is_replaced),
+        super::emoji::view(ui),
     ];
     html::div().class("footer").child(parts).into_any()
 }
@@ -78,7 +79,7 @@ fn people(ui: Ui) -> AnyView {
             let button = button
                 .on(ev::mousedown, |event| event.prevent_default())
                 .on(ev::click, move |_| ui.post(Input::Complete(Some(at))));
-            button.child(vec![text("bold", &one.mention), text("detail", &one.detail)]).into_any()
+            button.child(candidate(ui, one)).into_any()
         };
         let mut rows: Vec<_> = list.candidates.iter().enumerate().map(row).collect();
         let selected = list.selected.and_then(|at| list.candidates.get(at)).map(|one| one.mention.clone());
@@ -88,15 +89,23 @@ fn people(ui: Ui) -> AnyView {
             .attr("role", "group")
             .attr(
                 "aria-label",
-                if list.candidates.iter().all(|one| one.mention.starts_with('@')) {
-                    strings::MENTION_LIST
-                } else {
-                    strings::EMOJI
-                },
+                if list.candidates.iter().any(Candidate::is_emoji) { strings::EMOJI } else { strings::MENTION_LIST },
             )
             .child(rows)
             .into_any()
     })
+}
+
+/// The content of a row of the completion list.
+fn candidate(ui: Ui, candidate: &Candidate) -> Vec<AnyView> {
+    if candidate.is_emoji() {
+        return vec![text("glyph", &candidate.mention), text("", &candidate.detail)];
+    }
+    let picture = match ui.with(|app| candidate.avatar(&app.model)) {
+        Some(picture) => widgets::avatar(&picture),
+        None => block("glyph", vec![widgets::icon(Icon::People)]),
+    };
+    vec![picture, text("bold", &candidate.mention), text("detail", &candidate.detail)]
 }
 
 /// The bar above the composer that shows the message being replied to or edited.

@@ -1,71 +1,111 @@
-//! The bar above the messages: the conversation's name and menu, or the actions on the selected messages.
+//! The bars above the messages: the name of the conversation or thread with its buttons, or the actions on the selected
+//! messages, and below that the newest pin.
 
-use client_core::app::chat::{Input, MenuItem};
-use client_core::app::describe::{Avatar, conversations};
-use client_core::app::{App, Destination, List, Msg, Screen, panel};
+use client_core::app::chat::Input;
+use client_core::app::describe::Avatar;
+use client_core::app::{App, Destination, List, Msg, Scope, Screen, panel};
 
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
 use crate::strings;
 use crate::ui::Ui;
-use crate::widgets::{self, Icon, icon_button, menu};
+use crate::widgets::{self, Icon, block, icon_button, menu, show, show_some, text};
+
+/// What the header is about.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Mode {
+    Conversation,
+    Thread,
+    Selection,
+}
 
 pub(super) fn view(ui: Ui) -> AnyView {
-    let is_selecting = ui.memo(super::is_selecting);
+    let mode = ui.memo(|app| match app.chat() {
+        Some(open) if open.chat.selecting => Mode::Selection,
+        Some(open) if open.chat.thread().is_some() => Mode::Thread,
+        Some(_) | None => Mode::Conversation,
+    });
+    let content = show(move || match mode.get() {
+        Mode::Conversation => conversation(ui),
+        Mode::Thread => thread(ui),
+        Mode::Selection => selection(ui),
+    });
     html::div()
-        .class("header")
-        .child(widgets::show(move || if is_selecting.get() { selection(ui) } else { normal(ui) }))
+        .class(move || if mode.get() == Mode::Thread { "header nested" } else { "header" })
+        .child(content)
         .into_any()
 }
 
-fn normal(ui: Ui) -> AnyView {
+/// Opens a screen of the panel, or closes it if it is shown.
+fn toggle(ui: Ui, screen: Screen) {
+    if ui.with(|app| app.panel().screen() == Some(&screen)) { ui.post(panel::Input::Close) } else { ui.post(screen) }
+}
+
+fn titles(title: &str, is_bot: bool, subtitle: String) -> AnyView {
+    block("titles", vec![html::h2().child(widgets::name(title, is_bot)).into_any(), text("subtitle", subtitle)])
+}
+
+fn conversation(ui: Ui) -> AnyView {
+    let back = icon_button(Icon::Back, strings::BACK, move |_| ui.post(Destination::List));
+    let unread = show_some(ui.memo(App::unread_badge), |count| text("badge", count));
+
     let identity = ui.memo(|app| {
         let chat = app.chat()?;
-        Some((Avatar::of_conversation(&app.model, chat.id()), app.model.title(chat.id()), chat.subtitle()))
+        Some((Avatar::of_conversation(&app.model, chat.id()), chat.title(), chat.subtitle()))
     });
-    let identity = move || {
-        identity.get().map(|(avatar, title, subtitle)| {
-            let title = html::h2().child(widgets::name(&title, avatar.is_bot()));
-            let titles = html::div().class("titles").child(title).child(widgets::text("subtitle", subtitle));
-            [widgets::avatar(&avatar), titles.into_any()]
-        })
+    let identity = show_some(identity, |(avatar, title, subtitle)| {
+        [widgets::avatar(&avatar), titles(&title, avatar.is_bot(), subtitle)].into_any()
+    });
+    let show_about = move |_| ui.with_chat(|chat| chat.about()).into_iter().for_each(|screen| toggle(ui, screen));
+    let identity = html::div().class("identity").on(ev::click, show_about).child(identity).into_any();
+
+    let panel_button = move |symbol, label, screen: Screen, is_offered: fn(&App) -> bool| {
+        let screen = ui.memo(move |app| is_offered(app).then(|| screen.clone()));
+        show_some(screen, move |screen| icon_button(symbol, label, move |_| toggle(ui, screen.clone())))
     };
-    let is_member = ui.memo(|app| app.chat().is_some_and(|chat| chat.room().is_some()));
-    let toggle_members = move |_| {
-        let is_shown = ui.with(|app| matches!(app.panel().screen(), Some(Screen::Members)));
-        if is_shown { ui.post(panel::Input::Close) } else { ui.post(Screen::Members) }
-    };
-    let members = move || is_member.get().then(|| icon_button(Icon::People, strings::MEMBERS, toggle_members));
+    let is_live = |app: &App| app.chat().is_some_and(|chat| chat.is_live());
+    let search = panel_button(Icon::Search, strings::SEARCH_HERE, Screen::Search(Scope::Here), is_live);
+    let is_member = |app: &App| app.chat().is_some_and(|chat| chat.room().is_some());
+    let members = panel_button(Icon::People, strings::MEMBERS, Screen::Members, is_member);
     let more = icon_button(Icon::More, strings::CONVERSATION_MENU, move |event| {
-        let items =
-            |group: Vec<MenuItem>| group.into_iter().map(|item| (item.label.into(), item.input.into())).collect();
-        let groups = ui.with_chat(|chat| Some(chat.menu())).unwrap_or_default();
-        menu::open_groups(ui, menu::below(&event), None, groups.into_iter().map(items).collect());
+        if let Some(items) = ui.with_chat(|chat| Some(chat.menu())) {
+            menu::open(ui, menu::below(&event), items);
+        }
     });
-    let back = icon_button(Icon::Back, strings::BACK, move |_| ui.post(Destination::List));
-    let unread = widgets::show_some(ui.memo(App::unread_badge), |count| widgets::text("badge", count));
-    let about = move |_| {
-        let peer = ui.with(|app| Some(app.model.peer(app.conversation()?)?.user));
-        ui.post(peer.map_or(Screen::Members, Screen::Person));
-    };
-    let identity = html::div().class("identity").on(ev::click, about).child(widgets::show(identity)).into_any();
-    let has_pins = ui.memo(|app| app.conversation().is_some_and(conversations::is_on_cluster));
-    let show_pinned = move |_| ui.post(Screen::Messages(List::Pinned));
-    let pinned =
-        widgets::show(move || has_pins.get().then(|| icon_button(Icon::Pin, strings::PINNED_MESSAGES, show_pinned)));
-    vec![back, unread, identity, widgets::block("wide-only", vec![pinned]), widgets::show(members), more].into_any()
+    vec![back, unread, identity, block("tools", vec![search, block("wide-only", vec![members]), more])].into_any()
+}
+
+fn thread(ui: Ui) -> AnyView {
+    let close = move |_| ui.post_from(|app| app.conversation().map(Destination::Conversation));
+    let lines = ui.memo(|app| app.chat().map(|chat| (chat.title(), chat.subtitle())));
+    let lines = show_some(lines, |(title, subtitle)| titles(&title, false, subtitle));
+    [icon_button(Icon::Back, strings::CLOSE_THREAD, close), lines].into_any()
 }
 
 fn selection(ui: Ui) -> AnyView {
     let title = ui.memo(|app| app.chat().map(|chat| chat.selection_title()));
     let has_some = ui.memo(|app| app.chat().is_some_and(|open| !open.chat.selected.is_empty()));
+    let button = move |symbol, label, input: Input| icon_button(symbol, label, move |_| ui.post(input.clone()));
     let actions = move || {
         has_some.get().then(|| {
-            let copy = icon_button(Icon::Copy, strings::COPY_TEXT, move |_| ui.post(Input::CopySelected));
-            [copy, icon_button(Icon::Trash, strings::DELETE_SELECTED_ITEM, move |_| ui.post(Input::DeleteSelected))]
+            let forward = button(Icon::Share, strings::FORWARD_ITEM, Input::ForwardSelected);
+            let copy = button(Icon::Copy, strings::COPY_TEXT, Input::CopySelected);
+            let delete = button(Icon::Trash, strings::DELETE_SELECTED_ITEM, Input::DeleteSelected);
+            block("tools", vec![forward, copy, delete])
         })
     };
     let end = icon_button(Icon::Close, strings::END_SELECTION, move |_| ui.post(Msg::Back));
-    let titles = html::div().class("titles").child(html::h2().child(widgets::show(move || title.get())));
-    [end, titles.into_any(), widgets::show(actions)].into_any()
+    let titles = html::div().class("titles").child(html::h2().child(show(move || title.get())));
+    [end, titles.into_any(), show(actions)].into_any()
+}
+
+/// The bar with the newest pinned message, which jumps to it.
+pub(super) fn pin_bar(ui: Ui) -> AnyView {
+    show_some(ui.memo(|app| app.chat()?.pin_bar()), move |pin| {
+        let lines = block("quoted", vec![text("who", strings::PINNED_MESSAGE), text("", pin.text)]);
+        let jump =
+            html::button().attr("type", "button").class("newest-pin").on(ev::click, move |_| ui.post(pin.jump.clone()));
+        let all = icon_button(Icon::Pin, strings::PINNED_MESSAGES, move |_| toggle(ui, Screen::Messages(List::Pinned)));
+        block("pin-bar", vec![jump.child(lines).into_any(), all])
+    })
 }

@@ -12,17 +12,18 @@ use wasm_bindgen::closure::Closure;
 use web_sys::{Element, Event, HtmlElement, KeyboardEvent, MouseEvent, ResizeObserver};
 use web_sys::{ScrollIntoViewOptions, ScrollLogicalPosition};
 
-use super::files::{PRESS_FILE, VIEW_PICTURE};
-use super::is_selecting;
+use super::file_actions::{PRESS_FILE, VIEW_PICTURE};
 use super::list::{Entry, focus_in_place};
-use super::row::{COPY_CODE, OPEN_MENU, PICK_EMOJI, REACT, REPLY, SHOW_MORE, SHOW_QUOTED, SHOW_REPLIES, SHOW_SENDER};
+use super::row::{COPY_CODE, OPEN_MENU, PICK_EMOJI, REACT, REPLY, SHOW_MORE, SHOW_QUOTED, SHOW_SENDER, SHOW_THREAD};
 use super::scroller::{Anchor, Scroller};
+use super::{is_selecting, swipe};
+use crate::gestures::{self, Gesture};
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
 use crate::media::is_touch;
 use crate::strings;
 use crate::ui::Ui;
-use crate::widgets::{self, Icon, icon_button, menu, show};
+use crate::widgets::{self, Icon, closest, icon_button, menu, show};
 
 /// Share of the viewport that Page Up and Page Down scroll.
 const PAGE_SHARE: f64 = 0.875;
@@ -101,10 +102,13 @@ impl Log {
             &Cmd::ShowAt(position) => self.jump(Anchor::Number(position)),
             _ => {}
         });
+        gestures::attach(".log .line", move |target, gesture| self.handle_gesture(target, gesture));
         let is_selecting = ui.memo(is_selecting);
+        let is_thread = ui.memo(|app| app.chat().is_some_and(|open| open.chat.thread().is_some()));
         let log = html::div()
             .node_ref(viewport)
             .class(move || if is_selecting.get() { "log selecting" } else { "log" })
+            .attr("data-is-thread", move || is_thread.get())
             .attr("role", "log")
             .attr("aria-live", "off")
             .attr("aria-label", strings::MESSAGE_LOG)
@@ -122,10 +126,6 @@ impl Log {
     /// appears.
     fn overlays(self) -> AnyView {
         let ui = self.ui;
-        let why_empty = ui.memo(|app| {
-            let open = app.chat()?;
-            open.chat.last(&app.model).is_none().then(|| open.why_empty())
-        });
         let typing = ui.memo(|app| app.chat()?.typing());
         let unread = ui.memo(|app| {
             let id = app.conversation()?;
@@ -150,9 +150,16 @@ impl Log {
                 .on(ev::click, jump);
             badge.get().filter(|_| offers.get().newest).map(|badge| button.child(badge))
         };
-        let why_empty = move || why_empty.get().map(|why| widgets::text("no-messages", why));
         let typing = move || typing.get().map(|who| widgets::text("typing", who));
-        [show(why_empty), show(typing), show(first_new), show(mention), show(newest)].into_any()
+        [
+            crate::welcome::empty_conversation(ui),
+            show(typing),
+            show(first_new),
+            show(mention),
+            show(newest),
+            swipe::arrow(),
+        ]
+        .into_any()
     }
 
     /// Calls `act` with the scroller and the view model. Returns `None` if the view is not mounted.
@@ -213,8 +220,12 @@ impl Log {
     /// Target of an event, and the row that contains it.
     fn target(self, event: &Event) -> Option<(Element, RowId)> {
         let target: Element = event.target()?.dyn_into().ok()?;
-        let id = self.with(|scroller, _| scroller.list.containing(&target).map(Entry::id))??;
+        let id = self.row_of(&target)?;
         Some((target, id))
+    }
+
+    fn row_of(self, element: &Element) -> Option<RowId> {
+        self.with(|scroller, _| scroller.list.containing(element).map(Entry::id))?
     }
 
     /// Posts the input that `input` returns for the open conversation, if any.
@@ -228,10 +239,35 @@ impl Log {
                 _ = entry.element.toggle_attribute_with_force("data-has-menu", entry.id() == id);
             }
         });
-        let items =
-            |inputs: Vec<(String, Input)>| inputs.into_iter().map(|(label, input)| (label, input.into())).collect();
-        if let Some((emoji, actions)) = self.ui.with_chat(|chat| Some((chat.quick_reactions(id), chat.row_menu(id)))) {
-            menu::open_groups(self.ui, at, Some(items(emoji)), vec![items(actions)]);
+        if let Some(items) = self.ui.with_chat(|chat| Some(chat.row_menu(id))) {
+            menu::open(self.ui, at, items);
+        }
+    }
+
+    fn handle_gesture(self, target: &Element, gesture: Gesture) {
+        // A slider and a playing video have gestures of their own, and a link the browser's menu.
+        let is_taken = closest(target, "a, [role=slider], video").is_some();
+        let Some(id) = self.row_of(target).filter(|_| !is_taken && !self.ui.with(is_selecting)) else { return };
+        match gesture {
+            Gesture::LongPress(at) => self.open_context(target, id, at),
+            Gesture::Swiping(distance) if self.ui.with_chat(|chat| chat.reply(id)).is_some() => {
+                swipe::move_row(target, distance);
+            }
+            Gesture::Swiping(_) => {}
+            Gesture::Swiped(distance) => {
+                swipe::move_row(target, 0.0);
+                if distance >= swipe::REPLY_PX {
+                    self.post_for(|chat| chat.reply(id));
+                }
+            }
+        }
+    }
+
+    /// Opens the list of those who have reacted if `target` is a reaction, and otherwise the menu of the row.
+    fn open_context(self, target: &Element, id: RowId, at: (f64, f64)) {
+        match id.number().zip(emoji_at(target)) {
+            Some((number, emoji)) => self.ui.post(Screen::Reactors(number, emoji)),
+            None => self.open_menu(id, at),
         }
     }
 
@@ -252,7 +288,7 @@ impl Log {
             (Some(REPLY), _) => self.post_for(|chat| chat.reply(id)),
             (Some(SHOW_MORE), _) => self.post_for(|chat| chat.show_more(id)),
             (Some(SHOW_SENDER), _) => self.post_for(|chat| chat.show_sender(id)),
-            (Some(SHOW_REPLIES), _) => self.post_for(|chat| chat.replies(id).map(|(_, input)| input)),
+            (Some(SHOW_THREAD), _) => self.post_for(|chat| chat.show_thread(id)),
             _ if let Some(card) =
                 target.get_attribute("data-user").and_then(|user| people::show_card(user.parse().ok()?)) =>
             {
@@ -270,9 +306,10 @@ impl Log {
             (Some(VIEW_PICTURE), _) => ui.post_from(|app| card(app.chat()?)?.view()),
             (Some(PRESS_FILE), _) => ui.post_from(|app| card(app.chat()?).map(Card::press)),
             (Some(COPY_CODE), _) => {
-                button.iter().for_each(|button| button.set_text_content(Some(strings::CODE_COPIED)));
-                let code = button.and_then(|button| button.previous_element_sibling()?.text_content());
-                ui.post(Action::Copy(code.unwrap_or_default().into()));
+                // Look the block up first, because the new label removes the target from the page.
+                let start = closest(&target, ".codeblock").and_then(|block| block.get_attribute("data-start"));
+                button.iter().for_each(|button| button.set_text_content(Some(strings::COPIED)));
+                self.post_for(|chat| chat.copy_code_block(id, start?.parse().ok()?));
             }
             (Some(REACT), RowId::Message(number)) if let Some(emoji) = emoji_at(&target) => {
                 let toggle = ui.with_chat(|chat| chat.toggle_reaction(id, &emoji));
@@ -287,7 +324,7 @@ impl Log {
                 }
                 ui.post(expand);
             }
-            // On a phone, a tap opens the menu, because iOS has no event for a long press.
+            // On a phone, a tap opens the menu too, for those who do not think of a long press.
             _ if is_on_bubble && (is_touch() || is_refused) => self.open_menu(id, pointer(event)),
             _ => {}
         }
@@ -295,15 +332,11 @@ impl Log {
 
     fn handle_context_menu(self, event: &MouseEvent) {
         let Some((target, id)) = self.target(event) else { return };
-        if let Some((number, emoji)) = id.number().zip(emoji_at(&target)) {
-            event.prevent_default();
-            return self.ui.post(Screen::Reactors(number, emoji));
-        }
         let has_selected_text = window().get_selection().ok().flatten().is_some_and(|text| !text.is_collapsed());
         // Leave links and selected text to the browser's own context menu.
         if closest(&target, "a").is_none() && !has_selected_text {
             event.prevent_default();
-            self.open_menu(id, pointer(event));
+            self.open_context(&target, id, pointer(event));
         }
     }
 
@@ -334,6 +367,7 @@ impl Log {
                 self.open_menu(id, bottom_left(&row.query_selector(".bubble").ok().flatten().unwrap_or(row)));
             }
             ("r", Some((_, id))) if !is_command => self.post_for(|chat| chat.reply(id)),
+            ("t", Some((_, id))) if !is_command => self.post_for(|chat| chat.show_thread(id)),
             ("e", Some((_, id))) if !is_command => self.post_for(|chat| chat.edit(id)),
             ("a", Some((_, id))) if !is_command => self.post_for(|chat| chat.react(id)),
             ("c", _) if is_command && let Some(copy) = self.copy(id) => ui.post(copy),
@@ -383,10 +417,6 @@ fn emoji_at(element: &Element) -> Option<String> {
 fn attachment_at(element: &Element) -> usize {
     let before = std::iter::successors(closest(element, ".attachment"), Element::previous_element_sibling).skip(1);
     before.filter(|sibling| sibling.class_list().contains("attachment")).count()
-}
-
-fn closest(element: &Element, selector: &str) -> Option<Element> {
-    element.closest(selector).ok().flatten()
 }
 
 fn bottom_left(element: &Element) -> (f64, f64) {

@@ -6,13 +6,18 @@
 //! and [`log`] handles the mouse, touch and keys.
 
 mod composer;
+mod emoji;
+mod file_actions;
 pub(crate) mod files;
 mod footer;
+mod formatting;
 mod header;
 mod list;
 mod log;
+mod player;
 mod row;
 mod scroller;
+mod swipe;
 mod voice;
 
 use client_core::app::App;
@@ -29,7 +34,14 @@ use log::Log;
 /// View of whichever conversation is open. It stays mounted, and may be hidden with `display: none`.
 pub(crate) fn view(ui: Ui) -> AnyView {
     let log = Log::new(ui);
-    let parts = [header::view(ui), log.view(), footer::view(ui, Composer::new(ui, log)), announcer(ui)];
+    let parts = [
+        header::view(ui),
+        header::pin_bar(ui),
+        crate::welcome::card(ui),
+        log.view(),
+        footer::view(ui, Composer::new(ui, log)),
+        announcer(ui),
+    ];
     html::section().class("conversation").attr("aria-label", strings::OPEN_CONVERSATION).child(parts).into_any()
 }
 

@@ -4,7 +4,7 @@
 
 use std::ops::Range;
 
-use client_core::app::chat::{RowContent, RowId};
+use client_core::app::chat::{Replies, RowContent, RowId};
 use client_core::app::describe::{Avatar, messages};
 use client_core::app::{App, files};
 use client_core::format::{Block, BlockKind, Formatted, SpanKind, Style, link_target};
@@ -26,7 +26,7 @@ pub(super) const COPY_CODE: &str = "code";
 pub(super) const REACT: &str = "react";
 pub(super) const PICK_EMOJI: &str = "emoji";
 pub(super) const REPLY: &str = "reply";
-pub(super) const SHOW_REPLIES: &str = "replies";
+pub(super) const SHOW_THREAD: &str = "replies";
 pub(super) const SHOW_MORE: &str = "more";
 pub(super) const SHOW_SENDER: &str = "sender";
 
@@ -42,7 +42,7 @@ const SHORT_CELL_BYTES: usize = 12;
 pub(super) struct Row {
     pub(super) id: RowId,
     day: Option<String>,
-    unread_line: Option<String>,
+    divider: Option<String>,
     /// Whether this row belongs to the same group of messages as the row above.
     pub(super) is_continued: bool,
     /// Whether the row is selected. This is `None` outside selection mode, and for a row that cannot be selected.
@@ -70,7 +70,7 @@ struct Bubble {
     /// one changes.
     mentions: (Vec<u64>, String),
     label: Option<&'static str>,
-    replies: Option<String>,
+    replies: Option<Replies>,
     is_shortened: bool,
     may_react: bool,
     may_reply: bool,
@@ -97,10 +97,7 @@ struct Sender {
 
 impl Sender {
     fn of(app: &App, conversation: u64, user: u64) -> Self {
-        let mut avatar = Avatar::of_user(&app.model, user);
-        if let Avatar::Person { is_online, .. } = &mut avatar {
-            *is_online = false;
-        }
+        let avatar = Avatar::of_user(&app.model, user).without_presence();
         Self { name: messages::sender_name(&app.model, conversation, user), avatar }
     }
 }
@@ -133,14 +130,14 @@ pub(super) fn describe(app: &App, id: RowId) -> Option<Row> {
             let mentions = open.mentions(id);
             let named = mentions::named(&app.model, &mentions);
             let with_preview = |card: files::Card| {
-                let url = card.picture.and_then(|picture| picture_url(picture.preview));
+                let url = card.thumbnail().and_then(picture_url);
                 (card, url)
             };
             Content::Bubble(Box::new(Bubble {
                 text: body.text.to_owned(),
                 mentions: (mentions, named),
                 label: open.label(id),
-                replies: open.replies(id).map(|(label, _)| label),
+                replies: open.replies(id),
                 is_shortened: open.show_more(id).is_some(),
                 may_react: open.react(id).is_some(),
                 may_reply: open.reply(id).is_some(),
@@ -156,7 +153,7 @@ pub(super) fn describe(app: &App, id: RowId) -> Option<Row> {
     Some(Row {
         id,
         day: shown.time_ms().filter(|_| heading.has_day).map(|time_ms| strings::day(time_ms, app.now_ms)),
-        unread_line: heading.has_unread_line.then(|| open.unread_line()),
+        divider: heading.has_divider.then(|| open.divider()),
         is_continued: heading.is_continued,
         is_selected: id.number().filter(|_| chat.selecting).map(|number| chat.selected.contains(&number)),
         is_marked: app.is_marked(id),
@@ -186,7 +183,7 @@ impl Row {
     /// so that its bottom edge does not move when older history is inserted.
     pub(super) fn view(&self, app: &App) -> AnyView {
         let (kind, mut line) = match &self.content {
-            Content::Bubble(bubble) => (bubble.class(), bubble.view(app)),
+            Content::Bubble(bubble) => (bubble.class(), bubble.view(app, self.id)),
             Content::Notice(notice) => ("event", vec![text("caption", sanitize::plain(notice))]),
             Content::Collapsed(notice) => ("event collapsed", vec![text("caption", notice)]),
             Content::Gap(why) => ("gap", vec![text("caption", *why)]),
@@ -202,7 +199,7 @@ impl Row {
             None => {}
         }
         let day = self.day.iter().map(|day| text("day", day));
-        let mut parts: Vec<_> = day.chain(self.unread_line.iter().map(|count| text("unread-line", count))).collect();
+        let mut parts: Vec<_> = day.chain(self.divider.iter().map(|count| text("unread-line", count))).collect();
         parts.push(html::div().class("line").child(line).into_any());
         let continued = if self.is_continued { " continued" } else { "" };
         let selected = if self.is_selected.unwrap_or(self.is_marked) { " selected" } else { "" };
@@ -224,7 +221,7 @@ impl Bubble {
         }
     }
 
-    fn view(&self, app: &App) -> Vec<AnyView> {
+    fn view(&self, app: &App, id: RowId) -> Vec<AnyView> {
         let mut parts = Vec::new();
         let mut meta = Vec::from_iter(self.edit_label.map(|label| text("edited", label)));
         meta.push(html::time().child(strings::clock(self.time_ms)).into_any());
@@ -263,7 +260,7 @@ impl Bubble {
             } else {
                 "text"
             })
-            .child(formatted(&mentions::formatted(&app.model, &self.text, &self.mentions.0), app.model.me()));
+            .child(formatted(&app.chat().and_then(|chat| chat.formatted(id)).unwrap_or_default(), app.model.me()));
         let meta = html::span().class("meta").attr("dir", "ltr").attr("title", tooltip).child(meta);
         let cards = self.cards.iter().map(|(card, preview)| super::files::card(card, preview.as_ref()));
         let cards = (!self.cards.is_empty()).then(|| widgets::block("attachments", cards.collect()));
@@ -288,7 +285,7 @@ impl Bubble {
                     .attr("data-action", REACT);
                 chip.attr("aria-pressed", widgets::aria(*own)).child(content).into_any()
             };
-            let replies = self.replies.as_ref().map(|count| action(SHOW_REPLIES, "replies", vec![text("", count)]));
+            let replies = self.replies.as_ref().map(replies);
             parts.push(widgets::block("reactions", self.reactions.iter().map(chip).chain(replies).collect()));
         }
         parts
@@ -315,6 +312,16 @@ impl Bubble {
     }
 }
 
+/// The button below a message that opens its thread.
+fn replies(Replies { label, avatars }: &Replies) -> AnyView {
+    let mut content = Vec::from_iter(avatars.iter().map(widgets::avatar));
+    if content.is_empty() {
+        content.push(icon(Icon::Thread));
+    }
+    content.push(text("count", label));
+    action(SHOW_THREAD, "replies", content)
+}
+
 fn checkbox(is_checked: bool) -> AnyView {
     let checkbox = html::span().class("entry-check").attr("role", "checkbox").attr("tabindex", "-1");
     let checkbox = checkbox.attr("aria-checked", if is_checked { "true" } else { "false" });
@@ -333,8 +340,10 @@ fn formatted(message: &Formatted, me: u64) -> Vec<AnyView> {
     let block = |block: &Block| {
         let Range { start, end } = block.range;
         match block.kind {
-            // Include the following line feed, or an empty last line would have no height.
-            BlockKind::Text => parts(start..message.text.len().min(end + 1)).into_any(),
+            // Include the following line feed, or an empty last line would have no height. The last block of a shortened
+            // message has none.
+            BlockKind::Text if message.text[end..].starts_with('\n') => parts(start..end + 1).into_any(),
+            BlockKind::Text => parts(start..end).into_any(),
             BlockKind::Item { marker_bytes } => {
                 let marker = &message.text[start..start + marker_bytes];
                 let content = vec![text("marker", marker), parts(start + marker_bytes..end).into_any()];
@@ -344,10 +353,8 @@ fn formatted(message: &Formatted, me: u64) -> Vec<AnyView> {
             BlockKind::Quote => html::div().class("blockquote").attr("dir", "auto").child(parts(start..end)).into_any(),
             BlockKind::Code => {
                 let copy = action(COPY_CODE, "copy", vec![text("", strings::COPY_CODE)]);
-                widgets::block(
-                    "codeblock",
-                    vec![html::div().class("code").attr("tabindex", "0").child(parts(start..end)).into_any(), copy],
-                )
+                let code = html::div().class("code").attr("tabindex", "0").child(parts(start..end)).into_any();
+                html::div().class("codeblock").attr("data-start", start.to_string()).child(vec![code, copy]).into_any()
             }
             BlockKind::Table => {
                 let row = |line: Range<usize>| {

@@ -75,7 +75,8 @@ pub(super) struct Scroller {
     /// Only child of the viewport, and parent of the rows.
     content: HtmlElement,
     pub(super) list: List,
-    conversation: Option<u64>,
+    /// Id of the conversation whose rows are shown, and the number of the original if they are those of a thread.
+    subject: Option<(u64, Option<u64>)>,
     anchor: Anchor,
     /// The viewport's size when the anchor was last applied, or `None` if it has not been applied yet. As long as the
     /// size is unchanged, any movement of the rows was caused by the user.
@@ -96,7 +97,7 @@ impl Scroller {
             viewport,
             content,
             list: List::default(),
-            conversation: None,
+            subject: None,
             anchor: Anchor::Newest,
             applied_at: None,
             has_end: false,
@@ -115,10 +116,10 @@ impl Scroller {
     /// have changed since the last call. Returns whether rows were added or removed, in which case the caller should
     /// call this again in the next frame.
     pub(super) fn sync(&mut self, app: &App, has_changed: bool) -> bool {
-        let conversation = app.conversation();
-        if self.conversation != conversation {
+        let subject = open_chat(app).map(|chat| (chat.id, chat.thread()));
+        if self.subject != subject {
             self.list.update(app, &self.content, &[], false, &self.viewport);
-            *self = Self { conversation, ..Self::new(self.viewport.clone(), self.content.clone()) };
+            *self = Self { subject, ..Self::new(self.viewport.clone(), self.content.clone()) };
             let kept =
                 open_chat(app).and_then(|chat| chat.target.map(Anchor::at).or(chat.position.get().map(Anchor::Number)));
             self.jump(kept.unwrap_or_else(|| Anchor::first_new(app)));
@@ -164,7 +165,8 @@ impl Scroller {
     /// Whether the first new message is above everything visible.
     pub(super) fn is_new_above(&self, app: &App) -> bool {
         let first = self.list.entries[self.visible()].iter().find_map(|entry| entry.id().number());
-        open_chat(app).and_then(|chat| chat.new_from).zip(first).is_some_and(|(new, first)| new < first)
+        let first_new = open_chat(app).filter(|chat| chat.thread().is_none()).and_then(|chat| chat.new_from);
+        first_new.zip(first).is_some_and(|(new, first)| new < first)
     }
 
     fn position(&self) -> Option<Position> {
@@ -284,7 +286,7 @@ impl Scroller {
             self.held = found.messages.len();
             inputs.push(Msg::Viewing { first, last });
         }
-        let seen = self.newest_seen().unwrap_or(0).min(chat.readable(found));
+        let seen = self.newest_seen().unwrap_or(0).min(chat.readable(found, app.model.me()));
         if app.device.has_focus && seen > self.seen.max(found.read(app.model.me())) {
             self.seen = seen;
             inputs.push(Input::Seen(seen).into());

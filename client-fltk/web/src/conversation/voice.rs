@@ -1,4 +1,4 @@
-//! The microphone button, and the bar that covers the composer while it records.
+//! The microphone button, and the bar that covers the composer while it records and while the user listens to the result.
 //!
 //! The microphone must not stay on while the recording bar is hidden, so leaving the conversation ends the recording.
 //! The recording is kept here until the user returns, and is then attached to the draft.
@@ -13,12 +13,17 @@ use js_sys::Array;
 use wasm_bindgen::JsValue;
 use wasm_bindgen_futures::spawn_local;
 
-use crate::browser::files::{end_recording, offer, record, settled};
+use super::player::{self, Source};
+use crate::browser::files::{end_recording, offer, record, recorded_ms, recorded_waveform, settled, stop_recording};
 use crate::browser::window::ask_before_unload;
 use crate::leptos::prelude::*;
+use crate::leptos::{ev, html};
 use crate::strings;
 use crate::ui::Ui;
-use crate::widgets::{self, Icon, Style, block, button, icon_button, text};
+use crate::widgets::{self, Icon, block, icon, icon_button, text};
+
+/// How often the length of a running recording is read. A whole second would sometimes skip a number.
+const CLOCK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A finished recording that is not attached yet.
 struct Recorded {
@@ -31,9 +36,10 @@ struct Recorded {
 #[derive(Clone, Copy)]
 struct Recorder {
     ui: Ui,
-    /// Id of the conversation for which the microphone is on.
+    /// Id of the conversation whose composer shows the bar.
     recording_for: RwSignal<Option<u64>>,
-    seconds: RwSignal<u32>,
+    /// URL of the recording, once the user has stopped it in order to listen.
+    stopped_url: RwSignal<Option<String>>,
     waiting: StoredValue<Vec<Recorded>, LocalStorage>,
 }
 
@@ -61,7 +67,7 @@ pub(super) fn view(ui: Ui) -> AnyView {
     let recorder = Recorder {
         ui,
         recording_for: RwSignal::new(None),
-        seconds: RwSignal::new(0),
+        stopped_url: RwSignal::new(None),
         waiting: StoredValue::new_local(Vec::new()),
     };
     widgets::effect(move || {
@@ -86,7 +92,7 @@ impl Recorder {
         spawn_local(async move {
             match settled(record()).await {
                 Ok(_) if self.ui.with(|app| may_record(app, conversation)) => {
-                    self.seconds.set(0);
+                    self.stopped_url.set(None);
                     self.recording_for.set(Some(conversation));
                 }
                 // The user has left the conversation or started typing while the browser asked for permission to use
@@ -102,12 +108,29 @@ impl Recorder {
         _ = end_recording("");
     }
 
+    fn discard(self) {
+        self.cancel();
+        // The field is hidden until the bar is gone.
+        spawn_local(async move { super::focus(self.ui) });
+    }
+
+    /// Turns the microphone off, and offers the recording for listening.
+    fn stop(self) {
+        let stopped = stop_recording();
+        spawn_local(async move {
+            if let Some(url) = settled(stopped).await.ok().and_then(|url| url.as_string()) {
+                self.stopped_url.set(Some(url));
+            }
+        });
+    }
+
     /// Ends the recording, and attaches it as soon as its conversation is in sight.
     fn finish(self, wants_to_send: bool) {
         let Some(conversation) = self.recording_for.get_untracked() else { return };
         self.recording_for.set(None);
         let user = self.ui.with(|app| app.model.me());
-        let ended = end_recording(&format!("{} ({} s)", strings::VOICE_MESSAGE, self.seconds.get_untracked().max(1)));
+        let seconds = (recorded_ms().saturating_add(500) / 1000).max(1);
+        let ended = end_recording(&format!("{} ({seconds} s)", strings::VOICE_MESSAGE));
         spawn_local(async move {
             let Ok(file) = settled(ended).await else { return };
             self.waiting.write_value().push(Recorded { user, conversation, file });
@@ -149,15 +172,42 @@ impl Recorder {
     }
 
     fn bar(self) -> AnyView {
-        let seconds = self.seconds;
-        let timer = set_interval_with_handle(move || seconds.update(|count| *count += 1), Duration::from_secs(1)).ok();
-        on_cleanup(move || timer.into_iter().for_each(|timer| timer.clear()));
-        spawn_local(async { _ = widgets::focus(".recording .primary") });
-        let time = widgets::show(move || {
-            text("time", format!("{} {}:{:02}", strings::RECORDING, seconds.get() / 60, seconds.get() % 60))
+        let discard = icon_button(Icon::Trash, strings::DISCARD_RECORDING, move |_| self.discard());
+        let middle = widgets::show(move || match self.stopped_url.get() {
+            Some(url) => listening(&url),
+            None => self.running(),
         });
-        let cancel = button(Style::Plain, strings::CANCEL, move || self.cancel());
-        let send = button(Style::Primary, strings::SEND_MESSAGE, move || self.finish(true));
-        block("recording", vec![time, cancel, send])
+        let send = html::button()
+            .attr("type", "button")
+            .class("send")
+            .attr("aria-label", strings::SEND_MESSAGE)
+            .on(ev::click, move |_| self.finish(true))
+            .child(icon(Icon::Send));
+        block("recording", vec![discard, middle, send.into_any()])
     }
+
+    /// The time and the live level, whose bars `assets/recorder.js` adds.
+    fn running(self) -> AnyView {
+        let elapsed_ms = RwSignal::new(0);
+        let timer = set_interval_with_handle(move || elapsed_ms.set(recorded_ms()), CLOCK_INTERVAL).ok();
+        on_cleanup(move || timer.into_iter().for_each(|timer| timer.clear()));
+        spawn_local(async { _ = widgets::focus(".recording .send") });
+        let time = widgets::show(move || {
+            let whole_seconds_ms = u64::from(elapsed_ms.get() / 1000 * 1000);
+            let label = text("sr-only", format!("{} ", strings::RECORDING));
+            block("time", vec![label, text("", strings::duration(whole_seconds_ms))])
+        });
+        let stop = icon_button(Icon::Stop, strings::STOP_RECORDING, move |_| self.stop());
+        block("running", vec![time, block("level", Vec::new()), stop])
+    }
+}
+
+/// The player for the stopped recording.
+fn listening(url: &str) -> AnyView {
+    spawn_local(async { _ = widgets::focus(".recording .toggle") });
+    let source = Source::Recording(url);
+    let duration_ms = Some(u64::from(recorded_ms()));
+    let levels = Vec::from_iter(recorded_waveform().chars().filter_map(|digit| Some(digit.to_digit(16)? as u8)));
+    let controls = vec![player::toggle(source), player::waveform(source, &levels), player::time(duration_ms)];
+    player::player(source, duration_ms, controls)
 }

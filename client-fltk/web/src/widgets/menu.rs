@@ -4,11 +4,11 @@
 use std::any::Any;
 use std::cell::{Cell, RefCell};
 
-use client_core::app::{Action, Msg};
+use client_core::app::{Menu, MenuItem, Msg};
 use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlDialogElement, HtmlElement, KeyboardEvent, MouseEvent};
 
-use super::block;
+use super::{Icon, block, icon, text};
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
 use crate::strings;
@@ -16,6 +16,9 @@ use crate::ui::Ui;
 
 /// Least distance between a menu and the edge of the window, in CSS pixels.
 const MARGIN: f64 = 8.0;
+
+/// CSS selector of the items on the page that is shown.
+const SHOWN_ITEMS: &str = ".menu-page:not([hidden]) [role=menuitem]";
 
 thread_local! {
     /// Keeps the last menu mounted, until the next one replaces it.
@@ -28,34 +31,22 @@ pub(crate) fn below(event: &MouseEvent) -> (f64, f64) {
     rect.map_or((0.0, 0.0), |rect| (rect.left(), rect.bottom()))
 }
 
-/// Opens a menu of labels and actions at a point of the viewport, or as near to it as fits.
-pub(crate) fn open(ui: Ui, at: (f64, f64), items: Vec<(&str, Action)>) {
-    open_groups(
-        ui,
-        at,
-        None,
-        vec![items.into_iter().map(|(label, action)| (label.to_owned(), action.into())).collect()],
-    );
+/// Opens a menu at a point of the viewport, or as near to it as fits. An empty menu is not opened.
+pub(crate) fn open<I>(ui: Ui, at: (f64, f64), menu: Menu<I>)
+where
+    Msg: From<I>,
+{
+    if !menu.is_empty() {
+        mount(ui, at, menu.convert());
+    }
 }
 
-/// Like [`open`], but with the items in groups. A message's menu also passes `emoji`, its row of quick reactions, which
-/// is rendered even if it is empty.
-pub(crate) fn open_groups(
-    ui: Ui,
-    (x, y): (f64, f64),
-    emoji: Option<Vec<(String, Msg)>>,
-    groups: Vec<Vec<(String, Msg)>>,
-) {
-    let Some(body) = document().body().filter(|_| !groups.iter().all(Vec::is_empty)) else { return };
-    MOUNTED.set(Some(crate::leptos::mount(move || view(ui, emoji, groups))));
-    let Some(dialog) = body.last_element_child().and_then(|last| last.dyn_into::<HtmlDialogElement>().ok()) else {
-        return;
-    };
-    _ = dialog.show_modal();
-    let fit = |at: f64, size: i32, space: i32| format!("{}px", at.min(f64::from(space - size) - MARGIN).max(MARGIN));
-    let style = HtmlElement::style(&dialog);
-    _ = style.set_property("--x", &fit(x, dialog.offset_width(), body.client_width()));
-    _ = style.set_property("--y", &fit(y, dialog.offset_height(), body.client_height()));
+fn mount(ui: Ui, at: (f64, f64), menu: Menu<Msg>) {
+    MOUNTED.set(Some(crate::leptos::mount(move || view(ui, at, menu))));
+    if let Some(dialog) = dialog() {
+        _ = dialog.show_modal();
+        place(&dialog, at);
+    }
 }
 
 /// Removes the menu, if one is open.
@@ -63,27 +54,102 @@ pub(crate) fn close() {
     MOUNTED.set(None);
 }
 
-fn view(ui: Ui, emoji: Option<Vec<(String, Msg)>>, groups: Vec<Vec<(String, Msg)>>) -> AnyView {
-    let item = |(label, msg): (String, Msg)| {
-        let msg = Cell::new(Some(msg));
-        let button = html::button().attr("type", "button").attr("role", "menuitem");
-        button.on(ev::click, move |_| msg.take().into_iter().for_each(|msg| ui.post(msg))).child(label).into_any()
-    };
-    let buttons = |items: Vec<_>| Vec::from_iter(items.into_iter().map(item));
-    let mut items = Vec::from_iter(groups.into_iter().map(|group| block("items", buttons(group))));
-    items.extend(emoji.map(|emoji| block("quick", buttons(emoji))));
-    let close = |event: MouseEvent| {
-        event.current_target().into_iter().for_each(|dialog| dialog.unchecked_into::<HtmlDialogElement>().close());
-    };
+fn dialog() -> Option<HtmlDialogElement> {
+    document().query_selector("dialog.menu").ok()??.dyn_into().ok()
+}
+
+fn place(dialog: &HtmlElement, (x, y): (f64, f64)) {
+    let Some(body) = document().body() else { return };
+    let fit = |at: f64, size: i32, space: i32| format!("{}px", at.min(f64::from(space - size) - MARGIN).max(MARGIN));
+    let style = HtmlElement::style(dialog);
+    _ = style.set_property("--x", &fit(x, dialog.offset_width(), body.client_width()));
+    _ = style.set_property("--y", &fit(y, dialog.offset_height(), body.client_height()));
+}
+
+/// Swaps the two pages of the menu, and focuses the first item of the new one, or on the way back the line "More".
+fn turn_page(at: (f64, f64)) {
+    let Some(dialog) = dialog() else { return };
+    let Ok(pages) = dialog.query_selector_all(".menu-page") else { return };
+    for page in (0..pages.length()).filter_map(|index| pages.get(index)) {
+        _ = page.unchecked_into::<Element>().toggle_attribute("hidden");
+    }
+    place(&dialog, at);
+    if !super::focus(&format!("{SHOWN_ITEMS}.more")) {
+        super::focus(&format!("{SHOWN_ITEMS}:not(.back)"));
+    }
+}
+
+fn view(ui: Ui, at: (f64, f64), menu: Menu<Msg>) -> AnyView {
+    let Menu { subject, reactions, other_reaction, groups, more, destructive } = menu;
+    let group = |items: Vec<MenuItem<Msg>>| block("items", items.into_iter().map(|one| item(ui, one)).collect());
+
+    let mut first_page = Vec::from_iter(groups.into_iter().map(group));
+    let mut second_page = Vec::from_iter(more.into_iter().map(group));
+    if !second_page.is_empty() {
+        let to_second = vec![icon(Icon::More), text("", strings::MORE_ITEMS), icon(Icon::Forward)];
+        first_page.push(block("items", vec![page_button("more", at, to_second)]));
+        let to_first = vec![icon(Icon::Back), text("", strings::BACK)];
+        second_page.insert(0, block("items", vec![page_button("back", at, to_first)]));
+    }
+    if !destructive.is_empty() {
+        first_page.push(group(destructive));
+    }
+    if !reactions.is_empty() {
+        let emoji = reactions.into_iter().map(|(emoji, msg)| button(ui, "", None, msg, vec![text("", emoji)]));
+        let other = other_reaction.map(|it| button(ui, "", Some(it.label.into()), it.input, vec![icon(it.icon)]));
+        first_page.push(block("quick", emoji.chain(other).collect()));
+    }
+
+    let page = |is_hidden: bool, content| html::div().class("menu-page").attr("hidden", is_hidden).child(content);
     html::dialog()
         .class("menu")
         .attr("aria-label", strings::MENU)
         // Close the dialog in the capture phase, so that the browser has restored the focus before the chosen item's
         // input moves it.
-        .on(ev::capture(ev::click), close)
-        .on(ev::keydown, move |event| step_focus(&event, "[role=menuitem]"))
-        .child(html::div().attr("role", "menu").child(items))
+        .on(ev::capture(ev::click), close_unless_turning_page)
+        .on(ev::keydown, move |event| handle_key(&event, at))
+        .child(subject.map(|subject| html::p().class("subject").attr("dir", "auto").child(subject)))
+        .child(html::div().attr("role", "menu").child(page(false, first_page)).child(page(true, second_page)))
         .into_any()
+}
+
+fn close_unless_turning_page(event: MouseEvent) {
+    let target = event.target().and_then(|target| target.dyn_into::<Element>().ok());
+    let turns_page = target.is_some_and(|target| super::closest(&target, ".more, .back").is_some());
+    if !turns_page && let Some(dialog) = dialog() {
+        dialog.close();
+    }
+}
+
+fn handle_key(event: &KeyboardEvent, at: (f64, f64)) {
+    match event.key().as_str() {
+        "ArrowRight" if super::is_focus_on(".more") => turn_page(at),
+        "ArrowLeft" if super::is_focus_on(".menu-page + .menu-page *") => turn_page(at),
+        _ => step_focus(event, SHOWN_ITEMS),
+    }
+}
+
+fn item(ui: Ui, item: MenuItem<Msg>) -> AnyView {
+    let class = if item.is_destructive { "destructive" } else { "" };
+    button(ui, class, None, item.input, vec![icon(item.icon), text("", item.label)])
+}
+
+/// A line that posts `msg`. It needs a `label` if its `content` has no text.
+fn button(ui: Ui, class: &'static str, label: Option<String>, msg: Msg, content: Vec<AnyView>) -> AnyView {
+    let msg = Cell::new(Some(msg));
+    html::button()
+        .class(class)
+        .attr("type", "button")
+        .attr("role", "menuitem")
+        .attr("aria-label", label)
+        .on(ev::click, move |_| msg.take().into_iter().for_each(|msg| ui.post(msg)))
+        .child(content)
+        .into_any()
+}
+
+fn page_button(class: &'static str, at: (f64, f64), content: Vec<AnyView>) -> AnyView {
+    let button = html::button().class(class).attr("type", "button").attr("role", "menuitem");
+    button.on(ev::click, move |_| turn_page(at)).child(content).into_any()
 }
 
 /// Handles the arrow keys, Home and End for a container, by moving focus among its descendants that match `selector`.

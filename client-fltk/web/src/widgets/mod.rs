@@ -13,7 +13,7 @@ use client_core::app::strings as shared;
 use client_core::qr::QrCode;
 use tachys::reactive_graph::OwnedView;
 use wasm_bindgen::JsCast;
-use web_sys::{HtmlElement, MouseEvent};
+use web_sys::{Element, HtmlElement, MouseEvent};
 
 use crate::leptos::prelude::*;
 use crate::leptos::svg;
@@ -50,6 +50,11 @@ impl Style {
 pub(crate) fn button(style: Style, label: impl Into<String>, pressed: impl Fn() + 'static) -> AnyView {
     let button = html::button().attr("type", "button").class(style.class());
     button.on(ev::click, move |_| pressed()).child(label.into()).into_any()
+}
+
+/// The icon at the beginning of a row.
+pub(crate) fn leading(symbol: Icon) -> AnyView {
+    block("leading", vec![icon(symbol)])
 }
 
 /// Round button with an icon. `label` is its tooltip and its accessible name.
@@ -161,6 +166,11 @@ pub(crate) fn aria(is_true: bool) -> &'static str {
 pub(crate) fn focus(selector: &str) -> bool {
     let found = document().query_selector(selector).ok().flatten();
     found.is_some_and(|found| found.unchecked_into::<HtmlElement>().focus().is_ok())
+}
+
+/// The element itself or its nearest ancestor that matches a CSS selector.
+pub(crate) fn closest(element: &Element, selector: &str) -> Option<Element> {
+    element.closest(selector).ok().flatten()
 }
 
 /// Whether the element that has focus matches a CSS selector.
