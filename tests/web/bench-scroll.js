@@ -1,12 +1,20 @@
 // Scrolls through a long room from its newest message to its first, for `cargo xtask bench web`.
 
-import { writeFile } from "node:fs/promises";
+import { createHash } from "node:crypto";
+import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
 import { logIn, openConversation, scoped, startBrowser, startCluster, temporaryDirectory } from "./harness.js";
+import { landscape } from "./support/media.js";
 
 const PEOPLE = ["bob", "cyd", "dan"];
 const WORDS = "the new board ran all night and not one reading is missing from the cold room".split(" ");
+
+/** One in this many messages has a photo. */
+const PHOTO_EVERY = 50;
+
+/** The longest text that a message may have, in a mix of directions that is slow to lay out. */
+const LONGEST_TEXT = "aא".repeat(21_000);
 
 /** Pixels that are scrolled in each frame, which is faster than any fling. */
 const STEP_PX = 2000;
@@ -16,8 +24,8 @@ const STUCK_MS = 30_000;
 
 export const ROLE_MEMBER = 3;
 
-/** Lines for `node import --from samira`: a room with `count` messages that everybody has read. */
-function* history(count) {
+/** Lines for `node import --from samira`: a room with `count` messages that everybody has read. Some have `photo`. */
+function* history(count, photo) {
   const start = 1_700_000_000_000;
   yield { type: "samira", version: 1 };
   for (const [at, name] of PEOPLE.entries()) {
@@ -26,8 +34,10 @@ function* history(count) {
   yield { type: "room", id: 1, name: "lab", public: true, history_from: 0 };
   for (let at = 0; at < count; at++) {
     const words = Array.from({ length: 1 + ((at * 7) % 23) }, (_, word) => WORDS[(at + word) % WORDS.length]);
-    const [person, text] = [1 + ((at >> 1) % PEOPLE.length), `${at + 1} ${words.join(" ")}`];
-    yield { type: "message", conversation: 1, person, time_ms: start + at * 60_000, text };
+    const person = 1 + ((at >> 1) % PEOPLE.length);
+    const files = at % PHOTO_EVERY === PHOTO_EVERY - 1 ? [photo.attachment] : [];
+    const lines = [...files.map(() => photo.line), `${at + 1} ${words.join(" ")}`];
+    yield { type: "message", conversation: 1, person, time_ms: start + at * 60_000, text: lines.join("\n"), files };
   }
   for (const at of PEOPLE.keys()) {
     yield { type: "member", conversation: 1, person: at + 1, role: at ? "member" : "owner", floor: 0, read: count };
@@ -38,15 +48,17 @@ function* history(count) {
  * Measures scrolling through a room of `messages` messages, which the device fetches as it goes.
  *
  * - `long_tasks`, `task_ms_max`: the tab's tasks of over 50 ms, and the longest of them; 0 if there was none.
+ * - `collapsed_ms`: the longest task while five of the longest messages arrive, each of which is shown shortened.
  * - `memory_mb_*`, `worker_memory_mb_*`: JavaScript heap plus WebAssembly memory, after a tenth of the way and at the
  *   end. By then the view model has reached the size at which it evicts messages, if `messages` is 50,000 or more.
  */
 export function measureScroll({ messages = 100_000 } = {}) {
   return scoped(async (t) => {
     const cluster = await startCluster(t);
-    await importRoom(t, cluster, messages);
     const browser = await startBrowser(t);
-    const page = await browser.open(cluster.url);
+    const page = await browser.open("about:blank");
+    const { ann, conversation } = await importRoom(t, cluster, messages, await landscape(page, 1, 640, 480));
+    await page.goto(cluster.url);
     await logIn(page, "ann");
     await openConversation(page, "lab");
     await page.getByRole("article").first().waitFor();
@@ -59,12 +71,14 @@ export function measureScroll({ messages = 100_000 } = {}) {
     }
     const [early, end] = legs;
     const longTasksMs = [...early.longTasksMs, ...end.longTasksMs];
+    const collapsedMs = await measureCollapsed(page, ann, conversation);
     return {
       messages,
       rows_scrolled: messages - end.oldest + 1,
       seconds: Math.round((early.elapsedMs + end.elapsedMs) / 1000),
       long_tasks: longTasksMs.length,
       task_ms_max: Math.max(0, ...longTasksMs),
+      collapsed_ms: collapsedMs,
       dom_rows_max: Math.max(early.rowsMax, end.rowsMax),
       memory_mb_early: early.tabMb,
       memory_mb_end: end.tabMb,
@@ -74,16 +88,40 @@ export function measureScroll({ messages = 100_000 } = {}) {
   });
 }
 
-/** Imports the room, and lets the new user "ann" join it. */
-async function importRoom(t, cluster, count) {
-  const lines = [...history(count)];
-  lines.push({ type: "end", lines: lines.length });
+/** Imports the room, whose photos are all `jpeg`, and lets the new user "ann" join it. */
+async function importRoom(t, cluster, count, jpeg) {
   const file = join(await temporaryDirectory(t), "room.jsonl");
+  const blob = { size: jpeg.length, sha256: createHash("sha256").update(jpeg).digest("hex") };
+  await mkdir(`${file}.files`);
+  await writeFile(join(`${file}.files`, blob.sha256), jpeg);
+  const photo = {
+    attachment: { name: "hill.jpg", media_type: "image/jpeg", content: blob, preview: blob, width: 640, height: 480 },
+    line: `[file: hill.jpg, ${(Math.round(jpeg.length / 100) / 10).toFixed(1)} kB]`,
+  };
+
+  const lines = [...history(count, photo)];
+  lines.push({ type: "end", lines: lines.length });
   await writeFile(file, lines.map((line) => `${JSON.stringify(line)}\n`).join(""));
   await cluster.nodes[0].command("import", "--from", "samira", "--yes", file);
   const ann = await cluster.user("ann");
   const [{ conversation }] = (await ann.ask("rooms")).conversations;
   await ann.write("set_role", { conversation, role: ROLE_MEMBER });
+  return { ann, conversation };
+}
+
+/** Sends five very long messages, and returns the longest task of the page until it shows them; 0 if none took 50 ms. */
+async function measureCollapsed(page, ann, conversation) {
+  await page.getByRole("button", { name: "Jump to newest" }).click();
+  await ann.send(conversation, "before");
+  await page.getByRole("log").getByText("before", { exact: true }).waitFor();
+  await page.evaluate(() => {
+    globalThis.longTasksMs = [];
+    const record = (list) => longTasksMs.push(...list.getEntries().map(({ duration }) => duration));
+    new PerformanceObserver(record).observe({ type: "longtask" });
+  });
+  await ann.sendAll(conversation, [...Array(5).fill(LONGEST_TEXT), "after"]);
+  await page.waitForFunction(() => document.querySelector(".entry:last-child .text")?.textContent === "after");
+  return page.evaluate(() => Math.max(0, ...longTasksMs));
 }
 
 /** Runs in the page, and scrolls until the message with the number `target` is in the DOM. */

@@ -18,6 +18,7 @@ import {
   waitFor,
 } from "./harness.js";
 import { sendPhotos } from "./support/media.js";
+import { chooseMenuItem } from "./support/tour.js";
 
 const button = (page, name) => page.getByRole("button", { name, exact: true });
 const menuItem = (page, name) => page.getByRole("menuitem", { name, exact: true });
@@ -91,7 +92,7 @@ test("a conversation with a mouse and a keyboard", async (t) => {
     for (const text of ["one", "two", "three", "four"]) await send(page, text);
     await message(page, "four").getByText("sent", { exact: true }).waitFor();
     await message(page, "one").getByText("one").click({ button: "right" });
-    await menuItem(page, "Select").click();
+    await chooseMenuItem(page, "Select");
     await message(page, "three").click();
     await message(page, "hello").click();
     await page.getByRole("heading", { name: "3 messages selected" }).waitFor();
@@ -235,7 +236,7 @@ test("a long conversation on a phone", async (t) => {
     await bob.waitForText(room, "one\ntwo");
     assert.ok(await composer(page).evaluate((field) => field === document.activeElement));
     await message(page, "news").getByText("news").tap();
-    await menuItem(page, "Report…").waitFor();
+    await menuItem(page, "Reply").waitFor();
   });
 });
 

@@ -20,8 +20,9 @@ import {
   startFirefox,
   waitFor,
 } from "./harness.js";
+import { clip, silence } from "./support/media.js";
 import { temporaryDirectory } from "./support/scope.js";
-import { button } from "./support/tour.js";
+import { button, panel } from "./support/tour.js";
 
 const LOCATION = "52 31 N 13 24 E";
 const SCRIPT = "<script>localStorage.attacked = 1</script>";
@@ -198,7 +199,10 @@ test("files and pictures", async (t) => {
         const [inner, outer] = [range, label].map((it) => it.getBoundingClientRect());
         return inner.left >= outer.left && inner.right <= outer.right + 1;
       };
-      assert.ok(await page.locator(".file-label", { hasText: name }).evaluate(isShown), name);
+      const label = page.locator(".file-label", { hasText: name.slice(0, 5) });
+      await page.setViewportSize({ width: 320, height: 640 });
+      assert.ok(await label.evaluate(isShown), name);
+      await page.setViewportSize({ width: 1280, height: 800 });
     }
     await page.locator(".preview", { hasText: "EXE file: " }).waitFor();
     await screenshot(page, "names");
@@ -284,6 +288,127 @@ test("files and pictures", async (t) => {
     await Promise.all(cluster.nodes.slice(1).map((node) => node.start()));
     assert.ok((await save(page, stored("kept")))[1].equals(bytes));
     await waitFor("each message once", async () => (await messages(page).count()) === 5);
+  });
+});
+
+test("videos, voice messages and descriptions", async (t) => {
+  const cluster = await startCluster(t);
+  const ann = await cluster.user("ann");
+  const bob = await cluster.user("bob");
+  const conversation = await bob.createRoom("lab", [ann]);
+  const browser = await startBrowser(t, { permissions: ["microphone"], args: ["--use-fake-device-for-media-stream"] });
+  const page = await browser.open(cluster.url);
+  await logIn(page, "ann");
+  await openConversation(page, "lab");
+  // The node closes a connection after an idle minute.
+  t.beforeEach(() => bob.ask("ping"));
+  const received = (name) =>
+    waitFor(`the file ${name}`, async () => {
+      const [newest] = (await bob.ask("history", { conversation, limit: 1 })).messages;
+      return newest.files?.find((file) => file.name.startsWith(name));
+    });
+  const audioState = () =>
+    page.locator("audio").evaluate(({ currentTime, paused, playbackRate }) => ({ currentTime, paused, playbackRate }));
+  const playsBeyond = (seconds) => waitFor(`playback beyond ${seconds} s`, async () => (await audioState()).currentTime > seconds);
+
+  await t.test("a video gets a poster and its length, and plays in the same box", async () => {
+    await attach(page, "hills.webm", await clip(page, 1, 320, 180));
+    await page.locator(".staged-file img").waitFor();
+    await send(page, "the hills");
+    const { preview, width, playback } = await received("hills.webm");
+    assert.ok(preview.size > 0 && !width);
+    assert.deepEqual([playback.width, playback.height], [320, 180]);
+    assert.ok(playback.duration_ms > 500);
+
+    const row = message(page, "the hills").filter({ has: button(page, "Play") });
+    await row.getByRole("img", { name: "hills.webm" }).waitFor();
+    await row.getByText(/^0:\d\d$/).waitFor();
+    const box = await row.locator(".attachment").boundingBox();
+    await button(row, "Play").click();
+    await waitFor("playback", () => page.locator("video").evaluate(({ currentTime }) => currentTime > 0));
+    assert.deepEqual(await page.locator("video").boundingBox(), box);
+  });
+
+  await t.test("a video that the browser cannot decode is sent without a poster", async () => {
+    await attach(page, "damaged.mp4", randomBytes(9000));
+    await send(page, "damaged video");
+    const { preview, playback } = await received("damaged.mp4");
+    assert.deepEqual([preview, playback], [undefined, undefined]);
+  });
+
+  await t.test("audio seeks before it plays, and plays on when somebody reacts", async () => {
+    await attach(page, "talk.mp3", silence(120));
+    await send(page, "the talk");
+    assert.equal(Math.round((await received("talk.mp3")).playback.duration_ms / 1000), 120);
+    const row = message(page, "the talk");
+    await button(row, "Play").waitFor();
+    await row.getByText("2:00", { exact: true }).waitFor();
+    await row.getByRole("slider").click();
+    await row.getByText(/^(0:59|1:00)$/).waitFor();
+    await button(row, "Play").click();
+    await playsBeyond(59);
+    await row.getByRole("button", { name: "Speed" }).click();
+
+    const [{ number }] = (await bob.ask("history", { conversation, limit: 1 })).messages;
+    await bob.write("react", { conversation, number, emoji: "👍", on: true });
+    await row.getByText("👍").waitFor();
+    await playsBeyond((await audioState()).currentTime);
+    assert.equal((await audioState()).playbackRate, 1.5);
+    assert.equal(await row.locator(":focus .rate").textContent(), "1.5×");
+    assert.deepEqual(await accessibilityViolations(page), []);
+    await button(row, "Pause").click();
+    assert.ok((await audioState()).paused);
+  });
+
+  await t.test("the keyboard continues in the player after Play in the menu", async () => {
+    const { content } = await bob.upload(silence(100));
+    const files = [{ name: "lecture.mp3", media_type: "audio/mpeg", content }];
+    await bob.write("send", { conversation, text: "the lecture", files });
+    const row = message(page, "the lecture");
+    await row.waitFor();
+    await composer(page).press("Shift+Tab");
+    await page.keyboard.press("Enter");
+    await page.getByRole("menuitem", { name: "Play lecture.mp3" }).press("Enter");
+    await row.locator("audio").waitFor({ state: "attached" });
+    await playsBeyond(0);
+    await page.keyboard.press("Space");
+    await button(row, "Play").waitFor();
+    for (const key of ["Tab", "Home", "ArrowRight", "ArrowRight", "ArrowRight", "ArrowLeft"]) await page.keyboard.press(key);
+    assert.equal(await row.getByRole("slider").getAttribute("aria-valuenow"), "10");
+    await page.keyboard.press("Escape");
+    assert.ok(await row.evaluate((row) => row === document.activeElement));
+  });
+
+  await t.test("a recording can be discarded, or heard before it is sent", async () => {
+    const bar = page.locator(".recording");
+    await button(page, "Record a voice message").click();
+    await button(bar, "Discard recording").click();
+    await button(page, "Record a voice message").click();
+    await bar.locator(".level span").nth(20).waitFor({ state: "attached" });
+    assert.deepEqual(await accessibilityViolations(page), []);
+    await button(bar, "Stop and listen").click();
+    await button(bar, "Play").click();
+    await bar.locator('[role="slider"]:not([aria-valuenow="0"])').waitFor();
+    await button(bar, "Send").click();
+    const { playback } = await received("Voice message");
+    assert.ok(playback.duration_ms >= 2000);
+    assert.match(playback.waveform, /^[0-9a-f]{21,64}$/);
+    assert.equal(await message(page, "Voice message").count(), 1);
+  });
+
+  await t.test("the description of a picture is its alt text, and is shown in the viewer", async () => {
+    const description = "A white field on black";
+    await attach(page, "flag.jpg", await photo(page, 1));
+    await page.getByRole("button", { name: "Add a description" }).click();
+    const field = (await panel(page, "Describe picture")).getByRole("textbox");
+    await field.fill(description);
+    await field.press("Enter");
+    await page.getByRole("button", { name: "Edit the description" }).waitFor();
+    await send(page, "the flag");
+    assert.equal((await received("flag.jpg")).description, description);
+    await message(page, "the flag").getByText("ALT").waitFor();
+    await message(page, "the flag").getByRole("img", { name: description }).click();
+    await page.getByRole("dialog", { name: "Picture" }).getByText(description).waitFor();
   });
 });
 

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
-import { composer, logIn, messages, openConversation, startBrowser, startCluster, waitFor } from "./harness.js";
+import { PHONE, composer, logIn, look, messages, openConversation, startBrowser, startCluster, waitFor } from "./harness.js";
 import { panel } from "./support/tour.js";
 
 const CASES = readFileSync(new URL("../../wire/markup/src/format/cases.jsonl", import.meta.url), "utf8");
@@ -81,8 +81,12 @@ test("readers see what was typed", async (t) => {
     const cost = async (typed) => {
       const before = await used();
       const text = await receive(typed);
+      assert.ok((await text.textContent()).length < 2000, "a shortened message has only its beginning in the page");
+      await messages(page).last().getByRole("button", { name: "Show more" }).click();
       await waitFor("the whole text", async () => (previous = await text.textContent()).endsWith("."));
-      return (await used()) - before;
+      const seconds = (await used()) - before;
+      await page.getByRole("log").press("End");
+      return seconds;
     };
     const ordinary = await cost("a b\n".repeat(16_000) + ".");
     for (const typed of ["- ".repeat(16_000) + "a\n".repeat(16_000), "\u0301\u0316".repeat(16_000), "ب".repeat(32_000)]) {
@@ -100,4 +104,92 @@ test("readers see what was typed", async (t) => {
     await search.getByLabel("Words to find").fill("“cold room” كتاب");
     await search.getByText("the cold room has the کتاب").waitFor();
   });
+});
+
+const select = (field, start, end) => field.evaluate((it, range) => it.setSelectionRange(...range), [start, end]);
+
+/** Copies HTML as a user would: a page shows it, and the browser writes the clipboard. */
+async function copyFromPage(browser, html) {
+  const source = await browser.context.newPage();
+  await source.setContent(html);
+  await source.keyboard.press("Control+a");
+  await source.keyboard.press("Control+c");
+  await source.close();
+}
+
+test("writers format with keys, the bar and the clipboard", async (t) => {
+  const cluster = await startCluster(t);
+  const ann = await cluster.user("ann");
+  const bob = await cluster.user("bob");
+  const conversation = await bob.createRoom("lab", [ann]);
+  await bob.write("send", { conversation, text: "When does the freezer get its new seal?" });
+  const open = async (browser) => {
+    const page = await browser.open(cluster.url);
+    await logIn(page, "ann");
+    await openConversation(page, "lab");
+    return page;
+  };
+  const browser = await startBrowser(t);
+  const page = await open(browser);
+  const field = composer(page);
+
+  await t.test("keys toggle a style, and undo takes back one step", async () => {
+    await field.pressSequentially("é 👍 big dog");
+    await select(field, 5, 9);
+    await page.keyboard.press("Control+b");
+    await page.keyboard.press("Control+Shift+X");
+    assert.equal(await field.inputValue(), "é 👍 ~~**big**~~ dog");
+    await page.keyboard.press("Control+z");
+    assert.equal(await field.inputValue(), "é 👍 **big** dog");
+    await page.keyboard.press("Control+z");
+    assert.equal(await field.inputValue(), "é 👍 big dog");
+  });
+
+  await t.test("keys begin and end a style while typing", async () => {
+    await field.fill("");
+    for (const [key, word] of [["Control+i", "run"], ["Control+Shift+M", "ls"]]) {
+      await page.keyboard.press(key);
+      await page.keyboard.type(word);
+      await page.keyboard.press(key);
+      await page.keyboard.type(" ");
+    }
+    assert.equal(await field.inputValue(), "*run* `ls` ");
+  });
+
+  await t.test("a paste keeps what the plain text lacks", async () => {
+    await copyFromPage(
+      browser,
+      `<h2>Results</h2><p>About 10<sup>3</sup> <em>live</em> cells, see <a href="https://example.org/a">the log</a>.</p>
+      <ol start="3"><li>Thaw</li><li>Count</li></ol>
+      <table><tr><td>Day</td><td>Cells</td></tr><tr><td>1</td><td>40</td></tr></table>`,
+    );
+    await field.fill("");
+    await field.pressSequentially("FYI ");
+    await field.press("Control+v");
+    const paragraphs = [
+      "FYI **Results**",
+      "About 10³ *live* cells, see [the log](https://example.org/a).",
+      "3. Thaw\n4. Count",
+      "| Day | Cells |\n| --- | --- |\n| 1 | 40 |",
+    ];
+    assert.equal(await field.inputValue(), paragraphs.join("\n\n"));
+    await field.press("Control+z");
+    assert.equal(await field.inputValue(), "FYI ");
+    await field.press("Control+Shift+V");
+    assert.match(await field.inputValue(), /^FYI Results\n+About 103 live cells/);
+  });
+
+  for (const [name, device] of [["desktop", page], ["phone", await open(await startBrowser(t, PHONE))]]) {
+    await t.test(`the bar appears on a selection, on a ${name}`, async () => {
+      const bar = device.getByRole("toolbar", { name: "Formatting" });
+      await composer(device).fill("On Friday at noon");
+      await bar.waitFor({ state: "hidden" });
+      await select(composer(device), 3, 9);
+      await bar.getByRole("button", { name: "Bold" }).click();
+      assert.equal(await composer(device).inputValue(), "On **Friday** at noon");
+      await look(device, `formatting-bar-${name}`);
+      await device.keyboard.press("End");
+      await bar.waitFor({ state: "hidden" });
+    });
+  }
 });

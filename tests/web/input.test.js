@@ -18,7 +18,7 @@ import {
   waitFor,
 } from "./harness.js";
 import { numbered } from "./support/device.js";
-import { button, openTab, panel } from "./support/tour.js";
+import { button, chooseMenuItem, openTab, panel } from "./support/tour.js";
 
 /** Number of the role on the wire. */
 const OWNER = 5;
@@ -221,7 +221,7 @@ test("nothing is sent or dropped against the user's intent", async (t) => {
     await openConversation(page, "lab");
     await message(page, "it is yours").waitFor();
     await button(page, "Conversation menu").click();
-    await page.getByRole("menuitem", { name: "Room settings" }).click();
+    await chooseMenuItem(page, "Room settings");
     await (await panel(page, "Room settings")).getByText("Announcements only").click();
     await page.keyboard.press("Escape");
     await button(page.getByRole("alertdialog", { name: "Save your changes?" }), "Save").click();

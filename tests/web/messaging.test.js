@@ -16,7 +16,7 @@ import {
   waitFor,
 } from "./harness.js";
 import { installed, numbered } from "./support/device.js";
-import { button, openTab, panel } from "./support/tour.js";
+import { button, chooseInMenu, openTab, panel } from "./support/tour.js";
 
 test("everyday messaging in a room", async (t) => {
   const cluster = await startCluster(t);
@@ -30,10 +30,7 @@ test("everyday messaging in a room", async (t) => {
   await ann.ask("mark", { marks: [{ conversation, read: oldest.number + 300 }] });
   await openConversation(page, "lab");
   const newest = async () => (await bob.ask("history", { conversation, limit: 1 })).messages[0];
-  const choose = async (text, item) => {
-    await message(page, text).last().click({ button: "right" });
-    await page.getByRole("menuitem", { name: item, exact: true }).click();
-  };
+  const choose = (text, item) => chooseInMenu(page, message(page, text).last(), item);
 
   await t.test("a quote says that its original was deleted, and no longer shows the text", async () => {
     const { number } = await bob.send(conversation, "code 4711");
@@ -60,7 +57,7 @@ test("everyday messaging in a room", async (t) => {
   await t.test("a reaction is chosen by name or from the menu, counted, listed and taken back", async () => {
     const { number } = await bob.send(conversation, "it works");
     await choose("it works", "React…");
-    await (await panel(page, "Add a reaction")).getByLabel("Search emoji").fill("party pop");
+    await page.getByRole("dialog", { name: "Add a reaction" }).getByLabel("Search emoji").fill("party pop");
     await page.keyboard.press("Enter");
     await bob.write("react", { conversation, number, emoji: "🎉", on: true });
     const chip = (count, pressed) => page.getByRole("button", { name: new RegExp(`^🎉 ?${count}$`), pressed });

@@ -17,7 +17,7 @@ import {
   startCluster,
   waitFor,
 } from "./harness.js";
-import { button, choose, openTab, panel, seed, tour } from "./support/tour.js";
+import { button, choose, chooseMenuItem, openTab, panel, seed, tour } from "./support/tour.js";
 
 const field = (page, label) => page.getByLabel(label, { exact: true });
 
@@ -52,8 +52,8 @@ test("an invited user writes in a room on a phone, and goes on after the page's 
   });
 
   await t.test("the browser's Back button leaves one layer at a time", async () => {
-    await button(page, "Members").click();
-    await panel(page, "Members");
+    await button(page, "Search this conversation").click();
+    await page.getByRole("region", { name: /^Search/ }).waitFor();
     await page.goBack();
     await message(page, "So am I").getByText("So am I").tap();
     await page.getByRole("menu").waitFor();
@@ -102,7 +102,7 @@ test("a user's session", async (t) => {
     await message(page, text).getByText(nickname, { exact: true }).waitFor();
     await button(page, "Members").click();
     const members = await panel(page, "Members");
-    await members.getByText(`Topic: ${topic}`, { exact: true }).waitFor();
+    await members.getByText(topic).waitFor();
     await members.getByText(nickname, { exact: true }).waitFor();
     assert.equal(await page.locator("body :is(img, b, i, script, [onload])").count(), 0);
   });
@@ -136,6 +136,8 @@ test("a user's session", async (t) => {
     await waitFor("the menu to offer the pin", async () => {
       await button(page, "Conversation menu").press("Enter");
       await page.getByRole("menu").waitFor();
+      const more = page.getByRole("menuitem", { name: "More", exact: true });
+      if (await more.isVisible()) await more.press("ArrowRight");
       return (await pin.isVisible()) || page.keyboard.press("Escape");
     });
     await pin.press("Enter");
@@ -182,12 +184,13 @@ test("a user's session", async (t) => {
     const revoke = button(page.getByRole("group", { name: "Devices" }), "Log out");
     await revoke.click();
     await revoke.waitFor({ state: "detached" });
+    await button(page, "Change password…").click();
     await field(page, "Current password").fill(PASSWORD);
     await field(page, "New password").fill("another one");
     await field(page, "Confirm new password").fill("another one");
     await button(page, "Change password").click();
     await page.getByText(/^Changed\./).waitFor();
-    assert.equal(await field(page, "New password").inputValue(), "");
+    assert.equal(await page.locator("input[type=password]").count(), 0);
     await assert.rejects(cluster.device("ann"));
   });
 
@@ -195,7 +198,7 @@ test("a user's session", async (t) => {
     await openConversation(page, "bob");
     await composer(page).fill("a draft for bob");
     await openTab(page, "Settings");
-    await button(page.getByRole("group", { name: "Log out" }), "Log out").click();
+    await button(page.getByRole("group", { name: "Account" }), "Log out").click();
     const prompt = page.getByRole("alertdialog");
     // A click right after the prompt has appeared is ignored, as the second half of a double click.
     await waitFor("the logout", () => prompt.evaluateAll((all) => all.map((one) => one.querySelector(".danger").click()).length === 0));
@@ -240,7 +243,7 @@ test("a pupil who was insulted and removed reports it, and the teacher sees that
   await conversations(pupil).getByText("not a member").waitFor();
 
   await message(pupil, "You are nice").getByText("You are nice").click({ button: "right" });
-  await pupil.getByRole("menuitem", { name: "Report…" }).click();
+  await chooseMenuItem(pupil, "Report…");
   await button(pupil, "Send report").click();
   await panel(pupil, "Report sent");
   await openTab(teacher, "Admin");

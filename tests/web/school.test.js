@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { composer, conversations, logIn, message, openConversation, signUp, startBrowser, startCluster } from "./harness.js";
-import { button, choose, openTab, panel } from "./support/tour.js";
+import { button, choose, chooseMenuItem, openTab, panel } from "./support/tour.js";
 
 test("a class gets in with one invitation, with or without an account", async (t) => {
   const cluster = await startCluster(t);
@@ -84,7 +84,7 @@ test("a teacher sees the picture that a pupil has reported, after its sender has
   await button(his, "Send").click();
 
   await message(hers, "look").getByText("look").click({ button: "right" });
-  await hers.getByRole("menuitem", { name: "Report…" }).click();
+  await chooseMenuItem(hers, "Report…");
   await attach(hers, button(hers, "Add a screenshot…"), "proof.png");
   await button(hers, "Send report").click();
   await panel(hers, "Report sent");

@@ -13,8 +13,8 @@ import { seed, tour } from "./support/tour.js";
 const directory = process.argv[2] ?? join(WEB_FILES, "../screenshots");
 
 const DEVICES = { phone: PHONE, desktop: {} };
-/** Further sizes of the phone: the narrowest, and landscape above an open keyboard. */
-const SIZES = { narrow: { width: 320, height: 568 }, landscape: { width: 844, height: 190 } };
+/** Sizes of the phone: the narrowest, landscape above an open keyboard, and last its own, in which the tour goes on. */
+const SIZES = { narrow: { width: 320, height: 568 }, landscape: { width: 844, height: 190 }, phone: PHONE.viewport };
 
 for (const [device, options] of Object.entries(DEVICES)) {
   await scoped(async (t) => {
@@ -25,14 +25,13 @@ for (const [device, options] of Object.entries(DEVICES)) {
     await tour(cluster, link, page, async (name) => {
       const number = String(++count).padStart(2, "0");
       await page.mouse.move(0, 0);
-      for (const theme of ["light", "dark"]) {
-        await page.evaluate((theme) => (document.documentElement.dataset.theme = theme), theme);
-        await page.screenshot({ path: join(directory, `${device}-${theme}-${number}-${name}.png`), animations: "disabled" });
-      }
-      for (const [size, viewport] of Object.entries(options === PHONE ? SIZES : {})) {
+      const shoot = (file) => page.screenshot({ path: join(directory, `${file}.png`), animations: "disabled" });
+      for (const [size, viewport] of Object.entries(options === PHONE ? SIZES : { [device]: page.viewportSize() })) {
         await page.setViewportSize(viewport);
-        await page.screenshot({ path: join(directory, `${size}-dark-${number}-${name}.png`), animations: "disabled" });
-        await page.setViewportSize(PHONE.viewport);
+        for (const theme of size === "landscape" ? ["dark"] : ["light", "dark"]) {
+          await page.evaluate((theme) => (document.documentElement.dataset.theme = theme), theme);
+          await shoot(`${size}-${theme}-${number}-${name}`);
+        }
       }
     });
   });

@@ -115,7 +115,9 @@ test("a working day", async (t) => {
     await button(page, "Send").click();
     const voice = messages(page).filter({ hasText: "Voice message" });
     await button(voice, "Play").click();
-    await waitFor("its end", () => voice.locator("audio").evaluate(({ ended }) => ended));
+    await voice.locator("audio").waitFor({ state: "attached" });
+    await voice.locator("audio").waitFor({ state: "detached" });
+    await button(voice, "Play").waitFor();
   });
 
   await t.test("a recording waits for its conversation when the user leaves", async () => {

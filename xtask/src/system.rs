@@ -92,13 +92,19 @@ pub(crate) const ACCESSIBILITY: Needs = Needs {
     ],
 };
 
-/// Two browsers, and Node.js, which drives them. The other tools install, read and forge certificates, and
-/// build a network with reverse proxies, an ACME server and two directories.
+/// Three browsers, and Node.js, which drives them. WebKit needs a virtual X server, and GStreamer to record and play.
+/// The other tools install, read and forge certificates, and build a network with reverse proxies, an ACME server
+/// and two directories.
 pub(crate) const BROWSERS: Needs = Needs {
     who: "the browser tests need",
     parts: &[
         (Probe::ProgramOrVariable("chromium", "SAMIRA_TEST_CHROMIUM"), "chromium"),
         (Probe::ProgramOrVariable("firefox-esr", "SAMIRA_TEST_FIREFOX"), "firefox-esr"),
+        (Probe::ProgramOrVariable("WebKitWebDriver", "SAMIRA_TEST_WEBKIT_DRIVER"), "webkit2gtk-driver"),
+        (Probe::Program("Xvfb"), "xvfb"),
+        (Probe::File("/usr/share/doc/gstreamer1.0-plugins-good"), "gstreamer1.0-plugins-good"),
+        (Probe::File("/usr/share/doc/gstreamer1.0-plugins-bad"), "gstreamer1.0-plugins-bad"),
+        (Probe::File("/usr/share/doc/gstreamer1.0-libav"), "gstreamer1.0-libav"),
         (Probe::Program("certutil"), "libnss3-tools"),
         (Probe::Program("openssl"), "openssl"),
         (Probe::Program("sqlite3"), "sqlite3"),

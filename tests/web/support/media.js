@@ -1,22 +1,44 @@
 // Pictures and sounds for the tests, the screenshots and the benchmark.
 
+/** Runs in the page. Returns the data URL of a `landscape`. */
+export function drawLandscape([seed, width, height]) {
+  const context = Object.assign(document.createElement("canvas"), { width, height }).getContext("2d");
+  for (let hill = 0; hill < 6; hill++) {
+    for (let x = 0; x < width; x++) {
+      const wave = (count) => Math.sin((count * x) / width + seed * count + hill * 2) / count;
+      context.fillStyle = `hsl(${seed * 47 + hill * 9} 45% ${82 - hill * 12}%)`;
+      context.fillRect(x, hill && height * (0.2 + hill * 0.13 + (wave(5) + wave(13) + wave(31)) / 4), 1, height);
+    }
+  }
+  const pixels = context.getImageData(0, 0, width, height);
+  for (let at = 1; at < pixels.data.length; at += 4) pixels.data[at] += Math.random() * 16;
+  context.putImageData(pixels, 0, 0);
+  return context.canvas.toDataURL("image/jpeg", 0.85);
+}
+
 /** A JPEG of hills with grain, which is about as large as a photo. Each `seed` gives another. `page` draws it. */
 export async function landscape(page, seed, width, height) {
-  const draw = ([seed, width, height]) => {
-    const context = Object.assign(document.createElement("canvas"), { width, height }).getContext("2d");
-    for (let hill = 0; hill < 6; hill++) {
-      for (let x = 0; x < width; x++) {
-        const wave = (count) => Math.sin((count * x) / width + seed * count + hill * 2) / count;
-        context.fillStyle = `hsl(${seed * 47 + hill * 9} 45% ${82 - hill * 12}%)`;
-        context.fillRect(x, hill && height * (0.2 + hill * 0.13 + (wave(5) + wave(13) + wave(31)) / 4), 1, height);
-      }
-    }
-    const pixels = context.getImageData(0, 0, width, height);
-    for (let at = 1; at < pixels.data.length; at += 4) pixels.data[at] += Math.random() * 16;
-    context.putImageData(pixels, 0, 0);
-    return context.canvas.toDataURL("image/jpeg", 0.85);
+  return Buffer.from((await page.evaluate(drawLandscape, [seed, width, height])).split(",")[1], "base64");
+}
+
+/** A WebM of about two seconds that shows a `landscape`. Like many recordings, it does not state its length. */
+export async function clip(page, seed, width, height) {
+  const record = async (jpeg) => {
+    const picture = await createImageBitmap(new Blob([new Uint8Array(jpeg)]));
+    const canvas = Object.assign(document.createElement("canvas"), { width: picture.width, height: picture.height });
+    const context = canvas.getContext("2d");
+    const recorder = new MediaRecorder(canvas.captureStream(), { mimeType: "video/webm;codecs=vp8" });
+    const parts = [];
+    recorder.ondataavailable = ({ data }) => parts.push(data);
+    const timer = setInterval(() => context.drawImage(picture, 0, 0), 100);
+    recorder.start(500);
+    while (parts.length < 4) await new Promise((resolve) => recorder.addEventListener("dataavailable", resolve));
+    recorder.stop();
+    await new Promise((resolve) => (recorder.onstop = resolve));
+    clearInterval(timer);
+    return Array.from(new Uint8Array(await new Blob(parts).arrayBuffer()));
   };
-  return Buffer.from((await page.evaluate(draw, [seed, width, height])).split(",")[1], "base64");
+  return Buffer.from(await page.evaluate(record, Array.from(await landscape(page, seed, width, height))));
 }
 
 /** Gives a scripted user, or a room of theirs, a picture. */

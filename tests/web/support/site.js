@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 
-import { PASSWORD, composer, message, openConversation, program, run, send, signUp, temporaryDirectory, waitFor } from "../harness.js";
+import { PASSWORD, composer, message, program, run, send, signUp, temporaryDirectory, waitFor } from "../harness.js";
 
 /** A CA that stands for a public one. `issue` writes the files that the manual names; after -1 days they have expired. */
 export async function publicCa(t) {
@@ -33,7 +33,7 @@ export async function invite(t, [server]) {
 export async function enterGeneral(page) {
   await page.getByText("You are invited").waitFor();
   await signUp(page, "ann");
-  await openConversation(page, "General");
+  await composer(page).waitFor();
 }
 
 /** Sends a photo of noise, which has about 3 MB with the default side in pixels. */

@@ -85,7 +85,15 @@ export const choose = (page, label) => page.getByRole("main").getByText(label, {
 /** Chooses an item in the menu of a message or of a row of the list, or in the menu that the button with a name opens. */
 export async function chooseInMenu(page, of, name) {
   await (typeof of === "string" ? button(page, of).first().click() : of.click({ button: "right" }));
-  await page.getByRole("menuitem", { name, exact: true }).click();
+  await chooseMenuItem(page, name);
+}
+
+/** Chooses an item of the open menu, which may be on its second page. */
+export async function chooseMenuItem(page, name) {
+  const item = page.getByRole("menuitem", { name, exact: true });
+  await page.getByRole("menu").waitFor();
+  if (!(await item.isVisible())) await page.getByRole("menuitem", { name: "More", exact: true }).click();
+  await item.click();
 }
 
 /** Presses a button that asks for files, and chooses these. */
@@ -154,9 +162,19 @@ export async function tour(cluster, link, page, visit) {
   await button(page, "Cancel").click();
   await message(page, "I will read it tonight.").focus();
   await page.keyboard.press("a");
-  await panel(page, "Add a reaction");
+  await page.getByRole("dialog", { name: "Add a reaction" }).waitFor();
+  await visit("reaction");
+  await back();
+  await button(page, "Emoji").click();
+  await button(page, "thumbs up").first().click();
   await visit("emoji");
   await back();
+  await composer(page).fill("");
+  await message(page, "I will read it tonight.").click({ button: "right" });
+  await visit("message-menu");
+  await page.getByRole("menuitem", { name: "More" }).click();
+  await visit("message-menu-more");
+  await page.keyboard.press("Escape");
   await button(page, "Conversation menu").click();
   await page.getByRole("menuitem", { name: "Notifications…" }).click();
   await panel(page, "Notifications");
@@ -187,13 +205,17 @@ export async function tour(cluster, link, page, visit) {
   await button(page, "Next picture").waitFor();
   await visit("viewer");
   await back();
-  await look(button(page, "2 replies").click(), "Replies", "replies");
+  await button(page, "2 replies").click();
+  await page.getByRole("heading", { name: "Thread" }).waitFor();
+  await visit("thread");
+  await back();
+  await look(page.getByRole("heading", { name: "Field trip" }).click(), "Topic", "topic");
   await look(photos.getByText("Aya Tanaka").click(), "Profile", "card");
   await look(chooseInMenu(page, photos, "Forward…"), "Forward to", "forward");
   await look(chooseInMenu(page, "Conversation menu", "Pinned messages"), "Pinned messages", "pinned");
   await look(chooseInMenu(page, "Conversation menu", "Files"), "Files", "files");
   await button(page, "Play").click();
-  await page.locator("audio").waitFor();
+  await button(page, "Pause").waitFor();
   await visit("audio");
   await chooseFiles(page, "Attach files", { "ridge.jpg": await landscape(page, 7, 800, 600), "stations.csv": Buffer.from("4,5") });
   await page.locator(".staged-file img").waitFor();
@@ -222,6 +244,11 @@ export async function tour(cluster, link, page, visit) {
   await descend("People", "People", "accounts", () => descend("Jonas Berg", "Jonas Berg", "account"));
   await descend("Policy", "Policy", "policy");
   await descend("Reports", "Reports", "reports", () => descend("@jonas in Lunch", "Report", "report"));
+  await descend("Setup checklist", "Setup checklist", "checklist", async () => {
+    await descend("Name your organisation", "Organisation", "organisation");
+    await descend("Add servers", "Add servers", "add-servers");
+    await descend("Keep the recovery passphrase", "Recovery passphrase", "passphrase");
+  });
   await descend("Audit log", "Audit log", "audit");
   await descend("Servers", "Servers", "health");
   await descend("Invitations", "Invitations", "invitations", () =>
@@ -235,12 +262,16 @@ export async function tour(cluster, link, page, visit) {
   await openTab(page, "Settings");
   await page.getByText("(this device)").waitFor();
   await visit("settings");
-  await button(page, "Delete account…").scrollIntoViewIfNeeded();
+  await button(page, "Change password…").click();
+  await page.getByLabel("Current password").waitFor();
+  await visit("change-password");
+  await button(page, "Delete account…").click();
+  await button(page, "Continue").scrollIntoViewIfNeeded();
   await visit("settings-end");
-  await button(page.getByRole("group", { name: "Log out" }), "Log out").click();
+  await button(page.getByRole("group", { name: "Account" }), "Log out").click();
   await page.getByRole("alertdialog").waitFor();
   await visit("log-out");
-  await button(page, "Cancel").click();
+  await button(page.getByRole("alertdialog"), "Cancel").click();
 
   await openTab(page, "Chats");
   await openConversation(page, "Aya Tanaka");

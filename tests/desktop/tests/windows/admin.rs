@@ -34,7 +34,9 @@ fn teacher_invites_a_pupil_resets_the_password_suspends_the_account_and_reads_th
     let ann = open("ann", &[first["link"].as_str().unwrap()], 0);
     hear("Samira. Create the administrator account");
     say(&ann, "ann\t\tchalk and talk");
-    ann.wait_title("Administration – Samira");
+    ann.wait_title("Welcome – Samira");
+    press("Skip for now");
+    ann.wait_title("Setup checklist – Samira");
     press("Invite people");
     press("Require an invitation");
     hear("Sign-up needs an invitation now.");
@@ -47,7 +49,8 @@ fn teacher_invites_a_pupil_resets_the_password_suspends_the_account_and_reads_th
     say(&bob, &invitation);
     hear("Samira. You are invited by ann");
     say(&bob, "bob\t\tsoon forgotten");
-    wait_until("Bob to be in the default room", || held(bob.profile()).rooms().count() == 1);
+    bob.wait_title("General – Samira");
+    hear("Welcome, ");
     bob.quit();
 
     ann.focus();

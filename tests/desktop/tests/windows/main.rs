@@ -5,10 +5,13 @@
 mod accessibility;
 mod admin;
 mod conversations;
+mod formatting;
 mod integration;
 mod messaging;
+mod popovers;
 mod questions;
 mod rooms;
 mod slow_link;
+mod threads;
 mod window;
 mod wine;

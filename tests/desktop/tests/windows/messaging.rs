@@ -77,13 +77,10 @@ fn notification_opens_a_conversation_in_which_the_user_replies_edits_reacts_and_
 
     ann.press("shift+Tab");
     ann.press("a");
-    wait_shown(&ann, "Add a reaction – bob");
-    screenshot(&ann, "emoji");
     say(&ann, "rocket");
     let has_rocket = |it: Message| it.details().reactions.iter().any(|one| one.emoji == "🚀");
     wait_message(4, &has_rocket);
     // The menu of another message begins with the emoji just used.
-    wait_shown(&ann, "bob");
     ann.press("shift+Tab");
     ann.press("Up");
     ann.press("Menu");

@@ -30,7 +30,7 @@ sys.stdin.read()";
     Running(holder)
 }
 
-fn wait_focus(reader: &Reader, name: &str) {
+pub(crate) fn wait_focus(reader: &Reader, name: &str) {
     wait_until(name, || reader.elements().iter().any(|element| element.has_focus && element.name == name));
 }
 

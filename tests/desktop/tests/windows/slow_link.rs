@@ -119,8 +119,8 @@ fn fast_typist_writes_to_a_new_contact_and_forwards_to_the_right_person() {
         Vec::from_iter(messages.map(|message| message.text.0.clone()))
     };
 
-    // Forward is the third item below the emoji in the menu of Bob's message.
-    for key in ["shift+Tab", "Menu", "Down", "Down", "Down", "Down", "Return"] {
+    // Forward is the second item below the emoji in the menu of Bob's message.
+    for key in ["shift+Tab", "Menu", "Down", "Down", "Down", "Return"] {
         scene.ann.press(key);
     }
     scene.ann.write_lines(&["zoe", "\tfrom Bob", ""]);

@@ -50,6 +50,7 @@ fn in_browser(messages: u32) -> Result<Value> {
         ("  most in the DOM", &scroll["dom_rows_max"], "rows", "-"),
         ("  memory of the tab early on", &scroll["memory_mb_early"], "MB", "-"),
         ("  and at the end", &scroll["memory_mb_end"], "MB", "no growth"),
+        ("longest task for five collapsed messages of 63 kB", &scroll["collapsed_ms"], "ms", "50 ms"),
     ] {
         goal_row(what, format!("{value} {unit}"), goal);
     }
