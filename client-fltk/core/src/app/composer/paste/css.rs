@@ -9,7 +9,8 @@ use super::inline::{ListStyle, Script};
 const BOLD_WEIGHT_MIN: u32 = 600;
 
 /// Parts of the names of common fonts for code.
-const MONOSPACE_NAMES: [&str; 6] = ["mono", "courier", "consol", "menlo", "monaco", " code"];
+const MONOSPACE_NAMES: [&str; 8] =
+    ["mono", "courier", "console", "consolas", "inconsolata", "menlo", "monaco", " code"];
 
 /// How an element is laid out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
