@@ -6,6 +6,7 @@ pub mod fairness;
 pub mod histogram;
 pub mod host;
 pub mod limits;
+pub mod names;
 pub mod program;
 pub mod task;
 pub mod trace_hooks;

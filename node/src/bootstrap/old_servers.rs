@@ -7,6 +7,7 @@ use std::net::UdpSocket;
 
 use futures_util::future::join_all;
 use node_base::env::Entropy;
+use node_base::names;
 use node_base::program::NODE;
 use node_consensus::cluster::identity::{Identity, IdentityError};
 use wire::replication::join::PeerState;
@@ -24,14 +25,14 @@ enum Obstacle {
          gone, because there would be two histories. To go on with this server's data, stop the others, move their data \
          directories or volumes away, and start them empty. To keep their data, which may be newer, empty this server's \
          directory instead, and run `{NODE} recover` on one of them if they have no majority",
-        .0.join(" and ")
+        names::joined(.0)
     )]
     OldHistory(Vec<String>),
     #[error(
         "this server was restored or recovered, and takes no writes until it knows that the old cluster has no majority. No \
          answer from {}. Start them with empty data directories. If those machines are gone, start this server once \
          without --bootstrap-expect",
-        .0.join(" and ")
+        names::joined(.0)
     )]
     NoAnswer(Vec<String>),
 }

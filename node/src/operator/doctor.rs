@@ -15,6 +15,7 @@ use admin_cli::time::Time;
 use node_base::causes::causes;
 use node_base::env::{Clock, day};
 use node_base::limits::REMOTE_TIMEOUT;
+use node_base::names;
 use node_base::program::NODE;
 use node_consensus::raft::monitor::write_check::WRITE_CHECK_TIMEOUT;
 use node_consensus::trust::WRONG_SERVER;
@@ -98,8 +99,8 @@ enum RedundancyFault {
     )]
     OneVoterLeft,
     #[error(
-        "{} run on one machine ({machine}), so its failure stops all writes. Give each voter its own machine",
-        .voters.join(" and ")
+        "the servers {} run on one machine ({machine}), so its failure stops all writes. Give each one its own machine",
+        names::joined(.voters)
     )]
     SharedMachine { machine: String, voters: Vec<String> },
 }

@@ -175,10 +175,7 @@ fn doctor_reports_voters_on_one_host_and_a_last_voter() {
 
     let cluster = Cluster::start(2);
     let found = problems(&cluster.nodes[0], "redundancy").concat();
-    assert!(
-        found.contains("n1 and n2 run on one machine") || found.contains("n2 and n1 run on one machine"),
-        "{found}"
-    );
+    assert!(found.contains("n1 and n2 run on one machine"), "{found}");
 
     cluster.nodes[0].remove_member("n2").unwrap();
     wait_until("the last voter to be reported", || {

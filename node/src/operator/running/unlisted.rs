@@ -5,6 +5,7 @@
 
 use std::sync::PoisonError;
 
+use node_base::names;
 use node_base::program::NODE;
 use wire::replication::entry::Member;
 
@@ -18,13 +19,13 @@ impl RunningNode {
         if unlisted.is_empty() {
             return None;
         }
-        let names = Vec::from_iter(unlisted.iter().map(|voter| format!("{} ({})", voter.name, voter.address)));
+        let servers = Vec::from_iter(unlisted.iter().map(|voter| format!("{} ({})", voter.name, voter.address)));
         let commands =
             Vec::from_iter(unlisted.iter().map(|voter| format!("`{NODE} members remove {:016x}`", voter.id)));
         Some(format!(
             "The cluster has more servers than its configuration. --peers does not name {}, but each still counts towards \
              the majority. If it is to stay, add it to --peers on all servers. Otherwise run {}",
-            names.join(" and "),
+            names::joined(&servers),
             commands.join(" and ")
         ))
     }
