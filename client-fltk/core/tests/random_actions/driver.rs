@@ -7,7 +7,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 use client_core::command::{Answer, Command, Event, Failure, Ticket};
 use client_core::model::{
-    Account, Delta, Link, LinkState, Model, Outage, Outgoing, Refusal, Role, RoomSettings, Target, Write, WriteState,
+    Account, Delta, Link, LinkState, Model, Outage, Outgoing, Refusal, Role, RoomSettings, SetupFlag, Target, Write,
+    WriteState,
 };
 use fastrand::Rng;
 use wire::v2::{Code, Request};
@@ -66,6 +67,9 @@ impl Driver {
         let mut cluster = Cluster::new(Mark::FIRST, &mut rng);
         let mut model = Model::default();
         model.apply(&Delta::Account(cluster.account.clone()));
+        if cluster.account.admin {
+            model.apply(&Delta::Record(SetupFlag::Reminder.record(true)));
+        }
         if has_cache {
             model.apply_all(&cluster.take_changes());
         }

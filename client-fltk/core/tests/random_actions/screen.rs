@@ -135,6 +135,8 @@ pub(crate) enum Area {
     Sidebar,
     /// The header of the conversation, with both pages of its menu, the pin bar, and the buttons for a selection.
     Header,
+    /// The card that welcomes a new user, or reminds an administrator of the checklist.
+    Welcome,
     Timeline,
     /// Both pages of the menu of the row with this index in the timeline.
     MessageMenu(usize),
@@ -151,11 +153,12 @@ pub(crate) enum Area {
 
 impl Area {
     /// All but the menus of messages and the emoji picker, which show no names or texts.
-    pub(crate) const VISIBLE: [Self; 10] = [
+    pub(crate) const VISIBLE: [Self; 11] = [
         Self::Login,
         Self::Frame,
         Self::Sidebar,
         Self::Header,
+        Self::Welcome,
         Self::Timeline,
         Self::Completion,
         Self::AboveComposer,

@@ -434,6 +434,11 @@ impl Window {
         self.app.chat().filter(|_| self.app.page() == app::Page::Main && has_space && !self.app.is_chat_covered())
     }
 
+    /// Whether the place of the conversation is visible, and holds none.
+    fn shows_placeholder(&self) -> bool {
+        self.app.device.is_wide && self.layout.place == Place { page: Page::Main, ..Place::default() }
+    }
+
     fn rows(&self) -> Vec<RowId> {
         let Some(OpenChat { chat, .. }) = self.visible_chat() else { return Vec::new() };
         chat.last(&self.app.model).map_or_else(Vec::new, |last| chat.around(&self.app.model, last, ROWS, 0))
@@ -449,6 +454,8 @@ impl Window {
             (Area::Panel, _) if page == Page::Main => self.panel(),
             (Area::Settings, _) if self.layout.place.has_settings => self.settings(),
             (Area::Header, Some(chat)) => header(chat),
+            (Area::Welcome, Some(_)) => self.welcome(),
+            (Area::Welcome, None) if self.shows_placeholder() => self.welcome(),
             (Area::Timeline, Some(chat)) => self.rows().into_iter().map(|row| timeline_row(chat, row)).collect(),
             (Area::MessageMenu(index), Some(chat)) => row_menu(chat, self.rows()[index]),
             (Area::Emoji, Some(_)) => self.emoji_picker(),
@@ -474,6 +481,14 @@ impl Window {
             controls.reverse();
         }
         controls.extend(wording.save.map(|label| Control::button((label, Msg::Save))));
+        controls
+    }
+
+    fn welcome(&self) -> Vec<Control> {
+        let Some(welcome) = self.app.welcome() else { return Vec::new() };
+        let mut controls = vec![Control::text(welcome.title).with_detail(welcome.text)];
+        controls.extend(welcome.buttons.into_iter().map(|button| Control::button((button.label, button.action))));
+        controls.push(Control::button(("Dismiss", Msg::DismissWelcome)));
         controls
     }
 
@@ -597,7 +612,7 @@ fn header(chat: OpenChat<'_>) -> Vec<Control> {
     controls.push(Control::button((strings::EMOJI, app::Action::PickEmoji(EmojiTarget::Composer))));
     controls.push(Control::text(chat.subtitle()));
     controls.extend(chat.about().map(|screen| Control::button((chat.title(), screen))));
-    controls.extend(chat.pin_bar().map(|bar| Control::button((bar.text, bar.jump))));
+    controls.extend(chat.pin_bar().map(|bar| Control::new(Kind::Entry, bar.text, Some(bar.jump))));
     controls.extend(chat.read_only_action().map(Control::button));
     if chat.chat.selecting {
         controls.push(Control::button((strings::FORWARD_ITEM, chat::Input::ForwardSelected)));

@@ -39,7 +39,7 @@ const fn intent(name: &'static str, weight: usize, pursue: fn(&mut Typist) -> Ou
     Intent { name, weight, pursue }
 }
 
-const REPERTOIRE: [Intent; 21] = [
+const REPERTOIRE: [Intent; 23] = [
     intent("write to a name", 3, Typist::write_to_a_name),
     intent("write messages", 2, Typist::write_messages),
     intent("leave a draft", 1, Typist::leave_a_draft),
@@ -58,6 +58,8 @@ const REPERTOIRE: [Intent; 21] = [
     intent("change settings", 1, Typist::change_settings),
     intent("invite people", 1, Typist::invite_people),
     intent("follow a link", 1, Typist::follow_a_link),
+    intent("follow the welcome", 2, Typist::follow_the_welcome),
+    intent("jump to the pinned message", 1, Typist::jump_to_the_pinned_message),
     intent("restart", 1, Typist::restart),
     intent("log out", 1, Typist::log_out),
     intent("play the monkey", 7, Typist::play_the_monkey),

@@ -34,6 +34,27 @@ impl Typist {
         Ok(())
     }
 
+    /// Uses the welcome card or the checklist's reminder, and goes on wherever that leads. Without either, it signs up.
+    pub(super) fn follow_the_welcome(&mut self) -> Outcome {
+        if self.world.window.items(Area::Welcome).is_empty() {
+            _ = self.log_out();
+            self.world.settle();
+            self.begin()?;
+            self.settle()?;
+        }
+        self.click_anything(Area::Welcome)?;
+        self.play_the_monkey()
+    }
+
+    /// Clicks the bar above a room, and goes on before the pinned message has loaded.
+    pub(super) fn jump_to_the_pinned_message(&mut self) -> Outcome {
+        self.open_listed("Deck")?;
+        self.settle()?;
+        let (index, _) = self.find(Area::Header, |item| item.kind == Kind::Entry)?;
+        self.act(Action::Click(Area::Header, index))?;
+        self.play_the_monkey()
+    }
+
     fn make_a_move(&mut self) -> Outcome {
         let place = self.layout().place.clone();
         if place.question.is_some() {
