@@ -6,7 +6,7 @@ use std::cell::{Cell, RefCell};
 
 use client_core::app::{Menu, MenuItem, Msg};
 use wasm_bindgen::JsCast;
-use web_sys::{Element, HtmlDialogElement, HtmlElement, KeyboardEvent, MouseEvent};
+use web_sys::{Element, Event, HtmlDialogElement, HtmlElement, KeyboardEvent, MouseEvent};
 
 use super::{Icon, block, icon, text};
 use crate::leptos::prelude::*;
@@ -108,9 +108,18 @@ fn view(ui: Ui, at: (f64, f64), menu: Menu<Msg>) -> AnyView {
         // input moves it.
         .on(ev::capture(ev::click), close_unless_turning_page)
         .on(ev::keydown, move |event| handle_key(&event, at))
+        .on(ev::close, forget_subject)
         .child(subject.map(|subject| html::p().class("subject").attr("dir", "auto").child(subject)))
         .child(html::div().attr("role", "menu").child(page(false, first_page)).child(page(true, second_page)))
         .into_any()
+}
+
+/// Empties the line that quotes a message. A closed menu stays in the page, but the message may be deleted meanwhile.
+fn forget_subject(event: Event) {
+    let dialog = event.target().and_then(|target| target.dyn_into::<Element>().ok());
+    if let Some(Ok(Some(subject))) = dialog.map(|dialog| dialog.query_selector(".subject")) {
+        subject.set_text_content(None);
+    }
 }
 
 fn close_unless_turning_page(event: MouseEvent) {
