@@ -237,7 +237,8 @@ impl Sender<'_> {
         loop {
             applied.mark_unchanged();
             // This thread's database connection sees applied entries only after they have been committed to SQLite.
-            consensus.apply.publish().await;
+            // That fails while the disk stalls. The loop must then look again, even if no further entry comes.
+            let sees_all_entries = consensus.apply.publish().await;
             let last_change = self.reader.last_change()?;
             let now = clock.now();
             let has_subscriptions = self.reader.subscription_count()? > 0;
@@ -258,7 +259,7 @@ impl Sender<'_> {
             }
 
             sleep_until(now + seconds(1) / 2).await;
-            if !has_subscriptions || self.is_idle(scanned, last_change) {
+            if sees_all_entries && (!has_subscriptions || self.is_idle(scanned, last_change)) {
                 _ = applied.changed().await;
             }
         }
