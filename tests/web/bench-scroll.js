@@ -104,7 +104,7 @@ async function importRoom(t, cluster, count, jpeg) {
   await writeFile(file, lines.map((line) => `${JSON.stringify(line)}\n`).join(""));
   await cluster.nodes[0].command("import", "--from", "samira", "--yes", file);
   const ann = await cluster.user("ann");
-  const [{ conversation }] = (await ann.ask("rooms")).conversations;
+  const [{ conversation }] = (await ann.ask("rooms", { pattern: "lab" })).conversations;
   await ann.write("set_role", { conversation, role: ROLE_MEMBER });
   return { ann, conversation };
 }
