@@ -61,11 +61,13 @@ pub(crate) fn run(
         client.connect()?;
         Ok::<_, CliError>(client)
     };
-    let exclusive = || {
-        let mut client = Client::open_exclusive(settings.clone(), timeout)?;
+    let open_exclusive = |settings| {
+        let mut client = Client::open_exclusive(settings, timeout)?;
         client.passwords.stdin = secrets.stdin;
         Ok::<_, CliError>(client)
     };
+    let exclusive = || open_exclusive(settings.clone());
+    let for_login = || open_exclusive(Settings { waits_for_command: true, ..settings.clone() });
     let attach = |sources| files::attach(&Outbox::of_profile(&settings.directory.clone().unwrap_or_default()), sources);
     let code = settings.link.as_ref().and_then(|link| link.code.as_ref());
     match command {
@@ -76,7 +78,7 @@ pub(crate) fn run(
             let password = secrets.new_one("SAMIRA_PASSWORD", invited::password_length(&mut exclusive()?)?)?;
             let nickname = nickname.unwrap_or_default();
             let invitation = code.cloned();
-            enter(exclusive()?, Command::SignUp { username: name, nickname, password, invitation }, out)?;
+            enter(for_login()?, Command::SignUp { username: name, nickname, password, invitation }, out)?;
         }
         ChatCommand::Reset => {
             let code = code.ok_or_else(|| CliError::Usage(NO_RESET_LINK.to_owned()))?;
@@ -85,12 +87,12 @@ pub(crate) fn run(
                 warn(format_args!("this sets the password of {}, and logs out all its devices", for_line(&username)));
             }
             let password = secrets.new_one("SAMIRA_PASSWORD", invited::password_length(&mut exclusive()?)?)?;
-            enter(exclusive()?, Command::Reset { code: code.clone(), username, password }, out)?;
+            enter(for_login()?, Command::Reset { code: code.clone(), username, password }, out)?;
         }
         ChatCommand::Login { name: None, .. } => {
             let code =
                 code.ok_or_else(|| CliError::Usage("give a user name, or a login link with --connect".to_owned()))?;
-            enter(exclusive()?, Command::SignIn(Credentials::new(Method::Link, "", code.as_str())), out)?;
+            enter(for_login()?, Command::SignIn(Credentials::new(Method::Link, "", code.as_str())), out)?;
         }
         ChatCommand::Login { name: Some(name), directory: true, own_name } => {
             let mut credentials =
@@ -101,7 +103,7 @@ pub(crate) fn run(
             {
                 credentials.invitation = code.as_str().to_owned();
             }
-            enter(exclusive()?, Command::SignIn(credentials), out)?;
+            enter(for_login()?, Command::SignIn(credentials), out)?;
         }
         ChatCommand::TwoFactor { state } => {
             let mut client = exclusive()?;
@@ -111,7 +113,7 @@ pub(crate) fn run(
         ChatCommand::Devices { command: Some(DevicesCommand::Link) } => sign_in::link(connected()?, out)?,
         ChatCommand::Login { name: Some(name), .. } => {
             let password = secrets.known("Password: ", "SAMIRA_PASSWORD")?;
-            enter(exclusive()?, Command::LogIn { username: name, password }, out)?;
+            enter(for_login()?, Command::LogIn { username: name, password }, out)?;
         }
         ChatCommand::Logout { discard } => {
             let mut client = exclusive()?;

@@ -222,10 +222,9 @@ impl Login {
         self.read_only = session.stale;
         self.logout_reason = None;
         self.may_have_changed_password &= session.stale;
-        // If the user asked for a reset or a `sign_in` while a `resume` was in flight, this session is the reply to the
-        // `resume`. The user's request has not been sent yet, so it stays pending.
-        let is_open = |wanted: &LoginRequest| wanted.attempt == Attempt::None && wanted.kind.interrupts();
-        let wanted = self.wanted.take_if(|wanted| !is_open(wanted));
+        // If the user asked for a login while a `resume` was in flight, this session is the reply to the `resume`. The
+        // user's request has not been sent yet, so it stays pending.
+        let wanted = self.wanted.take_if(|wanted| wanted.attempt != Attempt::None);
         let ticket = wanted.as_ref().map(|wanted| wanted.ticket);
         if session.token.is_some() {
             self.kept_password = None;
@@ -389,6 +388,7 @@ mod tests {
     fn password_is_cached_only_if_login_returns_no_token() {
         for (token, expected) in [(Some(Token([1; TOKEN_BYTES])), false), (None, true)] {
             let mut login = wanted(None);
+            login.credentials(&Identity::default(), None);
             login.logged_in(&Session { token, ..Session::default() });
             assert_eq!(login.has_account(&Identity::default()), expected);
         }

@@ -54,6 +54,9 @@ pub struct Settings {
     /// Lets other programs of the same user attach to this driver (see [`super::sharing`]). Meant for programs that run
     /// for long.
     pub shares_profile: bool,
+    /// Connects only after the first command. Otherwise the profile's earlier login could be resumed before a command to
+    /// log in has arrived, which the engine would then refuse.
+    pub waits_for_command: bool,
 }
 
 impl Default for Settings {
@@ -67,6 +70,7 @@ impl Default for Settings {
             plaintext_any: false,
             device_name,
             shares_profile: false,
+            waits_for_command: false,
         }
     }
 }
@@ -186,6 +190,7 @@ impl Driver {
             buffer: Vec::with_capacity(READ_BYTES),
             sharing,
             uploads,
+            waits_for_command: settings.waits_for_command,
         };
         let thread = thread::Builder::new().name("samira-net".into()).spawn(move || {
             worker.run();
@@ -299,6 +304,7 @@ struct Worker {
     /// `None` without a directory.
     uploads: Option<Uploads>,
     previews: Option<Previews>,
+    waits_for_command: bool,
 }
 
 impl Worker {
@@ -314,6 +320,11 @@ impl Worker {
         self.send_event(first);
         (self.wake)();
         let mut events = Events::with_capacity(16);
+        if self.waits_for_command {
+            // No socket is open yet, so only a command or the end of the driver wakes the poller.
+            let _ = self.poll.poll(&mut events, None);
+            self.take_commands()?;
+        }
         loop {
             self.turn()?;
             if self.stop.load(Relaxed) || self.events.is_none() {

@@ -135,6 +135,23 @@ fn reset_of_a_logged_in_device_is_sent_on_a_new_connection() {
 }
 
 #[test]
+fn reply_to_a_resume_does_not_answer_a_later_login() {
+    let log_in = Command::LogIn { username: "bo".into(), password: Password::of("secret") };
+    for (command, request) in [(log_in, "login"), (sign_up(), "signup")] {
+        let mut client = Client::new(Model::default());
+        client.greet();
+        client.command(command);
+        client.answer("resume", "session", session(0));
+        assert!(client.answers.is_empty() && client.engine.wants_hangup().is_some());
+        client.disconnect();
+        client.greet();
+        client.answer(request, "session", json!({"user": BO, "username": "bo", "device": 2}));
+        assert_eq!(client.answers, [Ok(Answer::Done)]);
+        assert_eq!(client.model.me(), BO);
+    }
+}
+
+#[test]
 fn refused_reset_leaves_the_device_logged_in() {
     let mut client = Client::new(Model::default());
     let account = Account { user: ME, username: "al".into(), ..Account::default() };
