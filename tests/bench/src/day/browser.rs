@@ -1,7 +1,12 @@
 //! One user of Samira: the engine and the dialler of the real clients, as a browser runs them, without a page or a disk.
+//!
+//! Real users have a machine each, but these share one thread. If thousands of engines handled a message at once, the
+//! benchmark would measure their queue. So a user who waits for nothing only notes when bytes have arrived, and the
+//! engine gets them once the thread has time ([`Driver::spare_time`]).
 
 use std::collections::BTreeMap;
 use std::future::pending;
+use std::pin::pin;
 use std::rc::Rc;
 use std::sync::LazyLock;
 use std::time::{Duration, Instant};
@@ -69,6 +74,36 @@ enum Finished {
     Preview(Instant, Result<Response>),
 }
 
+/// A WebSocket message that the engine has not got yet.
+struct Arrived {
+    connection: Id,
+    bytes: Vec<u8>,
+    time: Instant,
+}
+
+/// What a user's task wakes up for.
+enum Input {
+    Arrived(Arrived),
+    Closed,
+    Finished(Finished),
+    /// An action, with the time at which it was due.
+    Action(Instant, Action),
+    Timeout,
+    /// The inbox may be handled now.
+    SpareTime,
+}
+
+/// Waits for the next message of the WebSocket, or for its end. Never returns if there is none.
+async fn receive(socket: &mut Option<(Id, Box<WebSocket>)>) -> Input {
+    let Some((connection, socket)) = socket else { return pending().await };
+    match socket.next().await {
+        Some(Ok(tungstenite::Message::Binary(bytes))) => {
+            Input::Arrived(Arrived { connection: *connection, bytes: bytes.to_vec(), time: harness::now() })
+        }
+        _ => Input::Closed,
+    }
+}
+
 pub(super) struct Browser {
     driver: Rc<Driver>,
     user: usize,
@@ -84,6 +119,9 @@ pub(super) struct Browser {
     /// The last ticket, or half the last key of an upload.
     serial: u64,
     offline_since: Option<Instant>,
+    inbox: Vec<Arrived>,
+    /// When the bytes arrived that the engine is handling.
+    arrival: Instant,
 }
 
 impl Browser {
@@ -99,21 +137,21 @@ impl Browser {
             incarnation: 1,
         };
         let engine = Engine::new(options, Identity::default(), &[], Model::default(), now());
-        let (dialler, offline_since) = (Dialler::new(LinkPin::Same, ""), Some(harness::now()));
-        let (socket, requests, upload_attempt, attention, newest, timed, serial) = Default::default();
         Browser {
             driver,
             user,
             engine,
-            dialler,
-            socket,
-            requests,
-            upload_attempt,
-            attention,
-            newest,
-            timed,
-            serial,
-            offline_since,
+            dialler: Dialler::new(LinkPin::Same, ""),
+            socket: None,
+            requests: JoinSet::new(),
+            upload_attempt: None,
+            attention: Attention::default(),
+            newest: BTreeMap::new(),
+            timed: BTreeMap::new(),
+            serial: 0,
+            offline_since: Some(harness::now()),
+            inbox: Vec::new(),
+            arrival: harness::now(),
         }
     }
 
@@ -126,25 +164,48 @@ impl Browser {
         ));
         loop {
             while self.turn().await {}
-            let deadline = Millis::earlier(self.engine.deadline(), self.dialler.poll_timeout(&self.engine));
-            let deadline = deadline.map(|at| *EPOCH + Duration::from_millis(at.since(Millis::default())));
-            let received = async {
-                let Some((id, socket)) = &mut self.socket else { return pending().await };
-                (*id, socket.next().await)
-            };
-            tokio::select! {
-                biased;
-                (id, received) = received => match received {
-                    Some(Ok(tungstenite::Message::Binary(bytes))) => {
-                        self.dialler.handle_received(&mut self.engine, id, &mut bytes.to_vec(), now());
-                    }
-                    _ => self.disconnect(),
-                },
-                Some(Ok(finished)) = self.requests.join_next() => self.finish(finished),
-                Some((due, action)) = actions.recv() => self.act(due, action),
-                () = sleep_until(deadline.unwrap_or(*EPOCH).into()), if deadline.is_some() => self.engine.tick(now()),
+            let input = self.next_input(&mut actions).await;
+            for arrived in std::mem::take(&mut self.inbox) {
+                self.handle_arrived(arrived);
+                while self.turn().await {}
+            }
+            match input {
+                Input::Arrived(arrived) => self.handle_arrived(arrived),
+                Input::Closed => self.disconnect(),
+                Input::Finished(finished) => self.finish(finished),
+                Input::Action(due, action) => self.act(due, action),
+                Input::Timeout => self.engine.tick(now()),
+                Input::SpareTime => {}
             }
         }
+    }
+
+    /// Waits for the next input that the engine has to handle, and collects the bytes that can wait in the inbox.
+    async fn next_input(&mut self, actions: &mut UnboundedReceiver<(Instant, Action)>) -> Input {
+        let deadline = Millis::earlier(self.engine.deadline(), self.dialler.poll_timeout(&self.engine));
+        let deadline = deadline.map(|at| *EPOCH + Duration::from_millis(at.since(Millis::default())));
+        let mut timer = pin!(sleep_until(deadline.unwrap_or(*EPOCH).into()));
+        let mut spare_time = pin!(self.driver.spare_time());
+        let is_waiting = !self.timed.is_empty() || self.offline_since.is_some();
+        loop {
+            let input = tokio::select! {
+                biased;
+                input = receive(&mut self.socket) => input,
+                Some(Ok(finished)) = self.requests.join_next() => Input::Finished(finished),
+                Some((due, action)) = actions.recv() => Input::Action(due, action),
+                () = &mut timer, if deadline.is_some() => Input::Timeout,
+                () = &mut spare_time, if !self.inbox.is_empty() => Input::SpareTime,
+            };
+            match input {
+                Input::Arrived(arrived) if !is_waiting => self.inbox.push(arrived),
+                input => return input,
+            }
+        }
+    }
+
+    fn handle_arrived(&mut self, Arrived { connection, mut bytes, time }: Arrived) {
+        self.arrival = time;
+        self.dialler.handle_received(&mut self.engine, connection, &mut bytes, now());
     }
 
     fn command(&mut self, command: Command) {
@@ -233,11 +294,13 @@ impl Browser {
             Finished::Upload(attempt, response) => {
                 engine.upload_ended(attempt, response.map_or(PutEnded::Interrupted, |it| PutEnded::Status(it.status)))
             }
-            Finished::Preview(due, Ok(response)) if response.body == PHOTO[1].bytes => {
-                self.driver.record("preview", due)
-            }
-            Finished::Preview(_, response) => {
-                self.driver.fail(format!("preview: {:?}", response.map(|it| it.status).ok()))
+            Finished::Preview(due, response) => {
+                self.driver.unanswered.update(|count| count - 1);
+                match response {
+                    Ok(response) if response.body == PHOTO[1].bytes => self.driver.record("preview", due),
+                    Ok(response) => self.driver.fail(format!("preview: status {}", response.status)),
+                    Err(error) => self.driver.fail(format!("preview: {error}")),
+                }
             }
         }
     }
@@ -312,6 +375,7 @@ impl Browser {
                 (timed, Err(failure)) => self.driver.fail(format!("{}: {failure}", timed.map_or("other", |it| it.0))),
                 (Some((_, due)), Ok(Answer::Location(at))) => {
                     let user = self.user;
+                    self.driver.unanswered.update(|count| count + 1);
                     self.start(async move { Finished::Preview(due, https(user, port(&at), &at.url, &[]).await) });
                 }
                 (Some((operation, due)), Ok(_)) => self.driver.record(operation, due),
@@ -345,7 +409,7 @@ impl Browser {
             return;
         }
         *newest = message.number;
-        self.driver.deliver(&message.text);
+        self.driver.deliver(&message.text, self.arrival);
         if self.attention.receive(index) {
             self.command(Command::MarkRead { conversation, upto: message.number });
             for preview in

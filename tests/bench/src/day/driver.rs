@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use harness::now;
 use harness::usage::milliseconds;
 use serde::Serialize;
+use tokio::sync::Mutex;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::time::{sleep, sleep_until};
 
@@ -18,6 +19,10 @@ pub(super) const DELIVERY: &str = "delivery";
 
 /// Time after the end of a schedule at which missing deliveries count as failed.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// Recipients from which a message is a broadcast, and the time in which it should reach them all.
+const BROADCAST_RECIPIENTS_MIN: usize = 999;
+const BROADCAST_TIME: Duration = Duration::from_millis(100);
 
 /// Latencies of one operation.
 #[derive(Debug, Clone, Copy, Serialize)]
@@ -34,7 +39,10 @@ pub struct Latencies {
 struct InFlight {
     operations: Vec<&'static str>,
     due: Instant,
+    /// Number of recipients who do not have it yet.
     recipients: usize,
+    /// When it reached the last of the others.
+    last_arrival: Instant,
 }
 
 /// What the users share. Every latency counts from the time at which an action was due, not from when it began.
@@ -48,14 +56,27 @@ pub(crate) struct Driver {
     /// By the number with which their texts begin.
     in_flight: RefCell<BTreeMap<u64, InFlight>>,
     sent: Cell<u64>,
+    /// When the last message to a large room was due.
+    last_broadcast: Cell<Option<Instant>>,
+    spare_time_queue: Mutex<()>,
     samples: RefCell<BTreeMap<&'static str, Vec<Duration>>>,
     failures: RefCell<BTreeMap<String, u64>>,
 }
 
 impl Driver {
     pub(crate) fn new(site: Site) -> Rc<Driver> {
-        let (online, unanswered, users, in_flight, sent, samples, failures) = Default::default();
-        Rc::new(Driver { site, online, unanswered, users, in_flight, sent, samples, failures })
+        Rc::new(Driver {
+            site,
+            online: Cell::default(),
+            unanswered: Cell::default(),
+            users: RefCell::default(),
+            in_flight: RefCell::default(),
+            sent: Cell::default(),
+            last_broadcast: Cell::default(),
+            spare_time_queue: Mutex::default(),
+            samples: RefCell::default(),
+            failures: RefCell::default(),
+        })
     }
 
     /// The actions of the next user, each with the time at which it was due.
@@ -67,21 +88,39 @@ impl Driver {
     }
 
     pub(crate) fn record(&self, operation: &'static str, due: Instant) {
-        self.samples.borrow_mut().entry(operation).or_default().push(due.elapsed());
+        self.add_sample(operation, due.elapsed());
+    }
+
+    fn add_sample(&self, operation: &'static str, latency: Duration) {
+        self.samples.borrow_mut().entry(operation).or_default().push(latency);
+    }
+
+    /// Returns when work that nobody waits for may run. Callers go one at a time, so that any other task runs after at most
+    /// one of them. None goes while a broadcast is new, because the servers need the cores then.
+    pub(crate) async fn spare_time(&self) {
+        let _turn = self.spare_time_queue.lock().await;
+        let busy_until = self.last_broadcast.get().map(|sent| sent + BROADCAST_TIME);
+        if let Some(time) = busy_until.filter(|&time| time > now()) {
+            sleep_until(time.into()).await;
+        }
+        // Without this pause the lock would never be contended.
+        tokio::task::yield_now().await;
     }
 
     pub(crate) fn fail(&self, reason: String) {
         *self.failures.borrow_mut().entry(reason).or_default() += 1;
     }
 
-    /// Notes that a message has reached one of its recipients.
-    pub(crate) fn deliver(&self, text: &str) {
+    /// Notes that a message has reached one of its recipients, who has read it from the network at the time `arrival`.
+    pub(crate) fn deliver(&self, text: &str, arrival: Instant) {
         let id = text.lines().next_back().and_then(|line| line.split(' ').next()?.parse().ok()).unwrap_or(0);
         let mut all = self.in_flight.borrow_mut();
         let Some(message) = all.get_mut(&id) else { return };
         message.recipients -= 1;
+        message.last_arrival = message.last_arrival.max(arrival);
         if message.recipients == 0 {
-            message.operations.iter().for_each(|operation| self.record(operation, message.due));
+            let latency = message.last_arrival - message.due;
+            message.operations.iter().for_each(|operation| self.add_sample(operation, latency));
             all.remove(&id);
         }
     }
@@ -96,11 +135,15 @@ impl Driver {
                 let recipients = self.site.conversations[conversation].len() - 1;
                 let operations = match recipients {
                     _ if is_photo => vec!["photo"],
-                    999.. => vec![DELIVERY, "to 1,000+"],
+                    BROADCAST_RECIPIENTS_MIN.. => vec![DELIVERY, "to 1,000+"],
                     _ => vec![DELIVERY],
                 };
                 self.sent.update(|sent| sent + 1);
-                self.in_flight.borrow_mut().insert(self.sent.get(), InFlight { operations, due, recipients });
+                if recipients >= BROADCAST_RECIPIENTS_MIN {
+                    self.last_broadcast.set(Some(due));
+                }
+                let message = InFlight { operations, due, recipients, last_arrival: due };
+                self.in_flight.borrow_mut().insert(self.sent.get(), message);
                 text.insert_str(0, &format!("{} ", self.sent.get()));
             }
             self.users.borrow()[user].send((due, action)).expect("users run until the end");

@@ -154,7 +154,7 @@ impl User {
                     continue;
                 }
                 let conversation = self.rooms.iter().position(|id| id == room).context("unknown room")?;
-                self.driver.deliver(&field(&event["content"], "body")?);
+                self.driver.deliver(&field(&event["content"], "body")?, harness::now());
                 self.newest_unread.insert(conversation, field(event, "event_id")?);
                 if self.attention.receive(conversation) {
                     self.mark_read(conversation);
