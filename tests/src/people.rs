@@ -1,6 +1,7 @@
 //! Thousands of accounts, written into the databases of a stopped cluster. Signing them up would take minutes, because
 //! each password is hashed.
 
+use std::io::{Read, Write};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 
@@ -47,12 +48,21 @@ impl Login {
     /// When the connection fails, or the node refuses or has no quorum.
     pub fn resume(&mut self, from: Ipv4Addr, to: SocketAddr) -> Result<(Client, u64)> {
         let mut client = rooms::greet(from, to)?;
+        let user = self.resume_on(&mut client)?;
+        Ok((client, user))
+    }
+
+    /// Like [`Login::resume`], on a connection that has exchanged its greeting. Returns the id of the user.
+    ///
+    /// # Errors
+    /// As for [`Login::resume`].
+    pub fn resume_on(&mut self, client: &mut Client<impl Read + Write>) -> Result<u64> {
         let resume = Resume { device: self.device.into(), token: Some(self.token), ..Resume::default() };
         let session = client.authenticate(Request::Resume(resume))?.map_err(|code| anyhow!("refused: {code:?}"))?;
         self.token = session.token.unwrap_or(self.token);
         ensure!(!session.stale, "the node has no quorum");
         client.continue_after(session.last_seq);
-        Ok((client, session.user))
+        Ok(session.user)
     }
 }
 

@@ -1,5 +1,6 @@
 //! Requests about rooms on a [`Client`], for benchmarks and DoS tests.
 
+use std::io::{Read, Write};
 use std::net::{Ipv4Addr, SocketAddr};
 
 use anyhow::{Context, Result};
@@ -18,8 +19,12 @@ use crate::v2_client::Client;
 /// # Errors
 /// When the connection fails, or the node answers something else.
 pub fn greet(from: Ipv4Addr, to: SocketAddr) -> Result<Client> {
-    let hello = Hello { rooms: true, ..Hello::default() };
-    Client::greet_with(dial(from, to).context("connecting")?, Codec::Samira2, hello)
+    Client::greet_with(dial(from, to).context("connecting")?, Codec::Samira2, hello())
+}
+
+/// The greeting of a client that supports rooms.
+pub fn hello() -> Hello<'static> {
+    Hello { rooms: true, ..Hello::default() }
 }
 
 /// Creates a public room, and returns its id.
@@ -48,7 +53,7 @@ pub fn add(client: &mut Client, conversation: u64, users: &[u64]) -> Result<()> 
 ///
 /// # Errors
 /// When the connection fails, or the node refuses.
-pub fn sync(client: &mut Client, mut cursor: u64) -> Result<u64> {
+pub fn sync(client: &mut Client<impl Read + Write>, mut cursor: u64) -> Result<u64> {
     loop {
         let sync = Request::Sync(Sync { cursor, stores_behind: true, ..Sync::default() });
         let more;

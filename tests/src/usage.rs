@@ -92,6 +92,12 @@ pub fn process_ticks(pid: &str) -> u64 {
     fields.get(11).zip(fields.get(12)).map_or(0, |(user, system)| user + system)
 }
 
+/// User and system time of a process, in steps of a clock tick; zero after the process has ended.
+pub fn cpu_time(pid: u32) -> Duration {
+    let ticks = process_ticks(&pid.to_string());
+    Duration::from_secs_f64(ticks as f64 / rustix::param::clock_ticks_per_second() as f64)
+}
+
 /// Resident memory of a process in bytes; 0 after the process has ended.
 pub fn resident_bytes(pid: u32) -> u64 {
     status_bytes(pid, "VmRSS:")

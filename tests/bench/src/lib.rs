@@ -5,6 +5,7 @@
 //! * [`closed_loop`]: a fixed number of messages in flight. [`grpc_loop`] is the same over gRPC.
 //! * [`comparison`]: the same loads for Samira, etcd and RabbitMQ.
 //! * [`day`]: a working day of up to 10,000 people.
+//! * [`deliveries`]: CPU time for one delivery in a large room, beside bare sockets and NATS.
 //! * [`failover`]: the write gap when the leader dies or hangs.
 //! * [`codec`]: message size and encode and decode time in each codec.
 //! * [`connections`]: a node's memory per idle connection.
@@ -29,6 +30,7 @@ pub mod codec;
 pub mod comparison;
 pub mod connections;
 pub mod day;
+pub mod deliveries;
 pub mod failover;
 pub mod fan_out;
 pub mod files;

@@ -4,7 +4,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use bench::comparison::{self, System};
-use bench::{Protocol, connections, day, websockets};
+use bench::{Protocol, connections, day, deliveries, websockets};
 
 #[test]
 fn program_measures_the_codecs_and_a_cluster() {
@@ -51,6 +51,14 @@ fn websocket_over_tls_takes_at_most_40_kb() {
     let found = websockets::measure(1_100).unwrap();
     println!("{found:?}");
     assert!(found.bytes_per_client <= 40_000, "{found:?}");
+}
+
+#[test]
+fn messages_reach_every_member_on_each_path() {
+    for path in [deliveries::Path::Bare, deliveries::Path::Native, deliveries::Path::Browser] {
+        let found = path.measure(20, Duration::from_millis(300)).unwrap();
+        assert!(found.messages > 0, "{found:?}");
+    }
 }
 
 #[test]

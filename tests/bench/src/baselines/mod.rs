@@ -1,18 +1,20 @@
 //! Baselines for comparison. They run on loopback, in a temporary directory.
 //!
 //! etcd and RabbitMQ are three-server clusters that fsync on a majority before they acknowledge. They have their
-//! packages' default settings, and their clients connect to the leader, as Samira's do. ejabberd and ngIRCd are single
-//! servers with rooms. Garage is an object store of three servers, with fsync turned on. Synapse is a Matrix server.
+//! packages' default settings, and their clients connect to the leader, as Samira's do. ejabberd, ngIRCd and NATS are
+//! single servers with rooms. Garage is an object store of three servers, with fsync turned on. Synapse is a Matrix server.
 
 mod amqp;
 pub(super) mod ejabberd;
 pub(super) mod etcd;
 pub(super) mod garage;
+pub(super) mod nats;
 pub(super) mod ngircd;
 pub(super) mod rabbitmq;
 pub(super) mod synapse;
 
 use std::fs::{self, File};
+use std::io::Read;
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -84,6 +86,11 @@ impl Servers {
 /// Reads from a server with a text protocol until `expected` has arrived. Bytes that arrive with it are dropped.
 fn read_until(stream: &mut TcpStream, expected: &str) -> Result<()> {
     stream.set_read_timeout(Some(WAIT_TIMEOUT))?;
+    skip_until(stream, expected)
+}
+
+/// Like [`read_until`], for a stream that has a timeout already.
+fn skip_until(stream: &mut impl Read, expected: &str) -> Result<()> {
     let (mut received, mut chunk) = (String::new(), [0; 16 << 10]);
     while !received.contains(expected) {
         match read_some(stream, &mut chunk) {

@@ -3,9 +3,12 @@
 //! * [`site`]: the people, their conversations, and the schedule.
 //! * [`driver`]: plays a schedule, and collects latencies.
 //! * [`mod@samira`], [`browser`], [`network`]: a cluster, and the clients of its users.
+//! * [`counts`], [`actions`]: the work of the nodes, and how much of it each kind of action causes.
 //! * [`matrix`]: the same users on Synapse, the baseline.
 
+mod actions;
 mod browser;
+mod counts;
 pub(crate) mod driver;
 mod matrix;
 mod network;
@@ -20,6 +23,9 @@ use harness::usage::{Meter, Usage, resident_bytes};
 use serde::Serialize;
 use tokio::task::LocalSet;
 
+pub use self::actions::ActionCost;
+use self::counts::Counter;
+pub use self::counts::Counts;
 pub use self::driver::Latencies;
 use self::driver::{DELIVERY, Driver};
 use self::samira::Samira;
@@ -54,6 +60,8 @@ pub struct Day {
     /// CPU time of the servers and of the users.
     #[serde(flatten)]
     pub usage: Usage,
+    /// Work of the servers in a second; `None` for Synapse.
+    pub per_second: Option<Counts>,
     /// Resident memory of the largest server process at the end.
     pub memory_mb: u64,
     /// Seconds after the leader was killed until all its users were in sync on other nodes.
@@ -84,6 +92,11 @@ fn block_on<T>(main: impl Future<Output = Result<T>>) -> Result<T> {
     LocalSet::new().block_on(&tokio::runtime::Builder::new_current_thread().enable_all().build()?, main)
 }
 
+async fn warm_up(driver: &Driver, length: Duration) {
+    driver.play(driver.site.schedule(length / 4)).await;
+    driver.finish().await;
+}
+
 /// Plays the day for users who are online.
 async fn measure(
     system: &'static str,
@@ -92,11 +105,11 @@ async fn measure(
     pids: &[u32],
     meter: impl Fn() -> Meter,
 ) -> Day {
-    driver.play(driver.site.schedule(length / 4)).await;
-    driver.finish().await;
-    let (steps, meter) = (driver.site.schedule(length), meter());
+    let steps = driver.site.schedule(length);
+    let meter = meter();
     driver.play(steps).await;
-    let (usage, (operations, failures)) = (meter.read(), driver.finish().await);
+    let usage = meter.read();
+    let (operations, failures) = driver.finish().await;
     let memory_mb = pids.iter().map(|&pid| resident_bytes(pid)).max().unwrap_or(0) / 1_000_000;
     Day {
         system,
@@ -104,6 +117,7 @@ async fn measure(
         operations,
         failures,
         usage,
+        per_second: None,
         memory_mb,
         failover_s: None,
         failover_failures: BTreeMap::new(),
@@ -118,8 +132,24 @@ pub fn samira(plan: Plan) -> Result<Day> {
     block_on(async {
         let driver = Driver::new(Site::new(plan.users));
         let servers = Samira::start(driver.clone(), plan.history * plan.users, plan.fsync).await?;
+        warm_up(&driver, plan.length).await;
+        let counter = Counter::start(servers.cluster())?;
         let day = measure("Samira", &driver, plan.length, &servers.pids(), || servers.meter()).await;
-        Ok(Day { failover_s: servers.failover_s().await, failover_failures: driver.finish().await.1, ..day })
+        let per_second = Some(counter.finish()?.per(plan.length.as_secs_f64()));
+        let failover_s = servers.failover_s().await;
+        let (_, failover_failures) = driver.finish().await;
+        Ok(Day { per_second, failover_s, failover_failures, ..day })
+    })
+}
+
+/// Counts the work for each kind of action on a site of 1,000 people, which takes two minutes.
+///
+/// # Errors
+/// As for [`samira()`], or an action fails.
+pub fn action_costs() -> Result<Vec<ActionCost>> {
+    block_on(async {
+        let servers = Samira::start(Driver::new(Site::new(1000)), 10_000, Duration::ZERO).await?;
+        actions::measure(&servers).await
     })
 }
 
@@ -140,6 +170,7 @@ pub fn synapse(users: usize, length: Duration) -> Result<Day> {
     block_on(async {
         matrix::populate(&driver, servers.address).await?;
         servers.finish_set_up()?;
+        warm_up(&driver, length).await;
         Ok(measure("Synapse", &driver, length, &servers.pids(), || servers.meter()).await)
     })
 }

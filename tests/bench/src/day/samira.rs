@@ -70,6 +70,14 @@ impl Samira {
         Ok(Samira { cluster, driver, _disks: disks })
     }
 
+    pub(super) fn cluster(&self) -> &Cluster {
+        &self.cluster
+    }
+
+    pub(super) fn driver(&self) -> &Driver {
+        &self.driver
+    }
+
     pub(super) fn pids(&self) -> Vec<u32> {
         self.cluster.running().map(|node| node.pid()).collect()
     }

@@ -26,7 +26,7 @@ struct Part {
 }
 
 /// `failover` is a part of `cluster`. The longest come last.
-const PARTS: [Part; 17] = [
+const PARTS: [Part; 18] = [
     Part { name: "codec", quick: "", has_plot: true },
     Part { name: "cluster", quick: "--seconds 1 --warm 0 --trials 1", has_plot: false },
     Part { name: "latency", quick: "--seconds 1", has_plot: false },
@@ -38,6 +38,7 @@ const PARTS: [Part; 17] = [
     Part { name: "links", quick: "--seconds 1", has_plot: false },
     Part { name: "files", quick: "--mib 8", has_plot: false },
     Part { name: "rooms", quick: "--sizes 10/10 --seconds 1", has_plot: false },
+    Part { name: "deliveries", quick: "--members 100 --seconds 1", has_plot: false },
     Part { name: "push", quick: "--subscribers 100 --rounds 1", has_plot: false },
     Part { name: "sign-in", quick: "", has_plot: false },
     Part { name: "search", quick: "--messages 5000 --accounts 1000 --seconds 1", has_plot: false },

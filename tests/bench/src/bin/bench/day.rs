@@ -23,6 +23,8 @@ enum Part {
     SlowDisk,
     /// Disk writes for one message, and the traffic of an idle browser
     Quiet,
+    /// Log entries, packets, wake-ups and system calls for each kind of action
+    Actions,
 }
 
 #[derive(clap::Args)]
@@ -81,6 +83,13 @@ pub(crate) fn run(args: &Args) -> Result<Value> {
         goal_row("traffic of an idle browser in an hour", format!("{} kB", quiet.idle_kb_per_hour), "50 kB");
         results["quiet"] = json!(quiet);
     }
+    if wants(Part::Actions) {
+        println!("\nSamira, the work of all nodes for one action; system calls need perf");
+        let costs = day::action_costs()?;
+        let table = Table::start("action cpu_us entries packets wake_ups system_calls");
+        costs.iter().for_each(|cost| table.row(cost));
+        results["actions"] = json!(costs);
+    }
     if let Some(path) = &args.svg {
         write_text(path, &day::svg(&days))?;
     }
@@ -98,9 +107,7 @@ fn compare(days: &[Day]) -> Value {
     let (samira, synapse) = (largest("Samira"), largest("Synapse"));
     let ratio = samira.zip(synapse).map(|(ours, theirs)| round(ours as f64 / theirs as f64, 1));
     let served = json!({"samira": samira, "synapse": synapse, "ratio": ratio});
-    println!(
-        "\nMost users served without failures within a p99 of {DELIVERY_P99_MS_MAX} ms; the goal is a ratio of 20"
-    );
+    println!("\nMost users served without failures within a p99 of {DELIVERY_P99_MS_MAX} ms");
     Table::start("samira synapse ratio").row(&served);
     served
 }
@@ -111,4 +118,7 @@ fn print(day: &Day) {
     day.failures.iter().for_each(|(reason, count)| println!("{count} failed: {reason}"));
     day.failover_failures.iter().for_each(|(reason, count)| println!("{count} failed in the failover: {reason}"));
     Table::start("memory_mb server_cores client_cores other_cores failover_s").row(day);
+    if day.per_second.is_some() {
+        Table::start("per_second/entries per_second/packets per_second/wake_ups").row(day);
+    }
 }

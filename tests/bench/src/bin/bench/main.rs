@@ -16,12 +16,14 @@ use bench::closed_loop::{self, Plan};
 use bench::codec::{self, Effort};
 use bench::failover::{self, Fault};
 use bench::{
-    Protocol, TEXT_BYTES, backup, client, connections, files, growth, grpc_loop, latency, links, rolling, search,
+    Protocol, TEXT_BYTES, backup, client, connections, deliveries, files, growth, grpc_loop, latency, links, rolling,
+    search,
 };
-use clap::{Args, Parser, Subcommand};
+use clap::{Args, Parser, Subcommand, ValueEnum as _};
 use harness::cluster::Cluster;
 use harness::faults::disk::cluster_on_bad_disks;
 use harness::people;
+use harness::usage::round;
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -80,6 +82,15 @@ enum Bench {
     },
     /// Fan-out in rooms, beside ejabberd and ngIRCd where they are installed; reconnection and idle syncs
     Rooms(rooms::Args),
+    /// CPU time for one delivery in a large room, beside bare sockets and NATS where it is installed
+    Deliveries {
+        /// Connected members of the room besides the writer
+        #[arg(long, default_value_t = 4000, value_parser = clap::value_parser!(u16).range(1..5000))]
+        members: u16,
+        /// Length of each measurement in seconds
+        #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u64).range(1..=60))]
+        seconds: u64,
+    },
     /// 300 first logins at once through OpenLDAP
     SignIn,
     /// Push notifications for a busy room, while one push service hangs
@@ -210,6 +221,7 @@ fn main() -> Result<()> {
         Bench::Latency { protocol, seconds } => ("latency", latency(protocol, secs(seconds))?),
         Bench::Connections { protocol, idle } => ("connections", connections(protocol, idle as usize)?),
         Bench::Rooms(args) => ("rooms", rooms::run(&args)?),
+        Bench::Deliveries { members, seconds } => ("deliveries", deliveries(members.into(), secs(seconds))?),
         Bench::SignIn => {
             ("sign-in", web::run_script("bench_sign_in.js", &[]).inspect(|found| Table::start("people ms").row(found))?)
         }
@@ -279,6 +291,24 @@ fn latency(protocol: Protocol, measure: Duration) -> Result<Value> {
     println!("an idle pair was sent {} bytes", found.idle_bytes);
     cluster.stop();
     Ok(with_protocol(json!(found), protocol))
+}
+
+fn deliveries(members: usize, length: Duration) -> Result<Value> {
+    println!(
+        "1 server, a room of {members}, one {TEXT_BYTES}-byte message at a time; the goal for browsers is 1.7 times bare"
+    );
+    let table = Table::start("path messages cpu_us times_bare");
+    let mut bare_us = None;
+    let mut rows = Vec::new();
+    for path in deliveries::Path::value_variants().iter().filter(|path| path.is_available()) {
+        let cost = path.measure(members, length)?;
+        let mut row = json!(cost);
+        // The first path is the bare one.
+        row["times_bare"] = round(cost.cpu_us / *bare_us.get_or_insert(cost.cpu_us), 2).into();
+        table.row(&row);
+        rows.push(row);
+    }
+    Ok(json!({ "members": members, "rows": rows }))
 }
 
 fn connections(protocol: Protocol, idle: usize) -> Result<Value> {
