@@ -45,6 +45,8 @@ const OWNED: &[Owned] = &[
         owners: &[
             "node/consensus",
             "node/src/transport",
+            // The TLS session of a WebSocket passes through here.
+            "node/src/connection",
             // These folders use only the types of certificates and keys.
             "node/src/grpc",
             "node/src/http",
@@ -58,7 +60,8 @@ const OWNED: &[Owned] = &[
     },
     Owned { name: "tachys", owners: &["client-fltk/web/src"] },
     Owned { name: "axum", owners: &["node/src/http"] },
-    Owned { name: "tokio_tungstenite", owners: &["node/src/http/websocket.rs"] },
+    // The transport uses it only in tests, as a client.
+    Owned { name: "tungstenite", owners: &["node/src/http/websocket.rs", "node/src/transport/websocket.rs"] },
     Owned { name: "openraft", owners: &["node/consensus/src/raft"] },
     Owned { name: "fltk", owners: &["client-fltk/src"] },
     Owned { name: "accesskit", owners: &["client-fltk/src/view", "client-fltk/src/platform"] },

@@ -19,7 +19,7 @@ use node_base::fairness::reservation::{Reservations, Reserved};
 use node_base::limits::{
     ANSWERS_BYTES_MAX, ANSWERS_PER_CONNECTION_MAX, ANSWERS_WAITING_MAX, OUTBOX_PUSH_BYTES_MAX, PUSHED_BYTES_MAX,
 };
-use tokio::io::DuplexStream;
+use rustls::ServerConnection;
 use tokio::sync::{mpsc, oneshot};
 use wire::session::server::Identity;
 use wire::v2::Code;
@@ -172,18 +172,20 @@ pub struct HandedOver {
 /// Channel on which the poll thread hands over connections of one HTTP version.
 pub type Handover = mpsc::Sender<HandedOver>;
 
-/// Byte stream of a WebSocket, which the poll thread serves like a TCP connection (ADR 50).
+/// HTTP connection that has become a WebSocket, and returns to the poll thread as a new connection (ADR 75).
 #[derive(Debug)]
-pub struct Tunnel {
-    /// The poll thread's end of an in-memory pipe.
-    pub pipe: DuplexStream,
-    /// Dropped with the pipe, which ends the WebSocket even while it waits for a client that does not read.
-    pub open: oneshot::Sender<Infallible>,
+pub struct Upgraded {
+    /// Socket in non-blocking mode.
+    pub socket: TcpStream,
+    /// The established TLS session, unless the socket carries plaintext.
+    pub tls: Option<ServerConnection>,
+    /// Plaintext that the HTTP server has read beyond the request.
+    pub read: Vec<u8>,
     /// Address of the client, not that of its proxy.
     pub peer: SocketAddr,
-    /// Protection of the client's connection.
+    /// Protection of the client's connection, not that of its proxy.
     pub secure: Security,
-    /// Slots of the HTTP connection. They bound the number of waiting tunnels, and are released before the tunnel gets
+    /// Slots of the HTTP connection. They bound the number of waiting WebSockets, and are released before this one gets
     /// its own slot.
     pub slots: Arc<HeldSlots>,
 }
@@ -223,6 +225,8 @@ pub struct Outgoing {
     pub slows: bool,
     /// How long the transport may wait for a later message with which to share a write. The order is kept.
     pub delay_ms: u16,
+    /// Whether many connections get this message at once. The transport then serves other clients in between.
+    pub is_broadcast: bool,
 }
 
 impl Outgoing {
@@ -239,6 +243,7 @@ impl Outgoing {
             held: None,
             slows: false,
             delay_ms: 0,
+            is_broadcast: false,
         }
     }
 
@@ -328,10 +333,8 @@ pub(crate) struct Queue {
     pub(crate) outgoing: Vec<Outgoing>,
     /// Connections that have lost a push and must be closed.
     pub(crate) lost: HashSet<ConnId>,
-    /// New tunnels.
-    pub(crate) tunnels: Vec<Tunnel>,
-    /// Tunnels whose pipe has become readable or writable, each at most once per direction.
-    pub(crate) ready: Vec<ConnId>,
+    /// New WebSockets.
+    pub(crate) upgraded: Vec<Upgraded>,
     /// Memory that the pushes in `outgoing` take.
     pushed_bytes: usize,
     /// Shared frames in `outgoing`, by address.
@@ -369,7 +372,7 @@ impl Queue {
     }
 
     fn is_empty(&self) -> bool {
-        self.outgoing.is_empty() && self.lost.is_empty() && self.tunnels.is_empty() && self.ready.is_empty()
+        self.outgoing.is_empty() && self.lost.is_empty() && self.upgraded.is_empty()
     }
 }
 
@@ -387,14 +390,9 @@ impl Replies {
         }
     }
 
-    /// Passes a new tunnel to the poll thread.
-    pub fn open_tunnel(&self, tunnel: Tunnel) {
-        self.enqueue(|queue| queue.tunnels.push(tunnel));
-    }
-
-    /// Reports to the poll thread that the pipe of a tunnel is ready.
-    pub(crate) fn note_ready(&self, conn: ConnId) {
-        self.enqueue(|queue| queue.ready.push(conn));
+    /// Passes a new WebSocket to the poll thread.
+    pub fn hand_back(&self, websocket: Upgraded) {
+        self.enqueue(|queue| queue.upgraded.push(websocket));
     }
 
     fn enqueue(&self, add: impl FnOnce(&mut Queue)) {

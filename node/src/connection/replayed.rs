@@ -1,16 +1,44 @@
 //! Sockets that the poll thread has handed over, as the HTTP and gRPC servers read them.
 
-use std::io;
+use std::io::{self, Read as _};
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
+use rustls::ServerConnection;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
+use tokio_rustls::server::TlsStream;
 
 /// A connection with or without TLS.
-pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
+pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {
+    /// Takes the connection apart, so that the poll thread can go on with it.
+    fn into_parts(self: Box<Self>) -> StreamParts;
+}
 
-impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
+/// What a [`Stream`] consists of.
+pub(crate) struct StreamParts {
+    pub(crate) socket: TcpStream,
+    pub(crate) tls: Option<ServerConnection>,
+    /// Plaintext that has left the socket, but was not read from the stream.
+    pub(crate) unread: Vec<u8>,
+}
+
+impl Stream for Replayed {
+    fn into_parts(self: Box<Self>) -> StreamParts {
+        StreamParts { socket: self.socket, tls: None, unread: self.read[self.at..].to_vec() }
+    }
+}
+
+impl Stream for TlsStream<Replayed> {
+    fn into_parts(self: Box<Self>) -> StreamParts {
+        // No replayed byte is left, because they all precede the server's part of the handshake.
+        let (replayed, mut tls) = self.into_inner();
+        let mut unread = Vec::new();
+        // This ends with `WouldBlock` when rustls has no more.
+        let _ = tls.reader().read_to_end(&mut unread);
+        StreamParts { socket: replayed.socket, tls: Some(tls), unread }
+    }
+}
 
 /// Socket whose first bytes were already read by the poll thread.
 #[derive(Debug)]
@@ -39,6 +67,7 @@ impl AsyncRead for Replayed {
         this.at += count;
         if this.at == this.read.len() {
             this.read = Vec::new();
+            this.at = 0;
         }
         Poll::Ready(Ok(()))
     }

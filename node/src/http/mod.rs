@@ -11,7 +11,7 @@
 //! * `files`: uploads and downloads of attachments, also for native clients.
 //! * `backup`: the download of a backup.
 //! * `webhooks`: messages from other programs.
-//! * `websocket`: relays a WebSocket to the poll thread, which serves it like any other client.
+//! * `websocket`: hands a WebSocket back to the poll thread, which serves it like any other client.
 
 mod assets;
 mod backup;
@@ -127,7 +127,7 @@ pub async fn serve(parts: Parts) {
         .merge(files::routes(attachments, queries, reads, clock))
         .merge(node_json::routes(site.clone(), leadership, node_names))
         .merge(webhooks::routes(webhooks))
-        .merge(websocket::routes(transport, stop.clone()));
+        .merge(websocket::routes(transport));
     let server = Arc::new(Server {
         tls: setup::web_server(&tls, Arc::new(Certificates { site: site.clone(), cluster: tls.cert_resolver.clone() }))
             .into(),

@@ -2,9 +2,10 @@
 //!
 //! [`Phase`] shows the lifecycle of a connection. The data path is the same in every phase:
 //!
-//! * Input: [`Connection::read`] takes bytes from the socket, `decrypt` opens TLS records, and `handle_plaintext` gives
-//!   the result to the phase. The first bytes are sniffed, and later ones are split into frames for the service.
-//! * Output: [`Connection::send`] queues a message, and `flush` encrypts the queue and writes it to the socket.
+//! * Input: [`Connection::read`] takes bytes from the socket, `decrypt` opens TLS records, `unframe` removes WebSocket
+//!   framing, and `handle_plaintext` gives the result to the phase. The first bytes are sniffed, and later ones are split
+//!   into frames for the service.
+//! * Output: [`Connection::send`] queues a message, and `flush` passes the queue through the [`Layers`] to the socket.
 //!
 //! Invariants:
 //!
@@ -13,27 +14,30 @@
 
 use std::borrow::Cow;
 use std::io::{self, Read, Write};
-use std::net::SocketAddr;
+use std::net::{Shutdown, SocketAddr};
 use std::time::{Duration, Instant};
 
 use mio::event::Event as Readiness;
+use mio::net::TcpStream;
 use node_base::limits::{
     BYE_TIMEOUT, FRAME_TIMEOUT, OUTBOX_EPHEMERAL_BYTES_MAX, OUTBOX_PUSH_BYTES_MAX, READ_BYTES_PER_PASS,
     TLS_RECORD_BYTES_MAX,
 };
+use rustls::ServerConnection;
 use wire::codec::Codec;
 use wire::samira2::PREFACE;
 
 use super::Config;
 use super::close_reason::CloseReason;
 use super::handshake_queue::{HandshakeQueue, Ticket};
+use super::layers::Layers;
 use super::listener::{Admission, ConnectionKind, Incoming};
 use super::outbox::Outbox;
 use super::phase::{InputBuffer, Phase};
 use super::refusal::{Refusal, encode_close};
 use super::sniff::{Http, Layer, Sniffed, sniff};
-use super::socket::Socket;
-use super::tls::{Route, Tls, route};
+use super::tls::{Buffered, Route, Unbuffered, route};
+use super::websocket::WebSocket;
 use crate::connection::bridge::{
     AnswerMemory, ConnId, Event, HandedOver, InputBatch, Outgoing, OutgoingKind, Payload, Security,
 };
@@ -43,8 +47,8 @@ use crate::connection::slot_pool::HeldSlots;
 /// unread bytes would reset the connection, and could destroy the last reply on its way.
 const LINGER: Duration = Duration::from_secs(1);
 
-/// Bytes encrypted for one write. Encryption copies a shared frame, so it waits until the socket takes more.
-const ENCRYPT_AHEAD_BYTES: usize = 16 << 10;
+/// Bytes encoded for one write. Encoding copies a shared frame, so it waits until the socket takes more.
+const ENCODE_AHEAD_BYTES: usize = 16 << 10;
 
 /// Waiting bytes from which no message is delayed. They nearly fill a packet, and are far from filling the outbox.
 pub(super) const DELAYED_BYTES_MAX: usize = 1 << 10;
@@ -104,6 +108,10 @@ enum Permit {
 pub(super) struct LoopState {
     /// Whether the connection is in the loop's ready queue.
     pub(super) scheduled: bool,
+    /// Whether the loop counts it as logged in.
+    pub(super) is_logged_in: bool,
+    /// Whether it is in the loop's queue for broadcasts.
+    pub(super) awaits_broadcast: bool,
     /// Deadline of the connection in the loop's set.
     pub(super) deadline: Option<Instant>,
     /// Heap bytes of the connection in the loop's sum.
@@ -116,13 +124,13 @@ pub(super) struct Connection {
     pub(super) peer: SocketAddr,
     pub(super) kind: ConnectionKind,
     phase: Phase,
-    pub(super) socket: Socket,
+    pub(super) socket: TcpStream,
     receiving: Receiving,
     writable: bool,
     /// Whether the poller has reported the end of the client's input, which may not be read yet.
     read_closed: bool,
     permit: Permit,
-    tls: Option<Box<Tls>>,
+    layers: Layers,
     outbox: Outbox,
     /// Whether the outbox has only delayed messages ([`Outgoing::delay_ms`]), which wait for [`Connection::deadline`].
     pub(super) is_flush_delayed: bool,
@@ -133,7 +141,13 @@ pub(super) struct Connection {
 
 impl Connection {
     /// Creates the state of a connection that was just accepted. It has until `deadline` for its first whole frame.
-    pub(super) fn new(id: ConnId, socket: Socket, peer: SocketAddr, kind: ConnectionKind, deadline: Instant) -> Self {
+    pub(super) fn new(
+        id: ConnId,
+        socket: TcpStream,
+        peer: SocketAddr,
+        kind: ConnectionKind,
+        deadline: Instant,
+    ) -> Self {
         Self {
             id,
             peer,
@@ -144,7 +158,7 @@ impl Connection {
             writable: true,
             read_closed: false,
             permit: Permit::NotRequested,
-            tls: None,
+            layers: Layers::default(),
             outbox: Outbox::default(),
             is_flush_delayed: false,
             announced: false,
@@ -152,14 +166,31 @@ impl Connection {
         }
     }
 
+    /// Makes a new connection a WebSocket, whose opening handshake the HTTP server has answered. `read` holds the plaintext
+    /// that has followed the client's request.
+    ///
+    /// # Errors
+    /// The reason for which the connection must be removed.
+    pub(super) fn begin_websocket(
+        &mut self,
+        tls: Option<ServerConnection>,
+        secure: Security,
+        read: &[u8],
+        io: &mut Io<'_>,
+    ) -> Result<(), CloseReason> {
+        self.layers.websocket = Some(WebSocket::new(secure, io.now));
+        if let Some(tls) = tls {
+            self.layers.tls = Some(Buffered::new(tls));
+        }
+        self.unframe(read, io)
+    }
+
     /// Converts the connection for the gRPC thread, which serves it or reports the `refusal`. Returns `None` unless it
     /// has just shown that it speaks HTTP.
     pub(super) fn into_handed_over(self, slots: HeldSlots, refusal: Option<Refusal>) -> Option<HandedOver> {
-        let (Phase::HandedOver { read, secure, .. }, Socket::Tcp(socket)) = (self.phase, self.socket) else {
-            return None;
-        };
+        let Phase::HandedOver { read, secure, .. } = self.phase else { return None };
         let refused = refusal.map(|refusal| (refusal.code(), refusal.text()));
-        Some(HandedOver { socket: socket.into(), peer: self.peer, read, secure, refused, slots })
+        Some(HandedOver { socket: self.socket.into(), peer: self.peer, read, secure, refused, slots })
     }
 
     pub(super) fn incoming(&self) -> Incoming {
@@ -168,7 +199,7 @@ impl Connection {
 
     /// Heap bytes that the connection holds, without shared frames.
     pub(super) fn buffered_bytes(&self) -> usize {
-        let records = self.tls.as_ref().map_or(0, |tls| tls.buffered_bytes());
+        let records = self.layers.tls.as_ref().map_or(0, |tls| tls.buffered_bytes());
         records + self.phase.buffered_bytes() + self.outbox.own_bytes()
     }
 
@@ -188,14 +219,6 @@ impl Connection {
             self.receiving = Receiving::Ready;
         }
         readable || self.receiving == Receiving::Reset || !self.outbox.is_empty()
-    }
-
-    /// Records that the pipe of a tunnel is ready, in either direction.
-    pub(super) fn handle_tunnel_ready(&mut self) {
-        self.writable = true;
-        if self.receiving == Receiving::Waiting {
-            self.receiving = Receiving::Ready;
-        }
     }
 
     /// Position in the queue of TLS handshakes, while the connection waits there.
@@ -244,6 +267,12 @@ impl Connection {
             self.drain(now);
         }
         Ok(())
+    }
+
+    /// Whether so little waits for the client that it can wait for its turn in a broadcast. Otherwise a busy room could
+    /// fill the outbox of a client that reads fast enough.
+    pub(super) fn may_wait_for_broadcast(&self) -> bool {
+        self.outbox.bytes() < ENCODE_AHEAD_BYTES
     }
 
     /// Stops reading because the server stops. Earlier requests are still answered. Returns `false` if nothing is owed
@@ -313,14 +342,11 @@ impl Connection {
         self.outbox.into_memory()
     }
 
-    /// Sends `close_notify` before the socket is closed, if that is possible without waiting. This record shows the
-    /// client that no attacker has cut the connection.
-    pub(super) fn send_close_notify(&mut self) {
-        if let Some(tls) = &mut self.tls
-            && self.outbox.is_empty()
-        {
+    /// Ends the layers before the socket is closed, if that is possible without waiting.
+    pub(super) fn close_layers(&mut self) {
+        if !self.layers.is_empty() && self.outbox.is_empty() {
             // An error changes nothing, because the socket is closed next.
-            let _ = self.socket.write(&tls.close());
+            let _ = self.socket.write(&self.layers.close());
         }
     }
 
@@ -345,11 +371,11 @@ impl Connection {
         match &self.phase {
             Phase::HandedOver { version, .. } => return Ok(Pumped::HandedOver(*version)),
             Phase::Draining { .. } if self.outbox.is_empty() => {
-                if has_ended || self.socket.shutdown_write().is_err() {
+                if has_ended || self.socket.shutdown(Shutdown::Write).is_err() {
                     return Err(CloseReason::Finished);
                 }
                 self.phase = Phase::Lingering { deadline: io.now + LINGER };
-                self.tls = None;
+                self.layers = Layers::default();
                 return Ok(Pumped::More);
             }
             Phase::Lingering { .. } if has_ended => return Err(CloseReason::Finished),
@@ -390,7 +416,7 @@ impl Connection {
                 break true;
             }
             // Leave space for the partial record, so that it becomes contiguous with the new bytes.
-            let held = self.tls.as_ref().map_or(0, |tls| tls.pending_len());
+            let held = self.layers.pending_len();
             match self.socket.read(&mut scratch[held..]) {
                 Ok(0) => self.receiving = Receiving::Ended,
                 Ok(count) => {
@@ -406,7 +432,7 @@ impl Connection {
             }
         };
         if let Phase::Open(open) = &mut self.phase {
-            let has_begun = open.has_unused() || self.tls.as_ref().is_some_and(|tls| tls.pending_len() > 0);
+            let has_begun = open.has_unused() || self.layers.pending_len() > 0;
             let may_end = has_begun && self.receiving != Receiving::Ended;
             open.update_frame_deadline(may_end, io.now + FRAME_TIMEOUT);
             more |= open.is_cut_short(self.receiving == Receiving::Ready);
@@ -416,7 +442,7 @@ impl Connection {
 
     /// Decrypts bytes from the socket if the client uses TLS. They follow the space left for a partial record.
     fn decrypt(&mut self, bytes: &mut [u8], io: &mut Io<'_>) -> Result<(), CloseReason> {
-        let Some(tls) = &mut self.tls else { return self.handle_plaintext(bytes, io) };
+        let Some(tls) = &mut self.layers.tls else { return self.unframe(bytes, io) };
         let was_established = tls.is_established();
         let received = tls.receive(bytes);
         if !received.answer.is_empty() {
@@ -428,9 +454,28 @@ impl Connection {
         if received.closed {
             self.receiving = Receiving::Ended;
         }
-        self.handle_plaintext(&received.plain, io)?;
+        self.unframe(&received.plain, io)?;
         if let Some(error) = received.failed {
             tracing::debug!(peer = %self.peer, %error, "TLS failed");
+            self.drain(io.now);
+        }
+        Ok(())
+    }
+
+    /// Takes the payload out of the frames if the connection is a WebSocket, and answers its control frames.
+    fn unframe(&mut self, plain: &[u8], io: &mut Io<'_>) -> Result<(), CloseReason> {
+        let Some(websocket) = &mut self.layers.websocket else { return self.handle_plaintext(plain, io) };
+        let received = websocket.receive(plain, io.now);
+        let has_ended = websocket.has_input_ended();
+        if let Some(pong) = received.pong {
+            // The pong overtakes our waiting frames. They are not encoded yet, so it lands between two WebSocket frames.
+            self.outbox.push(self.layers.encrypt(pong).into(), None, io.now)?;
+        }
+        // A ping does not count as activity, because a proxy may send it for a client that is gone.
+        if !received.payload.is_empty() {
+            self.handle_plaintext(&received.payload, io)?;
+        }
+        if has_ended {
             self.drain(io.now);
         }
         Ok(())
@@ -451,10 +496,10 @@ impl Connection {
 
     /// Recognises the protocol by all bytes so far, and begins the phase that follows.
     fn sniff(&mut self, first: Cow<'_, [u8]>, io: &mut Io<'_>) -> Result<(), CloseReason> {
-        let layer = match (&self.tls, &self.socket) {
-            (Some(tls), _) => Layer::Inside { asks_for_v2: tls.has_alpn() },
-            (None, Socket::Tunnel(_)) => Layer::Inside { asks_for_v2: true },
-            (None, Socket::Tcp(_)) => Layer::Outside,
+        let layer = match (&self.layers.websocket, &self.layers.tls) {
+            (Some(_), _) => Layer::Inside { asks_for_v2: true },
+            (None, Some(tls)) => Layer::Inside { asks_for_v2: tls.has_alpn() },
+            (None, None) => Layer::Outside,
         };
         let config = io.config;
         match sniff(&first, layer) {
@@ -472,7 +517,7 @@ impl Connection {
                 }
                 _ => {
                     self.permit = Permit::Used;
-                    self.tls = Some(Tls::new(config.tls.clone()).map_err(|error| {
+                    self.layers.tls = Some(Unbuffered::new(config.tls.clone()).map_err(|error| {
                         tracing::error!(%error, "cannot start a TLS session");
                         CloseReason::Tls
                     })?);
@@ -536,35 +581,43 @@ impl Connection {
 
     /// Protection of the connection.
     fn security(&self) -> Security {
-        if self.tls.is_some() { Security::Tls } else { self.socket.security(self.peer.ip()) }
+        match (&self.layers.websocket, &self.layers.tls) {
+            (Some(websocket), _) => websocket.security,
+            (None, Some(_)) => Security::Tls,
+            (None, None) if self.is_local() => Security::Loopback,
+            (None, None) => Security::Plain,
+        }
+    }
+
+    /// Whether the client is on this machine: its address is a loopback address, or the same that it has dialled. No system
+    /// lets another machine connect from its own address.
+    fn is_local(&self) -> bool {
+        let from = self.peer.ip().to_canonical();
+        from.is_loopback() || self.socket.local_addr().is_ok_and(|at| at.ip().to_canonical() == from)
     }
 
     /// Queues a message for the client, with the memory that is reserved for it.
     fn send(&mut self, message: Payload, held: Option<AnswerMemory>, now: Instant) -> Result<(), CloseReason> {
-        if self.tls.is_some() {
-            self.outbox.push_plain(message, held, now)
-        } else {
+        if self.layers.is_empty() {
             self.outbox.push(message, held, now)
+        } else {
+            self.outbox.push_unencoded(message, held, now)
         }
     }
 
     fn flush(&mut self, now: Instant) -> Result<(), CloseReason> {
         while self.writable && !self.outbox.is_empty() {
-            if let Some(tls) = &mut self.tls {
-                self.outbox.encrypt(ENCRYPT_AHEAD_BYTES, |plain| tls.encrypt(plain));
-            }
+            self.outbox.encode(ENCODE_AHEAD_BYTES, |frames| self.layers.encode(frames));
             self.writable = self.outbox.flush(&mut self.socket, now).map_err(|_| CloseReason::Reset)?;
         }
         Ok(())
     }
 
     fn drain(&mut self, now: Instant) {
-        if let Some(tls) = &mut self.tls {
-            // Nothing can be encrypted after `close_notify`.
-            self.outbox.encrypt(usize::MAX, |plain| tls.encrypt(plain));
-            // If this does not fit, the client has stopped reading and will not miss it.
-            let _ = self.outbox.push(tls.close().into(), None, now);
-        }
+        // Nothing can be encoded after the layers have ended.
+        self.outbox.encode(usize::MAX, |frames| self.layers.encode(frames));
+        // If this does not fit, the client has stopped reading and will not miss it.
+        let _ = self.outbox.push(self.layers.close().into(), None, now);
         self.phase = Phase::Draining { deadline: None };
     }
 }

@@ -4,9 +4,8 @@
 //!
 //! * [`poll_loop`](self): waits for readiness and schedules the connections.
 //! * `connection`: moves the bytes of one socket.
-//! * `socket`: a TCP socket, or the tunnel of a WebSocket.
 //! * `phase`: the connection state machine, with the deadlines of each phase.
-//! * `tls`: encrypts and decrypts, if the client uses TLS.
+//! * `layers`, `tls`, `websocket`: encryption and WebSocket framing, for the clients that use them.
 //! * `sniff`: recognises the protocol by the first bytes.
 //! * `listener`: accepts connections and decides which are served.
 //! * `handshake_queue`: a fair queue for TLS handshakes.
@@ -23,17 +22,18 @@
 mod close_reason;
 mod connection;
 mod handshake_queue;
+mod layers;
 mod listener;
 mod outbox;
 mod phase;
 mod poll_loop;
 mod refusal;
 mod sniff;
-mod socket;
 mod table;
 #[cfg(test)]
 mod tests;
 mod tls;
+mod websocket;
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::Ordering::Relaxed;

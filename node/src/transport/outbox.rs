@@ -4,10 +4,11 @@
 //!
 //! * `bytes` is the sum of all queued pieces minus `head`.
 //! * `head` is smaller than the first piece.
-//! * The last `plain` pieces still have to be encrypted, and only those before them are written.
+//! * The last `unencoded` pieces still have to be encoded for TLS or a WebSocket, and only those before them are written.
 //! * An empty outbox holds no heap memory, and has no `untaken_since`.
 //! * The reservation of a piece is released when the whole piece is written.
 
+use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::io::{self, IoSlice, Write};
 use std::sync::Arc;
@@ -21,6 +22,10 @@ use crate::connection::bridge::{AnswerMemory, Payload};
 /// Frames joined into one write. Linux takes at most 1024 pieces, and more than a few hundred gain nothing.
 const WRITE_PIECES_MAX: usize = 256;
 
+/// Bytes up to which short frames are encoded together. They then share a TLS record and a WebSocket message, which saves
+/// both sides the work and the headers for each.
+const JOINED_BYTES_MAX: usize = wire::limits::WEBSOCKET_MESSAGE_BYTES_MAX;
+
 /// Encoded replies and events on their way to one client, in order.
 #[derive(Debug, Default)]
 pub(super) struct Outbox {
@@ -30,8 +35,8 @@ pub(super) struct Outbox {
     bytes: usize,
     /// Sum of [`Piece::shared_bytes`].
     shared_bytes: usize,
-    /// Number of pieces at the end that wait for [`Outbox::encrypt`].
-    plain: usize,
+    /// Number of pieces at the end that wait for [`Outbox::encode`].
+    unencoded: usize,
     /// Time since which the client has taken none of the waiting bytes.
     untaken_since: Option<Instant>,
 }
@@ -83,7 +88,7 @@ impl Outbox {
     }
 
     /// Queues bytes that are ready for the socket, with the memory reserved for them. They go before all that is not
-    /// encrypted yet, because TLS records must be sent in the order of their encryption. Empty bytes are ignored.
+    /// encoded yet, because TLS records must be sent in the order of their encryption. Empty bytes are ignored.
     ///
     /// # Errors
     /// [`CloseReason::OutboxFull`] if more than [`OUTBOX_BYTES_MAX`] would wait. The queue is then unchanged.
@@ -91,8 +96,8 @@ impl Outbox {
         self.insert(self.ready(), Piece { bytes, held }, now)
     }
 
-    /// Like [`Outbox::push`], for a frame that is written only after [`Outbox::encrypt`].
-    pub(super) fn push_plain(
+    /// Like [`Outbox::push`], for a frame that is written only after [`Outbox::encode`].
+    pub(super) fn push_unencoded(
         &mut self,
         bytes: Payload,
         held: Option<AnswerMemory>,
@@ -100,7 +105,7 @@ impl Outbox {
     ) -> Result<(), CloseReason> {
         let added = usize::from(!bytes.is_empty());
         self.insert(self.pieces.len(), Piece { bytes, held }, now)?;
-        self.plain += added;
+        self.unencoded += added;
         Ok(())
     }
 
@@ -119,27 +124,47 @@ impl Outbox {
 
     /// Number of pieces that can be written.
     fn ready(&self) -> usize {
-        self.pieces.len() - self.plain
+        self.pieces.len() - self.unencoded
     }
 
-    /// Encrypts waiting frames until at least `ready_bytes` can be written. A frame for which `encrypt` returns nothing
-    /// is dropped.
-    pub(super) fn encrypt(&mut self, ready_bytes: usize, mut encrypt: impl FnMut(&[u8]) -> Vec<u8>) {
+    /// Encodes waiting frames until at least `ready_bytes` can be written. Frames for which `encode` returns nothing are
+    /// dropped.
+    pub(super) fn encode(&mut self, ready_bytes: usize, mut encode: impl FnMut(&[u8]) -> Vec<u8>) {
+        if self.unencoded == 0 {
+            return;
+        }
         let mut ready: usize = self.pieces.range(..self.ready()).map(|piece| piece.bytes.len()).sum();
-        while self.plain > 0 && ready < ready_bytes {
+        while self.unencoded > 0 && ready < ready_bytes {
             let index = self.ready();
-            let piece = &mut self.pieces[index];
-            let records = encrypt(&piece.bytes);
-            ready += records.len();
-            self.bytes = self.bytes - piece.bytes.len() + records.len();
-            self.shared_bytes -= piece.shared_bytes();
-            self.plain -= 1;
-            piece.bytes = records.into();
-            if piece.bytes.is_empty() {
-                self.pieces.remove(index);
+            let first = self.take_unencoded();
+            let mut held = first.held;
+            let mut frames = Cow::Borrowed(&first.bytes[..]);
+            // A piece has only one reservation, so a second one begins the next piece.
+            while let Some(next) = self.pieces.get(index)
+                && frames.len() + next.bytes.len() <= JOINED_BYTES_MAX.min(ready_bytes - ready)
+                && (held.is_none() || next.held.is_none())
+            {
+                let next = self.take_unencoded();
+                frames.to_mut().extend_from_slice(&next.bytes);
+                held = held.or(next.held);
+            }
+            let encoded = encode(&frames);
+            ready += encoded.len();
+            self.bytes += encoded.len();
+            if !encoded.is_empty() {
+                self.pieces.insert(index, Piece { bytes: encoded.into(), held });
             }
         }
         self.free_if_empty();
+    }
+
+    /// Removes the first of the pieces that are not encoded yet. There must be one.
+    fn take_unencoded(&mut self) -> Piece {
+        let piece = self.pieces.remove(self.ready()).expect("`unencoded` counts pieces");
+        self.unencoded -= 1;
+        self.bytes -= piece.bytes.len();
+        self.shared_bytes -= piece.shared_bytes();
+        piece
     }
 
     /// Drops all replies and returns the memory that was reserved for them.
@@ -299,20 +324,35 @@ mod tests {
     fn frames_are_encrypted_only_as_needed_and_written_in_that_order() {
         let (mut outbox, mut to) = (Outbox::default(), Slow::new(100, 100));
         for frame in ["one", "", "two", "three"] {
-            outbox.push_plain(frame.as_bytes().to_vec().into(), None, now()).unwrap();
+            outbox.push_unencoded(frame.as_bytes().to_vec().into(), None, now()).unwrap();
         }
         let encrypt = |plain: &[u8]| [b"<", plain, b">"].concat();
-        outbox.encrypt(1, encrypt);
-        outbox.encrypt(1, encrypt);
+        outbox.encode(1, encrypt);
+        outbox.encode(1, encrypt);
         outbox.push(b"<key>".to_vec().into(), None, now()).unwrap();
         assert!(outbox.flush(&mut to, now()).unwrap());
         assert_eq!((to.got.as_slice(), outbox.bytes()), (b"<one><key>".as_slice(), 8));
-        outbox.encrypt(1, encrypt);
+        outbox.encode(1, encrypt);
         outbox.flush(&mut to, now()).unwrap();
         assert_eq!(to.got, b"<one><key><two>");
         // TLS has ended.
-        outbox.encrypt(1, |_| Vec::new());
+        outbox.encode(1, |_| Vec::new());
         assert!(outbox.is_empty() && outbox.untaken_since().is_none());
+    }
+
+    #[test]
+    fn short_frames_are_encoded_together() {
+        let mut outbox = Outbox::default();
+        for length in [1, 2, JOINED_BYTES_MAX - 3, 1, JOINED_BYTES_MAX + 1, 1] {
+            outbox.push_unencoded(vec![0; length].into(), None, now()).unwrap();
+        }
+        let mut lengths = Vec::new();
+        outbox.encode(usize::MAX, |frames| {
+            lengths.push(frames.len());
+            frames.to_vec()
+        });
+        assert_eq!(lengths, [JOINED_BYTES_MAX, 1, JOINED_BYTES_MAX + 1, 1]);
+        assert_eq!(outbox.bytes(), lengths.iter().sum::<usize>());
     }
 
     #[test]

@@ -15,8 +15,8 @@
 //! A reset or a passed deadline closes the connection in any phase, and so does a client that disconnects with no reply
 //! pending.
 //!
-//! TLS lies below these phases. A connection with TLS stays in Sniffing until its handshake is complete and the first
-//! bytes inside have shown the protocol.
+//! TLS and WebSocket framing lie below these phases. A connection with TLS stays in Sniffing until its handshake is
+//! complete and the first bytes inside have shown the protocol.
 
 use std::borrow::Cow;
 use std::time::{Duration, Instant};
@@ -49,7 +49,7 @@ pub(super) enum Phase {
     Lingering { deadline: Instant },
     /// Another node's failure detector waits for this connection to break. Its input is discarded.
     Watching,
-    /// The gRPC thread serves the connection from now on, and begins with the bytes that were read here.
+    /// The HTTP or gRPC server serves the connection from now on, and begins with the bytes that were read here.
     HandedOver { read: Vec<u8>, secure: Security, version: Http },
 }
 

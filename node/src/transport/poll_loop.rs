@@ -4,9 +4,9 @@
 //!
 //! 1. wait for readiness, replies or a deadline;
 //! 2. queue the replies that have arrived;
-//! 3. accept new connections and tunnels;
-//! 4. serve each connection that has work, within a byte budget. Unauthenticated connections come last, and only a
-//!    limited number, so that a flood of them delays nobody;
+//! 3. accept new connections, and the WebSockets that the HTTP server has handed back;
+//! 4. serve each connection that has work, within a byte budget. Unauthenticated connections and the receivers of a
+//!    broadcast come last, and only a limited number of each, so that neither a flood nor a large room delays anybody else;
 //! 5. begin a few of the TLS handshakes that wait in the [`HandshakeQueue`];
 //! 6. close connections whose deadline has passed;
 //! 7. send the input to the service.
@@ -24,7 +24,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
-use mio::net::TcpListener;
+use mio::net::{TcpListener, TcpStream};
 use mio::{Events, Interest, Poll, Token, Waker};
 use node_base::fairness::network::Network;
 use node_base::host::unmapped;
@@ -39,11 +39,10 @@ use super::connection::{Connection, Io, Pumped};
 use super::handshake_queue::HandshakeQueue;
 use super::listener::{Admission, AfterError, Incoming, after_accept_error};
 use super::sniff::Http;
-use super::socket::Socket;
 use super::table::Table;
 use super::{Config, PollShared, StartError};
 use crate::connection::TLS_TIMEOUT_FACTOR;
-use crate::connection::bridge::{ConnId, Event, InputBatch, Outgoing, Queue, Replies, Tunnel};
+use crate::connection::bridge::{ConnId, Event, InputBatch, Outgoing, Queue, Replies, Upgraded};
 
 /// Backoff before accepting again after the process or the system ran out of file descriptors or memory.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(500);
@@ -54,6 +53,10 @@ const BATCH_EVENTS_MAX: usize = 256;
 
 /// Bytes of frames at which a batch is sent to the service although more connections are ready.
 const BATCH_BYTES_MAX: usize = 1 << 20;
+
+/// Connections to which a broadcast is written in one pass. That takes about half a millisecond, which is all that a
+/// message to thousands adds to another client's request.
+pub(super) const BROADCAST_WRITES_PER_PASS: usize = 64;
 
 /// Connections accepted per pass, before the open ones are served.
 const ACCEPTS_PER_PASS: usize = 256;
@@ -88,6 +91,8 @@ pub(super) struct PollLoop {
     ready: VecDeque<u32>,
     /// Slots of all other connections with work.
     unauthenticated: VecDeque<u32>,
+    /// Slots of connections with a broadcast to write. One that gets other work is in both queues, and writes it earlier.
+    broadcast: VecDeque<u32>,
     deadlines: BTreeSet<(Instant, u32)>,
     scratch: Box<[u8]>,
     /// Number of TLS handshakes that may still continue in this pass.
@@ -136,6 +141,7 @@ impl PollLoop {
             table: Table::default(),
             ready: VecDeque::new(),
             unauthenticated: VecDeque::new(),
+            broadcast: VecDeque::new(),
             deadlines: BTreeSet::new(),
             scratch: vec![0; READ_BYTES_PER_PASS + TLS_RECORD_BYTES_MAX].into_boxed_slice(),
             handshakes_left: 0,
@@ -169,7 +175,7 @@ impl PollLoop {
         let now = self.config.clock.monotonic();
         self.note_readiness();
         self.note_stop(now);
-        let Queue { outgoing, lost, tunnels, ready, .. } = self.replies.take();
+        let Queue { outgoing, lost, upgraded, .. } = self.replies.take();
         for outgoing in outgoing {
             self.deliver(outgoing, now);
         }
@@ -178,8 +184,9 @@ impl PollLoop {
                 self.close_gracefully(conn.slot, CloseReason::OutboxFull, now);
             }
         }
-        ready.into_iter().for_each(|conn| self.note_tunnel_ready(conn));
-        tunnels.into_iter().for_each(|tunnel| self.accept_tunnel(tunnel, now));
+        for websocket in upgraded {
+            self.accept_websocket(websocket, now);
+        }
         self.accept(now);
         self.handshakes_left = HANDSHAKES_PER_PASS;
         let known = self.ready.len();
@@ -193,10 +200,11 @@ impl PollLoop {
                 return Ok(false);
             }
         }
-        // Requests that were just read must not wait for the handshakes.
+        // Requests that were just read must not wait for broadcasts and handshakes.
         if !self.send_batch() {
             return Ok(false);
         }
+        self.write_broadcasts(now);
         self.begin_handshakes(now);
         self.expire(now);
         self.close_stalled(now);
@@ -211,7 +219,7 @@ impl PollLoop {
     /// Returns how long the poller may sleep; `None` means until the next event.
     pub(super) fn timeout(&self) -> Option<Duration> {
         let may_accept = self.accept_ready && self.accept_after.is_none();
-        if !self.ready.is_empty() || !self.unauthenticated.is_empty() || may_accept {
+        if !self.ready.is_empty() || !self.unauthenticated.is_empty() || !self.broadcast.is_empty() || may_accept {
             return Some(Duration::ZERO);
         }
         let deadlines = self.deadlines.first().map(|&(at, _)| at);
@@ -219,6 +227,16 @@ impl PollLoop {
         let handshake = self.handshakes.delay(now).map(|delay| now + delay);
         let next = [deadlines, handshake, self.accept_after, self.stop_at, self.stall_check_at];
         Some(next.into_iter().flatten().min()?.saturating_duration_since(now))
+    }
+
+    fn write_broadcasts(&mut self, now: Instant) {
+        for _ in 0..BROADCAST_WRITES_PER_PASS {
+            let Some(slot) = self.broadcast.pop_front() else { return };
+            let Some(connection) = self.table.at(slot) else { continue };
+            if std::mem::take(&mut connection.noted.awaits_broadcast) {
+                self.pump(slot, now);
+            }
+        }
     }
 
     fn begin_handshakes(&mut self, now: Instant) {
@@ -247,13 +265,6 @@ impl PollLoop {
         }
     }
 
-    fn note_tunnel_ready(&mut self, conn: ConnId) {
-        if let Some(connection) = self.table.get(conn) {
-            connection.handle_tunnel_ready();
-            self.schedule(conn.slot);
-        }
-    }
-
     fn schedule(&mut self, slot: u32) {
         if let Some(connection) = self.table.at(slot) {
             enqueue(connection, &mut self.ready, &mut self.unauthenticated);
@@ -269,8 +280,17 @@ impl PollLoop {
         {
             self.admission.note_login(connection.kind, logged_in);
         }
+        let is_broadcast = outgoing.is_broadcast;
         match connection.handle_outgoing(outgoing, now) {
             Ok(()) if connection.is_flush_delayed && !stopping => self.after_change(slot),
+            Ok(()) if is_broadcast && !stopping && connection.may_wait_for_broadcast() => {
+                if std::mem::replace(&mut connection.noted.awaits_broadcast, true) {
+                    // Messages are piling up, so their memory has to be counted before they are written.
+                    self.after_change(slot);
+                } else {
+                    self.broadcast.push_back(slot);
+                }
+            }
             Ok(()) => {
                 if stopping {
                     connection.drain_if_answered(now);
@@ -299,7 +319,7 @@ impl PollLoop {
             ready.push_back(at);
             match self.listeners[at].accept() {
                 // An IPv4 address arrives mapped into IPv6 if the socket serves both.
-                Ok((socket, peer)) => self.admit(Socket::Tcp(socket), unmapped(peer), now),
+                Ok((socket, peer)) => self.admit(socket, unmapped(peer), now),
                 Err(error) => match after_accept_error(&error) {
                     AfterError::Drained => _ = ready.pop_back(),
                     AfterError::Next => {}
@@ -315,25 +335,29 @@ impl PollLoop {
         }
     }
 
-    fn accept_tunnel(&mut self, Tunnel { pipe, open, peer, secure, slots }: Tunnel, now: Instant) {
-        // Otherwise the tunnel could evict another connection for the slot that it is about to release.
+    fn accept_websocket(&mut self, Upgraded { socket, tls, read, peer, secure, slots }: Upgraded, now: Instant) {
+        // Otherwise the WebSocket could evict another connection for the slot that it is about to release.
         drop(slots);
-        if self.stop_at.is_none() {
-            let conn = self.table.next_id();
-            self.admit(Socket::tunnel(pipe, open, secure, conn, self.replies.clone()), peer, now);
-            // A pipe reports readiness only after it has been read once.
-            self.note_tunnel_ready(conn);
+        if self.stop_at.is_some() {
+            return;
+        }
+        let conn = self.table.next_id();
+        self.admit(TcpStream::from_std(socket), peer, now);
+        if self.table.get(conn).is_some() {
+            self.advance(conn.slot, now, |connection, _, io| {
+                connection.begin_websocket(tls, secure, &read, io).map(|()| Pumped::More)
+            });
         }
     }
 
     /// Adds a new connection under the table's next id, unless it must be closed without an answer.
-    fn admit(&mut self, mut socket: Socket, peer: SocketAddr, now: Instant) {
+    fn admit(&mut self, mut socket: TcpStream, peer: SocketAddr, now: Instant) {
         let id = self.table.next_id();
         let Some(kind) = self.admission.enter(Incoming { conn: id, address: peer.ip() }) else {
             tracing::debug!(%peer, "closed without a reply: too many refused connections are pending");
             return;
         };
-        if let Err(error) = socket.register(self.poll.registry(), Token(id.slot as usize)) {
+        if let Err(error) = self.register(&mut socket, id) {
             tracing::warn!(%peer, %error, "connection could not be registered");
             self.admission.leave(kind);
             return;
@@ -343,6 +367,12 @@ impl PollLoop {
         self.close_evicted(now);
     }
 
+    fn register(&self, socket: &mut TcpStream, conn: ConnId) -> io::Result<()> {
+        // Each reply is a whole message in one write, so waiting for more data would only delay it.
+        socket.set_nodelay(true)?;
+        self.poll.registry().register(socket, Token(conn.slot as usize), Interest::READABLE | Interest::WRITABLE)
+    }
+
     fn serve(&mut self, slot: u32, now: Instant) {
         let Some(connection) = self.table.at(slot) else { return };
         connection.noted.scheduled = false;
@@ -350,6 +380,16 @@ impl PollLoop {
     }
 
     fn pump(&mut self, slot: u32, now: Instant) {
+        self.advance(slot, now, Connection::pump);
+    }
+
+    /// Lets a connection take a `step` with the shared read buffer and the loop's resources, and acts on the result.
+    fn advance(
+        &mut self,
+        slot: u32,
+        now: Instant,
+        step: impl FnOnce(&mut Connection, &mut [u8], &mut Io<'_>) -> Result<Pumped, CloseReason>,
+    ) {
         let Some(connection) = self.table.at(slot) else { return };
         let mut io = Io {
             now,
@@ -359,7 +399,7 @@ impl PollLoop {
             handshakes_left: &mut self.handshakes_left,
             handshakes: &mut self.handshakes,
         };
-        match connection.pump(&mut self.scratch, &mut io) {
+        match step(connection, &mut self.scratch, &mut io) {
             Ok(Pumped::Idle) => self.after_change(slot),
             Ok(Pumped::More) => {
                 self.after_change(slot);
@@ -480,7 +520,8 @@ impl PollLoop {
     /// Removes a connection from the poller and from the loop's records.
     fn detach(&mut self, slot: u32) -> Option<Box<Connection>> {
         let mut connection = self.table.remove(slot)?;
-        connection.socket.deregister(self.poll.registry());
+        // Closing the socket also deregisters it, so an error here changes nothing.
+        let _ = self.poll.registry().deregister(&mut connection.socket);
         if let Some(at) = connection.noted.deadline {
             self.deadlines.remove(&(at, slot));
         }
@@ -504,7 +545,7 @@ impl PollLoop {
     fn remove(&mut self, slot: u32, reason: CloseReason) {
         let Some(mut connection) = self.detach(slot) else { return };
         tracing::debug!(peer = %connection.peer, ?reason, "connection closed");
-        connection.send_close_notify();
+        connection.close_layers();
         self.admission.leave(connection.kind);
         if connection.announced {
             self.batch.events.push(Event::Closed { conn: connection.id });

@@ -576,7 +576,8 @@ fn outbox_overflow_closes_the_connection() {
 #[test]
 fn idle_clients_cost_no_buffers_and_no_loop_passes() {
     check_idle_clients(Server::client);
-    assert!(size_of::<Connection>() <= 512, "{} bytes per connection", size_of::<Connection>());
+    // glibc's malloc gives every size from 505 to 520 bytes the same chunk of 528.
+    assert!(size_of::<Connection>() <= 520, "{} bytes per connection", size_of::<Connection>());
 }
 
 fn check_idle_clients<C: Read + Write>(connect: fn(&Server) -> C) {

@@ -1,7 +1,7 @@
 //! The HTTP server and its WebSockets. `tests/web/` has the tests with real browsers.
 
 use std::fs;
-use std::io::Write;
+use std::io::{Read, Write};
 use std::net::{Ipv4Addr, TcpStream};
 
 use harness::cluster::{Cluster, Node};
@@ -12,6 +12,7 @@ use harness::v2_client::{Client, password, signup};
 use harness::{expect_reply, wait_until};
 use serde_json::{Value, json};
 use tungstenite::Message;
+use tungstenite::protocol::Role;
 use wire::codec::Codec;
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, WEBSOCKET_MESSAGE_BYTES_MAX};
 use wire::v2::request::{History, Nothing};
@@ -132,6 +133,29 @@ fn bad_websocket_input_gets_a_close_code() {
     let mut unmasked = websocket(node, &[]);
     unmasked.messages.get_mut().write_all(&[0x82, 1, 0]).unwrap();
     assert_eq!(unmasked.wait_close().unwrap(), 1002);
+    cluster.stop();
+}
+
+/// A client must wait for the response to its handshake (RFC 6455, 4.1), but a proxy may forward both at once.
+#[test]
+fn frames_that_arrive_with_the_websocket_handshake_are_served() {
+    fn check(mut stream: impl Read + Write) {
+        // A ping with a mask of zeros and the payload 7.
+        let ping = [0x89, 0x81, 0, 0, 0, 0, 7];
+        stream.write_all(&[request("/ws", &UPGRADE).as_bytes(), &ping].concat()).unwrap();
+        assert_eq!(Response::to_sent(&mut stream).unwrap().status, 101);
+        let mut socket = tungstenite::WebSocket::from_raw_socket(stream, Role::Client, None);
+        assert_eq!(socket.read().unwrap(), Message::Pong(vec![7].into()));
+
+        socket.close(None).unwrap();
+        assert!(matches!(socket.read().unwrap(), Message::Close(Some(frame)) if u16::from(frame.code) == 1000));
+        // With TLS, an end without `close_notify` would be an error.
+        assert_eq!(socket.get_mut().read(&mut [0]).unwrap(), 0);
+    }
+
+    let cluster = Cluster::start_with_args(1, &WEB_CA);
+    check(connect(&cluster.nodes[0]));
+    check(https(connect(&cluster.nodes[0])).unwrap());
     cluster.stop();
 }
 

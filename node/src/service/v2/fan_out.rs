@@ -36,6 +36,16 @@ const REACTION_GROUP: usize = 32;
 const REACTION_INTERVAL_MS: usize = 150;
 const REACTION_DELAY_MS_MAX: usize = 10_000;
 
+/// Sessions on this node from which an event is a broadcast, see [`Outgoing::is_broadcast`].
+const BROADCAST_SESSIONS_MIN: usize = 64;
+
+/// How urgent a push is for the transport; see the fields of the same names in [`Outgoing`].
+#[derive(Debug, Clone, Copy, Default)]
+struct Urgency {
+    delay_ms: u16,
+    is_broadcast: bool,
+}
+
 /// The frames of one event, each encoded when the first session needs it.
 #[derive(Default)]
 struct Frames(Vec<(Variant, Arc<[u8]>)>);
@@ -81,6 +91,7 @@ impl<C: Cluster> V2<C> {
         };
         // Sharing costs more than it saves for the sender and the recipient of a direct message.
         let mut frames = (conns.len() > 2).then(Frames::default);
+        let is_broadcast = conns.len() >= BROADCAST_SESSIONS_MIN;
         // Before the push, after which no session follows a deleted room.
         self.recheck_presence(sessions, &effect);
         for (index, conn) in conns.into_iter().enumerate() {
@@ -103,7 +114,8 @@ impl<C: Cluster> V2<C> {
                 EffectKind::Account { .. } if session.who().is_some_and(|who| who.device == 0) => self.recheck(session),
                 _ => {}
             }
-            self.push(session, &effect, frames.as_mut(), delay_ms(&effect, session, index));
+            let urgency = Urgency { delay_ms: delay_ms(&effect, session, index), is_broadcast };
+            self.push(session, &effect, frames.as_mut(), urgency);
         }
         self.recent.push(effect);
     }
@@ -139,12 +151,12 @@ impl<C: Cluster> V2<C> {
             return self.read(session, None);
         }
         let recent = std::mem::take(&mut self.recent);
-        recent.above(cursor).for_each(|effect| self.push(session, effect, None, 0));
+        recent.above(cursor).for_each(|effect| self.push(session, effect, None, Urgency::default()));
         self.recent = recent;
     }
 
     /// Pushes an effect to a session, if it is for that session. With `frames` it shares its frame with others.
-    fn push(&mut self, session: &mut V2Session, effect: &Effect, frames: Option<&mut Frames>, delay_ms: u16) {
+    fn push(&mut self, session: &mut V2Session, effect: &Effect, frames: Option<&mut Frames>, urgency: Urgency) {
         let Some(who) = session.who().filter(|who| is_receiver(effect, who.user, session)) else { return };
         let conn = session.client.conn;
         let form = session.form;
@@ -170,7 +182,8 @@ impl<C: Cluster> V2<C> {
                 session.event(Event::Update(Changes { conversations, cursor, ..Changes::default() }))
             }
         };
-        self.work.out.push(Outgoing { delay_ms, ..outgoing });
+        let Urgency { delay_ms, is_broadcast } = urgency;
+        self.work.out.push(Outgoing { delay_ms, is_broadcast, ..outgoing });
     }
 
     /// Makes the sessions that `affects` selects read from their cursors, because effects for them were dropped.

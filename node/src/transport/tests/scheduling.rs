@@ -3,6 +3,7 @@
 use node_base::limits::{FRAMES_PER_PASS, REFUSED_BACKOFF, REFUSED_BACKOFF_MAX, UNAUTHENTICATED_PER_PASS};
 
 use super::*;
+use crate::transport::poll_loop::BROADCAST_WRITES_PER_PASS;
 
 #[test]
 fn logged_in_connections_are_served_before_unauthenticated_ones() {
@@ -20,6 +21,27 @@ fn logged_in_connections_are_served_before_unauthenticated_ones() {
     assert_eq!((served[0], served.len()), (known, 1 + UNAUTHENTICATED_PER_PASS));
     rig.settle();
     assert_eq!(rig.take_events().iter().filter_map(frame).count(), 10, "the others are served in the next pass");
+}
+
+#[test]
+fn replies_overtake_a_broadcast_to_other_clients_but_not_their_own() {
+    let mut rig = Rig::new();
+    let mut room: Vec<_> = (0..BROADCAST_WRITES_PER_PASS + 2).map(|_| rig.connected()).collect();
+    let broadcast = |&(_, conn): &(_, ConnId)| Outgoing { is_broadcast: true, ..Outgoing::push(conn, vec![b'b']) };
+    let mut outgoing = Vec::from_iter(room.iter().map(broadcast));
+    let (mut asking, conn) = room.pop().unwrap();
+    outgoing.push(Outgoing::reply(conn, vec![b'r']));
+    rig.deliver(outgoing);
+    expect(&mut asking, b"br");
+
+    let (last, _) = room.last().unwrap();
+    last.set_nonblocking(true).unwrap();
+    assert!(last.peek(&mut [0]).is_err(), "this member waits for the next pass");
+    last.set_nonblocking(false).unwrap();
+    rig.settle();
+    for (member, _) in &mut room {
+        expect(member, b"b");
+    }
 }
 
 #[test]

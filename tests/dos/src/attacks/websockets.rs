@@ -20,14 +20,12 @@ use crate::clients::{ATTACKER, NEIGHBOUR};
 
 pub(super) const ATTACK: Attack = Attack {
     name: "websockets",
-    about: "1 000 WebSockets leave a frame unfinished, 50 flood pings or empty frames, and 25 read no replies",
+    about: "1 000 WebSockets leave a frame unfinished, others flood pings or empty frames, and 25 read no replies",
     accounts: 0,
     prepare,
 };
 
 const UNFINISHED: usize = 1_000;
-
-const FLOODING: usize = 50;
 
 const HOARDING: usize = 25;
 
@@ -67,28 +65,37 @@ fn prepare(ctx: &AttackContext<'_>) -> Result<AttackFn> {
 
 fn flood(ctx: &AttackContext<'_>) -> String {
     let [high, low] = (WEBSOCKET_MESSAGE_BYTES_MAX as u16).to_be_bytes();
-    let unfinished = [&[0x82, 0x80 | 126, high, low][..], &[0; WEBSOCKET_MESSAGE_BYTES_MAX]].concat();
-    let held: Vec<_> = (0..UNFINISHED).filter_map(|_| greeted(ctx, &unfinished).ok()).collect();
-    let floods = [PING.repeat(1000), NEXT_FRAGMENT.repeat(1000)];
-    let mut flooding: Vec<_> =
-        (0..FLOODING).filter_map(|_| greeted(ctx, &FIRST_FRAGMENT).ok()).zip(floods.iter().cycle()).collect();
-    let mut sent = vec![0; flooding.len()];
+    let header_only = [0x82, 0x80 | 126, high, low, 0, 0, 0, 0];
+    let held: Vec<_> = (0..UNFINISHED).filter_map(|_| open(ctx, Greeting::Sent, &header_only).ok()).collect();
+
+    let floods = [PING.repeat(10_000), [&FIRST_FRAGMENT[..], &NEXT_FRAGMENT.repeat(10_000)].concat()];
+    let mut flooders = 0;
     while !ctx.is_over() {
-        for ((stream, frames), sent) in flooding.iter_mut().zip(&mut sent) {
-            // A partial write ends inside a frame, and the next one continues there.
-            *sent += stream.write(&frames[*sent % frames.len()..]).unwrap_or(0);
+        // The node closes each of these connections, so the attack has to open new ones.
+        for greeting in [Greeting::Sent, Greeting::Omitted] {
+            flooders += floods.iter().filter(|frames| open(ctx, greeting, frames).is_ok()).count();
         }
         ctx.sleep(POLL_INTERVAL);
     }
-    format!("{} unfinished frames, {} bytes of empty frames were taken", held.len(), sent.iter().sum::<usize>())
+    format!("{} unfinished frames, {flooders} floods of empty frames", held.len())
 }
 
-/// Greets over a WebSocket, which then has a minute to log in, and sends `raw` bytes. Returns its non-blocking socket.
-fn greeted(ctx: &AttackContext<'_>, raw: &[u8]) -> Result<TcpStream> {
-    let (socket, ..) = WebSocket::open(dial(ATTACKER, ctx.target())?, &[])?.greet()?.into_stream();
+/// Whether a WebSocket greets in our protocol. It then has a minute to log in.
+#[derive(Clone, Copy)]
+enum Greeting {
+    Sent,
+    Omitted,
+}
+
+/// Opens a WebSocket, sends `raw` bytes, and returns its socket.
+fn open(ctx: &AttackContext<'_>, greeting: Greeting, raw: &[u8]) -> Result<TcpStream> {
+    let socket = WebSocket::open(dial(ATTACKER, ctx.target())?, &[])?;
+    let socket = match greeting {
+        Greeting::Sent => socket.greet()?.into_stream().0,
+        Greeting::Omitted => socket,
+    };
     let mut stream = socket.messages.into_inner();
     stream.write_all(raw)?;
-    stream.set_nonblocking(true)?;
     Ok(stream)
 }
 
