@@ -95,6 +95,7 @@ impl<C: Cluster> V2<C> {
             used_numbers: UsedNumbers::default(),
             deadlines: BTreeSet::new(),
             presence: Presence::default(),
+            typing: Vec::new(),
             nodes,
             pin,
             stall_detector: StallDetector::new(now),
@@ -226,7 +227,6 @@ impl<C: Cluster> V2<C> {
         let Done { requester: requester @ Requester { conn, id, who, .. }, mut frame, update } = done;
         let Some(session) = sessions.v2(conn) else { return };
         let mut next = None;
-        let mut types = None;
         let mut watches = None;
         let mut slows = false;
         let is_outdated = session.who().is_some_and(|present| requester.is_replaced_by(present));
@@ -279,7 +279,8 @@ impl<C: Cluster> V2<C> {
                     frame = Some(answer::reply(session.form, id, Reply::Messages(shown.reply(more, left))));
                 }
             }
-            Update::Types(item) => types = session.who().map(|_| item),
+            Update::Types(item) if session.who().is_some() => self.typing.push(item),
+            Update::Types(_) => {}
             Update::Watches(found) => watches = Some(found),
             Update::Rechecked { writable } => {
                 session.rechecking = false;
@@ -317,10 +318,6 @@ impl<C: Cluster> V2<C> {
             Some(Next::Replay) if session.entered.is_some() => self.replay(session),
             _ => {}
         }
-        if let Some(item) = types {
-            self.push_typing(sessions, &item);
-            self.presence.queue_gossip(item);
-        }
     }
 
     // ---- gossip for clients ----
@@ -346,10 +343,15 @@ impl<C: Cluster> V2<C> {
         }
     }
 
-    /// Takes the pending gossip for the other nodes.
+    /// Sends new presence and typing to this node's clients, and returns them as gossip for the other nodes.
     pub(super) fn take_gossip(&mut self, sessions: &mut Sessions) -> Vec<GossipEvent> {
         self.push_presence(sessions);
-        self.presence.take_gossip()
+        let mut gossip = self.presence.take_gossip();
+        for item in std::mem::take(&mut self.typing) {
+            self.push_typing(sessions, &item);
+            gossip.push(item);
+        }
+        gossip
     }
 
     /// Sends the list of nodes to all clients if members, leader or pin have changed.

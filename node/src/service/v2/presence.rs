@@ -181,11 +181,6 @@ impl Presence {
         mem::take(&mut self.changes)
     }
 
-    /// Queues a gossip message about typing for the other nodes, which notify their own clients.
-    pub(super) fn queue_gossip(&mut self, item: GossipEvent) {
-        self.gossip.push(item);
-    }
-
     /// Takes the pending gossip for the other nodes.
     pub(super) fn take_gossip(&mut self) -> Vec<GossipEvent> {
         mem::take(&mut self.gossip)

@@ -14,6 +14,7 @@ use node_consensus::raft::io::propose::ProposeError;
 use node_storage::query::sync::RoomSync;
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, PIPELINE_MAX, PROTOCOL_VERSION};
 use wire::replication::op::Auth;
+use wire::replication::rpc::GossipEvent;
 use wire::session::server::{Identity, Step};
 use wire::v2::code::Remedy;
 use wire::v2::event::{self, Bye};
@@ -66,6 +67,8 @@ pub(in crate::service) struct V2<C> {
     /// Deadlines of connections, at which batched receipts are written or a failed read is retried.
     pub(super) deadlines: BTreeSet<(Instant, ConnId)>,
     pub(super) presence: Presence,
+    /// Typing events of this node's clients that are not sent yet.
+    pub(super) typing: Vec<GossipEvent>,
     /// Members of the cluster, as last sent to clients.
     pub(super) nodes: Vec<NodeAddress>,
     /// Pin of the cluster, as last sent to clients.
@@ -199,6 +202,11 @@ impl<C: Cluster> V2<C> {
                 match rate_limits.request(user, 1).map(|()| rate_limits.allow_typing(user, conversation, on)) {
                     Err(limited) => self.answer(session, id, &Err(Rejection::from(limited))),
                     Ok(false) => self.answer(session, id, &Ok(answer::done())),
+                    // Only members follow a room, so no query is needed.
+                    Ok(true) if session.feed.follows(conversation) => {
+                        self.typing.push(GossipEvent::RoomTyping { room: conversation, user, on });
+                        self.answer(session, id, &Ok(answer::done()));
+                    }
                     Ok(true) => self.spawn(session, Some(id), V2Job::Typing { conversation, on }),
                 }
             }

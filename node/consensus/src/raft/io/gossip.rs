@@ -24,7 +24,7 @@ pub struct Gossip {
 }
 
 /// Shortest interval between two requests, unless [`BATCH_EVENTS`] wait. On a large site somebody types all the time.
-const BATCH_INTERVAL: Duration = Duration::from_millis(50);
+const BATCH_INTERVAL: Duration = Duration::from_millis(200);
 const BATCH_EVENTS: usize = 256;
 
 /// Id of the sending node, and its events.
