@@ -9,7 +9,7 @@ use std::fmt;
 use std::net::{SocketAddr, TcpStream};
 use std::ops::Range;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use node_base::fairness::fair_queue;
@@ -322,6 +322,8 @@ pub struct Replies {
 struct Shared {
     queue: Mutex<Queue>,
     waker: mio::Waker,
+    /// Replaces the waker during [`Replies::wait`].
+    filled: Condvar,
     /// Bytes of the shared frames in the queue and in all outboxes.
     frame_bytes: Arc<AtomicUsize>,
 }
@@ -335,6 +337,8 @@ pub(crate) struct Queue {
     pub(crate) lost: HashSet<ConnId>,
     /// New WebSockets.
     pub(crate) upgraded: Vec<Upgraded>,
+    /// Whether the poll thread is in [`Replies::wait`].
+    is_awaited: bool,
     /// Memory that the pushes in `outgoing` take.
     pushed_bytes: usize,
     /// Shared frames in `outgoing`, by address.
@@ -379,7 +383,8 @@ impl Queue {
 impl Replies {
     /// Creates a queue whose reader is woken through `waker`.
     pub(crate) fn new(waker: mio::Waker) -> Self {
-        Self { shared: Arc::new(Shared { queue: Mutex::default(), waker, frame_bytes: Arc::default() }) }
+        let shared = Shared { queue: Mutex::default(), waker, filled: Condvar::new(), frame_bytes: Arc::default() };
+        Self { shared: Arc::new(shared) }
     }
 
     /// Sends a batch to the poll thread and never blocks. Several batches may share one wake-up. Messages to one
@@ -396,16 +401,34 @@ impl Replies {
     }
 
     fn enqueue(&self, add: impl FnOnce(&mut Queue)) {
-        let was_empty = {
-            let mut queue = self.shared.queue.lock().unwrap_or_else(PoisonError::into_inner);
-            let was_empty = queue.is_empty();
-            add(&mut queue);
-            was_empty
-        };
-        // If the queue was not empty, a wake-up is already on its way.
-        if was_empty {
+        let mut queue = self.queue();
+        let was_empty = queue.is_empty();
+        let is_awaited = queue.is_awaited;
+        add(&mut queue);
+        drop(queue);
+        if !was_empty {
+            // A wake-up is already on its way.
+            return;
+        }
+        if is_awaited {
+            self.shared.filled.notify_one();
+        } else {
             self.wake();
         }
+    }
+
+    /// Blocks until something is queued, without waking up for sockets. Returns `false` if the timeout has passed instead.
+    pub(crate) fn wait(&self, timeout: Duration) -> bool {
+        let mut queue = self.queue();
+        queue.is_awaited = true;
+        let waited = self.shared.filled.wait_timeout_while(queue, timeout, |queue| queue.is_empty());
+        let (mut queue, _) = waited.unwrap_or_else(PoisonError::into_inner);
+        queue.is_awaited = false;
+        !queue.is_empty()
+    }
+
+    fn queue(&self) -> MutexGuard<'_, Queue> {
+        self.shared.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Wakes the poll thread. A failure is logged.
@@ -422,7 +445,7 @@ impl Replies {
 
     /// Takes everything that was sent so far.
     pub(crate) fn take(&self) -> Queue {
-        std::mem::take(&mut *self.shared.queue.lock().unwrap_or_else(PoisonError::into_inner))
+        std::mem::take(&mut *self.queue())
     }
 }
 

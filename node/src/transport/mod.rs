@@ -3,6 +3,7 @@
 //! Reading order:
 //!
 //! * [`poll_loop`](self): waits for readiness and schedules the connections.
+//! * `coalescing`: makes the requests of a large site share wake-ups and log entries.
 //! * `connection`: moves the bytes of one socket.
 //! * `phase`: the connection state machine, with the deadlines of each phase.
 //! * `layers`, `tls`, `websocket`: encryption and WebSocket framing, for the clients that use them.
@@ -20,6 +21,7 @@
 //! Every bound is a named constant, in [`node_base::limits`] or beside its only user.
 
 mod close_reason;
+mod coalescing;
 mod connection;
 mod handshake_queue;
 mod layers;

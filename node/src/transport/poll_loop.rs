@@ -2,7 +2,7 @@
 //!
 //! Each pass of [`PollLoop::run_once`] does this, in order:
 //!
-//! 1. wait for readiness, replies or a deadline;
+//! 1. wait for readiness, replies or a deadline; between two ticks of a large site ([`Coalescing`]), only for replies;
 //! 2. queue the replies that have arrived;
 //! 3. accept new connections, and the WebSockets that the HTTP server has handed back;
 //! 4. serve each connection that has work, within a byte budget. Unauthenticated connections and the receivers of a
@@ -35,6 +35,7 @@ use node_base::limits::{
 use tokio::sync::mpsc;
 
 use super::close_reason::CloseReason;
+use super::coalescing::Coalescing;
 use super::connection::{Connection, Io, Pumped};
 use super::handshake_queue::HandshakeQueue;
 use super::listener::{Admission, AfterError, Incoming, after_accept_error};
@@ -57,6 +58,10 @@ const BATCH_BYTES_MAX: usize = 1 << 20;
 /// Connections to which a broadcast is written in one pass. That takes about half a millisecond, which is all that a
 /// message to thousands adds to another client's request.
 pub(super) const BROADCAST_WRITES_PER_PASS: usize = 64;
+
+/// Time after which a broadcast is written regardless of that limit. Otherwise a flood, which makes passes long, would
+/// starve it.
+pub(super) const BROADCAST_DELAY_MAX: Duration = Duration::from_millis(100);
 
 /// Connections accepted per pass, before the open ones are served.
 const ACCEPTS_PER_PASS: usize = 256;
@@ -91,8 +96,10 @@ pub(super) struct PollLoop {
     ready: VecDeque<u32>,
     /// Slots of all other connections with work.
     unauthenticated: VecDeque<u32>,
-    /// Slots of connections with a broadcast to write. One that gets other work is in both queues, and writes it earlier.
-    broadcast: VecDeque<u32>,
+    /// Slots of connections with a broadcast to write, and when it was queued. One that gets other work is in two queues,
+    /// and writes it earlier.
+    broadcast: VecDeque<(u32, Instant)>,
+    pub(super) coalescing: Coalescing,
     deadlines: BTreeSet<(Instant, u32)>,
     scratch: Box<[u8]>,
     /// Number of TLS handshakes that may still continue in this pass.
@@ -142,6 +149,7 @@ impl PollLoop {
             ready: VecDeque::new(),
             unauthenticated: VecDeque::new(),
             broadcast: VecDeque::new(),
+            coalescing: Coalescing::default(),
             deadlines: BTreeSet::new(),
             scratch: vec![0; READ_BYTES_PER_PASS + TLS_RECORD_BYTES_MAX].into_boxed_slice(),
             handshakes_left: 0,
@@ -166,8 +174,7 @@ impl PollLoop {
     /// # Errors
     /// The error of a poller that fails. No client can cause this.
     pub(super) fn run_once(&mut self) -> io::Result<bool> {
-        let timeout = self.timeout();
-        match self.poll.poll(&mut self.events, timeout) {
+        match self.wait() {
             Err(error) if error.kind() == io::ErrorKind::Interrupted => return Ok(true),
             result => result?,
         }
@@ -216,10 +223,33 @@ impl PollLoop {
         Ok(has_service && !done)
     }
 
+    /// Sleeps until there is work, and collects the readiness events.
+    fn wait(&mut self) -> io::Result<()> {
+        let clock = self.config.clock;
+        if !self.has_work()
+            && let Some(delay) = self.coalescing.delay(clock)
+            && self.replies.wait(delay)
+        {
+            self.events.clear();
+            return Ok(());
+        }
+        let timeout = self.timeout();
+        self.poll.poll(&mut self.events, timeout)?;
+        self.coalescing.note_poll(clock);
+        Ok(())
+    }
+
+    /// Whether the last pass has left work unfinished.
+    pub(super) fn has_work(&self) -> bool {
+        let may_serve = !self.ready.is_empty() || !self.unauthenticated.is_empty() || !self.broadcast.is_empty();
+        let may_accept = self.accept_ready && self.accept_after.is_none();
+        let may_begin_handshake = self.handshakes.delay(self.config.clock.monotonic()) == Some(Duration::ZERO);
+        may_serve || may_accept || may_begin_handshake
+    }
+
     /// Returns how long the poller may sleep; `None` means until the next event.
     pub(super) fn timeout(&self) -> Option<Duration> {
-        let may_accept = self.accept_ready && self.accept_after.is_none();
-        if !self.ready.is_empty() || !self.unauthenticated.is_empty() || !self.broadcast.is_empty() || may_accept {
+        if self.has_work() {
             return Some(Duration::ZERO);
         }
         let deadlines = self.deadlines.first().map(|&(at, _)| at);
@@ -230,8 +260,9 @@ impl PollLoop {
     }
 
     fn write_broadcasts(&mut self, now: Instant) {
-        for _ in 0..BROADCAST_WRITES_PER_PASS {
-            let Some(slot) = self.broadcast.pop_front() else { return };
+        let overdue = self.broadcast.partition_point(|&(_, queued)| queued + BROADCAST_DELAY_MAX <= now);
+        for _ in 0..overdue.max(BROADCAST_WRITES_PER_PASS) {
+            let Some((slot, _)) = self.broadcast.pop_front() else { return };
             let Some(connection) = self.table.at(slot) else { continue };
             if std::mem::take(&mut connection.noted.awaits_broadcast) {
                 self.pump(slot, now);
@@ -278,18 +309,19 @@ impl PollLoop {
         if let Some(logged_in) = outgoing.logged_in
             && connection.note_login(logged_in)
         {
+            connection.noted.is_logged_in = logged_in;
             self.admission.note_login(connection.kind, logged_in);
+            if logged_in {
+                self.coalescing.add_client();
+            } else {
+                self.coalescing.remove_client();
+            }
         }
         let is_broadcast = outgoing.is_broadcast;
         match connection.handle_outgoing(outgoing, now) {
             Ok(()) if connection.is_flush_delayed && !stopping => self.after_change(slot),
             Ok(()) if is_broadcast && !stopping && connection.may_wait_for_broadcast() => {
-                if std::mem::replace(&mut connection.noted.awaits_broadcast, true) {
-                    // Messages are piling up, so their memory has to be counted before they are written.
-                    self.after_change(slot);
-                } else {
-                    self.broadcast.push_back(slot);
-                }
+                self.queue_broadcast(slot, now)
             }
             Ok(()) => {
                 if stopping {
@@ -298,6 +330,18 @@ impl PollLoop {
                 self.schedule(slot);
             }
             Err(reason) => self.close_gracefully(slot, reason, now),
+        }
+    }
+
+    fn queue_broadcast(&mut self, slot: u32, now: Instant) {
+        let Some(connection) = self.table.at(slot) else { return };
+        if connection.noted.awaits_broadcast {
+            // Messages are piling up, so their memory has to be counted before they are written.
+            self.after_change(slot);
+        } else {
+            // The shared frame is already counted, and the write updates the other records soon.
+            connection.noted.awaits_broadcast = true;
+            self.broadcast.push_back((slot, now));
         }
     }
 
@@ -319,7 +363,7 @@ impl PollLoop {
             ready.push_back(at);
             match self.listeners[at].accept() {
                 // An IPv4 address arrives mapped into IPv6 if the socket serves both.
-                Ok((socket, peer)) => self.admit(socket, unmapped(peer), now),
+                Ok((socket, peer)) => _ = self.admit(socket, unmapped(peer), now),
                 Err(error) => match after_accept_error(&error) {
                     AfterError::Drained => _ = ready.pop_back(),
                     AfterError::Next => {}
@@ -341,30 +385,30 @@ impl PollLoop {
         if self.stop_at.is_some() {
             return;
         }
-        let conn = self.table.next_id();
-        self.admit(TcpStream::from_std(socket), peer, now);
-        if self.table.get(conn).is_some() {
+        if let Some(conn) = self.admit(TcpStream::from_std(socket), peer, now) {
             self.advance(conn.slot, now, |connection, _, io| {
                 connection.begin_websocket(tls, secure, &read, io).map(|()| Pumped::More)
             });
         }
     }
 
-    /// Adds a new connection under the table's next id, unless it must be closed without an answer.
-    fn admit(&mut self, mut socket: TcpStream, peer: SocketAddr, now: Instant) {
+    /// Adds a new connection and returns its id, unless it must be closed without an answer.
+    fn admit(&mut self, mut socket: TcpStream, peer: SocketAddr, now: Instant) -> Option<ConnId> {
         let id = self.table.next_id();
         let Some(kind) = self.admission.enter(Incoming { conn: id, address: peer.ip() }) else {
             tracing::debug!(%peer, "closed without a reply: too many refused connections are pending");
-            return;
+            return None;
         };
         if let Err(error) = self.register(&mut socket, id) {
             tracing::warn!(%peer, %error, "connection could not be registered");
             self.admission.leave(kind);
-            return;
+            return None;
         }
         self.table.insert(Connection::new(id, socket, peer, kind, now + self.config.handshake_timeout));
+        self.coalescing.note_new_connection();
         self.after_change(id.slot);
         self.close_evicted(now);
+        Some(id)
     }
 
     fn register(&self, socket: &mut TcpStream, conn: ConnId) -> io::Result<()> {
@@ -527,6 +571,9 @@ impl PollLoop {
         }
         if let Some(ticket) = connection.handshake_ticket() {
             self.handshakes.remove(connection.peer.ip().into(), ticket);
+        }
+        if connection.noted.is_logged_in {
+            self.coalescing.remove_client();
         }
         self.buffered_bytes -= connection.noted.bytes;
         Some(connection)

@@ -3,7 +3,7 @@
 use node_base::limits::{FRAMES_PER_PASS, REFUSED_BACKOFF, REFUSED_BACKOFF_MAX, UNAUTHENTICATED_PER_PASS};
 
 use super::*;
-use crate::transport::poll_loop::BROADCAST_WRITES_PER_PASS;
+use crate::transport::poll_loop::{BROADCAST_DELAY_MAX, BROADCAST_WRITES_PER_PASS};
 
 #[test]
 fn logged_in_connections_are_served_before_unauthenticated_ones() {
@@ -42,6 +42,42 @@ fn replies_overtake_a_broadcast_to_other_clients_but_not_their_own() {
     for (member, _) in &mut room {
         expect(member, b"b");
     }
+}
+
+#[test]
+fn overdue_broadcast_is_written_in_one_pass() {
+    let clock = Clock::manual(0);
+    let mut rig = Rig::with(Config { clock, ..config() });
+    let mut room: Vec<_> = (0..3 * BROADCAST_WRITES_PER_PASS).map(|_| rig.connected()).collect();
+    let broadcast = |&(_, conn): &(_, ConnId)| Outgoing { is_broadcast: true, ..Outgoing::push(conn, vec![b'b']) };
+    rig.deliver(room.iter().map(broadcast).collect());
+    clock.advance(BROADCAST_DELAY_MAX);
+    rig.step();
+    for (member, _) in &mut room {
+        expect(member, b"b");
+    }
+}
+
+#[test]
+fn large_site_is_read_at_ticks_and_written_at_once() {
+    let clock = Clock::manual(0);
+    let mut rig = Rig::with(Config { clock, ..config() });
+    rig.poll_loop.coalescing = coalescing::tests::nearly_large();
+    let (mut client, conn) = rig.connected();
+    rig.deliver(vec![Outgoing::push(conn, vec![b'x']).noting_login(true)]);
+    assert_eq!(rig.send(&mut client, b"{}"), conn);
+
+    client.write_all(b"{}").unwrap();
+    rig.deliver(vec![Outgoing::reply(conn, vec![b'r'])]);
+    expect(&mut client, b"xr");
+    assert_eq!(rig.take_events().len(), 0, "the request waits for the tick");
+    assert_eq!(rig.run_until(frame), conn);
+
+    drop(client);
+    rig.deliver(vec![Outgoing::reply(conn, Vec::new())]);
+    rig.step_until("the client has left", |rig| rig.clients() == 0);
+    rig.poll_loop.coalescing.note_poll(clock);
+    assert_eq!(rig.poll_loop.coalescing.delay(clock), None, "the site is small again");
 }
 
 #[test]

@@ -410,6 +410,9 @@ fn handshakes_per_pass_are_bounded() {
         rig.step();
         let after = answered(&clients);
         assert!(after - before <= HANDSHAKES_PER_PASS, "{} in one pass", after - before);
+        if after > 0 && after < clients.len() {
+            assert!(rig.poll_loop.has_work(), "the others must not wait for the next tick of a large site");
+        }
         before = after;
     }
 }
