@@ -11,12 +11,15 @@ use crate::model::LinkState;
 const SITE_MIN: u64 = 500;
 
 /// Upper limit of the window over which clients spread their reconnections. It leaves a client time to be in sync again
-/// within ten seconds of a failure.
-const WINDOW_MS_MAX: u64 = 8_000;
+/// about five seconds after a failure.
+const WINDOW_MS_MAX: u64 = 4_000;
+
+/// Length of that window for each member of the largest room.
+const WINDOW_MS_PER_MEMBER: u64 = 2;
 
 /// How long the remaining nodes are expected to answer slowly after a node has failed, in multiples of the reconnect
 /// window.
-const GRACE_WINDOWS: u64 = 3;
+const GRACE_WINDOWS: u64 = 6;
 
 impl Engine {
     /// Starts a grace period in which handshakes and pings do not time out. Called on any sign that a node has failed:
@@ -38,11 +41,11 @@ impl Engine {
     }
 
     /// Length of the window over which clients spread their reconnections. The user's largest room serves as an
-    /// estimate of the number of clients: the window is 4 ms for each member, at most [`WINDOW_MS_MAX`], and 0 below
-    /// [`SITE_MIN`] members.
+    /// estimate of the number of clients: the window is [`WINDOW_MS_PER_MEMBER`] for each member, at most
+    /// [`WINDOW_MS_MAX`], and 0 below [`SITE_MIN`] members.
     pub(crate) fn reconnect_window_ms(&self) -> u64 {
         let size = self.local.model.rooms().map(|(_, room)| room.settings.size).max().filter(|&size| size >= SITE_MIN);
-        size.map_or(0, |size| WINDOW_MS_MAX.min(size.saturating_mul(4)))
+        size.map_or(0, |size| WINDOW_MS_MAX.min(size.saturating_mul(WINDOW_MS_PER_MEMBER)))
     }
 
     /// Whether the engine wants a connection only to receive messages: the outbox is empty, and no command is waiting.

@@ -352,7 +352,7 @@ impl Engine {
         if self.wire.is_suspicious(now) {
             // After a failover, thousands of clients reconnect and the remaining nodes answer slowly. Switching nodes
             // now would add another handshake to that load, so wait longer for the reply to the ping.
-            self.wire.tolerance_ms = self.reconnect_window_ms() / 2;
+            self.wire.tolerance_ms = self.reconnect_window_ms();
         }
         self.wire.pump(now, Some(self.local.time.unix_ms));
         self.lookup.pump(&mut self.wire, &mut self.local);
