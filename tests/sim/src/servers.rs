@@ -284,6 +284,11 @@ impl Server {
                 }
                 return;
             }
+            // A removed server that reaches no member executes itself again, to ask whether it may rejoin (ADR 73). A
+            // simulated process cannot do that, so it is started here.
+            if matches!(error, RunError::RestartFailed(_)) && self.state().is_being_removed {
+                continue;
+            }
             // The machine reboots before the operator acts. A faulty disk may not have stored the fencing marker.
             if self.is_told_of_old_disk(&error) && !self.state().had_bad_disk {
                 count("restarts of an old copy", 1);
