@@ -1,6 +1,6 @@
 //! Carries out what parts and views ask of the root.
 
-use super::newcomer::Newcomer;
+use super::new_user::NewUser;
 use super::state::{App, Parts};
 use crate::app::base::{
     Action, AvatarOwner, CacheUpdate, Cmd, Destination, FileAction, Output, Place, Route, Task, Use,
@@ -73,7 +73,7 @@ impl App {
                 self.out.act(CacheUpdate::CheckPush);
             }
             Action::Reauthenticate(intent) => *login = Login::again(intent),
-            Action::Welcome(rooms) => self.session.newcomer = Some(Newcomer::new(rooms)),
+            Action::Welcome(rooms) => self.session.new_user = Some(NewUser::new(rooms)),
             Action::BeginSetup => self.begin_setup(),
             Action::Confirm(step) => self.handle_confirmation(step),
             Action::UseLink(code, invitation) => *login = Login::with_link(code, invitation),

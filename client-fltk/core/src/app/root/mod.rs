@@ -6,7 +6,7 @@
 //! * `workspace`: the parts of the main page. `navigation` opens and closes them.
 //! * `confirmation`: the prompt for a password that the cluster demands, and the requests that wait for it.
 //! * `quit`: the question before the program ends, and the wait for the driver.
-//! * `welcome`: a new user's first room, and the card that greets them. `newcomer` has the state for that.
+//! * `welcome`: a new user's first room, and the card that greets them. `new_user` has the state for that.
 //! * `gallery`: the pictures that are shown, and the viewer.
 //! * `notifier`: system notifications. `subscriptions`: the presence and room events that the driver is asked for.
 
@@ -17,7 +17,7 @@ mod driver;
 mod gallery;
 mod msg;
 mod navigation;
-mod newcomer;
+mod new_user;
 mod notifier;
 mod quit;
 mod state;

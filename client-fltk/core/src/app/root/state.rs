@@ -1,6 +1,6 @@
 //! The state of the whole view model.
 
-use super::newcomer::Newcomer;
+use super::new_user::NewUser;
 use super::notifier::Notifier;
 use super::subscriptions::Subscriptions;
 use super::workspace::Workspace;
@@ -50,7 +50,7 @@ pub(super) struct Session {
     pub(super) downloads: Downloads,
     pub(super) held: HeldRequests,
     pub(super) workspace: Workspace,
-    pub(super) newcomer: Option<Newcomer>,
+    pub(super) new_user: Option<NewUser>,
     pub(super) notifier: Notifier,
     pub(super) subscriptions: Subscriptions,
 }

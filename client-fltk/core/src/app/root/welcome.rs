@@ -1,6 +1,6 @@
 //! Takes a new user to their first room, and describes the card that welcomes them.
 
-use super::newcomer::Newcomer;
+use super::new_user::NewUser;
 use super::state::{App, Page};
 use super::workspace::Top;
 use crate::app::base::{Action, Cmd, Destination, Screen, Tab};
@@ -42,7 +42,7 @@ impl Welcome {
     /// Most buttons that a card has.
     pub const BUTTONS_MAX: usize = 3;
 
-    fn of_newcomer(room: Option<u64>, cx: Context<'_>) -> Self {
+    fn of_new_user(room: Option<u64>, cx: Context<'_>) -> Self {
         let model = cx.model;
         let organisation = cx.organisation_name();
         let (place, advice) = match room {
@@ -90,9 +90,9 @@ impl App {
         }
         let open = self.conversation();
         let is_shown_here = |room: Option<u64>| open.is_none() || open == room;
-        match &self.session.newcomer {
-            Some(newcomer) if newcomer.has_synced && is_shown_here(newcomer.room) => {
-                Some(Welcome::of_newcomer(open, cx))
+        match &self.session.new_user {
+            Some(new_user) if new_user.has_synced && is_shown_here(new_user.room) => {
+                Some(Welcome::of_new_user(open, cx))
             }
             None if is_shown_here(checklist::default_room(cx)) => Welcome::of_checklist(&Checklist::pending(cx)?),
             Some(_) | None => None,
@@ -100,7 +100,7 @@ impl App {
     }
 
     pub(super) fn dismiss_welcome(&mut self) {
-        if self.session.newcomer.take().is_none() && self.model.has_setup_flag(SetupFlag::Reminder) {
+        if self.session.new_user.take().is_none() && self.model.has_setup_flag(SetupFlag::Reminder) {
             self.out.send(Command::SetSetupFlag(SetupFlag::Reminder, false));
         }
         self.out.push(Cmd::FocusComposer);
@@ -109,23 +109,23 @@ impl App {
     /// Opens a new user's first room as soon as it is known, unless they have moved on. It runs after every input.
     pub(super) fn open_first_room(&mut self) {
         if std::mem::take(&mut self.model.is_first_login) {
-            self.session.newcomer = Some(Newcomer::new(Vec::new()));
+            self.session.new_user = Some(NewUser::new(Vec::new()));
         }
         // The recovery codes are shown only once, so the room waits until the user has closed them.
         let shows_codes = matches!(self.panel().screen(), Some(Screen::RecoveryCodes(_)));
-        if self.session.newcomer.is_none() || self.page() != Page::Main || shows_codes {
+        if self.session.new_user.is_none() || self.page() != Page::Main || shows_codes {
             return;
         }
         let is_at_start =
             self.tab() == Tab::Chats && self.session.workspace.layers().iter().all(|&top| top == Top::Notice);
-        let Some(newcomer) = self.session.newcomer.as_mut().filter(|newcomer| !newcomer.has_synced) else { return };
-        newcomer.has_moved_on |= !is_at_start || self.session.workspace.has_asked_to_search;
+        let Some(new_user) = self.session.new_user.as_mut().filter(|new_user| !new_user.has_synced) else { return };
+        new_user.has_moved_on |= !is_at_start || self.session.workspace.has_asked_to_search;
         if !self.model.synced {
             return;
         }
-        newcomer.has_synced = true;
-        newcomer.room = newcomer.first_room(&self.model);
-        if let Some(room) = newcomer.room.filter(|_| !newcomer.has_moved_on) {
+        new_user.has_synced = true;
+        new_user.room = new_user.first_room(&self.model);
+        if let Some(room) = new_user.room.filter(|_| !new_user.has_moved_on) {
             self.go(Destination::Conversation(room));
         }
     }

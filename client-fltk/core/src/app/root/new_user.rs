@@ -5,7 +5,7 @@ use crate::model::Model;
 
 /// A user who has signed up in this session, and has not closed the welcome.
 #[derive(Debug)]
-pub(super) struct Newcomer {
+pub(super) struct NewUser {
     /// Ids of the rooms that the invitation names.
     invited_rooms: Vec<u64>,
     /// True once the first sync has ended, which brings the rooms.
@@ -16,7 +16,7 @@ pub(super) struct Newcomer {
     pub(super) has_moved_on: bool,
 }
 
-impl Newcomer {
+impl NewUser {
     pub(super) fn new(invited_rooms: Vec<u64>) -> Self {
         Self { invited_rooms, has_synced: false, room: None, has_moved_on: false }
     }
