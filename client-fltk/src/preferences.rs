@@ -75,7 +75,7 @@ impl Preferences {
     }
 
     pub(crate) fn skin_tone(&self) -> SkinTone {
-        SkinTone::ALL.get(self.skin_tone).copied().unwrap_or_default()
+        SkinTone::from_index(self.skin_tone)
     }
 
     pub(crate) fn set_skin_tone(&mut self, tone: SkinTone) {

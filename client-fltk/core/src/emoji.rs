@@ -41,11 +41,10 @@ impl SkinTone {
         self.0.into()
     }
 
-    /// Reads a stored [`SkinTone::index`]. Anything else gives the default.
+    /// The tone with a stored [`SkinTone::index`]. Any other number gives the default.
     #[must_use]
-    pub fn parse(index: &str) -> Self {
-        let tone = index.trim().parse().ok().and_then(|index: usize| Self::ALL.get(index));
-        tone.copied().unwrap_or_default()
+    pub fn from_index(index: usize) -> Self {
+        Self::ALL.get(index).copied().unwrap_or_default()
     }
 
     /// The emoji in this tone. One that has a tone already, or cannot have one, is returned as it is.
@@ -205,9 +204,9 @@ mod tests {
 
     #[test]
     fn skin_tone_follows_only_hands_and_people() {
-        let medium = SkinTone::parse("3");
+        let medium = SkinTone::from_index(3);
         assert_eq!(["👍", "✌️", "👍🏿", "❤️", "🇸🇪"].map(|emoji| medium.apply(emoji)), ["👍🏽", "✌🏽", "👍🏿", "❤️", "🇸🇪"]);
-        assert_eq!(SkinTone::parse("6").apply("✌️"), "✌️");
+        assert_eq!(SkinTone::from_index(6).apply("✌️"), "✌️");
         assert_eq!(["✌🏽", "❤", "🇸🇪", "x", ""].map(name), ["victory hand", "red heart", "flag: Sweden", "x", ""]);
     }
 

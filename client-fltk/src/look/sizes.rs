@@ -16,6 +16,10 @@ pub(crate) const SMALL: i32 = 12;
 pub(crate) const TITLE: i32 = 25;
 /// Distance between the tops of two lines of text.
 pub(crate) const LINE: i32 = 20;
+/// Side of an icon in front of a label.
+pub(crate) const ICON: i32 = 20;
+/// Distance from the left edge of that icon to its label.
+pub(crate) const ICON_INDENT: i32 = 32;
 /// Diameter of an avatar.
 pub(crate) const AVATAR: i32 = 36;
 /// Height of a field or a button.

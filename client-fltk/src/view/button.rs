@@ -22,10 +22,6 @@ use super::{Ui, enable, repaint};
 use crate::look::paint::{self, BOLD, Face, PLAIN, Rect, SMALL, SMALL_BOLD};
 use crate::look::{sizes, toolkit};
 
-/// Side of the icon before a label, and the width that it takes together with its distance to the label.
-const LEADING_ICON: i32 = 20;
-const LEADING_WIDTH: i32 = 32;
-
 /// Style in which a button is drawn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Style {
@@ -187,7 +183,7 @@ impl Button {
 
     /// Width that the button needs for its text, in pixels.
     pub(super) fn text_width(&self) -> i32 {
-        BOLD.width(&self.widget.label()).ceil() as i32 + 36 + self.leading.get().map_or(0, |_| LEADING_ICON / 2)
+        BOLD.width(&self.widget.label()).ceil() as i32 + 36 + self.leading.get().map_or(0, |_| sizes::ICON / 2)
     }
 }
 
@@ -281,11 +277,11 @@ fn draw(Button { widget: button, style, badge, leading }: &Button, ui: &Ui) {
             if let Some(icon) = leading.get() {
                 paint::icon(
                     icon,
-                    Rect { x: rect.x + sizes::GAP, w: LEADING_WIDTH, ..rect },
-                    LEADING_ICON,
+                    Rect { x: rect.x + sizes::GAP, w: sizes::ICON_INDENT, ..rect },
+                    sizes::ICON,
                     palette.accent,
                 );
-                words = Rect { x: rect.x + LEADING_ICON, w: rect.w - LEADING_ICON, ..rect };
+                words = Rect { x: rect.x + sizes::ICON, w: rect.w - sizes::ICON, ..rect };
             }
             paint::centered(&label, words, PLAIN, if active { palette.text } else { palette.text_dim });
         }
@@ -314,8 +310,8 @@ fn draw(Button { widget: button, style, badge, leading }: &Button, ui: &Ui) {
             paint::rounded(rect, sizes::FIELD_RADIUS, if hover { palette.selected } else { palette.panel });
             let mut inner = Rect { x: rect.x + 12, w: rect.w - 24, ..rect };
             if let Some(icon) = leading.get() {
-                paint::icon(icon, Rect { w: LEADING_ICON, ..inner }, LEADING_ICON, palette.text_dim);
-                inner = Rect { x: inner.x + LEADING_WIDTH, w: inner.w - LEADING_WIDTH, ..inner };
+                paint::icon(icon, Rect { w: sizes::ICON, ..inner }, sizes::ICON, palette.text_dim);
+                inner = Rect { x: inner.x + sizes::ICON_INDENT, w: inner.w - sizes::ICON_INDENT, ..inner };
             }
             paint::line(&label, Rect { w: inner.w - sizes::SWITCH, ..inner }, PLAIN, palette.text);
             if style == Style::Switch {

@@ -147,7 +147,7 @@ impl Layout {
 }
 
 fn draw(welcome: &Welcome, layout: &Layout, space: Rect, palette: &Palette) {
-    let placed = |part: Rect| Rect { x: space.x + part.x, y: space.y + part.y, ..part };
+    let placed = |part: Rect| part.moved(space.x, space.y);
     let card = placed(layout.card);
     let text = placed(layout.text);
     paint::fill(space, palette.surface);

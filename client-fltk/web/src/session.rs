@@ -48,7 +48,8 @@ pub(crate) fn start(worker_url: &str, worker: Option<SharedWorker>, certificate:
     let mut app = App::new(secret);
     app.device.theme = saved_theme();
     app.device.notifications = saved_notifications();
-    app.device.skin_tone = SkinTone::parse(&preferences::get(preferences::SKIN_TONE).unwrap_or_default());
+    let skin_tone = preferences::get(preferences::SKIN_TONE).and_then(|index| index.parse().ok());
+    app.device.skin_tone = skin_tone.map(SkinTone::from_index).unwrap_or_default();
     app.server = window().location().host().unwrap_or_default();
     app.device.page_url = window().location().origin().ok().map(|origin| origin + "/");
     let ui = Ui::new(app, move |ui, cmd| session.perform(ui, cmd));

@@ -49,7 +49,7 @@ impl Checklist {
         self.steps.iter().filter(|step| step.is_done).count()
     }
 
-    /// The progress in words: `1 of 4 steps done`.
+    /// The progress as text: `1 of 4 steps done`.
     pub(super) fn summary(&self) -> String {
         strings::steps_done(self.done_count(), self.steps.len())
     }

@@ -54,13 +54,13 @@ impl Header {
         AccessibleText::add(ui, &ground, Role::Heading, false, |app| app.chat().map(heading));
         AccessibleText::add(ui, &ground, Role::Status, true, |app| app.chat()?.newest_message());
         let panel = |icon, label, screen: Screen| {
-            Button::with_state(ui, Style::Icon(icon), label, move |app| Some(toggle(app, screen.clone())))
+            Button::with_state(ui, Style::Icon(icon), label, move |app| Some(app.toggle_panel(screen.clone())))
         };
         let back = Button::new(ui, Style::Icon(Icon::Back), strings::BACK, || Msg::Back);
         let close_thread = Button::with_state(ui, Style::Icon(Icon::Back), strings::CLOSE_THREAD, |app| {
             app.conversation().map(Destination::Conversation)
         });
-        let about = Button::with_state(ui, Style::Area, "", |app| Some(toggle(app, app.chat()?.about()?)));
+        let about = Button::with_state(ui, Style::Area, "", |app| Some(app.toggle_panel(app.chat()?.about()?)));
         {
             let ui = ui.clone();
             let about = about.clone();
@@ -159,11 +159,6 @@ fn label_of(about: &Screen) -> &'static str {
         Screen::Members => strings::MEMBERS,
         _ => strings::VIEW_PROFILE,
     }
-}
-
-/// The destination that shows a screen of the panel, or closes it if it is shown.
-fn toggle(app: &App, screen: Screen) -> Destination {
-    if app.panel().screen() == Some(&screen) { Destination::Panel(0) } else { Destination::Screen(screen) }
 }
 
 /// Draws the header's background, and the avatar, the title and the subtitle in `title`.

@@ -24,10 +24,6 @@ const RADIO: (i32, i32) = (18, 30);
 /// Width of the arrow at the end of an item that leads somewhere.
 const ARROW: i32 = 18;
 
-/// Side of the icon before a link or an item, and the width that it takes together with its distance to the text.
-const ICON_SIDE: i32 = 20;
-const ICON_INDENT: i32 = 32;
-
 /// Width that the avatar of a person or room takes, together with its distance to the text.
 const AVATAR_INDENT: i32 = sizes::AVATAR + 12;
 
@@ -38,13 +34,13 @@ fn qr_scale(modules: usize, width: i32) -> i32 {
 
 /// Width that the icon of a row takes, if it has one.
 fn indent(row: &Row) -> i32 {
-    if row.icon.is_some() { ICON_INDENT } else { 0 }
+    if row.icon.is_some() { sizes::ICON_INDENT } else { 0 }
 }
 
 /// Draws the icon of a row at the left of `area`, and returns the rest of that.
 fn draw_icon(row: &Row, area: Rect, rgb: Rgb) -> Rect {
     if let Some(icon) = row.icon {
-        paint::icon(icon, Rect { w: ICON_SIDE, ..area }, ICON_SIDE, rgb);
+        paint::icon(icon, Rect { w: sizes::ICON, ..area }, sizes::ICON, rgb);
     }
     Rect { x: area.x + indent(row), w: area.w - indent(row), ..area }
 }

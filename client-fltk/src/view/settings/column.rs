@@ -14,10 +14,6 @@ use crate::view::welcome::HEADLINE;
 /// Space around the parts of a card.
 const EDGE: i32 = 4;
 
-/// Side of an icon, and the width that it takes together with its distance to the text. Both are those of a row's icon.
-const ICON: i32 = 20;
-const ICON_WIDTH: i32 = 32;
-
 /// Positions widgets one below the other, and records the cards and texts to paint around them.
 pub(super) struct Column {
     top: i32,
@@ -63,8 +59,8 @@ impl Column {
 
     /// Records an icon at the beginning of `line`, and returns the rectangle beside it.
     pub(super) fn icon(&mut self, icon: Icon, line: Rect) -> Rect {
-        self.icons.push((icon, Rect { w: ICON, ..line }));
-        Rect { x: line.x + ICON_WIDTH, w: line.w - ICON_WIDTH, ..line }
+        self.icons.push((icon, Rect { w: sizes::ICON, ..line }));
+        Rect { x: line.x + sizes::ICON_INDENT, w: line.w - sizes::ICON_INDENT, ..line }
     }
 
     /// Adds a large avatar, with a name and a line of detail beside it.
@@ -122,7 +118,7 @@ impl Column {
             paint::rounded(Rect { y: card.y + by, ..card }, sizes::CARD_RADIUS, self.palette.panel);
         }
         for &(icon, place) in &self.icons {
-            paint::icon(icon, Rect { y: place.y + by, ..place }, ICON, self.palette.text_dim);
+            paint::icon(icon, Rect { y: place.y + by, ..place }, sizes::ICON, self.palette.text_dim);
         }
         if let Some((avatar, place)) = &self.portrait {
             paint::portrait(avatar, (place.x, place.y + by), avatars::SIDE, self.palette);

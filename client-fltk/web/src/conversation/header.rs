@@ -3,7 +3,7 @@
 
 use client_core::app::chat::Input;
 use client_core::app::describe::Avatar;
-use client_core::app::{App, Destination, List, Msg, Scope, Screen, panel};
+use client_core::app::{App, Destination, List, Msg, Scope, Screen};
 
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
@@ -38,7 +38,7 @@ pub(super) fn view(ui: Ui) -> AnyView {
 
 /// Opens a screen of the panel, or closes it if it is shown.
 fn toggle(ui: Ui, screen: Screen) {
-    if ui.with(|app| app.panel().screen() == Some(&screen)) { ui.post(panel::Input::Close) } else { ui.post(screen) }
+    ui.post(ui.with(|app| app.toggle_panel(screen)));
 }
 
 fn titles(title: &str, is_bot: bool, subtitle: String) -> AnyView {

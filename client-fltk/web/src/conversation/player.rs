@@ -75,7 +75,7 @@ pub(super) fn waveform(source: Source<'_>, levels: &[u8]) -> AnyView {
         .into_any()
 }
 
-/// The length of the file, which gives way to the position once that has moved.
+/// The length of the file, or the position once playback has begun.
 pub(super) fn time(duration_ms: Option<u64>) -> AnyView {
     text("time", duration_ms.map(strings::duration).unwrap_or_default())
 }

@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use client_core::app::composer::Input;
+use client_core::app::files::Shape;
 use client_core::app::{Action, App, Msg, Page};
 use client_core::model::is_provisional;
 use client_core::sanitize::isolated;
@@ -207,7 +208,7 @@ fn listening(url: &str) -> AnyView {
     spawn_local(async { _ = widgets::focus(".recording .toggle") });
     let source = Source::Recording(url);
     let duration_ms = Some(u64::from(recorded_ms()));
-    let levels = Vec::from_iter(recorded_waveform().chars().filter_map(|digit| Some(digit.to_digit(16)? as u8)));
+    let levels = Shape::levels(&recorded_waveform());
     let controls = vec![player::toggle(source), player::waveform(source, &levels), player::time(duration_ms)];
     player::player(source, duration_ms, controls)
 }

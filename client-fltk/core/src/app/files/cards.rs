@@ -85,6 +85,14 @@ impl Shape {
     /// The level of the loudest part of a waveform.
     pub const LEVEL_MAX: u8 = 15;
 
+    /// Parses a waveform, which has one hexadecimal digit for each level. An empty one gives a flat line.
+    #[must_use]
+    pub fn levels(waveform: &str) -> Vec<u8> {
+        let digits = waveform.chars().filter_map(|digit| digit.to_digit(16));
+        let levels = Vec::from_iter(digits.take(WAVEFORM_LEVELS_MAX).map(|level| level as u8));
+        if levels.is_empty() { vec![0; WAVEFORM_LEVELS_MAX] } else { levels }
+    }
+
     /// Resamples a waveform to `count` bars. Each has the loudest of the `levels` that it covers.
     pub fn bars(levels: &[u8], count: usize) -> impl Iterator<Item = u8> {
         (0..count).map(move |bar| {
@@ -100,12 +108,7 @@ impl Media {
         let playback = attachment.playback.clone().unwrap_or_default();
         let voice_ms = strings::voice_duration_ms(&attachment.name);
         let shape = if openable_type(attachment)?.starts_with("audio/") {
-            let digits = playback.waveform.chars().filter_map(|digit| digit.to_digit(16));
-            let mut levels = Vec::from_iter(digits.take(WAVEFORM_LEVELS_MAX).map(|level| level as u8));
-            if levels.is_empty() {
-                levels.resize(WAVEFORM_LEVELS_MAX, 0);
-            }
-            Shape::Audio { levels, is_voice: voice_ms.is_some() }
+            Shape::Audio { levels: Shape::levels(&playback.waveform), is_voice: voice_ms.is_some() }
         } else if is_video(attachment) {
             let is_credible = [playback.width, playback.height].iter().all(|side| (1..=VIDEO_SIDE_MAX).contains(side));
             let (width, height) = if is_credible { (playback.width, playback.height) } else { VIDEO_SIZE_DEFAULT };

@@ -47,7 +47,7 @@ pub struct Hero {
     pub title: String,
     /// One or two sentences below that.
     pub text: String,
-    /// Progress bar at the bottom. The text says the same in words.
+    /// Progress bar at the bottom. The text states the same progress.
     pub progress: Option<Progress>,
 }
 

@@ -112,6 +112,11 @@ impl App {
         &self.session.workspace.panel
     }
 
+    /// The destination that shows a screen of the panel, or closes the panel if it shows that screen.
+    pub fn toggle_panel(&self, screen: Screen) -> Destination {
+        if self.panel().screen() == Some(&screen) { Destination::Panel(0) } else { Destination::Screen(screen) }
+    }
+
     /// The page on top of the panel; `None` if that is closed.
     pub fn form(&self) -> Option<Form> {
         self.panel().form(self.cx())
