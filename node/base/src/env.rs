@@ -75,6 +75,20 @@ impl Clock {
         u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
     }
 
+    /// Time until the wall clock next shows a multiple of `period`, at most `period`. Nodes whose clocks agree can use it to
+    /// act at the same moment.
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// let clock = node_base::env::Clock::manual(10_700);
+    /// assert_eq!(clock.until_multiple_of(Duration::from_secs(2)), Duration::from_millis(1300));
+    /// assert_eq!(clock.until_multiple_of(Duration::ZERO), Duration::ZERO);
+    /// ```
+    pub fn until_multiple_of(self, period: Duration) -> Duration {
+        let elapsed_ms = self.unix_ms().checked_rem(period.as_millis() as u64).unwrap_or(0);
+        period - Duration::from_millis(elapsed_ms)
+    }
+
     /// A warning for the operator if this machine's clock is certainly wrong, `None` if it may be right.
     pub fn warning(self) -> Option<String> {
         let now = self.unix_ms();

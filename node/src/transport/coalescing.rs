@@ -39,10 +39,8 @@ impl Coalescing {
 
     /// Records that the sockets have just been polled.
     pub(super) fn note_poll(&mut self, clock: Clock) {
-        self.next_tick = (self.logged_in_clients >= CLIENTS_MIN).then(|| {
-            let left_ms = TICK_MS - clock.unix_ms() % TICK_MS;
-            clock.monotonic() + Duration::from_millis(left_ms)
-        });
+        self.next_tick = (self.logged_in_clients >= CLIENTS_MIN)
+            .then(|| clock.monotonic() + clock.until_multiple_of(Duration::from_millis(TICK_MS)));
     }
 
     /// Lets the next poll happen at once. A new connection has usually sent its first bytes by the time it is accepted, and

@@ -226,8 +226,8 @@ impl PollLoop {
     /// Sleeps until there is work, and collects the readiness events.
     fn wait(&mut self) -> io::Result<()> {
         let clock = self.config.clock;
-        if !self.has_work()
-            && let Some(delay) = self.coalescing.delay(clock)
+        if let Some(delay) = self.coalescing.delay(clock)
+            && !self.has_work()
             && self.replies.wait(delay)
         {
             self.events.clear();

@@ -163,7 +163,9 @@ impl Proposer {
                 ProposeError::NotStored { missing }
             });
         }
-        let due = self.clock.now() + aligned(linger, self.clock.unix_ms());
+        // Nodes whose clocks agree propose at the same moment, so their entries share an fsync and a transaction. A wrong
+        // clock loses only that saving.
+        let due = self.clock.now() + self.clock.until_multiple_of(linger);
         {
             let mut queue = self.lock();
             if queue.closed {
@@ -233,12 +235,6 @@ impl Proposer {
         self.submit(command, Ticket::Waiter(done), Duration::ZERO)?;
         outcome.await.unwrap_or(Err(ProposeError::Stopping))
     }
-}
-
-/// Time until the wall clock is a multiple of `linger`. Nodes whose clocks agree then propose at the same moment, and their
-/// entries share an fsync and a transaction. A wrong clock loses only that saving.
-fn aligned(linger: Duration, unix_ms: u64) -> Duration {
-    linger - Duration::from_millis(unix_ms.checked_rem(linger.as_millis() as u64).unwrap_or(0))
 }
 
 /// The task that hands the queued writes to the leader.
@@ -609,12 +605,5 @@ mod tests {
         assert_ne!(next_epoch(0, 0, now, 1 << 5), first);
         assert!(next_epoch(first, 1 << 20, 0, 0) > last);
         assert!(next_epoch(u64::MAX, u64::MAX - 1, u64::MAX, u32::MAX) <= i64::MAX as u64);
-    }
-
-    #[test]
-    fn lingering_writes_of_all_nodes_are_due_together() {
-        let due_ms = |linger_ms, now_ms| now_ms + aligned(Duration::from_millis(linger_ms), now_ms).as_millis() as u64;
-        assert_eq!([10_000, 10_700, 11_999, 12_000].map(|now| due_ms(2000, now)), [12_000, 12_000, 12_000, 14_000]);
-        assert_eq!(due_ms(0, 10_700), 10_700);
     }
 }
