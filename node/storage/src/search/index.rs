@@ -1,6 +1,7 @@
 //! The file `search.db`. It holds tokens and message ids, and no text.
 
 use std::fs;
+use std::ops::ControlFlow;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -115,12 +116,45 @@ impl Index {
         self.connection.write(statement, [message, time_ms, edit, has_garbage.into()].map(sql))
     }
 
-    /// The first `count` ids below `before` that pass a [`filter`], descending; `None` if the index cannot be read.
-    pub(super) fn candidates(&self, filter: &str, before: u64, count: usize) -> Option<Vec<u64>> {
-        let query = "SELECT rowid FROM messages WHERE messages MATCH ?1 AND rowid < ?2 ORDER BY rowid DESC LIMIT ?3";
-        let found = self.connection.find_all(query, params![filter, sql(before), count as i64], |row| u64_at(row, 0));
-        found.inspect_err(|error| discard_if_damaged(&self.path, error)).ok()
+    /// Calls `visit` with each id below `before` that passes a [`filter`], in descending order.
+    ///
+    /// The index is read only as far as `visit` continues. That matters, because the time grows with the number of messages
+    /// that are passed over, whoever may see them.
+    ///
+    /// # Errors
+    /// Those of `visit`.
+    pub(super) fn visit_candidates(
+        &self,
+        filter: &str,
+        before: u64,
+        mut visit: impl FnMut(u64) -> Result<ControlFlow<()>, QueryError>,
+    ) -> Result<Stop, QueryError> {
+        let query = "SELECT rowid FROM messages WHERE messages MATCH ?1 AND rowid < ?2 ORDER BY rowid DESC";
+        let mut read = || {
+            let mut statement = self.connection.prepare_cached(query)?;
+            for id in statement.query_map(params![filter, sql(before)], |row| u64_at(row, 0))? {
+                match visit(id?) {
+                    Ok(ControlFlow::Continue(())) => {}
+                    ended => return Ok(ended.map(|_| Stop::Visitor)),
+                }
+            }
+            Ok(Ok(Stop::Exhausted))
+        };
+        read().unwrap_or_else(|error| {
+            discard_if_damaged(&self.path, &error);
+            Ok(Stop::Unreadable)
+        })
     }
+}
+
+/// Why [`Index::visit_candidates`] has returned.
+pub(super) enum Stop {
+    /// The visitor wants no further candidates.
+    Visitor,
+    /// There are no further candidates.
+    Exhausted,
+    /// The index cannot be read.
+    Unreadable,
 }
 
 /// The FTS5 query that every hit matches; empty if it would rule out nothing. Without `conversations` it selects all.

@@ -16,7 +16,7 @@ mod indexer;
 mod tests;
 
 use std::collections::{BTreeMap, BinaryHeap};
-use std::ops::Range;
+use std::ops::{ControlFlow, Range};
 
 use chat_state::features::blocks::Contact;
 use chat_state::message::Message;
@@ -25,7 +25,7 @@ use wire::limits::REPLY_CONTENT_BYTES_MAX;
 use wire::search::{Query, fold};
 use wire::v2::item::is_mentioned;
 
-use self::index::Index;
+use self::index::{Index, Stop};
 pub use self::indexer::{Indexer, start_indexer};
 use crate::query::{QueryError, StateReader};
 use crate::tables::rows::{Prepared as _, capped, sql, u64_at};
@@ -33,8 +33,8 @@ use crate::tables::rows::{Prepared as _, capped, sql, u64_at};
 /// Work of one request, in messages that are looked at. It takes some tens of milliseconds.
 const CANDIDATES_MAX: usize = if cfg!(test) { 7 } else { 8192 };
 
-/// Most candidates that are read from the index at once.
-const ROUND_MAX: usize = 2048;
+/// Hidden candidates after which the query for the index is reconsidered.
+const HIDDEN_PER_FILTER: usize = if cfg!(test) { 2 } else { 32 };
 
 /// Bytes of folded text that count as one more candidate. ASCII is folded much faster than other text.
 const ASCII_CANDIDATE_BYTES: usize = 128;
@@ -203,25 +203,45 @@ impl Hits<'_> {
             [index.progress.edit, before].map(sql),
             |row| u64_at(row, 0),
         )?;
-        // Most searches fill their reply from the first candidates, so few are read at first.
-        let mut count = 2 * self.search.count;
-        while before != 0 && !self.floors.is_empty() {
-            let Some(mut ids) = index.candidates(&self.filter(), before, count) else {
-                self.found.before = Some(before);
-                return Ok(());
-            };
-            before = if ids.len() < count { 0 } else { ids[count - 1] };
-            ids.extend(edited.drain(edited.partition_point(|&id| id < before)..));
-            ids.sort_unstable();
-            ids.dedup();
-            for id in ids.into_iter().rev() {
-                if self.look_up(id)? {
-                    return Ok(());
+        while !self.floors.is_empty() {
+            let filter = self.filter();
+            let mut reconsider_at = self.hidden + HIDDEN_PER_FILTER;
+            let stop = index.visit_candidates(&filter, before, |id| {
+                before = id;
+                // An edited message may be a candidate as well, and must not be found twice.
+                if let Err(position) = edited.binary_search(&id) {
+                    edited.insert(position, id);
                 }
+                if self.look_up_down_to(&mut edited, id)? {
+                    return Ok(ControlFlow::Break(()));
+                }
+                if self.hidden < reconsider_at {
+                    return Ok(ControlFlow::Continue(()));
+                }
+                reconsider_at += HIDDEN_PER_FILTER;
+                let is_outdated = self.floors.is_empty() || self.filter() != filter;
+                Ok(if is_outdated { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+            })?;
+            match stop {
+                Stop::Visitor if self.found.before.is_none() => continue,
+                Stop::Visitor => {}
+                Stop::Exhausted => _ = self.look_up_down_to(&mut edited, 0)?,
+                Stop::Unreadable => self.found.before = Some(before),
             }
-            count = (4 * count).min(ROUND_MAX);
+            break;
         }
         Ok(())
+    }
+
+    /// Removes and checks those of the ascending `ids` that are at least `lowest`, the newest first. Returns whether the
+    /// reply has ended.
+    fn look_up_down_to(&mut self, ids: &mut Vec<u64>, lowest: u64) -> Result<bool, QueryError> {
+        while let Some(id) = ids.pop_if(|id| *id >= lowest) {
+            if self.look_up(id)? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Checks the candidates in an index of `details`, by merging the conversations from their newest ones on.

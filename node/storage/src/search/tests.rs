@@ -200,13 +200,24 @@ fn many_deletions_are_purged_within_a_minute() {
     let mut delete_and_poll = |numbers, minute: u64| {
         world.machine.write(world.users[0], ops::delete(Chat::Id(world.conversations[0]), numbers));
         schedule.poll(&world.indexer, START_MS + minute * 60_000, |_| true).unwrap();
-        let index = Index::open_if_valid(&world.reader).unwrap().unwrap();
-        index.candidates("jqx", u64::MAX >> 1, 9).unwrap().len()
+        count_candidates(&world, "jqx")
     };
     assert_eq!(
         [delete_and_poll(vec![1], 0), delete_and_poll(vec![2], 1), delete_and_poll(vec![3, 4, 5], 2)],
         [5, 5, 0]
     );
+}
+
+/// Number of rows of the index that pass `filter`, including those of deleted messages.
+fn count_candidates(world: &World, filter: &str) -> usize {
+    let index = Index::open_if_valid(&world.reader).unwrap().unwrap();
+    let mut count = 0;
+    let visit = |_| {
+        count += 1;
+        Ok(ControlFlow::Continue(()))
+    };
+    index.visit_candidates(filter, u64::MAX >> 1, visit).unwrap();
+    count
 }
 
 #[test]
@@ -222,7 +233,7 @@ fn room_messages_count_as_removed_only_when_they_are_gone() {
     }
     let mut candidates_after = |world: &World, minute: u64| {
         schedule.poll(&world.indexer, START_MS + minute * 60_000, |_| true).unwrap();
-        Index::open_if_valid(&world.reader).unwrap().unwrap().candidates("jqx", u64::MAX >> 1, 9).unwrap().len()
+        count_candidates(world, "jqx")
     };
     assert_eq!(candidates_after(&world, 1), 2);
     let changed = world.reader.count("SELECT changed FROM rooms", []).unwrap();
