@@ -44,6 +44,12 @@ use serde::de::DeserializeOwned;
 use serde_json::json;
 use zeroize::Zeroizing;
 
+/// The packages link musl, whose allocator has one lock for all threads and costs a quarter of the throughput. mimalloc
+/// replaces SQLite's `malloc` too.
+#[cfg(target_env = "musl")]
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// Exit code of success.
 const DONE: u8 = 0;
 /// Exit code of a failure. The reason is the last line on standard error.

@@ -1,9 +1,16 @@
 //! `cargo xtask bench`: builds the benchmark and the programs under test in release mode, and runs it.
+//!
+//! With `--packaged` as the first argument, the server is the static one that `cargo xtask dist` packages.
+
+use std::ffi::OsString;
+use std::process::Command;
 
 use anyhow::Result;
 
 use crate::cargo::{ForwardedArgs, build_binary, run_tool};
+use crate::processor::Processor;
 use crate::set_up::python_in;
+use crate::steps;
 use crate::system::{BROWSERS, DESKTOP, SCREEN};
 use crate::web::{self, Profile};
 
@@ -11,6 +18,11 @@ use crate::web::{self, Profile};
 const SYNAPSE_PACKAGES: [&str; 2] = ["matrix-synapse==1.163.2", "psycopg2-binary==2.9.13"];
 
 pub(crate) fn run(args: &ForwardedArgs) -> Result<()> {
+    if let Some((first, others)) = args.args.split_first()
+        && first == "--packaged"
+    {
+        return run_packaged(others);
+    }
     let includes = |name: &str| args.args.first().is_some_and(|what| what == name || what == "all");
     if includes("client") {
         DESKTOP.require()?;
@@ -29,4 +41,11 @@ pub(crate) fn run(args: &ForwardedArgs) -> Result<()> {
         println!("cannot install Synapse: {error:#}");
     }
     run_tool("bench", true, &args.args)
+}
+
+/// Measures the static server of the packages. It cannot preload a library, so the benchmarks with slow disks do not work.
+fn run_packaged(args: &[OsString]) -> Result<()> {
+    let programs = Processor::host()?.build_server()?;
+    let mut bench = Command::new(build_binary("bench", true)?);
+    steps::run("bench", bench.env("SAMIRA_TEST_PROGRAMS", programs).args(args))
 }
