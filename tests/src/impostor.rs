@@ -65,7 +65,9 @@ impl Impostor {
 /// Cryptography provider of these tests.
 #[expect(deprecated, reason = "ring has no post-quantum keys; docs/dependencies.md says why it stays")]
 pub fn provider() -> Arc<rustls::crypto::CryptoProvider> {
-    let usual = rustls::crypto::ring::default_provider();
+    let mut usual = rustls::crypto::ring::default_provider();
+    // Browsers offer this suite first, and its handshake is cheaper than that of rustls's first choice, which has SHA-384.
+    usual.cipher_suites.sort_by_key(|suite| suite.suite() != rustls::CipherSuite::TLS13_AES_128_GCM_SHA256);
     Arc::new(rustls::crypto::CryptoProvider { kx_groups: vec![rustls::crypto::ring::kx_group::X25519], ..usual })
 }
 
