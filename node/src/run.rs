@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use chat_state::state::Lookup as _;
 use node_base::env::{Clock, Entropy};
+use node_base::fairness::quota::FairQuota;
 use node_base::limits::{
     DRAIN_TIMEOUT, GOSSIP_BATCHES_MAX, GRPC_CALLS_MAX, GRPC_HANDED_OVER_MAX, HTTP_CONNECTIONS_MAX,
     LEADER_TRANSFER_TIMEOUT,
@@ -498,6 +499,7 @@ async fn serve(
     let tls = setup::client_server(chains.clone())?;
     let (handover, handed_over) = mpsc::channel(GRPC_HANDED_OVER_MAX);
     let (web_handover, web_handed_over) = mpsc::channel(HTTP_CONNECTIONS_MAX);
+    let (board_handover, boards) = mpsc::channel(serial::HANDED_OVER_MAX);
     let leadership = consensus.leadership.clone();
     let transport_config = transport::Config {
         members: transport::Members::new(move |address| leadership.has_member_at(address)),
@@ -505,8 +507,9 @@ async fn serve(
         plaintext: config.plaintext,
         http2: Some(handover),
         http1: Some(web_handover),
+        boards: Some(board_handover),
         site: web.site(),
-        ..transport::Config::new(clock, tls.clone())
+        ..transport::Config::new(clock, tls)
     };
     let (transport, replies) = transport::start(transport_config, listeners, to_service)?;
     let (called, calls) = mpsc::channel(GRPC_INPUT_BATCHES_MAX);
@@ -540,12 +543,13 @@ async fn serve(
         queries: queries.clone(),
         batches: called.clone(),
         replies: call_replies.clone(),
+        partial_frames: FairQuota::new(serial::PARTIAL_FRAMES_BYTES_MAX),
     };
-    serial_links.serve(parts).map_err(RunError::Thread)?;
+    serial_links.serve(boards, parts).map_err(RunError::Thread)?;
     let http = http::serve(http::Parts {
         handed_over: web_handed_over,
         transport: replies,
-        tls,
+        tls: http::tls(web.site(), chains.clone())?,
         site: web.site(),
         leadership: consensus.leadership.clone(),
         node_names: node_names.clone(),

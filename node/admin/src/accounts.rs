@@ -188,12 +188,15 @@ fn object(account: &Account) -> Value {
         source_name,
         second_factor,
         paused,
+        board,
+        heard_ms: _,
     } = account;
     json!({
         "type": "account", "user_id": person.user, "username": person.username, "nickname": person.nickname,
         "bot": person.bot, "admin": admin, "suspended": suspended, "created_ms": created_ms, "seen_ms": seen_ms,
         "devices": devices, "webhooks": webhooks, "method": method_name(*method),
         "source_name": (!source_name.is_empty()).then_some(source_name), "second_factor": second_factor, "paused": paused,
+        "board": board,
     })
 }
 

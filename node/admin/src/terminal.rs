@@ -33,7 +33,7 @@ impl Output {
 
     /// Builds output that is a table with the column `titles`, or a list called `name` with `--json`. Each row is given both
     /// as a JSON object and as cells.
-    pub(crate) fn list<const N: usize>(
+    pub fn list<const N: usize>(
         name: &'static str,
         titles: [&str; N],
         rows: impl Iterator<Item = (Value, [String; N])>,

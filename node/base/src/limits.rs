@@ -123,6 +123,9 @@ pub const MAX_CLIENTS_DEFAULT: usize = 10_000;
 /// measured in days, so twice a day is often enough.
 pub const DEVICE_EXPIRY_INTERVAL: Duration = Duration::from_secs(12 * 60 * 60);
 
+/// Interval at which a node records its connected boards, all in one log entry. It is the precision of "last heard".
+pub const BOARD_REPORT_INTERVAL: Duration = Duration::from_secs(5 * 60);
+
 /// Maximum queued gossip batches (presence and typing) in each direction. Further ones are dropped: they expire soon.
 pub const GOSSIP_BATCHES_MAX: usize = 64;
 

@@ -411,6 +411,7 @@ impl Effects {
             | Change::DateSet(_)
             | Change::CredentialsRedated { .. }
             | Change::BackupRequested
+            | Change::BoardDeclared { .. }
             | Change::FileBegun { .. }
             | Change::FileStored(_)
             | Change::FileDropped(_)

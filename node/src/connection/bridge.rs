@@ -152,7 +152,7 @@ impl Event {
     }
 }
 
-/// HTTP connection that the poll thread hands over to the gRPC thread.
+/// Connection that the poll thread hands over: HTTP to the gRPC thread, or a board to the serial thread.
 #[derive(Debug)]
 pub struct HandedOver {
     /// Socket in non-blocking mode.
@@ -169,7 +169,7 @@ pub struct HandedOver {
     pub slots: HeldSlots,
 }
 
-/// Channel on which the poll thread hands over connections of one HTTP version.
+/// Channel on which the poll thread hands over connections of one protocol.
 pub type Handover = mpsc::Sender<HandedOver>;
 
 /// HTTP connection that has become a WebSocket, and returns to the poll thread as a new connection (ADR 75).

@@ -39,6 +39,7 @@ use node_base::task;
 use node_consensus::files::Files;
 use node_consensus::raft::election::leader::Leadership;
 use node_consensus::raft::io::read::Reads;
+use node_consensus::trust::chains::{Chains, TlsError};
 use node_consensus::trust::setup;
 use node_storage::query_pool::Queries;
 use rustls::server::{ClientHello, ResolvesServerCert};
@@ -72,7 +73,7 @@ pub struct Parts {
     pub handed_over: mpsc::Receiver<HandedOver>,
     /// Queue to the poll thread, which serves the WebSockets.
     pub transport: Replies,
-    /// TLS settings for other clients. Browsers get the same, except for the certificate.
+    /// The settings from [`tls`].
     pub tls: Arc<rustls::ServerConfig>,
     /// Names, URLs and certificate of the cluster for browsers.
     pub site: watch::Receiver<Arc<Site>>,
@@ -129,8 +130,7 @@ pub async fn serve(parts: Parts) {
         .merge(webhooks::routes(webhooks))
         .merge(websocket::routes(transport));
     let server = Arc::new(Server {
-        tls: setup::web_server(&tls, Arc::new(Certificates { site: site.clone(), cluster: tls.cert_resolver.clone() }))
-            .into(),
+        tls: tls.into(),
         guard: Guard::new(pages, trust::routes(site.clone()), site, plaintext, proxies),
     });
     // An evicted connection loses its slot at once, but keeps its memory and this permit until its task has run.
@@ -203,11 +203,19 @@ fn log_end(peer: SocketAddr, result: io::Result<()>) {
     }
 }
 
+/// Creates the TLS settings for [`Parts::tls`].
+///
+/// # Errors
+/// The cryptography of this build is incomplete.
+pub fn tls(site: watch::Receiver<Arc<Site>>, cluster: Arc<Chains>) -> Result<Arc<rustls::ServerConfig>, TlsError> {
+    setup::web_server(Arc::new(Certificates { site, cluster }))
+}
+
 /// Presents the current web certificate. Without one the handshake fails: a browser never sees the cluster CA.
 #[derive(Debug)]
 struct Certificates {
     site: watch::Receiver<Arc<Site>>,
-    /// For native clients that transfer a file. They ask for a name that no browser can resolve.
+    /// For native clients that transfer a file, and for boards that post to a webhook. They ask for a name that no browser can resolve.
     cluster: Arc<dyn ResolvesServerCert>,
 }
 

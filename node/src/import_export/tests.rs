@@ -36,7 +36,7 @@ const NOT_DRAWN: &str =
     password rehash reset invite accept report upload discard forget_files
     quiet_hours set_push sign_in login_link reset_second_factor external restore_access count_attempt accept_attempt
     follow_source reserve_for_directory claim_reservation provider_sign_in
-    checkpoint_date confirm_date request_backup download_backup record_replacement mark_unread_from";
+    checkpoint_date confirm_date request_backup download_backup record_replacement mark_unread_from board";
 
 /// A write of any kind that changes what users see. Many are refused, which does no harm.
 fn draw([kind, conversation, number, other, bits]: [u64; 5], changed: u64) -> EncodedOp {

@@ -6,8 +6,11 @@ use std::time::Duration;
 
 use node_base::env::{Clock, Entropy};
 use node_base::fairness::network::Network;
+use node_base::fairness::quota::{FairQuota, QuotaPermit};
+use node_base::task;
 use node_storage::query_pool::Queries;
 use tokio::sync::mpsc;
+use tokio::sync::mpsc::error::TrySendError;
 use tokio::time::Instant;
 use wire::codec::Codec;
 use wire::frame::Splitter;
@@ -35,6 +38,8 @@ pub struct Parts {
     pub batches: mpsc::Sender<InputBatch>,
     /// Replies and events from the service.
     pub replies: CallReplies,
+    /// Memory for the requests that have not arrived completely, in bytes.
+    pub partial_frames: FairQuota<Network>,
 }
 
 /// Number of the next connection. Calls and channels of gRPC count from 0, and never come so far.
@@ -44,8 +49,6 @@ static NEXT: AtomicU64 = AtomicU64::new(1 << 62);
 pub(super) struct Connection<'p> {
     parts: &'p Parts,
     conn: ConnId,
-    /// Reserved channel capacity for the close event, so that it is never lost.
-    end: Option<mpsc::Permit<'p, InputBatch>>,
     frames: mpsc::Receiver<Outgoing>,
     /// Whether the service has sent its last frame.
     pub(super) is_closed: bool,
@@ -53,6 +56,8 @@ pub(super) struct Connection<'p> {
     preface: &'static [u8],
     splitter: Splitter,
     received: Vec<u8>,
+    /// The share of [`Parts::partial_frames`] for `received`.
+    received_quota: QuotaPermit<Network>,
     /// Number of requests whose replies have not begun to leave, at most [`PIPELINE_MAX`].
     open: usize,
     /// Replies overtake queued events. Otherwise a burst of messages on a slow link would look like a dead node.
@@ -66,21 +71,22 @@ pub(super) struct Connection<'p> {
 }
 
 impl<'p> Connection<'p> {
-    /// Begins a session. Returns `None` if the service has ended.
+    /// Begins a session. Returns `None` if the service has ended, or the network has used up its memory.
     pub(super) async fn open(parts: &'p Parts, network: Network, device: u64) -> Option<Connection<'p>> {
         let number = NEXT.fetch_add(1, Ordering::Relaxed);
         let now = parts.clock.now();
         let conn = ConnId::of_call(number);
         let origin = Origin { network, connection: ConnKey::Channel(number) };
+        let received_quota = parts.partial_frames.take(network, 0)?;
         let connection = Connection {
             parts,
             conn,
-            end: Some(parts.batches.reserve().await.ok()?),
             frames: parts.replies.expect(conn, network, true, SERIAL_FRAMES_MAX).frames,
             is_closed: false,
             preface: &PREFACE,
             splitter: Splitter::new(Codec::Samira2),
             received: Vec::new(),
+            received_quota,
             open: 0,
             replies: VecDeque::new(),
             events: VecDeque::new(),
@@ -101,7 +107,7 @@ impl<'p> Connection<'p> {
         self.login_by.unwrap_or(self.last_frame + Duration::from_millis(IDLE_TIMEOUT_MS_MAX))
     }
 
-    /// Passes whole frames to the service. Returns `None` if the bytes are no frames, or too many.
+    /// Passes whole frames to the service. Returns `None` if the bytes are no frames, are too many, or take too much memory.
     pub(super) async fn handle_bytes(&mut self, bytes: &[u8]) -> Option<()> {
         let (preface, bytes) = bytes.split_at(self.preface.len().min(bytes.len()));
         self.preface = self.preface.strip_prefix(preface)?;
@@ -118,7 +124,7 @@ impl<'p> Connection<'p> {
             let events = vec![Event::Frame { conn: self.conn, range: 0..len }];
             self.parts.batches.send(InputBatch { bytes, events, ..InputBatch::default() }).await.ok()?;
         }
-        Some(())
+        self.received_quota.resize(self.received.capacity()).then_some(())
     }
 
     /// Waits for a frame of the service or for its end, and notes either. Returns `None` at once if it takes none now.
@@ -178,8 +184,11 @@ impl<'p> Connection<'p> {
 impl Drop for Connection<'_> {
     fn drop(&mut self) {
         self.parts.replies.forget(self.conn);
-        if let Some(end) = self.end.take() {
-            end.send(InputBatch { events: vec![Event::Closed { conn: self.conn }], ..InputBatch::default() });
+        // The event must not be lost if the channel is full. Thousands of links cannot each reserve a place for theirs.
+        let closed = InputBatch { events: vec![Event::Closed { conn: self.conn }], ..InputBatch::default() };
+        if let Err(TrySendError::Full(closed)) = self.parts.batches.try_send(closed) {
+            let batches = self.parts.batches.clone();
+            task::spawn(async move { batches.send(closed).await.is_ok() });
         }
     }
 }

@@ -1,5 +1,4 @@
-//! One serial link, which carries one connection after another. A peer without a valid key gets no reply and no
-//! session.
+//! One serial link, which carries one connection after another. A peer without a valid key gets no session.
 
 use std::convert::Infallible;
 use std::io;
@@ -7,6 +6,7 @@ use std::time::Duration;
 
 use node_base::fairness::network::Network;
 use node_base::limits::SERIAL_CALL_INTERVAL;
+use node_storage::query::QueryError;
 use sha2::{Digest, Sha256};
 use tokio::time::Instant;
 use wire::serial::{Call, LinkEvent, LinkKey, Listener, Packet};
@@ -25,10 +25,44 @@ const SERIAL_READ_BYTES: usize = 1024;
 /// Delay after reading [`SERIAL_READ_BYTES`].
 const SERIAL_READ_INTERVAL: Duration = Duration::from_millis(10);
 
+/// What carries a link.
+#[derive(Clone, Copy)]
+pub(super) enum Medium<'s> {
+    /// A serial port of this machine.
+    Cable,
+    /// A TCP connection to an address of `--serial`. It may come from a serial device server, and so behaves like a cable.
+    SerialOverTcp(&'s HeldSlots),
+    /// A TCP connection to the main port. It carries one connection, and only for a key that was made for a board.
+    MainPort(&'s HeldSlots),
+}
+
+impl<'s> Medium<'s> {
+    /// The slots of a TCP connection.
+    fn slots(self) -> Option<&'s HeldSlots> {
+        match self {
+            Medium::Cable => None,
+            Medium::SerialOverTcp(slots) | Medium::MainPort(slots) => Some(slots),
+        }
+    }
+
+    fn is_main_port(self) -> bool {
+        matches!(self, Medium::MainPort(_))
+    }
+}
+
+/// A call, with the key that it was made with if the state has that.
+#[derive(Clone, Copy)]
+struct CheckedCall {
+    call: Call,
+    key: Option<LinkKey>,
+}
+
 struct SerialLink<'p> {
     parts: &'p Parts,
     port: Port,
+    medium: Medium<'p>,
     network: Network,
+    packet: Packet,
     listener: Listener,
     /// Session of the listener's channel. Both begin and end together.
     connection: Option<Connection<'p>>,
@@ -38,40 +72,56 @@ struct SerialLink<'p> {
     unused_since: Instant,
     /// Time before which calls are ignored.
     next_call: Instant,
+    /// The one call of a link on the main port, whose retransmissions cost no further query.
+    only_call: Option<CheckedCall>,
 }
 
-/// Serves a link until it fails. One over TCP has a `slot`, and ends after [`SERIAL_UNUSED_MAX`] too.
+/// Serves a link until it fails, beginning with the bytes that were `read` already. One over TCP ends after
+/// [`SERIAL_UNUSED_MAX`] too.
 pub(super) async fn serve(
     port: Port,
+    medium: Medium<'_>,
     network: Network,
-    slot: Option<&HeldSlots>,
+    read: &[u8],
     parts: &Parts,
 ) -> io::Result<Infallible> {
     let began = parts.clock.now();
-    let listener = Listener::default();
-    let mut link =
-        SerialLink { parts, port, network, listener, connection: None, began, unused_since: began, next_call: began };
-    let mut packet = Packet::default();
+    let mut link = SerialLink {
+        parts,
+        port,
+        medium,
+        network,
+        packet: Packet::default(),
+        listener: Listener::default(),
+        connection: None,
+        began,
+        unused_since: began,
+        next_call: began,
+        only_call: None,
+    };
+    link.handle_bytes(read).await?;
     let mut bytes = [0; SERIAL_READ_BYTES];
-    let mut read = 0;
+    let mut filled = 0;
     loop {
-        let deadline = link.transmit().await?.or(slot.map(|_| link.unused_since + SERIAL_UNUSED_MAX));
-        slot.inspect(|slot| slot.note_login(link.connection.is_some()));
+        let deadline = link.transmit().await?.or(medium.slots().map(|_| link.unused_since + SERIAL_UNUSED_MAX));
+        if let Some(slots) = medium.slots() {
+            slots.note_login(link.connection.is_some());
+        }
         if link.connection.is_none() && deadline.is_some_and(|at| at <= parts.clock.now()) {
             return Err(io::ErrorKind::TimedOut.into());
         }
         let len = tokio::select! {
-            len = link.port.read(&mut bytes[read..]) => len?,
+            len = link.port.read(&mut bytes[filled..]) => len?,
             Some(()) = async { link.connection.as_mut()?.next_frame().await } => continue,
             () = tokio::time::sleep_until(deadline.unwrap_or(began)), if deadline.is_some() => continue,
         };
-        for byte in &bytes[read..read + len] {
-            if let Some(content) = packet.handle_byte(*byte) {
-                link.handle_packet(content).await?;
+        link.handle_bytes(&bytes[filled..filled + len]).await?;
+        filled = (filled + len) % SERIAL_READ_BYTES;
+        if filled == 0 {
+            // All attempts at a call and the first segment are less than this. Only a cable has noise.
+            if medium.is_main_port() && link.connection.is_none() {
+                return Err(io::Error::other("too many bytes without a valid key"));
             }
-        }
-        read = (read + len) % SERIAL_READ_BYTES;
-        if read == 0 {
             tokio::time::sleep(SERIAL_READ_INTERVAL).await;
         }
     }
@@ -82,10 +132,15 @@ impl SerialLink<'_> {
         Millis::from_ms((self.parts.clock.now() - self.began).as_millis() as u64)
     }
 
-    fn hang_up(&mut self) {
+    /// Ends the connection. On the main port that is an error, which ends the link too.
+    fn hang_up(&mut self) -> io::Result<()> {
+        if self.medium.is_main_port() {
+            return Err(io::Error::other("the session has ended"));
+        }
         self.connection = None;
         self.listener.channel = None;
         self.unused_since = self.parts.clock.now();
+        Ok(())
     }
 
     /// Writes the packet that is due, or ends the connection. Returns its next deadline, if it goes on.
@@ -99,11 +154,22 @@ impl SerialLink<'_> {
         }
         let end = connection.deadline();
         if channel.is_lost(now) || end <= self.parts.clock.now() || (connection.is_closed && channel.is_drained()) {
-            self.hang_up();
+            self.hang_up()?;
             return Ok(None);
         }
         self.port.write(channel.poll_transmit(now, &mut Packet::default())).await?;
         Ok(Some(channel.poll_timeout().map_or(end, |at| end.min(self.began + Duration::from_millis(at.as_ms())))))
+    }
+
+    async fn handle_bytes(&mut self, bytes: &[u8]) -> io::Result<()> {
+        let mut packet = std::mem::take(&mut self.packet);
+        for &byte in bytes {
+            if let Some(content) = packet.handle_byte(byte) {
+                self.handle_packet(content).await?;
+            }
+        }
+        self.packet = packet;
+        Ok(())
     }
 
     async fn handle_packet(&mut self, content: &mut [u8]) -> io::Result<()> {
@@ -117,31 +183,55 @@ impl SerialLink<'_> {
             LinkEvent::Bytes(bytes) => bytes,
         };
         if async { self.connection.as_mut()?.handle_bytes(bytes).await }.await.is_none() {
-            self.hang_up();
+            self.hang_up()?;
         }
         Ok(())
     }
 
-    /// Answers a call that was made with a key of its device. This node's state is recent enough: a device calls again,
-    /// and a majority confirms its login.
+    /// Answers a call that was made with a key of its device, and on the main port refuses any other.
     async fn answer(&mut self, call: Call) -> io::Result<()> {
         if self.parts.clock.now() < self.next_call {
             return Ok(());
         }
         self.next_call = self.parts.clock.now() + SERIAL_CALL_INTERVAL;
-        // A read that fails is like a call that was lost.
-        let hashes =
-            self.parts.queries.run(move |reader| reader.valid_token_hashes(call.device)).await.unwrap_or_default();
+        let key = match self.only_call {
+            Some(checked) if checked.call == call => checked.key,
+            Some(_) => return Err(io::Error::other("a second handshake")),
+            None => match self.find_key(call).await {
+                Ok(key) => key,
+                // A read that fails is like a call that was lost.
+                Err(_) => return Ok(()),
+            },
+        };
+        if self.medium.is_main_port() {
+            self.only_call = Some(CheckedCall { call, key });
+        }
         let mut packet = Packet::default();
-        for hash in hashes {
-            let key = LinkKey(Sha256::new().chain_update(LinkKey::LABEL).chain_update(hash).finalize().into());
+        if let Some(key) = key {
             let random = self.parts.entropy.bytes().map_err(|error| io::Error::other(error.to_string()))?;
-            let answer = self.listener.answer(call, key, random, &mut packet);
-            if !answer.is_empty() {
-                return self.port.write(answer).await;
-            }
+            return self.port.write(self.listener.answer(call, key, random, &mut packet)).await;
         }
         tracing::debug!(device = call.device, "rejected a board with a wrong or revoked key");
+        if self.medium.is_main_port() {
+            // The board closes the connection. If this side did, a reset could destroy the refusal on its way.
+            self.port.write(call.refusal(&mut packet)).await?;
+        }
         Ok(())
+    }
+
+    /// Finds the key with which a call was made. This node's state is recent enough: a device calls again, and a majority
+    /// confirms its login.
+    async fn find_key(&self, call: Call) -> Result<Option<LinkKey>, QueryError> {
+        let needs_board = self.medium.is_main_port();
+        // Anybody can name any device, so the fair queue treats all links of a network as one connection.
+        let queries = self.parts.queries.for_connection(self.network, 0);
+        let hashes = queries.run(move |reader| {
+            if needs_board && !reader.is_board(call.device)? {
+                return Ok(Vec::new());
+            }
+            reader.valid_token_hashes(call.device)
+        });
+        let derive = |hash| LinkKey(Sha256::new().chain_update(LinkKey::LABEL).chain_update(hash).finalize().into());
+        Ok(hashes.await?.into_iter().map(derive).find(|&key| call.has_key(key)))
     }
 }

@@ -1,34 +1,44 @@
-//! Serial links to boards, on local ports and over TCP (docs/wire.md, section 22, and docs/adr/0038).
+//! Serial links to boards, on local ports and over TCP (docs/wire.md, section 22, and ADRs 38 and 78).
+//!
+//! The poll thread hands over the links on the main port, which count as its clients. The others come from `--serial`.
 //!
 //! * `port`: a terminal device or a socket, as a byte stream.
 //! * `link`: packets of one link, and key lookup.
 //! * `connection`: frames of one device, which reach the service like those of a gRPC call.
 //!
-//! All links share one thread, so that a flood on them takes no time from Raft. It is not started if there are no
-//! links.
+//! All links share one thread, so that a flood on them takes no time from Raft.
 
 mod connection;
 mod link;
 mod port;
 
+use std::convert::Infallible;
 use std::io;
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::net::TcpListener;
-use tokio::sync::Notify;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::{Notify, mpsc};
 
 pub use self::connection::Parts;
 use node_base::fairness::connection_slots::Bounds;
 use node_base::task;
 
+use self::link::Medium;
 use self::port::Port;
 use crate::config::serial::Serial;
+use crate::connection::bridge::HandedOver;
 use crate::connection::slot_pool::{HeldSlots, Holder, SlotPool};
 
-/// Serial links over TCP. They use half of `FILES_RESERVED`. A new link evicts one that has shown no key.
+/// Links on the main port that wait for this thread. It equals the burst of handshakes that one network may make.
+pub const HANDED_OVER_MAX: usize = 1000;
+
+/// Bytes of incomplete requests on all links together, shared by networks. A link whose request does not fit is closed.
+pub const PARTIAL_FRAMES_BYTES_MAX: usize = 8 << 20;
+
+/// Serial links at the TCP addresses of `--serial`. They use half of `FILES_RESERVED`. A new link evicts one that has shown no key.
 const SERIAL_LINKS_MAX: usize = 64;
 
 /// Pause after each new link. It limits the rate of key lookups, and leaves a board a second to show its key in a flood.
@@ -76,14 +86,11 @@ impl SerialLinks {
         Ok(links)
     }
 
-    /// Serves the links until the service ends.
+    /// Serves these links, and those that are `handed_over` from the main port, until the service ends.
     ///
     /// # Errors
     /// When the system refuses a thread or a poller.
-    pub fn serve(self, parts: Parts) -> io::Result<()> {
-        if self.ports.is_empty() && self.listeners.is_empty() {
-            return Ok(());
-        }
+    pub fn serve(self, handed_over: mpsc::Receiver<HandedOver>, parts: Parts) -> io::Result<()> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let parts = Arc::new(parts);
         let slots = SlotPool::new(Bounds { slots_max: SERIAL_LINKS_MAX, share: SERIAL_LINKS_MAX / 2 });
@@ -94,6 +101,7 @@ impl SerialLinks {
             let _inside = runtime.enter();
             runtime.spawn(accept(TcpListener::from_std(listener)?, slots.clone(), parts.clone()));
         }
+        runtime.spawn(take_over(handed_over, parts.clone()));
         std::thread::Builder::new()
             .name("serial".into())
             .spawn(move || runtime.block_on(parts.batches.closed()))
@@ -109,7 +117,7 @@ async fn keep_open(path: PathBuf, baud: u32, parts: Arc<Parts>) {
             let port = Port::terminal(&path, baud)?;
             logged = None;
             tracing::info!("boards are served at {}:{baud}", path.display());
-            link::serve(port, IpAddr::from(Ipv4Addr::LOCALHOST).into(), None, &parts).await
+            link::serve(port, Medium::Cable, IpAddr::from(Ipv4Addr::LOCALHOST).into(), &[], &parts).await
         }
         .await;
         if logged.replace(error.kind()) != Some(error.kind()) {
@@ -140,13 +148,30 @@ async fn accept(listener: TcpListener, slots: SlotPool, parts: Arc<Parts>) {
         }
         let slot = HeldSlots::new(vec![(slots.clone(), slot)], displaced, None);
         task::spawn(async move {
-            tokio::select! {
-                () = slot.displaced() => {}
-                Err(error) = link::serve(port, network, Some(&slot), &parts) => {
-                    tracing::debug!(%peer, %error, "serial link closed");
-                }
-            }
+            until_evicted(peer, &slot, link::serve(port, Medium::SerialOverTcp(&slot), network, &[], &parts)).await;
         });
         tokio::time::sleep(SERIAL_ACCEPT_INTERVAL).await;
+    }
+}
+
+async fn take_over(mut handed_over: mpsc::Receiver<HandedOver>, parts: Arc<Parts>) {
+    while let Some(HandedOver { socket, peer, read, refused, slots, .. }) = handed_over.recv().await {
+        // A board takes a closed connection as a reason to try another node.
+        if refused.is_some() {
+            continue;
+        }
+        let Ok(port) = TcpStream::from_std(socket).and_then(Port::socket) else { continue };
+        let parts = parts.clone();
+        task::spawn(async move {
+            let link = link::serve(port, Medium::MainPort(&slots), peer.ip().into(), &read, &parts);
+            until_evicted(peer, &slots, link).await;
+        });
+    }
+}
+
+async fn until_evicted(peer: SocketAddr, slots: &HeldSlots, link: impl Future<Output = io::Result<Infallible>>) {
+    tokio::select! {
+        () = slots.displaced() => {}
+        Err(error) = link => tracing::debug!(%peer, %error, "serial link closed"),
     }
 }

@@ -68,7 +68,7 @@ use self::auth::sources::Sources;
 pub use self::backend::NodeNames;
 use node_base::env::{Clock, Entropy};
 use node_base::fairness::rate::Rates;
-use node_base::limits::{DEVICE_EXPIRY_INTERVAL, FRAMES_PER_PASS};
+use node_base::limits::{BOARD_REPORT_INTERVAL, DEVICE_EXPIRY_INTERVAL, FRAMES_PER_PASS};
 use node_base::task;
 use node_base::tunables::tunables;
 use node_consensus::files::replicate::Progress;
@@ -400,6 +400,8 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let first_report = self.backend.clock.now() + DEVICE_EXPIRY_INTERVAL;
         let mut device_expiry = tokio::time::interval_at(first_report, DEVICE_EXPIRY_INTERVAL);
+        let mut board_reports = tokio::time::interval(BOARD_REPORT_INTERVAL);
+        board_reports.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             let deadline = self.v2.deadline();
             let clock = self.backend.clock;
@@ -424,6 +426,7 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
                 Ok(()) = pin.changed() => self.v2.cluster_changed(&mut self.sessions),
                 () = until(deadline, clock) => self.v2.due(&mut self.sessions, clock.monotonic()),
                 _ = device_expiry.tick() => self.backend.note_uses(self.sessions.devices().into_iter().collect()),
+                _ = board_reports.tick() => self.backend.note_uses(self.sessions.boards().into_iter().collect()),
                 _ = ticks.tick() => {
                     self.v2.note_time(clock.monotonic());
                     self.backend.report_refusals();

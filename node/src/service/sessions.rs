@@ -123,6 +123,11 @@ impl Sessions {
         });
         logged_in.map(|who| who.device).filter(|&device| device != 0).collect()
     }
+
+    /// Devices that are logged in on serial links of this node.
+    pub(super) fn boards(&mut self) -> BTreeSet<u64> {
+        self.all_v2().filter(|session| session.who().is_some()).filter_map(|session| session.serial_device).collect()
+    }
 }
 
 /// Whether the first message of a connection is one of the v2 dialect.

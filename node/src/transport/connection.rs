@@ -35,7 +35,7 @@ use super::listener::{Admission, ConnectionKind, Incoming};
 use super::outbox::Outbox;
 use super::phase::{InputBuffer, Phase};
 use super::refusal::{Refusal, encode_close};
-use super::sniff::{Http, Layer, Sniffed, sniff};
+use super::sniff::{Handler, Layer, Sniffed, sniff};
 use super::tls::{Buffered, Route, Unbuffered, route};
 use super::websocket::WebSocket;
 use crate::connection::bridge::{
@@ -73,8 +73,8 @@ pub(super) enum Pumped {
     Idle,
     /// The connection has used up its byte budget and needs another pass.
     More,
-    /// The connection speaks HTTP and must be handed over, see [`Connection::into_handed_over`].
-    HandedOver(Http),
+    /// The connection must be handed over, see [`Connection::into_handed_over`].
+    HandedOver(Handler),
 }
 
 /// Receiving side of a socket.
@@ -185,8 +185,8 @@ impl Connection {
         self.unframe(read, io)
     }
 
-    /// Converts the connection for the gRPC thread, which serves it or reports the `refusal`. Returns `None` unless it
-    /// has just shown that it speaks HTTP.
+    /// Converts the connection for its [`Handler`], which serves it or reports the `refusal`. Returns `None` unless it
+    /// has just shown a protocol that is handed over.
     pub(super) fn into_handed_over(self, slots: HeldSlots, refusal: Option<Refusal>) -> Option<HandedOver> {
         let Phase::HandedOver { read, secure, .. } = self.phase else { return None };
         let refused = refusal.map(|refusal| (refusal.code(), refusal.text()));
@@ -369,7 +369,7 @@ impl Connection {
         self.flush(io.now)?;
         let has_ended = self.receiving == Receiving::Ended;
         match &self.phase {
-            Phase::HandedOver { version, .. } => return Ok(Pumped::HandedOver(*version)),
+            Phase::HandedOver { handler, .. } => return Ok(Pumped::HandedOver(*handler)),
             Phase::Draining { .. } if self.outbox.is_empty() => {
                 if has_ended || self.socket.shutdown(Shutdown::Write).is_err() {
                     return Err(CloseReason::Finished);
@@ -508,12 +508,9 @@ impl Connection {
             Sniffed::Tls => match route(&first, &config.site) {
                 None if first.len() <= TLS_RECORD_BYTES_MAX => self.phase.keep_first(first),
                 // Handshakes for HTTP run on another thread, but wait here like all others.
-                _ if self.permit != Permit::Granted => {
-                    self.permit = Permit::Queued(io.handshakes.push(self.peer.ip().into(), self.id.slot));
-                    self.phase.keep_first(first);
-                }
-                Some(Route::HandOver(version)) if config.handover(version).is_some() => {
-                    self.begin_handover(first, version, Security::Tls, io)?;
+                _ if self.permit != Permit::Granted => self.queue_handshake(first, io),
+                Some(Route::HandOver(handler)) if config.handover(handler).is_some() => {
+                    self.begin_handover(first, handler, Security::Tls, io)?;
                 }
                 _ => {
                     self.permit = Permit::Used;
@@ -525,10 +522,12 @@ impl Connection {
                     self.decrypt(&mut first.into_owned(), io)?;
                 }
             },
-            Sniffed::Http(version) if config.handover(version).is_some() => {
-                self.begin_handover(first, version, self.security(), io)?;
+            // A board's handshake costs a query, and can be replayed like that of TLS.
+            Sniffed::HandOver(Handler::Boards) if self.permit != Permit::Granted => self.queue_handshake(first, io),
+            Sniffed::HandOver(handler) if config.handover(handler).is_some() => {
+                self.begin_handover(first, handler, self.security(), io)?;
             }
-            Sniffed::Http(_) | Sniffed::Refused => return Err(CloseReason::Unrecognised),
+            Sniffed::HandOver(_) | Sniffed::Refused => return Err(CloseReason::Unrecognised),
             Sniffed::Watcher => {
                 self.kind = io.admission.watch(self.incoming(), self.kind).ok_or(CloseReason::Unrecognised)?;
                 self.phase = Phase::Watching;
@@ -538,21 +537,28 @@ impl Connection {
         Ok(())
     }
 
-    /// Marks the connection for the gRPC thread, unless it must be closed without an answer.
+    fn queue_handshake(&mut self, first: Cow<'_, [u8]>, io: &mut Io<'_>) {
+        self.permit = Permit::Queued(io.handshakes.push(self.peer.ip().into(), self.id.slot));
+        self.phase.keep_first(first);
+    }
+
+    /// Marks the connection for another thread, unless it must be closed without an answer.
     fn begin_handover(
         &mut self,
         first: Cow<'_, [u8]>,
-        version: Http,
+        handler: Handler,
         secure: Security,
         io: &mut Io<'_>,
     ) -> Result<(), CloseReason> {
-        let decided = match version {
+        let decided = match handler {
             // The plaintext policy applies per request: the trust page is exempt, and a proxy may have used TLS.
-            Http::V1 => Some(io.admission.readmit(self.incoming(), self.kind)),
-            Http::V2 => io.admission.decide(self.incoming(), self.kind, secure),
+            Handler::Http1 => Some(io.admission.readmit(self.incoming(), self.kind)),
+            // The link has its own encryption.
+            Handler::Boards => Some(io.admission.readmit(self.incoming(), self.kind)),
+            Handler::Http2 => io.admission.decide(self.incoming(), self.kind, secure),
         };
         self.kind = decided.ok_or(CloseReason::Unrecognised)?;
-        self.phase = Phase::HandedOver { read: first.into_owned(), secure, version };
+        self.phase = Phase::HandedOver { read: first.into_owned(), secure, handler };
         Ok(())
     }
 

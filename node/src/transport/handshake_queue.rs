@@ -1,4 +1,4 @@
-//! Fair queue of pending TLS handshakes.
+//! Fair queue of pending handshakes: those of TLS, and those of boards.
 //!
 //! Answering a ClientHello costs a key exchange and a signature, while a client can replay one for free. So
 //! subnets are served round-robin, and each has a rate limit. One above its rate is delayed and not refused, because it

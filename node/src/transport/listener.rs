@@ -17,7 +17,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::sync::Notify;
 
 use super::refusal::Refusal;
-use super::sniff::Http;
+use super::sniff::Handler;
 use super::{Config, Members};
 use crate::config::args::Plaintext;
 use crate::connection::bridge::{ConnId, Security};
@@ -195,13 +195,13 @@ impl Admission {
         }
     }
 
-    /// Prepares a connection for the gRPC thread, which serves it or reports the returned refusal. The connection keeps
-    /// its slot, and a client also needs one for its version of HTTP.
+    /// Prepares a connection for its `handler`, which serves it or reports the returned refusal. The connection keeps
+    /// its slot, and an HTTP client also needs one for its version of HTTP.
     pub(super) fn hand_over(
         &mut self,
         who: Incoming,
         kind: ConnectionKind,
-        version: Http,
+        handler: Handler,
     ) -> (HeldSlots, Option<Refusal>) {
         let notice = Arc::new(Notify::new());
         let holder = || Holder::Task(notice.clone());
@@ -219,11 +219,12 @@ impl Admission {
         };
         pool.lock().hand_over(slot, holder());
         let mut held = vec![(pool.clone(), slot)];
-        if refusal.is_none() {
-            let pool = match version {
-                Http::V1 => &self.http1,
-                Http::V2 => &self.http2,
-            };
+        let http_pool = match handler {
+            Handler::Http1 => Some(&self.http1),
+            Handler::Http2 => Some(&self.http2),
+            Handler::Boards => None,
+        };
+        if let (Some(pool), None) = (http_pool, refusal) {
             match self.displaced.acquire(pool, who.network(), holder()) {
                 Ok(slot) => held.push((pool.clone(), slot)),
                 // Only gRPC connections log in, so only their pool can be without a connection to evict.
@@ -457,7 +458,7 @@ mod tests {
     fn handed_over_connections_can_be_evicted() {
         let mut fixture = Fixture::new(Plaintext::Loopback, 2);
         let (who, kind) = fixture.enter(HERE);
-        let (channel, refusal) = fixture.admission.hand_over(who, kind, Http::V2);
+        let (channel, refusal) = fixture.admission.hand_over(who, kind, Handler::Http2);
         assert_eq!((refusal, fixture.admission.client_count), (None, 0));
         let (_, known) = fixture.enter(HERE);
         fixture.admission.note_login(known, true);

@@ -49,7 +49,7 @@ use node_base::env::Clock;
 use node_base::limits::{HANDSHAKE_TIMEOUT, MAX_CLIENTS_DEFAULT, STALL_TIMEOUT};
 use tokio::sync::{mpsc, watch};
 
-use self::sniff::Http;
+use self::sniff::Handler;
 use crate::config::args::Plaintext;
 use crate::connection::bridge::{self, Handover, Replies};
 use crate::web_identity::Site;
@@ -74,6 +74,8 @@ pub struct Config {
     pub http2: Option<Handover>,
     /// Channel for connections that speak HTTP/1.1; without it they are refused.
     pub http1: Option<Handover>,
+    /// Channel for the links of boards; without it they are refused.
+    pub boards: Option<Handover>,
     /// Host names under which browsers are served, which identify HTTPS clients that offer no ALPN.
     pub site: watch::Receiver<Arc<Site>>,
     /// Recognises addresses of cluster members, whose watchers have priority for connection slots.
@@ -92,15 +94,17 @@ impl Config {
             tls,
             http2: None,
             http1: None,
+            boards: None,
             site: watch::Sender::default().subscribe(),
             members: Members::default(),
         }
     }
 
-    fn handover(&self, version: Http) -> Option<&Handover> {
-        match version {
-            Http::V1 => self.http1.as_ref(),
-            Http::V2 => self.http2.as_ref(),
+    fn handover(&self, handler: Handler) -> Option<&Handover> {
+        match handler {
+            Handler::Http1 => self.http1.as_ref(),
+            Handler::Http2 => self.http2.as_ref(),
+            Handler::Boards => self.boards.as_ref(),
         }
     }
 }
@@ -168,7 +172,7 @@ pub struct Stats {
 }
 
 impl Stats {
-    /// Number of client connections that are open now, including HTTP and gRPC connections.
+    /// Number of client connections that are open now, including those of HTTP, gRPC and boards.
     pub fn clients(&self) -> usize {
         self.shared.clients.load(Relaxed) + self.shared.grpc_clients.load(Relaxed)
     }

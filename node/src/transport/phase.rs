@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!           ┌──another node──▶ Watching
-//!           ├──HTTP──────────▶ HandedOver
+//!           ├──HTTP, a board─▶ HandedOver
 //! Sniffing ─┴──JSON, SAMIRA──▶ Open ──bad bytes, or the server stops──▶ Answering
 //!    │ refused, or TLS fails     │ last message, or TLS fails               │ last message
 //!    ▼                           ▼                                          ▼
@@ -30,7 +30,7 @@ use wire::codec::Codec;
 use wire::frame::Splitter;
 
 use super::close_reason::CloseReason;
-use super::sniff::Http;
+use super::sniff::Handler;
 use crate::connection::bridge::{ConnId, Event, InputBatch, Outgoing, Security};
 
 /// Phase of a connection, with its state.
@@ -49,8 +49,8 @@ pub(super) enum Phase {
     Lingering { deadline: Instant },
     /// Another node's failure detector waits for this connection to break. Its input is discarded.
     Watching,
-    /// The HTTP or gRPC server serves the connection from now on, and begins with the bytes that were read here.
-    HandedOver { read: Vec<u8>, secure: Security, version: Http },
+    /// Another thread serves the connection from now on, and begins with the bytes that were read here.
+    HandedOver { read: Vec<u8>, secure: Security, handler: Handler },
 }
 
 impl Phase {

@@ -39,7 +39,7 @@ use super::coalescing::Coalescing;
 use super::connection::{Connection, Io, Pumped};
 use super::handshake_queue::HandshakeQueue;
 use super::listener::{Admission, AfterError, Incoming, after_accept_error};
-use super::sniff::Http;
+use super::sniff::Handler;
 use super::table::Table;
 use super::{Config, PollShared, StartError};
 use crate::connection::TLS_TIMEOUT_FACTOR;
@@ -449,7 +449,7 @@ impl PollLoop {
                 self.after_change(slot);
                 self.schedule(slot);
             }
-            Ok(Pumped::HandedOver(version)) => self.hand_over(slot, version),
+            Ok(Pumped::HandedOver(handler)) => self.hand_over(slot, handler),
             Err(reason) => self.remove(slot, reason),
         }
         self.close_evicted(now);
@@ -539,16 +539,16 @@ impl PollLoop {
         }
     }
 
-    /// Hands a connection over to the gRPC thread.
-    fn hand_over(&mut self, slot: u32, version: Http) {
+    /// Hands a connection over to the thread of its `handler`.
+    fn hand_over(&mut self, slot: u32, handler: Handler) {
         let Some(connection) = self.detach(slot) else { return };
-        let (slots, refusal) = self.admission.hand_over(connection.incoming(), connection.kind, version);
+        let (slots, refusal) = self.admission.hand_over(connection.incoming(), connection.kind, handler);
         let peer = connection.peer;
         let handed_over = connection.into_handed_over(slots, refusal);
-        let handover = self.config.handover(version).zip(handed_over);
+        let handover = self.config.handover(handler).zip(handed_over);
         let is_taken = handover.is_some_and(|(handover, connection)| handover.try_send(connection).is_ok());
         if !is_taken {
-            tracing::debug!(%peer, "closed: too many pending HTTP connections");
+            tracing::debug!(%peer, "closed: too many connections wait for their thread");
         }
         self.publish();
     }

@@ -4,17 +4,19 @@
 //! |---|---|
 //! | `7b`, or spacing | JSON: an object |
 //! | `07` | SAMIRA/1: a dictionary |
+//! | `00` | a board: the call that opens its link ([`wire::serial`]) |
 //! | `16` | TLS: a handshake record; the bytes inside are examined as well |
 //! | `a1` | another node's failure detector ([`WATCH_PREFACE`]) |
 //! | `a2 53 4d 32` | SAMIRA/2 ([`samira2::PREFACE`]); frames follow |
 //! | `50 52 49 20 2a` … | HTTP/2 (`PRI * HTTP/2.0` …) with gRPC; inside TLS, a client requests it by ALPN (`h2`) |
 //! | any other capital letter | HTTP/1.1: a method; inside TLS, a client requests it by ALPN (`http/1.1`) |
 //!
-//! Everything else is refused, as are TLS, nodes and HTTP inside TLS or a WebSocket.
+//! Everything else is refused, as are TLS, nodes, boards and HTTP inside TLS or a WebSocket.
 
 use wire::codec::Codec;
 use wire::limits::WATCH_PREFACE;
 use wire::samira2;
+use wire::serial::Call;
 
 /// First byte of TLS: the content type of a handshake record.
 const TLS_HANDSHAKE: u8 = 0x16;
@@ -36,13 +38,15 @@ pub(super) enum Layer {
     },
 }
 
-/// Version of HTTP, which decides the server that a connection is handed over to.
+/// Server on another thread that a connection is handed over to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Http {
+pub(super) enum Handler {
     /// HTTP/1.1, for browsers.
-    V1,
+    Http1,
     /// HTTP/2, for gRPC.
-    V2,
+    Http2,
+    /// The encrypted link of a board.
+    Boards,
 }
 
 /// Protocol of the first bytes. These bytes also belong to the first frame or record, except the preface of SAMIRA/2.
@@ -52,8 +56,8 @@ pub(super) enum Sniffed {
     Codec(Codec),
     /// The client begins a TLS handshake.
     Tls,
-    /// The client begins an HTTP connection.
-    Http(Http),
+    /// The client speaks a protocol that another thread serves.
+    HandOver(Handler),
     /// Another node sends nothing more and waits for the connection to break.
     Watcher,
     /// The bytes so far fit several protocols.
@@ -62,16 +66,21 @@ pub(super) enum Sniffed {
     Refused,
 }
 
-/// Examines everything that a connection has sent so far. One byte is enough for all protocols except SAMIRA/2 and
-/// HTTP/2.
+/// Examines everything that a connection has sent so far. One byte is enough for all protocols except SAMIRA/2,
+/// HTTP/2 and the link of a board.
 pub(super) fn sniff(bytes: &[u8], layer: Layer) -> Sniffed {
     match (bytes.first(), layer) {
         (None, _) => Sniffed::NeedMore,
         (Some(&WATCH_PREFACE), Layer::Outside) => Sniffed::Watcher,
         (Some(&TLS_HANDSHAKE), Layer::Outside) => Sniffed::Tls,
-        (Some(b'P'), Layer::Outside) if bytes.starts_with(HTTP2) => Sniffed::Http(Http::V2),
+        (Some(0), Layer::Outside) => match bytes.first_chunk() {
+            None => Sniffed::NeedMore,
+            Some(packet) if Call::is_packet(packet) => Sniffed::HandOver(Handler::Boards),
+            Some(_) => Sniffed::Refused,
+        },
+        (Some(b'P'), Layer::Outside) if bytes.starts_with(HTTP2) => Sniffed::HandOver(Handler::Http2),
         (Some(b'P'), Layer::Outside) if HTTP2.starts_with(bytes) => Sniffed::NeedMore,
-        (Some(b'A'..=b'Z'), Layer::Outside) => Sniffed::Http(Http::V1),
+        (Some(b'A'..=b'Z'), Layer::Outside) => Sniffed::HandOver(Handler::Http1),
         (Some(&first), _) => match Codec::sniff(first) {
             Some(Codec::Samira2) => match samira2::strip_preface(bytes) {
                 Ok(Some(_)) => Sniffed::Codec(Codec::Samira2),
@@ -88,6 +97,9 @@ pub(super) fn sniff(bytes: &[u8], layer: Layer) -> Sniffed {
 
 #[cfg(test)]
 mod tests {
+    use wire::serial::{Caller, LinkKey, Packet};
+    use wire::time::Millis;
+
     use super::*;
 
     const INSIDE: Layer = Layer::Inside { asks_for_v2: false };
@@ -119,16 +131,29 @@ mod tests {
         for length in 1..HTTP2.len() {
             check(&HTTP2[..length], [Sniffed::NeedMore, Sniffed::Refused, Sniffed::Refused]);
         }
-        check(&[HTTP2, &[0, 0, 6]].concat(), [Sniffed::Http(Http::V2), Sniffed::Refused, Sniffed::Refused]);
+        check(&[HTTP2, &[0, 0, 6]].concat(), [Sniffed::HandOver(Handler::Http2), Sniffed::Refused, Sniffed::Refused]);
         for bytes in [b"G".as_slice(), b"PRI * HTTP/1.1\r\n", b"POST / HTTP/1.1\r\n"] {
-            check(bytes, [Sniffed::Http(Http::V1), Sniffed::Refused, Sniffed::Refused]);
+            check(bytes, [Sniffed::HandOver(Handler::Http1), Sniffed::Refused, Sniffed::Refused]);
         }
+    }
+
+    #[test]
+    fn board_is_handed_over_only_after_a_whole_call() {
+        let mut packet = Packet::default();
+        let mut call = Caller::new(7, LinkKey([1; 32]), 9).poll_transmit(Millis::default(), &mut packet).to_vec();
+        assert_eq!(sniff(&call, Layer::Outside), Sniffed::HandOver(Handler::Boards));
+        assert_eq!(sniff(&call, INSIDE), Sniffed::Refused);
+        for length in 1..call.len() {
+            assert_eq!(sniff(&call[..length], Layer::Outside), Sniffed::NeedMore);
+        }
+        call[20] ^= 0x40;
+        assert_eq!(sniff(&call, Layer::Outside), Sniffed::Refused);
     }
 
     #[test]
     fn unknown_first_byte_is_refused() {
         for byte in 0..=u8::MAX {
-            if !b"{ \t\r\n\x07\x16\xa2".contains(&byte) && !byte.is_ascii_uppercase() && byte != WATCH_PREFACE {
+            if !b"{ \t\r\n\0\x07\x16\xa2".contains(&byte) && !byte.is_ascii_uppercase() && byte != WATCH_PREFACE {
                 for layer in [Layer::Outside, INSIDE, BY_NAME] {
                     assert_eq!(sniff(&[byte], layer), Sniffed::Refused, "{byte:#04x}");
                 }

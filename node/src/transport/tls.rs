@@ -21,10 +21,10 @@ use rustls::server::{Acceptor, ServerConnectionData, UnbufferedServerConnection}
 use rustls::unbuffered::{
     ConnectionState, EncodeError, EncodeTlsData, EncryptError, InsufficientSizeError, UnbufferedStatus, WriteTraffic,
 };
-use rustls::{ServerConfig, ServerConnection};
+use rustls::{CipherSuite, ServerConfig, ServerConnection};
 use tokio::sync::watch;
 
-use super::sniff::Http;
+use super::sniff::Handler;
 use crate::web_identity::Site;
 
 /// Bytes that a record adds to its content: header, content type and tag.
@@ -86,7 +86,7 @@ pub(super) enum Route {
     /// The poll thread itself, with the cluster certificate.
     Here,
     /// The gRPC server with the cluster certificate, or the HTTP/1.1 server with the web certificate.
-    HandOver(Http),
+    HandOver(Handler),
 }
 
 /// Chooses the server by the ClientHello at the beginning of `bytes`. `None` means that more bytes are needed. Bytes
@@ -98,7 +98,17 @@ pub(super) fn route(bytes: &[u8], site: &watch::Receiver<Arc<Site>>) -> Option<R
     let Ok(accepted) = acceptor.accept() else { return Some(Route::Here) };
     let accepted = accepted?;
     let hello = accepted.client_hello();
-    Some(choose(&Vec::from_iter(hello.alpn().into_iter().flatten()), hello.server_name(), &site.borrow()))
+    let protocols = Vec::from_iter(hello.alpn().into_iter().flatten());
+    if protocols.is_empty() && !hello.cipher_suites().iter().any(is_for_tls13) {
+        // Only HTTP is served with TLS 1.2. MicroPython has neither TLS 1.3 nor ALPN.
+        return Some(Route::HandOver(Handler::Http1));
+    }
+    Some(choose(&protocols, hello.server_name(), &site.borrow()))
+}
+
+/// TLS 1.3 has cipher suites of its own, whose numbers begin with this byte (RFC 8446, appendix B.4).
+fn is_for_tls13(suite: &CipherSuite) -> bool {
+    u16::from(*suite) >> 8 == 0x13
 }
 
 /// Chooses the server by the offered protocols (ALPN) and the server name (SNI), see ADR 50.
@@ -108,9 +118,9 @@ fn choose(protocols: &[&[u8]], name: Option<&str>, site: &Site) -> Route {
     if protocols.contains(&ALPN_CLIENT) {
         Route::Here
     } else if (protocols.contains(&ALPN_WEB) && !is_grpc) || (protocols.is_empty() && names_site) {
-        Route::HandOver(Http::V1)
+        Route::HandOver(Handler::Http1)
     } else if protocols.contains(&ALPN_GRPC) {
-        Route::HandOver(Http::V2)
+        Route::HandOver(Handler::Http2)
     } else {
         Route::Here
     }

@@ -46,6 +46,13 @@ CREATE TABLE directory_reservations (
     user  INTEGER NOT NULL UNIQUE REFERENCES users (id)
 ) WITHOUT ROWID;
 
+---- Boards (docs/adr/0078) ----
+
+-- Devices that may use the device link on the main port. A row lasts as long as that of its device.
+CREATE TABLE boards (
+    device  INTEGER PRIMARY KEY REFERENCES devices (id)
+);
+
 ---- Reports ----
 
 -- A `chat_state::admin::ReportContext`. It is deleted with its report. A report from release 0.1.0 has no row.

@@ -1168,6 +1168,22 @@ pub struct SetBotRequest {
 #[serde(default)]
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
+pub struct SetBoardRequest {
+    #[prost(uint64, tag = "1")]
+    pub user: u64,
+    #[prost(string, tag = "2")]
+    pub username: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "3")]
+    pub device: u64,
+    #[prost(string, tag = "4")]
+    pub digest: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "5")]
+    pub seq: u64,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
 pub struct AddWebhookRequest {
     #[prost(uint64, tag = "1")]
     pub conversation: u64,
@@ -1231,6 +1247,10 @@ pub struct AccountInfo {
     pub second_factor: bool,
     #[prost(bool, tag = "11")]
     pub paused: bool,
+    #[prost(bool, tag = "12")]
+    pub board: bool,
+    #[prost(uint64, tag = "13")]
+    pub heard_ms: u64,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1804,7 +1824,7 @@ pub struct Lost {
 pub struct WriteRequest {
     #[prost(
         oneof = "write_request::Write",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29"
     )]
     pub write: ::core::option::Option<write_request::Write>,
 }
@@ -1870,6 +1890,8 @@ pub mod write_request {
         SetPicture(super::SetPictureRequest),
         #[prost(message, tag = "28")]
         SetQuietHours(super::SetQuietHoursRequest),
+        #[prost(message, tag = "29")]
+        SetBoard(super::SetBoardRequest),
     }
 }
 #[derive(serde::Serialize, serde::Deserialize)]
@@ -3257,6 +3279,24 @@ pub mod chat_client {
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "SetBot"));
             self.inner.unary(req, path, codec).await
         }
+        pub async fn set_board(
+            &mut self,
+            request: impl tonic::IntoRequest<super::SetBoardRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetBoard");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "SetBoard"));
+            self.inner.unary(req, path, codec).await
+        }
         pub async fn list_accounts(
             &mut self,
             request: impl tonic::IntoRequest<super::ListAccountsRequest>,
@@ -3875,6 +3915,10 @@ pub mod chat_server {
         async fn set_bot(
             &self,
             request: tonic::Request<super::SetBotRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status>;
+        async fn set_board(
+            &self,
+            request: tonic::Request<super::SetBoardRequest>,
         ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status>;
         async fn list_accounts(
             &self,
@@ -6032,6 +6076,49 @@ pub mod chat_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = SetBotSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/samira.v2.Chat/SetBoard" => {
+                    #[allow(non_camel_case_types)]
+                    struct SetBoardSvc<T: Chat>(pub Arc<T>);
+                    impl<T: Chat> tonic::server::UnaryService<super::SetBoardRequest>
+                    for SetBoardSvc<T> {
+                        type Response = super::Done;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetBoardRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Chat>::set_board(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = SetBoardSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

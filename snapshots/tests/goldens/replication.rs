@@ -1,6 +1,7 @@
 //! Goldens of the messages and log entries of nodes, with every variant.
 
 use chat_state::credential::StoredCredential;
+use chat_state::features::admin::boards::BoardKey;
 use chat_state::features::import::Item;
 use chat_state::features::messages::Recipient;
 use chat_state::features::receipts::ReceiptUpdate;
@@ -54,6 +55,8 @@ const LOG_ID: LogId = LogId { term: 3, node: 0x1122_3344_5566_7788, index: 300 }
 const VOTE: Vote = Vote { term: 3, node: 0x1122_3344_5566_7788, committed: true };
 const ADDRESS: [u8; 16] = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 192, 0, 2, 7];
 const HASH: [u8; 32] = [0xab; 32];
+
+const BOARD: BoardKey = BoardKey { device: 4_000_000_123, token_hash: HASH };
 const WRITER: Writer = Writer { device: 77, epoch: 2 };
 const DEVICE: u64 = 0x99aa_bbcc_ddee_ff00;
 
@@ -198,6 +201,9 @@ fn ops_match_the_goldens() {
             invite: Invite { digest: HASH, uses: 25, valid_ms: 86_400_000, rooms: vec![9, 300], user: 0, label: String::new() },
             invite_reset: Invite { digest: HASH, uses: 1, valid_ms: 3_600_000, rooms: Vec::new(), user: 300, label: String::new() },
             bot_add: SetBot::Add(Signup { password_hash: StoredCredential::Token("abab"), ..signup }),
+            board_declare: SetBoard::Declare,
+            board_add: SetBoard::Add { signup: Signup { password_hash: StoredCredential::Unset, ..signup }, key: BOARD },
+            board_replace_key: SetBoard::ReplaceKey { user: 300, key: BOARD },
             bot_set_token: SetBot::SetToken { user: 300, password_hash: StoredCredential::Token("abab") },
     send_references: SendMessage { to: Recipient::Chat(Chat::Id(9)), text: "[file: a.jpg, 2.1 MB]", references },
             edit: EditMessage { conversation: 9, number: 300, text: "hello", mentions: vec![0, 2] },

@@ -359,6 +359,8 @@ fn requests() -> Vec<Request<'static>> {
         Request::LoginLink(request::Nothing {}),
         Request::Backup(Nothing {}),
         Request::Mentions(request::Mentions { conversation: 8, text: "@al @zed" }),
+        Request::Board(request::Board { user: 0, username: "freezer", device: 4_000_000_123, digest: DIGEST, seq: 99 }),
+        Request::Boards(request::Skip { skip: 20 }),
     ]
 }
 
@@ -472,6 +474,8 @@ fn admin_replies() -> Vec<Reply<'static>> {
         source_name: "asmith",
         second_factor: true,
         paused: true,
+        board: true,
+        heard_ms: NOON_MS,
     };
     let invitation = Invitation { digest: DIGEST, expires_ms: NOON_MS, uses: 1, ..Invitation::default() };
     let report = Report {

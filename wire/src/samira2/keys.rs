@@ -311,6 +311,9 @@ pub const KEYS: &[&str] = &[
     "duration_ms",
     "waveform",
     "first_login",
+    "board",
+    "boards",
+    "heard_ms",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

@@ -3,6 +3,8 @@
 //!
 //! This proves to each side that the other's packets are fresh. A call alone may be a replay, so a node keeps its
 //! current connection until the caller has sent its first segment.
+//!
+//! A node that does not know the key cannot authenticate anything. Its *refusal* could come from anybody, and so is only a hint.
 
 use super::channel::{Channel, FROM_DEVICE, FROM_NODE};
 use super::packet::{Packet, TAG_BYTES};
@@ -11,11 +13,13 @@ use crate::time::Millis;
 
 const CALL: Head = Head { kind: 0x01, sent: 0, received: 0 };
 const ANSWER: Head = Head { kind: 0x02, sent: 0, received: 0 };
+const REFUSAL: u8 = 0x03;
 
 /// The device's end of one connection.
 pub struct Caller {
     device: u64,
     is_answered: bool,
+    is_refused: bool,
     channel: Channel,
 }
 
@@ -24,7 +28,7 @@ impl Caller {
     #[must_use]
     pub const fn new(device: u64, key: LinkKey, counter: u64) -> Self {
         let seal = Seal { key, counter: counter.to_be_bytes(), random: [0; 8] };
-        Self { device, is_answered: false, channel: Channel::new(seal, FROM_DEVICE) }
+        Self { device, is_answered: false, is_refused: false, channel: Channel::new(seal, FROM_DEVICE) }
     }
 
     /// Whether the call or a segment has timed out.
@@ -33,12 +37,19 @@ impl Caller {
         self.channel.is_lost(now)
     }
 
+    /// Whether somebody has refused the call. That is not authenticated.
+    #[must_use]
+    pub const fn is_refused(&self) -> bool {
+        self.is_refused
+    }
+
     /// Takes the content of a packet, and returns the new bytes of the stream in it.
     pub fn handle_packet<'c>(&mut self, content: &'c mut [u8], now: Millis) -> &'c [u8] {
         if self.is_answered {
             let len = self.channel.handle_packet(content, now).unwrap_or(0);
             return content.get(1..1 + len).unwrap_or_default();
         }
+        self.is_refused |= content.strip_prefix(&[REFUSAL]) == Some(&self.channel.seal.counter);
         if let Some((&random, tag)) = content.strip_prefix(&[ANSWER.kind]).and_then(<[u8]>::split_first_chunk)
             && let (Ok(tag), seal) = (tag.try_into(), Seal { random, ..self.channel.seal })
             && seal.open(ANSWER, &mut [], tag)
@@ -83,6 +94,28 @@ pub struct Call {
 }
 
 impl Call {
+    /// Bytes of a call on the link: a zero, the byte of COBS, the kind, the device, the counter, the tag, the checksum and a
+    /// zero.
+    pub const PACKET_BYTES: usize = 3 + 2 * size_of::<u64>() + TAG_BYTES + size_of::<u32>() + 1;
+
+    /// Whether these bytes of a link are a call. It may still have been made with a wrong key.
+    #[must_use]
+    pub fn is_packet(bytes: &[u8; Self::PACKET_BYTES]) -> bool {
+        let mut packet = Packet::default();
+        bytes.iter().any(|&byte| packet.handle_byte(byte).is_some_and(|content| Self::decode(content).is_some()))
+    }
+
+    /// Returns the packet that tells the caller that its key is not known.
+    pub fn refusal<'p>(&self, out: &'p mut Packet) -> &'p [u8] {
+        out.encode(true, &[&[REFUSAL], &self.counter], |_| {})
+    }
+
+    /// Whether the call was made with `key`.
+    #[must_use]
+    pub fn has_key(&self, key: LinkKey) -> bool {
+        Seal { key, counter: self.counter, random: [0; 8] }.open(CALL, &mut [], &self.tag)
+    }
+
     fn decode(content: &[u8]) -> Option<Self> {
         let (&device, rest) = content.strip_prefix(&[CALL.kind])?.split_first_chunk()?;
         let (&counter, tag) = rest.split_first_chunk()?;
@@ -129,13 +162,12 @@ impl Listener {
 
     /// Returns the answer to a call, or no bytes if the call was not made with `key`. `random` must be fresh each time.
     pub fn answer<'p>(&mut self, call: Call, key: LinkKey, random: [u8; 8], out: &'p mut Packet) -> &'p [u8] {
-        let seal = Seal { key, counter: call.counter, random: [0; 8] };
-        if !seal.open(CALL, &mut [], &call.tag) {
+        if !call.has_key(key) {
             return &[];
         }
         // A retransmitted call gets the same answer, because the first one may still be in flight.
         self.answered.take_if(|(before, _)| *before != call);
-        let (_, seal) = self.answered.get_or_insert((call, Seal { random, ..seal }));
+        let (_, seal) = self.answered.get_or_insert((call, Seal { key, counter: call.counter, random }));
         seal.packet(ANSWER, &seal.random, &[], true, out)
     }
 }

@@ -35,6 +35,11 @@ messages! {
         /// Whether logins on new devices are paused, because of wrong directory passwords. See
         /// [`AdminAct::ResumeLogins`].
         paused: bool,
+        /// Whether the account has a board, or is a bot that had one.
+        board: bool,
+        /// When a node has last heard from one of its boards, to about five minutes, in milliseconds since 1970, UTC; 0 for
+        /// never.
+        heard_ms: u64,
     }
 
     /// An invitation or a password reset link. One that was used stays listed after it has ended.

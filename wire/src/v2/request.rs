@@ -280,6 +280,10 @@ requests! {
     backup: Backup(Nothing) => transfer, LoggedIn secret None;
     /// Finds whom a text would mention in a conversation, for a client that does not do that itself. Nothing is sent.
     mentions: Mentions(Mentions<'a>) => mentioned, LoggedIn open None, FindMentions;
+    /// Registers the key of a board. For administrators, it also creates a bot account for the board, or replaces its key.
+    board: Board(Board<'a>) => done, LoggedIn open IdempotentWrite, SetBoard, log 44;
+    /// For administrators: lists the accounts that have a board, in the order of their user names.
+    boards: Boards(Skip) => accounts, LoggedIn open None;
 }
 
 /// One row of the table of requests.
@@ -315,6 +319,8 @@ messages! {
         all: bool,
         /// Whether the node leaves out the list of nodes, the pin, and the pushes of this device's own messages.
         lean: bool,
+        /// Whether a `lean` client gets the event `nodes` nevertheless: after its login, and at each change.
+        nodes: bool,
         /// Whether lists, `sync` and pushes include rooms.
         rooms: bool,
         /// Whether the client asks if the node supports administration; see [`super::reply::Welcome::admin`].
@@ -412,7 +418,21 @@ messages! {
         time_ms: u64,
     }
 
-    /// Content of [`Request::Devices`] and [`Request::Invitations`].
+    /// Content of [`Request::Board`]. Without a `digest`, it declares the requesting device a board.
+    Board<'a> {
+        /// Id of the bot whose devices are replaced by the board; 0 creates a bot.
+        user: u64,
+        /// User name of a new bot.
+        username: &'a str => public,
+        /// Random id of the board's device, which was never used before.
+        device: u64,
+        /// SHA-256 of the board's token, in lowercase hexadecimal form. The link key is derived from it.
+        digest: &'a str => private,
+        /// Sequence number of the write.
+        seq: u64,
+    }
+
+    /// Content of [`Request::Devices`], [`Request::Invitations`] and [`Request::Boards`].
     Skip {
         /// Number of items to skip.
         skip: u64,

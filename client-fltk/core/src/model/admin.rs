@@ -48,7 +48,8 @@ impl Model {
     }
 
     /// Addresses of the nodes. A browser may depend on the first, so that is of one that is known to run.
-    fn addresses(&self) -> Vec<Address> {
+    #[must_use]
+    pub fn addresses(&self) -> Vec<Address> {
         if let Some(shared) = &self.link.shared_address {
             return vec![shared.clone()];
         }

@@ -81,15 +81,21 @@ impl Op for AddDevice<'_> {
 
 impl AddDevice<'_> {
     pub(super) fn log_in<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        refuse_known_id(state, self.device)?;
+        refuse_known_token(state, self.token_hash.as_ref())?;
+        self.add(state, at, at.user)?;
+        Ok(Outcome::DeviceAdded { device: self.device })
+    }
+
+    /// Gives `user` this device. Its id and its token must be new.
+    pub(super) fn add<S: State>(&self, state: &mut S, at: Context, user: u64) -> Result<(), S::Error> {
         let AddDevice { device, name, ref token_hash } = *self;
-        refuse_known_id(state, device)?;
-        refuse_known_token(state, token_hash.as_ref())?;
-        evict_if_at_limit(state, at, at.user)?;
-        state.write(&Change::DeviceAdded { id: device, user: at.user, name, time_ms: at.time_ms })?;
+        evict_if_at_limit(state, at, user)?;
+        state.write(&Change::DeviceAdded { id: device, user, name, time_ms: at.time_ms })?;
         if let Some(hash) = token_hash {
             state.write(&Change::TokenSet { device, hash, role: TokenRole::Current, rank: 1 })?;
         }
-        Ok(Outcome::DeviceAdded { device })
+        Ok(())
     }
 }
 
@@ -366,8 +372,8 @@ pub(super) fn own_device<S: State>(state: &S, user: u64, device: u64) -> Result<
     found.ok_or(Rejection::Refused(Refusal::DeviceGone))
 }
 
-/// Refuses a token that is known already. Tokens are random, so only a faulty node sends one twice.
-fn refuse_known_token<S: State>(state: &S, hash: Option<&[u8; 32]>) -> Result<(), Rejection<S::Error>> {
+/// Refuses a token that is known already. Tokens are random, so only a faulty sender has one twice.
+pub(super) fn refuse_known_token<S: State>(state: &S, hash: Option<&[u8; 32]>) -> Result<(), Rejection<S::Error>> {
     match hash {
         Some(hash) if state.is_token(hash)? => Err(Rejection::Refused(Refusal::Malformed)),
         _ => Ok(()),

@@ -111,6 +111,7 @@ crate::op::ops! {
     record_replacement: admin::RecordReplacement<'a>,
     post_webhook_with_mentions: webhooks::PostWebhookWithMentions<'a>,
     mark_unread_from: pins::MarkUnreadFrom,
+    board: admin::SetBoard<'a>,
 }
 
 #[cfg(test)]

@@ -60,12 +60,13 @@ pub(crate) fn seen<S: State>(state: &mut S, at: Context, devices: &[u64]) -> Rul
 }
 
 fn record_use<S: State>(state: &mut S, at: Context, id: u64) -> Result<(), S::Error> {
-    match state.device(id)? {
-        Some(known) if known.live && known.seen_ms.saturating_add(DEVICE_SEEN_MS) <= at.time_ms => {
-            state.write(&Change::DeviceSeen { id, name: None, time_ms: at.time_ms })
-        }
-        _ => Ok(()),
+    let Some(known) = state.device(id)?.filter(|known| known.live) else { return Ok(()) };
+    // Administrators want to know when a board fell silent, so each report of one counts.
+    let interval_ms = if known.board { 1 } else { DEVICE_SEEN_MS };
+    if known.seen_ms.saturating_add(interval_ms) <= at.time_ms {
+        state.write(&Change::DeviceSeen { id, name: None, time_ms: at.time_ms })?;
     }
+    Ok(())
 }
 
 /// Logs out those of the devices that nobody has used for `unused_ms`.

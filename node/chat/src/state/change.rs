@@ -685,4 +685,9 @@ pub enum Change<'a> {
     },
     /// The number of backups that administrators have asked for is incremented.
     BackupRequested,
+    /// A device becomes a board, for as long as it has a row.
+    BoardDeclared {
+        /// Id of the device.
+        device: u64,
+    },
 }

@@ -93,6 +93,8 @@ pub struct Device {
     pub live: bool,
     /// Whether the device represents the legacy clients at one address. Such a device has no tokens.
     pub legacy: bool,
+    /// Whether the device is a [board](crate::features::admin::boards).
+    pub board: bool,
     /// Time of the last recorded use, in milliseconds since 1970.
     pub seen_ms: u64,
     /// When the password was last entered on it, in milliseconds since 1970.

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
-use rustls::ConfigBuilder;
 use rustls::client::WantsClientCert;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::server::ResolvesServerCert;
 use rustls::time_provider::TimeProvider;
+use rustls::{ConfigBuilder, SupportedProtocolVersion};
 
 use super::certificate::VALIDATION_TIME;
 use super::chains::{Chains, Credentials, TlsError, provider, provider_for_clients};
@@ -63,18 +63,24 @@ pub fn server(chains: Arc<Chains>) -> Result<QuicServerConfig, TlsError> {
 /// Clients show no certificate. They check the node's certificate by the pin of its CA, under the name of the cluster:
 /// addresses may change.
 ///
-/// Sessions are not resumed. After a failover a client reaches another node, which could resume only with a key that
-/// all nodes share. A full handshake costs a fraction of a millisecond. TLS 1.2 is off: legacy clients use no TLS at
-/// all, and all others know 1.3.
+/// Sessions are not resumed (ADR 77). TLS 1.2 is off: legacy clients use no TLS at all, and all others know 1.3.
 ///
 /// # Errors
 /// The cryptography of this build cannot do TLS 1.3.
 pub fn client_server(chains: Arc<Chains>) -> Result<Arc<rustls::ServerConfig>, TlsError> {
+    tcp_server(&[&rustls::version::TLS13], chains, ALPN_CLIENT)
+}
+
+fn tcp_server(
+    versions: &[&'static SupportedProtocolVersion],
+    certificates: Arc<dyn ResolvesServerCert>,
+    protocol: &[u8],
+) -> Result<Arc<rustls::ServerConfig>, TlsError> {
     let mut config = rustls::ServerConfig::builder_with_details(provider_for_clients(), Arc::new(NoClock))
-        .with_protocol_versions(&[&rustls::version::TLS13])?
+        .with_protocol_versions(versions)?
         .with_no_client_auth()
-        .with_cert_resolver(chains);
-    config.alpn_protocols = vec![ALPN_CLIENT.to_vec()];
+        .with_cert_resolver(certificates);
+    config.alpn_protocols = vec![protocol.to_vec()];
     config.session_storage = Arc::new(rustls::server::NoServerSessionStorage {});
     config.send_tls13_tickets = 0;
     Ok(Arc::new(config))
@@ -85,17 +91,18 @@ pub fn client_server(chains: Arc<Chains>) -> Result<Arc<rustls::ServerConfig>, T
 /// # Errors
 /// The cryptography of this build cannot do TLS 1.3.
 pub fn grpc_server(chains: Arc<Chains>) -> Result<Arc<rustls::ServerConfig>, TlsError> {
-    let mut config = (*client_server(chains)?).clone();
-    config.alpn_protocols = vec![ALPN_GRPC.to_vec()];
-    Ok(Arc::new(config))
+    tcp_server(&[&rustls::version::TLS13], chains, ALPN_GRPC)
 }
 
-/// Settings as those of [`client_server`] in `clients`, for browsers, which get their certificate from `resolver`.
-pub fn web_server(clients: &rustls::ServerConfig, resolver: Arc<dyn ResolvesServerCert>) -> Arc<rustls::ServerConfig> {
-    let mut config = clients.clone();
-    config.cert_resolver = resolver;
-    config.alpn_protocols = vec![ALPN_WEB.to_vec()];
-    Arc::new(config)
+/// Settings as [`client_server`], for HTTP/1.1 with the certificates of `resolver`.
+///
+/// They also allow TLS 1.2, the only version of MicroPython and of Arduino on the ESP32. rustls has it only with ECDHE and
+/// AEAD ciphers, and prevents a downgrade between peers that know 1.3.
+///
+/// # Errors
+/// The cryptography of this build cannot do these versions.
+pub fn web_server(resolver: Arc<dyn ResolvesServerCert>) -> Result<Arc<rustls::ServerConfig>, TlsError> {
+    tcp_server(&[&rustls::version::TLS13, &rustls::version::TLS12], resolver, ALPN_WEB)
 }
 
 /// Settings to dial other nodes as a member, with [`ALPN_PEER`] or [`ALPN_FORK`]. The key of the other side is checked

@@ -324,6 +324,10 @@ impl pb::chat_server::Chat for Service {
         self.ask("bot", request, |reply| reply.done).await
     }
 
+    async fn set_board(&self, request: Request<pb::SetBoardRequest>) -> Answer<pb::Done> {
+        self.ask("board", request, |reply| reply.done).await
+    }
+
     async fn list_accounts(&self, request: Request<pb::ListAccountsRequest>) -> Answer<pb::Accounts> {
         self.ask("accounts", request, |reply| reply.accounts).await
     }

@@ -308,8 +308,11 @@ async fn resume_on_serial_link<C: Cluster>(
     let shown = token.ok_or(Rejection::from(&Refusal::TokenUnknown))?;
     let Read { value: status, stale } = backend.token_status(device, shown).await?;
     match status {
-        TokenStatus::Valid { who, seen_ms, .. } => {
-            backend.note_use(device, seen_ms);
+        TokenStatus::Valid { who, .. } => {
+            // Beyond the rate limit only this log entry is left out, because the session needs none.
+            if !stale && backend.rate_limits.resume(backend.origin.network, device, false).is_ok() {
+                backend.note_uses(vec![device]);
+            }
             Ok(Authenticated { user: who.user, device, token: None, stale })
         }
         TokenStatus::Unknown => Err(Rejection::unconfirmed("this token is valid")),

@@ -36,6 +36,7 @@ const COUNT_UNITS: u32 = 10;
 #[derive(Debug)]
 pub(super) enum AdminJob {
     Accounts { pattern: Pattern, skip: u64, limit: u64 },
+    Boards { skip: u64 },
     Invitations { skip: u64 },
     Reports(request::Before),
     Audit(request::Before),
@@ -48,6 +49,7 @@ impl AdminJob {
     fn power(&self) -> Power {
         match self {
             AdminJob::Accounts { .. }
+            | AdminJob::Boards { .. }
             | AdminJob::Invitations { .. }
             | AdminJob::Audit(_)
             | AdminJob::AllRooms { .. }
@@ -97,6 +99,11 @@ pub(super) async fn run<C: Cluster>(
                 let more = total > skip.saturating_add(rows.len() as u64);
                 let accounts = rows.iter().map(render::account_info).collect();
                 requester.reply(Reply::Accounts(reply::Accounts { accounts, total, more, stale }))
+            }
+            AdminJob::Boards { skip } => {
+                let (rows, more) = reader.boards(skip, ROWS_PER_REPLY_MAX, now_ms)?;
+                let accounts = rows.iter().map(render::account_info).collect();
+                requester.reply(Reply::Accounts(reply::Accounts { accounts, total: 0, more, stale }))
             }
             AdminJob::Invitations { skip } => {
                 let (rows, more) = reader.invitations(now_ms, skip, ROWS_PER_REPLY_MAX)?;

@@ -22,7 +22,16 @@ use super::sign_in::SignInJob;
 #[derive(Debug)]
 pub(super) enum Plan<'r> {
     /// Reply with the greeting, which holds limits, names and nodes.
-    Welcome { frame_max: u64, all: bool, lean: bool, rooms: bool, admin: bool, revisions: bool, time_ms: u64 },
+    Welcome {
+        frame_max: u64,
+        all: bool,
+        lean: bool,
+        nodes: bool,
+        rooms: bool,
+        admin: bool,
+        revisions: bool,
+        time_ms: u64,
+    },
     /// Reply that the request is done, without further work.
     Done,
     /// Propose a write under the device's own sequence number.
@@ -118,8 +127,8 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool) -> Result<Plan<'r
     let sign_in = |job| Ok(Plan::Job(V2Job::SignIn(job)));
     let file = |job| Ok(Plan::Job(V2Job::File(job)));
     match request {
-        &Request::Hello(request::Hello { frame_max, all, lean, rooms, admin, revisions, time_ms, .. }) => {
-            Ok(Plan::Welcome { frame_max, all, lean, rooms, admin, revisions, time_ms })
+        &Request::Hello(request::Hello { frame_max, all, lean, nodes, rooms, admin, revisions, time_ms, .. }) => {
+            Ok(Plan::Welcome { frame_max, all, lean, nodes, rooms, admin, revisions, time_ms })
         }
         Request::Ping(_) => Ok(Plan::Done),
         Request::Signup(signup) => enter(Authenticate::SignUp {
@@ -208,6 +217,7 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool) -> Result<Plan<'r
         Request::Accounts(users) => {
             admin(AdminJob::Accounts { pattern: pattern(users.pattern)?, skip: users.skip, limit: users.limit })
         }
+        Request::Boards(page) => admin(AdminJob::Boards { skip: page.skip }),
         Request::Invitations(page) => admin(AdminJob::Invitations { skip: page.skip }),
         Request::Reports(page) => admin(AdminJob::Reports(page.clone())),
         Request::Audit(page) => admin(AdminJob::Audit(page.clone())),

@@ -380,6 +380,8 @@ mod tests {
             source_name: name,
             second_factor: true,
             paused: true,
+            board: true,
+            heard_ms: time_ms,
         };
         let (digest, conversations) = (&*"f".repeat(64), vec![big; wire::limits::INVITATION_ROOMS_MAX]);
         let link = Invitation {

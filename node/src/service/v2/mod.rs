@@ -120,10 +120,14 @@ impl<C: Cluster> V2<C> {
         session.machine = Server::for_call(true, who);
         if let Some(who) = who.filter(|_| listens) {
             self.enter(&mut session, who);
-            let nodes = Event::Nodes(Nodes { nodes: node_list(&self.nodes), pin: &self.pin });
-            self.work.out.push(session.event(nodes));
+            self.send_nodes(&session);
         }
         session
+    }
+
+    fn send_nodes(&mut self, session: &V2Session) {
+        let nodes = Event::Nodes(Nodes { nodes: node_list(&self.nodes), pin: &self.pin });
+        self.work.out.push(session.event(nodes));
     }
 
     /// Begins a session on a serial link, on which `device` has proved its key.
@@ -228,6 +232,7 @@ impl<C: Cluster> V2<C> {
         let Some(session) = sessions.v2(conn) else { return };
         let mut next = None;
         let mut watches = None;
+        let mut sends_nodes = false;
         let mut slows = false;
         let is_outdated = session.who().is_some_and(|present| requester.is_replaced_by(present));
         match update {
@@ -246,6 +251,8 @@ impl<C: Cluster> V2<C> {
                 session.machine.logged_in(who);
                 if session.who() == Some(who) {
                     self.enter(session, who);
+                    // The welcome of a lean client had no list. After the login's read barrier, this one is current.
+                    sends_nodes = session.is_lean && session.wants_nodes;
                 }
             }
             Update::LoggedOut => self.log_out(session),
@@ -309,6 +316,9 @@ impl<C: Cluster> V2<C> {
         } else if let Some(id) = id {
             session.machine.handle_answered(id);
         }
+        if sends_nodes {
+            self.send_nodes(session);
+        }
         if let Some(found) = watches {
             self.watch_known(session, *found);
         }
@@ -366,7 +376,7 @@ impl<C: Cluster> V2<C> {
         let event = |form| answer::event(form, Event::Nodes(Nodes { nodes: node_list(&self.nodes), pin: &self.pin }));
         let mut encoded = BTreeMap::new();
         for session in sessions.all_v2() {
-            if session.machine.version().is_some() && !session.machine.is_ending() && !session.is_lean {
+            if session.machine.version().is_some() && !session.machine.is_ending() && session.wants_nodes {
                 let Client { conn, codec, .. } = session.client;
                 let bytes =
                     encoded.entry((codec as u8, session.form.frame_max)).or_insert_with(|| event(session.form)).clone();

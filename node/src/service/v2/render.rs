@@ -178,6 +178,8 @@ pub(crate) fn account_info(row: &ListedAccount) -> AccountInfo<'_> {
         source_name: &row.login.source_name,
         second_factor: row.login.has_second_factor,
         paused: row.login.is_paused,
+        board: row.board_heard_ms.is_some(),
+        heard_ms: row.board_heard_ms.unwrap_or(0),
     }
 }
 

@@ -27,6 +27,8 @@ pub(in crate::service) struct V2Session {
     pub(super) takes_all: bool,
     /// Whether the hello has declined the list of nodes, the pin, and the pushes of the device's own messages.
     pub(super) is_lean: bool,
+    /// Whether the client gets the event `nodes`, which a lean one has to ask for.
+    pub(super) wants_nodes: bool,
     /// Whether the hello has asked for rooms.
     pub(super) has_rooms: bool,
     /// Whether the hello has asked for edits and reactions.
@@ -34,7 +36,7 @@ pub(in crate::service) struct V2Session {
     /// The client's clock, if its hello had the time.
     pub(super) clock: Option<ClientClock>,
     /// Device whose key has opened this serial link; `None` on other connections.
-    pub(super) serial_device: Option<u64>,
+    pub(in crate::service) serial_device: Option<u64>,
     /// SHA-256 of the token that the client has received at its login on this connection.
     pub(super) token_hash: Option<Box<[u8; 32]>>,
     /// Protocol state, which decides which requests are permitted now.
@@ -75,6 +77,7 @@ impl V2Session {
             form: Form { codec: client.codec, frame_max: None },
             takes_all: false,
             is_lean: false,
+            wants_nodes: true,
             has_rooms: false,
             has_revisions: false,
             clock: None,

@@ -111,11 +111,12 @@ impl<C: Cluster> V2<C> {
 
     pub(super) fn execute(&mut self, session: &mut V2Session, id: u64, plan: Plan<'_>) {
         match plan {
-            Plan::Welcome { frame_max, all, lean, rooms, admin, revisions, time_ms } => {
+            Plan::Welcome { frame_max, all, lean, nodes, rooms, admin, revisions, time_ms } => {
                 session.clock = ClientClock::new(time_ms, self.work.now());
                 session.form.frame_max = usize::try_from(frame_max).ok().filter(|max| *max > 0);
                 session.takes_all = all;
                 session.is_lean = lean;
+                session.wants_nodes = nodes || !lean;
                 session.has_rooms = rooms;
                 session.has_revisions = revisions;
                 let (url, pin) = match (lean, admin) {

@@ -21,6 +21,11 @@ use crate::tables::rows::{Prepared as _, capped, person_at, sql, u64_at};
 /// Upper bound of an attachment in a reply.
 const ATTACHMENT_BYTES: usize = 512;
 
+/// The boards that administrators see, with their devices and accounts. A bot stays listed after its key was revoked or has
+/// expired, because it needs a new one then.
+const BOARDS: &str = "boards CROSS JOIN devices ON devices.id = device CROSS JOIN users ON users.id = user
+                      WHERE deleted_ms IS NULL AND (revoked_ms IS NULL OR bot)";
+
 /// A live account as administrators see it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListedAccount {
@@ -40,6 +45,8 @@ pub struct ListedAccount {
     pub webhooks: Vec<String>,
     /// How the account logs in.
     pub login: LoginStatus,
+    /// When one of its boards was last heard, in milliseconds since 1970, or 0 for never; `None` if it has no board.
+    pub board_heard_ms: Option<u64>,
 }
 
 /// An invitation or reset link, with the people whom it names.
@@ -153,6 +160,10 @@ impl StateReader {
     /// The live account with this id, as of `now_ms` in milliseconds since 1970.
     pub fn listed_account(&self, user: u64, now_ms: u64) -> Result<Option<ListedAccount>, QueryError> {
         let login = self.login_status(user, now_ms)?;
+        // The last use of a new device is the time of its creation.
+        let heard = format!("SELECT max(iif(seen_ms > devices.created_ms, seen_ms, 0)) FROM {BOARDS} AND user = ?1");
+        let board_heard_ms = self.find_one(&heard, [sql(user)], |row| row.get::<_, Option<i64>>(0))?;
+        let board_heard_ms = board_heard_ms.flatten().map(i64::cast_unsigned);
         let webhooks = "SELECT nickname FROM webhooks JOIN users ON id = user WHERE by = ?1 ORDER BY user";
         Ok(self.find_one(
             "SELECT users.id, users.name, nickname, 1, bot, admin, suspended, users.created_ms,
@@ -170,9 +181,18 @@ impl StateReader {
                     devices: u64_at(row, 9)?,
                     webhooks: self.find_all(webhooks, [sql(user)], |row| row.get(0))?,
                     login,
+                    board_heard_ms,
                 })
             },
         )?)
+    }
+
+    /// At most `count` accounts that have a board, by user name, after the first `skip`.
+    pub fn boards(&self, skip: u64, count: usize, now_ms: u64) -> Result<Page<ListedAccount>, QueryError> {
+        let query = format!("SELECT user FROM {BOARDS} GROUP BY user ORDER BY users.name LIMIT ?1 OFFSET ?2");
+        let users = self.find_all(&query, [one_more(count), capped(skip)], |row| u64_at(row, 0))?;
+        let accounts = users.into_iter().filter_map(|user| self.listed_account(user, now_ms).transpose());
+        Ok(page(accounts.collect::<Result<_, _>>()?, count))
     }
 
     /// At most `count` live accounts that match `pattern`, by user name, after the first `skip`. The number is that of

@@ -43,6 +43,11 @@ impl StateReader {
         )?)
     }
 
+    /// Whether a device is a [board](chat_state::features::admin::boards), logged out or not.
+    pub fn is_board(&self, device: u64) -> Result<bool, QueryError> {
+        Ok(device_rows::device(&self.connection, device)?.is_some_and(|known| known.board))
+    }
+
     /// Number of devices that are logged in, over all accounts.
     pub fn logged_in_devices(&self) -> Result<u64, QueryError> {
         let count = self.find_one("SELECT count(*) FROM devices WHERE revoked_ms IS NULL", [], |row| u64_at(row, 0))?;

@@ -38,7 +38,7 @@ pub(crate) fn role_from_sql(column: usize, role: i64) -> rusqlite::Result<TokenR
 
 pub(crate) fn device(connection: &Connection, id: u64) -> rusqlite::Result<Option<Device>> {
     connection.find_one(
-        "SELECT user, revoked_ms IS NULL, legacy, seen_ms, password_ms FROM devices WHERE id = ?1",
+        "SELECT user, revoked_ms IS NULL, legacy, seen_ms, password_ms, id IN boards FROM devices WHERE id = ?1",
         [sql(id)],
         |row| {
             Ok(Device {
@@ -47,6 +47,7 @@ pub(crate) fn device(connection: &Connection, id: u64) -> rusqlite::Result<Optio
                 legacy: row.get(2)?,
                 seen_ms: u64_at(row, 3)?,
                 password_ms: u64_at(row, 4)?,
+                board: row.get(5)?,
             })
         },
     )

@@ -253,6 +253,7 @@ impl Administration {
                 }
             }
             Row::BackupRequested => group.require_audit(&[AdminAct::BackUp], 0, &self.admins())?,
+            Row::Board { device } => self.check_board(device, group)?,
             Row::SignIn(ref row) => {
                 if let SignInRow::PasswordEntered { device, time_ms } = *row {
                     self.passwords_ms.insert(device, time_ms);
@@ -270,6 +271,24 @@ impl Administration {
             | Row::End { .. } => {}
         }
         Ok(())
+    }
+
+    /// A device becomes a board by its own write after a recent password, or as an administrator adds it to a bot.
+    fn check_board(&self, device: u64, group: &Group<'_>) -> Result<()> {
+        let owner = self.devices[&device];
+        if matches!(group.rows.last(), Some(&Row::End { writer }) if writer == device) {
+            let age_ms = group.commands.time_ms.abs_diff(self.passwords_ms[&device]);
+            ensure!(
+                age_ms <= RECENT_PASSWORD_MS,
+                "a board needs a recent password: that of {device} is {age_ms} ms old"
+            );
+            return Ok(());
+        }
+        let account = &self.accounts[&owner];
+        ensure!(account.flags.bot, "administrators give boards only to bots: user {owner} gets {device}");
+        let has_only_the_board = account.logins.keys().eq([&Login::Device(device)]);
+        ensure!(has_only_the_board, "a new key ends the old ones: user {owner} has {:?}", account.logins);
+        group.require_audit(&[AdminAct::AddBot, AdminAct::ReplaceBotToken], owner, &self.admins())
     }
 
     /// Checks the acts whose only row, or first row, is the one in the audit log.

@@ -126,6 +126,7 @@ pub(crate) enum Row {
     Date(VerifiedDate),
     Redated { after_ms: u64, time_ms: u64 },
     BackupRequested,
+    Board { device: u64 },
     // The last row of a device's idempotent write, or of a node's run of commands.
     End { writer: u64 },
 }
@@ -199,6 +200,7 @@ impl Row {
             Change::DateSet(date) => Row::Date(date),
             Change::CredentialsRedated { after_ms, time_ms } => Row::Redated { after_ms, time_ms },
             Change::BackupRequested => Row::BackupRequested,
+            Change::BoardDeclared { device } => Row::Board { device },
             Change::WriterMoved { writer, .. } => Row::End { writer: writer.device },
             _ => return None,
         })

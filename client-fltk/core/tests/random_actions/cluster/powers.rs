@@ -35,6 +35,7 @@ impl Cluster {
             Request::Administer(_)
             | Request::SetPolicy(_)
             | Request::Bot(_)
+            | Request::Board(_)
             | Request::Rename(_)
             | Request::Backup(_)
             | Request::Reports(_) => true,

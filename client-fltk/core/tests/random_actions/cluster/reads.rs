@@ -153,6 +153,10 @@ impl Cluster {
                 let account = |person| AccountInfo { person, created_ms: START_MS, ..AccountInfo::default() };
                 Answer::Accounts(page(self.people_matching(wanted.pattern).into_iter().map(account).collect()))
             }
+            Request::Boards(_) => {
+                let person = Person { bot: true, ..somebody() };
+                Answer::Accounts(page(vec![AccountInfo { person, board: true, ..AccountInfo::default() }]))
+            }
             Request::Invitations(_) => Answer::Invitations(page(vec![Invitation {
                 digest: "0".repeat(64),
                 by: Some(somebody()),

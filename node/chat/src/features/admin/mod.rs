@@ -2,6 +2,7 @@
 //!
 //! * [`access`]: resets of second factors, and the end of paused logins.
 //! * [`accounts`]: promotion, suspension and deletion of accounts, and the resolution of reports.
+//! * [`boards`]: devices that may use the device link on the main port, and bot accounts for them.
 //! * [`bots`]: accounts with a token in place of a password.
 //! * [`invitations`]: invitations, password reset links, and the link that creates the first administrator.
 //! * [`policy`]: the settings of the cluster.
@@ -13,6 +14,7 @@
 
 pub mod access;
 pub mod accounts;
+pub mod boards;
 pub mod bots;
 pub mod invitations;
 pub mod names;
@@ -23,6 +25,7 @@ pub mod servers;
 
 pub use access::RestoreAccess;
 pub use accounts::Administer;
+pub use boards::SetBoard;
 pub use bots::SetBot;
 pub use invitations::{AcceptInvitation, Invite, ResetPassword, SetUp};
 pub use names::Rename;

@@ -33,6 +33,11 @@ impl Tx<'_> {
         Ok(())
     }
 
+    pub(super) fn declare_board(&mut self, id: u64) -> rusqlite::Result<()> {
+        self.cache.devices.get_mut().remove(&id);
+        self.connection.write("INSERT INTO boards (device) VALUES (?1)", [sql(id)])
+    }
+
     pub(super) fn set_password_time(&mut self, id: u64, time_ms: u64) -> rusqlite::Result<()> {
         self.cache.devices.get_mut().remove(&id);
         self.connection.write("UPDATE devices SET password_ms = ?2 WHERE id = ?1", [id, time_ms].map(sql))
@@ -58,6 +63,7 @@ impl Tx<'_> {
 
     pub(super) fn forget_device(&mut self, id: u64) -> rusqlite::Result<()> {
         self.connection.write("DELETE FROM device_tokens WHERE device = ?1", [sql(id)])?;
+        self.connection.write("DELETE FROM boards WHERE device = ?1", [sql(id)])?;
         self.connection.write("DELETE FROM devices WHERE id = ?1", [sql(id)])?;
         self.cache.devices.get_mut().remove(&id);
         Ok(())

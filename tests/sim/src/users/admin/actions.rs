@@ -1,5 +1,6 @@
 //! What administrators and other users try to do. They choose by the true state, so that most writes can succeed.
 
+use client_core::board::BoardKey;
 use client_core::command::Command;
 use client_core::model::Target;
 use client_core::secret::Secret;
@@ -19,8 +20,15 @@ use crate::watch::{self, messages};
 
 /// Chooses a write that only an administrator may make; `None` if the chosen one is impossible.
 pub(super) fn administer(rng: &mut Rng) -> Option<Command> {
-    Some(match rng.u8(..25) {
-        23.. => Command::administer(AdminAct::BackUp, 0),
+    Some(match rng.u8(..27) {
+        25.. => {
+            let key = BoardKey::from_secret(&Secret::from_random(rng.u128(..).to_le_bytes()));
+            match prefer(rng, |it| it.flags.bot).filter(|_| rng.bool()) {
+                Some(user) => Command::replace_board_key(user, &key),
+                None => Command::add_board(&accounts::new_name(), &key),
+            }
+        }
+        23 | 24 => Command::administer(AdminAct::BackUp, 0),
         // The true time, so that a jump of the clocks is found again and still excuses no early expiry.
         22 => Command::confirm_date(true_ms()),
         21 => Command::remove_picture(prefer(rng, |_| true)?),
@@ -69,12 +77,13 @@ pub(super) fn manage_room(me: u64, rng: &mut Rng) -> Option<Command> {
     })
 }
 
-/// Chooses a write that needs no role: a block, a message, a forward or a report.
+/// Chooses a write that needs no role: a block, a message, a forward, a report or becoming a board.
 pub(super) fn take_part(me: u64, rng: &mut Rng) -> Option<Command> {
     let blocks = Vec::from_iter(watch::administration().blocks.iter().copied());
     let rooms = Vec::from_iter(watch::rooms().of(me).map(|(id, _)| id));
     let send = |to, text: String| Command::Send { to, text: text.into() };
-    Some(match rng.u8(..15) {
+    Some(match rng.u8(..16) {
+        15 => Command::declare_board(),
         // To the user's notes, because the texts that the other workloads see must be unique.
         11.. => {
             let room = if rng.bool() { rng.choice(rooms)? } else { any_room(rng)? };

@@ -118,6 +118,7 @@ impl Session {
         let newest = Before { before: 0, limit: 5 };
         let requests = [
             Request::Accounts(Users { limit: 5, ..Users::default() }),
+            Request::Boards(Skip::default()),
             Request::Invitations(Skip::default()),
             Request::Reports(newest.clone()),
             Request::Audit(newest),
