@@ -1,6 +1,10 @@
-//! Samira's protocol stack: frames, typed messages, and the messages between nodes.
+#![cfg_attr(feature = "embassy", doc = include_str!("../README.md"))]
 //!
-//! This crate opens no socket and reads no clock. Bytes come in as slices, bytes go out into the caller's
+//! # The protocol stack
+//!
+//! The servers and all clients use this crate too, for frames, typed messages, and the messages between nodes.
+//!
+//! Apart from the driver for Embassy, it opens no socket and reads no clock. Bytes come in as slices, bytes go out into the caller's
 //! buffer, and without the `alloc` feature nothing here allocates. Whatever a peer sends, nothing here panics, and
 //! no work or memory grows past a bound in [`limits`].
 //!

@@ -1,6 +1,6 @@
 //! Async driver: waits for the next event on an `embedded-io-async` port, with any executor.
 
-use core::future::poll_fn;
+use core::future::{pending, poll_fn};
 use core::pin::pin;
 use core::task::Poll;
 
@@ -23,8 +23,11 @@ pub trait Timer {
 
 /// Stores, writes and reads until there is an event; returns `None` at `until`. [`Event::Store`] is never returned.
 ///
-/// The port's read must be cancel-safe, as with buffered UARTs and sockets. This future is not: await it to completion,
-/// because it may be in the middle of a write.
+/// Every wait for the port ends at a timeout of the connection, which then ends in [`Event::Lost`].
+///
+/// # Cancel safety
+/// The future may be dropped at any time, as in a `select` with a button and a timer. That requires the same of the port's
+/// `read`, `write` and `flush`, as with Embassy's buffered UARTs and TCP sockets.
 ///
 /// # Errors
 /// [`IoError`] if the port or the flash fails.
@@ -40,28 +43,52 @@ pub async fn next<'b, P: Read + Write>(
         if let Some(event) = endpoint.poll_storing(journal, now)? {
             return Ok(Some(event));
         }
-        let bytes = endpoint.poll_transmit(now);
-        let mut byte = [0];
-        if !bytes.is_empty() {
-            port.write_all(bytes).await.map_err(IoError::Port)?;
-            port.flush().await.map_err(IoError::Port)?;
-            continue;
-        }
-        if now >= until {
+        let has_output = !endpoint.peek_transmit(now).is_empty();
+        if now >= until && !has_output {
             return Ok(None);
         }
-        let timeout = timer.at(endpoint.poll_timeout().map_or(until, |at| at.min(until)));
-        if !endpoint.device().is_connected() {
-            timeout.await;
+        let deadline = endpoint.poll_timeout().map_or(until, |at| at.min(until));
+        let Some(progress) = before(transfer(endpoint, port, now), timer.at(deadline)).await else {
+            if deadline == until {
+                return Ok(None);
+            }
             continue;
-        }
-        match before(port.read(&mut byte), timeout).await.transpose().map_err(IoError::Port)? {
-            Some(0) => endpoint.device().handle_closed(),
+        };
+        match progress.map_err(IoError::Port)? {
+            Progress::Written(count) => endpoint.consume(count),
             // A single byte is always taken, so this loop needs no buffer.
-            Some(_) => _ = endpoint.handle_bytes(&byte, timer.now()),
-            None => {}
+            Progress::Read(byte) => _ = endpoint.handle_bytes(&[byte], timer.now()),
+            Progress::Closed => endpoint.device().handle_closed(),
         }
     }
+}
+
+/// Result of one operation on the port.
+enum Progress {
+    Written(usize),
+    Read(u8),
+    Closed,
+}
+
+/// Writes some of the endpoint's output, or else reads a byte. It never completes while there is no connection.
+async fn transfer<'b, P: Read + Write>(
+    endpoint: &mut impl Endpoint<'b>,
+    port: &mut P,
+    now: Millis,
+) -> Result<Progress, P::Error> {
+    if !endpoint.device().is_connected() {
+        return pending().await;
+    }
+    let output = endpoint.peek_transmit(now);
+    if !output.is_empty() {
+        let count = port.write(output).await?;
+        return Ok(if count == 0 { Progress::Closed } else { Progress::Written(count) });
+    }
+    // An earlier flush may have been cancelled, and one that has nothing to do returns at once.
+    port.flush().await?;
+    let mut byte = [0];
+    let count = port.read(&mut byte).await?;
+    Ok(if count == 0 { Progress::Closed } else { Progress::Read(byte[0]) })
 }
 
 /// Result of `work`, unless `timeout` completes first.

@@ -21,6 +21,13 @@ pub trait Endpoint<'b> {
     /// Returns bytes that the caller must write to the port in full. If there were any, it polls again.
     fn poll_transmit(&mut self, now: Millis) -> &[u8];
 
+    /// Like [`Endpoint::poll_transmit`], for a port that may take only a part. It returns the same bytes again until they
+    /// are [consumed](Endpoint::consume).
+    fn peek_transmit(&mut self, now: Millis) -> &[u8];
+
+    /// Reports that the port has taken the first `count` bytes of [`Endpoint::peek_transmit`].
+    fn consume(&mut self, count: usize);
+
     /// Time for the next poll if no byte comes before; `None` during sleep.
     fn poll_timeout(&self) -> Option<Millis>;
 
@@ -58,6 +65,14 @@ impl<'b> Endpoint<'b> for Device<'b> {
 
     fn poll_transmit(&mut self, _: Millis) -> &[u8] {
         self.transmit(<[u8]>::len)
+    }
+
+    fn peek_transmit(&mut self, _: Millis) -> &[u8] {
+        self.sendable()
+    }
+
+    fn consume(&mut self, count: usize) {
+        self.transmit(|_| count);
     }
 
     fn poll_timeout(&self) -> Option<Millis> {

@@ -8,7 +8,8 @@ pub enum Event {
     Store,
     /// Open a new connection before the next call, or report that it is closed. A plain UART needs nothing.
     Connect {
-        /// Number of connections lost so far. Use it modulo the number of addresses to choose one.
+        /// Number of connections lost so far. Use it modulo the number of addresses to choose one, or let the feature
+        /// `network` choose.
         attempt: u32,
     },
     /// The device is logged in, and has delivered everything that it had missed.
@@ -28,11 +29,11 @@ pub enum Event {
     /// The oldest unanswered message was refused permanently, with this number of a [`crate::v2::Code`].
     Refused(u16),
     /// This many unanswered messages were dropped, and may or may not have been stored. The cluster or the record was
-    /// rolled back, or two boards share a key.
+    /// rolled back, two boards share a key, or the key was replaced after they could have been sent.
     OutcomeUnknown(u32),
     /// The connection has ended. Close it; the device asks for another one by itself.
     Lost(Loss),
-    /// The key is not valid any more, and the device has gone to sleep.
+    /// The key is not valid any more, and the device has gone to sleep. It keeps its queued messages for the next key.
     Revoked,
 }
 
@@ -42,8 +43,16 @@ pub enum Event {
 pub enum Loss {
     /// The program has reported the end.
     Closed,
-    /// No reply arrived in time. On a serial link a wrong or revoked key looks the same.
+    /// No reply arrived in time. On a link of a node's `--serial`, a wrong or revoked key looks the same.
     Timeout,
+    /// The board has no link or no IP address. Only a network driver reports this.
+    NoNetwork,
+    /// Nothing has accepted a connection at the server's address, or its name was not found. Only a network driver reports
+    /// this.
+    Unreachable,
+    /// The node does not know the key as that of a board. This is only a hint, because anybody could have sent it, and a node
+    /// may not have the newest keys yet. The device keeps its messages and goes on trying.
+    KeyRefused,
     /// The node sent malformed or unexpected data.
     ProtocolError,
     /// The node has sent a frame that is larger than the buffer.

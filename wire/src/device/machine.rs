@@ -14,6 +14,8 @@ use super::event::{Event, Loss, Refusal, To};
 use super::frames::{Incoming, Outgoing};
 use super::key::Key;
 use super::requests::{self, extended};
+#[cfg(feature = "network")]
+use super::servers::Address;
 use super::stored::{Record, Stored};
 use super::view::{self, View};
 use crate::limits::{DEVICE_TRANSMIT_BYTES_MIN, FRAME_BYTES_MIN, RECONNECT_MS_MAX, RECONNECT_MS_MIN};
@@ -160,7 +162,27 @@ impl<'b> Device<'b> {
         self.record.bytes()
     }
 
+    /// The server for the last [`Event::Connect`]; `None` before [`Device::set_servers`].
+    #[cfg(feature = "network")]
+    #[must_use]
+    pub fn server(&self) -> Option<Address<'_>> {
+        self.record.servers.for_attempt(self.attempt)
+    }
+
     // ---- inputs and commands -------------------------------------------------------------------------------
+
+    /// Sets the first addresses of the cluster: `HOST` or `HOST:PORT`, separated by spaces or commas. Call it before the
+    /// first poll.
+    ///
+    /// The device then learns the addresses of all members from each node that it logs in to, and keeps them in the record,
+    /// where they take [`SERVERS_BYTES_MAX`](super::servers::SERVERS_BYTES_MAX). It tries those first.
+    ///
+    /// # Errors
+    /// [`InvalidServers`](super::InvalidServers) if there is no address, or one is malformed.
+    #[cfg(feature = "network")]
+    pub fn set_servers(&mut self, addresses: &'b str) -> Result<(), super::InvalidServers> {
+        self.record.servers.configure(addresses)
+    }
 
     /// Reports that the bytes of [`Device::record`] are stored. No command may come between the two calls.
     pub const fn stored(&mut self) {
@@ -292,12 +314,14 @@ impl<'b> Device<'b> {
         bytes.len()
     }
 
+    /// The bytes that may be sent now.
+    pub(super) fn sendable(&self) -> &[u8] {
+        if self.must_store || !self.is_connected() { &[] } else { self.outgoing.waiting() }
+    }
+
     /// Passes the sendable bytes to `count`, and consumes as many as it returns.
     pub(super) fn transmit(&mut self, count: impl FnOnce(&[u8]) -> usize) -> &[u8] {
-        if self.must_store || !self.is_connected() {
-            return &[];
-        }
-        self.outgoing.take(count(self.outgoing.waiting()))
+        self.outgoing.take(count(self.sendable()))
     }
 
     pub(super) fn deadline(&self) -> Option<Millis> {
@@ -326,7 +350,8 @@ impl<'b> Device<'b> {
     }
 
     fn queue<'a>(&mut self, write: &impl Value<'a>) -> Result<(), Refusal> {
-        self.record.push(write, self.outgoing.capacity() - SEND_ENVELOPE_BYTES)?;
+        let is_offline = self.check_ready().is_err();
+        self.record.push(write, self.outgoing.capacity() - SEND_ENVELOPE_BYTES, is_offline)?;
         // Before a session this assigns no number. Each session renumbers the whole outbox.
         self.writes.assign();
         self.must_store = true;
@@ -344,6 +369,9 @@ impl<'b> Device<'b> {
             if event.is_some() {
                 return event;
             }
+        }
+        if self.record.dropped > 0 {
+            return Some(Event::OutcomeUnknown(core::mem::take(&mut self.record.dropped)));
         }
         if self.must_store {
             return Some(Event::Store);
@@ -399,8 +427,13 @@ impl<'b> Device<'b> {
         } else if let Some(id) = self.client.poll_own(now) {
             if matches!(self.client.state(), State::Greeting) {
                 let frame_max = self.incoming.capacity();
+                let wants_nodes = cfg_select! {
+                    feature = "network" => self.record.servers.is_configured(),
+                    _ => false,
+                };
+                let hello = |out: &mut SliceOutput<'_>| requests::hello(frame_max, wants_nodes, out);
                 self.outgoing.preface();
-                self.outgoing.request(id, const { keys::byte("hello") }, &|out| requests::hello(frame_max, out));
+                self.outgoing.request(id, const { keys::byte("hello") }, &hello);
             } else {
                 self.outgoing.request(id, const { keys::byte("ping") }, &|out| out.byte(tag::SHORT_DICTIONARY));
             }
@@ -442,7 +475,8 @@ impl<'b> Device<'b> {
                     stored.token = token;
                     self.must_store = true;
                 }
-                return self.number_outbox(content.last_seq);
+                self.number_outbox(content.last_seq);
+                return None;
             }
             (ReceivedKind::Reply(WRITE), _) if error != Some(Remedy::LogIn) => {
                 let refusal = Error { code: content.code, text: "", retry_ms: content.retry_ms };
@@ -482,6 +516,11 @@ impl<'b> Device<'b> {
                 }
                 return None;
             }
+            #[cfg(feature = "network")]
+            (ReceivedKind::Event, view::NODES) if matches!(self.client.state(), State::Ready) => {
+                self.must_store |= self.record.servers.learn(frame.members.nodes.iter().map(|node| node.address));
+                return None;
+            }
             (ReceivedKind::Refused | ReceivedKind::Bye | ReceivedKind::Reply(_), _) => {
                 Loss::Refused(content.code.number())
             }
@@ -492,21 +531,19 @@ impl<'b> Device<'b> {
     }
 
     /// Compares the numbers of the unanswered messages with the last one that the cluster has applied.
-    fn number_outbox(&mut self, last_seq: u64) -> Option<Event> {
+    fn number_outbox(&mut self, last_seq: u64) {
+        self.must_store |= self.record.clear_unsent_marks();
         let stored = &mut self.record.stored;
         let next = last_seq.saturating_add(1);
-        let mut event = None;
         if stored.first == 0 || next.wrapping_sub(stored.first) > stored.unanswered.into() {
-            if stored.first != 0 && stored.unanswered > 0 {
-                event = Some(Event::OutcomeUnknown(stored.unanswered));
-                stored.unanswered = 0;
+            if stored.first != 0 {
+                self.record.dropped = core::mem::take(&mut stored.unanswered);
                 stored.outbox_bytes = 0;
             }
             stored.first = next;
             self.must_store = true;
         }
         self.writes = Writes::sending(stored.first, stored.unanswered);
-        event
     }
 
     /// Moves to the next message of the frame, or past the frame.

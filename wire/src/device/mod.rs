@@ -8,6 +8,7 @@
 //! * [`stored`]: the record that survives a reset, and [`journal`], which keeps it in flash.
 //! * [`endpoint`]: the I/O interface. `sealed` (feature `serial`) wraps it in the serial link protocol.
 //! * `blocking` and `asynch` (features `blocking` and `async`): drivers for `embedded-io` ports.
+//! * `servers` (feature `network`): the addresses of the cluster. `embassy` (feature `embassy`) is a driver that connects to them.
 //!
 //! **The contract.** After each input or command, call [`Endpoint::poll`] until it returns `None`, and then write
 //! [`Endpoint::poll_transmit`]. Nothing is transmitted before the record that it depends on is stored.
@@ -56,6 +57,8 @@
 pub mod asynch;
 #[cfg(feature = "blocking")]
 pub mod blocking;
+#[cfg(feature = "embassy")]
+pub mod embassy;
 pub mod endpoint;
 pub mod event;
 mod frames;
@@ -65,6 +68,8 @@ pub mod machine;
 mod requests;
 #[cfg(feature = "serial")]
 pub mod sealed;
+#[cfg(feature = "network")]
+pub mod servers;
 pub mod stored;
 mod view;
 
@@ -75,4 +80,6 @@ pub use key::Key;
 pub use machine::{Buffers, Device};
 #[cfg(feature = "serial")]
 pub use sealed::Sealed;
+#[cfg(feature = "network")]
+pub use servers::{Address, InvalidServers};
 pub use stored::Stored;

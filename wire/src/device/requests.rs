@@ -5,10 +5,9 @@ use crate::samira2::table::{Output, SliceOutput};
 use crate::samira2::{keys, tag};
 
 /// Writes the content of `hello`.
-pub(super) fn hello(frame_max: usize, out: &mut SliceOutput<'_>) {
+pub(super) fn hello(frame_max: usize, wants_nodes: bool, out: &mut SliceOutput<'_>) {
     const PAIRS: usize = if cfg!(feature = "rooms") { 4 } else { 3 };
-    const FIXED: [u8; 1 + 2 * PAIRS] = [
-        tag::SHORT_DICTIONARY | PAIRS as u8,
+    const FIXED: [u8; 2 * PAIRS] = [
         keys::byte("samira"),
         PROTOCOL_VERSION as u8,
         keys::byte("all"),
@@ -21,7 +20,13 @@ pub(super) fn hello(frame_max: usize, out: &mut SliceOutput<'_>) {
         tag::TRUE,
     ];
     const { assert!(PROTOCOL_VERSION < tag::INTEGER_12_BASE, "the version is its own tag") };
-    extended(&FIXED, const { keys::byte("frame_max") }, frame_max as u64, out);
+    out.byte(tag::SHORT_DICTIONARY | (PAIRS as u8 + u8::from(wants_nodes) + 1));
+    out.bytes(&FIXED);
+    if wants_nodes {
+        out.bytes(&const { [keys::byte("nodes"), tag::TRUE] });
+    }
+    out.byte(const { keys::byte("frame_max") });
+    out.unsigned(frame_max as u64);
 }
 
 /// Content of the `set_role` that joins a room. `role` comes first, because [`write_name`] recognises it by that.

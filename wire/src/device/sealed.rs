@@ -6,8 +6,12 @@ use super::endpoint::Endpoint;
 use super::event::{Event, Loss, Refusal};
 use super::key::Key;
 use super::machine::{Buffers, Device};
+use crate::limits::{SERIAL_ATTEMPTS_MAX, SERIAL_RETRANSMIT_MS};
 use crate::serial::{Caller, LinkKey, Packet};
 use crate::time::Millis;
+
+/// Time in which the port must take a whole packet. It equals the time in which the node must acknowledge one.
+const WRITE_TIMEOUT_MS: u64 = SERIAL_ATTEMPTS_MAX as u64 * SERIAL_RETRANSMIT_MS;
 
 /// A [`Device`] whose bytes travel in the packets of [`crate::serial`], over a UART or plain TCP.
 pub struct Sealed<'b> {
@@ -21,6 +25,9 @@ pub struct Sealed<'b> {
     device: Device<'b>,
     incoming: Packet,
     outgoing: Packet,
+    /// Bytes at the end of `outgoing` that the port has not taken yet, and the time by which it must.
+    unwritten: usize,
+    write_deadline: Millis,
 }
 
 impl<'b> Sealed<'b> {
@@ -38,13 +45,25 @@ impl<'b> Sealed<'b> {
             caller: None,
             incoming: Packet::default(),
             outgoing: Packet::default(),
+            unwritten: 0,
+            write_deadline: Millis::from_ms(0),
         })
     }
 
     /// Whether the device is idle, and the link has nothing to retransmit or acknowledge.
     #[must_use]
     pub fn is_idle(&self) -> bool {
-        self.device.is_idle() && self.caller.as_ref().and_then(Caller::poll_timeout).is_none()
+        self.device.is_idle() && self.link_deadline().is_none()
+    }
+
+    fn link_deadline(&self) -> Option<Millis> {
+        // Retransmissions wait for the packet that is being written.
+        if self.unwritten > 0 { Some(self.write_deadline) } else { self.caller.as_ref()?.poll_timeout() }
+    }
+
+    fn replace_caller(&mut self, caller: Option<Caller>) {
+        self.caller = caller;
+        self.unwritten = 0;
     }
 }
 
@@ -61,13 +80,17 @@ impl<'b> Endpoint<'b> for Sealed<'b> {
             if let (Some(content), Some(caller)) = (self.incoming.handle_byte(*byte), &mut self.caller) {
                 let len = caller.handle_packet(content, now).len();
                 self.segment = (len, len);
+                if caller.is_refused() {
+                    self.device.lose(Loss::KeyRefused);
+                }
             }
         }
         bytes.len()
     }
 
     fn poll(&mut self, now: Millis) -> Option<Event> {
-        if self.caller.as_ref().is_some_and(|caller| caller.is_lost(now)) {
+        let is_port_stuck = self.unwritten > 0 && now >= self.write_deadline;
+        if is_port_stuck || self.caller.as_ref().is_some_and(|caller| caller.is_lost(now)) {
             self.device.lose(Loss::Timeout);
         }
         loop {
@@ -78,9 +101,10 @@ impl<'b> Endpoint<'b> for Sealed<'b> {
                 let stored = self.device.state();
                 self.calls = self.calls.saturating_add(1);
                 let counter = u64::from(stored.starts) << 32 | u64::from(self.calls);
-                self.caller = (self.calls < u32::MAX).then(|| Caller::new(stored.device, self.key, counter));
+                let caller = (self.calls < u32::MAX).then(|| Caller::new(stored.device, self.key, counter));
+                self.replace_caller(caller);
             } else if !self.device.is_connected() {
-                self.caller = None;
+                self.replace_caller(None);
             }
             if event.is_some() || self.segment.1 == 0 {
                 return event;
@@ -89,13 +113,26 @@ impl<'b> Endpoint<'b> for Sealed<'b> {
     }
 
     fn poll_transmit(&mut self, now: Millis) -> &[u8] {
-        let Some(caller) = &mut self.caller else { return &[] };
-        self.device.transmit(|bytes| caller.offer(bytes));
-        caller.poll_transmit(now, &mut self.outgoing)
+        let count = self.peek_transmit(now).len();
+        self.consume(count);
+        self.outgoing.tail(count)
+    }
+
+    fn peek_transmit(&mut self, now: Millis) -> &[u8] {
+        if let (Some(caller), 0) = (&mut self.caller, self.unwritten) {
+            self.device.transmit(|bytes| caller.offer(bytes));
+            self.unwritten = caller.poll_transmit(now, &mut self.outgoing).len();
+            self.write_deadline = now.after(WRITE_TIMEOUT_MS);
+        }
+        self.outgoing.tail(self.unwritten)
+    }
+
+    fn consume(&mut self, count: usize) {
+        self.unwritten = self.unwritten.saturating_sub(count);
     }
 
     fn poll_timeout(&self) -> Option<Millis> {
-        Millis::earlier(self.device.deadline(), self.caller.as_ref().and_then(Caller::poll_timeout))
+        Millis::earlier(self.device.deadline(), self.link_deadline())
     }
 }
 

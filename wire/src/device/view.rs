@@ -16,6 +16,8 @@ const MESSAGES: u16 = keys::of("messages");
 pub(super) const MESSAGE: u16 = keys::of("message");
 pub(super) const CHANGES: u16 = keys::of("changes");
 pub(super) const UPDATE: u16 = keys::of("update");
+#[cfg(feature = "network")]
+pub(super) const NODES: u16 = keys::of("nodes");
 
 /// The fields of a [`crate::v2::item::Message`] without its notice, which a device never reports.
 #[derive(Clone, Default)]
@@ -67,6 +69,26 @@ crate::fields! {
     }
 }
 
+/// The address of a [`crate::v2::item::Node`].
+#[cfg(feature = "network")]
+#[derive(Clone, Default)]
+pub(super) struct Node<'a> {
+    pub(super) address: &'a str,
+}
+
+#[cfg(feature = "network")]
+crate::fields! { Node<'a> { address, } }
+
+/// The list in the event `nodes`.
+#[cfg(feature = "network")]
+#[derive(Default)]
+pub(super) struct Members<'a> {
+    pub(super) nodes: InFrame<'a, Node<'a>>,
+}
+
+#[cfg(feature = "network")]
+crate::fields! { Members<'a> { nodes, } }
+
 /// A frame of a node.
 #[derive(Default)]
 pub(super) struct View<'a> {
@@ -76,6 +98,8 @@ pub(super) struct View<'a> {
     pub(super) content: Content<'a>,
     /// Bytes from the first message to the end of the frame, and the number of messages.
     pub(super) messages: (usize, usize),
+    #[cfg(feature = "network")]
+    pub(super) members: Members<'a>,
 }
 
 impl<'a> View<'a> {
@@ -92,6 +116,8 @@ impl<'a> View<'a> {
                     self.content.read(input);
                     self.messages = self.content.messages.place();
                 }
+                #[cfg(feature = "network")]
+                NODES => self.members.read(input),
                 _ => return false,
             }
             self.name = key;

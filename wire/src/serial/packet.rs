@@ -68,6 +68,11 @@ impl Packet {
         self.bytes.get(..self.len).unwrap_or_default()
     }
 
+    /// The last `count` bytes of the packet that was just encoded.
+    pub(crate) fn tail(&self, count: usize) -> &[u8] {
+        self.bytes.get(self.len.saturating_sub(count)..self.len).unwrap_or_default()
+    }
+
     /// The last `left` bytes of the segment in a packet that was just received and opened. `len` is the segment's
     /// length.
     pub(crate) fn rest_of_segment(&self, len: usize, left: usize) -> &[u8] {

@@ -1,15 +1,16 @@
 //! Tests of the device layer in simulated time: power loss, link noise, flash wear and errors from the node.
 
+mod async_driver;
 mod flash;
+mod keys;
 mod node;
 #[cfg(feature = "rooms")]
 mod rooms;
-
-use std::task::{Context, Poll, Waker};
+mod servers;
 
 use flash::Flash;
 use node::{KEY, Node};
-use wire::device::{Buffers, Device, Endpoint, Event, Journal, Key, Loss, Refusal, Sealed, To, asynch, blocking};
+use wire::device::{Buffers, Device, Endpoint, Event, Journal, Key, Loss, Refusal, Sealed, To, blocking};
 use wire::serial::Listener;
 use wire::time::Millis;
 use wire::v2::Code;
@@ -283,28 +284,6 @@ fn waking_device_catches_up_and_detects_a_rollback() {
     board.endpoint.wake();
     assert_eq!(board.run(&mut node, 1000).unwrap()[1..4], [Event::OutcomeUnknown(1), Event::Message, Event::Online]);
     assert_eq!(node.texts_of_device(), ["re wake up"]);
-}
-
-#[test]
-fn async_driver_sends_and_returns_at_its_deadline() {
-    struct Jumping(Millis);
-    impl asynch::Timer for Jumping {
-        fn now(&self) -> Millis {
-            self.0
-        }
-        async fn at(&mut self, moment: Millis) {
-            self.0 = moment;
-        }
-    }
-    let Board { mut endpoint, mut journal } = Board::start(Sealed::new, &Flash::<512>::new());
-    let (mut node, mut timer, until) = (on_serial_link(), Jumping(Millis::default()), Millis::from_ms(HOUR_MS));
-    endpoint.send(CHAT, "hello").unwrap();
-    let sent = Event::Sent { conversation: 1, number: 1 };
-    for expected in [Some(Event::Connect { attempt: 0 }), Some(Event::Online), Some(sent), None] {
-        let next = std::pin::pin!(asynch::next(&mut endpoint, &mut node, &mut journal, &mut timer, until));
-        assert_eq!(next.poll(&mut Context::from_waker(Waker::noop())), Poll::Ready(Ok(expected)));
-    }
-    assert_eq!(timer.0, until);
 }
 
 #[test]

@@ -9,7 +9,7 @@ use wire::serial::{LinkEvent, LinkKey, Listener, Packet};
 use wire::time::Millis;
 use wire::v2::item::{Message, Token};
 use wire::v2::room::{Act, Notice, Role};
-use wire::v2::{Code, Event, FromClient, FromNode, Reply, Request, reply, request};
+use wire::v2::{Code, Event, FromClient, FromNode, Reply, Request, event, item, reply, request};
 
 pub(crate) const KEY: Key = Key { cluster: *b"0123456789abcdef", device: 77, token: Token([0; 24]), link: [7; 32] };
 
@@ -21,6 +21,10 @@ pub(crate) struct Node {
     /// One byte in this many is lost, as many are inserted, and as many are corrupted; 0 for no noise.
     pub(crate) noise: u64,
     pub(crate) is_foreign: bool,
+    /// Whether each call gets the answer of the main port for an unknown key.
+    pub(crate) refuses_calls: bool,
+    /// Addresses that follow each login. If there are any, the device must ask for them.
+    pub(crate) members: Vec<String>,
     /// Errors for the next requests after a hello.
     pub(crate) refusals: VecDeque<Code>,
     /// Texts of the conversation, each with the device's sequence number or 0, and whether it is a notice.
@@ -94,6 +98,11 @@ impl Node {
         self.to_device.extend(arrived);
     }
 
+    pub(crate) fn refuse_last_call(&mut self) {
+        let call = *self.calls.last().expect("the device has called");
+        self.put(call.refusal(&mut Packet::default()));
+    }
+
     pub(crate) fn has_bytes(&mut self) -> bool {
         match &mut self.listener {
             None => self.to_device.extend(self.frames.drain(..)),
@@ -118,6 +127,10 @@ impl Node {
                 LinkEvent::Nothing => {}
                 LinkEvent::Call(call) => {
                     self.calls.push(call);
+                    if self.refuses_calls {
+                        self.refuse_last_call();
+                        continue;
+                    }
                     let random = self.draw().to_be_bytes();
                     self.put(listener.answer(call, LinkKey(KEY.link), random, &mut Packet::default()));
                 }
@@ -132,8 +145,12 @@ impl Node {
     }
 
     fn handle_stream(&mut self, bytes: &[u8]) {
-        let received = [&self.received, bytes.strip_prefix(&PREFACE).unwrap_or(bytes)].concat();
-        let mut rest = &*received;
+        self.received.extend(bytes);
+        if PREFACE.starts_with(&self.received) {
+            return;
+        }
+        let received = std::mem::take(&mut self.received);
+        let mut rest = received.strip_prefix(&PREFACE).unwrap_or(&received);
         while let Some((body, after)) = split_frame(rest, 4096).expect("a frame") {
             let FromClient { id, request } = table::read(body).expect("a message");
             self.answer(id, request.expect("a known request"));
@@ -146,11 +163,16 @@ impl Node {
         let error = |code| Reply::Error(reply::Error { code, ..Default::default() });
         let reply = match request {
             Request::Hello(hello) => {
-                let (frame_max, rooms) = (1024, cfg!(feature = "rooms"));
-                assert_eq!(
-                    hello,
-                    request::Hello { samira: 2, frame_max, all: true, lean: true, rooms, ..Default::default() }
-                );
+                let expected = request::Hello {
+                    samira: 2,
+                    frame_max: 1024,
+                    all: true,
+                    lean: true,
+                    rooms: cfg!(feature = "rooms"),
+                    nodes: !self.members.is_empty(),
+                    ..Default::default()
+                };
+                assert_eq!(hello, expected);
                 self.frames.extend(PREFACE);
                 let cluster = if self.is_foreign { "fedcba9876543210" } else { "0123456789abcdef" };
                 Reply::Welcome(reply::Welcome { samira: 2, cluster, ..Default::default() })
@@ -201,7 +223,13 @@ impl Node {
             }
             _ => Reply::Done(request::Nothing {}),
         };
+        let has_logged_in = matches!(reply, Reply::Session(_));
         table::append_frame(&FromNode::Reply { re, reply: Some(reply) }, &mut self.frames);
+        if has_logged_in && !self.members.is_empty() {
+            let nodes = self.members.iter().map(|address| item::Node { address, ..Default::default() }).collect();
+            let event = Event::Nodes(event::Nodes { nodes, ..Default::default() });
+            table::append_frame(&FromNode::Event(Some(event)), &mut self.frames);
+        }
     }
 }
 

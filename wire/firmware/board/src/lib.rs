@@ -1,23 +1,22 @@
 //! Minimal board support for the firmware: a UART, a clock and flash. A real project takes them from its HAL.
 //!
-//! Flash and console are provided by the host over semihosting. Tests run only QEMU's lm3s6965evb; the code for the
-//! RP2040 and the ESP32-C3 is built and measured, but has never run on hardware.
+//! The board is QEMU's lm3s6965evb, whose host provides flash and console over semihosting. For RISC-V there is only the
+//! runtime, which the size probes need.
 #![no_std]
 
-#[cfg_attr(chip = "lm3s6965", path = "lm3s6965.rs")]
-#[cfg_attr(chip = "rp2040", path = "rp2040.rs")]
-#[cfg_attr(chip = "esp32c3", path = "esp32c3.rs")]
-mod chip;
 mod flash;
+#[cfg(target_arch = "arm")]
+mod lm3s6965;
+#[cfg(target_arch = "arm")]
 mod register;
 
-use core::convert::Infallible;
 use core::ffi::CStr;
 
-pub use chip::{idle, now_ms};
 #[cfg(target_arch = "arm")]
 use cortex_m_rt as _;
 pub use flash::Flash;
+#[cfg(target_arch = "arm")]
+pub use lm3s6965::{Uart, idle, now_ms, start};
 #[cfg(target_arch = "riscv32")]
 use riscv_rt as _;
 use semihosting::io::Read as _;
@@ -33,48 +32,6 @@ macro_rules! entry {
             $main()
         }
     };
-}
-
-/// The first UART, at 115 200 baud.
-pub struct Uart(());
-
-/// Starts the clock and the UART.
-pub fn start() -> Uart {
-    chip::start();
-    Uart(())
-}
-
-impl embedded_io::ErrorType for Uart {
-    type Error = Infallible;
-}
-
-impl embedded_io::ReadReady for Uart {
-    fn read_ready(&mut self) -> Result<bool, Infallible> {
-        Ok(chip::has_byte())
-    }
-}
-
-impl embedded_io::Read for Uart {
-    fn read(&mut self, buffer: &mut [u8]) -> Result<usize, Infallible> {
-        let Some(first) = buffer.first_mut() else { return Ok(0) };
-        while !chip::has_byte() {}
-        *first = chip::UART_DATA.get() as u8;
-        Ok(1)
-    }
-}
-
-impl embedded_io::Write for Uart {
-    fn write(&mut self, bytes: &[u8]) -> Result<usize, Infallible> {
-        for byte in bytes {
-            while !chip::can_transmit() {}
-            chip::UART_DATA.set((*byte).into());
-        }
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> Result<(), Infallible> {
-        Ok(())
-    }
 }
 
 /// Reads the beginning of a file of the host. A missing file has no bytes.

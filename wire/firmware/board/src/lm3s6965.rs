@@ -1,10 +1,11 @@
 //! QEMU's lm3s6965evb: a Cortex-M3 at 12.5 MHz, with a PL011. Interrupts only wake the core, and have no handlers.
 
 use core::arch::asm;
+use core::convert::Infallible;
 
 use crate::register::Register;
 
-pub(crate) const UART_DATA: Register = Register(0x4000_c000);
+const UART_DATA: Register = Register(0x4000_c000);
 const UART_FLAGS: Register = Register(0x4000_c018);
 const UART_LINE: Register = Register(0x4000_c02c);
 const UART_CONTROL: Register = Register(0x4000_c030);
@@ -18,7 +19,44 @@ const CLEAR_EXCEPTIONS: Register = Register(0xe000_ed04);
 const UART_INTERRUPT: u32 = 1 << 5;
 const TICK_EXCEPTION: u32 = 1 << 25;
 
-pub(crate) fn start() {
+/// The first UART, at 115 200 baud.
+pub struct Uart(());
+
+impl embedded_io::ErrorType for Uart {
+    type Error = Infallible;
+}
+
+impl embedded_io::ReadReady for Uart {
+    fn read_ready(&mut self) -> Result<bool, Infallible> {
+        Ok(has_byte())
+    }
+}
+
+impl embedded_io::Read for Uart {
+    fn read(&mut self, buffer: &mut [u8]) -> Result<usize, Infallible> {
+        let Some(first) = buffer.first_mut() else { return Ok(0) };
+        while !has_byte() {}
+        *first = UART_DATA.get() as u8;
+        Ok(1)
+    }
+}
+
+impl embedded_io::Write for Uart {
+    fn write(&mut self, bytes: &[u8]) -> Result<usize, Infallible> {
+        for byte in bytes {
+            while !can_transmit() {}
+            UART_DATA.set((*byte).into());
+        }
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> Result<(), Infallible> {
+        Ok(())
+    }
+}
+
+/// Starts the clock and the UART.
+pub fn start() -> Uart {
     // SAFETY: nothing here relies on a handler.
     unsafe { asm!("cpsid i") }
     // Eight bits with queues, in both directions, and an interrupt for received bytes.
@@ -28,13 +66,14 @@ pub(crate) fn start() {
     ENABLE_INTERRUPTS.set(UART_INTERRUPT);
     TICK_RELOAD.set(125_000 - 1);
     TICK_CONTROL.set(0b111);
+    Uart(())
 }
 
-pub(crate) fn has_byte() -> bool {
+fn has_byte() -> bool {
     UART_FLAGS.get() & 0x10 == 0
 }
 
-pub(crate) fn can_transmit() -> bool {
+fn can_transmit() -> bool {
     UART_FLAGS.get() & 0x20 == 0
 }
 
