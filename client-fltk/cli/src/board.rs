@@ -4,19 +4,21 @@ use std::error::Error;
 use std::path::Path;
 use std::time::Duration;
 
+use client_core::board::BoardKey;
 use client_core::command::Command;
+use client_core::model::Text;
 use client_native::net::driver::Settings;
 use client_native::profile::DATABASE;
 use client_native::store::Store;
-use sha2::{Digest, Sha256};
-use wire::device::Key;
-use wire::serial::LinkKey;
+use wire::v2::Code;
 
 use crate::CliError;
 use crate::client::Client;
+use crate::output::warn;
 
 /// Carries out `login` in a profile that is deleted immediately, so that only the key holds the new device's token.
-pub(crate) fn add(mut settings: Settings, login: Command, timeout: Duration) -> Result<Key, CliError> {
+/// Returns the id of the device and the text of its key.
+pub(crate) fn add(mut settings: Settings, login: Command, timeout: Duration) -> Result<(u64, Text), CliError> {
     if let (None, Some(own)) = (&settings.link, &settings.directory) {
         // Read without the lock, which `chat tail` or a window may hold.
         let own = own.join(DATABASE);
@@ -26,16 +28,22 @@ pub(crate) fn add(mut settings: Settings, login: Command, timeout: Duration) -> 
     }
     let temporary = tempfile::tempdir().map_err(refused)?;
     let directory = temporary.path().join("profile");
-    Client::open_exclusive(Settings { directory: Some(directory.clone()), ..settings }, timeout)?.ask(login)?;
+    let mut client = Client::open_exclusive(Settings { directory: Some(directory.clone()), ..settings }, timeout)?;
+    client.ask(login)?;
+    match client.write(Command::declare_board()) {
+        Err(CliError::RefusedWith(Code::NotYet | Code::UnknownRequest, _)) => warn(
+            "a server still runs release 0.1.0, so this key works only with `--serial`. For the main port, make another one \
+             after the upgrade",
+        ),
+        outcome => drop(outcome?),
+    }
+    drop(client);
+
     let store = store(&directory.join(DATABASE))?;
     let identity = store.identity();
-    let (Some(token), Ok(cluster)) = (identity.token, identity.cluster.as_bytes().try_into()) else {
-        return Err(CliError::Refused(
-            "no key was created: this requires TLS and a majority of the servers".to_owned(),
-        ));
-    };
-    let link = Sha256::new().chain_update(LinkKey::LABEL).chain_update(Sha256::digest(token.0)).finalize().into();
-    Ok(Key { cluster, device: identity.device, token, link })
+    let key = identity.token.and_then(|token| BoardKey { device: identity.device, token }.text(&identity.cluster));
+    let no_key = || CliError::Refused("no key was created: this requires TLS and a majority of the servers".to_owned());
+    Ok((identity.device, key.ok_or_else(no_key)?))
 }
 
 fn store(database: &Path) -> Result<Store, CliError> {

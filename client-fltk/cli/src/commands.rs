@@ -222,9 +222,8 @@ pub(crate) fn run(
         }
         ChatCommand::Devices { command: Some(DevicesCommand::Add { account, name }) } => {
             let login = Command::LogIn { username: account, password: secrets.known("Password: ", "SAMIRA_PASSWORD")? };
-            let key = crate::board::add(Settings { device_name: name, ..settings }, login, timeout)?;
-            let text = key.reveal().to_string();
-            out.either(&serde_json::json!({ "device": key.device, "key": text }), &text);
+            let (device, key) = crate::board::add(Settings { device_name: name, ..settings }, login, timeout)?;
+            out.either(&serde_json::json!({ "device": device, "key": &*key }), &key);
         }
         ChatCommand::Nickname { text } => {
             let mut client = connected()?;

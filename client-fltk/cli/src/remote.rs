@@ -42,6 +42,11 @@ pub(crate) fn accounts(client: &mut Client, pattern: &str) -> Result<Vec<Account
     paged(client, usize::MAX, query, |answer| if let Answer::Accounts(page) = answer { Some(page) } else { None })
 }
 
+pub(crate) fn boards(client: &mut Client) -> Result<Vec<AccountInfo>, CliError> {
+    let query = |all: &[_]| Request::Boards(request::Skip { skip: all.len() as u64 });
+    paged(client, usize::MAX, query, |answer| if let Answer::Accounts(page) = answer { Some(page) } else { None })
+}
+
 pub(crate) fn reports(client: &mut Client) -> Result<Vec<Report>, CliError> {
     let query =
         |all: &[Report]| Request::Reports(request::Before { before: all.last().map_or(0, |last| last.id), limit: 0 });

@@ -14,6 +14,9 @@ pub(crate) enum AdminCommand {
     /// Create bot accounts, and manage their tokens
     #[command(subcommand)]
     Bot(BotCommand),
+    /// Add microcontrollers, replace their keys, and show when they were last heard
+    #[command(subcommand)]
+    Board(BoardCommand),
     /// Show or change the settings of the cluster
     #[command(subcommand)]
     Policy(PolicyCommand),
@@ -67,6 +70,19 @@ pub(crate) enum BotCommand {
     Token(UserArg),
     /// Revoke the token of a bot, which logs it out
     Revoke(UserArg),
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum BoardCommand {
+    /// Create a bot account for a board, and print its secret key
+    Add {
+        /// The user name
+        name: String,
+    },
+    /// Log out all devices of a bot, and print a new key for its board
+    Key(UserArg),
+    /// List the boards, and when each was last heard
+    List,
 }
 
 #[derive(Debug, Subcommand)]

@@ -1,6 +1,7 @@
 //! `chat admin`: the commands of administrators. The cluster checks the role, and writes the audit log.
 
 mod args;
+mod boards;
 mod bots;
 mod servers;
 
@@ -27,6 +28,7 @@ pub(crate) fn run(command: AdminCommand, mut client: Client, out: &mut Output) -
         AdminCommand::Account(command) => shared(client, out, |remote| accounts::run(remote, command))?,
         AdminCommand::Invite(command) => shared(client, out, |remote| invitations::run(remote, command))?,
         AdminCommand::Bot(command) => bots::run(command, client, out)?,
+        AdminCommand::Board(command) => boards::run(command, client, out)?,
         AdminCommand::Policy(command) => shared(client, out, |remote| policy::run(remote, command))?,
         AdminCommand::Reports { command: None } => list_reports(client, out)?,
         AdminCommand::Reports { command: Some(ReportCommand::Dismiss { id }) } => {

@@ -64,6 +64,7 @@ impl Engine {
         self.learn_pin(welcome.pin);
         self.addresses.candidates.succeeded(self.local.now());
         self.local.change(Delta::Link(Link {
+            cluster: welcome.cluster.to_owned(),
             node,
             address,
             origin: welcome.url.parse().ok(),

@@ -49,6 +49,9 @@ pub struct Outage {
 pub struct Link {
     /// Phase of the connection.
     pub state: LinkState,
+    /// Id of the cluster; empty until a node has answered.
+    #[serde(default)]
+    pub cluster: String,
     /// Name of the node that answers, or answered last.
     pub node: String,
     /// Address of that node, as `HOST:PORT`.

@@ -89,6 +89,30 @@ pub const BOT_ABOUT: &str = "\
     it to rooms like a person.";
 pub const USERNAME: &str = "Username";
 pub const ADD_BOT: &str = "Add bot";
+pub const BOARDS: &str = "Boards";
+pub const BOARDS_ABOUT: &str = "Sensors and other microcontrollers";
+pub const NO_BOARDS: &str =
+    "No boards yet. A board is a microcontroller that chats, such as a thermometer in a freezer.";
+pub const ADD_A_BOARD: &str = "Add a board";
+pub const NEW_BOARD: &str = "New board";
+pub const BOARD_ABOUT: &str = "\
+    The board gets a bot account of its own, and a key for its settings. Add it to rooms like a person.";
+pub const ADD_BOARD: &str = "Add board";
+pub const BOARD_KEY: &str = "Board key";
+pub const COPY_KEY: &str = "Copy key";
+pub const BOARD_SERVERS_ABOUT: &str =
+    "A board on the network also needs one of these addresses. It finds the others by itself.";
+pub const BOARD_KEY_NOT_SHOWN: &str = "The board's key was not shown. Replace it to get one.";
+pub const NEVER_HEARD: &str = "Has not connected yet";
+pub const LAST_HEARD_ABOUT: &str = "While a board is connected, its time is updated every five minutes.";
+pub const NO_KEY: &str = "no key";
+pub const REPLACE_KEY_ITEM: &str = "Replace key…";
+pub const REPLACE_KEY_TITLE: &str = "Replace the key?";
+pub const REPLACE_KEY: &str = "Replace key";
+pub const REVOKE_KEY_ITEM: &str = "Revoke key…";
+pub const REVOKE_KEY_TITLE: &str = "Revoke the key?";
+pub const REVOKE_KEY: &str = "Revoke key";
+pub const DONE_NO_KEY: &str = "has no key";
 pub const ADD_A_WEBHOOK: &str = "Add a webhook";
 pub const WEBHOOKS_ABOUT: &str = "Let another program post here";
 pub const NEW_WEBHOOK: &str = "New webhook";
@@ -375,6 +399,24 @@ pub fn invitation_link_about(people: &dyn Display, until: &dyn Display) -> Strin
 
 pub fn reset_link_about(user: &dyn Display, until: &dyn Display) -> String {
     format!("Give this link only to @{user}: whoever opens it gets the account. It works once, until {until}.")
+}
+
+pub fn board_key_about(username: &dyn Display) -> String {
+    format!("Put this key into the board's settings. It is shown only now, and whoever has it can chat as @{username}.")
+}
+
+pub fn last_heard(time: &dyn Display) -> String {
+    format!("Last heard {time}")
+}
+
+pub fn replace_key_question(user: &dyn Display) -> String {
+    format!(
+        "Every device of {user} is logged out. The board stays offline until you put the new key into its settings."
+    )
+}
+
+pub fn revoke_key_question(user: &dyn Display) -> String {
+    format!("Every device of {user} is logged out, and none can log in until you replace the key.")
 }
 
 pub fn token_about(username: &dyn Display) -> String {

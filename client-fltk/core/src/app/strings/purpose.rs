@@ -53,6 +53,18 @@ pub fn add_bot(username: &str) -> String {
     format!("add the bot @{username}")
 }
 
+pub fn add_board(username: &str) -> String {
+    format!("add the board @{username}")
+}
+
+pub fn replace_key(username: &str) -> String {
+    format!("replace the key of @{username}")
+}
+
+pub fn revoke_key(username: &str) -> String {
+    format!("revoke the key of @{username}")
+}
+
 pub fn replace_token(username: &str) -> String {
     format!("replace the token of @{username}")
 }

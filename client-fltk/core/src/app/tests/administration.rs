@@ -9,6 +9,7 @@ use crate::admin::{AccountInfo, AdminAct, AuditEntry, Health, Invitation, Policy
 use crate::app::cache::ask_policy;
 use crate::app::panel::{Field, Input, RowKind};
 use crate::app::{Cmd, Destination, Screen, Tab};
+use crate::board::BoardKey;
 use crate::command::{Answer, Command, ListedRoom};
 use crate::limits::DAY_MS;
 use crate::model::tests::{BO, CHAT, ME, person};
@@ -228,6 +229,29 @@ fn bot_token_is_shown_once_and_not_remembered() {
     assert!(
         window.app.cx().cache.code_of(&Invitation { digest: secret().digest(), ..Invitation::default() }).is_none()
     );
+}
+
+#[test]
+fn new_board_shows_a_key_for_this_cluster() {
+    let mut window = at("Boards");
+    window.app.model.link.cluster = "0123456789abcdef".into();
+    window.answer_last(Ok(Answer::Accounts(page(Vec::new(), false))));
+    window.choose("Add a board").fill(Field::Name, " freezer ").submit(Field::Name);
+    let key = BoardKey::from_secret(&secret());
+    assert_eq!(window.asked(), [&Command::add_board("freezer", &key)]);
+    let shown = window.answer_write(Ok(Answer::Done)).quote().unwrap();
+    let parsed = wire::device::Key::parse(shown.as_bytes()).unwrap();
+    assert_eq!((&parsed.cluster, parsed.device, parsed.token), (b"0123456789abcdef", key.device, key.token));
+}
+
+#[test]
+fn board_without_a_key_is_listed_and_gets_a_new_one() {
+    let board = AccountInfo { board: true, ..bot() };
+    let name = board.person.shown();
+    let mut window = at_item("Boards", Answer::Accounts(page(vec![board], false)), &name);
+    assert!(window.has("Has not connected yet"));
+    window.choose("Replace key…").read_question().choose("Replace key");
+    assert_eq!(window.asked(), [&Command::replace_board_key(BO, &BoardKey::from_secret(&secret()))]);
 }
 
 #[test]

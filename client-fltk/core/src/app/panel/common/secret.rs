@@ -1,4 +1,4 @@
-//! Creating a link or a token, and the page that shows it so that it can be passed on.
+//! Creating a link, a token or a key, and the page that shows it so that it can be passed on.
 
 use wire::limits::RESET_VALID_MS_MAX;
 
@@ -8,6 +8,7 @@ use crate::app::context::Context;
 use crate::app::panel::form::{RowKind, Status};
 use crate::app::panel::page::{Content, Event, Page, Row, Update, Write};
 use crate::app::strings;
+use crate::board::BoardKey;
 use crate::command::Command;
 use crate::icon::Icon;
 use crate::model::{Model, Text};
@@ -19,6 +20,7 @@ pub(in crate::app::panel) enum Grant {
     Invitation { uses: u64, expires_ms: u64 },
     Reset { username: String, expires_ms: u64 },
     Token { username: String },
+    Board { username: String },
     Webhook,
 }
 
@@ -48,6 +50,7 @@ impl Grant {
                 None
             }
             Self::Token { .. } => Some(strings::TOKEN_NOT_SHOWN),
+            Self::Board { .. } => Some(strings::BOARD_KEY_NOT_SHOWN),
             Self::Webhook => Some(strings::WEBHOOK_NOT_SHOWN),
         };
         let write =
@@ -58,7 +61,7 @@ impl Grant {
 
 pub(in crate::app::panel) struct SecretPage {
     grant: Grant,
-    /// The whole link, or the token.
+    /// The whole link, the token or the key.
     text: Text,
     qr: Option<QrCode>,
     /// Why the link does not work for others.
@@ -73,6 +76,10 @@ impl SecretPage {
         let plain = |grant, text: &str| Self { grant, text: text.into(), qr: None, warning: None, is_copied: false };
         match grant {
             Grant::Token { .. } => plain(grant, secret.as_str()),
+            // An administrator is logged in, so the id of the cluster is known.
+            Grant::Board { .. } => {
+                plain(grant, &BoardKey::from_secret(secret).text(&model.link.cluster).unwrap_or_default())
+            }
             Grant::Webhook => plain(grant, &model.webhook_url(secret)),
             Grant::Invitation { .. } | Grant::Reset { .. } => {
                 let link = model.share_link(secret);
@@ -92,6 +99,7 @@ impl SecretPage {
                 strings::reset_link_about(username, &strings::day_and_time(*expires_ms))
             }
             Grant::Token { username } => strings::token_about(username),
+            Grant::Board { username } => strings::board_key_about(username),
             Grant::Webhook => strings::WEBHOOK_URL_ABOUT.to_owned(),
         }
     }
@@ -103,6 +111,7 @@ impl Page for SecretPage {
             Grant::Invitation { .. } => strings::INVITATION_LINK,
             Grant::Reset { .. } => strings::PASSWORD_RESET_LINK,
             Grant::Token { .. } => strings::BOT_TOKEN,
+            Grant::Board { .. } => strings::BOARD_KEY,
             Grant::Webhook => strings::WEBHOOK_URL,
         };
         title.to_owned()
@@ -112,6 +121,7 @@ impl Page for SecretPage {
         let (name, copy) = match self.grant {
             Grant::Invitation { .. } | Grant::Reset { .. } => (strings::LINK, strings::COPY_LINK),
             Grant::Token { .. } => (strings::TOKEN, strings::COPY_TOKEN),
+            Grant::Board { .. } => (strings::BOARD_KEY, strings::COPY_KEY),
             Grant::Webhook => (strings::URL, strings::COPY_URL),
         };
         let mut rows = vec![
@@ -120,6 +130,11 @@ impl Page for SecretPage {
             Row::button(if self.is_copied { strings::COPIED } else { copy }, Self::press(CopySecret)),
         ];
         rows.extend(self.warning.map(Row::warning));
+        if matches!(self.grant, Grant::Board { .. }) {
+            let servers = Vec::from_iter(cx.model.addresses().iter().map(ToString::to_string)).join(" ");
+            rows.push(Row::text(strings::BOARD_SERVERS_ABOUT));
+            rows.push(Row::quote(&servers, strings::SERVERS));
+        }
         if matches!(self.grant, Grant::Invitation { .. }) && cx.policy().and_then(invitation_warning).is_some() {
             rows.extend(signup_switch(cx));
         }

@@ -4,6 +4,7 @@ use wire::v2::request::Method;
 use wire::v2::{Request, request};
 
 use super::super::people::remove_profile_link;
+use super::boards::last_heard;
 use crate::admin::{AccountInfo, AdminAct};
 use crate::app::base::{Output, Screen};
 use crate::app::context::Context;
@@ -11,6 +12,7 @@ use crate::app::panel::common::{Confirm, Grant, Listing, PAGE};
 use crate::app::panel::form::{Field, FormField, Status};
 use crate::app::panel::page::{Content, Event, List, Page, Press, Row, Unsaved, Write};
 use crate::app::strings::{self, purpose};
+use crate::board::BoardKey;
 use crate::command::Command;
 use crate::icon::Icon;
 use crate::model::{Model, Person};
@@ -87,7 +89,7 @@ impl Page for Accounts {
 }
 
 /// One account, with its actions.
-struct Account(AccountInfo);
+pub(super) struct Account(pub(super) AccountInfo);
 
 impl Account {
     fn facts(&self) -> String {
@@ -223,6 +225,27 @@ impl Account {
             .link(Icon::Key, strings::REVOKE_TOKEN_ITEM)
     }
 
+    fn replace_key_link(&self) -> Row {
+        let bot = self.0.person.clone();
+        let question = strings::replace_key_question(&handle(&bot));
+        let confirm = Confirm::new(strings::REPLACE_KEY_TITLE, question, strings::REPLACE_KEY, move |cx, out| {
+            let grant = Grant::Board { username: bot.username.clone() };
+            let replace = |secret: &_| Command::replace_board_key(bot.user, &BoardKey::from_secret(secret));
+            Some(grant.create(replace, purpose::replace_key(&bot.username), CONFIRMATION_AND_ACCOUNT, cx, out))
+        });
+        confirm.link(Icon::Retry, strings::REPLACE_KEY_ITEM)
+    }
+
+    fn revoke_key_link(&self) -> Row {
+        let bot = &self.0.person;
+        let revoke = Command::set_bot_token(bot.user, None);
+        let purpose = purpose::revoke_key(&bot.username);
+        let change = change(revoke, purpose, bot, strings::DONE_NO_KEY, CONFIRMATION_AND_ACCOUNT);
+        Confirm::new(strings::REVOKE_KEY_TITLE, strings::revoke_key_question(&handle(bot)), strings::REVOKE_KEY, change)
+            .dangerous()
+            .link(Icon::Key, strings::REVOKE_KEY_ITEM)
+    }
+
     fn deletion_links(&self) -> [Row; 2] {
         let person = &self.0.person;
         let webhooks = &self.0.webhooks;
@@ -252,6 +275,9 @@ impl Page for Account {
     fn describe(&self, cx: Context<'_>) -> Content {
         let account = &self.0;
         let mut rows = vec![entry(account, cx.model), Row::text(self.facts())];
+        if account.board {
+            rows.push(Row::text(last_heard(account)));
+        }
         rows.extend(self.login_rows());
         rows.extend(remove_profile_link(&account.person, cx.model));
         let rename = Row::link(strings::RENAME_ITEM, Press::push(Rename::of(&account.person))).with_icon(Icon::Edit);
@@ -262,6 +288,8 @@ impl Page for Account {
         } else {
             if account.suspended {
                 rows.extend([self.suspension_link(), rename]);
+            } else if account.person.bot && account.board {
+                rows.extend([self.replace_key_link(), self.revoke_key_link(), rename, self.suspension_link()]);
             } else if account.person.bot {
                 rows.extend([self.replace_token_link(), self.revoke_token_link(), rename, self.suspension_link()]);
             } else {

@@ -2,6 +2,7 @@
 
 use super::accounts::Accounts;
 use super::audit::AuditLog;
+use super::boards::Boards;
 use super::invitations::Invitations;
 use super::policy::PolicyPage;
 use super::rooms::AllRooms;
@@ -39,6 +40,7 @@ impl Page for Home {
             Row::item(strings::INVITATIONS, strings::LINKS_AND_USES, Press::push(Invitations::new()))
                 .with_icon(Icon::Link),
             Row::item(strings::ROOMS, strings::ALL_ROOMS_ABOUT, Press::push(AllRooms::new())).with_icon(Icon::Hash),
+            Row::item(strings::BOARDS, strings::BOARDS_ABOUT, Press::push(Boards::new())).with_icon(Icon::Bulb),
             Row::item(strings::POLICY, strings::POLICY_ABOUT, Press::push(PolicyPage::default()))
                 .with_icon(Icon::Shield),
             Row::item(strings::REPORTS, strings::REPORTS_ABOUT, Screen::Reports)

@@ -2,6 +2,7 @@
 
 mod accounts;
 mod audit;
+mod boards;
 mod health;
 mod home;
 mod invitations;
