@@ -1,4 +1,4 @@
-//! `cargo xtask firmware`: the sensor for every board, a run of it against a cluster, and the micro:bit's .hex file.
+//! `cargo xtask firmware`: the examples for microcontrollers, a run of one against a cluster, and images for real boards.
 //! Also `cargo xtask miri`.
 
 use std::fs::{self, File};
@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result};
-use rig::firmware::{self, EMULATED, MICROBIT, TARGETS};
+use rig::firmware::{self, EMULATED, ESP32C3, MICROBIT};
 
 use crate::cargo::{build_binary, cargo, root, run_tool};
 use crate::set_up::{BARE_METAL, add_target, boards};
@@ -28,6 +28,8 @@ pub(crate) struct Args {
 
 #[derive(clap::Subcommand)]
 enum Board {
+    /// Build the Wi-Fi sensor for an ESP32-C3, and show how to flash it
+    Esp32c3,
     /// Make the .hex file for a BBC micro:bit v1, beside its key file
     Microbit {
         /// File with the output of `chat devices add`
@@ -40,8 +42,10 @@ enum Board {
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
-    if let Some(Board::Microbit { key, room }) = &args.board {
-        return microbit(key, *room);
+    match &args.board {
+        Some(Board::Esp32c3) => return esp32c3(),
+        Some(Board::Microbit { key, room }) => return microbit(key, *room),
+        None => {}
     }
     boards()?;
     firmware::build_examples()?;
@@ -49,12 +53,23 @@ pub(crate) fn run(args: &Args) -> Result<()> {
         build_binary("chat", false)?;
         return run_tool::<&str>("sensor-scenario", false, []);
     }
-    for (target, _) in TARGETS {
-        let program = firmware::build(&firmware::sources(), target, firmware::SENSOR)?.join("sensor");
-        println!("{:>6} bytes of flash  {}", Memory::of(&program)?.flash, program.display());
+    for program in ["sensor", "echo"].map(firmware::example) {
+        println!("For QEMU:         {} ({} bytes of flash)", program.display(), Memory::of(&program)?.flash);
     }
-    let program = firmware::example("echo");
-    println!("{:>6} bytes of flash  {}, with libsamira.a beside it", Memory::of(&program)?.flash, program.display());
+    for program in [firmware::wifi_sensor(), firmware::sockets_example()] {
+        println!("For this machine: {}", program.display());
+    }
+    println!("For an ESP32-C3:  {}", firmware::build_esp32c3()?.display());
+    Ok(())
+}
+
+fn esp32c3() -> Result<()> {
+    add_target(ESP32C3)?;
+    let program = firmware::build_esp32c3()?;
+    println!("Built {}. It contains no secret.", program.display());
+    println!("Write settings.txt as docs/embedded.md says, connect the board, and run:\n");
+    println!("    espflash write-bin 0x9000 settings.txt");
+    println!("    espflash flash --monitor {}", program.display());
     Ok(())
 }
 
@@ -91,9 +106,15 @@ pub(crate) fn lint() -> Result<()> {
         "clippy on the firmware with rooms",
         there().args(["clippy", "--release", "--features", "rooms", "--target", EMULATED]).args(strict),
     )?;
+    let wifi = firmware::wifi_sources();
+    step("format of the Wi-Fi sensor", firmware::cargo(&wifi).args(["fmt", "--all", "--check"]))?;
+    for program in ["host", "esp32c3"] {
+        let mut clippy = firmware::cargo(&wifi.join(program));
+        step(&format!("clippy on the Wi-Fi sensor for {program}"), clippy.args(["clippy", "--release"]).args(strict))?;
+    }
     let mut wire = cargo();
-    wire.args(["clippy", "--package", "wire", "--no-default-features", "--target", BARE_METAL]);
-    wire.args(["--features", "serial,rooms,blocking,async,defmt,log"]).args(strict);
+    wire.args(["clippy", "--package", "samira-wire", "--no-default-features", "--target", BARE_METAL]);
+    wire.args(["--features", "embassy,rooms,blocking,defmt,log"]).args(strict);
     // Requests of the legacy dialect differ in size, and without an allocator there is no box for the large ones.
     step("wire with every feature for boards", wire.args(["--allow", "clippy::large_enum_variant"]))
 }
@@ -105,7 +126,7 @@ pub(crate) fn miri() -> Result<()> {
     step("nightly Rust", &mut install)?;
     step("Miri", Command::new("rustup").args(["component", "add", "--toolchain", "nightly", "miri", "rust-src"]))?;
     let mut test = Command::new("rustup");
-    test.args(["run", "nightly", "cargo", "miri", "test", "--locked", "--package", "wire", "--lib", "--"]);
+    test.args(["run", "nightly", "cargo", "miri", "test", "--locked", "--package", "samira-wire", "--lib", "--"]);
     // The first takes Miri too long, and proptest in the second needs the file system.
     test.args(["--skip", "handles_every_input_in_every_phase", "--skip", "writes_are_applied_once_and_in_order"]);
     step(

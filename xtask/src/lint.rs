@@ -55,6 +55,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     let doc = ["doc", "--workspace", "--no-deps", "--document-private-items", "--locked"];
     step("documentation", cargo().args(doc).env("RUSTDOCFLAGS", "--deny warnings"))?;
     wire_without_std()?;
+    wire_package()?;
     web::lint()?;
     dependencies()?;
 
@@ -97,9 +98,16 @@ fn bot_package() -> Result<()> {
 
 fn wire_without_std() -> Result<()> {
     add_target(BARE_METAL)?;
-    let bare = ["build", "--package", "wire", "--no-default-features", "--locked", "--target", BARE_METAL];
+    let bare = ["build", "--package", "samira-wire", "--no-default-features", "--locked", "--target", BARE_METAL];
     step("wire without std or an allocator", cargo().args(bare))?;
     step("wire without std", cargo().args(bare).args(["--features", "alloc"]))
+}
+
+/// Checks that `wire` could be published, and that the example on its front page compiles.
+fn wire_package() -> Result<()> {
+    let wire = ["--package", "samira-wire", "--locked", "--features", "embassy,rooms"];
+    step("front page of wire", cargo().args(["test", "--doc"]).args(wire))?;
+    step("package of wire", cargo().args(["package", "--allow-dirty"]).args(wire))
 }
 
 /// Checks that what `cargo xtask cluster` builds, and the clients, compile for macOS.

@@ -85,6 +85,17 @@ pub(crate) fn python_in(directory: &str, packages: &[&str]) -> Result<PathBuf> {
     Ok(interpreter)
 }
 
+/// Installs a program of conda-forge as `target/NAME/bin/NAME`, if this machine has conda. Otherwise the test that needs the
+/// program says how to provide it.
+pub(crate) fn try_conda(name: &str) {
+    let prefix = target_dir().join(name);
+    for conda in ["micromamba", "conda"].into_iter().filter(|_| !prefix.join("bin").join(name).exists()) {
+        let mut create = Command::new(conda);
+        create.args(["create", "--yes", "--quiet", "--channel", "conda-forge", name, "--prefix"]).arg(&prefix);
+        let _ = create.status();
+    }
+}
+
 /// Installs a target with rustup, unless it is installed already.
 pub(crate) fn add_target(name: &str) -> Result<()> {
     rustup_add("target", name, |installed| installed == name)

@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use rig::firmware::{self, TARGETS};
+use rig::firmware::{self, ESP32C3, TARGETS};
 use rig::wait::{now, wait_for};
 
 use crate::cargo::{built, cargo, root};
@@ -44,6 +44,8 @@ const HEAD: &str = "| target | part | flash | RAM | stack |\n|---|---|---|---|--
 
 /// Bytes of flash, of static RAM and of stack; `None` for one that is not measured.
 type Figures = [Option<u64>; 3];
+
+const NOT_MEASURED: Figures = [None; 3];
 
 #[derive(clap::Args, Default)]
 pub(crate) struct Args {
@@ -84,6 +86,9 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     let mut faults = Vec::new();
     for (target, machine) in TARGETS {
         for ((part, budget), figures) in PARTS.into_iter().zip(measure(target, machine, &mut faults)?) {
+            if figures == NOT_MEASURED {
+                continue;
+            }
             let name = format!("| {target} | {part} |");
             let cells = figures.map(|one| one.map_or("-".into(), |n| n.to_string()));
             writeln!(table, "{name} {} |", cells.join(" | "))?;
@@ -120,6 +125,10 @@ fn measure(target: &str, machine: Option<&str>, faults: &mut Vec<String>) -> Res
     let base = Memory::of(&build("probe-empty", "")?)?;
     ensure!(can_panic(&build("probe-panic", "")?)?, "the search for panics finds none on {target}, where there is one");
     let mut measure = |part| {
+        // These two need a UART, which the crate `board` has only for ARM.
+        if matches!(part, "serial" | "sensor") && target == ESP32C3 {
+            return Ok(NOT_MEASURED);
+        }
         if part == "sensor" {
             return Ok([Some(Memory::of(&build(part, "rooms")?)?.flash), None, None]);
         }

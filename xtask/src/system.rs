@@ -129,13 +129,16 @@ pub(crate) const BROWSERS: Needs = Needs {
 pub(crate) const MACHINES: Needs =
     Needs { who: "the tests of separate machines need", parts: &[(Probe::Program("ip"), "iproute2")] };
 
-/// An emulator of microcontrollers, and a C compiler for them.
+/// An emulator of microcontrollers, a C compiler for them, and the tools for the examples that run on this machine.
 pub(crate) const BOARDS: Needs = Needs {
     who: "the firmware needs",
     parts: &[
         (Probe::Program("qemu-system-arm"), "qemu-system-arm"),
         (Probe::Program("arm-none-eabi-gcc"), "gcc-arm-none-eabi"),
         OBJCOPY,
+        (Probe::Program("cmake"), "cmake"),
+        (Probe::Program("make"), "make"),
+        (Probe::Program("ip"), "iproute2"),
     ],
 };
 

@@ -97,11 +97,14 @@ const FORBIDDEN: &[Forbidden] = &[
 ];
 
 /// Manifests that declare dependencies. The other crates inherit theirs from the first.
-const MANIFESTS: [&str; 4] = [
+const MANIFESTS: [&str; 7] = [
     "Cargo.toml",
     "client-fltk/web/Cargo.toml",
     "client-fltk/web/worker/Cargo.toml",
     "client-fltk/web/bundle/Cargo.toml",
+    "wire/firmware/wifi/Cargo.toml",
+    "wire/firmware/wifi/esp32c3/Cargo.toml",
+    "wire/firmware/wifi/host/Cargo.toml",
 ];
 
 /// Folders with code that nobody here has written.

@@ -8,7 +8,7 @@ use anyhow::{Result, ensure};
 use rig::child::die_with_parent;
 
 use crate::cargo::{Background, build_binary, cargo, files_in, root, target_dir};
-use crate::set_up::add_target;
+use crate::set_up::{add_target, try_conda};
 use crate::steps::step;
 use crate::system::{BROWSERS, DESKTOP, SCREEN};
 
@@ -158,14 +158,8 @@ pub(crate) fn install_packages() -> Result<()> {
 pub(crate) fn prepare_tests() -> Result<()> {
     [BROWSERS, DESKTOP, SCREEN].iter().try_for_each(|needs| needs.require())?;
     add_target(WASM)?;
-    // Debian 12 has no ntfy. Without conda, its one test says how to provide it.
-    let prefix = target_dir().join("ntfy");
-    for conda in ["micromamba", "conda"].into_iter().filter(|_| !prefix.join("bin/ntfy").exists()) {
-        _ = Command::new(conda)
-            .args(["create", "--yes", "--quiet", "--channel", "conda-forge", "ntfy", "--prefix"])
-            .arg(&prefix)
-            .status();
-    }
+    // Debian 12 has no ntfy.
+    try_conda("ntfy");
     install_packages()
 }
 

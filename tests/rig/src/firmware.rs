@@ -15,6 +15,9 @@ pub const EMULATED: &str = "thumbv7m-none-eabi";
 /// Target of the micro:bit v1, a Cortex-M0.
 pub const MICROBIT: &str = "thumbv6m-none-eabi";
 
+/// Target of the ESP32-C3.
+pub const ESP32C3: &str = "riscv32imc-unknown-none-elf";
+
 /// Length of the output of `chat devices add`.
 const KEY_TEXT_BYTES: usize = 144;
 
@@ -23,7 +26,7 @@ pub const TARGETS: [(&str, Option<&str>); 4] = [
     ("thumbv7em-none-eabihf", Some("mps2-an386")),
     (EMULATED, Some("lm3s6965evb")),
     ("thumbv6m-none-eabi", None),
-    ("riscv32imc-unknown-none-elf", None),
+    (ESP32C3, None),
 ];
 
 /// Arguments of cargo that build the sensor, the only example with rooms.
@@ -33,6 +36,12 @@ pub const SENSOR: &[&str] = &["--locked", "--bin", "sensor", "--features", "room
 #[must_use]
 pub fn sources() -> PathBuf {
     root().join("wire/firmware")
+}
+
+/// Directory of the Wi-Fi sensor, which is a workspace of its own.
+#[must_use]
+pub fn wifi_sources() -> PathBuf {
+    sources().join("wifi")
 }
 
 /// Output directory of firmware builds.
@@ -47,7 +56,28 @@ pub fn output() -> PathBuf {
 /// When it is not built.
 #[must_use]
 pub fn example(name: &str) -> PathBuf {
-    let program = output().join(EMULATED).join("release").join(name);
+    existing(output().join(EMULATED).join("release").join(name))
+}
+
+/// Path of the Wi-Fi sensor for this machine, which [`build_examples`] has built.
+///
+/// # Panics
+/// When it is not built.
+#[must_use]
+pub fn wifi_sensor() -> PathBuf {
+    existing(output().join("debug/sensor-host"))
+}
+
+/// Path of the C example on BSD sockets, which [`build_examples`] has built for this machine.
+///
+/// # Panics
+/// When it is not built.
+#[must_use]
+pub fn sockets_example() -> PathBuf {
+    existing(output().join("cmake/sockets"))
+}
+
+fn existing(program: PathBuf) -> PathBuf {
     assert!(program.exists(), "{} is missing: run `cargo xtask firmware`", program.display());
     program
 }
@@ -57,8 +87,12 @@ pub fn example(name: &str) -> PathBuf {
 pub fn cargo(directory: &Path) -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.current_dir(directory).env("CARGO_TARGET_DIR", output());
-    command.env_remove("RUSTC_WRAPPER").env_remove("RUSTFLAGS").env_remove("CARGO_ENCODED_RUSTFLAGS");
+    without_outer_flags(&mut command);
     command
+}
+
+fn without_outer_flags(command: &mut Command) -> &mut Command {
+    command.env_remove("RUSTC_WRAPPER").env_remove("RUSTFLAGS").env_remove("CARGO_ENCODED_RUSTFLAGS")
 }
 
 /// Builds the crate in `directory` with further arguments of cargo, and returns the directory of the results.
@@ -68,11 +102,42 @@ pub fn build(directory: &Path, target: &str, arguments: &[&str]) -> Result<PathB
     Ok(output().join(target).join("release"))
 }
 
-/// Builds every program that the tests run in QEMU. The C example is linked against the static library.
+/// Builds every program that the tests run, and the image for the ESP32-C3, which they cannot run.
 pub fn build_examples() -> Result<()> {
     build_microbit()?;
     build(&extract_tutorial()?, EMULATED, &[])?;
     build(&sources(), EMULATED, SENSOR)?;
+    build_echo()?;
+    build_sockets_example()?;
+    build_esp32c3()?;
+    let status = cargo(&wifi_sources()).args(["build", "--quiet", "--locked", "--package", "sensor-host"]).status();
+    ensure!(status.context("cannot run cargo")?.success(), "sensor-host does not build");
+    Ok(())
+}
+
+/// Builds the Wi-Fi sensor for the ESP32-C3, and returns the path of the ELF file.
+pub fn build_esp32c3() -> Result<PathBuf> {
+    Ok(build(&wifi_sources().join("esp32c3"), ESP32C3, &["--locked"])?.join("sensor-esp32c3"))
+}
+
+fn build_sockets_example() -> Result<()> {
+    let directory = output().join("cmake");
+    // CMake refuses a directory that was configured for sources at another path.
+    let _ = fs::remove_file(directory.join("CMakeCache.txt"));
+    let mut configure = Command::new("cmake");
+    configure.arg("-S").arg(sources().join("c")).arg("-B").arg(&directory);
+    configure.arg(format!("-DSAMIRA_CARGO_DIR={}", output().display()));
+    let mut build = Command::new("cmake");
+    build.arg("--build").arg(&directory);
+    for mut cmake in [configure, build] {
+        let status = without_outer_flags(&mut cmake).stdout(Stdio::null()).status();
+        ensure!(status.context("cannot run cmake")?.success(), "the C example on sockets does not build");
+    }
+    Ok(())
+}
+
+/// Links echo.c against the static library.
+fn build_echo() -> Result<()> {
     let built = build(&sources(), EMULATED, &["--locked", "--package", "samira"])?;
     let mut gcc = Command::new("arm-none-eabi-gcc");
     gcc.current_dir(sources().join("c")).args(["-mcpu=cortex-m3", "-mthumb", "-Os", "-Wall", "-Wextra", "-Werror"]);
@@ -129,12 +194,15 @@ fn hex_record(kind: u8, address: u16, data: &[u8]) -> String {
 /// Writes the crate `thermometer` from the code blocks of docs/embedded.md, and returns its directory. The line before
 /// each block ends with the name of its file.
 fn extract_tutorial() -> Result<PathBuf> {
+    const TUTORIAL: &str = "Tutorial: a serial sensor in QEMU";
     // The tutorial compiles its key in, but only a running cluster can issue one. So the program is built with a
     // placeholder, and prefers the `key.txt` that it finds at runtime.
     const KEY_AT_RUNTIME: &str = r#"&Key::parse(board::read_file(c"key.txt", &mut [0; 256])).unwrap_or(KEY)"#;
     let mut files = BTreeMap::from([("key.txt", "0".repeat(KEY_TEXT_BYTES))]);
     let page = fs::read_to_string(root().join("docs/embedded.md"))?;
-    for pair in page.split("```").collect::<Vec<_>>().chunks_exact(2).filter(|pair| !pair[1].starts_with("sh\n")) {
+    let mut sections = page.split("\n## ");
+    let tutorial = sections.find(|section| section.starts_with(TUTORIAL)).context("the page has no tutorial")?;
+    for pair in tutorial.split("```").collect::<Vec<_>>().chunks_exact(2).filter(|pair| !pair[1].starts_with("sh\n")) {
         let name = pair[0].strip_suffix("`:\n\n").and_then(|before| before.rsplit('`').next());
         let (_, code) = pair[1].split_once('\n').context("a code block is empty")?;
         let code = code.replace("../samira", &root().to_string_lossy()).replace("&KEY", KEY_AT_RUNTIME);

@@ -1,4 +1,4 @@
-/* Samira's device layer on a serial link, for processors of 32 bits. docs/embedded.md is its guide.
+/* Samira's device layer for a serial port or a TCP socket. docs/embedded.md is its guide.
  *
  * After each input or command: call samira_poll until it returns false, then write what samira_transmit returns.
  * Nothing here allocates, blocks or reads a clock. No pointer may be null, and one thread at a time uses a device.
@@ -14,22 +14,34 @@
 extern "C" {
 #endif
 
-typedef struct { uint64_t opaque[144]; } samira_device;
+typedef struct { uint64_t opaque[sizeof(void *) == 4 ? 176 : 196]; } samira_device;
+typedef struct { void *opaque[12]; } samira_journal;
 
 /* Three separate buffers, which belong to the device from samira_start on. */
 typedef struct {
     uint8_t *receive;  size_t receive_bytes;  /* at least 512 */
     uint8_t *transmit; size_t transmit_bytes; /* at least 64 */
-    uint8_t *record;   size_t record_bytes;   /* the last record or zeros: 88 bytes, and the unanswered messages */
+    uint8_t *record;   size_t record_bytes;   /* the last record or zeros: 88 bytes, the queued messages and the servers */
 } samira_buffers;
 
+/* A range of NOR flash for the journal. Offsets count from its start, and the functions return whether they succeeded.
+ * Reads and writes are aligned blocks of 16 bytes. An erase covers one half of the range, so each half must be whole pages,
+ * and larger than the record's buffer. */
+typedef struct {
+    void *context;
+    bool (*read)(void *context, uint32_t offset, uint8_t *bytes, size_t len);
+    bool (*write)(void *context, uint32_t offset, const uint8_t *bytes, size_t len);
+    bool (*erase)(void *context, uint32_t offset, size_t len);
+    uint32_t bytes;
+} samira_flash;
+
 /* Results of commands. */
-enum { SAMIRA_OK, SAMIRA_LIMIT_EXCEEDED, SAMIRA_FULL, SAMIRA_OFFLINE, SAMIRA_BAD_TEXT };
+enum { SAMIRA_OK, SAMIRA_LIMIT_EXCEEDED, SAMIRA_FULL, SAMIRA_OFFLINE, SAMIRA_BAD_TEXT, SAMIRA_FLASH_FAILED };
 
 /* Kinds of events, with the fields that they set. */
 enum {
-    SAMIRA_STORE,   /* bytes: store all or none of them, then call samira_stored */
-    SAMIRA_CONNECT, /* detail: number of losses so far, which chooses the next address */
+    SAMIRA_STORE,   /* call samira_journal_store; or store all or none of the bytes, then call samira_stored */
+    SAMIRA_CONNECT, /* detail: number of losses so far; after samira_set_servers, bytes: the host, and number: the port */
     SAMIRA_ONLINE,
     SAMIRA_MESSAGE, /* conversation, number, sender, time_ms; bytes: UTF-8 without a zero; detail: whole length if cut */
     SAMIRA_FETCHED, /* as SAMIRA_MESSAGE */
@@ -37,7 +49,8 @@ enum {
     SAMIRA_REFUSED, /* detail: error code */
     SAMIRA_UNSURE,  /* detail: number of dropped messages */
     SAMIRA_LOST,    /* detail: the node's error code, or 0 */
-    SAMIRA_REVOKED
+    SAMIRA_REVOKED,
+    SAMIRA_KEY_REFUSED /* like SAMIRA_LOST: the node does not know the key. It is only a hint, so the device goes on trying */
 };
 
 typedef struct {
@@ -46,9 +59,17 @@ typedef struct {
     const uint8_t *bytes; size_t len; /* valid until the next call for this device */
 } samira_event;
 
-/* Starts a device with the text of `chat devices add`. No other function may be called unless this returned SAMIRA_OK.
+/* Opens a journal, and loads its newest record into `record`. Call it before samira_start, with the same buffer. */
+uint32_t samira_journal_open(samira_journal *journal, const samira_flash *flash, uint8_t *record, size_t record_bytes);
+/* Handles SAMIRA_STORE. After a failure the event repeats and nothing is sent, so wait some seconds before the next poll. */
+uint32_t samira_journal_store(samira_journal *journal, samira_device *device);
+
+/* Starts a device with the text of its key. No other function may be called unless this returned SAMIRA_OK.
  * `random` must be a new random number: a constant repeats nonces after the record is erased. */
 uint32_t samira_start(samira_device *device, const char *key, const samira_buffers *buffers, uint32_t random);
+/* For TCP, before the first poll: sets addresses such as "10.0.0.1:5555 10.0.0.2", which must stay valid. The device learns
+ * those of all members, which take 192 bytes of the record. */
+uint32_t samira_set_servers(samira_device *device, const char *addresses);
 
 /* Takes bytes from the port and returns how many; at least one after samira_poll has returned false. */
 size_t samira_receive(samira_device *device, const uint8_t *bytes, size_t len, uint64_t now);
@@ -62,6 +83,8 @@ void samira_closed(samira_device *device);
 
 /* Queues a text for a conversation or, if that is 0, for a user name. */
 uint32_t samira_send(samira_device *device, uint64_t conversation, const char *name, const char *text);
+/* Queues a request to join a public room. It counts as a message, and ends in SAMIRA_SENT or SAMIRA_REFUSED. */
+uint32_t samira_join(samira_device *device, uint64_t room);
 /* After SAMIRA_MESSAGE, if there is no space for the answer: this message comes again when the queued ones are answered. */
 void samira_postpone(samira_device *device);
 uint32_t samira_mark(samira_device *device, uint64_t conversation, uint64_t number);

@@ -7,7 +7,7 @@ use anyhow::Result;
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
 
-use crate::set_up::{BOT_EXTRAS, BOT_PACKAGE, GRPC_PACKAGES, boards, python};
+use crate::set_up::{BOT_EXTRAS, BOT_PACKAGE, GRPC_PACKAGES, boards, python, try_conda};
 use crate::system::{ACCESSIBILITY, DESKTOP, MACHINES, PYTHON, SCREEN, THIRD_PARTY, WINE};
 use crate::{previous_release, sim, web};
 
@@ -24,7 +24,7 @@ pub(super) enum Suite {
     Desktop,
     /// The clients for Windows, under Wine
     Wine,
-    /// Microcontrollers in QEMU
+    /// Microcontrollers in QEMU, and boards on a simulated network
     Firmware,
     /// Servers on separate networks and on small disks
     Namespaces,
@@ -86,6 +86,8 @@ impl Suite {
             Self::Namespaces | Self::Load => MACHINES.require(),
             Self::ThirdParty => {
                 THIRD_PARTY.require()?;
+                // That of Debian 12 cannot verify certificates.
+                try_conda("micropython");
                 python(&[&GRPC_PACKAGES[..], &BOT_EXTRAS, &[BOT_PACKAGE]].concat()).map(drop)
             }
             Self::Browser => web::prepare_tests(),

@@ -1,19 +1,30 @@
 //! Implements `samira.h`, which documents each function and its preconditions.
-#![no_std]
+#![cfg_attr(target_os = "none", no_std)]
+
+mod journal;
 
 use core::ffi::{CStr, c_char};
 use core::mem::MaybeUninit;
 use core::slice;
 
-use wire::device::{Buffers, Endpoint, Event, Key, Loss, Refusal, Sealed, To};
+use wire::device::{Address, Buffers, Endpoint, Event, Key, Loss, Refusal, Sealed, To};
 use wire::time::Millis;
 use wire::v2::item::Message;
 
 type Device = Sealed<'static>;
 
-const _: () = assert!(size_of::<Device>() <= 144 * 8 && align_of::<Device>() <= 8, "`samira_device` holds a device");
+/// Length of the array in `samira_device`.
+const DEVICE_WORDS: usize = if size_of::<usize>() == 4 { 176 } else { 196 };
 
+const _: () = assert!(size_of::<Device>() <= size_of::<[u64; DEVICE_WORDS]>() && align_of::<Device>() <= 8);
+
+// Results of commands.
+const OK: u32 = 0;
+const LIMIT_EXCEEDED: u32 = 1;
+const FULL: u32 = 2;
+const OFFLINE: u32 = 3;
 const BAD_TEXT: u32 = 4;
+const FLASH_FAILED: u32 = 5;
 
 #[repr(C)]
 struct Buffer(*mut u8, usize);
@@ -32,10 +43,10 @@ struct CEvent {
 
 fn result(result: Result<(), Refusal>) -> u32 {
     match result {
-        Ok(()) => 0,
-        Err(Refusal::LimitExceeded) => 1,
-        Err(Refusal::Full) => 2,
-        Err(Refusal::Offline) => 3,
+        Ok(()) => OK,
+        Err(Refusal::LimitExceeded) => LIMIT_EXCEEDED,
+        Err(Refusal::Full) => FULL,
+        Err(Refusal::Offline) => OFFLINE,
     }
 }
 
@@ -51,6 +62,13 @@ unsafe extern "C" fn samira_start(
     // SAFETY: the buffers are separate, and belong to the device from now on.
     let [receive, transmit, record] = buffers.each_ref().map(|one| unsafe { slice::from_raw_parts_mut(one.0, one.1) });
     result(Sealed::new(&key, Buffers { receive, transmit, record }, random).map(|started| _ = device.write(started)))
+}
+
+#[unsafe(no_mangle)]
+unsafe extern "C" fn samira_set_servers(device: &mut Device, addresses: *const c_char) -> u32 {
+    // SAFETY: the text ends with a zero, and stays valid.
+    let Ok(addresses) = unsafe { CStr::from_ptr(addresses) }.to_str() else { return BAD_TEXT };
+    device.set_servers(addresses).map_or(BAD_TEXT, |()| OK)
 }
 
 #[unsafe(no_mangle)]
@@ -77,10 +95,19 @@ extern "C" fn samira_poll(device: &mut Device, now: u64, out: &mut MaybeUninit<C
         Event::Refused(code) => (6, code.into()),
         Event::OutcomeUnknown(count) => (7, count),
         Event::Lost(Loss::Refused(code)) => (8, code.into()),
+        Event::Lost(Loss::KeyRefused) => (10, 0),
         Event::Lost(_) => (8, 0),
         Event::Revoked => (9, 0),
     };
-    let bytes = if matches!(event, Event::Store) { device.record() } else { text.as_bytes() };
+    let bytes = match event {
+        Event::Store => device.record(),
+        Event::Connect { .. } => {
+            let server = device.server().unwrap_or(Address { host: "", port: 0 });
+            number = server.port.into();
+            server.host.as_bytes()
+        }
+        _ => text.as_bytes(),
+    };
     out.write(CEvent { kind, detail, conversation, number, sender, time_ms, bytes: bytes.as_ptr(), len: bytes.len() });
     true
 }
@@ -117,6 +144,11 @@ unsafe extern "C" fn samira_send(
     // SAFETY: both texts end with a zero.
     let [Ok(name), Ok(text)] = [name, text].map(|one| unsafe { CStr::from_ptr(one) }.to_str()) else { return BAD_TEXT };
     result(device.send(if conversation == 0 { To::Name(name) } else { To::Conversation(conversation) }, text))
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn samira_join(device: &mut Device, room: u64) -> u32 {
+    result(device.join(room))
 }
 
 #[unsafe(no_mangle)]
@@ -160,6 +192,7 @@ extern "C" fn samira_wake(device: &mut Device) {
 }
 
 /// Leaves a defect to the watchdog. No bytes of a peer lead here.
+#[cfg(target_os = "none")]
 #[panic_handler]
 fn halt(_: &core::panic::PanicInfo<'_>) -> ! {
     loop {
