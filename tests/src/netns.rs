@@ -124,6 +124,19 @@ impl Machine {
         self.namespace.ip(&format!("address add {address} dev {interface} {flags}"));
     }
 
+    /// Plugs a new TAP device into the machine's cable. The machine gives up its address, for a program on that device to take.
+    ///
+    /// # Panics
+    /// When the system has no TAP devices.
+    pub fn replace_by_tap(&self, name: &str) {
+        self.namespace.ip("address flush dev eth0");
+        self.namespace.ip(&format!("tuntap add {name} mode tap"));
+        self.namespace.ip("link add radio up type bridge");
+        for interface in ["eth0", name] {
+            self.namespace.ip(&format!("link set {interface} master radio up"));
+        }
+    }
+
     /// Adds the address [`Machine::ip6`]. Machines of a new LAN have only IPv4 addresses.
     ///
     /// # Panics

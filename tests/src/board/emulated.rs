@@ -32,6 +32,9 @@ pub fn chat(node: &Node, directory: &Path, arguments: &[&str]) -> String {
     if arguments[0] == "signup" {
         command.args(["--connect", &link(node).to_string()]);
     }
+    if let Some(machine) = &node.machine {
+        machine.prepare(&mut command);
+    }
     let output = run_to_end(command.args(["--timeout", "1m"]).args(arguments));
     assert!(output.status.success(), "chat {arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).expect("text")

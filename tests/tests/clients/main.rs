@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
+mod boards;
 mod chat_admin;
 mod chat_binary;
 mod chat_bots;
@@ -31,3 +32,4 @@ mod texts;
 mod v2;
 mod view_model;
 mod webhooks;
+mod wifi_sensor;

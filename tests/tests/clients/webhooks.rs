@@ -1,13 +1,15 @@
 //! Incoming webhooks, and their examples in the user guide.
 
-use std::fs;
-use std::io::Write as _;
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::io::{Read as _, Write as _};
+use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::process::{Command, Stdio};
+use std::{fs, io, thread};
 
 use harness::cluster::{Cluster, Node, run_to_end};
 use harness::http::{Response, dial, request};
 use harness::{Running, example, wait_for, wait_until};
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject as _;
 
 use crate::chat_binary::{REFUSED, Terminal, signed_up};
 use crate::chat_rooms::column;
@@ -180,6 +182,64 @@ fn shell_example_of_the_guide_posts() {
     let mut shell = Command::new("sh");
     let output = run_to_end(shell.args(["-c", &example("user/webhooks.md", "sh")]).env("WEBHOOK_URL", url));
     assert_eq!((&output.stdout[..], texts(&ann)), (&b"ok"[..], vec!["The backup has **finished**".to_owned()]));
+    cluster.finish();
+}
+
+/// Runs the guide's program for MicroPython with these servers, and the CA of `trusted`. Returns what it prints.
+fn run_micropython(servers: &[SocketAddr], trusted: &Node, url: &str) -> String {
+    let directory = tempfile::tempdir().unwrap();
+    let certificate = CertificateDer::from_pem_slice(trusted.cli_stdout(&["ca", "export"]).as_bytes()).unwrap();
+    fs::write(directory.path().join("samira-ca.der"), certificate).unwrap();
+
+    let program = example("user/webhooks.md", "python");
+    let own_servers = program.lines().find(|line| line.starts_with("SERVERS = ")).unwrap();
+    let servers = Vec::from_iter(servers.iter().map(|address| (address.ip().to_string(), address.port())));
+    let cluster = trusted.admin("status").unwrap()["cluster_id"].as_str().unwrap().to_owned();
+    let program = program.replace(own_servers, &format!("SERVERS = {servers:?}")).replace("CLUSTER", &cluster);
+    let program = program.replace("/hooks/SECRET", &url[url.find("/hooks/").unwrap()..]);
+
+    let installed = rig::paths::target_dir().join("micropython/bin/micropython");
+    let mut micropython = Command::new(if installed.exists() { installed } else { "micropython".into() });
+    assert!(harness::succeeds(Command::new(micropython.get_program()).arg("-h")), "install MicroPython 1.23 or later");
+    let output = run_to_end(micropython.args(["-c", &program]).current_dir(directory.path()));
+    String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+}
+
+/// Relays one connection with TLS 1.2 to `node`, and closes it in place of the answer.
+fn drop_answer(listener: &TcpListener, node: SocketAddr) {
+    /// First byte of a TLS record with application data.
+    const APPLICATION_DATA: u8 = 23;
+    let (board, _) = listener.accept().unwrap();
+    let server = TcpStream::connect(node).unwrap();
+    thread::scope(|scope| {
+        scope.spawn(|| io::copy(&mut &board, &mut &server));
+        let mut header = [0; 5];
+        while (&server).read_exact(&mut header).is_ok() && header[0] != APPLICATION_DATA {
+            (&board).write_all(&header).unwrap();
+            let length = u16::from_be_bytes([header[3], header[4]]);
+            io::copy(&mut (&server).take(length.into()), &mut &board).unwrap();
+        }
+        board.shutdown(Shutdown::Both).unwrap();
+    });
+}
+
+#[test]
+#[ignore = "third-party"]
+fn micropython_example_of_the_guide_posts_once_across_failures_and_verifies_the_server() {
+    let (cluster, ann, url) = with_webhook(2);
+    let lossy = TcpListener::bind("127.0.0.1:0").unwrap();
+    let closed = harness::faults::proxy::free_address();
+    let servers = [closed, lossy.local_addr().unwrap(), cluster.nodes[1].address()];
+    let printed = thread::scope(|scope| {
+        scope.spawn(|| drop_answer(&lossy, cluster.nodes[0].address()));
+        run_micropython(&servers, &cluster.nodes[0], &url)
+    });
+    assert!(printed.lines().count() == 3 && printed.ends_with("\n200\n"), "{printed}");
+
+    let other = Cluster::start(1);
+    let printed = run_micropython(&servers[2..], &other.nodes[0], &url);
+    assert!(printed.contains("certificate") && printed.ends_with("\nNone\n"), "{printed}");
+    assert_eq!(texts(&ann), ["Freezer 2: -79.5 °C"]);
     cluster.finish();
 }
 
