@@ -126,6 +126,10 @@ pub const DEVICE_EXPIRY_INTERVAL: Duration = Duration::from_secs(12 * 60 * 60);
 /// Interval at which a node records its connected boards, all in one log entry. It is the precision of "last heard".
 pub const BOARD_REPORT_INTERVAL: Duration = Duration::from_secs(5 * 60);
 
+/// Bytes that a board may send to the main port before it has proved its key. Twelve calls and the first segment fit, and TCP
+/// adds no noise, so a peer that sends more is not a board.
+pub const BYTES_BEFORE_KEY_MAX: usize = 1024;
+
 /// Maximum queued gossip batches (presence and typing) in each direction. Further ones are dropped: they expire soon.
 pub const GOSSIP_BATCHES_MAX: usize = 64;
 

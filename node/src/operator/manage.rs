@@ -316,7 +316,9 @@ impl RevocationReport {
             text += "\nGive each link only to the person whose account it is. They are valid for 7 days.\n";
         }
         text += &format!(
-            "Bots, which get a new token from `{NODE} account reset NAME`: {bots}\nAdministrators: {administrators}\n\
+            "Bots, which get a new token from `{NODE} account reset NAME`: {bots}\n\
+             The bot of a board needs a new key instead, from Administration > Boards or `chat admin board key NAME`.\n\
+             Administrators: {administrators}\n\
              Demote those who should not be. Look for other changes with `{NODE} audit`, `{NODE} account list` and \
              `{NODE} policy get`."
         );

@@ -42,6 +42,9 @@ pub struct Parts {
     pub partial_frames: FairQuota<Network>,
 }
 
+/// Bytes of an incomplete request that need no quota, so that a greedy neighbour cannot keep a board from sending.
+const UNMETERED_BYTES: usize = 1024;
+
 /// Number of the next connection. Calls and channels of gRPC count from 0, and never come so far.
 static NEXT: AtomicU64 = AtomicU64::new(1 << 62);
 
@@ -124,7 +127,7 @@ impl<'p> Connection<'p> {
             let events = vec![Event::Frame { conn: self.conn, range: 0..len }];
             self.parts.batches.send(InputBatch { bytes, events, ..InputBatch::default() }).await.ok()?;
         }
-        self.received_quota.resize(self.received.capacity()).then_some(())
+        self.received_quota.resize(self.received.capacity().saturating_sub(UNMETERED_BYTES)).then_some(())
     }
 
     /// Waits for a frame of the service or for its end, and notes either. Returns `None` at once if it takes none now.

@@ -5,7 +5,7 @@ use std::io;
 use std::time::Duration;
 
 use node_base::fairness::network::Network;
-use node_base::limits::SERIAL_CALL_INTERVAL;
+use node_base::limits::{BYTES_BEFORE_KEY_MAX, SERIAL_CALL_INTERVAL};
 use node_storage::query::QueryError;
 use sha2::{Digest, Sha256};
 use tokio::time::Instant;
@@ -50,7 +50,7 @@ impl<'s> Medium<'s> {
     }
 }
 
-/// A call, with the key that it was made with if the state has that.
+/// A call and its key; `None` if the key is unknown or revoked.
 #[derive(Clone, Copy)]
 struct CheckedCall {
     call: Call,
@@ -74,6 +74,8 @@ struct SerialLink<'p> {
     next_call: Instant,
     /// The one call of a link on the main port, whose retransmissions cost no further query.
     only_call: Option<CheckedCall>,
+    /// Number of bytes that have arrived.
+    bytes_read: usize,
 }
 
 /// Serves a link until it fails, beginning with the bytes that were `read` already. One over TCP ends after
@@ -82,7 +84,7 @@ pub(super) async fn serve(
     port: Port,
     medium: Medium<'_>,
     network: Network,
-    read: &[u8],
+    read: Vec<u8>,
     parts: &Parts,
 ) -> io::Result<Infallible> {
     let began = parts.clock.now();
@@ -98,8 +100,10 @@ pub(super) async fn serve(
         unused_since: began,
         next_call: began,
         only_call: None,
+        bytes_read: 0,
     };
-    link.handle_bytes(read).await?;
+    link.handle_bytes(&read).await?;
+    drop(read);
     let mut bytes = [0; SERIAL_READ_BYTES];
     let mut filled = 0;
     loop {
@@ -118,10 +122,6 @@ pub(super) async fn serve(
         link.handle_bytes(&bytes[filled..filled + len]).await?;
         filled = (filled + len) % SERIAL_READ_BYTES;
         if filled == 0 {
-            // All attempts at a call and the first segment are less than this. Only a cable has noise.
-            if medium.is_main_port() && link.connection.is_none() {
-                return Err(io::Error::other("too many bytes without a valid key"));
-            }
             tokio::time::sleep(SERIAL_READ_INTERVAL).await;
         }
     }
@@ -169,6 +169,10 @@ impl SerialLink<'_> {
             }
         }
         self.packet = packet;
+        self.bytes_read = self.bytes_read.saturating_add(bytes.len());
+        if self.medium.is_main_port() && self.connection.is_none() && self.bytes_read >= BYTES_BEFORE_KEY_MAX {
+            return Err(io::Error::other("too many bytes without a valid key"));
+        }
         Ok(())
     }
 

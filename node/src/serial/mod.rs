@@ -117,7 +117,7 @@ async fn keep_open(path: PathBuf, baud: u32, parts: Arc<Parts>) {
             let port = Port::terminal(&path, baud)?;
             logged = None;
             tracing::info!("boards are served at {}:{baud}", path.display());
-            link::serve(port, Medium::Cable, IpAddr::from(Ipv4Addr::LOCALHOST).into(), &[], &parts).await
+            link::serve(port, Medium::Cable, IpAddr::from(Ipv4Addr::LOCALHOST).into(), Vec::new(), &parts).await
         }
         .await;
         if logged.replace(error.kind()) != Some(error.kind()) {
@@ -148,7 +148,8 @@ async fn accept(listener: TcpListener, slots: SlotPool, parts: Arc<Parts>) {
         }
         let slot = HeldSlots::new(vec![(slots.clone(), slot)], displaced, None);
         task::spawn(async move {
-            until_evicted(peer, &slot, link::serve(port, Medium::SerialOverTcp(&slot), network, &[], &parts)).await;
+            until_evicted(peer, &slot, link::serve(port, Medium::SerialOverTcp(&slot), network, Vec::new(), &parts))
+                .await;
         });
         tokio::time::sleep(SERIAL_ACCEPT_INTERVAL).await;
     }
@@ -163,7 +164,7 @@ async fn take_over(mut handed_over: mpsc::Receiver<HandedOver>, parts: Arc<Parts
         let Ok(port) = TcpStream::from_std(socket).and_then(Port::socket) else { continue };
         let parts = parts.clone();
         task::spawn(async move {
-            let link = link::serve(port, Medium::MainPort(&slots), peer.ip().into(), &read, &parts);
+            let link = link::serve(port, Medium::MainPort(&slots), peer.ip().into(), read, &parts);
             until_evicted(peer, &slots, link).await;
         });
     }

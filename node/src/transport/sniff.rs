@@ -13,6 +13,7 @@
 //!
 //! Everything else is refused, as are TLS, nodes, boards and HTTP inside TLS or a WebSocket.
 
+use node_base::limits::BYTES_BEFORE_KEY_MAX;
 use wire::codec::Codec;
 use wire::limits::WATCH_PREFACE;
 use wire::samira2;
@@ -75,7 +76,9 @@ pub(super) fn sniff(bytes: &[u8], layer: Layer) -> Sniffed {
         (Some(&TLS_HANDSHAKE), Layer::Outside) => Sniffed::Tls,
         (Some(0), Layer::Outside) => match bytes.first_chunk() {
             None => Sniffed::NeedMore,
-            Some(packet) if Call::is_packet(packet) => Sniffed::HandOver(Handler::Boards),
+            Some(packet) if Call::is_packet(packet) && bytes.len() < BYTES_BEFORE_KEY_MAX => {
+                Sniffed::HandOver(Handler::Boards)
+            }
             Some(_) => Sniffed::Refused,
         },
         (Some(b'P'), Layer::Outside) if bytes.starts_with(HTTP2) => Sniffed::HandOver(Handler::Http2),

@@ -1,8 +1,9 @@
 //! Boards on the main port: their keys, the limits, and the C example on BSD sockets.
 
-use std::io::{Read as _, Write as _};
+use std::io::{ErrorKind, Read as _, Write as _};
 use std::net::TcpStream;
 use std::process::Command;
+use std::time::Duration;
 
 use harness::board::host::{Plugged, sealed};
 use harness::board::program::Program;
@@ -12,7 +13,9 @@ use harness::{oracle, wait_until};
 use sha2::{Digest, Sha256};
 use wire::codec::Codec;
 use wire::device::{Event, Key, Loss, Sealed, To};
-use wire::serial::LinkKey;
+use wire::serial::{Caller, LinkKey, Packet};
+use wire::time::Millis;
+use wire::v2::item::Token;
 use wire::v2::{Request, request};
 
 use crate::chat_binary::{REFUSED, Terminal, signed_up};
@@ -32,6 +35,14 @@ fn new_key(ann: &Terminal, verb: &str, name: &str) -> Key {
 
 fn plug(node: &Node, key: &Key) -> Plugged<Sealed<'static>, TcpStream> {
     Plugged::new(sealed(key), TcpStream::connect(node.address()).unwrap())
+}
+
+/// Logs in with ann's password, on a new device for 0. Returns the device and its token.
+fn log_in_as_ann(node: &Node, device: u64) -> (u64, Token) {
+    let mut laptop = Client::connect(node.address(), Codec::Samira2).unwrap();
+    let password = &data_encoding::HEXLOWER.encode(&Sha256::digest("the password of ann"));
+    let login = Request::Login(request::Login { username: "ann", password, device, ..Default::default() });
+    laptop.ask(login, harness::expect_reply!(Session(new) => (new.device, new.token.unwrap()))).unwrap()
 }
 
 #[test]
@@ -61,16 +72,11 @@ fn administrator_adds_a_board_sees_it_and_replaces_its_key() {
     cluster.finish();
 }
 
-/// The link has no forward secrecy, and its key is in every backup. So it must not open the session of a person's laptop.
 #[test]
 fn main_port_refuses_the_token_of_an_ordinary_device() {
     let (cluster, ann) = administered(1);
     let node = &cluster.nodes[0];
-    let mut laptop = Client::connect(node.address(), Codec::Samira2).unwrap();
-    let password = &data_encoding::HEXLOWER.encode(&Sha256::digest("the password of ann"));
-    let login = Request::Login(request::Login { username: "ann", password, ..Default::default() });
-    let (device, token) =
-        laptop.ask(login, harness::expect_reply!(Session(new) => (new.device, new.token.unwrap()))).unwrap();
+    let (device, token) = log_in_as_ann(node, 0);
     let link = Sha256::new().chain_update(LinkKey::LABEL).chain_update(Sha256::digest(token.0)).finalize().into();
     let key = Key { device, token, link, ..new_key(&ann, "add", "freezer") };
     assert_eq!(plug(node, &key).next_event(), Event::Lost(Loss::KeyRefused));
@@ -96,14 +102,44 @@ fn main_port_serves_more_boards_than_a_serial_address() {
 }
 
 #[test]
-fn main_port_closes_a_link_that_sends_noise_after_its_call() {
+fn main_port_closes_a_link_that_sends_noise_with_its_call_or_after_it() {
+    /// Far below the time after which any unused link is closed.
+    const PATIENCE: Duration = Duration::from_secs(8);
+    let cluster = Cluster::start(1);
+    let mut packet = Packet::default();
+    let call = Caller::new(7, LinkKey([1; 32]), 9).poll_transmit(Millis::default(), &mut packet).to_vec();
+    for (with_call, after_refusal) in [(2000, 0), (600, 600), (0, 1024)] {
+        let mut socket = TcpStream::connect(cluster.nodes[0].address()).unwrap();
+        socket.set_read_timeout(Some(PATIENCE)).unwrap();
+        socket.write_all(&[call.clone(), vec![0x55; with_call]].concat()).unwrap();
+        if after_refusal > 0 {
+            socket.read_exact(&mut [0]).unwrap();
+            socket.write_all(&vec![0x55; after_refusal]).unwrap();
+        }
+        let end = socket.read_to_end(&mut Vec::new()).map_err(|error| error.kind());
+        assert!(matches!(end, Ok(_) | Err(ErrorKind::ConnectionReset)), "{with_call}, {after_refusal}: {end:?}");
+    }
+}
+
+#[test]
+fn link_of_a_copied_token_ends_when_the_owner_logs_in_again() {
     let (cluster, ann) = administered(1);
-    let mut board = plug(&cluster.nodes[0], &Key { link: [1; 32], ..new_key(&ann, "add", "freezer") });
-    assert_eq!(board.next_event(), Event::Lost(Loss::KeyRefused));
-    board.port.set_nonblocking(false).unwrap();
-    board.port.write_all(&[0x55; 1024]).unwrap();
-    // The end may come as a reset.
-    assert_eq!(board.port.read_to_end(&mut Vec::new()).unwrap_or_default(), 0);
+    let key = Key::parse(ann.chat(&["devices", "add", "ann"]).done().as_bytes()).unwrap();
+    let mut thief = plug(&cluster.nodes[0], &key);
+    assert_eq!(thief.next_event(), Event::Online);
+    log_in_as_ann(&cluster.nodes[0], key.device);
+    assert!(matches!(thief.next_event(), Event::Lost(_)));
+    assert_eq!(plug(&cluster.nodes[0], &key).next_event(), Event::Lost(Loss::KeyRefused));
+}
+
+#[test]
+fn key_replaces_the_token_of_an_ordinary_bot() {
+    let (cluster, ann) = administered(1);
+    let token = ann.chat(&["admin", "bot", "add", "ci"]).done();
+    let log_in = |profile| ann.with_profile(profile).chat_with_password(token.trim(), &["login", "ci"]);
+    log_in("before").done();
+    assert_eq!(plug(&cluster.nodes[0], &new_key(&ann, "key", "ci")).next_event(), Event::Online);
+    log_in("after").failed(REFUSED, "");
 }
 
 #[test]

@@ -281,7 +281,7 @@ requests! {
     /// Finds whom a text would mention in a conversation, for a client that does not do that itself. Nothing is sent.
     mentions: Mentions(Mentions<'a>) => mentioned, LoggedIn open None, FindMentions;
     /// Registers the key of a board. For administrators, it also creates a bot account for the board, or replaces its key.
-    board: Board(Board<'a>) => done, LoggedIn open IdempotentWrite, SetBoard, log 44;
+    board: Board(Board<'a>) => done, LoggedIn secret IdempotentWrite, SetBoard, log 44;
     /// For administrators: lists the accounts that have a board, in the order of their user names.
     boards: Boards(Skip) => accounts, LoggedIn open None;
 }

@@ -79,7 +79,7 @@ pub(crate) enum BoardCommand {
         /// The user name
         name: String,
     },
-    /// Log out all devices of a bot, and print a new key for its board
+    /// Log out all devices of a bot, revoke its token, and print a new key for its board
     Key(UserArg),
     /// List the boards, and when each was last heard
     List,

@@ -133,7 +133,7 @@ pub(super) async fn open_session<C: Cluster>(
         nickname: &account.nickname,
         view_limit: u64::from(account.view_limit),
         device,
-        token,
+        token: if let SessionToken::Issued(issued) = token { Some(issued) } else { None },
         last_seq,
         stale,
         // Wrong passwords from before the sign-up do not concern the owner.
@@ -143,7 +143,11 @@ pub(super) async fn open_session<C: Cluster>(
         first_login: origin == Origin::FirstLogin,
     };
     let who = Identity { user, device, read_only: stale };
-    let update = Update::LoggedIn { who, token_hash: token.as_ref().map(token_hash) };
+    let token_hash = match token {
+        SessionToken::None => None,
+        SessionToken::Issued(token) | SessionToken::Kept(token) => Some(token_hash(&token)),
+    };
+    let update = Update::LoggedIn { who, token_hash };
     Ok(Done { update, ..requester.reply(Reply::Session(session)) })
 }
 
@@ -152,8 +156,25 @@ pub(super) struct Authenticated {
     pub(super) user: u64,
     /// Device id; 0 without a majority, because no device can be created then.
     pub(super) device: u64,
-    pub(super) token: Option<Token>,
+    pub(super) token: SessionToken,
     pub(super) stale: bool,
+}
+
+/// The token that a session depends on. The session ends when that token is retired.
+#[derive(Clone, Copy)]
+pub(super) enum SessionToken {
+    /// The login has issued none, because the connection is not secure or there is no majority.
+    None,
+    /// A new token, which the reply contains.
+    Issued(Token),
+    /// The token that the client has shown, and keeps.
+    Kept(Token),
+}
+
+impl From<Option<Token>> for SessionToken {
+    fn from(issued: Option<Token>) -> Self {
+        issued.map_or(Self::None, Self::Issued)
+    }
 }
 
 /// Checks the invitation, and whether the sign-up mode admits its holder or, without one, anybody.
@@ -228,7 +249,7 @@ async fn log_in<C: Cluster>(
     if stale {
         let known = backend.queries.run(move |reader| reader.device(device)).await?;
         let known = known.is_some_and(|known| known.user == user && !known.revoked);
-        return Ok(Authenticated { user, device: if known { device } else { 0 }, token: None, stale });
+        return Ok(Authenticated { user, device: if known { device } else { 0 }, token: SessionToken::None, stale });
     }
     if device != 0 {
         let (token, token_hash) = token_where(secure, backend.entropy)?;
@@ -237,7 +258,7 @@ async fn log_in<C: Cluster>(
             // The device belongs to another user or was logged out, so the client becomes a new device.
             Outcome::Refused(Refusal::DeviceGone) => {}
             Outcome::Refused(refusal) => return Err(Rejection::from(&refusal)),
-            _ => return Ok(Authenticated { user, device, token, stale }),
+            _ => return Ok(Authenticated { user, device, token: token.into(), stale }),
         }
     }
     add_device(backend, user, auth, device_name, secure).await
@@ -255,7 +276,7 @@ async fn add_device<C: Cluster>(
     let device = new_device_id(backend.entropy).map_err(no_randomness)?;
     match backend.write(auth, &EncodedOp::new(&AddDevice { device, name, token_hash })).await? {
         Outcome::Refused(refusal) => Err(Rejection::from(&refusal)),
-        _ => Ok(Authenticated { user, device, token, stale: false }),
+        _ => Ok(Authenticated { user, device, token: token.into(), stale: false }),
     }
 }
 
@@ -280,7 +301,7 @@ async fn resume<C: Cluster>(
         }
         // Without a majority the client keeps its token, because no successor can be stored.
         TokenStatus::Valid { who, .. } if stale => {
-            return Ok(Authenticated { user: who.user, device, token: None, stale });
+            return Ok(Authenticated { user: who.user, device, token: SessionToken::None, stale });
         }
         TokenStatus::Unknown => return Err(Rejection::unconfirmed("this token is valid")),
         // A used token may be a late request of the owner. Only apply can distinguish that from theft.
@@ -291,7 +312,9 @@ async fn resume<C: Cluster>(
     token.0[..FAMILY_BYTES].copy_from_slice(&old.0[..FAMILY_BYTES]);
     let incarnation = (incarnation != 0).then(|| incarnation_hash(device, incarnation));
     match backend.write(Auth::Anonymous, &resume_op(device, &old, token_hash(&token), incarnation, rank)).await? {
-        Outcome::Resumed { user } => Ok(Authenticated { user, device, token: Some(token), stale: false }),
+        Outcome::Resumed { user } => {
+            Ok(Authenticated { user, device, token: SessionToken::Issued(token), stale: false })
+        }
         // It was logged out since the check above, which finds the reason at the next attempt.
         Outcome::Refused(Refusal::DeviceGone) => Err(Rejection::unconfirmed("this token is valid")),
         Outcome::Refused(refusal) => Err(Rejection::from(&refusal)),
@@ -313,7 +336,7 @@ async fn resume_on_serial_link<C: Cluster>(
             if !stale && backend.rate_limits.resume(backend.origin.network, device, false).is_ok() {
                 backend.note_uses(vec![device]);
             }
-            Ok(Authenticated { user: who.user, device, token: None, stale })
+            Ok(Authenticated { user: who.user, device, token: SessionToken::Kept(shown), stale })
         }
         TokenStatus::Unknown => Err(Rejection::unconfirmed("this token is valid")),
         _ => Err(Rejection::from(&Refusal::TokenUnknown)),

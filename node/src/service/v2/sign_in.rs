@@ -198,7 +198,9 @@ async fn sign_in<C: Cluster>(
     let device = new_device_id(backend.entropy).map_err(no_randomness)?;
     let op = SignIn { former: request.device, new: AddDevice { device, name, token_hash }, proof };
     match propose_login(backend, auth, op, &credential).await? {
-        Outcome::DeviceAdded { device } => Ok((Authenticated { user, device, token, stale: false }, origin)),
+        Outcome::DeviceAdded { device } => {
+            Ok((Authenticated { user, device, token: token.into(), stale: false }, origin))
+        }
         Outcome::Refused(refusal) => Err(Rejection::from(&refusal)),
         _ => Err(unconfirmed()),
     }

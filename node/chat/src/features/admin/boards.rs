@@ -14,7 +14,7 @@ use super::accounts::account;
 use super::invitations::parse_digest;
 use crate::admin::Subject;
 use crate::credential::StoredCredential;
-use crate::features::accounts::{change_flags, log_out_everywhere, refuse_webhook};
+use crate::features::accounts::{change_flags, refuse_webhook, set_password};
 use crate::features::audit;
 use crate::features::devices::{AddDevice, own_device, refuse_known_id, refuse_known_token};
 use crate::features::powers::{may_administer, require_admin};
@@ -49,7 +49,7 @@ pub enum SetBoard<'a> {
         /// Key of the board.
         key: BoardKey,
     },
-    /// Logs out all devices of a bot, and gives it a board.
+    /// Revokes the token of a bot, logs out all of its devices, and gives it a board.
     ReplaceKey {
         /// Id of the bot.
         user: u64,
@@ -114,7 +114,7 @@ impl Op for SetBoard<'_> {
                 require(flags.bot, AdminRefusal::NotBot)?;
                 require(!flags.suspended, AdminRefusal::Suspended)?;
                 refuse_webhook(state, user)?;
-                log_out_everywhere(state, at, user, Revocation::BotTokenChanged)?;
+                set_password(state, at, user, StoredCredential::Unset, Revocation::BotTokenChanged)?;
                 (AdminAct::ReplaceBotToken, user, key)
             }
         };
