@@ -5,10 +5,11 @@ use std::io::Write as _;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::thread;
+use std::time::Duration;
 
 use tempfile::TempDir;
 
-use crate::{Running, wait_until};
+use crate::{Running, usage, wait_until};
 
 /// A board that is switched on or off. Its console is shown if the test fails.
 pub struct Program {
@@ -49,6 +50,11 @@ impl Program {
     pub fn press(&mut self) {
         let input = self.process.as_mut().and_then(|process| process.0.stdin.as_mut()).expect("the board is on");
         input.write_all(b"\n").expect("the board reads its input");
+    }
+
+    /// CPU time that the program has used since it was switched on.
+    pub fn cpu_time(&self) -> Duration {
+        usage::cpu_time(self.process.as_ref().expect("the board is on").0.id())
     }
 
     /// Everything that the board has printed since it was made.

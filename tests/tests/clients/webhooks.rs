@@ -195,7 +195,7 @@ fn run_micropython(servers: &[SocketAddr], trusted: &Node, url: &str) -> String 
     let own_servers = program.lines().find(|line| line.starts_with("SERVERS = ")).unwrap();
     let servers = Vec::from_iter(servers.iter().map(|address| (address.ip().to_string(), address.port())));
     let cluster = trusted.admin("status").unwrap()["cluster_id"].as_str().unwrap().to_owned();
-    let program = program.replace(own_servers, &format!("SERVERS = {servers:?}")).replace("CLUSTER", &cluster);
+    let program = program.replace(own_servers, &format!("SERVERS = {servers:?}")).replace("CLUSTER_ID", &cluster);
     let program = program.replace("/hooks/SECRET", &url[url.find("/hooks/").unwrap()..]);
 
     let installed = rig::paths::target_dir().join("micropython/bin/micropython");

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::process::Command;
+use std::time::Duration;
 
 use harness::board::emulated::{chat, provision};
 use harness::board::program::Program;
@@ -79,6 +80,13 @@ impl Site {
         });
     }
 
+    /// The client stores its record before it returns an event, and a connection that fails always has a next one.
+    fn press_and_wait_for_flash(&mut self) {
+        self.board.press();
+        self.board.wait_printed("the button was pressed");
+        self.board.wait_printed("connecting to");
+    }
+
     /// Causes a fault and presses the button during it. Then waits until the board is back.
     fn survive(&mut self, fault: impl FnOnce(&mut Self)) {
         self.board.skip_printed();
@@ -120,10 +128,10 @@ fn messages_arrive_once_through_a_killed_server_a_frozen_one_a_lost_link_and_a_r
 
     site.survive(|site| {
         site.lan.cut_off(&[3]);
-        site.board.press();
-        // These take seconds, in which the press reaches the flash.
-        site.board.wait_printed("connection lost: Timeout");
+        site.press_and_wait_for_flash();
         site.board.wait_printed("the server is unreachable");
+        // A task that polled in a loop would have used seconds by now, and would keep a real board from sleeping.
+        assert!(site.board.cpu_time() < Duration::from_secs(2), "{:?}", site.board.cpu_time());
         site.reset();
         site.board.wait_printed("connecting to");
         site.lan.reconnect(&[3]);
@@ -170,10 +178,8 @@ fn press_waits_for_a_new_key_while_the_old_one_is_refused() {
     site.board.switch_off();
     chat(&site.cluster.nodes[0], &profile, &["devices", "revoke", &old.device.to_string()]);
     site.reset();
-    site.board.press();
-    for _ in 0..3 {
-        site.board.wait_printed("does not know this key");
-    }
+    site.press_and_wait_for_flash();
+    site.board.wait_printed("does not know this key");
 
     site.write_settings(&chat(&site.cluster.nodes[0], &profile, &["devices", "add", "sensor"]));
     site.reset();

@@ -1,6 +1,6 @@
 //! Async driver: waits for the next event on an `embedded-io-async` port, with any executor.
 
-use core::future::{pending, poll_fn};
+use core::future::{pending, poll_fn, ready};
 use core::pin::pin;
 use core::task::Poll;
 
@@ -70,7 +70,7 @@ enum Progress {
     Closed,
 }
 
-/// Writes some of the endpoint's output, or else reads a byte. It never completes while there is no connection.
+/// Reads a byte, or writes some of the endpoint's output. It never completes while there is no connection.
 async fn transfer<'b, P: Read + Write>(
     endpoint: &mut impl Endpoint<'b>,
     port: &mut P,
@@ -79,6 +79,10 @@ async fn transfer<'b, P: Read + Write>(
     if !endpoint.device().is_connected() {
         return pending().await;
     }
+    // What has arrived comes first. On a slow link, retransmissions can keep a socket's flush from ever completing.
+    if let Some(progress) = before(read(port), ready(())).await {
+        return progress;
+    }
     let output = endpoint.peek_transmit(now);
     if !output.is_empty() {
         let count = port.write(output).await?;
@@ -86,6 +90,10 @@ async fn transfer<'b, P: Read + Write>(
     }
     // An earlier flush may have been cancelled, and one that has nothing to do returns at once.
     port.flush().await?;
+    read(port).await
+}
+
+async fn read<P: Read>(port: &mut P) -> Result<Progress, P::Error> {
     let mut byte = [0];
     let count = port.read(&mut byte).await?;
     Ok(if count == 0 { Progress::Closed } else { Progress::Read(byte[0]) })

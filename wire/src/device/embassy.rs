@@ -3,6 +3,8 @@
 //! A [`Client`] connects to the main port of a node, backs off, fails over, and keeps its messages and the addresses of the
 //! servers in flash. The stack needs two sockets for it, one for TCP and one for DNS. Servers must have IPv4 addresses.
 //!
+//! Run the stack's `Runner` in a task of its own. Each poll of a socket wakes the runner, so a task that joins both never sleeps.
+//!
 //! `wire/firmware/wifi` in the repository is a complete program.
 
 use core::future::poll_fn;
@@ -12,8 +14,9 @@ use core::task::Poll;
 
 use embassy_net::Stack;
 use embassy_net::dns::DnsQueryType;
-use embassy_net::tcp::{State, TcpSocket};
+use embassy_net::tcp::{self, State, TcpSocket};
 use embassy_time::{Duration, Instant, Timer, with_deadline};
+use embedded_io_async::{ErrorType, Read, Write};
 use embedded_storage::nor_flash::NorFlash;
 
 use super::asynch;
@@ -118,8 +121,8 @@ pub struct Client<'b, F> {
 }
 
 impl<'b, F: NorFlash> Client<'b, F> {
-    /// Loads the record from the bytes `range` of the `flash`, which must be an even number of pages, at least twice as
-    /// large as `RECORD`. The network need not be up yet.
+    /// Loads the record from the bytes `range` of the `flash`, which must be an even number of pages. Each half
+    /// must be larger than `RECORD`. The network need not be up yet.
     ///
     /// # Errors
     /// See [`StartError`].
@@ -194,7 +197,8 @@ impl<'b, F: NorFlash> Client<'b, F> {
                 Link::Connecting { deadline } => self.await_handshake(deadline).await,
                 Link::Settled => {
                     let never = Millis::from_ms(u64::MAX);
-                    match asynch::next(&mut self.device, &mut self.socket, &mut self.journal, &mut Clock, never).await {
+                    let mut port = Unflushed(&mut self.socket);
+                    match asynch::next(&mut self.device, &mut port, &mut self.journal, &mut Clock, never).await {
                         Ok(Some(event)) => return Ok(event),
                         Ok(None) => Ok(Link::Settled),
                         Err(IoError::Port(_)) => Err(Loss::Closed),
@@ -256,6 +260,29 @@ impl<'b, F> Deref for Client<'b, F> {
 impl<F> DerefMut for Client<'_, F> {
     fn deref_mut(&mut self) -> &mut Self::Target {
         &mut self.device
+    }
+}
+
+/// A socket whose flush does nothing. The stack sends without one, and waiting for the acknowledgement would delay reads.
+struct Unflushed<'s, 'b>(&'s mut TcpSocket<'b>);
+
+impl ErrorType for Unflushed<'_, '_> {
+    type Error = tcp::Error;
+}
+
+impl Read for Unflushed<'_, '_> {
+    async fn read(&mut self, buffer: &mut [u8]) -> Result<usize, tcp::Error> {
+        self.0.read(buffer).await
+    }
+}
+
+impl Write for Unflushed<'_, '_> {
+    async fn write(&mut self, bytes: &[u8]) -> Result<usize, tcp::Error> {
+        self.0.write(bytes).await
+    }
+
+    async fn flush(&mut self) -> Result<(), tcp::Error> {
+        Ok(())
     }
 }
 

@@ -33,7 +33,8 @@ pub enum Event {
     OutcomeUnknown(u32),
     /// The connection has ended. Close it; the device asks for another one by itself.
     Lost(Loss),
-    /// The key is not valid any more, and the device has gone to sleep. It keeps its queued messages for the next key.
+    /// The key is not valid any more, and the device has gone to sleep. Messages that are queued from now on are sent with the
+    /// next key. Earlier ones then end in [`Event::OutcomeUnknown`].
     Revoked,
 }
 

@@ -175,7 +175,7 @@ impl<'b> Device<'b> {
     /// first poll.
     ///
     /// The device then learns the addresses of all members from each node that it logs in to, and keeps them in the record,
-    /// where they take [`SERVERS_BYTES_MAX`](super::servers::SERVERS_BYTES_MAX). It tries those first.
+    /// where they take [`SERVERS_BYTES_MAX`](super::servers::SERVERS_BYTES_MAX). It tries those after these.
     ///
     /// # Errors
     /// [`InvalidServers`](super::InvalidServers) if there is no address, or one is malformed.

@@ -18,16 +18,24 @@ pub struct Sealed<'b> {
     /// Incremented for each handshake. With the stored start count it forms a counter that never repeats. It starts at
     /// a random value, because a rolled-back record repeats the start count.
     calls: u32,
-    /// Bytes of the segment in `incoming`, and how many of them the device has not taken yet.
-    segment: (usize, usize),
+    /// The segment in `incoming`.
+    segment: Segment,
     key: LinkKey,
     caller: Option<Caller>,
     device: Device<'b>,
     incoming: Packet,
     outgoing: Packet,
-    /// Bytes at the end of `outgoing` that the port has not taken yet, and the time by which it must.
+    /// Bytes at the end of `outgoing` that the port has not taken yet.
     unwritten: usize,
+    /// Time by which the port must have taken them.
     write_deadline: Millis,
+}
+
+/// Size of a received segment in bytes, and how many of them the device has not taken yet.
+#[derive(Clone, Copy, Default)]
+struct Segment {
+    len: usize,
+    unread: usize,
 }
 
 impl<'b> Sealed<'b> {
@@ -40,7 +48,7 @@ impl<'b> Sealed<'b> {
         Ok(Self {
             device: Device::new(key, buffers, random)?,
             calls: random >> 1,
-            segment: (0, 0),
+            segment: Segment::default(),
             key: LinkKey(key.link),
             caller: None,
             incoming: Packet::default(),
@@ -74,12 +82,12 @@ impl<'b> Endpoint<'b> for Sealed<'b> {
 
     fn handle_bytes(&mut self, bytes: &[u8], now: Millis) -> usize {
         for (taken, byte) in bytes.iter().enumerate() {
-            if self.segment.1 > 0 {
+            if self.segment.unread > 0 {
                 return taken;
             }
             if let (Some(content), Some(caller)) = (self.incoming.handle_byte(*byte), &mut self.caller) {
                 let len = caller.handle_packet(content, now).len();
-                self.segment = (len, len);
+                self.segment = Segment { len, unread: len };
                 if caller.is_refused() {
                     self.device.lose(Loss::KeyRefused);
                 }
@@ -94,7 +102,8 @@ impl<'b> Endpoint<'b> for Sealed<'b> {
             self.device.lose(Loss::Timeout);
         }
         loop {
-            self.segment.1 -= self.device.receive(self.incoming.rest_of_segment(self.segment.0, self.segment.1), now);
+            let Segment { len, unread } = self.segment;
+            self.segment.unread -= self.device.receive(self.incoming.rest_of_segment(len, unread), now);
             let event = self.device.next_event(now);
             if let Some(Event::Connect { .. }) = event {
                 // The start count is stored before the first such event. `calls` lasts for years of nonstop handshakes.
@@ -106,7 +115,7 @@ impl<'b> Endpoint<'b> for Sealed<'b> {
             } else if !self.device.is_connected() {
                 self.replace_caller(None);
             }
-            if event.is_some() || self.segment.1 == 0 {
+            if event.is_some() || self.segment.unread == 0 {
                 return event;
             }
         }

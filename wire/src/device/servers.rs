@@ -55,7 +55,7 @@ impl fmt::Display for Address<'_> {
 /// A list of servers is empty, or has a malformed address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
-#[error("expected one or more addresses such as 192.168.1.10:5555, separated by spaces or commas")]
+#[error("the servers must be addresses such as 192.168.1.10:5555, separated by spaces, and not links or quoted")]
 pub struct InvalidServers;
 
 /// The addresses that the program has set, and those that the cluster has reported.
@@ -85,11 +85,11 @@ impl<'b> Servers<'b> {
         if self.is_configured() { SERVERS_BYTES_MAX } else { 0 }
     }
 
-    /// The address for a connection attempt. The configured ones stay in the rotation, because the members' own addresses may
-    /// be unreachable from the board's network, or may all have changed while it was off.
+    /// The address for a connection attempt. The configured ones come first, because the members' own addresses may be
+    /// unreachable from the board's network.
     pub(super) fn for_attempt(&self, attempt: u32) -> Option<Address<'_>> {
-        let is_new = |address: &Address<'_>| !addresses(&self.learned).any(|known| known == *address);
-        let all = || addresses(&self.learned).chain(addresses(self.configured).filter(is_new));
+        let is_new = |address: &Address<'_>| !addresses(self.configured).any(|known| known == *address);
+        let all = || addresses(self.configured).chain(addresses(&self.learned).filter(is_new));
         all().nth((attempt as usize).checked_rem(all().count())?)
     }
 

@@ -14,7 +14,8 @@ use crate::limits::TOKEN_BYTES;
 use crate::samira2::table::{Output, SliceOutput, Value};
 use crate::v2::item::Token;
 
-/// First bytes of a record. The last one is the version of its format.
+/// First bytes of a record. The last one is the version of its format. It has not changed for [`UNSENT`]: firmware from
+/// release 0.1.0 would ignore a record of another version, and so repeat its start count, which is a part of the nonces.
 const FORMAT: [u8; 4] = *b"SMD1";
 
 /// Persistent state of a device. It is encoded as `SMD1` followed by these fields, with numbers in little-endian.

@@ -111,6 +111,29 @@ impl Write for Hesitant {
     }
 }
 
+/// A socket on a slow link, where each retransmission is written before the last one is acknowledged.
+struct NeverFlushed(Node);
+
+impl ErrorType for NeverFlushed {
+    type Error = Infallible;
+}
+
+impl Read for NeverFlushed {
+    async fn read(&mut self, buffer: &mut [u8]) -> Result<usize, Infallible> {
+        self.0.read(buffer).await
+    }
+}
+
+impl Write for NeverFlushed {
+    async fn write(&mut self, bytes: &[u8]) -> Result<usize, Infallible> {
+        self.0.write(bytes).await
+    }
+
+    async fn flush(&mut self) -> Result<(), Infallible> {
+        pending().await
+    }
+}
+
 /// Polls a future once, and drops it.
 fn poll_once<T>(future: impl Future<Output = T>) -> Poll<T> {
     pin!(future).poll(&mut Context::from_waker(Waker::noop()))
@@ -127,6 +150,17 @@ fn sends_and_returns_at_its_deadline() {
         assert_eq!(poll_once(next), Poll::Ready(Ok(expected)));
     }
     assert_eq!(timer.0, UNTIL);
+}
+
+#[test]
+fn unfinished_flush_does_not_keep_replies_from_being_read() {
+    let Board { mut endpoint, mut journal } = Board::start(Sealed::new, &Flash::<512>::new());
+    let mut port = NeverFlushed(on_serial_link());
+    let mut timer = Jumping(Millis::default());
+    for expected in [Event::Connect { attempt: 0 }, Event::Online] {
+        let next = asynch::next(&mut endpoint, &mut port, &mut journal, &mut timer, UNTIL);
+        assert_eq!(poll_once(next), Poll::Ready(Ok(Some(expected))));
+    }
 }
 
 fn check_timeout<E: Endpoint<'static>>(new: New<E>, mut port: DeadPeer) {

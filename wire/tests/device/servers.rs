@@ -41,13 +41,16 @@ fn attempts(board: &mut Networked, count: usize) -> Vec<String> {
 }
 
 #[test]
-fn learned_servers_survive_a_reset_and_come_before_the_configured_ones() {
+fn learned_servers_survive_a_reset_and_come_after_the_configured_ones() {
     let flash = Flash::new();
     assert_eq!(attempts(&mut start(&flash), 3), ["first.lan:5555", "10.0.0.2:6000", "first.lan:5555"]);
 
     let mut node = cluster_of(["10.0.0.2:6000", "not an address", "[fd00::3]:5555"]);
     start(&flash).run(&mut node, 1000).unwrap();
-    assert_eq!(attempts(&mut start(&flash), 4), ["10.0.0.2:6000", "[fd00::3]:5555", "first.lan:5555", "10.0.0.2:6000"]);
+    assert_eq!(
+        attempts(&mut start(&flash), 4),
+        ["first.lan:5555", "10.0.0.2:6000", "[fd00::3]:5555", "first.lan:5555"]
+    );
 }
 
 #[test]
@@ -61,7 +64,7 @@ fn full_queue_leaves_space_for_the_longest_list() {
     let mut node = cluster_of((10..30).map(|number| format!("192.168.100.1{number}:5555")));
     board.run(&mut node, 10_000).unwrap();
     assert_eq!(node.texts_of_device().len(), queued);
-    assert_eq!(attempts(&mut start(&flash), 10)[8..], ["192.168.100.118:5555", "first.lan:5555"]);
+    assert_eq!(attempts(&mut start(&flash), 12)[10..], ["192.168.100.118:5555", "first.lan:5555"]);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-/* This file uses only functions that ESP-IDF has too. No wait in it is unbounded. */
+/* This file uses only functions that ESP-IDF has too. Every wait has a timeout; that of getaddrinfo is the resolver's. */
 #include "board.h"
 
 #include <errno.h>
@@ -47,6 +47,7 @@ static void close_socket(void) {
 }
 
 static bool connect_to(const struct addrinfo *address) {
+    close_socket();
     server = socket(address->ai_family, SOCK_STREAM, 0);
     if (server == NO_SOCKET) return false;
     int on = 1;
@@ -65,9 +66,11 @@ static void handle_connect(const samira_event *event) {
     snprintf(port, sizeof port, "%u", (unsigned)event->number);
     printf("connecting to %s:%s\n", host, port);
 
-    close_socket();
     struct addrinfo wanted = {.ai_socktype = SOCK_STREAM}, *found = NULL;
-    if (getaddrinfo(host, port, &wanted, &found) != 0 || !connect_to(found)) {
+    if (getaddrinfo(host, port, &wanted, &found) != 0) found = NULL;
+    const struct addrinfo *address = found;
+    while (address != NULL && !connect_to(address)) address = address->ai_next;
+    if (address == NULL) {
         printf("the server is unreachable\n");
         samira_closed(&device);
     }
@@ -154,7 +157,7 @@ void run_board(const char *key, const char *servers, uint64_t room, const samira
     if (samira_journal_open(&journal, flash, record, sizeof record) != SAMIRA_OK)
         failure = "the journal cannot be opened";
     else if (samira_start(&device, key, &buffers, random) != SAMIRA_OK)
-        failure = "the key is malformed";
+        failure = "the key is malformed, or a buffer is too small";
     else if (samira_set_servers(&device, servers) != SAMIRA_OK)
         failure = "the list of servers is malformed";
     else

@@ -29,9 +29,25 @@ const FLASH_FAILED: u32 = 5;
 #[repr(C)]
 struct Buffer(*mut u8, usize);
 
+/// Kinds of events, in the order of `samira.h`.
+#[repr(u32)]
+enum Kind {
+    Store,
+    Connect,
+    Online,
+    Message,
+    Fetched,
+    Sent,
+    Refused,
+    Unsure,
+    Lost,
+    Revoked,
+    KeyRefused,
+}
+
 #[repr(C)]
 struct CEvent {
-    kind: u32,
+    kind: Kind,
     detail: u32,
     conversation: u64,
     number: u64,
@@ -82,22 +98,22 @@ extern "C" fn samira_poll(device: &mut Device, now: u64, out: &mut MaybeUninit<C
     let Some(event) = device.poll(Millis::from_ms(now)) else { return false };
     let Message { mut conversation, mut number, sender, time_ms, text, length, .. } = device.message();
     let (kind, detail) = match event {
-        Event::Store => (0, 0),
-        Event::Connect { attempt } => (1, attempt),
-        Event::Online => (2, 0),
-        Event::Message => (3, length as u32),
-        Event::Fetched => (4, length as u32),
+        Event::Store => (Kind::Store, 0),
+        Event::Connect { attempt } => (Kind::Connect, attempt),
+        Event::Online => (Kind::Online, 0),
+        Event::Message => (Kind::Message, length as u32),
+        Event::Fetched => (Kind::Fetched, length as u32),
         Event::Sent { conversation: into, number: under } => {
             conversation = into;
             number = under;
-            (5, 0)
+            (Kind::Sent, 0)
         }
-        Event::Refused(code) => (6, code.into()),
-        Event::OutcomeUnknown(count) => (7, count),
-        Event::Lost(Loss::Refused(code)) => (8, code.into()),
-        Event::Lost(Loss::KeyRefused) => (10, 0),
-        Event::Lost(_) => (8, 0),
-        Event::Revoked => (9, 0),
+        Event::Refused(code) => (Kind::Refused, code.into()),
+        Event::OutcomeUnknown(count) => (Kind::Unsure, count),
+        Event::Lost(Loss::Refused(code)) => (Kind::Lost, code.into()),
+        Event::Lost(Loss::KeyRefused) => (Kind::KeyRefused, 0),
+        Event::Lost(_) => (Kind::Lost, 0),
+        Event::Revoked => (Kind::Revoked, 0),
     };
     let bytes = match event {
         Event::Store => device.record(),

@@ -14,6 +14,7 @@ use embedded_storage::nor_flash::NorFlash;
 use log::{error, info, warn};
 use wire::device::embassy::Client;
 use wire::device::{Device, Event, Loss, Refusal, To};
+use wire::v2::Code;
 
 pub use self::settings::{Settings, SettingsError};
 
@@ -42,9 +43,10 @@ pub async fn run(
     loop {
         match select3(client.next(), button.receive(), Timer::at(next_reading)).await {
             Either3::First(Ok(Event::Message)) => answer(client),
-            Either3::First(Ok(event)) => log_event(client, event),
+            Either3::First(Ok(event)) => log_event(client, room, event),
             Either3::First(Err(failure)) => error!("{failure}; nothing is sent until it works again"),
             Either3::Second(()) => {
+                info!("the button was pressed");
                 warn_if_not_queued("a press", client.send(To::Conversation(room), "The button was pressed."));
             }
             Either3::Third(()) => {
@@ -86,7 +88,7 @@ fn warn_if_not_queued(what: &str, result: Result<(), Refusal>) {
     }
 }
 
-fn log_event(device: &Device<'_>, event: Event) {
+fn log_event(device: &Device<'_>, room: u64, event: Event) {
     match event {
         Event::Connect { .. } => {
             if let Some(server) = device.server() {
@@ -96,15 +98,24 @@ fn log_event(device: &Device<'_>, event: Event) {
         Event::Online => info!("online"),
         Event::Sent { number: 0, .. } => {}
         Event::Sent { number, .. } => info!("stored as message {number}"),
-        Event::Refused(code) => {
-            warn!("refused with code {code}: is this account a member of the room, or the room public?")
-        }
+        Event::Refused(code) => match Code::from_number(code) {
+            Code::NoSuchConversation | Code::NotAllowed => {
+                warn!(
+                    "a message was refused and dropped; check that this account may post in the room with the id {room}"
+                );
+            }
+            Code::NumberTaken => warn!("a message was refused and dropped, because another board uses the same key"),
+            _ => warn!("a message was refused with code {code}, and dropped"),
+        },
         Event::OutcomeUnknown(count) => warn!("dropped {count} messages that may have been stored already"),
         Event::Lost(Loss::NoNetwork) => warn!("no network: there is no link or no IP address"),
-        Event::Lost(Loss::Unreachable) => warn!("the server is unreachable"),
+        Event::Lost(Loss::Unreachable) => warn!("the server is unreachable, or its name was not found"),
         Event::Lost(Loss::KeyRefused) => warn!("the server does not know this key; if none does, replace the key"),
+        Event::Lost(Loss::OtherCluster) => warn!("the key is for another cluster, or mistyped"),
         Event::Lost(loss) => warn!("connection lost: {loss:?}"),
-        Event::Revoked => error!("the key was revoked; queued messages are kept for a new one"),
+        Event::Revoked => {
+            error!("the key was revoked or is mistyped, or the account is gone; messages wait for a new key")
+        }
         Event::Store | Event::Message | Event::Fetched => {}
     }
 }

@@ -42,11 +42,22 @@ pub enum SettingsError {
     #[error("line {0} of the settings is not NAME = VALUE with one of the names {NAMES:?}")]
     UnknownLine(usize),
     /// A required setting is missing.
-    #[error("the settings have no `{0}`")]
+    #[error("the settings have no `{0}`, or are not in UTF-8")]
     Missing(&'static str),
     /// The value of a setting is malformed.
-    #[error("the setting `{0}` is not valid")]
+    #[error("the setting `{0}` must be {expected}, with no quotes or comment", expected = expected(.0))]
     Invalid(&'static str),
+}
+
+/// What the value of a setting looks like.
+fn expected(name: &str) -> &'static str {
+    match name {
+        "key" => "the 144 characters of a board's key",
+        "room" => "the id of a room, which is a number",
+        "interval" => "a number of seconds above 0",
+        "address" => "like 192.168.1.50/24",
+        _ => "an IPv4 address",
+    }
 }
 
 impl<'a> Settings<'a> {

@@ -8,8 +8,8 @@ use core::fmt::Display;
 use core::ops::Range;
 
 use embassy_executor::Spawner;
-use embassy_futures::join::join4;
-use embassy_net::StackResources;
+use embassy_futures::join::join3;
+use embassy_net::{Runner, StackResources};
 use embassy_time::{Duration, Timer};
 use esp_backtrace as _;
 use esp_hal::gpio::{Input, InputConfig, Pull};
@@ -20,6 +20,7 @@ use esp_radio::wifi::sta::StationConfig;
 use esp_radio::wifi::{self, AuthenticationMethodConfig, ControllerConfig, Interface, WifiController, WifiError};
 use esp_storage::FlashStorage;
 use log::{error, info, warn};
+use static_cell::StaticCell;
 use wifi_sensor::{Button, SOCKETS, Settings};
 use wire::device::embassy::{Client, Config, Memory};
 
@@ -38,10 +39,14 @@ const WIFI_RETRY_DELAY: Duration = Duration::from_secs(5);
 /// Time for which the contacts of the button may bounce.
 const DEBOUNCE: Duration = Duration::from_millis(50);
 
+/// Transmit power in quarters of a dBm. The default of 5 dBm has little range, and some boards fail above 16 dBm.
+const TRANSMIT_POWER: i8 = 15 * 4;
+
 static BUTTON: Button = Button::new();
+static RESOURCES: StaticCell<StackResources<SOCKETS>> = StaticCell::new();
 
 #[esp_rtos::main]
-async fn main(_spawner: Spawner) -> ! {
+async fn main(spawner: Spawner) -> ! {
     esp_println::logger::init_logger(log::LevelFilter::Info);
     let peripherals = esp_hal::init(esp_hal::Config::default().with_cpu_clock(esp_hal::clock::CpuClock::max()));
     // Only the radio's driver allocates.
@@ -56,12 +61,14 @@ async fn main(_spawner: Spawner) -> ! {
 
     let station = or_stop(station(&settings).map_err(|_| "the setting `wifi` or `password` is too long")).await;
     let radio_config = ControllerConfig::default().with_initial_config(station);
-    let radio = or_stop(WifiController::new(peripherals.WIFI, radio_config)).await;
+    let mut radio = or_stop(WifiController::new(peripherals.WIFI, radio_config)).await;
+    or_stop(radio.set_max_tx_power(TRANSMIT_POWER)).await;
     // The numbers are truly random only while the radio is on.
     let rng = Rng::new();
     let seed = u64::from(rng.random()) << u32::BITS | u64::from(rng.random());
-    let mut resources = StackResources::<SOCKETS>::new();
-    let (stack, mut network) = embassy_net::new(Interface::station(), settings.network(), &mut resources, seed);
+    let resources = RESOURCES.init(StackResources::new());
+    let (stack, runner) = embassy_net::new(Interface::station(), settings.network(), resources, seed);
+    spawner.spawn(run_network(runner).expect("this is the only such task"));
 
     let mut memory: Memory = Memory::new();
     let config = Config { key: settings.key, servers: settings.servers, random: rng.random() };
@@ -72,7 +79,12 @@ async fn main(_spawner: Spawner) -> ! {
     Timer::after_millis(1).await;
     let sensor = wifi_sensor::run(&mut client, &settings, &BUTTON, || thermometer.get_temperature().to_celsius());
     let button = Input::new(peripherals.GPIO9, InputConfig::default().with_pull(Pull::Up));
-    join4(network.run(), stay_connected(radio), watch_button(button), sensor).await.0
+    join3(stay_connected(radio), watch_button(button), sensor).await.0
+}
+
+#[embassy_executor::task]
+async fn run_network(mut runner: Runner<'static, Interface>) -> ! {
+    runner.run().await
 }
 
 fn station(settings: &Settings<'_>) -> Result<wifi::Config, WifiError> {

@@ -4,7 +4,9 @@ use std::fs::File;
 use std::io;
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 
-use embedded_storage::nor_flash::{ErrorType, NorFlash, NorFlashErrorKind, ReadNorFlash};
+use embedded_storage::nor_flash::{
+    ErrorType, NorFlash, NorFlashErrorKind, ReadNorFlash, check_erase, check_read, check_write,
+};
 
 const ERASED: u8 = 0xff;
 
@@ -17,10 +19,16 @@ impl FileFlash {
     /// Opens the file, or creates an erased one. Only its owner may read it, because it holds the board's token.
     pub(crate) fn open(path: &str) -> io::Result<Self> {
         let file = File::options().read(true).write(true).create(true).truncate(false).mode(0o600).open(path)?;
-        if file.metadata()?.len() == 0 {
-            file.write_all_at(&[ERASED; Self::BYTES as usize], 0)?;
+        match file.metadata()?.len() {
+            0 => file.write_all_at(&[ERASED; Self::BYTES as usize], 0)?,
+            len if len == Self::BYTES.into() => {}
+            _ => return Err(io::Error::other("it has the wrong size for a flash; delete it, or name another file")),
         }
         Ok(Self(file))
+    }
+
+    fn overwrite(&self, offset: u32, bytes: &[u8]) -> Result<(), NorFlashErrorKind> {
+        self.0.write_all_at(bytes, offset.into()).map_err(|_| NorFlashErrorKind::Other)
     }
 }
 
@@ -32,6 +40,7 @@ impl ReadNorFlash for FileFlash {
     const READ_SIZE: usize = 4;
 
     fn read(&mut self, offset: u32, bytes: &mut [u8]) -> Result<(), NorFlashErrorKind> {
+        check_read(self, offset, bytes.len())?;
         self.0.read_exact_at(bytes, offset.into()).map_err(|_| NorFlashErrorKind::Other)
     }
 
@@ -45,10 +54,15 @@ impl NorFlash for FileFlash {
     const ERASE_SIZE: usize = 4096;
 
     fn erase(&mut self, from: u32, to: u32) -> Result<(), NorFlashErrorKind> {
-        self.write(from, &vec![ERASED; (to - from) as usize])
+        check_erase(self, from, to)?;
+        self.overwrite(from, &vec![ERASED; (to - from) as usize])
     }
 
+    /// Like real NOR flash, this can only clear bits.
     fn write(&mut self, offset: u32, bytes: &[u8]) -> Result<(), NorFlashErrorKind> {
-        self.0.write_all_at(bytes, offset.into()).map_err(|_| NorFlashErrorKind::Other)
+        check_write(self, offset, bytes.len())?;
+        let mut old = vec![0; bytes.len()];
+        self.read(offset, &mut old)?;
+        self.overwrite(offset, &Vec::from_iter(old.iter().zip(bytes).map(|(old, new)| old & new)))
     }
 }

@@ -7,8 +7,7 @@ use std::{env, fs, io, process, thread};
 
 use anyhow::{Context, Result, bail};
 use embassy_executor::Spawner;
-use embassy_futures::join::join;
-use embassy_net::StackResources;
+use embassy_net::{Runner, StackResources};
 use embassy_net_tuntap::TunTapDevice;
 use wifi_sensor::{Button, SOCKETS, Settings};
 use wire::device::embassy::{Client, Config, Memory};
@@ -21,14 +20,20 @@ const ROOM_TEMPERATURE: f32 = 21.0;
 static BUTTON: Button = Button::new();
 
 #[embassy_executor::main]
-async fn main(_spawner: Spawner) {
+async fn main(spawner: Spawner) {
     env_logger::Builder::from_env(env_logger::Env::new().default_filter_or("info")).format_target(false).init();
-    let Err(error) = run().await;
+    let Err(error) = run(spawner).await;
     eprintln!("error: {error:#}");
     process::exit(1);
 }
 
-async fn run() -> Result<Infallible> {
+#[embassy_executor::task]
+async fn run_network(mut runner: Runner<'static, TunTapDevice>) -> ! {
+    runner.run().await
+}
+
+#[expect(clippy::disallowed_methods, reason = "the system stands in for the random number generator of the chip")]
+async fn run(spawner: Spawner) -> Result<Infallible> {
     let arguments = Vec::from_iter(env::args().skip(1));
     let [tap, settings, flash] = &arguments[..] else {
         bail!("usage: sensor-host TAP_DEVICE SETTINGS_FILE FLASH_FILE")
@@ -43,8 +48,9 @@ async fn run() -> Result<Infallible> {
     let mut hardware_address = [0x02; 6];
     hardware_address[1..].copy_from_slice(&rest);
     driver.set_hardware_address(hardware_address);
-    let mut resources = StackResources::<SOCKETS>::new();
-    let (stack, mut network) = embassy_net::new(driver, settings.network(), &mut resources, getrandom::u64()?);
+    let resources = Box::leak(Box::new(StackResources::<SOCKETS>::new()));
+    let (stack, runner) = embassy_net::new(driver, settings.network(), resources, getrandom::u64()?);
+    spawner.spawn(run_network(runner).expect("this is the only such task"));
 
     let mut memory: Memory = Memory::new();
     let config = Config { key: settings.key, servers: settings.servers, random: getrandom::u32()? };
@@ -55,7 +61,7 @@ async fn run() -> Result<Infallible> {
             embassy_futures::block_on(BUTTON.send(()));
         }
     });
-    join(network.run(), wifi_sensor::run(&mut client, &settings, &BUTTON, temperature)).await.0
+    wifi_sensor::run(&mut client, &settings, &BUTTON, temperature).await
 }
 
 /// The temperature of this machine's first sensor, in degrees Celsius.
