@@ -77,6 +77,15 @@ fn teacher_invites_a_pupil_resets_the_password_suspends_the_account_and_reads_th
 
     ann.focus();
     ann.press("ctrl+4");
+    press("Boards");
+    press("Add a board");
+    ann.wait_title("New board – Samira");
+    say(&ann, "freezer");
+    assert_eq!(hear("Board key: ").len(), 144);
+    press("Done");
+    wait_until("the board", || reader.elements().iter().any(|one| one.name.contains("Has not connected yet")));
+
+    ann.press("ctrl+4");
     press("Audit log");
     for entry in [
         "ann suspended bob",

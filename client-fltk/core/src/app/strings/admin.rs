@@ -313,6 +313,10 @@ pub fn logged_in_on(devices: &dyn Display, seen: &dyn Display) -> String {
     format!("Logged in on {devices}, last on {seen}.")
 }
 
+pub fn devices_and_board(devices: &dyn Display, heard: &dyn Display) -> String {
+    format!("{devices}\nBoard: {heard}.")
+}
+
 pub fn account_facts(day: &dyn Display, devices: &dyn Display) -> String {
     format!("Created on {day}.\n{devices}")
 }

@@ -4,7 +4,6 @@ use wire::v2::request::Method;
 use wire::v2::{Request, request};
 
 use super::super::people::remove_profile_link;
-use super::boards::last_heard;
 use crate::admin::{AccountInfo, AdminAct};
 use crate::app::base::{Output, Screen};
 use crate::app::context::Context;
@@ -88,6 +87,14 @@ impl Page for Accounts {
     }
 }
 
+/// When the account's board was last heard.
+pub(super) fn last_heard(account: &AccountInfo) -> String {
+    match account.heard_ms {
+        0 => strings::NEVER_HEARD.to_owned(),
+        heard_ms => strings::last_heard(&strings::day_and_time(heard_ms)),
+    }
+}
+
 /// One account, with its actions.
 pub(super) struct Account(pub(super) AccountInfo);
 
@@ -100,7 +107,13 @@ impl Account {
                 &strings::calendar_day(self.0.seen_ms),
             ),
         };
-        strings::account_facts(&strings::calendar_day(self.0.created_ms), &devices)
+        let activity = match (self.0.board, self.0.person.bot) {
+            (false, _) => devices,
+            // A key counts as a device that is logged in, even if no board has ever used it.
+            (true, true) => last_heard(&self.0) + ".",
+            (true, false) => strings::devices_and_board(&devices, &last_heard(&self.0)),
+        };
+        strings::account_facts(&strings::calendar_day(self.0.created_ms), &activity)
     }
 
     /// How the account logs in, and what an administrator can do about that.
@@ -275,9 +288,6 @@ impl Page for Account {
     fn describe(&self, cx: Context<'_>) -> Content {
         let account = &self.0;
         let mut rows = vec![entry(account, cx.model), Row::text(self.facts())];
-        if account.board {
-            rows.push(Row::text(last_heard(account)));
-        }
         rows.extend(self.login_rows());
         rows.extend(remove_profile_link(&account.person, cx.model));
         let rename = Row::link(strings::RENAME_ITEM, Press::push(Rename::of(&account.person))).with_icon(Icon::Edit);

@@ -2,7 +2,7 @@
 
 use wire::v2::{Request, request};
 
-use super::accounts::Account;
+use super::accounts::{Account, last_heard};
 use crate::admin::AccountInfo;
 use crate::app::base::Output;
 use crate::app::context::Context;
@@ -13,14 +13,6 @@ use crate::app::strings::{self, purpose};
 use crate::board::BoardKey;
 use crate::command::Command;
 use crate::model::Model;
-
-/// When the account's board was last heard, as a sentence.
-pub(super) fn last_heard(account: &AccountInfo) -> String {
-    match account.heard_ms {
-        0 => strings::NEVER_HEARD.to_owned(),
-        heard_ms => strings::last_heard(&strings::day_and_time(heard_ms)),
-    }
-}
 
 fn entry(account: &AccountInfo, model: &Model) -> Row {
     let tag = if account.suspended {
