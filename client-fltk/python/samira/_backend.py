@@ -16,8 +16,8 @@ AT_SIGNS = ("@", "\N{FULLWIDTH COMMERCIAL AT}")
 
 # The requests that carry a sequence number (wire.md, section 12).
 IDEMPOTENT_WRITES = frozenset(
-    """accept administer block bot clear configure create delete edit forward hide invite mark_unread nickname notify
-    pin pin_message quiet_hours react rename report send set_picture set_policy set_role set_status view_limit
+    """accept administer block board bot clear configure create delete edit forward hide invite mark_unread nickname
+    notify pin pin_message quiet_hours react rename report send set_picture set_policy set_role set_status view_limit
     webhook""".split()  # noqa: SIM905
 )
 

@@ -276,7 +276,7 @@ const READ_SLACK: usize = 2 * node_base::limits::READ_BYTES_PER_PASS;
 #[test]
 fn unknown_protocol_is_closed_without_a_reply() {
     let server = Server::start(config());
-    for first in [b"GET / HTTP/1.1\r\n".as_slice(), b"\xa2SM1", b"PRI * HTTP/1.1", b"\0"] {
+    for first in [b"GET / HTTP/1.1\r\n".as_slice(), b"\xa2SM1", b"PRI * HTTP/1.1", &[0; 40]] {
         let mut client = server.client_with(first);
         assert_eq!(rest(&mut client), b"", "{first:02x?}");
     }

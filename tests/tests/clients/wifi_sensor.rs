@@ -190,3 +190,23 @@ fn press_waits_for_a_new_key_while_the_old_one_is_refused() {
     let messages = oracle::messages(&site.cluster.nodes[0].dir);
     assert_eq!(messages.iter().filter(|message| message.text == PRESSED).count(), 1);
 }
+
+#[test]
+#[ignore = "firmware"]
+fn press_waits_while_the_board_has_no_address() {
+    let Some(lan) = Lan::for_test(2) else { return };
+    let mut site = Site::start(lan, 1);
+    let path = site.board.file("settings.txt");
+    let settings = fs::read_to_string(&path).unwrap();
+    // This LAN has no DHCP server.
+    fs::write(&path, settings.replace("address =", "# address =")).unwrap();
+    site.reset();
+    site.press_and_wait_for_flash();
+    site.board.wait_printed("no network");
+
+    fs::write(&path, settings).unwrap();
+    site.reset();
+    site.board.wait_printed("online");
+    site.ping();
+    site.finish(1, 1);
+}
