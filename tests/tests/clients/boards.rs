@@ -5,6 +5,7 @@ use std::net::TcpStream;
 use std::process::Command;
 use std::time::Duration;
 
+use client_core::board::BoardKey;
 use harness::board::host::{Plugged, sealed};
 use harness::board::program::Program;
 use harness::cluster::{Cluster, Node};
@@ -77,8 +78,9 @@ fn main_port_refuses_the_token_of_an_ordinary_device() {
     let (cluster, ann) = administered(1);
     let node = &cluster.nodes[0];
     let (device, token) = log_in_as_ann(node, 0);
-    let link = Sha256::new().chain_update(LinkKey::LABEL).chain_update(Sha256::digest(token.0)).finalize().into();
-    let key = Key { device, token, link, ..new_key(&ann, "add", "freezer") };
+    let status = node.admin("status").unwrap();
+    let text = BoardKey { device, token }.text(status["cluster_id"].as_str().unwrap()).unwrap();
+    let key = Key::parse(text.as_bytes()).unwrap();
     assert_eq!(plug(node, &key).next_event(), Event::Lost(Loss::KeyRefused));
 
     let declared = Key::parse(ann.chat(&["devices", "add", "ann"]).done().as_bytes()).unwrap();
@@ -104,13 +106,13 @@ fn main_port_serves_more_boards_than_a_serial_address() {
 #[test]
 fn main_port_closes_a_link_that_sends_noise_with_its_call_or_after_it() {
     /// Far below the time after which any unused link is closed.
-    const PATIENCE: Duration = Duration::from_secs(8);
+    const READ_TIMEOUT: Duration = Duration::from_secs(8);
     let cluster = Cluster::start(1);
     let mut packet = Packet::default();
     let call = Caller::new(7, LinkKey([1; 32]), 9).poll_transmit(Millis::default(), &mut packet).to_vec();
     for (with_call, after_refusal) in [(2000, 0), (600, 600), (0, 1024)] {
         let mut socket = TcpStream::connect(cluster.nodes[0].address()).unwrap();
-        socket.set_read_timeout(Some(PATIENCE)).unwrap();
+        socket.set_read_timeout(Some(READ_TIMEOUT)).unwrap();
         socket.write_all(&[call.clone(), vec![0x55; with_call]].concat()).unwrap();
         if after_refusal > 0 {
             socket.read_exact(&mut [0]).unwrap();

@@ -71,9 +71,7 @@ impl Page for Accounts {
         let mut rows = Vec::new();
         if self.accounts.filter().is_empty() {
             rows.push(Row::link(strings::INVITE_PEOPLE, Screen::NewInvitation).with_icon(Icon::AddPerson));
-            rows.push(
-                Row::link(strings::ADD_A_BOT, Press::push(NewBot { username: String::new() })).with_icon(Icon::Plus),
-            );
+            rows.push(Row::link(strings::ADD_A_BOT, Press::push(NewBot::new(Credential::Token))).with_icon(Icon::Plus));
             rows.push(Row::heading(strings::ACCOUNTS));
         }
         let entries =
@@ -401,17 +399,40 @@ impl Page for Rename {
     }
 }
 
-struct NewBot {
+/// What a new bot logs in with.
+#[derive(Clone, Copy)]
+pub(super) enum Credential {
+    Token,
+    BoardKey,
+}
+
+/// The form that creates a bot account, for a program or for a board.
+pub(super) struct NewBot {
+    credential: Credential,
     username: String,
+}
+
+impl NewBot {
+    pub(super) fn new(credential: Credential) -> Self {
+        Self { credential, username: String::new() }
+    }
 }
 
 impl Page for NewBot {
     fn title(&self, _: Context<'_>) -> String {
-        strings::NEW_BOT.to_owned()
+        let title = match self.credential {
+            Credential::Token => strings::NEW_BOT,
+            Credential::BoardKey => strings::NEW_BOARD,
+        };
+        title.to_owned()
     }
 
     fn describe(&self, _: Context<'_>) -> Content {
-        let rows = vec![Row::text(strings::BOT_ABOUT), Row::button(strings::ADD_BOT, Press::Submit)];
+        let (about, add) = match self.credential {
+            Credential::Token => (strings::BOT_ABOUT, strings::ADD_BOT),
+            Credential::BoardKey => (strings::BOARD_ABOUT, strings::ADD_BOARD),
+        };
+        let rows = vec![Row::text(about), Row::button(add, Press::Submit)];
         Content::form(vec![FormField::new(Field::Name, strings::USERNAME, &self.username)], rows)
     }
 
@@ -425,8 +446,15 @@ impl Page for NewBot {
         if username.is_empty() {
             return Some(Status::error_in(Field::Name, strings::ENTER_A_USERNAME).into());
         }
-        let grant = Grant::Token { username: username.to_owned() };
-        Some(grant.create(|token| Command::add_bot(username, "", token), purpose::add_bot(username), 1, cx, out))
+        let (grant, purpose) = match self.credential {
+            Credential::Token => (Grant::Token { username: username.to_owned() }, purpose::add_bot(username)),
+            Credential::BoardKey => (Grant::Board { username: username.to_owned() }, purpose::add_board(username)),
+        };
+        let add = |secret: &_| match self.credential {
+            Credential::Token => Command::add_bot(username, "", secret),
+            Credential::BoardKey => Command::add_board(username, &BoardKey::from_secret(secret)),
+        };
+        Some(grant.create(add, purpose, 1, cx, out))
     }
 
     fn unsaved(&self, _: Context<'_>) -> Option<Unsaved> {
