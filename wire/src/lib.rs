@@ -80,6 +80,7 @@
 #![no_std]
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
+#![allow(clippy::large_enum_variant, reason = "the messages also exist without an allocator, so none can be boxed")]
 
 #[cfg(feature = "alloc")]
 extern crate alloc;

@@ -192,6 +192,18 @@ pub const SMALL_ROOM_MEMBERS_MAX: u64 = 50;
 /// Bytes of a room's topic.
 pub const TOPIC_BYTES_MAX: usize = 256;
 
+/// Bytes of the text in the request `alarm`.
+pub const ALARM_TEXT_BYTES_MAX: usize = 500;
+
+/// Milliseconds for which an open alarm notifies those who have not answered.
+pub const ALARM_RINGING_MS: u64 = 30 * 60 * 1000;
+
+/// Milliseconds after which an alarm that is not stored yet is given up, because a late alarm is a false alarm.
+pub const ALARM_DELAY_MS_MAX: u64 = 2 * 60 * 1000;
+
+/// People in one `roll_call`.
+pub const ROLL_CALL_PAGE_MAX: usize = 500;
+
 /// Bytes of a status line.
 pub const STATUS_BYTES_MAX: usize = 128;
 

@@ -105,6 +105,12 @@ pub(crate) fn notice(model: &Model, conversation: u64, message: &Message, notice
         Act::DeletedMessages => "deleted_messages",
         Act::SetPicture => "set_picture",
         Act::Unpinned => "unpinned",
+        Act::EnabledAlarms => "enabled_alarms",
+        Act::DisabledAlarms => "disabled_alarms",
+        Act::EndedAlarm => "ended_alarm",
+        Act::EndedDrill => "ended_drill",
+        Act::AnsweredAlarm => "answered_alarm",
+        Act::AnsweredDrill => "answered_drill",
     };
     let mut value = json!({
         "type": "notice",

@@ -156,7 +156,7 @@ pub enum Command {
         text: Text,
     },
     /// Cancels a queued or refused message. Answered with [`Answer::Done`], or with [`Failure::TooLate`] if it may have
-    /// been sent.
+    /// been sent. An alarm is not sent again in either case.
     Discard {
         /// Key of the message ([`Outgoing::key`](crate::model::Outgoing::key)).
         key: u64,
@@ -399,6 +399,8 @@ pub enum Answer {
         /// True if no majority of the nodes confirmed the answer, which may be outdated then.
         stale: bool,
     },
+    /// A page of the roll call of a room's latest alarm.
+    RollCall(Box<wire::v2::alarm::OwnedRollCall>),
     /// People that a search found.
     People {
         /// One page of matches, in the order of their user names.

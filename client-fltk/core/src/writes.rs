@@ -2,6 +2,7 @@
 
 use wire::limits::RESET_VALID_MS_MAX;
 use wire::v2::admin::{AdminAct, Setting};
+use wire::v2::alarm::{AlarmAnswer, AlarmMode, AnswerRecord};
 use wire::v2::room::Room;
 use wire::v2::{Request, request};
 
@@ -259,6 +260,50 @@ impl Command {
     #[must_use]
     pub fn set_quiet_hours(hours: request::QuietHours<'_>) -> Self {
         Self::write(Request::QuietHours(hours), None)
+    }
+
+    /// Makes a room an alarm room, or with `None` an ordinary one again. Only administrators may.
+    #[must_use]
+    pub fn set_alarms(conversation: u64, mode: Option<AlarmMode>, silent: bool) -> Self {
+        let mode = mode.map_or(0, AlarmMode::number);
+        Self::write(Request::SetAlarms(request::SetAlarms { conversation, mode, silent, seq: 0 }), None)
+    }
+
+    /// Raises an alarm. An empty `text` stands for the room's name.
+    ///
+    /// It is answered with the place of the alarm's message, or is refused with [`wire::v2::Code::AlarmTooLate`] after
+    /// [`wire::limits::ALARM_DELAY_MS_MAX`].
+    #[must_use]
+    pub fn raise_alarm(conversation: u64, text: &str, drill: bool) -> Self {
+        Self::write(Request::Alarm(request::RaiseAlarm { conversation, text, drill, seq: 0 }), None)
+    }
+
+    /// Gives the user's own answer to the alarm with this `number`.
+    #[must_use]
+    pub fn answer_alarm(conversation: u64, number: u64, answer: AlarmAnswer) -> Self {
+        let value = AnswerRecord { number, answer, delay_s: 0 }.value();
+        let record = Record { table: AnswerRecord::TABLE.to_owned(), key: conversation, value };
+        let request = request::AnswerAlarm { conversation, number, answer: answer.number(), user: 0, seq: 0 };
+        Self::write(Request::Answer(request), Some(record))
+    }
+
+    /// Answers a roll call for the member `user`, as a moderator.
+    #[must_use]
+    pub fn answer_alarm_for(conversation: u64, number: u64, user: u64, answer: AlarmAnswer) -> Self {
+        let request = request::AnswerAlarm { conversation, number, answer: answer.number(), user, seq: 0 };
+        Self::write(Request::Answer(request), None)
+    }
+
+    /// Ends the alarm with this `number`.
+    #[must_use]
+    pub fn end_alarm(conversation: u64, number: u64) -> Self {
+        Self::write(Request::EndAlarm(request::EndAlarm { conversation, number, seq: 0 }), None)
+    }
+
+    /// Reads the page of a room's roll call that begins above the user id `after`.
+    #[must_use]
+    pub fn roll_call(conversation: u64, after: u64) -> Self {
+        Self::read(Request::RollCall(request::ReadRollCall { conversation, after }))
     }
 
     /// Lists up to `limit` people whose names match a pattern, after the first `skip`.

@@ -50,6 +50,17 @@ pub enum Step<'a> {
         /// Id of the conversation, and number of the message.
         message: (u64, u64),
     },
+    /// This node pushes an alarm that is ringing.
+    AlarmPushed {
+        /// Id of the receiving device.
+        device: u64,
+        /// Id of its user.
+        user: u64,
+        /// Id of the room.
+        room: u64,
+        /// Number of the alarm's message.
+        number: u64,
+    },
     /// This node handles an edge case.
     Reached(EdgeCase),
 }

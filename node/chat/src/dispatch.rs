@@ -40,7 +40,7 @@ pub(crate) fn apply<S: State>(state: &mut S, at: Context, command: &Command<'_>)
         Command::PurgeRoom { room } => rooms::settings::purge(state, room),
         Command::Expire { conversation, now_ms } => retention::expire(state, at, conversation, now_ms),
         Command::EraseMessages { user, ref messages, is_last } => {
-            admin::accounts::erase(state, user, messages, is_last)
+            admin::accounts::erase(state, at, user, messages, is_last)
         }
         Command::SetClusterRecord { id, replaces, value } => nodes::set_cluster_record(state, id, replaces, value),
         Command::FileStored { file, ref holders } => files::mark_stored(state, file, holders),

@@ -40,6 +40,7 @@
 #![deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
 
 pub mod admin;
+pub mod alarm;
 pub mod apply;
 pub mod credential;
 pub mod dedup;

@@ -86,6 +86,8 @@ pub struct Cost {
     pub notifies_everybody: bool,
     /// Users whose sessions may have to run a query because of the write. Each after the first costs one more unit.
     pub affected_users: usize,
+    /// Whether an alarm may be waiting for the write, which is then not delayed by the rate limit on ordinary writes.
+    pub is_urgent: bool,
 }
 
 impl Cost {
@@ -97,7 +99,11 @@ impl Cost {
         may_open_conversation: false,
         notifies_everybody: false,
         affected_users: 0,
+        is_urgent: false,
     };
+
+    /// Cost of raising, answering or ending an alarm. No quota applies, and it works on a full disk.
+    pub const URGENT: Cost = Cost { is_urgent: true, ..Cost::SMALL };
 }
 
 /// An op that is ready to be proposed.

@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 use wire::v2::room::{Act, Role};
 
+use crate::alarm::Alarms;
+
 /// Settings and size of a room. The default is that of a deleted room, which keeps nothing but its id.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Room {
@@ -28,6 +30,9 @@ pub struct Room {
     pub retention: Retention,
     /// Id of the picture; 0 for none.
     pub picture: u64,
+    /// Alarm settings and the latest alarm. Other rooms are hashed without this field, as release 0.1.0 hashes them.
+    #[serde(skip_serializing_if = "Alarms::is_unused")]
+    pub alarms: Alarms,
 }
 
 /// Retention period of a room, and how far its messages have expired.

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chat_state::admin::ImportProgress;
+use chat_state::alarm::AlarmSettings;
 use chat_state::credential::StoredCredential;
 use chat_state::features::Signup;
 use chat_state::features::import::{ITEMS_MAX, Item};
@@ -13,6 +14,7 @@ use node_storage::query::{QueryError, StateReader};
 use postcard::ser_flavors::Size;
 use wire::limits::{NAME_CHARS_MAX, NAME_RESERVATION_MS, VIEW_LIMIT_DEFAULT};
 use wire::names::{Keys, found_by, search_key};
+use wire::v2::alarm::AlarmMode;
 
 use super::compare::user_id;
 use super::dataset::{Conversation, Dataset, Profile, printable};
@@ -163,6 +165,12 @@ impl<'d> Plan<'d> {
                     before.push(Item::Room { conversation, settings });
                     let history_from = room.history_from.unwrap_or(0);
                     after.push(Item::Publish { conversation, settings, history_from, days: room.days });
+                    if let Some(mode) = AlarmMode::from_number(room.alarm_mode) {
+                        after.push(Item::Alarms {
+                            conversation,
+                            settings: AlarmSettings { mode, is_silent: room.silent },
+                        });
+                    }
                 }
             }
         }

@@ -22,6 +22,7 @@ use wire::v2::file::{Attachment, Blob, Playback};
 use wire::v2::request::{
     Block, Bot, Forward, Hide, Notify, Pin, PinMessage, Send, SetPicture, SetPolicy, SetStatus, Webhook,
 };
+use wire::v2::request::{EndAlarm, RaiseAlarm, SetAlarms};
 use wire::v2::room::{Role, Room};
 
 use super::plan::{DatasetKeys, Plan};
@@ -29,14 +30,14 @@ use super::{export, readers};
 
 const NAMES: [&str; 4] = ["ann", "bob", "cat", "dan"];
 
-/// Ops that concern the servers, or whose state an export omits: devices, invitations, reports, unsent files, and the
-/// message at which a mark as unread begins.
+/// Ops that concern the servers, or whose state an export omits: devices, invitations, reports, unsent files, the
+/// message at which a mark as unread begins, and the answers to alarms.
 const NOT_DRAWN: &str =
     "reauthenticate signup register set_up import void login login_legacy add_device resume revoke bind_address \
     password rehash reset invite accept report upload discard forget_files
     quiet_hours set_push sign_in login_link reset_second_factor external restore_access count_attempt accept_attempt
     follow_source reserve_for_directory claim_reservation provider_sign_in
-    checkpoint_date confirm_date request_backup download_backup record_replacement mark_unread_from board";
+    checkpoint_date confirm_date request_backup download_backup record_replacement mark_unread_from board answer";
 
 /// A write of any kind that changes what users see. Many are refused, which does no harm.
 fn draw([kind, conversation, number, other, bits]: [u64; 5], changed: u64) -> EncodedOp {
@@ -52,6 +53,9 @@ fn draw([kind, conversation, number, other, bits]: [u64; 5], changed: u64) -> En
         7 | 8 => ops::delete(Chat::Id(conversation), vec![number]),
         9 => ops::mark(conversation, number + bits % 2, number),
         10 => ops::clear(conversation, number),
+        12 if d && a => prepare(&SetAlarms { conversation, mode: bits % 3, silent: b, seq }),
+        14 if d && a => prepare(&RaiseAlarm { conversation, text, drill: b, seq }),
+        15 if d && a => prepare(&EndAlarm { conversation, number, seq }),
         11 if c => prepare(&SetStatus { status: text, seq }),
         12 if c => prepare(&Hide { conversation, on: a || b, seq }),
         11 => ops::nickname(text),
@@ -129,7 +133,9 @@ fn view(reader: &StateReader, user: u64) -> impl PartialEq + std::fmt::Debug + u
     let synced = reader.sync(user, &from, 1000, false).unwrap();
     assert!(!synced.more);
     let records = |is_wanted: &dyn Fn(bool, u64) -> bool| {
-        let wanted = synced.records.iter().filter(|it| it.value != 0 && is_wanted(it.table == Block::TABLE, it.key));
+        // The rate limit on alarms and the cooldown of bots are over long before an import.
+        let exported = synced.records.iter().filter(|it| !it.table.starts_with("alarm_"));
+        let wanted = exported.filter(|it| it.value != 0 && is_wanted(it.table == Block::TABLE, it.key));
         BTreeSet::from_iter(
             wanted.map(|it| format!("{} {}", it.table, if it.table == Block::TABLE { it.key } else { it.value })),
         )
@@ -166,6 +172,7 @@ fn view(reader: &StateReader, user: u64) -> impl PartialEq + std::fmt::Debug + u
         receipts.chain(&mut summary.mentions).for_each(position);
         if let Some(room) = &mut summary.room {
             room.changed = 0;
+            room.alarms.latest = None;
             room.history_from.iter_mut().for_each(position);
         }
         conversations.push((summary, messages, records(&|is_block, key| !is_block && key == id)));

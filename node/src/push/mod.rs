@@ -3,9 +3,11 @@
 //!
 //! * [`settings`]: what the operator has turned on, and the push services to which requests may go.
 //! * [`sender`]: the leader's thread, which finds new messages in the committed state and sends the pushes.
+//! * [`alarms`]: when an alarm is pushed again, without I/O.
 //! * [`queue`]: merging, priorities, retries and backoff, without I/O.
 //! * [`request`]: the text of a notification, and its encoding as an HTTP request.
 
+mod alarms;
 mod queue;
 mod request;
 mod sender;

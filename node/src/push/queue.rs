@@ -1,4 +1,4 @@
-//! The queue of pushes that wait to be sent, with at most one push for each pair of device and conversation.
+//! The queue of pushes that wait to be sent, with at most one push for each device, conversation and [`Subject`].
 //!
 //! The queue decides when each push is sent: it merges messages that follow each other closely, orders pushes by
 //! priority, limits concurrent requests, and backs off after failures. It stores no message text, and does no I/O.
@@ -8,12 +8,13 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
+use chat_state::alarm::Alarm;
 use node_base::tunables::tunables;
 use node_storage::query::push::Mention;
 use tokio::time::Instant;
 
-/// Most pushes in the queue, which then takes about 30 MB. Once the queue is half full, it accepts only direct messages
-/// and mentions.
+/// Most pushes in the queue, which then takes about 30 MB. Once the queue is half full, it accepts only alarms, direct
+/// messages and mentions. The last quarter is for alarms.
 const ENTRIES_MAX: usize = 100_000;
 
 /// Most requests in flight to one push service.
@@ -58,11 +59,29 @@ pub(super) fn seconds(count: u32) -> Duration {
 pub(super) struct Key {
     pub(super) device: u64,
     pub(super) conversation: u64,
+    pub(super) subject: Subject,
+}
+
+/// What a push tells about its conversation. An alarm is identified by the `number` of its message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Subject {
+    Messages,
+    Alarm { number: u64 },
+    AlarmEnd { number: u64 },
+}
+
+impl Subject {
+    /// The subject of a push about the present state of an alarm.
+    pub(super) fn of(&Alarm { number, end, .. }: &Alarm) -> Subject {
+        if end.is_some() { Subject::AlarmEnd { number } } else { Subject::Alarm { number } }
+    }
 }
 
 /// The urgency of a push. A smaller value is more urgent, and is sent first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Priority {
+    /// The push is for an alarm or its end. It is also sent while its push service is paused.
+    Alarm,
     /// The push is for a direct message, or for a message that mentions the user.
     Personal,
     Room,
@@ -73,6 +92,7 @@ impl Priority {
     /// The shortest interval between a push and the next one to the same device about the same conversation.
     fn merge_interval(self) -> Duration {
         match self {
+            Priority::Alarm => Duration::ZERO,
             Priority::Personal | Priority::Room => seconds(MERGE_S),
             Priority::LargeRoom => seconds(LARGE_ROOM_MERGE_S),
         }
@@ -81,7 +101,8 @@ impl Priority {
     /// The length of the queue at which new pushes of this priority are dropped.
     fn queue_len_max(self) -> usize {
         match self {
-            Priority::Personal => ENTRIES_MAX,
+            Priority::Alarm => ENTRIES_MAX,
+            Priority::Personal => ENTRIES_MAX * 3 / 4,
             Priority::Room | Priority::LargeRoom => ENTRIES_MAX / 2,
         }
     }
@@ -105,6 +126,11 @@ pub(super) struct Pending {
 }
 
 impl Pending {
+    /// The push about an alarm or its end to one of the devices of `user`.
+    pub(super) fn alarm(user: u64) -> Pending {
+        Pending { user, priority: Priority::Alarm, numbers: None, mentions: Vec::new(), cursor: None, failed_at: None }
+    }
+
     /// Extends this push to cover the messages of a `later` one. The more urgent of the two priorities applies.
     fn merge(&mut self, later: Pending) {
         self.numbers = match (self.numbers.take(), later.numbers) {
@@ -139,7 +165,7 @@ struct Scheduled {
 #[derive(Default)]
 struct Service {
     /// The queued pushes to this service, in one set for each [`Priority`].
-    waiting: [BTreeSet<Scheduled>; 3],
+    waiting: [BTreeSet<Scheduled>; 4],
     requests_in_flight: usize,
     /// The temporary failures since the service last gave a final answer; `None` if there were none.
     failures: Option<FailureStreak>,
@@ -161,9 +187,10 @@ impl Service {
     fn candidates(&self) -> impl Iterator<Item = Scheduled> {
         let has_free_slot = self.requests_in_flight < REQUESTS_PER_SERVICE_MAX;
         let waiting = if has_free_slot { &self.waiting[..] } else { &[] };
-        waiting.iter().filter_map(BTreeSet::first).map(|&Scheduled { due, key }| Scheduled {
-            due: self.paused_until.map_or(due, |until| until.max(due)),
-            key,
+        waiting.iter().filter_map(BTreeSet::first).map(|&Scheduled { due, key }| {
+            // The service may have recovered, and an alarm must not wait for the end of a long pause.
+            let paused_until = self.paused_until.filter(|_| key.subject == Subject::Messages);
+            Scheduled { due: paused_until.map_or(due, |until| until.max(due)), key }
         })
     }
 
@@ -412,7 +439,14 @@ mod tests {
                 cursor: Some(number),
                 failed_at: None,
             };
-            self.0.add(Key { device: user, conversation: 1 }, pending, self.1, || Some(service.into()));
+            self.0.add(Key { device: user, conversation: 1, subject: Subject::Messages }, pending, self.1, || {
+                Some(service.into())
+            });
+        }
+
+        fn add_alarm(&mut self, user: u64) {
+            let key = Key { device: user, conversation: 1, subject: Subject::Alarm { number: 1 } };
+            self.0.add(key, Pending::alarm(user), self.1, || Some("a".into()));
         }
 
         fn start(&mut self) -> Vec<Entry> {
@@ -463,6 +497,26 @@ mod tests {
         (100..200).for_each(|user| queue.add(user, Room, 1, "works"));
         queue.add(200, Personal, 2, "works");
         assert_eq!(queue.start()[0].pending.user, 200);
+    }
+
+    #[test]
+    fn alarm_overtakes_everything_and_waits_for_no_earlier_push() {
+        let mut queue = Fixture::new();
+        queue.add(100, Personal, 1, "a");
+        queue.run(1, None);
+        (0..100).for_each(|user| queue.add(user, Personal, 2, "a"));
+        queue.add_alarm(100);
+        assert_eq!(queue.start()[0].pending.priority, Priority::Alarm);
+    }
+
+    #[test]
+    fn alarm_is_sent_while_its_service_is_paused() {
+        let mut queue = Fixture::new();
+        (0..10).for_each(|user| queue.add(user, Personal, 1, "a"));
+        queue.run(1, Some(50));
+        queue.add(10, Personal, 2, "a");
+        queue.add_alarm(11);
+        assert_eq!(Vec::from_iter(queue.start().iter().map(|entry| entry.pending.user)), [11]);
     }
 
     #[test]

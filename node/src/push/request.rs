@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use chat_state::alarm::Alarm;
 use chat_state::message::Message;
 use chat_state::push::Subscription;
 use chat_state::state::Person;
@@ -12,11 +13,13 @@ use http::header::{AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE};
 use http::{Request, StatusCode};
 use hyper::body::Bytes;
 use markup::format::Formatted;
+use node_storage::query::alarms::AlarmAnnouncement;
 use node_storage::query::push::Announcement;
 use ring::rand::SystemRandom;
 use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair};
 use serde_json::{Value, json};
 use web_push_native::p256::PublicKey;
+use wire::v2::alarm::without_prefix;
 use wire::v2::item::is_mentioned;
 
 use super::settings::Settings;
@@ -43,6 +46,10 @@ const AUTH_SECRET_BYTES: usize = 16;
 /// Seconds for which a push service should keep a notification while the phone is offline.
 const TTL_S: u32 = 24 * 60 * 60;
 
+/// The value that replaces [`TTL_S`] for an alarm that is ringing. A phone that is offline for longer gets a later push, if
+/// the alarm is still ringing by then.
+const ALARM_TTL_S: u32 = 2 * 60;
+
 /// Lifetime of a VAPID token, in seconds. RFC 8292 allows 24 hours by the push service's clock, so this value leaves a
 /// margin for clock skew. A token is reused during the first half of its lifetime.
 const JWT_LIFETIME_S: u64 = 12 * 60 * 60;
@@ -59,6 +66,9 @@ const NTFY_PRIORITY_LOW: u8 = 2;
 /// ntfy's message priority for notifications that pop up with a sound, on its scale from 1 to 5.
 const NTFY_PRIORITY_HIGH: u8 = 4;
 
+/// ntfy's highest message priority, at which its Android app can ring continuously and through do not disturb.
+const NTFY_PRIORITY_MAX: u8 = 5;
+
 /// The words of a notification, and the message that it refers to.
 pub(super) struct Content {
     /// The chat message that the notification announces; `None` for a test notification.
@@ -67,6 +77,8 @@ pub(super) struct Content {
     text: String,
     /// A neutral phrase such as "New message", which replaces `text` if the user or the operator hides message texts.
     summary: &'static str,
+    /// The alarm whose start or end the notification announces.
+    alarm: Option<Alarm>,
 }
 
 #[derive(Clone, Copy)]
@@ -79,7 +91,7 @@ impl Content {
     /// The notification that a user gets after asking for a test.
     pub(super) fn test() -> Content {
         let summary = "Notifications work on this device.";
-        Content { message: None, title: APP_NAME.into(), text: summary.into(), summary }
+        Content { message: None, title: APP_NAME.into(), text: summary.into(), summary, alarm: None }
     }
 
     /// The notification for a chat message. Its title is the room, or the sender in a direct conversation.
@@ -93,7 +105,43 @@ impl Content {
         let mentions_user = is_mentioned(&message.details.references.mentions, *user);
         let summary = if mentions_user { "You were mentioned" } else { "New message" };
         let position = MessagePosition { conversation: message.conversation, number: message.number };
-        Content { message: Some(position), title, text, summary }
+        Content { message: Some(position), title, text, summary, alarm: None }
+    }
+
+    /// The notification for an alarm that is ringing or has ended.
+    pub(super) fn of_alarm(
+        AlarmAnnouncement { conversation, room, alarm, message, actor }: &AlarmAnnouncement,
+    ) -> Content {
+        let (heading, summary) = match (alarm.is_drill, alarm.end) {
+            (false, None) => ("🚨 Alarm", "🚨 Alarm. Open Samira to answer."),
+            (true, None) => ("Drill", "Drill. Open Samira to answer."),
+            (false, Some(_)) => ("Alarm ended", "The alarm has ended."),
+            (true, Some(_)) => ("Drill ended", "The drill has ended."),
+        };
+        let text = match (actor.as_ref().map(display_name), message) {
+            (Some(sender), Some(message)) => {
+                format!("{sender}: {}", without_prefix(&shown_text(message), alarm.is_drill))
+            }
+            (Some(name), None) if alarm.end.is_some_and(|end| end.is_answer) => format!("{name} is on it."),
+            (Some(name), None) => format!("Ended by {name}."),
+            (None, _) => summary.to_owned(),
+        };
+        Content {
+            message: Some(MessagePosition { conversation: *conversation, number: alarm.number }),
+            title: one_line(&format!("{heading} in #{room}")),
+            text: one_line(&text),
+            summary,
+            alarm: Some(*alarm),
+        }
+    }
+
+    /// Whether the notification makes no sound; `None` if the device's own setting decides.
+    pub(super) fn is_silent(&self) -> Option<bool> {
+        self.alarm.map(|alarm| alarm.settings.is_silent)
+    }
+
+    fn is_ringing(&self) -> bool {
+        self.alarm.is_some_and(|alarm| alarm.end.is_none())
     }
 
     /// The text to show on a device: the summary if the subscription hides message texts, and otherwise the full text.
@@ -217,13 +265,20 @@ impl RequestBuilder {
             Some(id) => format!("{page_url}/?c={id}"),
             None => page_url.to_owned(),
         };
+        let priority = match (subscription.is_silent, content.is_ringing()) {
+            (true, _) => NTFY_PRIORITY_LOW,
+            (false, false) => NTFY_PRIORITY_HIGH,
+            (false, true) => NTFY_PRIORITY_MAX,
+        };
+        // A push with the same sequence id replaces the previous notification, but makes no sound while that is shown.
+        let sequence_id = conversation.filter(|_| content.alarm.is_none()).map(|id| id.to_string());
         let body = json!({
             "topic": subscription.endpoint,
             "title": if with_text { content.title.as_str() } else { APP_NAME },
             "message": if with_text { content.text_for(subscription) } else { content.summary },
-            "priority": if subscription.is_silent { NTFY_PRIORITY_LOW } else { NTFY_PRIORITY_HIGH },
+            "priority": priority,
             "click": click_url,
-            "sequence_id": conversation.map(|id| id.to_string()),
+            "sequence_id": sequence_id,
         });
 
         let mut request = Request::post(origin).header(CONTENT_TYPE, "application/json");
@@ -247,6 +302,7 @@ impl RequestBuilder {
             "title": content.title,
             "body": content.text_for(subscription),
             "silent": subscription.is_silent,
+            "alarm": content.alarm.map(|_| if content.is_ringing() { "ringing" } else { "ended" }),
         });
         let mut payload = payload.to_string().into_bytes();
         payload.resize(PAYLOAD_BYTES, b' ');
@@ -261,7 +317,7 @@ impl RequestBuilder {
             .header(AUTHORIZATION, format!("vapid t={jwt}, k={}", self.settings.vapid))
             .header(CONTENT_ENCODING, "aes128gcm")
             .header(CONTENT_TYPE, "application/octet-stream")
-            .header("ttl", TTL_S)
+            .header("ttl", if content.is_ringing() { ALARM_TTL_S } else { TTL_S })
             .header("urgency", "high")
             .body(body.into())
             .ok()

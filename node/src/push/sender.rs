@@ -1,9 +1,10 @@
 //! The thread that sends push notifications. It runs on the leader only, and has its own database connection.
 //!
 //! Every change to the chat, such as a new message or an edit, has a *change number* that grows in commit order. The
-//! thread runs two loops that share a [`Queue`]:
+//! thread runs three loops that share a [`Queue`]:
 //!
 //! * [`Sender::follow`] reads the committed changes in that order, and queues a push for each device to be notified.
+//! * [`Sender::follow_alarms`] queues the pushes for alarms, as their [`Schedule`] says.
 //! * [`Sender::dispatch`] takes the pushes that are due, checks that the user still needs them, and sends them.
 //!
 //! The queue is in memory only. To let the next leader continue, `follow` replicates its progress as the [`Cursor`].
@@ -28,6 +29,7 @@ use node_base::env::Clock;
 use node_base::trace_hooks::{self, Step};
 use node_consensus::raft::Consensus;
 use node_storage::lower_thread_priority;
+use node_storage::query::alarms::Recipient;
 use node_storage::query::push::{Activity, Mention, Subscriber};
 use node_storage::query::{QueryError, StateReader};
 use serde::{Deserialize, Serialize};
@@ -37,7 +39,8 @@ use tower::BoxError;
 use wire::replication::op::Auth;
 use wire::v2::item::MENTION_ALL;
 
-use super::queue::{Entry, Key, MENTIONS_MAX, Pending, Priority, Queue, seconds};
+use super::alarms::{Round, Schedule};
+use super::queue::{Entry, Key, MENTIONS_MAX, Pending, Priority, Queue, Subject, seconds};
 use super::request::{self, Content, DeliveryError, Outcome, RequestBuilder};
 use crate::cluster_records::{Record, RecordId, Records};
 use crate::network::outbound::{self, Outbound};
@@ -184,6 +187,13 @@ impl DelayedChanges {
     }
 }
 
+/// What a queued push says, by the current state of the chat.
+struct Notification {
+    content: Content,
+    /// What the simulator is told when the push is sent.
+    trace: Option<Step<'static>>,
+}
+
 /// A push that has left the queue and is ready to be sent.
 struct Attempt {
     entry: Entry,
@@ -191,7 +201,7 @@ struct Attempt {
     request: Request<Bytes>,
 }
 
-/// The state that the two loops of the thread share. No `RefCell` is borrowed across an `await`.
+/// The state that the loops of the thread share. No `RefCell` is borrowed across an `await`.
 struct Sender<'a> {
     parts: &'a Parts,
     counts: &'a watch::Sender<Counts>,
@@ -199,12 +209,12 @@ struct Sender<'a> {
     reader: StateReader,
     outbound: Arc<Outbound>,
     queue: RefCell<Queue>,
-    /// Wakes [`Sender::dispatch`] when [`Sender::follow`] has added pushes to the queue.
+    /// Wakes [`Sender::dispatch`] when another loop has added pushes to the queue.
     pushes_added: Notify,
 }
 
 impl Sender<'_> {
-    /// Runs both loops until the database cannot be opened or read.
+    /// Runs the loops until the database cannot be opened or read.
     async fn run(
         parts: &Parts,
         counts: &watch::Sender<Counts>,
@@ -223,7 +233,7 @@ impl Sender<'_> {
             queue: RefCell::default(),
             pushes_added: Notify::new(),
         };
-        Ok(tokio::try_join!(sender.follow(), sender.dispatch())?.0)
+        Ok(tokio::try_join!(sender.follow(), sender.follow_alarms(), sender.dispatch())?.0)
     }
 
     /// Queues the pushes for each change [`DELAY_S`] after its commit, and saves the [`Cursor`]. The loop polls twice a
@@ -261,6 +271,33 @@ impl Sender<'_> {
             sleep_until(now + seconds(1) / 2).await;
             if sees_all_entries && (!has_subscriptions || self.is_idle(scanned, last_change)) {
                 _ = applied.changed().await;
+            }
+        }
+    }
+
+    /// Queues each round of pushes for an alarm. The loop wakes as soon as an alarm is applied.
+    async fn follow_alarms(&self) -> Result<Infallible, QueryError> {
+        let Parts { clock, consensus, .. } = self.parts;
+        let mut alarm_rooms = consensus.alarm_rooms.clone();
+        let mut schedule = Schedule::default();
+        loop {
+            let rounds = schedule.poll(&alarm_rooms.borrow_and_update(), clock.now(), consensus.clocks.now_ms());
+            // This thread's database connection sees the alarm only once it has been committed to SQLite.
+            while !rounds.is_empty() && !consensus.apply.publish().await {
+                sleep(seconds(1) / 2).await;
+            }
+            for Round { room, subject } in rounds {
+                for Recipient { device, user } in self.reader.alarm_recipients(room)? {
+                    let key = Key { device, conversation: room, subject };
+                    self.queue.borrow_mut().add(key, Pending::alarm(user), clock.now(), || self.service_of(device));
+                }
+                self.pushes_added.notify_one();
+            }
+
+            tokio::select! {
+                biased;
+                Ok(()) = alarm_rooms.changed() => {}
+                () = sleep_until_or_forever(schedule.next_due()) => {}
             }
         }
     }
@@ -308,7 +345,7 @@ impl Sender<'_> {
             let priority = self.priority_of(conversation)?;
             for subscriber in self.reader.subscribers(conversation, None, now_ms)? {
                 let Some(pending) = pending_push(&activity, &subscriber, priority, after) else { continue };
-                let key = Key { device: subscriber.device, conversation };
+                let key = Key { device: subscriber.device, conversation, subject: Subject::Messages };
                 self.queue.borrow_mut().add(key, pending, now, || self.service_of(key.device));
             }
             self.pushes_added.notify_one();
@@ -384,22 +421,42 @@ impl Sender<'_> {
         let now_ms = consensus.clocks.now_ms();
         let Some(entry) = self.queue.borrow_mut().pop(now) else { return Ok(None) };
 
-        let Key { device, conversation } = entry.key;
-        let Pending { numbers, mentions, .. } = &entry.pending;
         let found = self.reader.snapshot(|reader| {
-            let announcement = reader.announcement((device, conversation), numbers.as_ref(), mentions, now_ms)?;
-            Ok(announcement.zip(reader.subscription(device)?))
+            let Some(notification) = notification_for(reader, &entry, now_ms)? else { return Ok(None) };
+            let Some(mut subscription) = reader.subscription(entry.key.device)? else { return Ok(None) };
+            // An alarm overrides the device's choice of sound, but a silent alarm overrides everything.
+            subscription.is_silent = notification.content.is_silent().unwrap_or(subscription.is_silent)
+                || self.has_silent_alarm(reader, entry.pending.user)?;
+            Ok(Some((notification, subscription)))
         })?;
-        let Some((announcement, subscription)) = found else { return Ok(None) };
+        let Some((Notification { content, trace }, subscription)) = found else { return Ok(None) };
 
         let site = site.borrow().clone();
-        let request = self.builder.borrow_mut().build(&subscription, Content::of(&announcement), &site.url, now_ms);
+        let request = self.builder.borrow_mut().build(&subscription, content, &site.url, now_ms);
         let Some(request) = request else { return Ok(None) };
 
-        let message = (conversation, announcement.message.number);
-        trace_hooks::emit(Step::Pushed { device, user: announcement.user, message });
+        if let Some(step) = trace {
+            trace_hooks::emit(step);
+        }
         self.queue.borrow_mut().handle_started(&entry, now);
         Ok(Some(Attempt { entry, subscription, request }))
+    }
+
+    /// Whether a silent alarm is open for `user`, whose devices must then make no sound for anything.
+    fn has_silent_alarm(&self, reader: &StateReader, user: u64) -> Result<bool, QueryError> {
+        // The apply thread waits for as long as the alarms are borrowed, so the queries come afterwards.
+        let mut silent_alarms = Vec::new();
+        for (&room, alarms) in &*self.parts.consensus.alarm_rooms.borrow() {
+            if let Some(alarm) = alarms.open().filter(|alarm| alarm.settings.is_silent) {
+                silent_alarms.push((room, alarm.number));
+            }
+        }
+        for (room, number) in silent_alarms {
+            if reader.sees_alarm(user, room, number)? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Sends one request, and reports its outcome to the queue and to the statistics.
@@ -448,6 +505,29 @@ impl Sender<'_> {
             counts.dropped += queue.take_dropped();
         });
     }
+}
+
+/// The notification for a queued push; `None` if the user no longer needs it.
+fn notification_for(reader: &StateReader, entry: &Entry, now_ms: u64) -> Result<Option<Notification>, QueryError> {
+    let Key { device, conversation, subject } = entry.key;
+    let Pending { user, ref numbers, ref mentions, .. } = entry.pending;
+    if subject == Subject::Messages {
+        let announcement = reader.announcement((device, conversation), numbers.as_ref(), mentions, now_ms)?;
+        return Ok(announcement.map(|announcement| Notification {
+            content: Content::of(&announcement),
+            trace: Some(Step::Pushed { device, user, message: (conversation, announcement.message.number) }),
+        }));
+    }
+
+    let Some(announcement) = reader.alarm_announcement(user, conversation, now_ms)? else { return Ok(None) };
+    let alarm = announcement.alarm;
+    // If the alarm has ended or was replaced meanwhile, another round tells of that.
+    if Subject::of(&alarm) != subject {
+        return Ok(None);
+    }
+    let trace =
+        alarm.end.is_none().then_some(Step::AlarmPushed { device, user, room: conversation, number: alarm.number });
+    Ok(Some(Notification { content: Content::of_alarm(&announcement), trace }))
 }
 
 /// The push that a subscribed device needs for the new `activity` in a conversation. Returns `None` if the user has read

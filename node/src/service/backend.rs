@@ -3,10 +3,13 @@
 use std::future::Future;
 use std::time::Duration;
 
+use chat_state::features::SendMessage;
 use chat_state::features::accounts::{Rehash, password_digest};
+use chat_state::features::messages::Recipient;
 use chat_state::file::File;
 use chat_state::op::{Cost, EncodedOp};
 use chat_state::push::Subscription;
+use chat_state::resolve::Chat;
 use chat_state::state::Lookup;
 use node_base::env::{Clock, Entropy};
 use node_base::task;
@@ -37,6 +40,9 @@ use super::rate_limits::{Offenders, RateLimits};
 use crate::connection::bridge::{Answers, Origin};
 use crate::push;
 
+/// Longest message that is stored beyond the limits because it may raise an alarm. A monitoring system's alert fits.
+const POSSIBLE_ALARM_BYTES_MAX: usize = 8 << 10;
+
 /// The cluster interface that the service uses. Tests replace consensus with a fake.
 pub(crate) trait Cluster: Clone + Send + Sync + 'static {
     /// Queues one write, see [`node_consensus::raft::io::propose::Proposer::submit`].
@@ -47,6 +53,9 @@ pub(crate) trait Cluster: Clone + Send + Sync + 'static {
 
     /// Whether the databases may grow; see [`node_consensus::raft::monitor::disk_space`].
     fn has_free_space(&self) -> bool;
+
+    /// Whether the room with this id is an alarm room, as of this node's last applied entry.
+    fn is_alarm_room(&self, room: u64) -> bool;
 
     /// The newest cluster version that all voters are known to support (docs/adr/0033).
     fn version(&self) -> u16;
@@ -340,6 +349,9 @@ impl<C: Cluster> Backend<C> {
     /// [`ProposeError::RateLimited`] when the account writes too often. [`ProposeError::DiskFull`] when a disk is
     /// almost full. [`ProposeError::QuotaReached`] when the account has stored as much text as it may.
     pub(super) fn admit(&self, user: u64, cost: Cost) -> Result<(), ProposeError> {
+        if cost.is_urgent && self.rate_limits.allow_urgent_write(user) {
+            return Ok(());
+        }
         self.rate_limits.write(user, cost.text_bytes)?;
         if cost.affected_users > 1 {
             self.rate_limits.charge_writes(user, cost.affected_users as u32 - 1);
@@ -351,6 +363,33 @@ impl<C: Cluster> Backend<C> {
             return Err(ProposeError::DiskFull);
         }
         if cost.needs_quota && self.quota.is_reached(user) { Err(ProposeError::QuotaReached) } else { Ok(()) }
+    }
+
+    /// Like [`Backend::admit`], with the exception of [`Backend::admit_possible_alarm`] for a message.
+    pub(super) fn admit_write(&self, user: u64, op: &EncodedOp) -> Result<(), ProposeError> {
+        self.admit(user, op.cost()).or_else(|refusal| match op.decode() {
+            Some(SendMessage { to: Recipient::Chat(Chat::Id(room)), text, .. }) => {
+                self.admit_possible_alarm(user, room, text, refusal)
+            }
+            Some(_) | None => Err(refusal),
+        })
+    }
+
+    /// Overrules the `refusal` of a short message to an alarm room, a few times for each user.
+    ///
+    /// A bot's message there may raise an alarm, which no rate limit, quota or full disk must stop. Only apply knows whether
+    /// it does.
+    pub(super) fn admit_possible_alarm(
+        &self,
+        user: u64,
+        room: u64,
+        text: &str,
+        refusal: ProposeError,
+    ) -> Result<(), ProposeError> {
+        let is_exempt = text.len() <= POSSIBLE_ALARM_BYTES_MAX
+            && self.cluster.is_alarm_room(room)
+            && self.rate_limits.allow_possible_alarm(user);
+        if is_exempt { Ok(()) } else { Err(refusal) }
     }
 
     /// Proposes a write that the session's user has requested, after the checks of [`Backend::admit`]. A new

@@ -274,6 +274,10 @@ impl Cluster for RealCluster {
         self.consensus.space.has_free_space()
     }
 
+    fn is_alarm_room(&self, room: u64) -> bool {
+        self.consensus.alarm_rooms.borrow().get(&room).is_some_and(|alarms| alarms.settings.is_some())
+    }
+
     fn made(&self, by: Writer) -> bool {
         self.consensus.proposer.made(by)
     }

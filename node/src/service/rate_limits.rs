@@ -24,6 +24,13 @@ const TYPING_RATE: Rate = Rate::per_second(2, 1);
 /// Typing events of one room that a node pushes. Nobody can follow more.
 const ROOM_TYPING_RATE: Rate = Rate::per_second(5, 5);
 
+/// Alarms, answers and blanks of one user that bypass the rate limit on writes. The burst lets a client resolve a full
+/// pipeline of rate-limited writes, and a moderator answer for a class.
+const URGENT_WRITE_RATE: Rate = Rate::per_second(2 * wire::limits::PIPELINE_MAX as u32, 10);
+
+/// Messages of one user to alarm rooms that are stored although a rate limit, the quota or the disk would refuse them.
+const POSSIBLE_ALARM_RATE: Rate = Rate::over(3, 1, 60);
+
 /// Members of a room for which a write there counts once more. So 100 writes a second are 9 in the largest room.
 const MEMBERS_PER_WRITE: u64 = 500;
 
@@ -54,6 +61,8 @@ struct LimiterState {
     /// Keys are the user, the conversation, and `true` for the beginning or `false` for the end of typing.
     typing: TokenBuckets<(u64, u64, bool)>,
     room_typing: TokenBuckets<u64>,
+    urgent_writes: TokenBuckets<u64>,
+    possible_alarms: TokenBuckets<u64>,
     refused_users: RefusalCounts<u64>,
     refused_networks: RefusalCounts<Network>,
     report_timer: ReportTimer,
@@ -82,6 +91,8 @@ impl RateLimits {
             opened: ExpiringMap::new(OPENED_KEPT_FOR, OPENED_COUNT_MAX),
             typing: TokenBuckets::new(TYPING_RATE),
             room_typing: TokenBuckets::new(ROOM_TYPING_RATE),
+            urgent_writes: TokenBuckets::new(URGENT_WRITE_RATE),
+            possible_alarms: TokenBuckets::new(POSSIBLE_ALARM_RATE),
             refused_users: RefusalCounts::default(),
             refused_networks: RefusalCounts::default(),
             report_timer: ReportTimer::default(),
@@ -175,6 +186,16 @@ impl RateLimits {
         let mut state = self.state();
         state.writes.force_take(user, write_units(text_bytes) * (notified / MEMBERS_PER_WRITE) as u32, now);
         state.conversations.force_take(user, added as u32, now);
+    }
+
+    /// Whether another urgent write of `user` bypasses the rate limit on writes.
+    pub(crate) fn allow_urgent_write(&self, user: u64) -> bool {
+        self.with(RateKind::Writes, |state, now| state.urgent_writes.take(user, 1, now)).is_ok()
+    }
+
+    /// Whether another message of `user` to an alarm room bypasses the limits.
+    pub(crate) fn allow_possible_alarm(&self, user: u64) -> bool {
+        self.with(RateKind::Writes, |state, now| state.possible_alarms.take(user, 1, now)).is_ok()
     }
 
     /// Whether this node pushes another typing event of a room.

@@ -7,6 +7,9 @@ use std::time::{Duration, Instant};
 /// machine keeps no thread waiting so long.
 const PROCESS_STALL_MIN: Duration = Duration::from_secs(3);
 
+/// Time in which the process reads the requests that have arrived during a stall.
+const CATCH_UP_TIME: Duration = Duration::from_secs(1);
+
 /// Records the end of the last stall, detected as a gap between two calls of [`StallDetector::note`].
 #[derive(Debug)]
 pub(super) struct StallDetector {
@@ -26,6 +29,11 @@ impl StallDetector {
             self.ended = Some(now);
         }
         self.noted = now;
+    }
+
+    /// Whether a stall has ended so recently that requests from before it may still be unread.
+    pub(super) fn has_just_stalled(&self, now: Instant) -> bool {
+        self.ended.is_some_and(|ended| now.saturating_duration_since(ended) < CATCH_UP_TIME)
     }
 
     /// Whether a stall has ended after `moment`.

@@ -99,9 +99,12 @@ impl Webhooks {
             EncodedOp::new(&PostWebhookWithMentions { post, people })
         };
 
-        self.0.admit(webhook.user, op.cost()).map_err(refusal)?;
-        if self.0.quota.is_reached(webhook.by) {
-            return Err(ProposeError::QuotaReached.into());
+        let mut admitted = self.0.admit(webhook.user, op.cost());
+        if admitted.is_ok() && self.0.quota.is_reached(webhook.by) {
+            admitted = Err(ProposeError::QuotaReached);
+        }
+        if let Err(error) = admitted {
+            self.0.admit_possible_alarm(webhook.user, webhook.room, request.text, error).map_err(refusal)?;
         }
         match self.0.write(Auth::Anonymous, &op).await? {
             Outcome::Refused(Refusal::NoSuchUser) => return Err(unknown()),

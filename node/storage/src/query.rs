@@ -6,6 +6,7 @@
 //! [`rooms`], [`timeline`], [`revisions`], [`sync`] and [`admin`]. Message search is in [`crate::search`].
 
 pub mod admin;
+pub mod alarms;
 mod codes;
 pub mod conversations;
 pub mod devices;

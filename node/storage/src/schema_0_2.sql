@@ -53,6 +53,12 @@ CREATE TABLE boards (
     device  INTEGER PRIMARY KEY REFERENCES devices (id)
 );
 
+---- Alarms (docs/adr/0079) ----
+
+-- A `chat_state::alarm::Alarms` in postcard; NULL for a room that was never an alarm room.
+ALTER TABLE rooms ADD COLUMN alarms BLOB;
+CREATE INDEX rooms_with_alarms ON rooms (id) WHERE alarms IS NOT NULL;
+
 ---- Reports ----
 
 -- A `chat_state::admin::ReportContext`. It is deleted with its report. A report from release 0.1.0 has no row.

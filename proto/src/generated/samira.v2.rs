@@ -759,6 +759,12 @@ pub struct Room {
     pub days: u64,
     #[prost(uint64, tag = "11")]
     pub picture: u64,
+    #[prost(enumeration = "AlarmMode", tag = "12")]
+    pub alarm_mode: i32,
+    #[prost(bool, tag = "13")]
+    pub silent: bool,
+    #[prost(message, optional, tag = "14")]
+    pub alarm: ::core::option::Option<Alarm>,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1420,6 +1426,132 @@ pub struct SetPictureRequest {
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct Alarm {
+    #[prost(uint64, tag = "1")]
+    pub number: u64,
+    #[prost(uint64, tag = "2")]
+    pub sender: u64,
+    #[prost(uint64, tag = "3")]
+    pub time_ms: u64,
+    #[prost(enumeration = "AlarmMode", tag = "4")]
+    pub mode: i32,
+    #[prost(bool, tag = "5")]
+    pub silent: bool,
+    #[prost(bool, tag = "6")]
+    pub drill: bool,
+    #[prost(uint64, tag = "7")]
+    pub ended_ms: u64,
+    #[prost(uint64, tag = "8")]
+    pub by: u64,
+    #[prost(bool, tag = "9")]
+    pub answered: bool,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct SetAlarmsRequest {
+    #[prost(uint64, tag = "1")]
+    pub conversation: u64,
+    #[prost(enumeration = "AlarmMode", tag = "2")]
+    pub mode: i32,
+    #[prost(bool, tag = "3")]
+    pub silent: bool,
+    #[prost(uint64, tag = "4")]
+    pub seq: u64,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct RaiseAlarmRequest {
+    #[prost(uint64, tag = "1")]
+    pub conversation: u64,
+    #[prost(string, tag = "2")]
+    pub text: ::prost::alloc::string::String,
+    #[prost(bool, tag = "3")]
+    pub drill: bool,
+    #[prost(uint64, tag = "4")]
+    pub seq: u64,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct AnswerAlarmRequest {
+    #[prost(uint64, tag = "1")]
+    pub conversation: u64,
+    #[prost(uint64, tag = "2")]
+    pub number: u64,
+    #[prost(enumeration = "AlarmAnswer", tag = "3")]
+    pub answer: i32,
+    #[prost(uint64, tag = "4")]
+    pub user: u64,
+    #[prost(uint64, tag = "5")]
+    pub seq: u64,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct EndAlarmRequest {
+    #[prost(uint64, tag = "1")]
+    pub conversation: u64,
+    #[prost(uint64, tag = "2")]
+    pub number: u64,
+    #[prost(uint64, tag = "3")]
+    pub seq: u64,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct GetRollCallRequest {
+    #[prost(uint64, tag = "1")]
+    pub conversation: u64,
+    #[prost(uint64, tag = "2")]
+    pub after: u64,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct RollCall {
+    #[prost(uint64, tag = "1")]
+    pub number: u64,
+    #[prost(uint64, tag = "2")]
+    pub total: u64,
+    #[prost(uint64, tag = "3")]
+    pub count: u64,
+    #[prost(uint64, tag = "4")]
+    pub needs_help: u64,
+    #[prost(message, repeated, tag = "5")]
+    pub people: ::prost::alloc::vec::Vec<RollCallEntry>,
+    #[prost(bool, tag = "6")]
+    pub more: bool,
+    #[prost(bool, tag = "7")]
+    pub stale: bool,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct RollCallEntry {
+    #[prost(message, optional, tag = "1")]
+    pub person: ::core::option::Option<Person>,
+    #[prost(enumeration = "AlarmAnswer", tag = "2")]
+    pub answer: i32,
+    #[prost(uint64, tag = "3")]
+    pub delay_s: u64,
+    #[prost(uint64, tag = "4")]
+    pub by: u64,
+    #[prost(bool, tag = "5")]
+    pub unreachable: bool,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct FindMentionsRequest {
@@ -1824,7 +1956,7 @@ pub struct Lost {
 pub struct WriteRequest {
     #[prost(
         oneof = "write_request::Write",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33"
     )]
     pub write: ::core::option::Option<write_request::Write>,
 }
@@ -1892,6 +2024,14 @@ pub mod write_request {
         SetQuietHours(super::SetQuietHoursRequest),
         #[prost(message, tag = "29")]
         SetBoard(super::SetBoardRequest),
+        #[prost(message, tag = "30")]
+        SetAlarms(super::SetAlarmsRequest),
+        #[prost(message, tag = "31")]
+        RaiseAlarm(super::RaiseAlarmRequest),
+        #[prost(message, tag = "32")]
+        AnswerAlarm(super::AnswerAlarmRequest),
+        #[prost(message, tag = "33")]
+        EndAlarm(super::EndAlarmRequest),
     }
 }
 #[derive(serde::Serialize, serde::Deserialize)]
@@ -1997,6 +2137,12 @@ pub enum Act {
     DeletedMessages = 19,
     SetPicture = 20,
     Unpinned = 21,
+    EnabledAlarms = 22,
+    DisabledAlarms = 23,
+    EndedAlarm = 24,
+    EndedDrill = 25,
+    AnsweredAlarm = 26,
+    AnsweredDrill = 27,
 }
 impl Act {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -2027,6 +2173,12 @@ impl Act {
             Self::DeletedMessages => "ACT_DELETED_MESSAGES",
             Self::SetPicture => "ACT_SET_PICTURE",
             Self::Unpinned => "ACT_UNPINNED",
+            Self::EnabledAlarms => "ACT_ENABLED_ALARMS",
+            Self::DisabledAlarms => "ACT_DISABLED_ALARMS",
+            Self::EndedAlarm => "ACT_ENDED_ALARM",
+            Self::EndedDrill => "ACT_ENDED_DRILL",
+            Self::AnsweredAlarm => "ACT_ANSWERED_ALARM",
+            Self::AnsweredDrill => "ACT_ANSWERED_DRILL",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -2054,6 +2206,12 @@ impl Act {
             "ACT_DELETED_MESSAGES" => Some(Self::DeletedMessages),
             "ACT_SET_PICTURE" => Some(Self::SetPicture),
             "ACT_UNPINNED" => Some(Self::Unpinned),
+            "ACT_ENABLED_ALARMS" => Some(Self::EnabledAlarms),
+            "ACT_DISABLED_ALARMS" => Some(Self::DisabledAlarms),
+            "ACT_ENDED_ALARM" => Some(Self::EndedAlarm),
+            "ACT_ENDED_DRILL" => Some(Self::EndedDrill),
+            "ACT_ANSWERED_ALARM" => Some(Self::AnsweredAlarm),
+            "ACT_ANSWERED_DRILL" => Some(Self::AnsweredDrill),
             _ => None,
         }
     }
@@ -2197,6 +2355,7 @@ pub enum AdminAct {
     BackUp = 42,
     DownloadBackup = 43,
     ReplaceServer = 44,
+    SetAlarms = 45,
 }
 impl AdminAct {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -2250,6 +2409,7 @@ impl AdminAct {
             Self::BackUp => "ADMIN_ACT_BACK_UP",
             Self::DownloadBackup => "ADMIN_ACT_DOWNLOAD_BACKUP",
             Self::ReplaceServer => "ADMIN_ACT_REPLACE_SERVER",
+            Self::SetAlarms => "ADMIN_ACT_SET_ALARMS",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -2300,6 +2460,70 @@ impl AdminAct {
             "ADMIN_ACT_BACK_UP" => Some(Self::BackUp),
             "ADMIN_ACT_DOWNLOAD_BACKUP" => Some(Self::DownloadBackup),
             "ADMIN_ACT_REPLACE_SERVER" => Some(Self::ReplaceServer),
+            "ADMIN_ACT_SET_ALARMS" => Some(Self::SetAlarms),
+            _ => None,
+        }
+    }
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum AlarmMode {
+    Unspecified = 0,
+    RollCall = 1,
+    FirstAnswer = 2,
+}
+impl AlarmMode {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "ALARM_MODE_UNSPECIFIED",
+            Self::RollCall => "ALARM_MODE_ROLL_CALL",
+            Self::FirstAnswer => "ALARM_MODE_FIRST_ANSWER",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "ALARM_MODE_UNSPECIFIED" => Some(Self::Unspecified),
+            "ALARM_MODE_ROLL_CALL" => Some(Self::RollCall),
+            "ALARM_MODE_FIRST_ANSWER" => Some(Self::FirstAnswer),
+            _ => None,
+        }
+    }
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum AlarmAnswer {
+    Unspecified = 0,
+    Safe = 1,
+    NeedsHelp = 2,
+    OnIt = 3,
+}
+impl AlarmAnswer {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "ALARM_ANSWER_UNSPECIFIED",
+            Self::Safe => "ALARM_ANSWER_SAFE",
+            Self::NeedsHelp => "ALARM_ANSWER_NEEDS_HELP",
+            Self::OnIt => "ALARM_ANSWER_ON_IT",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "ALARM_ANSWER_UNSPECIFIED" => Some(Self::Unspecified),
+            "ALARM_ANSWER_SAFE" => Some(Self::Safe),
+            "ALARM_ANSWER_NEEDS_HELP" => Some(Self::NeedsHelp),
+            "ALARM_ANSWER_ON_IT" => Some(Self::OnIt),
             _ => None,
         }
     }
@@ -3477,6 +3701,104 @@ pub mod chat_client {
                 .insert(GrpcMethod::new("samira.v2.Chat", "FindMentions"));
             self.inner.unary(req, path, codec).await
         }
+        pub async fn set_alarms(
+            &mut self,
+            request: impl tonic::IntoRequest<super::SetAlarmsRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetAlarms");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "SetAlarms"));
+            self.inner.unary(req, path, codec).await
+        }
+        pub async fn raise_alarm(
+            &mut self,
+            request: impl tonic::IntoRequest<super::RaiseAlarmRequest>,
+        ) -> std::result::Result<tonic::Response<super::Sent>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/RaiseAlarm",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "RaiseAlarm"));
+            self.inner.unary(req, path, codec).await
+        }
+        pub async fn answer_alarm(
+            &mut self,
+            request: impl tonic::IntoRequest<super::AnswerAlarmRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/AnswerAlarm",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "AnswerAlarm"));
+            self.inner.unary(req, path, codec).await
+        }
+        pub async fn end_alarm(
+            &mut self,
+            request: impl tonic::IntoRequest<super::EndAlarmRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/EndAlarm");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "EndAlarm"));
+            self.inner.unary(req, path, codec).await
+        }
+        pub async fn get_roll_call(
+            &mut self,
+            request: impl tonic::IntoRequest<super::GetRollCallRequest>,
+        ) -> std::result::Result<tonic::Response<super::RollCall>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/GetRollCall",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "GetRollCall"));
+            self.inner.unary(req, path, codec).await
+        }
         pub async fn get_picture(
             &mut self,
             request: impl tonic::IntoRequest<super::GetPictureRequest>,
@@ -3956,6 +4278,26 @@ pub mod chat_server {
             &self,
             request: tonic::Request<super::FindMentionsRequest>,
         ) -> std::result::Result<tonic::Response<super::Mentioned>, tonic::Status>;
+        async fn set_alarms(
+            &self,
+            request: tonic::Request<super::SetAlarmsRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status>;
+        async fn raise_alarm(
+            &self,
+            request: tonic::Request<super::RaiseAlarmRequest>,
+        ) -> std::result::Result<tonic::Response<super::Sent>, tonic::Status>;
+        async fn answer_alarm(
+            &self,
+            request: tonic::Request<super::AnswerAlarmRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status>;
+        async fn end_alarm(
+            &self,
+            request: tonic::Request<super::EndAlarmRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status>;
+        async fn get_roll_call(
+            &self,
+            request: tonic::Request<super::GetRollCallRequest>,
+        ) -> std::result::Result<tonic::Response<super::RollCall>, tonic::Status>;
         async fn get_picture(
             &self,
             request: tonic::Request<super::GetPictureRequest>,
@@ -6510,6 +6852,221 @@ pub mod chat_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = FindMentionsSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/samira.v2.Chat/SetAlarms" => {
+                    #[allow(non_camel_case_types)]
+                    struct SetAlarmsSvc<T: Chat>(pub Arc<T>);
+                    impl<T: Chat> tonic::server::UnaryService<super::SetAlarmsRequest>
+                    for SetAlarmsSvc<T> {
+                        type Response = super::Done;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetAlarmsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Chat>::set_alarms(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = SetAlarmsSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/samira.v2.Chat/RaiseAlarm" => {
+                    #[allow(non_camel_case_types)]
+                    struct RaiseAlarmSvc<T: Chat>(pub Arc<T>);
+                    impl<T: Chat> tonic::server::UnaryService<super::RaiseAlarmRequest>
+                    for RaiseAlarmSvc<T> {
+                        type Response = super::Sent;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::RaiseAlarmRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Chat>::raise_alarm(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = RaiseAlarmSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/samira.v2.Chat/AnswerAlarm" => {
+                    #[allow(non_camel_case_types)]
+                    struct AnswerAlarmSvc<T: Chat>(pub Arc<T>);
+                    impl<T: Chat> tonic::server::UnaryService<super::AnswerAlarmRequest>
+                    for AnswerAlarmSvc<T> {
+                        type Response = super::Done;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::AnswerAlarmRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Chat>::answer_alarm(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = AnswerAlarmSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/samira.v2.Chat/EndAlarm" => {
+                    #[allow(non_camel_case_types)]
+                    struct EndAlarmSvc<T: Chat>(pub Arc<T>);
+                    impl<T: Chat> tonic::server::UnaryService<super::EndAlarmRequest>
+                    for EndAlarmSvc<T> {
+                        type Response = super::Done;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::EndAlarmRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Chat>::end_alarm(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = EndAlarmSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/samira.v2.Chat/GetRollCall" => {
+                    #[allow(non_camel_case_types)]
+                    struct GetRollCallSvc<T: Chat>(pub Arc<T>);
+                    impl<T: Chat> tonic::server::UnaryService<super::GetRollCallRequest>
+                    for GetRollCallSvc<T> {
+                        type Response = super::RollCall;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetRollCallRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Chat>::get_roll_call(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = GetRollCallSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

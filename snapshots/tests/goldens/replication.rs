@@ -1,5 +1,6 @@
 //! Goldens of the messages and log entries of nodes, with every variant.
 
+use chat_state::alarm::AlarmSettings;
 use chat_state::credential::StoredCredential;
 use chat_state::features::admin::boards::BoardKey;
 use chat_state::features::import::Item;
@@ -32,6 +33,7 @@ use wire::replication::rpc::{NodeFinding, NodeReport, TicketKey};
 use wire::replication::{VERSION, decode, decode_prefix, encode};
 use wire::v2::admin::Setting;
 use wire::v2::admin::{BackupState, Severity};
+use wire::v2::alarm::{AlarmAnswer, AlarmMode};
 use wire::v2::room::{Act, Role};
 
 /// Compares the encoded `value` with its golden, and decodes it again.
@@ -204,6 +206,10 @@ fn ops_match_the_goldens() {
             board_declare: SetBoard::Declare,
             board_add: SetBoard::Add { signup: Signup { password_hash: StoredCredential::Unset, ..signup }, key: BOARD },
             board_replace_key: SetBoard::ReplaceKey { user: 300, key: BOARD },
+            set_alarms: SetAlarms { room: 9, settings: Some(AlarmSettings { mode: AlarmMode::RollCall, is_silent: true }) },
+            alarm: RaiseAlarm { room: 9, text: "Lockdown", is_drill: true, deadline_ms: 1_795_000_000_000 },
+            answer: AnswerAlarm { room: 9, number: 300, answer: AlarmAnswer::NeedsHelp, member: Some(5) },
+            end_alarm: EndAlarm { room: 9, number: 300 },
             bot_set_token: SetBot::SetToken { user: 300, password_hash: StoredCredential::Token("abab") },
     send_references: SendMessage { to: Recipient::Chat(Chat::Id(9)), text: "[file: a.jpg, 2.1 MB]", references },
             edit: EditMessage { conversation: 9, number: 300, text: "hello", mentions: vec![0, 2] },
@@ -277,6 +283,7 @@ fn import_items<'a>(names: Signup<'a>, settings: rooms::settings::Settings<'a>) 
             reactions: vec![("👍", vec![2, 3])],
         }),
         Item::RevokedWebhook { person: 3, by: person },
+        Item::Alarms { conversation, settings: AlarmSettings { mode: AlarmMode::FirstAnswer, is_silent: false } },
     ]
 }
 

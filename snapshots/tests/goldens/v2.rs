@@ -7,6 +7,7 @@ use wire::v2::admin::{
     AccountInfo, AdminAct, AuditEntry, BackupState, Finding, Invitation, NodeHealth, Report, Setting, Severity,
     SignupMode,
 };
+use wire::v2::alarm::RollCallEntry;
 use wire::v2::file::{Attachment, Blob, Playback};
 use wire::v2::item::{
     Conversation, Deleted, Device, Mark, Member, Message, Node, Person, Reaction, Record, Revised, Token,
@@ -106,6 +107,9 @@ const LAB: Room<'_> = Room {
     changed: 4700,
     days: 0,
     picture: 0,
+    alarm_mode: 0,
+    silent: false,
+    alarm: None,
 };
 
 fn in_lab() -> Message<'static> {
@@ -361,6 +365,11 @@ fn requests() -> Vec<Request<'static>> {
         Request::Mentions(request::Mentions { conversation: 8, text: "@al @zed" }),
         Request::Board(request::Board { user: 0, username: "freezer", device: 4_000_000_123, digest: DIGEST, seq: 99 }),
         Request::Boards(request::Skip { skip: 20 }),
+        Request::SetAlarms(request::SetAlarms { conversation: 8, mode: 1, silent: true, seq: 100 }),
+        Request::Alarm(request::RaiseAlarm { conversation: 8, text: "Lockdown", drill: true, seq: 101 }),
+        Request::Answer(request::AnswerAlarm { conversation: 8, number: 41, answer: 2, user: 5, seq: 102 }),
+        Request::EndAlarm(request::EndAlarm { conversation: 8, number: 41, seq: 103 }),
+        Request::RollCall(request::ReadRollCall { conversation: 8, after: 4 }),
     ]
 }
 
@@ -387,6 +396,7 @@ fn replies() -> Vec<Reply<'static>> {
             admin: false,
             url: "",
             revisions: false,
+            alarms: false,
         }),
         Reply::Session(reply::Session {
             user: 1,
@@ -666,6 +676,18 @@ fn replies_match_the_goldens() {
             }),
             Reply::Security(reply::Security { method: 1, second_factor: true, count: 9, expires_ms: 300 }),
             Reply::Mentioned(reply::Mentioned { mentions: list([5]), unreached: list(["@zed"]) }),
+            Reply::RollCall(wire::v2::alarm::RollCall {
+                number: 41,
+                total: 30,
+                count: 27,
+                needs_help: 1,
+                people: list([
+                    RollCallEntry { person: ALICE, answer: 2, delay_s: 14, by: 5, unreachable: false },
+                    RollCallEntry { person: BOB, unreachable: true, ..RollCallEntry::default() },
+                ]),
+                more: true,
+                stale: false,
+            }),
         ],
     ]
     .concat();

@@ -229,6 +229,7 @@ pub(crate) fn step(step: Step<'_>) {
         Step::Voted(_)
         | Step::Led(_)
         | Step::Applied(..)
+        | Step::AlarmPushed { .. }
         | Step::FileRemoved(_)
         | Step::Bootstrapped
         | Step::Reached(_) => return,

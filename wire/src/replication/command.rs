@@ -358,6 +358,8 @@ pub enum Refusal {
     Message(MessageRefusal),
     /// A rule of files forbids the write.
     File(FileRefusal),
+    /// A rule of alarms refuses the write.
+    Alarm(AlarmRefusal),
 }
 
 impl From<RoomRefusal> for Refusal {
@@ -375,6 +377,12 @@ impl From<MessageRefusal> for Refusal {
 impl From<FileRefusal> for Refusal {
     fn from(refusal: FileRefusal) -> Refusal {
         Refusal::File(refusal)
+    }
+}
+
+impl From<AlarmRefusal> for Refusal {
+    fn from(refusal: AlarmRefusal) -> Refusal {
+        Refusal::Alarm(refusal)
     }
 }
 
@@ -529,4 +537,35 @@ pub enum FileRefusal {
     OverQuota(u64),
     /// The holders are not a majority of the voters.
     NoMajority,
+}
+
+/// Reasons for [`Refusal::Alarm`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum AlarmRefusal {
+    /// The room is not an alarm room.
+    NotAlarmRoom,
+    /// The room is public, and the user is no moderator.
+    PublicRoom,
+    /// The user has exceeded the rate limit on alarms.
+    TooMany,
+    /// The write has reached the leader after its deadline.
+    TooLate,
+    /// A bot would replace an alarm that is ringing.
+    AlreadyRinging,
+    /// A drill, or clearing the user's view, would hide an open alarm.
+    StillOpen,
+    /// The room has no alarm that the user can see.
+    NoAlarm,
+    /// The write names another alarm than the room's latest.
+    Replaced,
+    /// The alarm has ended.
+    Ended,
+    /// The first answer has already ended the alarm.
+    AlreadyAnswered,
+    /// The alarm's mode does not accept this answer, or one for somebody else.
+    WrongAnswer,
+    /// The user is neither a moderator nor the alarm's sender.
+    NotInCharge,
+    /// The person for whom a moderator answers is not a member, or cannot see the alarm.
+    NotListed,
 }

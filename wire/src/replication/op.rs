@@ -66,6 +66,10 @@ const ADDED: &[(u16, u16)] = &[
     (tag_of("post_webhook_with_mentions"), VERSION_0_2),
     (tag_of("mark_unread_from"), VERSION_0_2),
     (tag_of("board"), VERSION_0_2),
+    (tag_of("set_alarms"), VERSION_0_2),
+    (tag_of("alarm"), VERSION_0_2),
+    (tag_of("answer"), VERSION_0_2),
+    (tag_of("end_alarm"), VERSION_0_2),
 ];
 
 /// Length of [`OPS`]. It may grow, because a tag is a varint in the log.

@@ -314,6 +314,20 @@ pub const KEYS: &[&str] = &[
     "board",
     "boards",
     "heard_ms",
+    "alarms",
+    "set_alarms",
+    "alarm",
+    "answer",
+    "end_alarm",
+    "roll_call",
+    "mode",
+    "alarm_mode",
+    "drill",
+    "ended_ms",
+    "answered",
+    "needs_help",
+    "delay_s",
+    "unreachable",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

@@ -264,6 +264,13 @@ impl<const WINDOW: usize> Writes<WINDOW> {
 
     // ---- commands ------------------------------------------------------------------------------------------
 
+    /// Skips the wait after a retryable refusal, so that the writes are sent again at once.
+    pub fn retry_now(&mut self) {
+        if matches!(self.phase, Phase::Waiting { .. }) {
+            self.phase = Phase::Sending;
+        }
+    }
+
     /// Gives the next number to a write. Returns `None` before the first session with a majority, because that session
     /// reports the number.
     pub fn assign(&mut self) -> Option<u64> {

@@ -313,6 +313,9 @@ numbered! {
         DownloadBackup = 43,
         /// A node without data has taken the place of a member. `name` is the name of that member.
         ReplaceServer = 44,
+        /// The alarms of a room were set up or turned off. `value` is the number of the
+        /// [`AlarmMode`](super::alarm::AlarmMode), or 0 for none.
+        SetAlarms = 45,
     }
 }
 
@@ -585,6 +588,8 @@ impl fmt::Display for AuditEntry<'_> {
             AdminAct::ConfirmDate => write!(f, "{by} confirmed the date after the servers' clocks had jumped"),
             AdminAct::BackUp => write!(f, "{by} started a backup"),
             AdminAct::DownloadBackup => write!(f, "{by} downloaded a backup"),
+            AdminAct::SetAlarms if value == 0 => write!(f, "{by} turned off alarms in the room \"{room}\""),
+            AdminAct::SetAlarms => write!(f, "{by} set up alarms in the room \"{room}\""),
             AdminAct::ReplaceServer => write!(f, "The server {} was replaced by one without data", self.name),
         }
     }

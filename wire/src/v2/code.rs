@@ -132,7 +132,7 @@ codes! {
     NotAllowed = 221 GiveUp,
     /// The room has the maximum number of members, or a user is in the maximum number of rooms.
     RoomFull = 222 GiveUp,
-    /// The settings of the room have changed since the client read them.
+    /// The settings of the room have changed since the client read them, or the alarm is no longer open.
     Outdated = 223 GiveUp,
     /// The message or the report does not exist, or the user cannot see it.
     NoSuchMessage = 224 GiveUp,
@@ -166,6 +166,8 @@ codes! {
     EnrolmentNeeded = 237 GiveUp,
     /// The directory or provider is off, does not answer, or has sent something invalid.
     SourceFailed = 238 GiveUp,
+    /// The alarm was not raised, because it could not be stored in time.
+    AlarmTooLate = 239 GiveUp,
 }
 
 impl Code {

@@ -9,6 +9,7 @@
 //! * [`request`], [`reply`], [`event`]: the three kinds of messages.
 //! * [`item`]: the parts of messages, like conversations, people and nodes.
 //! * [`room`]: settings, roles and notices of rooms.
+//! * [`alarm`]: alarms, their answers and the roll call.
 //! * [`admin`]: what administrators see and set.
 //! * [`file`](mod@file): attachments.
 //! * `owned`: twins that outlive their frame.
@@ -41,6 +42,7 @@
 //! client fetches those with [`Request::Revisions`].
 
 pub mod admin;
+pub mod alarm;
 pub mod code;
 mod content;
 pub mod event;

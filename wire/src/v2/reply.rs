@@ -2,6 +2,7 @@
 //! {"conversation": 3, "number": 9, "id": 71}}`.
 
 use super::admin::{AccountInfo, AuditEntry, Finding, Invitation, NodeHealth, Report, Setting};
+use super::alarm::RollCall;
 use super::content::messages;
 use super::item::{
     Conversation as Summary, Deleted, Device, Mark, Member, Message, Node, Person, Record, Revised, Token,
@@ -28,7 +29,7 @@ super::frame::bodies! {
         opened: Opened(Summary<'a>),
         /// Answers `next` and `history`.
         messages: Messages(Messages<'a>),
-        /// Answers `send` with the place of the stored message, and `create` with that of the first notice.
+        /// Answers `send` and `alarm` with the place of the stored message, and `create` with that of the first notice.
         sent: Sent(Sent),
         /// Answers `delete` with the number of messages that there were to delete.
         removed: Removed(Count),
@@ -74,6 +75,8 @@ super::frame::bodies! {
         security: Security(Security),
         /// Answers `mentions`.
         mentioned: Mentioned(Mentioned<'a>),
+        /// Answers `roll_call` with a part of the list.
+        roll_call: RollCall(RollCall<'a>),
     }
 }
 
@@ -117,6 +120,8 @@ messages! {
         url: &'a str => public,
         /// Whether the node supports the requests from `edit` on. It is set only for a client that has asked.
         revisions: bool,
+        /// Whether the node supports alarms. It is set together with `admin`.
+        alarms: bool,
     }
 
     /// Content of [`Reply::Session`].

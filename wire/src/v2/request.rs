@@ -11,6 +11,7 @@ pub use self::profiles::*;
 pub use self::push::*;
 pub use self::sign_in::*;
 use super::List;
+pub use super::alarm::{AnswerAlarm, EndAlarm, RaiseAlarm, ReadRollCall, SetAlarms};
 use super::content::{listing, messages};
 use super::file::{Attachment, Blob};
 pub use super::file::{Discard, Fetch};
@@ -284,6 +285,16 @@ requests! {
     board: Board(Board<'a>) => done, LoggedIn secret IdempotentWrite, SetBoard, log 44;
     /// For administrators: lists the accounts that have a board, in the order of their user names.
     boards: Boards(Skip) => accounts, LoggedIn open None;
+    /// For administrators: makes a room an alarm room, or an ordinary one again.
+    set_alarms: SetAlarms(SetAlarms) => done, LoggedIn open IdempotentWrite, SetAlarms, log 45;
+    /// Raises an alarm in an alarm room, in place of the current one.
+    alarm: Alarm(RaiseAlarm<'a>) => sent, LoggedIn open IdempotentWrite, RaiseAlarm, log 46;
+    /// Answers the open alarm of a room, or changes the answer.
+    answer: Answer(AnswerAlarm) => done, LoggedIn open IdempotentWrite, AnswerAlarm, log 47;
+    /// For moderators and the alarm's sender: ends an alarm.
+    end_alarm: EndAlarm(EndAlarm) => done, LoggedIn open IdempotentWrite, EndAlarm, log 48;
+    /// For moderators and the alarm's sender: lists who has answered the latest alarm of a room, and who has not.
+    roll_call: RollCall(ReadRollCall) => roll_call, LoggedIn open None, GetRollCall;
 }
 
 /// One row of the table of requests.

@@ -1,5 +1,6 @@
 //! Rooms: their settings, the roles of their members, and the notices in their timelines (docs/adr/0048).
 
+use super::alarm::Alarm;
 use super::content::{messages, numbered};
 
 messages! {
@@ -42,6 +43,13 @@ messages! {
         days: u64,
         /// Id of the picture; 0 for none. Ignored in requests.
         picture: u64,
+        /// Number of the [`AlarmMode`](super::alarm::AlarmMode) of an alarm room; 0 for other rooms. Ignored in
+        /// requests: `set_alarms` changes it.
+        alarm_mode: u64,
+        /// Whether the room's alarms make no sound. Ignored in requests.
+        silent: bool,
+        /// The latest alarm, open or ended, unless its message is hidden from the user. Ignored in requests.
+        alarm: Option<Alarm>,
     }
 
     /// An event in a room's timeline, such as "Ann removed Bob". Clients supply the wording.
@@ -134,8 +142,21 @@ numbered! {
         DeletedMessages = 19,
         /// The room has another picture, or none.
         SetPicture = 20,
-        /// A message was unpinned. Release 0.1.0 does not know this act.
+        /// A message was unpinned. Release 0.1.0 knows neither this act nor the following ones.
         Unpinned = 21,
+        /// The room became an alarm room, or its alarms have other settings.
+        EnabledAlarms = 22,
+        /// The room is no longer an alarm room.
+        DisabledAlarms = 23,
+        /// An alarm was ended. After a roll call, `count` people have answered, and the text of the message is the
+        /// number of all people in it.
+        EndedAlarm = 24,
+        /// As [`Act::EndedAlarm`], for a drill.
+        EndedDrill = 25,
+        /// The user has given the first answer to an alarm, which has ended it.
+        AnsweredAlarm = 26,
+        /// As [`Act::AnsweredAlarm`], for a drill.
+        AnsweredDrill = 27,
     }
 }
 

@@ -8,6 +8,7 @@ use std::mem;
 
 use wire::limits::MESSAGES_PER_REPLY_MAX;
 use wire::time::Millis;
+use wire::v2::alarm::AnswerRecord;
 use wire::v2::event::OwnedEdited;
 use wire::v2::reply;
 use wire::v2::request::SecurityEvent;
@@ -21,6 +22,9 @@ use crate::model::{
     SetupFlag, is_orphaned, security,
 };
 use crate::store::{Batch, Identity, Storage, Touched};
+
+/// Smaller differences from the known cluster time are ignored, because the latency of a slow link can cause them.
+const CLOCK_TOLERANCE_MS: u64 = 5_000;
 
 /// Time of an input to the engine.
 #[derive(Debug, Clone, Copy, Default)]
@@ -96,6 +100,9 @@ impl Local {
             Delta::Revised { conversation, revision: Revision::Edited(OwnedEdited { sender, mentions, .. }) } => {
                 self.want_names(*conversation, mentions.iter().chain([sender]).copied().filter(|&user| user != 0));
             }
+            Delta::Record(record) if record.table == AnswerRecord::BY_TABLE && record.value != 0 => {
+                self.want_people([record.value]);
+            }
             Delta::Record(record) => self.want_people(self.model.added_by(record.key)),
             Delta::Typing { conversation, user, .. } => self.want_names(*conversation, [*user]),
             Delta::Conversation(summary) if summary.role.is_some() => self.want_names_in(summary.conversation),
@@ -108,6 +115,14 @@ impl Local {
         self.deltas.push(delta);
         if let Some(event) = changed_event {
             self.dismiss_if_own(event);
+        }
+    }
+
+    /// Records that the cluster's time is `cluster_ms` now, in Unix milliseconds.
+    pub(super) fn set_cluster_time(&mut self, cluster_ms: u64) {
+        let clock_offset_ms = cluster_ms.cast_signed().saturating_sub(self.time.unix_ms.cast_signed());
+        if clock_offset_ms.abs_diff(self.model.link.clock_offset_ms) > CLOCK_TOLERANCE_MS {
+            self.change(Delta::Link(Link { clock_offset_ms, ..self.model.link.clone() }));
         }
     }
 
@@ -167,6 +182,7 @@ impl Local {
             .chain(&found.preview)
             .flat_map(Message::users)
             .chain(self.model.added_by(room))
+            .chain(self.model.alarm(room).map(|alarm| alarm.sender))
             .collect();
         self.want_names(room, users);
     }

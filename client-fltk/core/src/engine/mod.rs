@@ -264,6 +264,7 @@ impl Engine {
         let retries = [
             self.login.due_at,
             self.outbox.retry_at(),
+            self.outbox.alarm_deadline(&self.local),
             self.fetcher.poll_timeout(),
             self.lookup.deadline,
             self.outbox.uploader.poll_timeout(),
@@ -349,6 +350,7 @@ impl Engine {
     /// Encodes all requests that are due into the send buffer.
     fn pump(&mut self) {
         let now = self.local.now();
+        self.outbox.give_up_late_alarms(&mut self.local);
         if self.wire.is_suspicious(now) {
             // After a failover, thousands of clients reconnect and the remaining nodes answer slowly. Switching nodes
             // now would add another handshake to that load, so wait longer for the reply to the ping.
@@ -597,6 +599,13 @@ impl Engine {
                 self.sync.handle_node_list(&nodes.nodes, is_stale, self.local.now());
             }
             NodeEvent::Update(changes) => self.handle_sync_flags(changes),
+            NodeEvent::Room(changed) => {
+                // A clock may have been set since the `welcome`. That must not make a new alarm look too old to ring.
+                let known = self.local.model.alarm(changed.conversation).map_or(0, |alarm| alarm.number);
+                if let Some(alarm) = changed.room.alarm.filter(|alarm| alarm.is_open() && alarm.number > known) {
+                    self.local.set_cluster_time(alarm.time_ms);
+                }
+            }
             _ => {}
         }
         self.local.change_all(of_event(event, self.local.time.unix_ms));

@@ -18,6 +18,10 @@
 //!
 //! Sequence numbers must have no gaps. If a write is refused without consuming its number, the outbox sends a *blank*
 //! in its place: a no-op request with the same number.
+//!
+//! The writes of alarms overtake all others; see [`urgent`].
+
+mod urgent;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -32,6 +36,7 @@ use wire::v2::code::Remedy;
 use wire::v2::reply::{Changes, Session};
 use wire::v2::{Code, Reply, Request};
 
+use self::urgent::Urgent;
 use super::local::Local;
 use super::login::login_prompt;
 use super::pending::Purpose;
@@ -81,6 +86,7 @@ pub(super) struct Outbox {
     /// Set when a message is refused because the servers' disks are full, and cleared when a later message has any
     /// other outcome.
     disk_full: Option<DiskFull>,
+    urgent: Urgent,
 }
 
 /// Retry state while the servers' disks are full. Messages are sent one at a time, and other writes may overtake them.
@@ -128,7 +134,8 @@ impl Outbox {
     /// Restores the queued and in-flight writes at startup.
     pub(super) fn restored(local: &mut Local) -> Self {
         let mut outbox = Self { next_key: 1, ..Self::default() };
-        for &Outgoing { key, seq, ref state, .. } in local.model.outbox.values() {
+        for &Outgoing { key, seq, ref state, ref write, .. } in local.model.outbox.values() {
+            outbox.urgent.note_queued(key, write);
             outbox.next_key = outbox.next_key.max(key + 1);
             match state {
                 WriteState::Queued => _ = outbox.queued.insert(key),
@@ -215,6 +222,7 @@ impl Outbox {
             self.refused(local, key, 0, Refusal { code: Code::Undecided, text: text.to_owned() });
         }
         self.writes = Writes::new();
+        self.urgent.stop_overtaking();
     }
 
     /// Validates a write and adds it to the outbox. An invalid write is answered with a failure immediately.
@@ -233,6 +241,7 @@ impl Outbox {
         let key = self.next_key;
         self.next_key += 1;
         let created_ms = local.time.unix_ms;
+        self.urgent.note_queued(key, &write);
         local.change(Delta::Queued(Outgoing { key, seq: 0, write, created_ms, state: WriteState::Queued }));
         local.queued.push((ticket, key));
         self.queued.insert(key);
@@ -262,7 +271,8 @@ impl Outbox {
         if local.model.account.is_none() || local.model.is_revoked() {
             return Err(Failure::LogInNeeded(login_prompt(&local.model, local.identity())));
         }
-        if self.queued.len() >= OUTBOX_MAX {
+        let queued_max = if write.is_urgent() { OUTBOX_MAX + WRITES_MAX } else { OUTBOX_MAX };
+        if self.queued.len() >= queued_max {
             let text = "the outbox is full: wait for queued messages to be sent";
             return Err(Failure::Busy(text.to_owned()));
         }
@@ -286,14 +296,19 @@ impl Outbox {
         }
     }
 
-    /// Cancels a write, unless it may have been sent.
+    /// Cancels a write, unless it may have been sent. An alarm is then at least not sent again.
     pub(super) fn discard(&mut self, local: &mut Local, ticket: Ticket, key: u64) {
         let outcome = match local.model.outbox.get(&key) {
             Some(outgoing) if may_cancel(outgoing) => {
                 self.cancel(local, key);
                 Ok(Answer::Done)
             }
-            Some(_) => Err(Failure::TooLate),
+            Some(_) => {
+                if self.urgent.alarms(local).any(|alarm| alarm.key == key) {
+                    self.refuse_all(local, vec![key], Code::AlarmTooLate, "the alarm was withdrawn");
+                }
+                Err(Failure::TooLate)
+            }
             None => Err(Failure::NotNow("there is no such message in the outbox".to_owned())),
         };
         local.answer(ticket, outcome);
@@ -350,6 +365,7 @@ impl Outbox {
     /// Assigns sequence numbers to queued writes, as far as the session allows.
     pub(super) fn number(&mut self, local: &mut Local) {
         self.queue_again(local);
+        self.urgent.overtake_if_blocked(&local.model, self.numbers.values().copied(), &mut self.writes);
         while self.writes.unanswered() < WRITES_MAX as u64
             && let Some(key) = self.next_queued(&local.model)
         {
@@ -371,6 +387,13 @@ impl Outbox {
 
     /// Key of the first queued write that may be sent now.
     fn next_queued(&self, model: &Model) -> Option<u64> {
+        if let Some(key) = self.urgent.keys().find(|key| self.queued.contains(key)) {
+            return Some(key);
+        }
+        // The writes that are being overtaken return to the queue first, so that messages keep their order.
+        if self.urgent.is_overtaking() {
+            return None;
+        }
         let holds_messages =
             self.disk_full.as_ref().is_some_and(|full| full.retry_at.is_some() || self.awaits_a_message(model));
         let mut uploading_to = Vec::new();
@@ -475,7 +498,9 @@ impl Outbox {
     pub(super) fn poll_send<'m>(&mut self, model: &'m Model, now: Millis) -> Option<(Request<'m>, Purpose)> {
         let due = self.writes.poll_send(now)?;
         let outgoing = self.numbers.get(&due.seq).and_then(|key| model.outbox.get(key));
-        let outgoing = outgoing.filter(|outgoing| !due.blank && outgoing.state == WriteState::Sent);
+        let is_wanted =
+            |outgoing: &&Outgoing| outgoing.state == WriteState::Sent && !self.urgent.is_overtaken(outgoing.key);
+        let outgoing = outgoing.filter(|outgoing| !due.blank && is_wanted(outgoing));
         // If a newer release stored a request that this build cannot decode, a blank (no-op) is sent in its place, so
         // that later writes can proceed.
         let request = outgoing.and_then(|outgoing| outgoing.write.request(due.seq));
@@ -485,7 +510,13 @@ impl Outbox {
 
     /// Handles the reply to the write with sequence number `seq`. Returns true if a message was stored, in which case
     /// it stays in the outbox until the node delivers its stored copy.
-    pub(super) fn answered(&mut self, local: &mut Local, seq: u64, was_blank: bool, reply: Option<&Reply<'_>>) -> bool {
+    pub(super) fn answered(
+        &mut self,
+        local: &mut Local,
+        seq: u64,
+        mut was_blank: bool,
+        reply: Option<&Reply<'_>>,
+    ) -> bool {
         let error = match reply {
             Some(Reply::Error(error)) => Some(error),
             _ => None,
@@ -493,6 +524,18 @@ impl Outbox {
         let fate = self.writes.handle_answer(seq, error.map_or(Ok(()), Err), local.now());
         let final_refusal = error.filter(|error| error.code.remedy() == Remedy::GiveUp);
         let Some(&key) = self.numbers.get(&seq) else { return false };
+        let code = error.map(|error| error.code);
+        self.urgent.note_reply(key, code);
+        let is_refused =
+            local.model.outbox.get(&key).is_some_and(|outgoing| matches!(outgoing.state, WriteState::Refused(_)));
+        if fate == Disposition::Final && self.urgent.finish_overtaking(key) && !is_refused {
+            // A blank gets this code if its number was unused. Any other reply is that to an earlier attempt at the write.
+            if code == Some(Code::NoSuchConversation) {
+                self.requeue(local, key, seq);
+                return false;
+            }
+            was_blank = false;
+        }
         let is_disk_full = !was_blank && final_refusal.is_some_and(|error| error.code == Code::DiskFull);
         if (was_blank || fate == Disposition::Final) && is_message(&local.model, key) {
             self.record_outcome(key, is_disk_full, local.now());
@@ -511,11 +554,7 @@ impl Outbox {
             }
             // The servers have deleted an uploaded file because the message waited too long. Queue the message again,
             // which repeats its uploads.
-            (_, Some(error)) if error.code == Code::NoSuchFile => {
-                self.numbers.remove(&seq);
-                self.queued.insert(key);
-                local.change(Delta::WriteState { key, seq: 0, state: WriteState::Queued });
-            }
+            (_, Some(error)) if error.code == Code::NoSuchFile => self.requeue(local, key, seq),
             (_, Some(error)) => {
                 let kept = if is_disk_full { ". The message stays in the outbox" } else { "" };
                 let refusal = Refusal { code: error.code, text: format!("{}{kept}", error.text) };
@@ -551,6 +590,25 @@ impl Outbox {
             }
         }
         false
+    }
+
+    /// Returns a write to the queue, after its sequence number was used up without effect.
+    fn requeue(&mut self, local: &mut Local, key: u64, seq: u64) {
+        self.numbers.remove(&seq);
+        self.queued.insert(key);
+        local.change(Delta::WriteState { key, seq: 0, state: WriteState::Queued });
+    }
+
+    /// Refuses the alarms that have waited too long. One that holds a sequence number is replaced by a blank.
+    pub(super) fn give_up_late_alarms(&mut self, local: &mut Local) {
+        self.urgent.forget_answered(&local.model);
+        let late = self.urgent.alarms(local).filter(|alarm| alarm.left_ms == 0).map(|alarm| alarm.key).collect();
+        self.refuse_all(local, late, Code::AlarmTooLate, "the servers have not confirmed the alarm in time");
+    }
+
+    /// When [`Outbox::give_up_late_alarms`] must be called next.
+    pub(super) fn alarm_deadline(&self, local: &Local) -> Option<Millis> {
+        self.urgent.alarms(local).map(|alarm| local.now().after(alarm.left_ms)).min()
     }
 
     /// Handles the reply to a blank, which is a no-op that consumes the sequence number of a refused write. If the
@@ -688,7 +746,7 @@ fn check_request(encoded: &EncodedRequest) -> Result<(), InvalidRequest> {
 /// is restored to another history. These include messages to rooms, because a room is addressed only by its id.
 pub(super) fn history_dependent(model: &Model) -> impl Iterator<Item = &Outgoing> {
     model.outbox.values().filter(|outgoing| {
-        matches!(outgoing.state, WriteState::Queued | WriteState::Sent)
+        outgoing.is_unanswered()
             && match &outgoing.write {
                 Write::Request { request, .. } => request.depends_on_history(),
                 Write::Send { references, .. } if *references != References::default() => true,

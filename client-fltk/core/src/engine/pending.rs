@@ -283,6 +283,10 @@ pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Rep
             }
             Answer::Members { members, total: list.total, more: list.more, stale: list.stale }
         }
+        Reply::RollCall(page) => {
+            local.want_people(page.people.iter().map(|entry| entry.by).filter(|&moderator| moderator != 0));
+            Answer::RollCall(Box::new(page.into()))
+        }
         Reply::Devices(devices) => Answer::Devices(devices.devices.iter().map(ListedDevice::from).collect()),
         Reply::Transfer(transfer) => Answer::Location(Box::new(local.location(transfer))),
         Reply::Policy(policy) => Answer::Policy(policy.into()),

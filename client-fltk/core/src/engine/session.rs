@@ -72,6 +72,7 @@ impl Engine {
             shared_address: shared_address.parse().ok(),
             ..self.local.model.link.clone()
         }));
+        self.local.set_cluster_time(welcome.time_ms);
         self.local.change(Delta::Nodes(welcome.nodes.iter().map(model::Node::from).collect()));
         self.addresses.learn(&welcome.nodes, &mut self.local);
         self.log_in();

@@ -49,6 +49,9 @@ impl Model {
                     changed,
                     days,
                     picture,
+                    alarm_mode,
+                    silent,
+                    alarm: _,
                 } = &room.settings;
                 hash.number(room.role.number());
                 hash.text(name);
@@ -57,6 +60,14 @@ impl Model {
                 hash.number(*changed);
                 hash.number(*days);
                 hash.number(*picture);
+                if *alarm_mode != 0 {
+                    hash.number(*alarm_mode);
+                    hash.number(u64::from(*silent));
+                }
+                if let Some(alarm) = self.alarm(conversation.id) {
+                    hash.number(alarm.number);
+                    hash.number(alarm.ended_ms);
+                }
             }
             hash.number(conversation.members.len() as u64);
             for (&user, receipts) in &conversation.members {

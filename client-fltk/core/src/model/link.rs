@@ -73,6 +73,9 @@ pub struct Link {
     pub needs_root: bool,
     /// The address for those links, if it replaces the members' own, as that of a load balancer does.
     pub shared_address: Option<Address>,
+    /// Milliseconds by which the cluster's time is ahead of this device's clock; 0 until a node has answered.
+    #[serde(default)]
+    pub clock_offset_ms: i64,
 }
 
 impl Link {

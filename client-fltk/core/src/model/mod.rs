@@ -17,6 +17,7 @@
 //! * `reach`: what a block hides.
 //! * `security`: warnings about the second factor, which are records too.
 //! * `setup`: the flags of the first administrator's checklist, also records.
+//! * [`alarm`]: open alarms, and the user's answers.
 //! * [`link`]: state of the connection.
 //! * [`delta`]: changes, and how they come from the node's frames.
 //! * This file: the model, its queries, and how it applies a change.
@@ -29,6 +30,7 @@
 //! * Receipts and numbers only increase, so applying a change is idempotent.
 
 mod admin;
+pub mod alarm;
 pub mod conversation;
 pub mod delta;
 pub mod draft;

@@ -187,9 +187,18 @@ impl Write {
                     | Request::SetRole(_)
                     | Request::Accept(_)
                     | Request::Webhook(_)
+                    | Request::SetAlarms(_)
+                    | Request::EndAlarm(_)
                     | Request::SetPolicy(request::SetPolicy { conversation: 1.., .. })
             )
         )
+    }
+
+    /// Whether the write raises, answers or ends an alarm. It then overtakes all other writes.
+    #[must_use]
+    pub fn is_urgent(&self) -> bool {
+        let Self::Request { request, .. } = self else { return false };
+        matches!(request.decode(), Some(Request::Alarm(_) | Request::Answer(_) | Request::EndAlarm(_)))
     }
 
     /// Whether the write is a message. Messages stay visible until they are in their conversation, or were cancelled.
@@ -251,6 +260,12 @@ pub struct Outgoing {
 }
 
 impl Outgoing {
+    /// Whether the write has no final outcome yet.
+    #[must_use]
+    pub fn is_unanswered(&self) -> bool {
+        matches!(self.state, WriteState::Queued | WriteState::Sent)
+    }
+
     /// Whether the write is a message that waits until its files are uploaded.
     #[must_use]
     pub fn is_uploading(&self) -> bool {

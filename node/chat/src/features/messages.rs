@@ -3,15 +3,17 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use wire::limits::{DELETE_INDICES_MAX, ITEMS_PER_REQUEST_MAX, MESSAGE_TEXT_BYTES_MAX};
+use wire::limits::{DELETE_INDICES_MAX, ITEMS_PER_REQUEST_MAX, MENTIONS_MAX, MESSAGE_TEXT_BYTES_MAX};
 use wire::names::{found_by, looks_like};
 use wire::replication::command::{Outcome, Refusal};
 use wire::replication::op::Auth;
 use wire::v2::admin::AdminAct;
 use wire::v2::file::{FallbackLine, with_fallback};
+use wire::v2::item::MENTION_ALL;
 use wire::v2::room::Act;
 use wire::v2::{Code, request};
 
+use super::alarms::lifecycle::{self, AlarmMessage};
 use super::annotations::{annotate, delete_message};
 use super::conversations::{check_peer, check_peer_name, direct_with};
 use super::rooms::timeline;
@@ -162,6 +164,14 @@ impl Recipient<'_> {
         };
         revisions::check_references(state, conversation, at.user, references)?;
         revisions::mention_author(state, (conversation, references.reply_to), at.user, &mut references.mentions)?;
+        let alarm = match reach {
+            Some(_) => lifecycle::raised_by_message(state, at, conversation, references.reply_to)?,
+            None => None,
+        };
+        if alarm.is_some() && !references.mentions.contains(&MENTION_ALL) {
+            references.mentions.insert(0, MENTION_ALL);
+            references.mentions.truncate(MENTIONS_MAX);
+        }
         let id = state.next_ids().message;
         let number = state.last_number(conversation)? + 1;
         let Context { user: sender, time_ms, writer, seq, .. } = at;
@@ -177,6 +187,9 @@ impl Recipient<'_> {
             references,
         })?;
         annotate(state, conversation, references.reply_to, |original| original.replies += 1)?;
+        if let Some(settings) = alarm {
+            lifecycle::start(state, at, AlarmMessage { room: conversation, number, id }, settings, false)?;
+        }
         Ok(match reach {
             Some(reach) => Outcome::Posted { conversation, number, id, reach },
             None => Outcome::Sent { conversation, number, id },
@@ -299,7 +312,7 @@ impl Op for DeleteMessages<'_> {
             live_ones.push(number);
         }
         for &number in &live_ones {
-            delete_message(state, conversation, number)?;
+            delete_message(state, at, conversation, number)?;
         }
         let authors = Vec::from_iter(moderated.keys().copied().filter(|&sender| sender != 0));
         if !authors.is_empty() {

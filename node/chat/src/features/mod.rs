@@ -5,6 +5,7 @@
 pub mod accounts;
 pub(crate) mod addresses;
 pub mod admin;
+pub mod alarms;
 pub mod annotations;
 pub mod audit;
 pub mod blocks;
@@ -112,6 +113,10 @@ crate::op::ops! {
     post_webhook_with_mentions: webhooks::PostWebhookWithMentions<'a>,
     mark_unread_from: pins::MarkUnreadFrom,
     board: admin::SetBoard<'a>,
+    set_alarms: alarms::SetAlarms,
+    alarm: alarms::RaiseAlarm<'a>,
+    answer: alarms::AnswerAlarm,
+    end_alarm: alarms::EndAlarm,
 }
 
 #[cfg(test)]

@@ -77,7 +77,8 @@ impl Prepare for request::Clear {
 
 impl Op for ClearView {
     fn cost(&self) -> Cost {
-        Cost::SMALL
+        // Without a conversation it only uses up a sequence number. That is how an alarm gets past a rate-limited write.
+        if self.conversation == 0 { Cost::URGENT } else { Cost::SMALL }
     }
 
     fn authorize(&self, auth: Auth) -> bool {

@@ -85,7 +85,9 @@ impl Op for AddWebhook<'_> {
         change_flags(state, user, |flags| flags.bot = true)?;
         let webhook = Webhook { user, room: self.room, by: at.user };
         state.write(&Change::WebhookAdded { digest: &self.digest, webhook })?;
-        admit(state, self.room, user, if room.announce { Role::Moderator } else { Role::Member })?;
+        // Only a moderator can post in an announcement room, and only a moderator's messages raise alarms.
+        let is_moderator = room.announce || room.alarms.settings.is_some();
+        admit(state, self.room, user, if is_moderator { Role::Moderator } else { Role::Member })?;
         add_notice(state, at, self.room, (Act::Added, &[user], ""))?;
         audit::record(state, at, AdminAct::AddWebhook, Subject { user, room: self.room, ..Subject::default() })?;
         Ok(Outcome::RoomChanged(Reach { notified: room.size + 1, added: 1 }))

@@ -84,6 +84,7 @@ use node_storage::free_space::DataDisk;
 use node_storage::machine::apply::ApplyThread;
 use node_storage::machine::hashes::Hashes;
 use node_storage::machine::snapshot::{StateFiles, finish_received};
+use node_storage::machine::state::AlarmRooms;
 use node_storage::machine::state::{self, StateDb};
 use node_storage::query_pool::Queries;
 use node_storage::raft_log::log_store::{self, LogStore};
@@ -216,6 +217,8 @@ pub struct Consensus {
     pub queries: Queries,
     /// Messages whose text apply has removed, for the search indexer.
     pub removed_texts: Arc<AtomicU64>,
+    /// The alarm rooms, as of the last applied entry.
+    pub alarm_rooms: AlarmRooms,
     /// The bytes of attachments.
     pub files: Arc<Files>,
     /// Issuer of join codes.
@@ -421,6 +424,7 @@ impl Consensus {
         state.set_listener(parts.listener);
         state.set_quota(parts.quota)?;
         let removed_texts = state.removed_texts();
+        let alarm_rooms = state.alarm_rooms();
         let disk = DataDisk::new(data.path(), parts.disk_reserve);
         let state_files = Arc::new(StateFiles::open(&state_path, fault_latch.clone())?.on(disk.clone()));
         let builder = SnapshotBuilder::new(state_files.clone());
@@ -580,6 +584,7 @@ impl Consensus {
             apply,
             queries,
             removed_texts,
+            alarm_rooms,
             files,
             join_codes,
             raft,

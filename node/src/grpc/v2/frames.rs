@@ -56,6 +56,7 @@ pub(super) struct FromService<'a> {
     pub(super) health: Option<pb::Health>,
     pub(super) found: Option<pb::Found>,
     pub(super) mentioned: Option<pb::Mentioned>,
+    pub(super) roll_call: Option<pb::RollCall>,
     pub(super) image: Option<pb::Image>,
     pub(super) push: Option<pb::Push>,
     pub(super) transfer: Option<pb::Transfer>,

@@ -380,6 +380,26 @@ impl pb::chat_server::Chat for Service {
         self.ask("mentions", request, |reply| reply.mentioned).await
     }
 
+    async fn set_alarms(&self, request: Request<pb::SetAlarmsRequest>) -> Answer<pb::Done> {
+        self.ask("set_alarms", request, |reply| reply.done).await
+    }
+
+    async fn raise_alarm(&self, request: Request<pb::RaiseAlarmRequest>) -> Answer<pb::Sent> {
+        self.ask("alarm", request, |reply| reply.sent).await
+    }
+
+    async fn answer_alarm(&self, request: Request<pb::AnswerAlarmRequest>) -> Answer<pb::Done> {
+        self.ask("answer", request, |reply| reply.done).await
+    }
+
+    async fn end_alarm(&self, request: Request<pb::EndAlarmRequest>) -> Answer<pb::Done> {
+        self.ask("end_alarm", request, |reply| reply.done).await
+    }
+
+    async fn get_roll_call(&self, request: Request<pb::GetRollCallRequest>) -> Answer<pb::RollCall> {
+        self.ask("roll_call", request, |reply| reply.roll_call).await
+    }
+
     async fn get_picture(&self, request: Request<pb::GetPictureRequest>) -> Answer<pb::Image> {
         self.ask("picture", request, |reply| reply.image).await
     }

@@ -15,6 +15,7 @@ use node_storage::query::export::{
 };
 use wire::limits::{BLOCKS_PER_USER_MAX, MENTIONS_MAX, MESSAGE_TEXT_BYTES_MAX, VIEW_LIMIT_MAX};
 use wire::v2::admin::Setting;
+use wire::v2::alarm::AlarmMode;
 use wire::v2::file::{is_valid_media_type, is_valid_name};
 use wire::v2::item::MENTION_ALL;
 use wire::v2::notify::NotifyLevel;
@@ -156,6 +157,8 @@ impl Reader {
                 require(room.id == next_conversation, LineError::IdOutOfSequence { kind: "conversations" })?;
                 require(!room.name.is_empty(), LineError::Unnamed { kind: "room" })?;
                 require(Setting::MessageDays.accepts(room.days), LineError::OutOfRange { field: "days" })?;
+                let is_known_mode = room.alarm_mode == 0 || AlarmMode::from_number(room.alarm_mode).is_some();
+                require(is_known_mode, LineError::OutOfRange { field: "alarm_mode" })?;
                 self.data.add_room(room);
                 Ok(())
             }

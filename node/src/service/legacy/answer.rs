@@ -95,6 +95,7 @@ fn refusal_text(refusal: &Refusal) -> ErrorText {
         | Refusal::Room(_)
         | Refusal::Message(_)
         | Refusal::File(_)
+        | Refusal::Alarm(_)
         | Refusal::DeviceSequenceGap => text::REFUSED.into(),
     }
 }

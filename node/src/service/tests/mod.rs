@@ -149,6 +149,11 @@ impl Cluster for FakeCluster {
         self.inner.lock().unwrap().has_free_space
     }
 
+    fn is_alarm_room(&self, room: u64) -> bool {
+        let rooms = self.inner.lock().unwrap().machine.db.alarm_rooms();
+        rooms.borrow().get(&room).is_some_and(|alarms| alarms.settings.is_some())
+    }
+
     fn made(&self, _: Writer) -> bool {
         true
     }

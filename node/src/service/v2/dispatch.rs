@@ -193,6 +193,7 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool) -> Result<Plan<'r
             query(QueryJob::Directory { pattern: pattern(rooms.pattern)?, skip: rooms.skip, limit: rooms.limit })
         }
         Request::Members(members) => query(QueryJob::members(members)?),
+        Request::RollCall(wanted) => Ok(Plan::Job(V2Job::RollCall(wanted.clone()))),
         Request::People(people) => {
             check_list(&people.users, PEOPLE_PER_REPLY_MAX)?;
             query(QueryJob::People(people.users.clone()))

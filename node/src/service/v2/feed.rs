@@ -353,6 +353,10 @@ impl Feed {
             EffectKind::Message(_) => PushAction::Event,
             // Only the summary has the new floor.
             EffectKind::RoomFloor { .. } => PushAction::Read,
+            // All members share the frame of an event, so only the summary can leave out an alarm that is hidden.
+            EffectKind::Room { ref room, .. } if room.alarms.latest != room.alarms.visible_above(floor) => {
+                PushAction::Read
+            }
             // An update has no place for the revisions or settings of a room, except in its summary.
             _ if self.backlogs().withheld.is_empty() => PushAction::Event,
             _ => PushAction::Read,

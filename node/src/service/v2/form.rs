@@ -8,6 +8,7 @@ use wire::limits::{NODE_FRAME_BYTES_MAX, NODE_FRAME_JSON_BYTES_MAX};
 use wire::v2::event::{Bye, Nodes};
 use wire::v2::item::{Conversation, Message, Person};
 use wire::v2::reply::{Account, Error, Session, Welcome};
+use wire::v2::room::Room;
 use wire::v2::{Code, Event, FromNode, Reply};
 
 /// Bytes of a short message in a list. The first attempt to fill a frame assumes items of this size.
@@ -89,6 +90,9 @@ impl Form {
             // With `hello.all` a room's summary has the change number of its last message, so no chunk separates them.
             summaries(&mut message).iter_mut().filter(|one| one.role != 0).for_each(|room| room.members.clear());
         }
+        if !self.fits(&cut(&message, 0)) {
+            leave_out_alarms(&mut message);
+        }
         // The longest texts that fit have at least `low` bytes, and fewer than `high`.
         let mut low = 0;
         let mut high = max;
@@ -135,6 +139,7 @@ fn halve_list(message: &mut FromNode<'_>) -> bool {
         reply!(Reply::Conversations(page)) => halve(&mut page.conversations, 1, &mut page.more),
         reply!(Reply::Devices(page)) => halve(&mut page.devices, 1, &mut page.more),
         reply!(Reply::Members(page)) => halve(&mut page.members, 1, &mut page.more),
+        reply!(Reply::RollCall(page)) => halve(&mut page.people, 1, &mut page.more),
         reply!(Reply::Accounts(page)) => halve(&mut page.accounts, 1, &mut page.more),
         reply!(Reply::Invitations(page)) => halve(&mut page.invitations, 1, &mut page.more),
         reply!(Reply::Reports(page)) => halve(&mut page.reports, 1, &mut page.more),
@@ -200,6 +205,15 @@ fn leave_out_topics(message: &mut FromNode<'_>) {
     }
 }
 
+/// Leaves out what rooms say about alarms, as the last resort for the smallest frames.
+fn leave_out_alarms(message: &mut FromNode<'_>) {
+    let leave_out = |room: &mut Room<'_>| *room = Room { alarm_mode: 0, silent: false, alarm: None, ..*room };
+    summaries(message).iter_mut().filter_map(|summary| summary.room.as_mut()).for_each(leave_out);
+    if let FromNode::Event(Some(Event::Room(changed))) = message {
+        leave_out(&mut changed.room);
+    }
+}
+
 /// Leaves out names and previews. A name is never cut, because its beginning may be the name of somebody else.
 fn leave_out_names(message: &mut FromNode<'_>) {
     fn person(person: &mut Person<'_>) {
@@ -218,6 +232,7 @@ fn leave_out_names(message: &mut FromNode<'_>) {
             changes.account.iter_mut().for_each(|account| (account.username, account.nickname) = ("", ""));
         }
         reply!(Reply::Members(page)) => page.members.iter_mut().for_each(|member| person(&mut member.person)),
+        reply!(Reply::RollCall(page)) => page.people.iter_mut().for_each(|entry| person(&mut entry.person)),
         FromNode::Event(Some(Event::Room(changed))) => changed.room.name = "",
         reply!(Reply::Mentioned(found)) => found.unreached.truncate(1),
         reply!(Reply::Image(image)) => image.jpeg = "",
@@ -283,10 +298,11 @@ fn cut<'a>(message: &FromNode<'a>, bytes_max: usize) -> FromNode<'a> {
 mod tests {
     use wire::limits::{FRAME_BYTES_MIN, TOPIC_BYTES_MAX};
     use wire::v2::admin::{AccountInfo, AuditEntry, Finding, Invitation, NodeHealth, Report};
+    use wire::v2::alarm::{Alarm, RollCall, RollCallEntry};
     use wire::v2::file::Attachment;
     use wire::v2::item::{Member, Node, Reaction, Record};
     use wire::v2::reply::{Accounts, Audit, Changes, Found, Health, Invitations, Mentioned, Reports, Revisions};
-    use wire::v2::room::{Notice, Room};
+    use wire::v2::room::Notice;
 
     use super::*;
 
@@ -345,6 +361,19 @@ mod tests {
             changed: big,
             days: 36_500,
             picture: 0,
+            alarm_mode: 2,
+            silent: true,
+            alarm: Some(Alarm {
+                number: big,
+                sender: big,
+                time_ms: 1000 * big,
+                mode: 2,
+                silent: true,
+                drill: true,
+                ended_ms: 1000 * big,
+                by: big,
+                answered: true,
+            }),
         };
         let room = Conversation {
             members: summary.members[..1].to_vec(),
@@ -448,6 +477,15 @@ mod tests {
             Reply::Changes(Changes { messages: vec![message], ..first }),
             Reply::Opened(summary),
             Reply::Mentioned(Mentioned { mentions: vec![big; 32], unreached: vec![name; 32] }),
+            Reply::RollCall(RollCall {
+                number: big,
+                total: 5000,
+                count: 5000,
+                needs_help: 5000,
+                people: vec![RollCallEntry { person, answer: 2, delay_s: 99_999, by: big, unreachable: true }; 3],
+                more,
+                stale,
+            }),
             Reply::Profile(account),
             Reply::Accounts(Accounts { accounts: vec![info; 3], total: big, more, stale }),
             Reply::Invitations(Invitations { invitations: vec![link; 3], more, stale }),

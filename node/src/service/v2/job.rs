@@ -27,6 +27,7 @@ use wire::v2::{Code, Event, Reply, reply, request};
 
 use super::accounts::{self, AccountJob, Authenticate};
 use super::admin::{self, AdminJob, CodeDigest};
+use super::alarms::RollCallRows;
 use super::feed::{Found, From};
 use super::files::{self, FileJob};
 use super::push_subscription::{self, PushJob};
@@ -73,6 +74,7 @@ pub(super) enum V2Job {
     },
     Next(request::Next),
     History(request::History),
+    RollCall(request::ReadRollCall),
     Users {
         pattern: Pattern,
         skip: u64,
@@ -101,6 +103,7 @@ impl V2Job {
             V2Job::Sync { .. }
             | V2Job::Next(_)
             | V2Job::History(_)
+            | V2Job::RollCall(_)
             | V2Job::Admin(_)
             | V2Job::Query(QueryJob::Revisions(_) | QueryJob::Search(_)) => {
                 REPLY_CONTENT_BYTES_MAX + MESSAGE_TEXT_BYTES_MAX
@@ -174,6 +177,7 @@ pub(super) async fn run<C: Cluster>(backend: Backend<C>, job: V2Job, requester: 
         V2Job::Open { username } => open(&backend, requester, username).await,
         V2Job::Next(next) => self::next(&backend, requester, next).await,
         V2Job::History(history) => self::history(&backend, requester, history).await,
+        V2Job::RollCall(wanted) => roll_call(&backend, requester, wanted).await,
         V2Job::Users { pattern, skip, limit } => users(&backend, requester, pattern, (skip, limit)).await,
         V2Job::Typing { conversation, on } => typing(&backend, requester, conversation, on).await,
         V2Job::Watch { users } => watch(&backend, requester, users).await,
@@ -383,6 +387,15 @@ async fn history<C: Cluster>(
     });
     let Read { value: done, stale } = read.await?;
     done.ok_or_else(|| Rejection::no_such_conversation(stale))
+}
+
+async fn roll_call<C: Cluster>(
+    backend: &Backend<C>,
+    requester: Requester,
+    wanted: request::ReadRollCall,
+) -> Result<Done, Rejection> {
+    let rows = RollCallRows::read(backend, requester.who, wanted).await?;
+    Ok(Done { requester, frame: None, update: Update::RollCall(Box::new(rows)) })
 }
 
 async fn users<C: Cluster>(

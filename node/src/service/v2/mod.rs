@@ -13,6 +13,7 @@
 //! * [`retries`]: retried messages while the disk or quota is full.
 //! * [`presence`]: who is online, over all nodes; never stored.
 //! * [`job`], [`accounts`], [`queries`], [`admin`], [`files`]: requests that run as tasks of their own.
+//! * [`alarms`]: the deadline of a new alarm, and the roll call.
 //! * [`health`]: the state of the servers, for administrators.
 //! * [`render`], [`answer`]: convert rows and outcomes to messages.
 //! * [`form`]: encodes messages within the client's maximum frame size.
@@ -23,6 +24,7 @@
 
 mod accounts;
 mod admin;
+mod alarms;
 mod answer;
 mod checks;
 mod dispatch;
@@ -285,6 +287,9 @@ impl<C: Cluster> V2<C> {
                 if let Some(id) = id {
                     frame = Some(answer::reply(session.form, id, Reply::Messages(shown.reply(more, left))));
                 }
+            }
+            Update::RollCall(rows) => {
+                frame = id.map(|id| answer::reply(session.form, id, Reply::RollCall(rows.reply(&self.presence))));
             }
             Update::Types(item) if session.who().is_some() => self.typing.push(item),
             Update::Types(_) => {}

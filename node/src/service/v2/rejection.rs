@@ -13,6 +13,7 @@ use wire::limits::{
     BLOCKS_PER_USER_MAX, DEVICES_PER_USER_MAX, INVITATIONS_MAX, REACTIONS_MAX, REACTIONS_PER_USER_MAX, REPORTS_MAX,
     REPORTS_PER_USER_MAX, ROOM_MEMBERS_MAX, ROOMS_PER_USER_MAX, SMALL_ROOM_MEMBERS_MAX, WEBHOOKS_PER_USER_MAX,
 };
+use wire::replication::command::AlarmRefusal;
 use wire::replication::command::{AdminRefusal, FileRefusal, MessageRefusal, Refusal, RoomRefusal};
 use wire::v2::reply::Error;
 use wire::v2::{Code, Reply};
@@ -148,6 +149,7 @@ impl From<&Refusal> for Rejection {
             Refusal::Admin(refusal) => return refusal.into(),
             Refusal::Message(refusal) => return refusal.into(),
             Refusal::File(refusal) => return (*refusal).into(),
+            Refusal::Alarm(refusal) => return (*refusal).into(),
             Refusal::NotYours => {
                 (Code::NotYours, "you can delete only your own messages, or as a moderator those of lower roles".into())
             }
@@ -248,6 +250,33 @@ impl From<&MessageRefusal> for Rejection {
                 Code::LimitReached,
                 format!("you can add {REACTIONS_PER_USER_MAX} reactions to a message: remove one first"),
             ),
+        };
+        Rejection::new(code, text)
+    }
+}
+
+impl From<AlarmRefusal> for Rejection {
+    fn from(refusal: AlarmRefusal) -> Rejection {
+        let (code, text) = match refusal {
+            AlarmRefusal::NotAlarmRoom => {
+                (Code::NotAllowed, "this room has no alarms: an administrator can turn them on")
+            }
+            AlarmRefusal::PublicRoom => {
+                (Code::NotAllowed, "in a public room, only moderators and owners can raise an alarm")
+            }
+            AlarmRefusal::TooMany => (Code::LimitReached, "you have raised several alarms just now: wait for a minute"),
+            AlarmRefusal::TooLate => (Code::AlarmTooLate, "the servers could not store the alarm in time"),
+            AlarmRefusal::AlreadyRinging => (Code::NotAllowed, "an alarm is already ringing in this room"),
+            AlarmRefusal::StillOpen => (Code::NotAllowed, "this room has an open alarm, which must be ended first"),
+            AlarmRefusal::NoAlarm => (Code::NoSuchMessage, "this room has had no alarm that you can see"),
+            AlarmRefusal::Replaced => (Code::Outdated, "a newer alarm has replaced this one"),
+            AlarmRefusal::Ended => (Code::Outdated, "this alarm has ended"),
+            AlarmRefusal::AlreadyAnswered => (Code::Outdated, "this alarm has already been answered"),
+            AlarmRefusal::WrongAnswer => (Code::NotAllowed, "this kind of alarm does not take that answer"),
+            AlarmRefusal::NotInCharge => {
+                (Code::NotAllowed, "only moderators, owners and the person who raised the alarm can do this")
+            }
+            AlarmRefusal::NotListed => (Code::NotAllowed, "this person is not in the roll call"),
         };
         Rejection::new(code, text)
     }

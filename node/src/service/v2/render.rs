@@ -62,6 +62,9 @@ pub(crate) fn room(room: &chat_state::room::Room) -> Room<'_> {
         changed: room.changed,
         days: room.retention.days,
         picture: room.picture,
+        alarm_mode: room.alarms.settings.map_or(0, |settings| settings.mode.number()),
+        silent: room.alarms.settings.is_some_and(|settings| settings.is_silent),
+        alarm: room.alarms.latest.map(|alarm| alarm.wire()),
     }
 }
 

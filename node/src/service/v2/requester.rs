@@ -10,6 +10,7 @@ use wire::session::server::Identity;
 use wire::v2::reply::Messages;
 use wire::v2::{Code, Reply};
 
+use super::alarms::RollCallRows;
 use super::feed::{Found, ReadNumber};
 use super::form::Form;
 use super::rejection::Rejection;
@@ -122,6 +123,8 @@ pub(super) enum Update {
         left: u64,
         shown: render::MessageRows,
     },
+    /// A page of a roll call was read. The session makes the reply.
+    RollCall(Box<RollCallRows>),
     Types(GossipEvent),
     Watches(Box<Watchable>),
     Rechecked {

@@ -23,7 +23,6 @@ use wire::v2::reply::Welcome;
 use wire::v2::{Code, Event, List, Reply, request};
 
 use super::accounts::Authenticate;
-use super::answer;
 use super::dispatch::{self, IdempotentWrite, Plan};
 use super::job::{self, V2Job};
 use super::presence::Presence;
@@ -33,6 +32,7 @@ use super::rejection::Rejection;
 use super::requester::{ANONYMOUS, Done, Opening, Watchable};
 use super::retries::UsedNumbers;
 use super::session::V2Session;
+use super::{alarms, answer};
 use crate::connection::bridge::{ConnId, Outgoing};
 use crate::service::backend::{Cluster, NodeAddress, NodeNames};
 use crate::service::client_clocks::ClientClock;
@@ -138,6 +138,7 @@ impl<C: Cluster> V2<C> {
                     admin,
                     url: &url,
                     revisions,
+                    alarms: admin,
                 });
                 let reply =
                     session.reply(id, welcome).with_idle_timeout(Duration::from_millis(tunables().silence_ms_max));
@@ -219,7 +220,15 @@ impl<C: Cluster> V2<C> {
     }
 
     /// Carries out an idempotent write, or refuses it.
-    fn write(&mut self, session: &mut V2Session, id: u64, write: IdempotentWrite) {
+    fn write(&mut self, session: &mut V2Session, id: u64, mut write: IdempotentWrite) {
+        if let Some(op) = alarms::with_deadline(&write.op, || self.work.backend.cluster.now_ms()) {
+            // The alarm may have waited in the socket while this process was frozen. A client that still wants it retries.
+            if self.stall_detector.has_just_stalled(self.work.now()) {
+                let rejection = Rejection::new(Code::Unavailable, "this alarm may have been delayed: send it again");
+                return self.answer(session, id, &Err(rejection));
+            }
+            write.op = op;
+        }
         let user = session.who().unwrap_or(ANONYMOUS).user;
         if write.op.cost().may_open_conversation
             && session.held_for(write.seq, self.work.now()).is_none()
@@ -254,7 +263,7 @@ impl<C: Cluster> V2<C> {
         if let Some(after) = session.held_for(seq, self.work.now()) {
             return Err(Rejection::blocked_by_earlier_write(after));
         }
-        let admitted = match self.work.backend.admit(user, write.op.cost()) {
+        let admitted = match self.work.backend.admit_write(user, &write.op) {
             Err(ProposeError::DiskFull | ProposeError::QuotaReached) if self.used_numbers.contains(device, seq) => {
                 Ok(())
             }

@@ -6,6 +6,7 @@
 //! Only a [checkpoint](super::state_snapshot::Checkpointer) shows which index is on disk for certain. The log is purged up
 //! to such an index and no further.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::mem;
 use std::path::{Path, PathBuf};
@@ -14,9 +15,11 @@ use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
+use chat_state::alarm::Alarms;
 use chat_state::apply::{self, EntryError};
 use chat_state::effect::{Applied, Effects, Listener};
 use rusqlite::Connection;
+use tokio::sync::watch;
 use wire::replication::entry::{Entry, LogId, Membership, Payload};
 
 use super::changed_files::ChangedFiles;
@@ -30,6 +33,7 @@ use crate::sqlite::checkpoints::Checkpoints;
 use crate::sqlite::secure_erase::SecureErase;
 use crate::sqlite::transaction::Transaction;
 use crate::sqlite::wal;
+use crate::tables::alarms;
 use crate::tables::roster::Roster;
 use crate::tables::rows::{Prepared as _, u64_at};
 use crate::tables::usage::{Quota, Usage};
@@ -67,6 +71,10 @@ pub enum ApplyError {
 /// Receives the roster after every change.
 type Observer = Box<dyn Fn(&Roster) + Send>;
 
+/// The alarms of all rooms that are or were alarm rooms, by room id. The value is updated as entries are applied, which is
+/// before queries can see them.
+pub type AlarmRooms = watch::Receiver<BTreeMap<u64, Alarms>>;
+
 /// The chat state, with the connection that writes it.
 pub struct StateDb {
     connection: Connection,
@@ -101,7 +109,8 @@ impl StateDb {
         let hashes = Hashes::default();
         hashes.replaced(applied_hash(&progress));
         let (usage, files, cache, removed_texts) = Default::default();
-        let watchers = Watchers { roster, observer: None, listener: None, hashes, usage, files };
+        let alarms = watch::Sender::new(alarms::by_room(&connection)?);
+        let watchers = Watchers { roster, observer: None, listener: None, hashes, usage, files, alarms };
         Ok(StateDb {
             connection,
             path,
@@ -173,6 +182,11 @@ impl StateDb {
     /// The set to which the ids of changed files are added.
     pub fn changed_files(&self) -> &ChangedFiles {
         &self.watchers.files
+    }
+
+    /// The alarm rooms, which later entries and snapshots update.
+    pub fn alarm_rooms(&self) -> AlarmRooms {
+        self.watchers.alarms.subscribe()
     }
 
     /// Counter to which each commit adds the messages that it has deleted, edited or expired. Snapshots do not count.
@@ -308,6 +322,7 @@ impl StateDb {
         self.watchers.reload_roster(&self.connection, &self.progress).map_err(StateFileError::Sqlite)?;
         self.watchers.usage.reload(&self.connection).map_err(StateFileError::Sqlite)?;
         self.watchers.files.note_all();
+        self.watchers.reload_alarms(&self.connection).map_err(StateFileError::Sqlite)?;
         self.erase.schedule();
         if let Some(listener) = &self.watchers.listener {
             (listener.notify)(Applied::Replaced);
@@ -350,6 +365,9 @@ impl OpenState<'_, '_> {
         if mem::take(&mut tx.roster_changed) || before != (tx.progress.membership_log_id, tx.progress.cluster_version) {
             watchers.reload_roster(connection, &tx.progress)?;
         }
+        if mem::take(&mut tx.alarms_changed) {
+            watchers.reload_alarms(connection)?;
+        }
         if let Some(Listener { audience, notify }) = &watchers.listener {
             // A session that begins after this check reads the changes that are applied by now. The report comes first,
             // because the effect of a room would move a session's cursor past the effects that it has missed.
@@ -382,9 +400,15 @@ struct Watchers {
     hashes: Hashes,
     usage: Usage,
     files: ChangedFiles,
+    alarms: watch::Sender<BTreeMap<u64, Alarms>>,
 }
 
 impl Watchers {
+    fn reload_alarms(&self, connection: &Connection) -> rusqlite::Result<()> {
+        self.alarms.send_replace(alarms::by_room(connection)?);
+        Ok(())
+    }
+
     fn reload_roster(&mut self, connection: &Connection, progress: &Progress) -> rusqlite::Result<()> {
         self.roster = Roster::load(connection, &progress.membership, progress.cluster_version)?;
         if let Some(observer) = &self.observer {

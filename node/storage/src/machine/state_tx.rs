@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use chat_state::admin::{ImportKey, ImportProgress, Invitation, Report};
+use chat_state::alarm::{Alarm, AnswerCounts};
 use chat_state::credential::StoredCredential;
 use chat_state::features::revisions::REACTION_QUOTA_BYTES;
 use chat_state::file::File;
@@ -34,7 +35,8 @@ use crate::tables::rows::{Prepared as _, capped, sql};
 use crate::tables::usage::Changes;
 use crate::tables::writers::{KeptOutcomes, Writers};
 use crate::tables::{
-    admin, details, device_rows, expiry, files, imports, name_keys, records, rooms, roster, rows, sign_in, webhooks,
+    admin, alarms, details, device_rows, expiry, files, imports, name_keys, records, rooms, roster, rows, sign_in,
+    webhooks,
 };
 use node_base::tunables::tunables;
 
@@ -92,6 +94,8 @@ pub(crate) struct Tx<'c> {
     pub(crate) progress: Progress,
     /// Whether the roster has changed: anything in it but the members.
     pub(crate) roster_changed: bool,
+    /// Whether the alarms of some room have changed.
+    pub(crate) alarms_changed: bool,
     /// Whether a text was deleted.
     pub(crate) deleted: bool,
     /// Number of messages that were deleted, edited or have expired.
@@ -113,6 +117,7 @@ impl<'c> Tx<'c> {
             connection,
             progress,
             roster_changed: false,
+            alarms_changed: false,
             deleted: false,
             removed_texts: 0,
             texts: Changes::new(),
@@ -355,6 +360,10 @@ impl Rows for Tx<'_> {
 
     fn successor(&self, room: u64, user: u64) -> rusqlite::Result<Option<(u64, room::Membership)>> {
         rooms::successor(self.connection, room, user)
+    }
+
+    fn answer_counts(&self, room: u64, alarm: &Alarm) -> rusqlite::Result<AnswerCounts> {
+        alarms::answer_counts(self.connection, room, alarm)
     }
 
     fn device(&self, id: u64) -> rusqlite::Result<Option<Device>> {

@@ -69,7 +69,8 @@ impl StateReader {
     }
 
     fn room_summary(&self, user: u64, conversation: u64) -> Result<Option<Summary>, QueryError> {
-        let Some(Joined { room, counters, own }) = self.joined(user, conversation)? else { return Ok(None) };
+        let Some(Joined { mut room, counters, own }) = self.joined(user, conversation)? else { return Ok(None) };
+        room.alarms.latest = room.alarms.visible_above(own.floor);
         let member = self.person(user)?.map(|person| Participant { person, delivered: 0, read: own.read });
         Ok(Some(Summary {
             conversation,

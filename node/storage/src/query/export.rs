@@ -248,6 +248,10 @@ pub struct RoomLine {
     pub history_from: Option<u64>,
     #[serde(skip_serializing_if = "is_default")]
     pub days: u64,
+    #[serde(skip_serializing_if = "is_default")]
+    pub alarm_mode: u64,
+    #[serde(skip_serializing_if = "is_default")]
+    pub silent: bool,
 }
 
 /// The relation of a person to a conversation or room.
@@ -477,6 +481,8 @@ impl<'c> Export<'c> {
                     archived: room.state == RoomState::Archived,
                     history_from: room.history_from.map(|from| self.position(stored, from.max(room.retention.floor))),
                     days: room.retention.days,
+                    alarm_mode: room.alarms.settings.map_or(0, |settings| settings.mode.number()),
+                    silent: room.alarms.settings.is_some_and(|settings| settings.is_silent),
                 }))?;
             }
         }

@@ -180,7 +180,10 @@ impl StateReader {
         let Some(subscriber) = self.subscribers(conversation, Some(device), now_ms)?.pop() else { return Ok(None) };
         let Subscriber { user, read, level, .. } = subscriber;
         // The floor of a joined room also hides expired messages, which are deleted only some seconds after they expire.
-        let floor = self.joined(user, conversation)?.map_or(subscriber.floor, |joined| joined.own.floor);
+        let joined = self.joined(user, conversation)?;
+        let floor = joined.as_ref().map_or(subscriber.floor, |joined| joined.own.floor);
+        // An alarm has pushes of its own.
+        let alarm_number = joined.and_then(|joined| joined.room.alarms.latest).map(|alarm| alarm.number);
 
         let mentioning = mentions
             .iter()
@@ -194,7 +197,7 @@ impl StateReader {
             .map(|number| Candidate { number, is_mention: false });
 
         for Candidate { number, is_mention } in mentioning.chain(unread) {
-            if number <= floor || !level.admits(is_mention) {
+            if number <= floor || Some(number) == alarm_number || !level.admits(is_mention) {
                 continue;
             }
             let Some(sender) = self.notifying_sender(user, conversation, number)? else { continue };

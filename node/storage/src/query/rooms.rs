@@ -160,7 +160,10 @@ impl StateReader {
             } else {
                 let id = u64_at(row, 1)?;
                 let role = rooms::membership(&self.connection, id, user)?.unwrap_or(Membership::NONE).role;
-                listed.push(ListedRoom { id, room: room_at(row, 2)?, role });
+                let mut room = room_at(row, 2)?;
+                // People who are not members see that a room has alarms, but not its latest one.
+                room.alarms.latest = None;
+                listed.push(ListedRoom { id, room, role });
             }
         }
         Ok((listed, false))

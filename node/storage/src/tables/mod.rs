@@ -1,6 +1,7 @@
 //! Row-level access to the tables of `state.db`.
 
 pub(super) mod admin;
+pub(crate) mod alarms;
 pub(super) mod details;
 pub(super) mod device_rows;
 pub(super) mod expiry;

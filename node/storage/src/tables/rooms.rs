@@ -1,14 +1,16 @@
 //! The tables `rooms` and `room_members`.
 
+use chat_state::alarm::Alarms;
 use chat_state::room::{Membership, Retention, Room, RoomState};
+use rusqlite::types::ValueRef;
 use rusqlite::{Connection, Row, params};
 use wire::v2::room::Role;
 
-use super::rows::{Prepared as _, sql, u64_at};
+use super::rows::{Prepared as _, postcard_at, sql, u64_at};
 
 /// Columns that [`room_at`] reads.
 pub(crate) const ROOM: &str =
-    "state, name, search, topic, public, history_from, announce, size, rooms.changed, days, expired, picture";
+    "state, name, search, topic, public, history_from, announce, size, rooms.changed, days, expired, picture, alarms";
 
 /// Columns of `room_members` joined with `rooms` that [`membership_at`] reads. Retention raises the floor of all members
 /// without writing their rows.
@@ -42,7 +44,12 @@ pub(crate) fn room_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Room> {
         changed: u64_at(row, at + 8)?,
         retention: Retention { days: u64_at(row, at + 9)?, floor: u64_at(row, at + 10)? },
         picture: u64_at(row, at + 11)?,
+        alarms: alarms_at(row, at + 12)?,
     })
+}
+
+fn alarms_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Alarms> {
+    if row.get_ref(at)? == ValueRef::Null { Ok(Alarms::default()) } else { postcard_at(row, at) }
 }
 
 pub(crate) fn role_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Role> {
@@ -97,14 +104,16 @@ pub(crate) fn successor(connection: &Connection, room: u64, of: u64) -> rusqlite
 
 /// Inserts a room or replaces its settings. Its [`Counters`] stay.
 pub(crate) fn set_room(connection: &Connection, id: u64, room: &Room) -> rusqlite::Result<()> {
-    let Room { state, name, search, topic, public, history_from, announce, size, changed, retention, picture } = room;
+    let Room { state, name, search, topic, public, history_from, announce, size, changed, retention, picture, alarms } =
+        room;
+    let alarms = (!alarms.is_unused()).then(|| postcard::to_allocvec(alarms).expect("alarms always encode"));
     let state = STATES.iter().position(|known| known == state).map(|number| number as u8);
     connection.write(
         "INSERT INTO rooms (id, state, name, search, topic, public, history_from, announce, size, changed, touched,
-                            days, expired, picture)
-         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?10, ?11, ?12, ?13)
+                            days, expired, picture, alarms)
+         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?10, ?11, ?12, ?13, ?14)
          ON CONFLICT (id) DO UPDATE SET state = ?2, name = ?3, search = ?4, topic = ?5, public = ?6, history_from = ?7,
-            announce = ?8, size = ?9, changed = ?10, days = ?11, expired = ?12, picture = ?13",
+            announce = ?8, size = ?9, changed = ?10, days = ?11, expired = ?12, picture = ?13, alarms = ?14",
         params![
             sql(id),
             state,
@@ -118,7 +127,8 @@ pub(crate) fn set_room(connection: &Connection, id: u64, room: &Room) -> rusqlit
             sql(*changed),
             sql(retention.days),
             sql(retention.floor),
-            sql(*picture)
+            sql(*picture),
+            alarms
         ],
     )
 }

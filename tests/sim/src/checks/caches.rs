@@ -121,6 +121,9 @@ pub(crate) fn settings(RoomHistory { row, .. }: &RoomHistory) -> RoomSettings {
         changed: row.changed,
         days: row.retention.days,
         picture: row.picture,
+        alarm_mode: row.alarms.settings.map_or(0, |settings| settings.mode.number()),
+        silent: row.alarms.settings.is_some_and(|settings| settings.is_silent),
+        alarm: row.alarms.latest.map(|alarm| (&alarm.wire()).into()),
     }
 }
 

@@ -90,6 +90,7 @@ impl Consensus {
             | Step::FileRemoved(_)
             | Step::PushBarrier
             | Step::Pushed { .. }
+            | Step::AlarmPushed { .. }
             | Step::Reached(_)
             | Step::Bootstrapped => {}
         }

@@ -185,3 +185,100 @@ fn write_is_retried_with_the_same_sequence_number() {
     outbox.logged_in(&mut local, &Session { user: 7, device: 70, ..Session::default() }, true);
     assert_eq!(outbox.poll_send(&model, now), first);
 }
+
+fn queue_alarm(local: &mut Local, outbox: &mut Outbox) {
+    let crate::command::Command::Write(alarm) = crate::command::Command::raise_alarm(5, "Fire", false) else {
+        unreachable!()
+    };
+    outbox.queue(local, Ticket(99), alarm);
+}
+
+fn error(code: Code, retry_ms: u64) -> Reply<'static> {
+    Reply::Error(wire::v2::reply::Error { code, retry_ms, text: "" })
+}
+
+/// Sends what is due, and answers each write with `reply`. Returns the names of the requests.
+fn exchange(local: &mut Local, outbox: &mut Outbox, reply: impl Fn(&str) -> Reply<'static>) -> Vec<&'static str> {
+    outbox.give_up_late_alarms(local);
+    outbox.number(local);
+    let mut sent = Vec::new();
+    while let Some((request, Purpose::Write { seq, blank })) = outbox.poll_send(&local.model, local.now()) {
+        sent.push((request.name(), seq, blank));
+    }
+    for &(name, seq, blank) in &sent {
+        outbox.answered(local, seq, blank, Some(&reply(name)));
+    }
+    sent.into_iter().map(|(name, ..)| name).collect()
+}
+
+/// The reply of a node that accepts everything, and whose blanks find their numbers unused.
+fn accepting(name: &str) -> Reply<'static> {
+    if name == "clear" { error(Code::NoSuchConversation, 0) } else { Reply::Sent(wire::v2::reply::Sent::default()) }
+}
+
+#[test]
+fn alarm_is_sent_before_queued_messages() {
+    let (mut local, mut outbox) = queued();
+    queue_alarm(&mut local, &mut outbox);
+    assert_eq!(exchange(&mut local, &mut outbox, accepting), ["alarm", "send"]);
+}
+
+#[test]
+fn alarm_overtakes_a_full_pipeline_of_rate_limited_messages_which_keep_their_order() {
+    let (mut local, mut outbox) = queued();
+    for ticket in 2..=WRITES_MAX as u64 + 10 {
+        outbox.queue(&mut local, Ticket(ticket), Write::send(Target::Conversation(1), "later".into()));
+    }
+    exchange(&mut local, &mut outbox, |_| error(Code::Busy, 60_000));
+    assert!(exchange(&mut local, &mut outbox, accepting).is_empty());
+
+    queue_alarm(&mut local, &mut outbox);
+    assert_eq!(exchange(&mut local, &mut outbox, accepting), ["clear"; WRITES_MAX]);
+    outbox.number(&mut local);
+    let keys = Vec::from_iter(outbox.numbers.values().copied());
+    assert!(local.model.outbox[&keys[0]].write.is_urgent());
+    assert_eq!(keys[1..], Vec::from_iter(1..WRITES_MAX as u64));
+}
+
+#[test]
+fn overtaken_message_that_was_stored_after_all_is_not_sent_again() {
+    let (mut local, mut outbox) = queued();
+    exchange(&mut local, &mut outbox, |_| error(Code::Busy, 60_000));
+    queue_alarm(&mut local, &mut outbox);
+    let stored = |_: &str| Reply::Sent(wire::v2::reply::Sent { conversation: 1, number: 4, id: 9 });
+    assert_eq!(exchange(&mut local, &mut outbox, stored), ["clear", "alarm"]);
+    assert_eq!(states(&local), [WriteState::Stored { conversation: 1, number: 4 }]);
+}
+
+#[test]
+fn alarm_is_given_up_after_two_minutes_even_across_a_restart() {
+    for was_sent in [false, true] {
+        let (mut local, mut outbox) = queued();
+        outbox.discard(&mut local, Ticket(9), 1);
+        queue_alarm(&mut local, &mut outbox);
+        if was_sent {
+            exchange(&mut local, &mut outbox, |_| error(Code::Undecided, 0));
+        }
+        assert_eq!(outbox.alarm_deadline(&local), Some(local.now().after(wire::limits::ALARM_DELAY_MS_MAX)));
+
+        local.time.unix_ms += wire::limits::ALARM_DELAY_MS_MAX;
+        let mut outbox = Outbox::restored(&mut local);
+        outbox.logged_in(&mut local, &Session { user: 7, device: 70, ..Session::default() }, true);
+        let expected: &[&str] = if was_sent { &["clear"] } else { &[] };
+        assert_eq!(exchange(&mut local, &mut outbox, accepting), expected);
+        assert!(local.model.outbox.is_empty());
+    }
+}
+
+#[test]
+fn discarded_alarm_is_not_sent_again_even_if_it_holds_a_number() {
+    let (mut local, mut outbox) = queued();
+    outbox.discard(&mut local, Ticket(9), 1);
+    queue_alarm(&mut local, &mut outbox);
+    exchange(&mut local, &mut outbox, |_| error(Code::Undecided, 0));
+    outbox.discard(&mut local, Ticket(10), 2);
+
+    let mut outbox = Outbox::restored(&mut local);
+    outbox.logged_in(&mut local, &Session { user: 7, device: 70, ..Session::default() }, true);
+    assert_eq!(exchange(&mut local, &mut outbox, accepting), ["clear"]);
+}

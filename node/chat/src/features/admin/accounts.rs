@@ -162,7 +162,7 @@ fn resolve<S: State>(state: &mut S, at: Context, id: u64, delete: bool) -> Resul
     let number = report.number;
     require(!delete || number != 0, AdminRefusal::NoSuchMessage)?;
     if delete && state.sender(conversation, number)?.is_some() {
-        delete_message(state, conversation, number)?;
+        delete_message(state, at, conversation, number)?;
         if state.room(conversation)?.is_some_and(|room| room.state != RoomState::Gone) {
             add_notice(state, at, conversation, (Act::DeletedMessages, &[report.sender], ""))?;
         }
@@ -173,14 +173,14 @@ fn resolve<S: State>(state: &mut S, at: Context, id: u64, delete: bool) -> Resul
 }
 
 /// Deletes a batch of the messages of an account that was deleted with them.
-pub(crate) fn erase<S: State>(state: &mut S, user: u64, messages: &[u64], is_last: bool) -> RuleResult<S> {
+pub(crate) fn erase<S: State>(state: &mut S, at: Context, user: u64, messages: &[u64], is_last: bool) -> RuleResult<S> {
     let is_erasing = state.user(user)?.is_some_and(|account| account.flags.erasing);
     require(is_erasing && messages.len() <= EXPIRED_MESSAGES_PER_COMMAND_MAX, Refusal::Malformed)?;
     for &id in messages {
         if let Some(MessageLocation { conversation, number, sender, .. }) = state.locate_message(id)?
             && sender == user
         {
-            delete_message(state, conversation, number)?;
+            delete_message(state, at, conversation, number)?;
         }
     }
     change_flags(state, user, |flags| flags.erasing = !is_last)?;

@@ -35,7 +35,9 @@ use super::revisions::{React, are_valid_mentions};
 use super::rooms::settings::Settings;
 use super::signup::Signup;
 use crate::admin::{ImportKey, ImportProgress, InvitationFilter, Subject};
+use crate::alarm::AlarmSettings;
 use crate::credential::StoredCredential;
+use crate::features::alarms::lifecycle;
 use crate::file::Attachment;
 use crate::message::{Details, Message, References};
 use crate::op::{Cost, Op};
@@ -228,6 +230,13 @@ pub enum Item<'a> {
         /// Number of its creator.
         by: u64,
     },
+    /// Makes a room an alarm room. No imported message raises an alarm.
+    Alarms {
+        /// Number of the room.
+        conversation: u64,
+        /// Its alarm settings.
+        settings: AlarmSettings,
+    },
 }
 
 /// Content of [`Item::Member`].
@@ -287,10 +296,10 @@ impl Op for Import<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        // Release 0.1.0 cannot decode such a message, and refuses the whole op. All replicas must have the same outcome.
+        // Release 0.1.0 cannot decode such an item, and refuses the whole op. All replicas must have the same outcome.
         let needs_0_2 = |item: &Item<'_>| {
-            let Item::Message { message, .. } = item else { return false };
-            message.notice.is_some_and(|notice| notice.act == Act::Unpinned)
+            let Item::Message { message, .. } = item else { return matches!(item, Item::Alarms { .. }) };
+            message.notice.is_some_and(|notice| notice.act.number() >= Act::Unpinned.number())
                 || message.details.references.files.iter().any(Attachment::is_described)
         };
         require(at.has_0_2_rules() || !self.items.iter().any(needs_0_2), Refusal::Malformed)?;
@@ -357,7 +366,7 @@ impl Item<'_> {
             // Deleting an account deletes its webhooks, which must not lead back to it.
             Item::Webhook { webhook, .. } => webhook.by < webhook.user,
             Item::RevokedWebhook { person, by } => by < person,
-            Item::Member(_) | Item::PersonKey { .. } | Item::RoomKey { .. } => true,
+            Item::Member(_) | Item::PersonKey { .. } | Item::RoomKey { .. } | Item::Alarms { .. } => true,
             Item::Post(ref post) => post.validate(),
             Item::Profile { jpeg, status, .. } => jpeg.len() <= AVATAR_BYTES_MAX && profiles::is_valid_status(status),
             Item::RoomPicture { jpeg, .. } => jpeg.len() <= AVATAR_BYTES_MAX,
@@ -507,6 +516,15 @@ impl<S: State> Importer<'_, S> {
                 let retention = Retention { days, ..was.retention };
                 let room = &Room { retention, changed, ..settings.replace(&was, history_from.min(last)) };
                 self.write(&Change::RoomSet { id, room, touched: Some(changed) })
+            }
+            Item::Alarms { conversation, settings } => {
+                let id = self.conversation_id(conversation)?;
+                self.room(id)?;
+                // A room that is in use keeps its settings.
+                if self.progress.has_conversation(id) {
+                    lifecycle::update(self.state, id, |alarms| alarms.settings = Some(settings))?;
+                }
+                Ok(())
             }
             Item::Profile { person, jpeg, status } => {
                 Ok(profiles::set_profile(self.state, self.user(person)?, Some(jpeg), Some(status))?)

@@ -6,8 +6,8 @@
 //! * [`timeline`]: who may post and delete, read positions, and notices.
 //!
 //! Invariants: a room with members has an owner, unless it is the default room or an administrator has
-//! removed the owner. Its `size` is the number of its members. No rule reads the list of
-//! members, and a message changes no membership.
+//! removed the owner. Its `size` is the number of its members. No rule but the end of a roll call
+//! reads the list of members, and a message changes no membership.
 
 pub(crate) mod members;
 pub mod roles;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use wire::replication::command::{Outcome, Reach, Refusal, RoomRefusal};
+use wire::replication::command::{AlarmRefusal, Outcome, Reach, Refusal, RoomRefusal};
 use wire::v2::room::{Act, Role};
 
 use crate::room::{Membership, Notice, Room, RoomState};
@@ -54,8 +54,11 @@ pub(crate) fn mark_read<S: State>(state: &mut S, id: u64, user: u64, read: u64) 
 
 /// Raises the floor of `user`, which empties their own view up to that number.
 pub(crate) fn clear<S: State>(state: &mut S, id: u64, user: u64, upto: u64) -> Result<Outcome, Rejection<S::Error>> {
-    let (_, own) = enter(state, id, user)?;
+    let (room, own) = enter(state, id, user)?;
     let floor = upto.min(state.last_number(id)?);
+    // The user could no longer see or answer the alarm, and would stay on its roll call.
+    let hides_alarm = room.alarms.open().is_some_and(|alarm| own.floor < alarm.number && alarm.number <= floor);
+    require(!hides_alarm, AlarmRefusal::StillOpen)?;
     if floor > own.floor {
         set_membership(state, id, user, Membership { floor, read: own.read.max(floor), ..own })?;
     }
@@ -80,6 +83,17 @@ pub(crate) fn add_notice<S: State>(
     (act, users, text): (Act, &[u64], &str),
 ) -> Result<u64, S::Error> {
     let notice = Notice { act, by: at.user, user: users.first().copied().unwrap_or(0), count: users.len() as u64 };
+    append_notice(state, at, room, notice, text)
+}
+
+/// Appends any notice, and returns its message id.
+pub(crate) fn append_notice<S: State>(
+    state: &mut S,
+    at: Context,
+    room: u64,
+    notice: Notice,
+    text: &str,
+) -> Result<u64, S::Error> {
     let id = change_number(state);
     let number = state.last_number(room)? + 1;
     state.write(&Change::NoticeAdded { id, room, number, time_ms: at.time_ms, notice, text })?;

@@ -148,7 +148,10 @@ impl Tx<'_> {
     }
 
     pub(super) fn set_room(&mut self, id: u64, room: &Room, touched: Option<u64>) -> rusqlite::Result<()> {
-        self.cache.rooms.get_mut().set_room(self.connection, id, room)?;
+        let rooms = self.cache.rooms.get_mut();
+        let alarms_before = rooms.room(self.connection, id)?.map(|cached| cached.room.alarms).unwrap_or_default();
+        self.alarms_changed |= alarms_before != room.alarms;
+        rooms.set_room(self.connection, id, room)?;
         self.progress.next.conversation = self.progress.next.conversation.max(id + 1);
         let Some(touched) = touched else { return Ok(()) };
         self.number(touched);

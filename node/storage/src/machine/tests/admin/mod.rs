@@ -1,6 +1,7 @@
 //! Tests of the rules of administration.
 
 mod accounts;
+mod alarms;
 mod boards;
 mod credentials;
 mod directory;

@@ -28,6 +28,9 @@ pub(super) const PRIVATE: Room<'_> = Room {
     changed: 0,
     days: 0,
     picture: 0,
+    alarm_mode: 0,
+    silent: false,
+    alarm: None,
 };
 pub(super) const PUBLIC: Room<'_> = Room { public: true, history: true, ..PRIVATE };
 

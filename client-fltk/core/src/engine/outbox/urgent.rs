@@ -1,0 +1,106 @@
+//! Urgent writes, which raise, answer or end an alarm. No backlog may delay them (docs/adr/0079).
+//!
+//! An urgent write gets its sequence number before all queued writes. That is not enough if a write that already has a
+//! lower number is waiting for a rate limit, because the cluster applies a device's writes in order. The urgent write then
+//! *overtakes* the numbered ones: the outbox uses up their numbers with blanks, which the rate limit lets through, and
+//! queues the writes again (docs/wire.md, section 17).
+
+use std::collections::BTreeSet;
+
+use wire::limits::ALARM_DELAY_MS_MAX;
+use wire::session::Writes;
+use wire::v2::{Code, Request};
+
+use crate::engine::local::Local;
+use crate::limits::WRITES_MAX;
+use crate::model::{Model, Outgoing, Write};
+
+/// The urgent writes in the outbox, and the ordinary ones that they overtake. All sets hold outbox keys.
+#[derive(Debug, Default)]
+pub(super) struct Urgent {
+    /// Urgent writes without a final outcome.
+    keys: BTreeSet<u64>,
+    /// Whether a node has told an ordinary write to wait, and none was accepted since.
+    is_blocked: bool,
+    /// Ordinary writes in whose place a blank is sent.
+    overtaken: BTreeSet<u64>,
+}
+
+/// An alarm that is not stored yet.
+pub(super) struct WaitingAlarm {
+    pub(super) key: u64,
+    /// Milliseconds until it is given up.
+    pub(super) left_ms: u64,
+}
+
+impl Urgent {
+    pub(super) fn note_queued(&mut self, key: u64, write: &Write) {
+        if write.is_urgent() {
+            self.keys.insert(key);
+        }
+    }
+
+    /// Records the reply to a write, which is a success or has an error `code`.
+    pub(super) fn note_reply(&mut self, key: u64, code: Option<Code>) {
+        match code {
+            None => self.is_blocked = false,
+            // If the node also tells the blanks to wait, it is overloaded, and the usual backoff applies.
+            Some(Code::Busy) => self.is_blocked |= !self.keys.contains(&key) && !self.overtaken.contains(&key),
+            Some(_) => {}
+        }
+    }
+
+    pub(super) fn forget_answered(&mut self, model: &Model) {
+        self.keys.retain(|key| model.outbox.get(key).is_some_and(Outgoing::is_unanswered));
+    }
+
+    /// The urgent writes, the oldest first.
+    pub(super) fn keys(&self) -> impl Iterator<Item = u64> {
+        self.keys.iter().copied()
+    }
+
+    /// The alarms among the urgent writes. Their age is measured by the wall clock, which also advances while the program
+    /// is not running.
+    pub(super) fn alarms(&self, local: &Local) -> impl Iterator<Item = WaitingAlarm> {
+        self.keys().filter_map(|key| {
+            let outgoing = local.model.outbox.get(&key).filter(|outgoing| outgoing.is_unanswered())?;
+            let left_ms = ALARM_DELAY_MS_MAX.saturating_sub(local.time.unix_ms.abs_diff(outgoing.created_ms));
+            matches!(outgoing.write.request(0), Some(Request::Alarm(_))).then_some(WaitingAlarm { key, left_ms })
+        })
+    }
+
+    /// Begins to overtake the ordinary writes among `numbered`, if an urgent write is waiting behind them.
+    pub(super) fn overtake_if_blocked(
+        &mut self,
+        model: &Model,
+        numbered: impl Iterator<Item = u64>,
+        writes: &mut Writes<WRITES_MAX>,
+    ) {
+        if !self.is_blocked || self.keys.is_empty() || writes.in_flight() > 0 {
+            return;
+        }
+        let is_ordinary =
+            |key: &u64| !self.keys.contains(key) && model.outbox.get(key).is_some_and(Outgoing::is_unanswered);
+        self.overtaken.extend(numbered.filter(is_ordinary));
+        self.is_blocked = false;
+        writes.retry_now();
+    }
+
+    pub(super) fn is_overtaking(&self) -> bool {
+        !self.overtaken.is_empty()
+    }
+
+    pub(super) fn is_overtaken(&self, key: u64) -> bool {
+        self.overtaken.contains(&key)
+    }
+
+    /// Records that the number of a write is used up. Returns whether the write was being overtaken.
+    pub(super) fn finish_overtaking(&mut self, key: u64) -> bool {
+        self.overtaken.remove(&key)
+    }
+
+    /// Forgets the overtaken writes, because their sequence numbers are no longer valid.
+    pub(super) fn stop_overtaking(&mut self) {
+        self.overtaken.clear();
+    }
+}

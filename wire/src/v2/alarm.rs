@@ -1,0 +1,260 @@
+//! Alarms: messages that notify until they are answered (docs/wire.md, "Alarms", and docs/adr/0079).
+
+use super::List;
+use super::content::{messages, numbered};
+use super::item::Person;
+#[cfg(doc)]
+use super::{Reply, Request};
+use crate::limits::ALARM_RINGING_MS;
+
+/// What the message of an alarm begins with, so that it stands out in the history and in clients that know no alarms.
+pub const ALARM_PREFIX: &str = "🚨 ";
+
+/// What the message of a drill begins with.
+pub const DRILL_PREFIX: &str = "[Drill] ";
+
+/// The text of an alarm's message without its prefix, for a place that already says what kind of alarm it is.
+#[must_use]
+pub fn without_prefix(text: &str, is_drill: bool) -> &str {
+    text.strip_prefix(if is_drill { DRILL_PREFIX } else { ALARM_PREFIX }).unwrap_or(text)
+}
+
+numbered! {
+    /// How the alarms of a room are answered.
+    AlarmMode {
+        /// Everybody says whether they are safe. The alarm lasts until a moderator or its sender ends it.
+        RollCall = 1,
+        /// The first answer ends the alarm. Members who have muted the room are off duty, and are not notified.
+        FirstAnswer = 2,
+    }
+}
+
+numbered! {
+    /// An answer to an alarm.
+    AlarmAnswer {
+        /// "I'm safe", in a roll call.
+        Safe = 1,
+        /// "I need help", in a roll call.
+        NeedsHelp = 2,
+        /// "I'm on it", which ends a first-answer alarm.
+        OnIt = 3,
+    }
+}
+
+impl AlarmMode {
+    /// The answers that an alarm of this mode accepts.
+    #[must_use]
+    pub const fn answers(self) -> &'static [AlarmAnswer] {
+        match self {
+            Self::RollCall => &[AlarmAnswer::Safe, AlarmAnswer::NeedsHelp],
+            Self::FirstAnswer => &[AlarmAnswer::OnIt],
+        }
+    }
+}
+
+messages! {
+    /// The latest alarm of a room. Its text is that of its message.
+    #[derive(Copy, Eq)]
+    Alarm as OwnedAlarm {
+        /// Number of the alarm's message, which also identifies the alarm.
+        number: u64,
+        /// Id of the user who has raised it.
+        sender: u64,
+        /// Time at which it was raised, in milliseconds since 1970, UTC.
+        time_ms: u64,
+        /// Number of the [`AlarmMode`] that the room had at that time.
+        mode: u64,
+        /// Whether the members' devices must make no sound until it ends.
+        silent: bool,
+        /// Whether it is a drill.
+        drill: bool,
+        /// Time at which it has ended; 0 while it is open.
+        ended_ms: u64,
+        /// Id of the user who has ended it; 0 while it is open, or if no user has ended it.
+        by: u64,
+        /// Whether an answer of the user `by` has ended it.
+        answered: bool,
+    }
+
+    /// Content of [`Request::SetAlarms`].
+    SetAlarms {
+        /// Id of the room.
+        conversation: u64,
+        /// Number of an [`AlarmMode`]; 0 turns alarms off, and ends an open one.
+        mode: u64,
+        /// Whether the room's alarms make no sound.
+        silent: bool,
+        /// Sequence number of the write.
+        seq: u64,
+    }
+
+    /// Content of [`Request::Alarm`].
+    RaiseAlarm<'a> {
+        /// Id of the room.
+        conversation: u64,
+        /// What has happened, in at most [`crate::limits::ALARM_TEXT_BYTES_MAX`] bytes; empty for the room's name.
+        text: &'a str => private,
+        /// Whether it is a drill.
+        drill: bool,
+        /// Sequence number of the write.
+        seq: u64,
+    }
+
+    /// Content of [`Request::Answer`].
+    AnswerAlarm {
+        /// Id of the room.
+        conversation: u64,
+        /// [`Alarm::number`] of the open alarm.
+        number: u64,
+        /// Number of an [`AlarmAnswer`].
+        answer: u64,
+        /// Id of the member for whom a moderator answers a roll call; 0 for the user's own answer.
+        user: u64,
+        /// Sequence number of the write.
+        seq: u64,
+    }
+
+    /// Content of [`Request::EndAlarm`].
+    EndAlarm {
+        /// Id of the room.
+        conversation: u64,
+        /// [`Alarm::number`] of the alarm.
+        number: u64,
+        /// Sequence number of the write.
+        seq: u64,
+    }
+
+    /// Content of [`Request::RollCall`].
+    ReadRollCall {
+        /// Id of the room.
+        conversation: u64,
+        /// The reply begins above this user id.
+        after: u64,
+    }
+
+    /// Content of [`Reply::RollCall`]. It covers the people who were members when the alarm was raised, and those who
+    /// have joined and answered since. Bots are left out.
+    RollCall<'a> as OwnedRollCall {
+        /// [`Alarm::number`] of the room's latest alarm.
+        number: u64,
+        /// Number of people on all pages.
+        total: u64,
+        /// Number of those who have answered.
+        count: u64,
+        /// Number of those whose answer is [`AlarmAnswer::NeedsHelp`].
+        needs_help: u64,
+        /// A page of the people, by ascending user id.
+        people: List<'a, RollCallEntry<'a>>,
+        /// Whether the list goes on after these.
+        more: bool,
+        /// Whether no majority confirmed this reply.
+        stale: bool,
+    }
+
+    /// One person in a [`RollCall`].
+    #[derive(Copy, Eq)]
+    RollCallEntry<'a> as OwnedRollCallEntry {
+        /// Id and names of the person.
+        person: Person<'a>,
+        /// Number of the person's [`AlarmAnswer`]; 0 for none.
+        answer: u64,
+        /// Seconds from the alarm to the answer.
+        delay_s: u64,
+        /// Id of the moderator who has answered for the person; 0 for the person's own answer.
+        by: u64,
+        /// Whether the alarm cannot reach a person who has not answered, because they are offline and get no pushes.
+        unreachable: bool,
+    }
+}
+
+#[cfg(feature = "alloc")]
+impl Copy for OwnedAlarm {}
+
+impl Alarm {
+    /// Whether the alarm has not ended.
+    #[must_use]
+    pub const fn is_open(&self) -> bool {
+        self.ended_ms == 0
+    }
+
+    /// Whether the alarm still notifies those who have not answered. `now_ms` is the cluster's time.
+    #[must_use]
+    pub const fn is_ringing(&self, now_ms: u64) -> bool {
+        // An alarm that is dated in the future, because the clocks were set back, must not ring until that date.
+        self.is_open() && now_ms.abs_diff(self.time_ms) < ALARM_RINGING_MS
+    }
+}
+
+/// A user's answer to an alarm, as a [`Record`](super::item::Record) holds it. The key of the record is the room.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct AnswerRecord {
+    /// [`Alarm::number`] of the alarm. The record says nothing about any other alarm.
+    pub number: u64,
+    /// The answer.
+    pub answer: AlarmAnswer,
+    /// Seconds from the alarm to the answer. The record holds at most three days.
+    pub delay_s: u64,
+}
+
+impl AnswerRecord {
+    /// Table of the records that have [`AnswerRecord::value`].
+    pub const TABLE: &'static str = "answer";
+
+    /// Table of the records with the id of the moderator who has given the answer for the user.
+    pub const BY_TABLE: &'static str = "answer_by";
+
+    /// Position of `number` in the value. The bits below hold the delay and the answer.
+    pub const NUMBER_SHIFT: u32 = 20;
+
+    /// The bits of the value that hold the answer.
+    pub const ANSWER_MASK: u64 = 3;
+
+    const DELAY_SHIFT: u32 = Self::ANSWER_MASK.count_ones();
+    const DELAY_S_MAX: u64 = (1 << (Self::NUMBER_SHIFT - Self::DELAY_SHIFT)) - 1;
+
+    /// Value of the record: `number * 2^20 + delay_s * 4 + answer`.
+    #[must_use]
+    pub fn value(self) -> u64 {
+        let delay_s = self.delay_s.min(Self::DELAY_S_MAX);
+        self.number << Self::NUMBER_SHIFT | delay_s << Self::DELAY_SHIFT | self.answer.number()
+    }
+
+    /// The answer in a record's value, if it is one to the alarm with this `number`.
+    #[must_use]
+    pub fn for_alarm(value: u64, number: u64) -> Option<Self> {
+        if value >> Self::NUMBER_SHIFT != number {
+            return None;
+        }
+        let answer = AlarmAnswer::from_number(value & Self::ANSWER_MASK)?;
+        Some(Self { number, answer, delay_s: value >> Self::DELAY_SHIFT & Self::DELAY_S_MAX })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn answer_counts_only_for_its_own_alarm() {
+        let record = AnswerRecord { number: 7, answer: AlarmAnswer::NeedsHelp, delay_s: 42 };
+        assert_eq!(AnswerRecord::for_alarm(record.value(), 7), Some(record));
+        assert_eq!(AnswerRecord::for_alarm(record.value(), 8), None);
+        assert_eq!(AnswerRecord::for_alarm(0, 0), None);
+    }
+
+    #[test]
+    fn long_delay_is_capped_and_leaves_the_number_intact() {
+        let late = AnswerRecord { number: 7, answer: AlarmAnswer::Safe, delay_s: u64::MAX };
+        let read = AnswerRecord::for_alarm(late.value(), 7).unwrap();
+        assert_eq!(read.delay_s, AnswerRecord::DELAY_S_MAX);
+    }
+
+    #[test]
+    fn alarm_rings_for_a_limited_time_or_until_it_ends() {
+        let alarm = Alarm { time_ms: 5 * ALARM_RINGING_MS, ..Alarm::default() };
+        assert!(alarm.is_ringing(6 * ALARM_RINGING_MS - 1));
+        assert!(!alarm.is_ringing(6 * ALARM_RINGING_MS));
+        assert!(!alarm.is_ringing(ALARM_RINGING_MS));
+        assert!(!Alarm { ended_ms: alarm.time_ms, ..alarm }.is_ringing(alarm.time_ms));
+    }
+}
