@@ -34,6 +34,7 @@ pub mod link;
 pub mod mentions;
 pub mod model;
 pub mod qr;
+pub mod roll_call;
 pub mod secret;
 pub mod store;
 mod writes;

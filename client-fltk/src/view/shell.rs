@@ -331,6 +331,9 @@ impl Shell {
             | Cmd::SaveSkinTone(_)
             | Cmd::SaveNotifications(_)
             | Cmd::Notify(_)
+            | Cmd::NotifyAlarm(_)
+            | Cmd::WithdrawAlarm(_)
+            | Cmd::SaveText { .. }
             | Cmd::Withdraw(_) => {}
         }
     }

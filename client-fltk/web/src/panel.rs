@@ -269,7 +269,7 @@ fn row(ui: Ui, Row { key, kind, symbol, label, detail, is_enabled }: Row) -> Any
             None,
             vec![leading(), plain(), text(if is_alert { "value alert" } else { "value" }, tag), chevron()],
         ),
-        RowKind::Entry { avatar: picture, tag, is_tag_action } => {
+        RowKind::Entry { avatar: picture, tag, is_tag_action, .. } => {
             let tag = text(if is_tag_action { "value pill" } else { "value" }, tag);
             ("row", None, vec![avatar(&picture), lines(widgets::name(&label, picture.is_bot())), tag])
         }

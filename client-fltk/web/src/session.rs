@@ -151,6 +151,9 @@ impl Session {
             | Cmd::ShowAt(_)
             | Cmd::Notify(_)
             | Cmd::Withdraw(_)
+            | Cmd::NotifyAlarm(_)
+            | Cmd::WithdrawAlarm(_)
+            | Cmd::SaveText { .. }
             | Cmd::ShowNew => return Some(cmd),
         }
         None

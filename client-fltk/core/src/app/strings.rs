@@ -5,6 +5,7 @@
 //! [`count`].
 
 mod admin;
+mod alarms;
 mod common;
 mod conversations;
 mod files;
@@ -27,6 +28,7 @@ use crate::command::{Failure, ListedDevice};
 use crate::model::{Delivery, Link, LinkState, Model};
 
 pub use admin::*;
+pub use alarms::*;
 pub use common::*;
 pub use conversations::*;
 pub use files::*;

@@ -181,7 +181,7 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
             paint::rounded_line(inner, sizes::FIELD_RADIUS, 1, if has_cursor { palette.accent } else { palette.line });
             paint::centered(&row.label, inner, PLAIN, palette.text);
         }
-        RowKind::Entry { avatar, tag, is_tag_action } => {
+        RowKind::Entry { avatar, tag, is_tag_action, .. } => {
             paint::picture(avatar, (inner.x, inner.y), Some(ground), palette);
             let (face, rgb) = if *is_tag_action { (PLAIN, palette.accent) } else { (SMALL, palette.text_dim) };
             let tag_width = face.width(tag).ceil() as i32 + 2;

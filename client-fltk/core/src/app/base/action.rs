@@ -79,6 +79,19 @@ pub enum Action {
     Confirm(Confirmation),
     /// Shows the login page for the user's own password reset link or login link, which has this code.
     UseLink(Secret, Box<Invitation>),
+    /// Raises an alarm, whose progress its banner shows.
+    RaiseAlarm(NewAlarm),
+}
+
+/// An alarm that the user has confirmed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NewAlarm {
+    /// Id of the room.
+    pub room: u64,
+    /// What has happened; empty for the room's name.
+    pub text: Text,
+    /// Whether it is a drill.
+    pub is_drill: bool,
 }
 
 impl From<Destination> for Action {

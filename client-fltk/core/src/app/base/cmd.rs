@@ -36,6 +36,17 @@ pub enum Cmd {
     Notify(Notification),
     /// Removes the notification of the conversation with this id.
     Withdraw(u64),
+    /// Shows the notification of an alarm, in place of the one for the same room. It stays until it is withdrawn.
+    NotifyAlarm(AlarmNotification),
+    /// Removes the notification of the alarm in the room with this id.
+    WithdrawAlarm(u64),
+    /// Lets the user save a text as a file.
+    SaveText {
+        /// The name to offer for the file.
+        name: String,
+        /// Its content.
+        text: Text,
+    },
     /// Stores the theme.
     SaveTheme(Theme),
     /// Stores the skin tone of emoji.
@@ -93,4 +104,21 @@ pub struct Notification {
     pub body: Text,
     /// Whether to play a sound.
     pub has_sound: bool,
+}
+
+/// The notification of an alarm that is ringing. It overrides do not disturb where the system allows that.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct AlarmNotification {
+    /// Id of the room.
+    pub room: u64,
+    /// Number of the alarm.
+    pub number: u64,
+    /// What kind of alarm it is, and where.
+    pub title: String,
+    /// One line of plain text.
+    pub body: Text,
+    /// Whether to play a sound.
+    pub has_sound: bool,
+    /// False for the first notification of the alarm, and true for those that follow every ten seconds.
+    pub is_repeat: bool,
 }

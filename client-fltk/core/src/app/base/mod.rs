@@ -14,8 +14,8 @@ mod request;
 mod route;
 mod transfer;
 
-pub use action::{Action, CacheUpdate, Compose, Confirmation, EmojiTarget, FileAction, Intent, TypeAhead};
-pub use cmd::{Cmd, Notification, RequestId};
+pub use action::{Action, CacheUpdate, Compose, Confirmation, EmojiTarget, FileAction, Intent, NewAlarm, TypeAhead};
+pub use cmd::{AlarmNotification, Cmd, Notification, RequestId};
 pub use device::{Device, Preferences, PushSubscription, Theme};
 pub(super) use fetch::{Fetch, LoadFailure};
 pub use menu::{Menu, MenuItem};

@@ -126,6 +126,17 @@ pub enum Screen {
     /// Question whether to leave the open room.
     Leave,
 
+    /// Question whether to raise an alarm in the open room.
+    RaiseAlarm,
+    /// Who has answered the latest alarm in the room with this id.
+    RollCall(u64),
+    /// Question whether to end an alarm.
+    EndAlarm {
+        /// Id of the room.
+        room: u64,
+        /// Number of the alarm.
+        number: u64,
+    },
     /// Search for messages.
     Search(Scope),
     /// A list of messages.
@@ -251,6 +262,7 @@ impl Screen {
                 | Self::Banned
                 | Self::RoomSettings
                 | Self::Leave
+                | Self::RaiseAlarm
                 | Self::Readers(_)
         )
     }
@@ -296,6 +308,8 @@ impl Screen {
         !matches!(
             self,
             Self::Leave
+                | Self::RaiseAlarm
+                | Self::EndAlarm { .. }
                 | Self::Describe(..)
                 | Self::Block(_)
                 | Self::Report(_)

@@ -27,7 +27,7 @@ fn group<const N: usize>(items: [Option<Item>; N]) -> Vec<Item> {
 impl OpenChat<'_> {
     /// The menu in the header.
     pub fn menu(self) -> Menu {
-        let groups = [self.staged_file_items(), self.content_items(), self.people_items()];
+        let groups = [self.alarm_items(), self.staged_file_items(), self.content_items(), self.people_items()];
         let more = [self.rare_items(), self.list_items(), self.clear_and_report_items()];
         Menu::new(groups, more, self.leave_items())
     }
@@ -44,6 +44,22 @@ impl OpenChat<'_> {
     /// Whether the cluster has the conversation, and the user is still in it.
     pub fn is_live(self) -> bool {
         conversations::is_on_cluster(self.id()) && !self.cx.model.is_removable(self.id())
+    }
+
+    /// Whether the header has the button that opens [`Screen::RaiseAlarm`].
+    pub fn may_raise_alarm(self) -> bool {
+        self.cx.model.may_raise_alarm(self.id())
+    }
+
+    fn alarm_items(self) -> Vec<Item> {
+        let mut items = Vec::new();
+        if self.may_raise_alarm() {
+            items.push(Item::new(Icon::Warning, strings::RAISE_ALARM_ITEM, Screen::RaiseAlarm));
+        }
+        if self.cx.model.may_manage_alarm(self.id()) {
+            items.push(Item::new(Icon::People, strings::ROLL_CALL, Screen::RollCall(self.id())));
+        }
+        items
     }
 
     /// These let the keyboard reach what is above the composer.

@@ -2,6 +2,7 @@
 //!
 //! They hold no state and send nothing. The parts, the views and `chat` share them.
 
+pub mod alarms;
 mod avatar;
 pub mod conversations;
 pub(super) mod invitations;

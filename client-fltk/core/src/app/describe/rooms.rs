@@ -38,7 +38,9 @@ pub fn may_edit(model: &Model, conversation: u64, message: &Message) -> bool {
 /// Size and topic of a room: `12 members · Sensors and boards`.
 pub fn summary(settings: &RoomSettings) -> String {
     let size = strings::count(settings.size, strings::MEMBER_NOUN);
-    strings::dotted([if settings.archived { strings::ARCHIVED_LOWER } else { "" }, &size, &settings.topic])
+    let stage = if settings.archived { strings::ARCHIVED_LOWER } else { "" };
+    let alarms = if settings.alarm_mode != 0 { strings::ALARM_ROOM_LOWER } else { "" };
+    strings::dotted([stage, &size, alarms, &settings.topic])
 }
 
 /// Name of a role, for a list of members.

@@ -183,8 +183,9 @@ pub enum RowKind {
     Button { is_danger: bool },
     /// Button that declines the main action.
     Cancel,
-    /// Person or room, with a word at its right end: a role, or what choosing it does.
-    Entry { avatar: Avatar, tag: &'static str, is_tag_action: bool },
+    /// Person or room, with a word at its right end: a role, or what choosing it does. An alert marks somebody who
+    /// needs the user's attention.
+    Entry { avatar: Avatar, tag: &'static str, is_tag_action: bool, is_alert: bool },
     /// Line of a list or a menu, with a value at its right end, which may need the user's attention. It takes keyboard
     /// focus even if it cannot be chosen, so that a long list can be read.
     Item { tag: String, is_alert: bool },

@@ -431,7 +431,12 @@ impl Row {
 
     /// A person or a room, with a word at the right end.
     pub(super) fn entry(avatar: Avatar, name: impl Into<String>, tag: &'static str) -> Self {
-        Self::new(RowKind::Entry { avatar, tag, is_tag_action: false }, name)
+        Self::new(RowKind::Entry { avatar, tag, is_tag_action: false, is_alert: false }, name)
+    }
+
+    /// A person who needs the user's attention. The word at the right end says why.
+    pub(super) fn alert_entry(avatar: Avatar, name: impl Into<String>, tag: &'static str) -> Self {
+        Self::new(RowKind::Entry { avatar, tag, is_tag_action: false, is_alert: true }, name)
     }
 
     /// Draws the word of an entry as a button, if choosing the row does what it says.

@@ -4,6 +4,7 @@ use super::gallery::Gallery;
 use super::msg::Msg;
 use super::state::{App, DriverState, Page};
 use super::workspace::Top;
+use crate::app::alarms::AlarmBanner;
 use crate::app::base::{Action, Destination, EmojiTarget, Intent, Place, Position, Question, Route, Screen, Tab};
 use crate::app::chat::{OpenChat, RowId};
 use crate::app::describe::notifications;
@@ -193,6 +194,17 @@ impl App {
         has_queued || self.session.workspace.composers.draft_count() > 0
     }
 
+    /// The banners of alarms, which a view shows above everything else, on every page.
+    pub fn alarm_banners(&self) -> Vec<AlarmBanner> {
+        let in_view = self.conversation().filter(|_| !self.is_chat_covered());
+        self.session.alarms.banners(in_view, self.cx())
+    }
+
+    /// Whether the program has to play the sound of an alarm, for as long as this is true.
+    pub fn is_alarm_sounding(&self) -> bool {
+        self.session.alarms.is_sounding(&self.model)
+    }
+
     /// The most urgent warning, if something is wrong.
     pub fn banner(&self) -> Option<Banner> {
         if strings::connection_warning(&self.model.link, self.now_ms).is_none()
@@ -279,6 +291,7 @@ impl App {
         let is_ahead = |time_ms: &u64| *time_ms > self.now_ms;
         let is_anybody_typing = self.conversation().is_some_and(|id| model.typing(id, self.now_ms).next().is_some());
         let deadlines = [
+            self.session.alarms.poll_timeout(self.cx()),
             self.session.cache.poll_timeout(),
             self.session.held.poll_timeout(),
             self.session.workspace.composers.poll_timeout(),

@@ -129,6 +129,7 @@ impl App {
         // page.
         self.login.is_wanted = false;
         self.about.ask(Command::About, &mut self.out);
+        self.session.alarms.handle_connected();
         self.session.cache.handle_connected(&mut self.out);
         self.session.downloads.handle_connected(&mut self.out);
         let Parts { cx, workspace, out, .. } = self.parts();
@@ -150,6 +151,7 @@ impl App {
         if was_login_loading && !self.is_login_loading() {
             self.out.push(Cmd::FocusTop);
         }
+        self.session.alarms.handle_reply(&mut reply);
         self.session.cache.handle_reply(&mut reply, &self.device, &mut self.out);
         self.session.downloads.handle_reply(&mut reply, &self.model, self.now_ms, &mut self.out);
 

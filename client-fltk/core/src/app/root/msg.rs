@@ -1,7 +1,7 @@
 //! The inputs of the view model.
 
 use crate::app::base::{Action, Outcome, Place, Position, PushSubscription, RequestId, Theme};
-use crate::app::{chat, composer, emoji_picker, files, login, panel, settings, sidebar};
+use crate::app::{alarms, chat, composer, emoji_picker, files, login, panel, settings, sidebar};
 use crate::model::{Delta, Model, Text};
 use crate::secret::Secret;
 
@@ -80,6 +80,8 @@ pub enum Msg {
     /// A request that the root handles itself, such as navigation.
     Act(Action),
 
+    /// A press in the banner of an alarm.
+    Alarms(alarms::Input),
     /// An input of the login page.
     Login(login::Input),
     /// An input of the sidebar.
@@ -104,6 +106,15 @@ impl<T: Into<Action>> From<T> for Msg {
     }
 }
 
+impl From<alarms::BannerLink> for Msg {
+    fn from(link: alarms::BannerLink) -> Self {
+        match link {
+            alarms::BannerLink::Go(_, destination) => Self::from(*destination),
+            alarms::BannerLink::Dismiss(input) => Self::Alarms(input),
+        }
+    }
+}
+
 /// Implements `From` for the inputs of parts.
 macro_rules! from_input {
     ($($variant:ident($input:ty)),*) => {$(
@@ -116,6 +127,7 @@ macro_rules! from_input {
 }
 
 from_input!(
+    Alarms(alarms::Input),
     Login(login::Input),
     Sidebar(sidebar::Input),
     Chat(chat::Input),

@@ -91,6 +91,7 @@ impl Notifier {
         }
         for (conversation, due) in due.into_iter().filter(|&(id, _)| was_armed && Some(id) != in_view) {
             if let Some(found) = cx.model.conversations.get(&conversation)
+                && !is_alarm(cx.model, conversation, due.number)
                 && notifications::level(cx.model, conversation, cx.now_ms).admits(due.is_mention)
             {
                 self.shown.insert(conversation, Shown { number: due.number, read_before: found.read(cx.model.me()) });
@@ -161,7 +162,10 @@ impl Notifier {
 
     /// Withdraws the notifications of the conversation `in_view`, and of those that were read on any device.
     pub(super) fn poll(&mut self, in_view: Option<u64>, cx: Context<'_>, out: &mut Output) {
-        let is_over = |&id: &u64, shown: &mut Shown| Some(id) == in_view || shown.is_read(id, cx.model);
+        // A message arrives just before the change that makes it an alarm.
+        let is_over = |&id: &u64, shown: &mut Shown| {
+            Some(id) == in_view || shown.is_read(id, cx.model) || is_alarm(cx.model, id, shown.number)
+        };
         for (conversation, _) in self.shown.extract_if(.., is_over) {
             out.push(Cmd::Withdraw(conversation));
         }
@@ -206,14 +210,21 @@ fn notification(found: &Conversation, due: Due, deltas: &[Delta], cx: Context<'_
         _ if due.is_mention => strings::NEW_MENTION.to_owned(),
         _ => strings::NEW_MESSAGE.to_owned(),
     };
+    // Any message in a room with silent alarms may turn out to be one a moment later.
+    let must_be_silent = cx.model.has_silent_alarm() || found.room.as_ref().is_some_and(|room| room.settings.silent);
     Notification {
         conversation: found.id,
         number: due.number,
         is_edit: edit.is_some() || due.is_correction,
         title: cx.model.title(found.id),
         body: body.into(),
-        has_sound: !preferences.is_silent && !due.is_correction,
+        has_sound: !preferences.is_silent && !due.is_correction && !must_be_silent,
     }
+}
+
+/// Whether a message is that of an alarm, which has a notification of its own.
+fn is_alarm(model: &Model, conversation: u64, number: u64) -> bool {
+    model.alarm(conversation).is_some_and(|alarm| alarm.number == number)
 }
 
 fn edit_in(delta: &Delta) -> Option<(u64, &OwnedEdited)> {

@@ -5,6 +5,7 @@ use super::notifier::Notifier;
 use super::subscriptions::Subscriptions;
 use super::workspace::Workspace;
 use crate::admin::About;
+use crate::app::alarms::Alarms;
 use crate::app::base::{Device, Fetch, Output, SecretSource};
 use crate::app::cache::Cache;
 use crate::app::context::Context;
@@ -46,6 +47,7 @@ pub(super) enum DriverState {
 /// Everything that belongs to one login. A logout replaces it with an empty one, so nothing of it can reach the next user.
 #[derive(Debug, Default)]
 pub(super) struct Session {
+    pub(super) alarms: Alarms,
     pub(super) cache: Cache,
     pub(super) downloads: Downloads,
     pub(super) held: HeldRequests,
@@ -72,6 +74,7 @@ pub enum Page {
 /// cover.
 pub(super) struct Parts<'a> {
     pub(super) cx: Context<'a>,
+    pub(super) alarms: &'a mut Alarms,
     pub(super) login: &'a mut Login,
     pub(super) workspace: &'a mut Workspace,
     pub(super) notifier: &'a mut Notifier,
@@ -110,11 +113,11 @@ impl App {
     }
 
     pub(super) fn parts(&mut self) -> Parts<'_> {
-        let Session { cache, downloads, held, workspace, notifier, subscriptions, .. } = &mut self.session;
+        let Session { alarms, cache, downloads, held, workspace, notifier, subscriptions, .. } = &mut self.session;
         let about = self.about.value();
         let cx =
             Context { model: &self.model, now_ms: self.now_ms, device: &self.device, about, cache, downloads, held };
-        Parts { cx, login: &mut self.login, workspace, notifier, subscriptions, out: &mut self.out }
+        Parts { cx, alarms, login: &mut self.login, workspace, notifier, subscriptions, out: &mut self.out }
     }
 
     /// Page that is shown now.
@@ -139,7 +142,8 @@ impl App {
     /// Drops all state of the current login, and tells the program to cancel its downloads, delete its attachments and
     /// withdraw its notifications.
     pub(super) fn end_session(&mut self) {
-        let Session { mut downloads, workspace, mut notifier, .. } = std::mem::take(&mut self.session);
+        let Session { alarms, mut downloads, workspace, mut notifier, .. } = std::mem::take(&mut self.session);
+        alarms.close(&mut self.out);
         workspace.close(&mut self.out);
         downloads.cancel_all(&mut self.out);
         notifier.withdraw_all(&mut self.out);

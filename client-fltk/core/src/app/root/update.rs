@@ -38,7 +38,7 @@ impl App {
 
     fn handle(&mut self, msg: Msg) {
         let page = self.page();
-        let Parts { cx, login, workspace, out, .. } = self.parts();
+        let Parts { cx, alarms, login, workspace, out, .. } = self.parts();
         match msg {
             Msg::Started(model) => self.handle_started(*model),
             Msg::NotStarted(why) => {
@@ -91,6 +91,7 @@ impl App {
             Msg::Quit => workspace.quit(cx, out),
             Msg::Act(action) => out.act(action),
 
+            Msg::Alarms(input) => alarms.update(input, cx, out),
             Msg::Login(input) => login.update(input, cx, out),
             Msg::Sidebar(input) => workspace.update_sidebar(input, cx, out),
             Msg::Chat(input) => workspace.update_chat(input, cx, out),
@@ -173,7 +174,8 @@ impl App {
         self.model.trim(self.session.workspace.conversation());
         self.session.cache.poll(&self.model, &self.device, self.now_ms, &mut self.out);
 
-        let Parts { cx, workspace, notifier, subscriptions, out, .. } = self.parts();
+        let Parts { cx, alarms, workspace, notifier, subscriptions, out, .. } = self.parts();
+        alarms.poll(cx, out);
         workspace.poll(cx, out);
         notifier.poll(workspace.conversation_in_view(cx), cx, out);
         if is_main {

@@ -161,3 +161,7 @@ pub fn change_pins(room: &str) -> String {
 pub fn delete_messages(room: &str) -> String {
     format!("delete the chosen messages in “{room}”")
 }
+
+pub fn set_alarms(room: &str) -> String {
+    format!("change the alarms of “{room}”")
+}

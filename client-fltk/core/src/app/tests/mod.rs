@@ -1,6 +1,7 @@
 //! Tests of the view model. They use it as a view does, through a [`window::Window`].
 
 mod administration;
+mod alarms;
 mod chat;
 mod composer;
 mod confirmation;

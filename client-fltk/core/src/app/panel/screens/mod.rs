@@ -2,6 +2,7 @@
 
 mod account;
 mod admin;
+mod alarms;
 mod links;
 mod messages;
 mod people;
@@ -25,6 +26,12 @@ pub(super) fn page_of(screen: &Screen, open: Option<u64>, cx: Context<'_>) -> Op
         Screen::Readers(number) => Box::new(rooms::MemberSubset::readers(open?, number)),
         Screen::RoomSettings => Box::new(rooms::Settings::new(open?)),
         Screen::Leave => Box::new(rooms::leave(open?, cx.model)?),
+
+        Screen::RaiseAlarm => Box::new(alarms::Raise::new(open?)),
+        Screen::RollCall(room) => Box::new(alarms::RollCall::new(room)),
+        Screen::EndAlarm { room, number } => {
+            Box::new(alarms::end(room, &cx.model.alarm(room).filter(|alarm| alarm.number == number)?))
+        }
 
         Screen::Search(scope) => Box::new(messages::Search::new(scope, open, &cx.cache.searched)),
         Screen::Messages(list) => Box::new(messages::MessageList::new(list, open)),

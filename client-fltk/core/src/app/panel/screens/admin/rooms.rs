@@ -2,6 +2,7 @@
 
 use wire::v2::{Request, request};
 
+use super::super::alarms::settings_item;
 use crate::app::base::{Action, Destination, Output};
 use crate::app::context::Context;
 use crate::app::describe::{Avatar, rooms};
@@ -121,6 +122,8 @@ impl Page for Details {
             if room.role != Role::Owner {
                 rows.push(self.take_ownership().link(Icon::Key, strings::TAKE_OWNERSHIP_ITEM));
             }
+            // This page holds a copy of the settings, so saving returns to the list.
+            rows.push(settings_item(room.conversation, &room.settings, 2));
             rows.push(self.archive().link(Icon::Package, strings::ARCHIVE_ROOM_ITEM));
         }
         rows.push(self.delete().link(Icon::Trash, strings::DELETE_ROOM_ITEM));

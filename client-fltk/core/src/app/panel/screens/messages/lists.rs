@@ -5,6 +5,7 @@ use wire::v2::item::is_mentioned;
 use super::hits::{Hit, Hits};
 use crate::app::base::{List, Output, Reply};
 use crate::app::context::Context;
+use crate::app::describe::alarms;
 use crate::app::describe::{Avatar, rooms};
 use crate::app::panel::common::{Arrival, Opening};
 use crate::app::panel::form::RowKind;
@@ -58,11 +59,9 @@ impl MessageList {
         let portrait = Row::new(RowKind::Portrait(Avatar::of_room(&room.settings, false)), &*room.settings.name);
         let join = Command::set_role(room.conversation, Vec::new(), Role::Member);
         let opening = Opening::new(strings::JOINING, join, Arrival::Joined(vec![room.conversation]));
-        let mut rows = vec![
-            portrait.with_detail(rooms::summary(&room.settings)),
-            Row::button(strings::JOIN, Press::push(opening)),
-            Row::heading(strings::LATEST_MESSAGES),
-        ];
+        let mut rows = vec![portrait.with_detail(rooms::summary(&room.settings))];
+        rows.extend(alarms::about(&room.settings).map(Row::statement));
+        rows.extend([Row::button(strings::JOIN, Press::push(opening)), Row::heading(strings::LATEST_MESSAGES)]);
         let is_shown = |hit: &&Hit| cx.model.may_reach(hit.message.sender, Exposure::Preview);
         let shown = self.hits.all().iter().filter(is_shown);
         let entries = shown.map(|hit| Row { press: None, ..self.hits.entry(hit, false, cx) });

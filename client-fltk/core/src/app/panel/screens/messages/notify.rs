@@ -4,7 +4,7 @@ use wire::v2::notify::NotifyLevel;
 
 use crate::app::base::Action;
 use crate::app::context::Context;
-use crate::app::describe::notifications;
+use crate::app::describe::{alarms, notifications};
 use crate::app::panel::form::RowKind;
 use crate::app::panel::page::{Content, Page, Row};
 use crate::app::strings;
@@ -54,6 +54,9 @@ impl Page for Notify {
             let mute_for = |hours| set(chosen, cx.now_ms + hours * HOUR_MS);
             rows.extend(MUTES.map(|(label, hours)| Row::link(label, mute_for(hours)).with_icon(Icon::Muted)));
         }
+        rows.extend(
+            cx.model.room(self.conversation).and_then(|room| alarms::about(&room.settings)).map(Row::statement),
+        );
         rows.push(Row::text(strings::NOTIFY_IS_SYNCED));
         Content::rows(rows)
     }

@@ -3,6 +3,7 @@
 use wire::limits::{NAME_CHARS_MAX, TOPIC_BYTES_MAX};
 
 use super::super::admin::{Period, period_item};
+use super::super::alarms::settings_item;
 use super::super::people::picture_rows;
 use crate::app::base::{Action, AvatarOwner, CacheUpdate, Destination, Output};
 use crate::app::context::Context;
@@ -210,6 +211,9 @@ impl Page for Settings {
         if !fields.is_empty() {
             rows.push(Row::button(strings::SAVE, Press::Submit));
             rows.extend(picture_rows(&Avatar::of_room(&room.settings, false), AvatarOwner::Room(self.room)));
+        }
+        if cx.model.is_admin() && !settings.archived {
+            rows.push(settings_item(self.room, &room.settings, 1));
         }
         if room.role == Role::Owner {
             rows.extend(self.owner_rows(room));

@@ -2,7 +2,7 @@
 
 use crate::app::base::{Action, Screen};
 use crate::app::context::Context;
-use crate::app::describe::{Avatar, rooms};
+use crate::app::describe::{Avatar, alarms, rooms};
 use crate::app::panel::form::RowKind;
 use crate::app::panel::page::{Content, Page, Row};
 use crate::app::strings;
@@ -13,7 +13,7 @@ use crate::model::{Model, Role, RoomSettings};
 /// The page for the room with this id.
 pub(in crate::app::panel) struct Topic(pub(in crate::app::panel) u64);
 
-/// The picture, name and size of a room, its whole topic, and a row for each link in the topic.
+/// The picture, name and size of a room, its whole topic, a row for each link in the topic, and what its alarms do.
 pub(super) fn about_rows(id: u64, settings: &RoomSettings, model: &Model) -> Vec<Row> {
     let topic = Formatted::parse(&settings.topic);
     let portrait = Row::new(RowKind::Portrait(Avatar::of_conversation(model, id)), &*settings.name);
@@ -27,6 +27,7 @@ pub(super) fn about_rows(id: u64, settings: &RoomSettings, model: &Model) -> Vec
             rows.push(Row::link(shown, Action::OpenUrl(link_target(shown))).with_icon(Icon::Open));
         }
     }
+    rows.extend(alarms::about(settings).map(Row::statement));
     rows
 }
 

@@ -1,0 +1,242 @@
+//! The banners of alarms, which a view draws at the top of every screen.
+
+use std::cmp::Reverse;
+
+use wire::v2::alarm::without_prefix;
+
+use super::state::{Alarms, Failed, Input, Seen, WARNING_MS, is_off_duty};
+use crate::app::base::{Destination, Screen};
+use crate::app::context::Context;
+use crate::app::describe::alarms;
+use crate::app::strings;
+use crate::model::Text;
+use crate::model::alarm::{Alarm, AlarmAnswer, AlarmMode, OwnAnswer, UnsentAlarm};
+
+const MINUTE_MS: u64 = 60_000;
+
+/// One banner. A view must not give it focus, so that typing cannot answer an alarm.
+#[derive(Debug, Clone, PartialEq)]
+pub struct AlarmBanner {
+    /// Identifies the banner while its texts change.
+    pub id: BannerId,
+    /// Its colour.
+    pub tone: Tone,
+    /// What kind of alarm it is, and where: "Drill in #School".
+    pub heading: String,
+    /// The main text, which may have several lines or be empty. A screen reader announces it with the heading.
+    pub text: Text,
+    /// The sender and the age. It changes every minute, so a screen reader does not announce it.
+    pub detail: String,
+    /// What has become of the user's answer or alarm, which may be empty. A screen reader announces each change.
+    pub status: String,
+    /// The large buttons that answer the alarm.
+    pub answers: Vec<AnswerButton>,
+    /// The small buttons.
+    pub links: Vec<BannerLink>,
+}
+
+/// Identifies an [`AlarmBanner`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum BannerId {
+    /// An alarm that is open, with the id of its room and its number.
+    Open(u64, u64),
+    /// The same after its end.
+    Ended(u64, u64),
+    /// The user's own alarm that is not stored yet, with the time at which it was raised.
+    Unsent(u64),
+    /// The user's own alarm that has failed, with the id of its room.
+    Failed(u64),
+}
+
+/// The colour of an [`AlarmBanner`]. Its heading says the same in words.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Tone {
+    /// Red, for a real alarm.
+    Alarm,
+    /// Blue, for a drill.
+    Drill,
+    /// Amber, for an alarm that has not reached anybody.
+    Warning,
+    /// Green, for an alarm that has ended.
+    Ended,
+}
+
+/// A button that answers an alarm with one tap.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct AnswerButton {
+    /// Its text.
+    pub label: &'static str,
+    /// Whether it is the user's current answer.
+    pub is_chosen: bool,
+    /// False for a moment after the banner has appeared, in which a press is ignored.
+    pub is_enabled: bool,
+    /// What a press sends.
+    pub input: Input,
+}
+
+/// A small button of a banner.
+#[derive(Debug, Clone, PartialEq)]
+pub enum BannerLink {
+    /// Leads somewhere.
+    Go(&'static str, Box<Destination>),
+    /// Closes the banner.
+    Dismiss(Input),
+}
+
+impl BannerLink {
+    fn to_screen(label: &'static str, screen: Screen) -> Self {
+        Self::Go(label, Box::new(Destination::Screen(screen)))
+    }
+
+    /// Its text.
+    pub fn label(&self) -> &'static str {
+        match self {
+            Self::Go(label, _) => label,
+            Self::Dismiss(_) => strings::DISMISS,
+        }
+    }
+}
+
+impl AlarmBanner {
+    fn new(id: BannerId, tone: Tone, heading: String) -> Self {
+        Self {
+            id,
+            tone,
+            heading,
+            text: Text::default(),
+            detail: String::new(),
+            status: String::new(),
+            answers: Vec::new(),
+            links: Vec::new(),
+        }
+    }
+}
+
+impl Alarms {
+    /// The banners from top to bottom: the user's own unsent alarms, open alarms, and ended ones. An answer never changes
+    /// the order, so a double tap cannot answer two alarms.
+    ///
+    /// `open` is the open conversation. Somebody who is off duty sees an alarm only there.
+    pub(in crate::app) fn banners(&self, open: Option<u64>, cx: Context<'_>) -> Vec<AlarmBanner> {
+        let mut banners = Vec::from_iter(cx.model.unsent_alarms().map(|unsent| unsent_banner(unsent, cx)));
+        banners.extend(self.failures.values().map(|failed| failure_banner(failed, cx)));
+
+        let mut shown = Vec::new();
+        for (&room, seen) in &self.seen {
+            if let Some(alarm) =
+                cx.model.alarm(room).filter(|alarm| open == Some(room) || !is_off_duty(room, alarm, cx))
+            {
+                shown.push((room, alarm, seen));
+            }
+        }
+        shown.sort_by_key(|(_, alarm, _)| (!alarm.is_open(), alarm.drill, Reverse(alarm.time_ms)));
+        for (room, alarm, seen) in shown {
+            let is_in_view = open == Some(room);
+            banners.push(if alarm.is_open() {
+                open_banner(room, &alarm, seen, is_in_view, cx)
+            } else {
+                end_banner(room, &alarm, cx)
+            });
+        }
+        banners
+    }
+}
+
+fn open_banner(room: u64, alarm: &Alarm, seen: &Seen, is_in_view: bool, cx: Context<'_>) -> AlarmBanner {
+    let model = cx.model;
+    let number = alarm.number;
+    let mode = AlarmMode::from_number(alarm.mode);
+    let own = model.own_answer(room, number);
+    let answers = mode.map_or(&[][..], AlarmMode::answers).iter().map(|&answer| AnswerButton {
+        label: alarms::answer_label(answer),
+        is_chosen: own.is_some_and(|own| own.answer == answer),
+        is_enabled: seen.takes_answers(cx.now_ms),
+        input: Input::Answer { room, number, answer },
+    });
+
+    let mut links = Vec::new();
+    if model.may_manage_alarm(room) {
+        links.push(match mode {
+            Some(AlarmMode::RollCall) => BannerLink::to_screen(strings::ROLL_CALL, Screen::RollCall(room)),
+            Some(AlarmMode::FirstAnswer) | None => {
+                let label = if alarm.drill { strings::END_DRILL_ITEM } else { strings::END_ALARM_ITEM };
+                BannerLink::to_screen(label, Screen::EndAlarm { room, number })
+            }
+        });
+    }
+    if !is_in_view {
+        links.push(BannerLink::Go(strings::OPEN_ROOM, Box::new(Destination::Conversation(room))));
+    }
+
+    let tone = if alarm.drill { Tone::Drill } else { Tone::Alarm };
+    let heading = alarms::heading(&model.title(room), alarm.drill, alarm.silent);
+    AlarmBanner {
+        text: seen.text.as_ref().map_or("", |text| without_prefix(text, alarm.drill)).into(),
+        detail: strings::dotted([&*model.name(alarm.sender), &age(alarm.time_ms, cx)]),
+        status: own.map(|own| answer_status(own, seen, cx)).unwrap_or_default(),
+        answers: answers.collect(),
+        links,
+        ..AlarmBanner::new(BannerId::Open(room, number), tone, heading)
+    }
+}
+
+fn answer_status(own: OwnAnswer, seen: &Seen, cx: Context<'_>) -> String {
+    if !own.is_stored {
+        let is_late = seen.answer_pending_ms.is_some_and(|since_ms| cx.now_ms.abs_diff(since_ms) >= WARNING_MS);
+        return (if is_late { strings::ANSWER_NOT_SENT } else { strings::SENDING_ANSWER }).to_owned();
+    }
+    match (own.answer, own.by) {
+        (AlarmAnswer::Safe, Some(moderator)) => strings::marked_safe_by(&cx.model.name(moderator)),
+        (AlarmAnswer::NeedsHelp, Some(moderator)) => strings::marked_needs_help_by(&cx.model.name(moderator)),
+        (AlarmAnswer::Safe, None) => strings::ANSWERED_SAFE.to_owned(),
+        (AlarmAnswer::NeedsHelp, None) => strings::ANSWERED_NEEDS_HELP.to_owned(),
+        (AlarmAnswer::OnIt, _) => strings::ANSWERED_ON_IT.to_owned(),
+    }
+}
+
+fn end_banner(room: u64, alarm: &Alarm, cx: Context<'_>) -> AlarmBanner {
+    let title = cx.model.title(room);
+    let heading = if alarm.drill { strings::drill_ended_in(&title) } else { strings::alarm_ended_in(&title) };
+    let status = match alarm.by {
+        0 => String::new(),
+        user if alarm.answered => strings::is_on_it(&cx.model.name(user)),
+        user => strings::ended_by(&cx.model.name(user)),
+    };
+    AlarmBanner {
+        detail: age(alarm.ended_ms, cx),
+        status,
+        links: vec![BannerLink::Dismiss(Input::DismissEnd(room))],
+        ..AlarmBanner::new(BannerId::Ended(room, alarm.number), Tone::Ended, heading)
+    }
+}
+
+fn unsent_banner(UnsentAlarm { room, is_drill, created_ms }: UnsentAlarm, cx: Context<'_>) -> AlarmBanner {
+    let heading = alarms::heading(&cx.model.title(room), is_drill, false);
+    let banner = AlarmBanner::new(BannerId::Unsent(created_ms), Tone::Warning, heading);
+    if cx.now_ms.abs_diff(created_ms) < WARNING_MS {
+        return AlarmBanner { text: strings::SENDING_ALARM.into(), ..banner };
+    }
+    AlarmBanner { text: not_sent(is_drill).into(), status: strings::KEEPS_TRYING.to_owned(), ..banner }
+}
+
+fn failure_banner(Failed { raise, reason }: &Failed, cx: Context<'_>) -> AlarmBanner {
+    let heading = alarms::heading(&cx.model.title(raise.room), raise.is_drill, false);
+    AlarmBanner {
+        text: not_sent(raise.is_drill).into(),
+        status: reason.clone(),
+        links: vec![BannerLink::Dismiss(Input::DismissFailure(raise.room))],
+        ..AlarmBanner::new(BannerId::Failed(raise.room), Tone::Warning, heading)
+    }
+}
+
+fn not_sent(is_drill: bool) -> &'static str {
+    if is_drill { strings::DRILL_NOT_SENT } else { strings::ALARM_NOT_SENT }
+}
+
+/// How long ago something has happened at `time_ms` in cluster time. After an hour, the time itself is more useful.
+fn age(time_ms: u64, cx: Context<'_>) -> String {
+    match cx.model.cluster_time_ms(cx.now_ms).saturating_sub(time_ms) / MINUTE_MS {
+        minutes @ ..60 => strings::minutes_ago(minutes),
+        _ => strings::day_and_time(time_ms),
+    }
+}

@@ -1,0 +1,88 @@
+//! The one question before an alarm is raised.
+
+use wire::limits::ALARM_TEXT_BYTES_MAX;
+
+use crate::app::base::{Action, CONFIRM_DELAY_MS, NewAlarm, Output};
+use crate::app::context::Context;
+use crate::app::panel::common::confirmation_rows;
+use crate::app::panel::form::{Field, FormField, Status};
+use crate::app::panel::page::{Content, Event, Page, Row, Update};
+use crate::app::strings;
+
+pub(in crate::app::panel) struct Raise {
+    room: u64,
+    text: String,
+    is_drill: bool,
+    /// When the page appeared, in Unix milliseconds.
+    shown_ms: Option<u64>,
+}
+
+/// Makes the alarm a drill (true) or a real one.
+pub(in crate::app::panel) struct SetDrill(bool);
+
+impl Raise {
+    pub(in crate::app::panel) fn new(room: u64) -> Self {
+        Self { room, text: String::new(), is_drill: false, shown_ms: None }
+    }
+}
+
+impl Page for Raise {
+    fn title(&self, _: Context<'_>) -> String {
+        strings::RAISE_ALARM.to_owned()
+    }
+
+    fn lead(&self, cx: Context<'_>) -> Option<String> {
+        let others = cx.model.room(self.room)?.settings.size.saturating_sub(1);
+        Some(strings::alert_question(others))
+    }
+
+    fn describe(&self, cx: Context<'_>) -> Content {
+        let Some(room) = cx.model.room(self.room).filter(|_| cx.model.may_raise_alarm(self.room)) else {
+            return Content::rows(vec![Row::text(strings::CANNOT_RAISE_ALARM)]);
+        };
+        let field = FormField::new(Field::Reason, strings::ALARM_TEXT, &self.text).with_hint(strings::OPTIONAL);
+        // The buttons come first, so that they are in sight above a phone's keyboard, and never move.
+        let button = if self.is_drill { strings::START_DRILL } else { strings::RAISE_ALARM };
+        let mut rows = Vec::from(confirmation_rows(button, !self.is_drill));
+        let toggle = Self::press(SetDrill(!self.is_drill));
+        rows.push(Row::switch(strings::IS_DRILL, strings::IS_DRILL_ABOUT, self.is_drill, toggle));
+        rows.push(Row::text(if room.settings.silent { strings::ALARM_IS_SILENT } else { strings::ALARM_IS_LOUD }));
+        if cx.model.alarm(self.room).is_some_and(|alarm| alarm.is_open()) {
+            rows.push(Row::warning(strings::REPLACES_ALARM));
+        }
+        Content::form(vec![field], rows)
+    }
+
+    fn load(&mut self, cx: Context<'_>, _: &mut Output) -> Option<Event> {
+        self.shown_ms.get_or_insert(cx.now_ms);
+        None
+    }
+
+    fn type_text(&mut self, _: Field, text: String, _: Context<'_>, _: &mut Output) -> Option<Event> {
+        self.text = text;
+        None
+    }
+
+    fn submit(&mut self, field: Option<Field>, cx: Context<'_>, _: &mut Output) -> Option<Event> {
+        let text = self.text.trim();
+        // The key or the tap that has opened the page may be repeated by accident.
+        let is_stray_enter = field.is_some() && text.is_empty();
+        if is_stray_enter || cx.now_ms.abs_diff(self.shown_ms?) < CONFIRM_DELAY_MS {
+            return None;
+        }
+        if text.len() > ALARM_TEXT_BYTES_MAX {
+            return Some(Status::error_in(Field::Reason, strings::ALARM_TEXT_TOO_LONG).into());
+        }
+        let alarm = NewAlarm { room: self.room, text: text.into(), is_drill: self.is_drill };
+        Some(Event::Leave(vec![Action::RaiseAlarm(alarm)]))
+    }
+}
+
+impl Update for Raise {
+    type Input = SetDrill;
+
+    fn update(&mut self, SetDrill(is_drill): SetDrill, _: Context<'_>, _: &mut Output) -> Option<Event> {
+        self.is_drill = is_drill;
+        None
+    }
+}
