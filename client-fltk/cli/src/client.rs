@@ -12,7 +12,7 @@ use client_native::env::Clock;
 use client_native::net::driver::{Driver, Settings, StartError};
 use client_native::net::sharing::Attached;
 use client_native::profile::ProfileError;
-use wire::limits::PEOPLE_PER_REPLY_MAX;
+use wire::limits::{ALARM_DELAY_MS_MAX, PEOPLE_PER_REPLY_MAX};
 use wire::v2::Code;
 use wire::v2::reply::OwnedSecurity;
 use wire::v2::request::Method;
@@ -22,7 +22,7 @@ use crate::CliError;
 use crate::output::CHAT;
 use crate::output::warn;
 use crate::password;
-use crate::show::date_and_time;
+use crate::show::{date_and_time, title};
 use crate::who::{Who, own_room, room_hint};
 
 /// Time to wait for a server when the profile holds what was asked for.
@@ -70,6 +70,7 @@ impl Client {
                     let Some(Event::Model(model)) = driver.wait_event(Duration::from_secs(60)) else {
                         return Err(CliError::Refused("timed out reading the profile".to_owned()));
                     };
+                    warn_of_unsent_alarms(&model);
                     return Ok(Self::with(Backend::Own(driver), *model, timeout));
                 }
                 Err(StartError::Profile(ProfileError::InUse(directory))) => directory,
@@ -172,13 +173,20 @@ impl Client {
         Ok(true)
     }
 
-    /// Waits until this device has caught up with the node.
-    pub(crate) fn connect(&mut self) -> Result<(), CliError> {
-        let online = self.wait(|client| match &client.model.link.state {
-            LinkState::Online => Ok(client.model.synced),
+    /// Fails if the driver has stopped trying to log in, so that waiting for it is of no use.
+    pub(crate) fn check_login(&self) -> Result<(), CliError> {
+        match &self.model.link.state {
             LinkState::LogInNeeded { why } => Err(CliError::NotLoggedIn(hint(why))),
             LinkState::Stopped { why } => Err(CliError::Unreachable(why.clone())),
-            _ => Ok(false),
+            _ => Ok(()),
+        }
+    }
+
+    /// Waits until this device has caught up with the node.
+    pub(crate) fn connect(&mut self) -> Result<(), CliError> {
+        let online = self.wait(|client| {
+            client.check_login()?;
+            Ok(client.model.link.state == LinkState::Online && client.model.synced)
         })?;
         if !online {
             return Err(self.unreachable());
@@ -471,12 +479,17 @@ impl Client {
 
     /// Commands that fetch the names that these messages need and this device lacks. Empty while offline.
     pub(crate) fn name_requests<'a>(&self, messages: impl IntoIterator<Item = &'a Message>) -> Vec<Command> {
+        self.people_requests(messages.into_iter().flat_map(Message::users))
+    }
+
+    /// Commands that fetch those of these users that this device lacks. Empty while offline. The id 0 is skipped.
+    pub(crate) fn people_requests(&self, users: impl IntoIterator<Item = u64>) -> Vec<Command> {
         let model = &self.model;
         if model.link.state != LinkState::Online {
             return Vec::new();
         }
-        let is_unknown = |user: &u64| *user != model.me() && !model.people.contains_key(user);
-        let users: BTreeSet<_> = messages.into_iter().flat_map(Message::users).filter(is_unknown).collect();
+        let is_unknown = |user: &u64| *user != 0 && *user != model.me() && !model.people.contains_key(user);
+        let users: BTreeSet<_> = users.into_iter().filter(is_unknown).collect();
         Vec::from_iter(users)
             .chunks(PEOPLE_PER_REPLY_MAX)
             .map(|users| Command::read(Request::People(request::People { users: users.to_vec() })))
@@ -485,7 +498,12 @@ impl Client {
 
     /// Fetches the names that these messages need. If that fails, they are shown with user ids.
     pub(crate) fn fetch_names(&mut self, messages: &[Message]) {
-        let _ = self.name_requests(messages).into_iter().try_for_each(|command| self.ask(command).map(drop));
+        self.fetch_people(messages.iter().flat_map(Message::users));
+    }
+
+    /// Fetches the names of these users. If that fails, they are shown with user ids.
+    pub(crate) fn fetch_people(&mut self, users: impl IntoIterator<Item = u64>) {
+        let _ = self.people_requests(users).into_iter().try_for_each(|command| self.ask(command).map(drop));
     }
 
     // ---- who ---------------------------------------------------------------------------------------------------
@@ -516,6 +534,17 @@ impl Client {
                 hint.unwrap_or_else(|| format!("send something first, or use its #NUMBER from `{CHAT} conversations`"));
             CliError::RefusedWith(Code::NoSuchConversation, format!("there is no conversation with {who}: {hint}"))
         })
+    }
+}
+
+/// Reports the alarms that a program has left in the outbox when it was killed, because opening the profile sends them.
+fn warn_of_unsent_alarms(model: &Model) {
+    for alarm in model.unsent_alarms() {
+        let kind = if alarm.is_drill { "a drill" } else { "an alarm" };
+        let is_late = Clock::start().unix_ms().abs_diff(alarm.created_ms) >= ALARM_DELAY_MS_MAX;
+        let fate = if is_late { "is too old to be sent" } else { "may be sent now" };
+        let room = title(model, alarm.room);
+        warn(format_args!("{kind} in {room} was left in the outbox, and {fate}: check with `{CHAT} alarm status`"));
     }
 }
 

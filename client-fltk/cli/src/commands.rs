@@ -27,8 +27,8 @@ use crate::password::Source;
 use crate::show::{self, Screen, listed, local};
 use crate::who::{Who, room_hint};
 use crate::{
-    AccountCommand, ChatCommand, CliError, DevicesCommand, OutboxCommand, admin, blocks, files, input, invited, json,
-    messaging, room, sign_in, tail,
+    AccountCommand, ChatCommand, CliError, DevicesCommand, OutboxCommand, admin, alarm, blocks, files, input, invited,
+    json, messaging, room, sign_in, tail,
 };
 
 /// Time to wait for the echo of a stored message. If the connection breaks, the echo arrives on the next one.
@@ -51,11 +51,12 @@ pub(crate) fn run(
     if settings.plaintext_any && settings.link.as_ref().is_some_and(is_readable_by_others) {
         warn("WARNING: without TLS, anybody on the network path can read the password and every message");
     }
-    let open = || {
-        let mut client = Client::open(settings.clone(), timeout)?;
+    let open_sharing = |shares_profile| {
+        let mut client = Client::open(Settings { shares_profile, ..settings.clone() }, timeout)?;
         client.passwords.stdin = secrets.stdin;
         Ok::<_, CliError>(client)
     };
+    let open = || open_sharing(false);
     let connected = || {
         let mut client = open()?;
         client.connect()?;
@@ -164,8 +165,7 @@ pub(crate) fn run(
         }
         ChatCommand::Get { who, number, output } => files::get(connected()?, &who, number, &output, out)?,
         ChatCommand::Tail { who, keep_unread, after } => {
-            let open = || Client::open(Settings { shares_profile: true, ..settings.clone() }, timeout);
-            tail::run(open, who.as_deref(), after, keep_unread, out)?;
+            tail::run(|| open_sharing(true), who.as_deref(), after, keep_unread, out)?;
         }
         ChatCommand::Ack { who, number } => tail::acknowledge(open()?, &who, number, out)?,
         ChatCommand::History { who, number, before } => history(open()?, &who, number, before, out)?,
@@ -177,6 +177,7 @@ pub(crate) fn run(
             }
         }
         ChatCommand::Room { command } => room::run(command, open()?, out)?,
+        ChatCommand::Alarm { command } => alarm::run(command, open_sharing, out)?,
         ChatCommand::Conversations => conversations(open()?, out)?,
         ChatCommand::Read { who } => {
             let mut client = connected()?;

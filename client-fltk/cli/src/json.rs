@@ -1,11 +1,14 @@
 //! `--json` output, one object per line. Existing keys are stable, and new ones may be added.
 
+use client_core::app::describe::alarms::about;
 use client_core::app::describe::conversations::is_pinned;
 use client_core::command::{ListedDevice, ListedMember};
+use client_core::model::alarm::{Alarm, AlarmAnswer, AlarmMode, RollCall, RollCallEntry};
 use client_core::model::{
     Act, Attachment, Conversation, Delivery, Details, Exposure, LinkState, Message, Model, Notice, Person, Reaction,
     Revision, Role, RoomSettings,
 };
+use client_core::roll_call::answer_name;
 use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
 use wire::v2::Code;
@@ -138,7 +141,65 @@ pub(crate) fn room(id: u64, settings: &RoomSettings, own_role: Role) -> Value {
         "type": "room", "conversation": id, "name": settings.name, "topic": &*settings.topic, "public": settings.public,
         "history": settings.history, "announce": settings.announce, "archived": settings.archived,
         "size": settings.size, "days": settings.days, "role": role(own_role),
+        "alarm_mode": alarm_mode(settings.alarm_mode), "silent": settings.silent, "about_alarms": about(settings),
     })
+}
+
+/// Name of the alarm mode with this number; `None` for a room without alarms.
+fn alarm_mode(number: u64) -> Option<&'static str> {
+    match AlarmMode::from_number(number) {
+        Some(AlarmMode::RollCall) => Some("roll_call"),
+        Some(AlarmMode::FirstAnswer) => Some("first_answer"),
+        None if number == 0 => None,
+        None => Some("unknown"),
+    }
+}
+
+pub(crate) fn alarm(model: &Model, room: u64, alarm: &Alarm, text: Option<&str>, is_ringing: bool) -> Value {
+    let own = model.own_answer(room, alarm.number).filter(|own| own.is_stored);
+    json!({
+        "type": "alarm",
+        "conversation": room,
+        "room": model.room(room).map(|room| &room.settings.name),
+        "number": alarm.number,
+        "text": text,
+        "sender": username(model, alarm.sender),
+        "sender_id": alarm.sender,
+        "time_ms": alarm.time_ms,
+        "mode": alarm_mode(alarm.mode),
+        "silent": alarm.silent,
+        "drill": alarm.drill,
+        "open": alarm.is_open(),
+        "ringing": is_ringing,
+        "ended_ms": (!alarm.is_open()).then_some(alarm.ended_ms),
+        "ended_by": username(model, alarm.by),
+        "ended_by_id": (alarm.by != 0).then_some(alarm.by),
+        "ended_by_answer": alarm.answered,
+        "own_answer": answer_name(own.map(|own| own.answer)),
+        "stale": !model.link.has_majority(),
+    })
+}
+
+pub(crate) fn roll_call(room: u64, alarm: &Alarm, list: &RollCall) -> Value {
+    json!({
+        "type": "roll_call", "conversation": room, "number": alarm.number, "drill": alarm.drill, "total": list.total,
+        "answered": list.count, "needs_help": list.needs_help, "stale": list.stale,
+    })
+}
+
+pub(crate) fn roll_call_entry(model: &Model, room: u64, alarm: &Alarm, entry: &RollCallEntry) -> Value {
+    let answer = AlarmAnswer::from_number(entry.answer);
+    json!({
+        "type": "roll_call_entry", "conversation": room, "number": alarm.number, "drill": alarm.drill,
+        "user_id": entry.person.user, "username": entry.person.username, "nickname": entry.person.nickname,
+        "answer": answer_name(answer), "delay_s": answer.map(|_| entry.delay_s), "by": username(model, entry.by),
+        "by_id": (entry.by != 0).then_some(entry.by), "unreachable": entry.unreachable,
+    })
+}
+
+/// The confirmation of a command that has chosen its alarm itself.
+pub(crate) fn done_with_alarm(room: u64, alarm: &Alarm) -> Value {
+    json!({"type": "done", "conversation": room, "number": alarm.number, "drill": alarm.drill})
 }
 
 pub(crate) fn member(conversation: u64, member: &ListedMember) -> Value {

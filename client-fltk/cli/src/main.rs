@@ -1,13 +1,15 @@
 //! `chat`: a client for terminals, scripts and bots, on the same library as the desktop client.
 //!
 //! `main` reads the command line and sets the exit code. `client` waits for the driver, `commands` runs the commands,
-//! `room` manages rooms, `admin` has the commands of administrators, `files` transfers attachments, and `tail` follows conversations. `show` prints for
-//! people, `json` for programs. `password` reads passwords, `input` reads messages, `who` reads names, `confirm` asks
-//! before a loss, and `output` owns standard output and standard error.
+//! `room` manages rooms, `alarm` raises and answers alarms, `admin` has the commands of administrators, `files` transfers
+//! attachments, and `tail` follows conversations. `show` prints for people, `json` for programs. `password` reads passwords,
+//! `input` reads messages, `who` reads names, `confirm` asks before a loss, and `output` owns standard output and standard
+//! error.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 mod admin;
+mod alarm;
 mod blocks;
 mod board;
 mod client;
@@ -39,7 +41,11 @@ use clap::{CommandFactory, FromArgMatches as _, Parser, Subcommand};
 use client_core::limits::DAY_MS;
 use client_native::options::Options;
 use command_line::{options, variables};
+use wire::limits::ALARM_DELAY_MS_MAX;
 use wire::v2::Code;
+
+/// The `--timeout` of every command but `alarm raise`.
+const TIMEOUT_DEFAULT: Duration = Duration::from_secs(10);
 
 /// Command-line client for a Samira cluster
 ///
@@ -62,11 +68,22 @@ struct Cli {
     /// Read passwords from standard input, one per line
     #[arg(long, global = true)]
     password_stdin: bool,
-    /// Timeout for connecting and for storing a message: 10s, 500ms, 2m
-    #[arg(long, global = true, value_name = "TIME", default_value = "10s", value_parser = duration)]
-    timeout: Duration,
+    /// Timeout for connecting and for storing a message: 10s, 500ms, 2m [default: 10s; for alarm raise 2m]
+    #[arg(long, global = true, value_name = "TIME", value_parser = duration)]
+    timeout: Option<Duration>,
     #[command(subcommand)]
     command: ChatCommand,
+}
+
+impl Cli {
+    /// The time that the command may take. An alarm is worth trying for longer than a message, but must not be late.
+    fn timeout(&self) -> Duration {
+        if let ChatCommand::Alarm { command: alarm::AlarmCommand::Raise(_) } = self.command {
+            let delay_max = Duration::from_millis(ALARM_DELAY_MS_MAX);
+            return self.timeout.map_or(delay_max, |timeout| timeout.min(delay_max));
+        }
+        self.timeout.unwrap_or(TIMEOUT_DEFAULT)
+    }
 }
 
 /// Commands of the command line.
@@ -182,6 +199,13 @@ enum ChatCommand {
     Room {
         #[command(subcommand)]
         command: room::RoomCommand,
+    },
+    /// Raise, answer, show and end alarms
+    ///
+    /// An alarm notifies the members of an alarm room until they answer, even during quiet hours and do not disturb.
+    Alarm {
+        #[command(subcommand)]
+        command: alarm::AlarmCommand,
     },
     /// Keep a conversation at the top of the list, on all your devices; or pin a message for all members
     Pin {
@@ -326,6 +350,8 @@ enum CliError {
     Refused(String),
     /// The cluster refused the command with this code, or would have.
     RefusedWith(Code, String),
+    /// An alarm was raised, but nobody has answered it.
+    Unanswered(String),
     /// Usage error.
     Usage(String),
     /// No server can be reached.
@@ -345,7 +371,7 @@ enum CliError {
 impl CliError {
     fn code(&self) -> u8 {
         match self {
-            Self::Refused(_) | Self::RefusedWith(..) => 1,
+            Self::Refused(_) | Self::RefusedWith(..) | Self::Unanswered(_) => 1,
             Self::Usage(_) => 2,
             Self::Unreachable(_) | Self::OutcomeUnknown(_) | Self::Detached => 3,
             Self::NotLoggedIn(_) => 4,
@@ -359,6 +385,7 @@ impl CliError {
         let name = match self {
             Self::RefusedWith(code, _) => return json::code_name(*code),
             Self::Refused(_) => "refused",
+            Self::Unanswered(_) => "unanswered",
             Self::Usage(_) => "usage",
             Self::Unreachable(_) => "unreachable",
             Self::OutcomeUnknown(_) | Self::Detached => "outcome_unknown",
@@ -380,6 +407,7 @@ impl CliError {
         match self {
             Self::Refused(text)
             | Self::RefusedWith(_, text)
+            | Self::Unanswered(text)
             | Self::Usage(text)
             | Self::Unreachable(text)
             | Self::OutcomeUnknown(text)
@@ -460,9 +488,10 @@ fn run(cli: Cli, out: &mut output::Output) -> Result<(), CliError> {
         out.line(command_line::help::completions(Cli::command(), &output::CHAT.to_string(), shell).trim_end());
         return Ok(());
     }
+    let timeout = cli.timeout();
     let settings = cli.options.into_settings().map_err(|error| CliError::Usage(error.to_string()))?;
     let secrets = password::Source { stdin: cli.password_stdin };
-    commands::run(cli.command, settings, &secrets, cli.timeout, out)
+    commands::run(cli.command, settings, &secrets, timeout, out)
 }
 
 /// Why a command-line value is not a usable duration.
@@ -529,6 +558,15 @@ mod tests {
         check("x", None);
         check("", None);
         check("-1s", None);
+    }
+
+    #[test]
+    fn alarm_is_tried_for_two_minutes_at_most() {
+        let timeout_s = |line: &str| Cli::try_parse_from(line.split(' ')).unwrap().timeout().as_secs();
+        assert_eq!(timeout_s("chat alarm raise lab"), 120);
+        assert_eq!(timeout_s("chat alarm raise lab --timeout 1h"), 120);
+        assert_eq!(timeout_s("chat alarm raise lab --timeout 20s"), 20);
+        assert_eq!(timeout_s("chat alarm answer"), 10);
     }
 
     #[test]

@@ -150,7 +150,8 @@ pub(crate) fn room_state(settings: &RoomSettings) -> String {
     let access = if settings.public { "public" } else { "private" };
     let announce = if settings.announce { ", announcements only" } else { "" };
     let archived = if settings.archived { ", archived" } else { "" };
-    format!("{access}, {}{announce}{archived}", count(settings.size, "member"))
+    let alarms = if settings.alarm_mode == 0 { "" } else { ", alarm room" };
+    format!("{access}, {}{alarms}{announce}{archived}", count(settings.size, "member"))
 }
 
 /// A person as lists show them: the user name, and the nickname in brackets if it differs. A user name with a bracket is

@@ -5,7 +5,9 @@ use std::sync::mpsc::sync_channel;
 use std::thread;
 use std::time::Duration;
 
+use client_core::app::describe::alarms::about;
 use client_core::command::{Answer, Command, Ticket};
+use client_core::model::alarm::Alarm;
 use client_core::model::{Conversation, Delta, Exposure, Link, LinkState, Message, Revision, Room, is_orphaned};
 use client_core::sanitize::for_line;
 use wire::v2::Code;
@@ -14,7 +16,7 @@ use wire::v2::event::OwnedEdited;
 use crate::client::Client;
 use crate::output::{Output, warn};
 use crate::show::{Screen, title};
-use crate::{CliError, json, room};
+use crate::{CliError, alarm, json, room};
 
 /// Longest time that an idle `tail` outlives the reader of its output.
 const CLOSED_CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -41,6 +43,8 @@ struct Tail<'a> {
     shown: BTreeMap<u64, u64>,
     /// Titles of the followed rooms that the user is in, by id, to report when that ends.
     joined: BTreeMap<u64, String>,
+    /// The latest alarm of each followed room when it was last checked.
+    alarms: BTreeMap<u64, Option<Alarm>>,
     /// Recent deletions in rooms, as (room, number), oldest first. The same one may arrive several times.
     deleted: VecDeque<(u64, u64)>,
     /// Pending request for more of the backlog.
@@ -71,6 +75,7 @@ pub(crate) fn run(
         out,
         shown: client.model.conversations.values().map(|found| (found.id, found.read(me))).collect(),
         joined: BTreeMap::new(),
+        alarms: BTreeMap::new(),
         deleted: VecDeque::new(),
         next: None,
         was_empty: false,
@@ -82,6 +87,10 @@ pub(crate) fn run(
         && !room.role.is_member()
     {
         return Err(room::not_a_member(id, room));
+    }
+    let only_room = tail.only.and_then(|id| client.model.room(id));
+    if let Some(about) = only_room.and_then(|room| about(&room.settings)).filter(|_| !tail.out.json) {
+        warn(about);
     }
     if let Some((who, after)) = who.zip(after) {
         tail.shown.insert(conversation_reaching(&client, who, after)?, after);
@@ -124,7 +133,7 @@ impl Tail<'_> {
         let link = client.model.link.clone();
         self.link(&link)?;
         loop {
-            let has_advanced = self.show_pages(client)? | self.show_new(client)?;
+            let has_advanced = self.show_pages(client)? | self.show_alarms(client)? | self.show_new(client)?;
             // A busy room would otherwise fill the memory.
             client.model.trim(None);
             // Only here, because a page that is being fetched must be checked against all deletions since.
@@ -265,6 +274,40 @@ impl Tail<'_> {
         })
     }
 
+    /// Prints the alarms that have started or ended. Returns whether there were any.
+    ///
+    /// The messages do not show that reliably: a bot's alarm has no prefix, anybody can type one, and an alarm whose
+    /// message is deleted ends without a notice.
+    fn show_alarms(&mut self, client: &mut Client) -> Result<bool, CliError> {
+        let model = &client.model;
+        let rooms = model.rooms().map(|(id, _)| id).filter(|&id| self.is_followed(id));
+        let current: BTreeMap<_, _> = rooms.map(|id| (id, model.alarm(id))).collect();
+        let mut changed = Vec::new();
+        for (&room, latest) in &current {
+            let Some(latest) = *latest else { continue };
+            // An alarm that had ended before its room was followed is only history.
+            if self.alarms.get(&room).map_or(latest.is_open(), |known| *known != Some(latest)) {
+                changed.push((room, latest));
+            }
+        }
+        self.alarms = current;
+
+        for (room, latest) in &changed {
+            for command in client.people_requests([latest.sender, latest.by]) {
+                self.ask(client, command)?;
+            }
+            let history = Command::History { conversation: *room, before: latest.number + 1, limit: 1 };
+            let text = match self.ask(client, history)? {
+                Some(Answer::Messages { messages, .. }) => {
+                    messages.first().and_then(|message| alarm::show::text(latest, message))
+                }
+                _ => None,
+            };
+            alarm::show::print_change(&client.model, *room, latest, text.as_deref(), self.out);
+        }
+        Ok(!changed.is_empty())
+    }
+
     /// Reports rooms that the user is no longer in. That is an error if no other conversation is followed.
     fn report_lost_rooms(&mut self, client: &Client) -> Result<(), CliError> {
         let model = &client.model;
@@ -362,6 +405,7 @@ impl Tail<'_> {
             Delta::OrphanHistory => {
                 self.shown.clear();
                 self.joined.clear();
+                self.alarms.clear();
                 self.deleted.clear();
             }
             Delta::Link(link) => self.link(link)?,

@@ -16,7 +16,7 @@ use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 /// Exit codes, which scripts rely on.
 pub(crate) const REFUSED: i32 = 1;
 pub(crate) const USAGE: i32 = 2;
-const UNREACHABLE: i32 = 3;
+pub(crate) const UNREACHABLE: i32 = 3;
 pub(crate) const NOT_LOGGED_IN: i32 = 4;
 const OUTPUT_FAILED: i32 = 5;
 

@@ -1,13 +1,15 @@
 //! Finds the rooms and the people that the arguments of `chat room` name.
 
+use admin_cli::Cluster as _;
 use client_core::admin::Page;
 use client_core::command::{Answer, Command, ListedRoom};
-use client_core::model::{Delta, Model, Person, Role, Room};
+use client_core::model::{Delta, Model, Person, Role, Room, RoomSettings};
 use wire::v2::{Code, Request, request};
 
 use crate::CliError;
 use crate::client::Client;
 use crate::output::CHAT;
+use crate::remote::Remote;
 use crate::who::{self, Who};
 
 /// Finds a room on this device, which the user may have left.
@@ -20,9 +22,22 @@ pub(super) fn known_room(client: &Client, room: &str) -> Result<(u64, Room), Cli
 }
 
 /// Finds a room that the user is a member of.
-pub(super) fn joined_room(client: &Client, room: &str) -> Result<(u64, Room), CliError> {
+pub(crate) fn joined_room(client: &Client, room: &str) -> Result<(u64, Room), CliError> {
     let (id, found) = known_room(client, room)?;
     if found.role.is_member() { Ok((id, found)) } else { Err(not_a_member(id, &found)) }
+}
+
+/// Finds a room whose settings the user wants to change. An administrator need not be a member of it.
+pub(crate) fn managed_room(client: &mut Client, room: &str) -> Result<(u64, RoomSettings), CliError> {
+    match joined_room(client, room) {
+        // An archived room may have nobody left in it.
+        Err(_) if client.model.is_admin() => Remote::new(client)
+            .rooms()?
+            .find(room)
+            .map(|(id, found)| (id, found.clone()))
+            .map_err(|error| CliError::Refused(error.to_string())),
+        found => found.map(|(id, found)| (id, found.settings)),
+    }
 }
 
 /// Error for a room that the user has left or was removed from.

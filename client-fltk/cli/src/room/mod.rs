@@ -3,11 +3,12 @@
 mod args;
 mod lookup;
 
-use admin_cli::Cluster;
 use admin_cli::policy::set_retention;
+use client_core::app::describe::alarms;
 use client_core::app::describe::conversations::in_order;
 use client_core::command::{Answer, Command};
 use client_core::link::Link;
+use client_core::model::alarm::AlarmMode;
 use client_core::model::{Person, Role, Room, RoomSettings};
 use client_core::sanitize::for_line;
 use wire::limits::TOPIC_BYTES_MAX;
@@ -18,8 +19,8 @@ use wire::v2::{Request, request};
 
 pub(crate) use args::RoomCommand;
 use args::{RoomArg, SettingsArgs, UsersArgs, room_name};
-use lookup::{joined_room, known_room};
-pub(crate) use lookup::{not_a_member, person};
+use lookup::known_room;
+pub(crate) use lookup::{joined_room, managed_room, not_a_member, person};
 
 use crate::client::Client;
 use crate::output::CHAT;
@@ -148,8 +149,16 @@ fn report(client: &Client, id: u64, verb: &str, out: &mut Output) {
         Some(Room { settings, role, .. }) => {
             let text = format!("{verb} {} (id {id}, {})", room_label(&settings.name), room_state(settings));
             out.either(&json::room(id, settings, *role), &text);
+            explain_alarms(settings, "", out);
         }
         None => out.done(verb),
+    }
+}
+
+/// Prints what the alarms of a room mean for its members, because they override quiet hours. JSON has that in a key.
+fn explain_alarms(settings: &RoomSettings, indent: &str, out: &mut Output) {
+    if let Some(about) = alarms::about(settings).filter(|_| !out.json) {
+        out.line(&format!("{indent}{about}"));
     }
 }
 
@@ -185,6 +194,7 @@ pub(crate) fn list_row(id: u64, settings: &RoomSettings, role: Role, out: &mut O
     let topic = for_line(&settings.topic);
     let text = format!("#{id:<4} {name} ({}{own})  {topic}", room_state(settings));
     out.either(&json::room(id, settings, role), text.trim_end());
+    explain_alarms(settings, "      ", out);
 }
 
 fn show(id: u64, Room { settings, role, .. }: &Room, out: &mut Output) {
@@ -193,6 +203,7 @@ fn show(id: u64, Room { settings, role, .. }: &Room, out: &mut Output) {
     }
     let either = |is_on, on: &str, off: &str| if is_on { on } else { off }.to_owned();
     let posting = either(settings.announce, "moderators and owners", "all members");
+    let alarm_mode = alarms::mode_name(AlarmMode::from_number(settings.alarm_mode)).to_lowercase();
     for (key, value) in [
         ("name", for_line(&settings.name)),
         ("id", id.to_string()),
@@ -201,6 +212,7 @@ fn show(id: u64, Room { settings, role, .. }: &Room, out: &mut Output) {
         ("history", either(settings.history, "visible to new members", "hidden from new members")),
         ("posting", either(settings.archived, "nobody (archived)", &posting)),
         ("retention", either(settings.days == 0, "as in the policy of the cluster", &count(settings.days, "day"))),
+        ("alarms", alarms::about(settings).map_or_else(|| "off".to_owned(), |about| format!("{alarm_mode}. {about}"))),
         ("members", settings.size.to_string()),
         ("your role", if *role == Role::Out { "not a member" } else { json::role(*role) }.to_owned()),
     ] {
@@ -334,15 +346,7 @@ fn configure(
     out: &mut Output,
     edit: impl FnOnce(RoomSettings) -> RoomSettings,
 ) -> Result<(), CliError> {
-    let (id, old) = match joined_room(client, room) {
-        // An archived room may have nobody left in it.
-        Err(_) if client.model.is_admin() => Remote::new(client)
-            .rooms()?
-            .find(room)
-            .map(|(id, found)| (id, found.clone()))
-            .map_err(|error| CliError::Refused(error.to_string()))?,
-        found => found.map(|(id, found)| (id, found.settings))?,
-    };
+    let (id, old) = managed_room(client, room)?;
     let settings = edit(old.clone());
     if settings != old {
         client.write(Command::configure_room(id, &settings))?;

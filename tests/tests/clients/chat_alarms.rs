@@ -1,0 +1,204 @@
+//! Alarms in the `chat` command line, with the real binaries.
+
+use std::io::{BufRead as _, BufReader, Lines};
+use std::process::{ChildStderr, Stdio};
+use std::sync::mpsc::Receiver;
+
+use harness::cluster::Cluster;
+use harness::{Running, wait_for, wait_until};
+use rustix::process::Signal;
+use serde_json::{Value, json};
+
+use crate::chat_binary::{REFUSED, Ran, Tail, Terminal, UNREACHABLE, USAGE, signed_up};
+use crate::chat_rooms::column;
+
+const NOT_SENT: &str = "Not sent. Warn people another way.";
+
+/// Runs a command that must not need a password, and so gets a wrong one.
+fn run(person: &Terminal, command: &str) -> Ran {
+    person.chat_with_password("wrong", &Vec::from_iter(command.split(' ')))
+}
+
+/// Makes ann an administrator, and creates an alarm room. `room` has its name and the other arguments of `room create`.
+fn create_alarm_room(cluster: &Cluster, ann: &Terminal, room: &[&str], mode: &str) {
+    cluster.nodes[0].cli_stdout(&["account", "promote", "ann"]);
+    ann.chat(&[&["room", "create"], room].concat()).done();
+    ann.chat(&["alarm", "set", room[0], mode]).done();
+}
+
+/// The next object of this type that a command prints.
+fn next_object(lines: &Receiver<String>, kind: &str) -> Value {
+    wait_for(kind, || {
+        lines.try_iter().map(|line| serde_json::from_str::<Value>(&line).unwrap()).find(|line| line["type"] == kind)
+    })
+}
+
+/// A running `chat alarm raise --json`.
+struct Raising {
+    process: Running,
+    lines: Receiver<String>,
+    errors: Lines<BufReader<ChildStderr>>,
+}
+
+impl Raising {
+    fn start(person: &Terminal, arguments: &[&str]) -> Self {
+        let mut command = person.command(&[&["--json", "alarm", "raise"], arguments].concat());
+        let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+        let errors = BufReader::new(child.stderr.take().unwrap()).lines();
+        let mut process = Running(child);
+        Self { lines: process.lines(), process, errors }
+    }
+
+    /// Waits until the alarm is stored, and returns its number.
+    fn number(&self) -> Value {
+        next_object(&self.lines, "stored")["number"].take()
+    }
+
+    /// Waits for the warning. If it never comes, the command ends after its own timeout.
+    fn wait_for_warning(&mut self) {
+        let warning = self.errors.next().unwrap().unwrap();
+        assert!(warning.contains(NOT_SENT) && self.process.exited().is_none(), "{warning}");
+    }
+
+    #[track_caller]
+    fn fails(mut self, code: i32, name: &str, text: &str) {
+        assert_eq!(self.process.wait_exit().code(), Some(code));
+        let line: Value = serde_json::from_str(&self.errors.last().unwrap().unwrap()).unwrap();
+        assert!(line["error"]["name"] == name && line["error"]["text"].as_str().unwrap().contains(text), "{line}");
+    }
+}
+
+#[test]
+fn roll_call_is_raised_answered_shown_and_ended() {
+    let (cluster, [ann, bob, carol]) = signed_up(1, ["ann", "bob", "carol"]);
+    create_alarm_room(&cluster, &ann, &["school", "bob", "--public"], "roll-call");
+    ann.chat(&["alarm", "set", "school", "first-answer", "--silent"]).done();
+    ann.chat(&["alarm", "set", "school", "roll-call"]).done();
+    for command in ["room list --public", "room join school", "room show school"] {
+        let shown = run(&carol, command).done();
+        assert!(shown.contains("during quiet hours") && shown.contains("no sound"), "{shown}");
+    }
+    assert_eq!(column(&bob, "room list", "room", "alarm_mode"), ["roll_call"]);
+    bob.chat(&["alarm", "set", "school", "off"]).failed(REFUSED, "administrator");
+    run(&bob, "alarm raise school").failed(REFUSED, NOT_SENT);
+    run(&bob, "alarm answer safe").failed(REFUSED, "no alarm is open");
+
+    let tail = Tail::start(&bob, &["tail", "--json"]);
+    let drill = Raising::start(&ann, &["school", "Lockdown", "--drill", "--wait"]);
+    let number = drill.number();
+    let started = next_object(&tail.lines, "alarm");
+    assert_eq!(json!([started["text"], started["drill"], started["ringing"]]), json!(["Lockdown", true, true]));
+
+    run(&ann, "alarm answer safe").done();
+    run(&bob, "alarm answer").failed(USAGE, "safe or help");
+    assert_eq!(run(&bob, "alarm answer school safe --number 1 --json").error()["name"], "outdated");
+    run(&bob, "alarm answer safe --for carol").failed(REFUSED, "moderator");
+    run(&bob, &format!("alarm answer help --number {number}")).done();
+    assert_eq!(next_object(&drill.lines, "roll_call_entry")["username"], "bob");
+    let mut waiting = drill.process;
+    assert!(waiting.wait_exit().success());
+
+    let [own] = &run(&bob, "alarm status --json").json()[..] else { panic!("a member must not see the roll call") };
+    assert_eq!(own["own_answer"], "needs_help");
+    run(&bob, "alarm status --csv").failed(REFUSED, "only moderators");
+    assert_eq!(column(&ann, "alarm status", "roll_call_entry", "answer"), ["needs_help", "none", "safe"]);
+    run(&ann, "alarm answer safe --for carol").done();
+    let shown = run(&carol, "alarm status").done();
+    assert!(shown.starts_with("Silent drill in #school") && shown.contains("safe, marked by ann"), "{shown}");
+
+    run(&bob, "alarm end").failed(REFUSED, "only moderators");
+    assert!(run(&ann, "alarm end").done().contains("ended drill"));
+    assert_eq!(next_object(&tail.lines, "alarm")["ended_by"], "ann");
+    let csv = run(&ann, "alarm status school --csv").done();
+    let rows = Vec::from_iter(csv.split_terminator("\r\n"));
+    assert!(rows.len() == 4 && rows[1].starts_with("drill,school,") && rows[1].contains(",bob,needs_help,"), "{csv}");
+    assert!(rows[3].contains(",carol,safe,") && rows[3].ends_with(",ann,"), "{csv}");
+}
+
+#[test]
+fn waiting_succeeds_only_if_somebody_answers() {
+    let (cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
+    create_alarm_room(&cluster, &ann, &["freezer", "bob"], "first-answer");
+    create_alarm_room(&cluster, &ann, &["ship", "bob"], "roll-call");
+
+    let replaced = Raising::start(&ann, &["freezer", "--wait"]);
+    replaced.number();
+    let mut answered = Raising::start(&bob, &["freezer", "--wait"]);
+    answered.number();
+    replaced.fails(REFUSED, "unanswered", "replaced");
+
+    let ended = Raising::start(&ann, &["ship", "--wait"]);
+    ended.number();
+    assert_eq!(column(&ann, "alarm status", "alarm", "room"), ["freezer", "ship"]);
+    run(&ann, "alarm end").failed(USAGE, "several alarms are open");
+    run(&ann, "alarm answer freezer").done();
+    assert_eq!(next_object(&answered.lines, "alarm")["ended_by"], "ann");
+    assert!(answered.process.wait_exit().success());
+
+    run(&ann, "alarm answer ship safe").done();
+    ann.with_profile("phone").chat(&["login", "ann"]).done();
+    run(&ann.with_profile("phone"), "alarm end").done();
+    ended.fails(REFUSED, "unanswered", "has ended");
+}
+
+#[test]
+fn alarms_overtake_a_rate_limited_backlog() {
+    const BURST: usize = 8;
+    const MESSAGES: usize = BURST + 2;
+
+    let cluster = Cluster::start_with_args(1, &["--write-rate", &format!("{BURST},1/h")]);
+    let ann = Terminal::new(&cluster, "ann", 0);
+    ann.chat(&["signup", "ann"]).done();
+    create_alarm_room(&cluster, &ann, &["ship"], "roll-call");
+    for position in 0..MESSAGES {
+        run(&ann, &format!("send ann --queue {position}")).done();
+    }
+    // The backlog must hold sequence numbers, which the cluster applies in order.
+    wait_until("a rate-limited message", || {
+        run(&ann, "status").done();
+        column(&ann, "outbox", "outgoing", "state").last().is_some_and(|state| state == "sent")
+    });
+
+    run(&ann, "alarm raise ship --timeout 20s").done();
+    run(&ann, "alarm answer help").done();
+    assert_eq!(column(&ann, "alarm status", "roll_call", "needs_help"), [1]);
+    run(&ann, "alarm end").done();
+
+    let mut texts = column(&ann, "history ann", "message", "text");
+    assert!(texts.len() < MESSAGES);
+    texts.extend(column(&ann, "outbox", "outgoing", "text"));
+    assert_eq!(texts, Vec::from_iter((0..MESSAGES).map(|position| position.to_string())));
+}
+
+#[test]
+fn alarm_that_was_reported_as_failed_is_never_sent_later() {
+    let (cluster, [ann, bob, carol]) = signed_up(1, ["ann", "bob", "carol"]);
+    create_alarm_room(&cluster, &ann, &["ship", "bob", "carol"], "roll-call");
+    run(&bob, "room list").done();
+    // With a live connection, the alarm gets a sequence number and reaches the socket of the frozen server.
+    let tail = Tail::start(&carol, &["tail", "--json"]);
+    next_object(&tail.lines, "notice");
+    let node = &cluster.nodes[0];
+    node.freeze();
+
+    let mut timed_out = Raising::start(&ann, &["ship", "--timeout", "8s"]);
+    let mut interrupted = Raising::start(&bob, &["ship"]);
+    let mut on_its_way = Raising::start(&carol, &["ship"]);
+    timed_out.wait_for_warning();
+    for raising in [&mut interrupted, &mut on_its_way] {
+        raising.wait_for_warning();
+        raising.process.signal(Signal::INT);
+    }
+    interrupted.fails(UNREACHABLE, "unreachable", "withdrawn");
+    on_its_way.fails(UNREACHABLE, "outcome_unknown", "not be sent again");
+    timed_out.fails(UNREACHABLE, "unreachable", "withdrawn");
+
+    drop(tail);
+    node.kill();
+    node.start(None);
+    for person in [&ann, &bob, &carol] {
+        // A device's writes are applied in order, so this one would follow the alarm.
+        run(person, "send room:ship back").done();
+    }
+    assert_eq!(run(&ann, "alarm status ship --json").done(), "");
+}
