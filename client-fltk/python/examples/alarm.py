@@ -2,7 +2,8 @@
 
     read-sensor | python alarm.py '#lab' 8
 
-Above the limit it posts and pins an alarm. When the temperature is back to normal, it edits and unpins that message.
+Above the limit it raises an alarm in that alarm room, and adds the plot as a reply. When the temperature is back to
+normal, it ends the alarm.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from collections.abc import Iterator, Sequence
 
 from PIL import Image, ImageDraw  # type: ignore[import-not-found]
 
-from samira import Bot, File, MessageRef, Refused, Timeout
+from samira import AlarmRef, Bot, File, Refused, Timeout
 
 # The temperature must fall this far below the limit, so that noise does not raise one alarm after another.
 HYSTERESIS = 0.5
@@ -58,39 +59,33 @@ def plot(readings: Sequence[float], limit: float) -> File:
 
 def watch(bot: Bot, room: int, limit: float) -> None:
     readings: deque[float] = deque(maxlen=120)
-    alarm: MessageRef | None = None
-    peak = limit
+    alarm: AlarmRef | None = None
     for value in temperatures():
         readings.append(value)
-        peak = max(peak, value)
         try:
-            # The condition uses the peak, so that an alarm that could not be sent is not forgotten.
-            if alarm is None and peak > limit:
-                text = f"🚨 The temperature has reached {peak:.1f} °C. The limit is {limit:.1f} °C."
-                alarm = bot.send(room, text, files=[plot(readings, limit)])
-                alarm.pin()
+            if alarm is None and value > limit:
+                alarm = bot.raise_alarm(room, f"The temperature is {value:.1f} °C. The limit is {limit:.1f} °C.")
+                bot.send(room, files=[plot(readings, limit)], reply_to=alarm.number)
             elif alarm and value <= limit - HYSTERESIS:
-                alarm.edit(f"✅ Back to {value:.1f} °C, after a peak of {peak:.1f} °C.")
-                alarm.unpin()
+                alarm.end()
+                bot.send(room, f"✅ Back to {value:.1f} °C.", reply_to=alarm.number)
                 alarm = None
-                peak = limit
         except Timeout as error:
             # This is the place for a siren or a text message. The next reading causes another attempt.
             logging.error("the chat is unreachable: %s", error)
         except Refused as error:
-            if alarm is None:
-                raise
-            # Somebody has deleted the alarm, or the bot may not pin in this room. Later alarms must still work.
-            logging.warning("cannot update the alarm: %s", error)
+            # Somebody else's alarm is ringing, or has replaced this one. Later alarms must still work.
+            logging.error("cannot raise or end the alarm: %s", error)
             if value <= limit - HYSTERESIS:
                 alarm = None
-                peak = limit
 
 
 if len(sys.argv) != 3:
     sys.exit("usage: read-sensor | python alarm.py ROOM LIMIT")
 
 with Bot("bot", state="alarm.state", timeout=30) as bot:
-    # Look the room up now: a wrong name should fail at the start, and not in an emergency.
-    room = sys.argv[1]
-    watch(bot, bot.conversation(int(room) if room.isdigit() else room).id, float(sys.argv[2]))
+    # Check the room now: a mistake should fail at the start, and not in an emergency.
+    room = bot.conversation(int(sys.argv[1]) if sys.argv[1].isdigit() else sys.argv[1])
+    if room.alarm_mode is None:
+        sys.exit(f"{room.name} has no alarms: an administrator can turn them on with `chat alarm set`")
+    watch(bot, room.id, float(sys.argv[2]))

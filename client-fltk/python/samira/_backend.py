@@ -16,10 +16,15 @@ AT_SIGNS = ("@", "\N{FULLWIDTH COMMERCIAL AT}")
 
 # The requests that carry a sequence number (wire.md, section 12).
 IDEMPOTENT_WRITES = frozenset(
-    """accept administer block board bot clear configure create delete edit forward hide invite mark_unread nickname
-    notify pin pin_message quiet_hours react rename report send set_picture set_policy set_role set_status view_limit
-    webhook""".split()  # noqa: SIM905
+    """accept administer alarm answer block board bot clear configure create delete edit end_alarm forward hide invite
+    mark_unread nickname notify pin pin_message quiet_hours react rename report send set_alarms set_picture set_policy
+    set_role set_status view_limit webhook""".split()  # noqa: SIM905
 )
+
+# The writes that overtake all others, and the seconds after which an `alarm` is given up (wire.md, section 32).
+URGENT_WRITES = frozenset(["alarm", "answer", "end_alarm"])
+ALARM_DELAY_S_MAX = 120
+ALARM_TEXT_BYTES_MAX = 500
 
 
 class Backend(Protocol):

@@ -12,6 +12,7 @@ from inspect import iscoroutinefunction
 from pathlib import Path
 from typing import Callable, TypeVar
 
+from ._alarms import Alarm
 from ._backend import Backend, Json, log
 from ._cache import Cache
 from ._client import Client
@@ -31,6 +32,7 @@ from ._tls import Link
 Handler = Callable[[Message], object]
 ReactionHandler = Callable[[Reaction], object]
 MembershipHandler = Callable[[Membership], object]
+AlarmHandler = Callable[[Alarm], object]
 
 _Self = TypeVar("_Self", bound="Bot")
 
@@ -58,6 +60,7 @@ class Bot(Client):
         self._message_handlers: list[tuple[re.Pattern[str], Handler]] = []
         self._reaction_handlers: list[tuple[str | None, ReactionHandler]] = []
         self._membership_handlers: list[MembershipHandler] = []
+        self._alarm_handlers: list[AlarmHandler] = []
         self._is_running = False
         backend, store = self._open(username, link, token, state)
         super().__init__(backend, store, timeout)
@@ -112,6 +115,22 @@ class Bot(Client):
 
         return register
 
+    def on_alarm(self) -> Callable[[AlarmHandler], AlarmHandler]:
+        """Registers the handler for the start and the end of alarms, including the bot's own. Register it before `run`.
+
+        The start of an alarm that has ended by its turn is skipped, because a late alarm is a false alarm.
+        """
+
+        def register(handler: AlarmHandler) -> AlarmHandler:
+            _check_synchronous(handler)
+            self._check_not_running()
+            if self._alarm_handlers:
+                raise ValueError("a bot has only one handler for alarms")
+            self._alarm_handlers.append(handler)
+            return handler
+
+        return register
+
     def run(self, *, workers: int = 32) -> None:
         """Runs the handlers until `close` or Ctrl-C. Logs to standard error unless logging is configured.
 
@@ -123,7 +142,11 @@ class Bot(Client):
         logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
         self._is_running = True
         dispatcher = Dispatcher(self._store, self._handle_or_skip, workers)
-        handlers = {Kind.REACTION: self._reaction_handlers, Kind.MEMBERSHIP: self._membership_handlers}
+        handlers = {
+            Kind.REACTION: self._reaction_handlers,
+            Kind.MEMBERSHIP: self._membership_handlers,
+            Kind.ALARM: self._alarm_handlers,
+        }
         kinds = [kind for kind in handlers if handlers[kind]]
         feed = Feed(self._backend, self._store, self._rooms, self._cache, kinds, self._is_wanted, dispatcher.notify)
         try:
@@ -189,6 +212,7 @@ class Bot(Client):
             Kind.MESSAGE: self._prepare_message,
             Kind.REACTION: self._prepare_reaction,
             Kind.MEMBERSHIP: self._prepare_membership,
+            Kind.ALARM: self._prepare_alarm,
         }[event.kind]
         try:
             call = prepare(event)
@@ -241,6 +265,15 @@ class Bot(Client):
         )
         return partial(self._membership_handlers[0], membership)
 
+    def _prepare_alarm(self, event: Event) -> Callable[[], object] | None:
+        if not self._alarm_handlers:
+            return None
+        alarm = self._latest_alarm(event.conversation, NEVER)
+        # Whatever has superseded the event has an event of its own.
+        if alarm is None or alarm.number != event.number or alarm.is_open != event.on:
+            return None
+        return partial(self._alarm_handlers[0], alarm)
+
     def _message_of(self, event: Event) -> Message | None:
         cache = self._cache
         fetch = partial(self._item, event.conversation, event.number, NEVER)
@@ -269,6 +302,7 @@ def _describe(event: Event) -> str:
         Kind.MESSAGE: f"message {event.number}",
         Kind.REACTION: f"a reaction to message {event.number}",
         Kind.MEMBERSHIP: f"the membership of user {event.user}",
+        Kind.ALARM: f"alarm {event.number}",
     }[event.kind]
     return f"{subject} of conversation {event.conversation}"
 

@@ -13,11 +13,12 @@ from pathlib import Path
 from typing import Callable
 
 from . import _errors as codes
-from ._backend import AT_SIGNS, IDEMPOTENT_WRITES, Backend, Json, log
+from ._alarms import Alarm, AlarmRef, RollCallEntry, prefix
+from ._backend import ALARM_DELAY_S_MAX, ALARM_TEXT_BYTES_MAX, AT_SIGNS, IDEMPOTENT_WRITES, Backend, Json, log
 from ._deadline import Deadline
-from ._errors import Error, Refused
+from ._errors import AlarmNotSent, Error, Refused, Timeout
 from ._files import Attachment, File, caption, file_lines, upload
-from ._messages import Conversation, Message, MessageRef, Person, person_of
+from ._messages import AlarmMode, Answer, Conversation, Message, MessageRef, Person, person_of
 from ._rooms import RoomNames, find_conversation, list_conversations
 from ._state import Event, Store
 from ._watchers import list_members
@@ -26,6 +27,10 @@ _PEOPLE_PER_REQUEST_MAX = 200
 # Clients show a `typing` event for 6 seconds.
 _TYPING_REPEAT_S = 3
 _EVERYBODY = 0
+# Seconds without a confirmation of an alarm after which the log says so (wire.md, section 32).
+_ALARM_WARNING_S = 5
+# The refusals that a room gives after the bot was removed from it, or after it was archived.
+_LOST_ROOM_CODES = (codes.NO_SUCH_CONVERSATION, codes.NOT_ALLOWED)
 # These would change the login or the cursor behind the back of the package.
 _SESSION_REQUESTS = frozenset(["hello", "signup", "login", "resume", "reset", "sign_in", "logout", "sync"])
 
@@ -81,6 +86,42 @@ class Client:
         with self._explaining_lost_room(to):
             sent = self._write("send", to, make_body, deadline)
         return MessageRef(sent.get("id", 0), sent.get("conversation", 0), sent.get("number", 0), bool(files), self)
+
+    def raise_alarm(
+        self, to: str | int, text: str = "", *, drill: bool = False, timeout: float | None = None
+    ) -> AlarmRef:
+        """Alerts the members of an alarm room, and waits until a majority has stored the alarm.
+
+        `text` defaults to the room's name, and is cut to 500 bytes. Raises `AlarmNotSent` after 2 minutes or a shorter
+        timeout, and `Refused` if a real alarm is already ringing in the room.
+        """
+        deadline = self._deadline(timeout).within(ALARM_DELAY_S_MAX)
+        # Refusing a long text would keep a program that quotes an error from alerting anybody.
+        text = text.encode(errors="replace")[:ALARM_TEXT_BYTES_MAX].decode(errors="ignore")
+
+        def make_body() -> Json:
+            return {"conversation": self._resolve(to, deadline), "text": text, "drill": drill}
+
+        warning = threading.Timer(_ALARM_WARNING_S, log.warning, ["an alarm is not sent yet: warn people another way"])
+        warning.start()
+        try:
+            with self._explaining_lost_room(to, refusals=[codes.NO_SUCH_CONVERSATION]):
+                sent = self._write("alarm", to, make_body, deadline)
+        except Timeout as error:
+            raise AlarmNotSent(error.may_have_arrived) from None
+        except Refused as error:
+            if error.code == codes.ALARM_TOO_LATE:
+                raise AlarmNotSent from None
+            raise
+        finally:
+            warning.cancel()
+        return AlarmRef(sent["conversation"], sent["number"], self)
+
+    def alarm(self, to: str | int) -> Alarm | None:
+        """The latest alarm of a room, open or ended. `None` if it has had none that the bot can see."""
+        deadline = self._deadline()
+        with self._explaining_lost_room(to):
+            return self._latest_alarm(self._resolve(to, deadline), deadline)
 
     @contextmanager
     def typing(self, to: str | int) -> Iterator[None]:
@@ -239,6 +280,47 @@ class Client:
     def _change(self, message: MessageRef, name: str, body: Json) -> None:
         self._write(name, message.id, lambda: {"conversation": message.conversation, **body}, self._deadline())
 
+    def _change_alarm(self, alarm: AlarmRef, name: str, body: Json) -> None:
+        body = {"conversation": alarm.conversation, "number": alarm.number, **body}
+        self._write(name, f"{alarm.conversation} {alarm.number} {body.get('user', 0)}", lambda: body, self._deadline())
+
+    def _roll_call(self, alarm: AlarmRef) -> list[RollCallEntry]:
+        deadline = self._deadline()
+        entries: list[RollCallEntry] = []
+        page: Json = {"more": True}
+        while page.get("more"):
+            after = entries[-1].person.id if entries else 0
+            page = self._backend.request("roll_call", {"conversation": alarm.conversation, "after": after}, deadline)
+            if page["number"] != alarm.number:
+                raise Refused(codes.OUTDATED, "a newer alarm has replaced this one")
+            entries += map(_roll_call_entry, page.get("people", []))
+        return entries
+
+    def _latest_alarm(self, conversation: int, deadline: Deadline) -> Alarm | None:
+        room = self._summary(conversation, deadline).get("room", {})
+        item = room.get("alarm")
+        if item is None:
+            return None
+        message = self._item(conversation, item["number"], deadline) or {}
+        people = self._people((item[key] for key in ("sender", "by") if key in item), deadline)
+        is_drill = item.get("drill", False)
+        return Alarm(
+            conversation=conversation,
+            number=item["number"],
+            room_name=room["name"],
+            text=message.get("text", "").removeprefix(prefix(is_drill)),
+            sender=people[item["sender"]],
+            is_mine=item["sender"] == self._backend.user(deadline),
+            time=_time(item["time_ms"]),
+            mode=AlarmMode(item["mode"]),
+            is_silent=item.get("silent", False),
+            is_drill=is_drill,
+            ended_at=_time(item["ended_ms"]) if "ended_ms" in item else None,
+            ended_by=people[item["by"]] if "by" in item else None,
+            ended_by_answer=item.get("answered", False),
+            _bot=self,
+        )
+
     def _write(self, name: str, target: str | int, make_body: Callable[[], Json], deadline: Deadline) -> Json:
         # The idempotency key omits the content, which may differ when a handler runs again after a crash.
         key = None
@@ -261,11 +343,11 @@ class Client:
         return opened
 
     @contextmanager
-    def _explaining_lost_room(self, to: str | int) -> Iterator[None]:
+    def _explaining_lost_room(self, to: str | int, refusals: Sequence[int] = _LOST_ROOM_CODES) -> Iterator[None]:
         try:
             yield
         except Refused as error:
-            if error.code not in (codes.NO_SUCH_CONVERSATION, codes.NOT_ALLOWED) or not isinstance(to, str):
+            if error.code not in refusals or not isinstance(to, str):
                 raise
             room = self._rooms.remembered(to)
             if room is None:
@@ -286,7 +368,9 @@ class Client:
     def _conversation(self, summary: Json, deadline: Deadline) -> Conversation:
         if room := summary.get("room"):
             topic = room.get("topic", "")
-            return Conversation(summary["conversation"], room["name"], False, topic, room.get("archived", False))
+            is_archived = room.get("archived", False)
+            alarm_mode = AlarmMode(room["alarm_mode"]) if "alarm_mode" in room else None
+            return Conversation(summary["conversation"], room["name"], False, topic, is_archived, alarm_mode)
         people = [person_of(member["person"]) for member in summary["members"]]
         other = next((person for person in people if person.id != self._backend.user(deadline)), people[0])
         return Conversation(summary["conversation"], other.username, True, "", False)
@@ -353,6 +437,17 @@ class Client:
 
 def _key(event: Event, kind: str, count: int) -> str:
     return f"{event.key}{kind} {count}"
+
+
+def _roll_call_entry(item: Json) -> RollCallEntry:
+    has_answered = "answer" in item
+    return RollCallEntry(
+        person=person_of(item["person"]),
+        answer=Answer(item["answer"]) if has_answered else None,
+        delay_s=item.get("delay_s", 0) if has_answered else None,
+        answered_by=item.get("by"),
+        is_unreachable=item.get("unreachable", False),
+    )
 
 
 def _time(unix_ms: int) -> datetime:

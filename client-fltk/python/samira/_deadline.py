@@ -18,6 +18,11 @@ class Deadline:
         self.is_never = seconds is None
         self._at = math.inf if seconds is None else time.monotonic() + seconds
 
+    def within(self, seconds: float) -> Deadline:
+        """This deadline, or the one `seconds` from now if that is earlier."""
+        limit = Deadline(seconds)
+        return self if self._at <= limit._at else limit
+
     def check(self) -> None:
         """Raises `Timeout` if the deadline has passed."""
         self.remaining_s()

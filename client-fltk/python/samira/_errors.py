@@ -12,9 +12,11 @@ TOO_MANY_REQUESTS = 213
 OUT_OF_PLACE = 215
 NUMBER_TAKEN = 219
 NOT_ALLOWED = 221
+OUTDATED = 223
 NO_SUCH_MESSAGE = 224
 LIMIT_REACHED = 228
 NO_SUCH_FILE = 229
+ALARM_TOO_LATE = 239
 # Errors with this code or a higher one are permanent, so retrying does not help.
 FINAL_MIN = 200
 # After an error with one of these codes, it is unknown whether the write has consumed its sequence number.
@@ -43,6 +45,17 @@ class Timeout(Error, TimeoutError):
         consequence = "the write may have arrived" if may_have_arrived else "nothing was sent"
         super().__init__(f"the servers have not answered in time; {consequence}")
         self.may_have_arrived = may_have_arrived
+
+
+class AlarmNotSent(Timeout):
+    """The servers have not confirmed an alarm in time, so warn people another way. It is not sent again.
+
+    `may_have_arrived` is true if the alarm was already on its way to a server, which may have raised it.
+    """
+
+    def __str__(self) -> str:
+        doubt = " (it may have arrived all the same)" if self.may_have_arrived else ""
+        return f"the servers have not confirmed the alarm in time{doubt}: warn people another way"
 
 
 class Refused(Error):

@@ -1,7 +1,7 @@
 """A `Backend` in memory, for `samira.testing`. It answers the requests that the methods of `Bot` make.
 
 It refuses what a server would refuse most often: an invalid text or file, an unknown recipient, a missing message, and
-a change of somebody else's message. The bot is an ordinary member of every room.
+a change of somebody else's message. The bot is an ordinary member of every room, but may manage its alarms.
 """
 
 from __future__ import annotations
@@ -16,9 +16,11 @@ from dataclasses import dataclass, field
 from typing import Callable
 
 from . import _errors as codes
+from ._alarms import prefix
 from ._backend import AT_SIGNS, Json
 from ._deadline import Deadline
 from ._errors import FatalError, Refused, Timeout
+from ._fake_alarms import FakeAlarms
 
 _TEXT_BYTES_MAX = 65536
 _FILES_MAX = 10
@@ -48,6 +50,7 @@ class Chat:
     members: list[int]
     messages: dict[int, Stored] = field(default_factory=dict)
     last_number: int = 0
+    alarms: FakeAlarms = field(default_factory=FakeAlarms)
 
 
 class FakeBackend:
@@ -62,9 +65,12 @@ class FakeBackend:
         self.me = self.person(username)
         self._people[self.me]["bot"] = True
         self.responders: dict[str, Callable[[Json], Json]] = {
+            "alarm": lambda body: self.raise_alarm(self.me, body),
+            "answer": lambda body: self.answer(self.me, body),
             "conversations": self._conversations,
             "delete": self._delete,
             "edit": self._edit,
+            "end_alarm": lambda body: self.end_alarm(self.me, body),
             "history": self._history,
             "members": self._members,
             "mentions": self._mentions,
@@ -72,6 +78,7 @@ class FakeBackend:
             "people": lambda body: {"people": [self._people[user] for user in body["users"] if user in self._people]},
             "pin_message": self._pin,
             "react": lambda body: self.react(self.me, body),
+            "roll_call": self._roll_call,
             "search": self._search,
             "send": lambda body: self.send(self.me, body),
             "typing": lambda _: {},
@@ -161,6 +168,27 @@ class FakeBackend:
             raise Refused(codes.LIMIT_REACHED, "one person can have 5 reactions on a message")
         stored.reactors[emoji] = [*others, user] if body["on"] else others
         return {}
+
+    def raise_alarm(self, user: int, body: Json) -> Json:
+        chat = self._joined(body)
+        is_drill = body.get("drill", False)
+        chat.alarms.check_raise(is_bot=user == self.me, is_drill=is_drill)
+        text = prefix(is_drill) + (body.get("text", "").strip() or chat.name or "")
+        sent = self.send(user, {"conversation": chat.id, "text": text, "mentions": [0]})
+        chat.alarms.start(chat.messages[sent["number"]].item, is_drill)
+        return sent
+
+    def answer(self, user: int, body: Json) -> Json:
+        return self._joined(body).alarms.answer(user, body, _now_ms())
+
+    def end_alarm(self, user: int, body: Json) -> Json:
+        return self._joined(body).alarms.end(user, body, _now_ms())
+
+    def _roll_call(self, body: Json) -> Json:
+        chat = self._joined(body)
+        users = sorted(user for user in chat.members if user != self.me)
+        people = [{"person": self._people[user], **chat.alarms.answers.get(user, {})} for user in users]
+        return {"number": chat.alarms.current()["number"], "people": people}
 
     def _set_text(self, chat: Chat, stored: Stored, body: Json, file_lines: list[str]) -> None:
         text = body["text"]
@@ -252,7 +280,8 @@ class FakeBackend:
     def _summary(self, chat: Chat) -> Json:
         if chat.name is None:
             return {"conversation": chat.id, "members": [{"person": self._people[user]} for user in chat.members]}
-        return {"conversation": chat.id, "room": {"name": chat.name, "size": len(chat.members)}}
+        room = {"name": chat.name, "size": len(chat.members), **chat.alarms.room_keys()}
+        return {"conversation": chat.id, "room": room}
 
     def _find_person(self, username: str) -> int | None:
         folded = username.casefold()

@@ -19,7 +19,7 @@ from ._deadline import NEVER
 from ._inbox import Inbox
 from ._rooms import RoomNames, list_conversations
 from ._state import Batch, Event, Kind, Store
-from ._watchers import MembershipWatcher, ReactionWatcher
+from ._watchers import AlarmWatcher, MembershipWatcher, ReactionWatcher
 
 # The bot syncs at least this often, to detect a server that is cut off from the others, and changes in large rooms.
 _SYNC_INTERVAL_S = 30
@@ -48,6 +48,7 @@ class Feed:
         self._kinds = kinds
         self._is_wanted = is_wanted
         self._on_queued = on_queued
+        self._alarms = AlarmWatcher(backend, store)
         self._memberships = MembershipWatcher(backend, store)
         self._reactions = ReactionWatcher(backend, store)
 
@@ -110,7 +111,7 @@ class Feed:
         watched = self._store.state.watched
         watchers = [
             watcher
-            for watcher in (self._memberships, self._reactions)
+            for watcher in (self._alarms, self._memberships, self._reactions)
             if watcher.kind in self._kinds and watcher.kind.value not in watched
         ]
         if watchers:
@@ -121,7 +122,8 @@ class Feed:
     def _enqueue(self, changes: Json, previous_cursor: int, started: list[Kind], check_large_rooms: bool) -> None:
         self._cache.handle_changes(changes)
         batch = Batch()
-        events = self._message_events(changes.get("messages", []))
+        events = self._alarms.find(changes, batch) if Kind.ALARM in self._kinds else []
+        events += self._message_events(changes.get("messages", []))
         if Kind.REACTION in self._kinds:
             events += self._reactions.find(changes, batch, previous_cursor=previous_cursor)
         # Lists of members that were fetched after these changes already include them.

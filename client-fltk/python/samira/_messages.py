@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from datetime import datetime
+from enum import IntEnum
 from pathlib import Path
 from typing import Protocol
 
@@ -33,6 +34,23 @@ def person_of(item: Json) -> Person:
     )
 
 
+class AlarmMode(IntEnum):
+    """How the alarms of a room are answered."""
+
+    # Everybody answers, and the alarm lasts until its sender or a moderator ends it.
+    ROLL_CALL = 1
+    # The first answer ends the alarm.
+    FIRST_ANSWER = 2
+
+
+class Answer(IntEnum):
+    """An answer to an alarm. The first two are for a roll call, and the last is for a first-answer alarm."""
+
+    SAFE = 1
+    NEEDS_HELP = 2
+    ON_IT = 3
+
+
 @dataclass(frozen=True)
 class Conversation:
     """A room or a direct conversation. The latter is named after the user name of the other person."""
@@ -42,6 +60,8 @@ class Conversation:
     is_direct: bool
     topic: str
     is_archived: bool
+    # `None` unless it is an alarm room.
+    alarm_mode: AlarmMode | None = None
 
 
 class Actions(Protocol):

@@ -4,7 +4,8 @@ It has three tables, none of which holds a received text:
 
 - `state` is one row with a `State`.
 - `events` is the queue of what the handlers have yet to see.
-- `snapshots` has the last known members of each room, and reactions of each message. A change is found by comparison.
+- `snapshots` has the last known members and alarm of each room, and reactions of each message. A change is found by
+  comparison.
 """
 
 from __future__ import annotations
@@ -67,10 +68,11 @@ class Kind(str, Enum):
     MESSAGE = "message"
     REACTION = "reaction"
     MEMBERSHIP = "membership"
+    ALARM = "alarm"
 
 
 class Event(NamedTuple):
-    """Something for a handler. `id` and `number` name a message, and `on` tells adding from removing."""
+    """Something for a handler. `id` and `number` name a message. `on` tells adding from removing, or start from end."""
 
     kind: Kind
     conversation: int

@@ -1,4 +1,4 @@
-"""Finds reactions and changes of membership by comparing with the snapshots in the state file.
+"""Finds reactions, alarms and changes of membership by comparing with the snapshots in the state file.
 
 The protocol's own events are not enough. A `reacted` event is lost with its connection. A notice names only the first
 of several new members, and rooms of more than 50 members have none. A comparison misses nothing that lasts, and its
@@ -50,7 +50,7 @@ class Watcher(ABC):
         self._store = store
 
     def start(self, summaries: list[Json]) -> None:
-        """Takes the first snapshots of all conversations. What exists by then is not reported."""
+        """Takes the first snapshots of all conversations. What has happened by then is not reported."""
         batch = Batch()
         batch.drop_snapshots(self.kind)
 
@@ -108,6 +108,43 @@ class MembershipWatcher(Watcher):
 
     def _members(self, room: int) -> list[int]:
         return [person["user"] for person in list_members(self._backend, {"conversation": room}, NEVER)]
+
+
+class AlarmWatcher(Watcher):
+    """The snapshot of a room is the number of its latest alarm, or 0, and whether that has ended."""
+
+    kind = Kind.ALARM
+
+    def find(self, changes: Json, batch: Batch) -> list[Event]:
+        """Returns the events that a reply to `sync` implies, and adds the new snapshots to `batch`."""
+        events: list[Event] = []
+        for summary in changes.get("conversations", []):
+            room = summary["conversation"]
+            if summary.get("role", _MEMBER_ROLE_MIN) < _MEMBER_ROLE_MIN:
+                batch.drop_snapshots(self.kind, room)
+            else:
+                events += self._compare(summary, self._store.snapshot(self.kind, room, _WHOLE), batch)
+        return events
+
+    def _take_baseline(self, summary: Json, batch: Batch) -> None:
+        # Unlike other events, an open alarm is reported even if it is older than the bot, because it still matters.
+        for event in self._compare(summary, None, batch):
+            batch.enqueue(event)
+
+    def _compare(self, summary: Json, known: list[int] | None, batch: Batch) -> list[Event]:
+        if "room" not in summary:
+            return []
+        room = summary["conversation"]
+        alarm = summary["room"].get("alarm", {})
+        number = alarm.get("number", 0)
+        has_ended = "ended_ms" in alarm
+        # The first snapshots can be newer than the reply to `sync` that follows them.
+        if known is not None and [number, has_ended] <= known:
+            return []
+        batch.set_snapshot(self.kind, room, _WHOLE, [number, has_ended])
+        if not alarm or (has_ended and known is None):
+            return []
+        return [Event(self.kind, room, number=number, on=not has_ended)]
 
 
 class ReactionWatcher(Watcher):

@@ -11,9 +11,10 @@ from unittest import mock
 from ._backend import Backend, Json
 from ._bot import Bot
 from ._deadline import NEVER
+from ._fake_alarms import FakeAlarms
 from ._fake_backend import Chat, FakeBackend
 from ._files import File, upload
-from ._messages import Message, MessageRef, Person
+from ._messages import AlarmMode, Answer, Message, MessageRef, Person
 from ._state import Event, Kind, Store
 
 __all__ = ["FakeBot"]
@@ -63,6 +64,10 @@ class FakeBot(Bot):
                 chat.members.append(user)
         return chat.id
 
+    def set_alarms(self, room: str, mode: AlarmMode | None, *, silent: bool = False) -> None:
+        """Makes a room an alarm room, or with `None` an ordinary one. Its earlier alarms are forgotten."""
+        self._room(room).alarms = FakeAlarms(mode, silent)
+
     def receive(
         self,
         text: str = "",
@@ -111,6 +116,21 @@ class FakeBot(Bot):
         chat.members = [member for member in chat.members if member != user] + ([user] if joined else [])
         return self._deliver(Event(Kind.MEMBERSHIP, chat.id, user=user, on=joined), user)
 
+    def receive_alarm(self, text: str = "", *, room: str, sender: str = "ann", drill: bool = False) -> list[Message]:
+        """`sender` raises an alarm. Only the handler for alarms runs."""
+        user = self._fake.person(sender)
+        conversation = self.add_room(room, sender)
+        sent = self._fake.raise_alarm(user, {"conversation": conversation, "text": text, "drill": drill})
+        return self._deliver(Event(Kind.ALARM, conversation, number=sent["number"]), user)
+
+    def receive_answer(self, answer: Answer = Answer.ON_IT, *, room: str, sender: str = "ann") -> list[Message]:
+        """`sender` answers the room's alarm. A handler runs only if that ends it."""
+        return self._receive_change(self._fake.answer, {"answer": answer}, room, sender)
+
+    def receive_alarm_end(self, *, room: str, sender: str = "ann") -> list[Message]:
+        """`sender` ends the room's alarm."""
+        return self._receive_change(self._fake.end_alarm, {}, room, sender)
+
     def respond(self, name: str, responder: Callable[[Json], Json]) -> None:
         """Answers `request(name, …)` with `responder`, which maps its body to the reply, or raises `Refused`."""
         self._fake.responders[name] = responder
@@ -127,10 +147,21 @@ class FakeBot(Bot):
     def _room(self, room: str) -> Chat:
         return self._fake.chat(room.removeprefix("#"), [self._fake.me])
 
+    def _receive_change(self, change: Callable[[int, Json], Json], body: Json, room: str, sender: str) -> list[Message]:
+        """Applies `change` to a room's latest alarm, and runs the handler if that has ended it."""
+        user = self._fake.person(sender)
+        conversation = self.add_room(room, sender)
+        alarm = self._room(room).alarms.current()
+        was_open = "ended_ms" not in alarm
+        change(user, {**body, "conversation": conversation, "number": alarm["number"]})
+        if not (was_open and "ended_ms" in alarm):
+            return []
+        return self._deliver(Event(Kind.ALARM, conversation, number=alarm["number"], on=False), user)
+
     def _deliver(self, event: Event, user: int) -> list[Message]:
         earlier = {item["id"] for item in self._own_items()}
         # As on a server, the bot's own messages and reactions run no handler.
-        if user != self._fake.me or event.kind is Kind.MEMBERSHIP:
+        if user != self._fake.me or event.kind in (Kind.MEMBERSHIP, Kind.ALARM):
             self._handle(event)
         sent = sorted((item for item in self._own_items() if item["id"] not in earlier), key=lambda item: item["id"])
         return [self._snapshot(item) for item in sent]

@@ -27,6 +27,7 @@ EXAMPLES = ROOT / "client-fltk/python/examples"
 WAIT_S = 60
 OUT = 2
 MEMBER = 3
+MODERATOR = 4
 
 _CLUSTER = json.loads(os.environ.get("BOT_LAB", "{}"))
 _PIDS = _CLUSTER.get("pids", {})
@@ -95,6 +96,13 @@ class Person:
 
     def set_role(self, room, role, *users):
         self.write("set_role", conversation=room, role=role, users=users)
+
+    def set_alarms(self, room, mode):
+        self.write("set_alarms", conversation=room, mode=mode)
+
+    def alarm(self, room):
+        """The item `alarm` of a room, or an empty one."""
+        return self.ask("conversations", conversation=room)["conversations"][0]["room"].get("alarm", {})
 
     def open(self, username):
         return self.ask("open", username=username)["conversation"]

@@ -5,6 +5,8 @@ import sys
 
 from lab import EXAMPLES, LabTest, Program, main, wait_for
 
+from samira import AlarmMode
+
 ONE = "1\N{VARIATION SELECTOR-16}\N{COMBINING ENCLOSING KEYCAP}"
 TWO = "2\N{VARIATION SELECTOR-16}\N{COMBINING ENCLOSING KEYCAP}"
 
@@ -24,14 +26,19 @@ class Examples(LabTest):
     def wait_text(self, conversation, number, text):
         wait_for(lambda: self.ann.message(conversation, number)["text"] == text)
 
-    def test_all_three_continue_after_the_leader_is_killed(self):
+    def test_all_continue_after_the_leader_is_killed(self):
         os.mkfifo(self.directory / "gate")
         cellar = self.ann.create_room("cellar", self.bot_id)
+        on_call = self.ann.create_room("on-call", self.bot_id)
+        readings = self.ann.create_room("readings", self.bot_id, self.bob.id)
+        self.ann.set_alarms(cellar, AlarmMode.ROLL_CALL)
+        self.ann.set_alarms(on_call, AlarmMode.FIRST_ANSWER)
         direct = self.ann.open("bot")
         alarm = Program(self, EXAMPLES / "alarm.py", "#cellar", 8)
         programs = [
             Program(self, EXAMPLES / "poll.py"),
             Program(self, EXAMPLES / "assistant.py", sys.executable, "-c", MODEL),
+            Program(self, EXAMPLES / "watchdog.py", self.bob.username, "#readings", "#on-call", 1),
         ]
         for program in programs:
             program.ready()
@@ -42,9 +49,15 @@ class Examples(LabTest):
         self.wait_text(self.lab, poll, f"📊 Lunch?\n{ONE} Pizza: large: 1\n{TWO} Salad: 0")
 
         alarm.type(4, "sensor error", 6, 9.5)
-        [raised] = wait_for(lambda: [message for message in self.ann.history(cellar) if message.get("pinned")])
-        self.assertIn("has reached 9.5 °C", raised["text"])
-        self.assertEqual((raised["files"][0]["width"], "preview" in raised["files"][0]), (640, True))
+        raised = wait_for(lambda: self.ann.alarm(cellar))["number"]
+        self.assertIn("🚨 The temperature is 9.5 °C", self.ann.message(cellar, raised)["text"])
+        [plot] = self.answer(cellar, raised)["files"]
+        self.assertEqual((plot["width"], "preview" in plot), (640, True))
+
+        # The watchdog takes bob for a sensor. Other people's messages do not show that he is alive.
+        silence = wait_for(lambda: self.ann.alarm(on_call))["number"]
+        self.assertIn(f"{self.bob.username} has been silent", self.ann.message(on_call, silence)["text"])
+        self.ann.say(readings, "Is anybody there?")
 
         slow = self.answer(direct, self.ann.say(direct, "hard"))["number"]
         self.wait_text(direct, slow, "You said: ann: hard …")
@@ -65,10 +78,13 @@ class Examples(LabTest):
         self.wait_text(direct, slow, "You said: ann: hard\n42")
 
         alarm.finish()
-        ended, again = [message for message in self.ann.history(cellar) if "files" in message]
-        self.assertRegex(ended["text"], r"^\[file: temperature.png, .*\]\n✅ Back to 7.0 °C, after a peak of 11.0 °C.$")
-        self.assertEqual(("pinned" in ended, "pinned" in again), (False, True))
-        self.assertEqual([len(self.ann.history(each)) for each in (self.lab, direct, cellar)], [2, 2, 4])
+        self.assertEqual(self.ann.answers(cellar, raised)[1]["text"], "✅ Back to 7.0 °C.")
+        self.assertIn("is 10.0 °C", self.ann.message(cellar, self.ann.alarm(cellar)["number"])["text"])
+        self.assertEqual([len(self.ann.history(each)) for each in (self.lab, direct, cellar)], [2, 2, 7])
+
+        self.assertEqual((self.ann.alarm(on_call)["number"], self.ann.alarm(on_call).get("by")), (silence, None))
+        self.bob.say(readings, "4.0")
+        wait_for(lambda: self.ann.alarm(on_call).get("by") == self.bot_id)
         for program in [alarm, *programs]:
             self.assertIn(f"lost {self.address}", program.logged())
             self.assertNotIn("Traceback", program.logged())

@@ -14,6 +14,7 @@ from unittest import mock
 from lab import EXAMPLES, ROOT, main
 
 import samira
+from samira import AlarmMode, Answer
 from samira._backend import IDEMPOTENT_WRITES
 from samira.testing import FakeBot
 
@@ -34,7 +35,7 @@ class Manual(unittest.TestCase):
 
     def test_the_test_of_the_manual_passes(self):
         self.save("dice.py", programs("bots.md")[0])
-        self.save("test_dice.py", programs("python-bots.md")[1])
+        self.save("test_dice.py", programs("python-bots.md")[2])
         command = [sys.executable, "-B", "-m", "unittest"]
         ended = subprocess.run(command, cwd=self.directory, capture_output=True, text=True)
         self.assertRegex(ended.stderr, r"Ran 1 test.*\s+OK")
@@ -48,6 +49,17 @@ class Manual(unittest.TestCase):
         self.assertTrue(welcome.fetch().pinned)
         bot.receive_reaction(welcome, "📌", on=False)
         self.assertFalse(welcome.fetch().pinned)
+
+    def test_the_alarm_handlers_of_the_manual_work(self):
+        bot = FakeBot.load(self.save("muster.py", programs("python-bots.md")[1]))
+        bot.add_room("ship", "bob")
+        self.assertRaises(samira.Refused, bot.receive, "!muster", room="ship")
+        bot.set_alarms("ship", AlarmMode.ROLL_CALL)
+        [raised] = bot.receive("!muster", room="ship")
+        self.assertEqual((raised.text, raised.mentions_everyone), ("[Drill] Go to your muster station", True))
+        self.assertEqual(bot.receive_answer(Answer.SAFE, room="ship", sender="ann"), [])
+        [report] = bot.receive_alarm_end(room="ship")
+        self.assertEqual((report.text, report.reply_to), ("No answer: bob", raised.number))
 
     def test_a_name_cannot_make_the_welcome_of_the_manual_notify_everybody(self):
         bot = FakeBot.load(self.save("events.py", programs("python-bots.md")[0]))
@@ -139,6 +151,23 @@ class Fake(unittest.TestCase):
             with self.assertRaises(samira.Refused) as refused:
                 call(*arguments)
             self.assertEqual(refused.exception.code, code, arguments)
+
+    def test_alarms_start_and_end_as_on_a_server(self):
+        bot = FakeBot()
+        bot.set_alarms("lab", AlarmMode.FIRST_ANSWER, silent=True)
+        seen = []
+        bot.on_alarm()(seen.append)
+        bot.receive_alarm(room="lab")
+        self.assertRaises(samira.Refused, bot.raise_alarm, "#lab")
+        self.assertRaises(samira.Refused, seen[0].answer, Answer.SAFE)
+        bot.receive_answer(room="lab", sender="bob")
+        started, ended = seen
+        self.assertEqual((started.text, started.is_open, started.is_silent), ("lab", True, True))
+        self.assertEqual((ended.is_open, ended.ended_by.username, ended.ended_by_answer), (False, "bob", True))
+        self.assertEqual(bot.raise_alarm("#lab", "x" + "é" * 300).fetch().text, "x" + "é" * 249)
+        self.assertRaises(samira.Refused, started.end)
+        bot.set_reachable(False)
+        self.assertRaises(samira.AlarmNotSent, bot.raise_alarm, "#lab")
 
     def test_outages_and_other_requests_can_be_simulated(self):
         bot = FakeBot()

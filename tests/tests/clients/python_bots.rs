@@ -38,10 +38,13 @@ fn interpreter() -> PathBuf {
 
 /// Runs a file of tests in tests/python/bots on a new cluster. The tests freeze and kill its nodes themselves.
 fn run_suite(file: &str, node_count: usize) {
+    run_suite_on(file, &Cluster::start(node_count));
+}
+
+fn run_suite_on(file: &str, cluster: &Cluster) {
     const TIMEOUT: Duration = Duration::from_secs(300);
 
-    let cluster = Cluster::start(node_count);
-    Terminal::new(&cluster, "ann", 0).chat(&["signup", "ann"]).done();
+    Terminal::new(cluster, "ann", 0).chat(&["signup", "ann"]).done();
     cluster.nodes[0].cli_stdout(&["account", "promote", "ann"]);
     let link = link(&cluster.nodes[0]).to_string();
     let (_, pin) = link.split_once('#').unwrap();
@@ -314,6 +317,12 @@ fn continues_after_a_new_ca_a_new_token_and_a_restore() {
 #[ignore = "third-party"]
 fn methods_and_events_work() {
     run_suite("test_api.py", 1);
+}
+
+#[test]
+#[ignore = "third-party"]
+fn alarms_overtake_rate_limited_writes_and_are_never_late() {
+    run_suite_on("test_alarms.py", &Cluster::start_with_args(1, &["--write-rate", "30,1/h"]));
 }
 
 #[test]
