@@ -181,9 +181,13 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
             paint::rounded_line(inner, sizes::FIELD_RADIUS, 1, if has_cursor { palette.accent } else { palette.line });
             paint::centered(&row.label, inner, PLAIN, palette.text);
         }
-        RowKind::Entry { avatar, tag, is_tag_action, .. } => {
+        RowKind::Entry { avatar, tag, is_tag_action, is_alert } => {
             paint::picture(avatar, (inner.x, inner.y), Some(ground), palette);
-            let (face, rgb) = if *is_tag_action { (PLAIN, palette.accent) } else { (SMALL, palette.text_dim) };
+            let (face, rgb) = match (is_alert, is_tag_action) {
+                (true, _) => (BOLD, palette.danger_text),
+                (false, true) => (PLAIN, palette.accent),
+                (false, false) => (SMALL, palette.text_dim),
+            };
             let tag_width = face.width(tag).ceil() as i32 + 2;
             paint::line(tag, Rect { x: inner.x + inner.w - tag_width, w: tag_width, ..inner }, face, rgb);
             let top = rect.y + if row.detail.is_empty() { (rect.h - sizes::LINE) / 2 } else { 6 };
