@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 
 import { PASSWORD, PHONE, look, message, passwordHash, run, signUp, start, startBrowser, startCluster, startFirefox, temporaryDirectory, waitFor } from "./harness.js";
+import { SAFE, createAlarmRoom } from "./support/alarms.js";
 import { installed } from "./support/process.js";
 import { startPushService } from "./support/push.js";
 
@@ -25,6 +26,18 @@ async function startSite(t, { nodes = 1, speed = 1 } = {}) {
     for (let round = 0; round < 2; round++) await bob.send(await bob.createRoom("marker", [{ id: bob.id + 1 }], { public: false }), "end").then(last.next);
   };
   return { cluster, node: cluster.nodes[0], service, bob, settle };
+}
+
+/** Starts a real ntfy server with these settings, and returns its address. */
+async function startNtfy(t, env) {
+  // ntfy does not report a port that the system has assigned.
+  const probe = createServer();
+  await once(probe.listen(0, "127.0.0.1"), "listening");
+  const address = `127.0.0.1:${probe.address().port}`;
+  await once(probe.close(), "close");
+  start(t, installed("ntfy", "SAMIRA_TEST_NTFY"), ["serve", "--listen-http", address, "--visitor-request-limit-exempt-hosts", "127.0.0.1"], { env });
+  await waitFor("ntfy", () => fetch(`http://${address}/v1/health`).catch(() => {}));
+  return address;
 }
 
 async function openSetting(page, name) {
@@ -68,23 +81,21 @@ test("Chromium shows any push, opens its conversation without a tab, and closes 
     await count(at + 1);
   }
   // Only a real click may open a window.
-  const url = await worker.evaluate((tag) => new Promise((resolve) => ((clients.openWindow = resolve), open({ tag }))), conversation);
+  const url = await worker.evaluate((tag) => new Promise((resolve) => ((clients.openWindow = resolve), open({ tag }))), `${conversation}`);
   await page.goto(cluster.url + url);
   await message(page, "hello").waitFor();
   await count(1);
 });
 
 test("a real ntfy gets a push with its token, and names and text only on request", async (t) => {
-  const [cluster, place, probe] = [await startCluster(t), await temporaryDirectory(t), createServer()];
-  // ntfy does not report a port that the system has assigned.
-  await once(probe.listen(0, "127.0.0.1"), "listening");
-  const [address, token, [node]] = [`127.0.0.1:${probe.address().port}`, `tk_${"a".repeat(29)}`, cluster.nodes];
-  await once(probe.close(), "close");
+  const cluster = await startCluster(t);
+  const place = await temporaryDirectory(t);
+  const token = `tk_${"a".repeat(29)}`;
+  const [node] = cluster.nodes;
   const ntfy = installed("ntfy", "SAMIRA_TEST_NTFY");
   const [hash] = (await run(ntfy, ["user", "hash"], { input: "secret\nsecret\n" })).match(/\$\S+/);
   const env = { NTFY_AUTH_FILE: join(place, "auth"), NTFY_AUTH_DEFAULT_ACCESS: "read-only", NTFY_AUTH_USERS: `chat:${hash}:admin`, NTFY_AUTH_TOKENS: `chat:${token}` };
-  start(t, ntfy, ["serve", "--listen-http", address, "--visitor-request-limit-exempt-hosts", "127.0.0.1"], { env });
-  await waitFor("ntfy", () => fetch(`http://${address}/v1/health`).catch(() => {}));
+  const address = await startNtfy(t, env);
   await node.command("push", "ntfy", `http://${address}/`);
 
   const [bob, page] = [await cluster.user("bob"), await (await startBrowser(t, PHONE)).open(cluster.url)];
@@ -107,6 +118,123 @@ test("a real ntfy gets a push with its token, and names and text only on request
     assert.deepEqual([push.message, push.click, push.sequence_id], [text, `${cluster.url}/?c=${conversation}`, `${conversation}`]);
   }
   assert.ok(![topic, token].some((secret) => node.log.includes(secret)));
+});
+
+test("a real ntfy gets an alarm until each person has answered, whatever their settings, and across a failover", async (t) => {
+  // With this delay, an alarm is repeated every second.
+  const cluster = await startCluster(t, { nodes: 3, env: { SAMIRA_TEST_PUSH_DELAY_MS: 50 } });
+  const [leader] = cluster.nodes;
+  const address = await startNtfy(t);
+  await leader.command("push", "ntfy", `http://${address}`, "--with-text");
+  const head = await cluster.user("head");
+  const users = {};
+  const topics = {};
+  for (const name of ["plain", "quiet", "paused", "blocking"]) {
+    users[name] = await cluster.user(name);
+    const { topic } = await users[name].ask("set_push", { ntfy: true, paused: name === "paused" });
+    topics[name] = topic;
+  }
+  const names = Object.keys(users);
+  const room = await createAlarmRoom(cluster, head, "School", Object.values(users));
+  const silentRoom = await createAlarmRoom(cluster, head, "Lockdown", Object.values(users), { silent: true });
+  const minute = Math.floor(Date.now() / 60_000);
+  await users.quiet.write("quiet_hours", { start: (minute + 1439) % 1440, end: (minute + 60) % 1440, offset: 0 });
+  await users.blocking.write("block", { user: head.id, on: true });
+
+  const RINGING = "5 🚨 Alarm in #School: head: Fire";
+  const ENDED = "4 Alarm ended in #School: Ended by head.";
+  const SILENT = "2 🚨 Alarm in #Lockdown: head: Hide";
+  const pushes = async (name) => {
+    const lines = (await (await fetch(`${topics[name]}/json?poll=1`)).text()).split("\n").filter(Boolean);
+    return lines.map((line) => JSON.parse(line)).map(({ priority, title, message }) => `${priority} ${title}: ${message}`);
+  };
+  const count = async (name, push) => (await pushes(name)).filter((it) => it === push).length;
+  const waitForMore = async (name, push, more) => {
+    const before = await count(name, push);
+    await waitFor(`${more} more pushes to ${name}`, async () => (await count(name, push)) >= before + more);
+  };
+
+  const { number } = await head.write("alarm", { conversation: room, text: "Fire" });
+  for (const name of names) await waitFor(`the push to ${name}`, () => count(name, RINGING));
+  await users.plain.write("answer", { conversation: room, number, answer: SAFE });
+  // A push that was on its way may arrive after the answer.
+  await waitForMore("quiet", RINGING, 2);
+  const pushesUntilAnswer = await count("plain", RINGING);
+
+  assert.equal((await leader.command("status")).role, "leader");
+  await leader.kill();
+  for (const name of ["quiet", "paused", "blocking"]) await waitForMore(name, RINGING, 2);
+  assert.equal(await count("plain", RINGING), pushesUntilAnswer);
+
+  await head.write("end_alarm", { conversation: room, number });
+  for (const name of names) await waitFor(`the end at ${name}`, () => count(name, ENDED));
+  // The rounds of the next alarm show that enough time has passed for a repeat of the end.
+  await head.write("alarm", { conversation: silentRoom, text: "Hide" });
+  await waitForMore("plain", SILENT, 3);
+  for (const name of names) {
+    const all = await pushes(name);
+    assert.deepEqual([...new Set(all)], [RINGING, ENDED, SILENT], `${name} gets no push for the mention`);
+    assert.equal(all.filter((push) => push === ENDED).length, 1);
+  }
+});
+
+test("Firefox shows an alarm while its page is closed, and then its end in its place", async (t) => {
+  const { cluster, node, service, bob } = await startSite(t);
+  const page = await (await startFirefox(t, { firefoxUserPrefs: service.firefoxUserPrefs })).open(cluster.url);
+  await signUp(page, "ann");
+  await subscriptions(node, 2);
+  await page.goto(`${cluster.url}/trust/style.css`);
+  const room = await createAlarmRoom(cluster, bob, "School", [await cluster.device("ann")]);
+  const waitForOnly = (text) => waitFor(text, async () => (await shown(page)).join() === text);
+
+  const { number } = await bob.write("alarm", { conversation: room, text: "Fire" });
+  const raisedMs = Date.now();
+  await waitForOnly("🚨 Alarm in #School: bob: Fire");
+  t.diagnostic(`shown after ${Date.now() - raisedMs} ms`);
+  await bob.write("end_alarm", { conversation: room, number });
+  await waitForOnly("Alarm ended in #School: Ended by bob.");
+});
+
+test("Chromium keeps a pushed alarm on the screen until it is answered, and vibrates unless it is silent", async (t) => {
+  const cluster = await startCluster(t);
+  const bob = await cluster.user("bob");
+  const browser = await startBrowser(t, { ...PHONE, permissions: ["notifications"] });
+  const page = await browser.open(cluster.url);
+  await signUp(page, "ann");
+  await page.waitForFunction(() => navigator.serviceWorker.controller);
+  await page.goto(`${cluster.url}/trust/style.css`);
+  const ann = await cluster.device("ann");
+  const conversation = await createAlarmRoom(cluster, bob, "School", [ann]);
+  const { number } = await bob.write("alarm", { conversation });
+  const devtools = await browser.context.newCDPSession(page);
+  await devtools.send("ServiceWorker.enable");
+  const [worker] = browser.context.serviceWorkers();
+
+  const push = async (title, more) => {
+    const data = JSON.stringify({ conversation, number, title, ...more });
+    await devtools.send("ServiceWorker.deliverPushMessage", { origin: cluster.url, registrationId: "0", data });
+    const find = async (title) => {
+      const found = (await registration.getNotifications()).find((it) => it.title === title);
+      return found && { stays: found.requireInteraction, alerts: found.renotify, vibrates: found.vibrate.length > 0 };
+    };
+    return waitFor(title, () => worker.evaluate(find, title));
+  };
+  assert.deepEqual(await push("silent", { alarm: "ringing", silent: true }), { stays: true, alerts: true, vibrates: false });
+  assert.deepEqual(await push("ended", { alarm: "ended", silent: false }), { stays: false, alerts: true, vibrates: false });
+  assert.deepEqual(await push("ended again", { alarm: "ended", silent: false }), { stays: false, alerts: false, vibrates: false });
+  for (const title of ["first", "repeat"]) {
+    assert.deepEqual(await push(title, { alarm: "ringing", silent: false }), { stays: true, alerts: true, vibrates: true });
+  }
+  await push("message", { alarm: null });
+  assert.deepEqual((await shown(page)).sort(), ["message: New message", "repeat: New message"]);
+
+  await page.goto("about:blank");
+  // Only a real click may open a window.
+  const url = await worker.evaluate((tag) => new Promise((resolve) => ((clients.openWindow = resolve), open({ tag }))), `alarm-${conversation}`);
+  assert.equal(url, `/?c=${conversation}`);
+  await ann.write("answer", { conversation, number, answer: SAFE });
+  await page.goto(cluster.url + url);
+  await waitFor("the page to close the notification", async () => !(await shown(page)).includes("repeat: New message"));
 });
 
 test("an idle desktop suppresses no push, but reading, deleting, muting, blocking and quiet hours do", async (t) => {
@@ -137,7 +265,7 @@ test("an idle desktop suppresses no push, but reading, deleting, muting, blockin
     const channel = await service.subscribe(phone);
     const { conversation, number } = await bob.send(await bob.createRoom(name, [desktop]), "hello");
     await act(desktop, { conversation, number }, phone, channel);
-    [received[name], expected[name]] = [channel.received, isPushed ? [{ conversation, number, title: `#${name}`, body: "bob: hello", silent: false }] : []];
+    [received[name], expected[name]] = [channel.received, isPushed ? [{ conversation, number, title: `#${name}`, body: "bob: hello", silent: false, alarm: null }] : []];
   }
   await settle();
   assert.deepEqual(received, expected);

@@ -425,6 +425,11 @@ export function save(blob, name) {
   sleep(60_000).then(() => URL.revokeObjectURL(link.href));
 }
 
+export function saveText(text, name) {
+  // With a type such as text/plain, some browsers append ".txt" to the name.
+  save(new Blob([text], { type: "application/octet-stream" }), name);
+}
+
 /**
  * Leaves a download to the browser, which streams it to disk. Returns false if the browser has blocked it.
  */

@@ -59,6 +59,7 @@
   Promise.all([
     import("{{base}}/web.js"),
     fetch("{{base}}/web_bg.wasm"),
+    import("{{base}}/alarms.js"),
     import("{{base}}/files.js"),
     import("{{base}}/media.js"),
     import("{{base}}/playback.js"),

@@ -106,7 +106,7 @@ export function forget(id) {
   startShares.delete(id);
 }
 
-const pause = () => current?.media.pause();
+export const pause = () => current?.media.pause();
 
 /** Pauses whatever plays, and keeps a file whose URL arrives later from starting by itself. */
 export function silence() {

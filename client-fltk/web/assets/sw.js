@@ -27,6 +27,13 @@ const HEADERS = {
 /** How long to wait for the active service worker to report its build number. */
 const ANSWER_MS = 5000;
 
+/** The tag of a notification is the id of its conversation, with this prefix for an alarm. No message replaces that one. */
+const ALARM_TAG = "alarm-";
+const conversationOf = (tag) => tag.replace(ALARM_TAG, "");
+
+/** Milliseconds for which a phone alternately vibrates and pauses for an alarm. */
+const ALARM_VIBRATION_MS = [600, 200, 600, 200, 600, 200, 600];
+
 /**
  * Verifies that `response` has the SHA-256 of this build's file at `url`. If so, returns a copy with trusted headers,
  * and otherwise `undefined`.
@@ -92,25 +99,35 @@ async function respond(event, url) {
 // is used: the phone may be unable to reach the servers, and using the device's token at the same time as the page
 // would log the device out.
 async function announce(data) {
-  const { conversation, number, title = "Samira", body = "New message", silent } = await (async () => ({ ...data.json() }))().catch(() => ({}));
-  const [tag, shown] = [`${conversation ?? ""}`, await self.registration.getNotifications().catch(() => [])];
+  const { conversation, number, title = "Samira", body = "New message", silent, alarm } = await (async () => ({ ...data.json() }))().catch(() => ({}));
+  const tag = `${alarm ? ALARM_TAG : ""}${conversation ?? ""}`;
+  const shown = await self.registration.getNotifications().catch(() => []);
+  const hasEnded = alarm === "ended";
   // After a failover, the new leader may push the same message again, which should not alert twice. A notification that
   // the page itself has shown counts as the same message too.
-  const isRepeat = shown.some((it) => it.tag === tag && it.data?.number === number);
-  const options = { body, tag, silent, renotify: Boolean(tag) && !isRepeat, icon: `${CACHE}/icon-192.png`, data: { number, isPushed: Boolean(tag) } };
+  const isRepeat = shown.some((it) => it.tag === tag && it.data?.number === number && Boolean(it.data.hasEnded) === hasEnded);
+  const options = { body, tag, silent, renotify: Boolean(tag) && !isRepeat, icon: `${CACHE}/icon-192.png` };
+  // The page closes a notification with `isPushed` when its conversation is read. Reading does not answer an alarm.
+  options.data = { number, hasEnded, isPushed: Boolean(tag) && !alarm };
+  if (alarm === "ringing") {
+    Object.assign(options, { requireInteraction: true, renotify: true });
+    // A silent notification with a vibration is an error.
+    if (!silent) options.vibrate = ALARM_VIBRATION_MS;
+  }
   await self.registration.showNotification(title, options);
   // Only the page knows the number of unread messages, so set the badge to the number of conversations with a
   // notification.
   if (tag && (await self.clients.matchAll({ type: "window" })).every((tab) => tab.visibilityState === "hidden")) {
-    await navigator.setAppBadge?.(new Set([tag, ...shown.map((it) => it.tag).filter(Boolean)]).size).catch(() => {});
+    await navigator.setAppBadge?.(new Set([tag, ...shown.map((it) => it.tag).filter(Boolean)].map(conversationOf)).size).catch(() => {});
   }
 }
 
-/** Shows the conversation whose id is the notification's tag. */
+/** Shows the conversation that a notification is about. */
 async function open({ tag }) {
+  const conversation = conversationOf(tag);
   const [tab] = await self.clients.matchAll({ type: "window" });
-  if (!tab) return self.clients.openWindow(tag ? `${PAGE}?c=${tag}` : PAGE);
-  tab.postMessage({ open: tag });
+  if (!tab) return self.clients.openWindow(conversation ? `${PAGE}?c=${conversation}` : PAGE);
+  tab.postMessage({ open: conversation });
   return tab.focus();
 }
 

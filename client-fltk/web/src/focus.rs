@@ -37,17 +37,22 @@ pub(crate) fn attach(ui: Ui) {
         Cmd::FocusSearch => sidebar::focus_search(),
         Cmd::OfferSearch => offer_search(),
         Cmd::FocusComposer if ui.with(is_composer_beside_panel) => conversation::focus(ui),
-        Cmd::FocusTop | Cmd::FocusComposer => match ui.with(Target::of) {
-            Some(Target::Question) => question::focus(),
-            Some(Target::Login) => login::focus(ui),
-            Some(Target::Panel) => panel::focus(ui),
-            Some(Target::Settings) => settings::focus(),
-            Some(Target::Composer) => conversation::focus(ui),
-            Some(Target::Search) => offer_search(),
-            None => {}
-        },
+        Cmd::FocusTop | Cmd::FocusComposer => top(ui),
         _ => {}
     });
+}
+
+/// Focuses the view that is on top.
+pub(crate) fn top(ui: Ui) {
+    match ui.with(Target::of) {
+        Some(Target::Question) => question::focus(),
+        Some(Target::Login) => login::focus(ui),
+        Some(Target::Panel) => panel::focus(ui),
+        Some(Target::Settings) => settings::focus(),
+        Some(Target::Composer) => conversation::focus(ui),
+        Some(Target::Search) => offer_search(),
+        None => {}
+    }
 }
 
 fn is_composer_beside_panel(app: &App) -> bool {

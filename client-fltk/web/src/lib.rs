@@ -9,6 +9,7 @@
 //! * [`ui`]: the handle through which views read the view model and post inputs.
 //! * [`session`]: connects the view model to the engine in the worker.
 //! * [`shell`]: the frame, with [`login`], [`sidebar`], [`conversation`], [`panel`] and [`settings`] inside.
+//! * [`alarms`]: the banners of alarms, above all of those.
 //! * [`welcome`]: what greets a new user, and the parts of the first administrator's checklist.
 //! * [`question`], [`focus`]: the modal dialog above those views, and the rules for the keyboard focus.
 //! * [`widgets`], [`gestures`], [`strings`], [`leptos`]: the building blocks of the views.
@@ -17,6 +18,7 @@
 // cargo-machete cannot read the manifest of this crate.
 #![cfg_attr(not(test), warn(unused_crate_dependencies))]
 
+mod alarms;
 mod browser;
 mod conversation;
 mod focus;
@@ -56,6 +58,7 @@ pub async fn start_page(worker_url: String, worker: Option<web_sys::SharedWorker
         browser::files::attach(ui);
         browser::history::follow(ui, session.is_shared);
         let alerts = browser::alerts::Alerts::start(ui, session.connection());
+        browser::alarms::start(ui, session.connection(), session.is_shared);
         browser::push::start(ui, alerts, session.is_shared, session.certificate);
         shell::view(ui, session, browser::install::register(ui), alerts)
     });

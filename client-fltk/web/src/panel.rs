@@ -269,9 +269,10 @@ fn row(ui: Ui, Row { key, kind, symbol, label, detail, is_enabled }: Row) -> Any
             None,
             vec![leading(), plain(), text(if is_alert { "value alert" } else { "value" }, tag), chevron()],
         ),
-        RowKind::Entry { avatar: picture, tag, is_tag_action, .. } => {
+        RowKind::Entry { avatar: picture, tag, is_tag_action, is_alert } => {
             let tag = text(if is_tag_action { "value pill" } else { "value" }, tag);
-            ("row", None, vec![avatar(&picture), lines(widgets::name(&label, picture.is_bot())), tag])
+            let class = if is_alert { "row urgent" } else { "row" };
+            (class, None, vec![avatar(&picture), lines(widgets::name(&label, picture.is_bot())), tag])
         }
     };
     if !is_enabled {

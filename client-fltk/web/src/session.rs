@@ -119,6 +119,7 @@ impl Session {
                 self.requests.write_value().insert(ticket, request);
             }
             Cmd::Files(task) => browser::files::perform(ui, task, self.connection().memory_port()),
+            Cmd::SaveText { name, text } => browser::files::save_text(&text, &name),
             Cmd::Copy(text) => browser::window::copy(&text),
             Cmd::OpenUrl(url) => {
                 _ = window().open_with_url_and_target_and_features(&url, "_blank", "noopener,noreferrer")
@@ -153,7 +154,6 @@ impl Session {
             | Cmd::Withdraw(_)
             | Cmd::NotifyAlarm(_)
             | Cmd::WithdrawAlarm(_)
-            | Cmd::SaveText { .. }
             | Cmd::ShowNew => return Some(cmd),
         }
         None

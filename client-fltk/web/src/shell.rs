@@ -14,7 +14,7 @@ use crate::leptos::{ev, html};
 use crate::session::Session;
 use crate::ui::Ui;
 use crate::widgets::{self, Icon, Style, block, button, icon, icon_button, paragraph, show, show_some};
-use crate::{conversation, login, panel, question, settings, sidebar, strings, welcome};
+use crate::{alarms, conversation, login, panel, question, settings, sidebar, strings, welcome};
 
 pub(crate) fn view(ui: Ui, session: Session, installation: Installation, alerts: Alerts) -> AnyView {
     let page = ui.memo(|app| if app.is_login_loading() { Page::Server } else { app.page() });
@@ -30,7 +30,7 @@ pub(crate) fn view(ui: Ui, session: Session, installation: Installation, alerts:
     // it explains the outage that the next one would report.
     let banners = vec![certificate(ui, session), connection(ui, session), update(installation)];
     let banners = html::aside().attr("aria-label", strings::NOTICES).attr("aria-live", "polite").child(banners);
-    block("app", vec![banners.into_any(), content.into_any(), question::view(ui)])
+    block("app", vec![alarms::view(ui), banners.into_any(), content.into_any(), question::view(ui)])
 }
 
 fn reload() {

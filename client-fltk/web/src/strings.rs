@@ -91,6 +91,10 @@ pub(crate) fn expired_certificate(day: &str) -> String {
     )
 }
 
+pub(crate) fn title_during_alarm(heading: &str, title: &str) -> String {
+    format!("{heading} – {title}")
+}
+
 pub(crate) fn recording_kept(title: &str) -> String {
     format!("Recording stopped. Open {title} again to send your voice message.")
 }

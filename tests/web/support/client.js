@@ -17,6 +17,7 @@ export const passwordHash = (password) => createHash("sha256").update(password).
 export class Client {
   /** Id of the user, once logged in. */
   id;
+  username;
   #socket;
   #pending = new Map();
   #lastRequest = 0;
@@ -66,6 +67,7 @@ export class Client {
   /** Logs in as a new device. `how` is "signup" or "login", and `more` holds further keys of that request. */
   async authenticate(how, username, more) {
     this.id = (await this.ask(how, { username, password: passwordHash(PASSWORD), ...more })).user;
+    this.username = username;
     return this;
   }
 

@@ -24,9 +24,9 @@ export async function startPushService(t, node) {
     const publicKey = await crypto.subtle.importKey("raw", Buffer.from(key, "base64url"), { name: "ECDSA", namedCurve: "P-256" }, false, ["verify"]);
     const { payload } = await jwtVerify(token, publicKey, { algorithms: ["ES256"], audience: origin, subject: CONTACT });
     assert.ok(payload.exp < Date.now() / 1000 + 86_400 && body.length < 4096);
-    assert.deepEqual([key, headers.ttl, headers.urgency, headers["content-encoding"]], [channel.key, "86400", "high", "aes128gcm"]);
+    assert.deepEqual([key, headers.urgency, headers["content-encoding"]], [channel.key, "high", "aes128gcm"]);
     channel.attempts++;
-    if (!channel.failure) channel.deliver(body);
+    if (!channel.failure) channel.deliver(body, headers.ttl);
     response.writeHead(...(channel.failure ?? [201])).end();
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
@@ -51,7 +51,12 @@ export async function startPushService(t, node) {
   async function subscribe(client, options) {
     const [id, privateKey, authSecret, received, sizes] = [randomUUID(), createECDH("prime256v1"), randomBytes(16), [], new Set()];
     const request = { endpoint: `${origin}/${id}`, p256dh: privateKey.generateKeys("base64url"), auth: authSecret.toString("base64url") };
-    const deliver = (body) => sizes.add(body.length) && received.push(JSON.parse(ece.decrypt(body, { version: "aes128gcm", privateKey, authSecret })));
+    const deliver = (body, ttl) => {
+      const push = JSON.parse(ece.decrypt(body, { version: "aes128gcm", privateKey, authSecret }));
+      assert.equal(ttl, push.alarm === "ringing" ? "120" : "86400");
+      sizes.add(body.length);
+      received.push(push);
+    };
     channels.set(id, { key: vapid, attempts: 0, request, received, sizes, deliver, next: () => waitFor("a push", () => received.shift()) });
     await client.ask("set_push", { ...request, ...options });
     return channels.get(id);

@@ -40,7 +40,7 @@ pub(crate) enum Permission {
 }
 
 impl Permission {
-    fn now() -> Self {
+    pub(super) fn now() -> Self {
         match (window().is_secure_context() && has(&window(), "Notification")).then(Notification::permission) {
             None => Self::Unavailable,
             Some(NotificationPermission::Granted) => Self::Granted,
@@ -92,7 +92,7 @@ impl Alerts {
             }
             &Cmd::Withdraw(conversation) => {
                 pending.write_value().remove(&conversation);
-                spawn_local(async move { _ = withdraw(conversation).await });
+                spawn_local(async move { _ = withdraw(&conversation.to_string()).await });
             }
             _ => {}
         });
@@ -146,7 +146,8 @@ impl Alerts {
                 }
             }
         }
-        if has_sound {
+        // A silent alarm may have been raised during the delay.
+        if has_sound && !ui.with(|app| app.model.has_silent_alarm()) {
             _ = chime();
         }
     }
@@ -175,8 +176,8 @@ fn was_touched() -> bool {
 }
 
 thread_local! {
-    /// Notifications that were shown without a service worker, by conversation.
-    static SHOWN: RefCell<HashMap<u64, Notification>> = RefCell::default();
+    /// Notifications that were shown without a service worker, by tag.
+    static SHOWN: RefCell<HashMap<String, Notification>> = RefCell::default();
 }
 
 /// The service worker that controls the page, if there is one.
@@ -185,12 +186,13 @@ async fn registration() -> Option<ServiceWorkerRegistration> {
     Some(JsFuture::from(ready).await.ok()?.unchecked_into())
 }
 
-async fn withdraw(conversation: u64) -> Result<(), JsValue> {
-    SHOWN.with_borrow_mut(|shown| shown.remove(&conversation)).inspect(Notification::close);
+/// Closes the notification with this tag, also if it came from a push.
+pub(super) async fn withdraw(tag: &str) -> Result<(), JsValue> {
+    SHOWN.with_borrow_mut(|shown| shown.remove(tag)).inspect(Notification::close);
     if let Some(registration) = registration().await {
         let all: Array = JsFuture::from(registration.get_notifications()?).await?.unchecked_into();
         let all = all.iter().map(Notification::unchecked_from_js);
-        all.filter(|one| one.tag() == Some(conversation.to_string())).for_each(|one| one.close());
+        all.filter(|one| one.tag().as_deref() == Some(tag)).for_each(|one| one.close());
     }
     Ok(())
 }
@@ -211,20 +213,25 @@ async fn notify(ui: Ui, one: &app::Notification) -> Result<(), JsValue> {
     options.set_tag(&conversation.to_string());
     // Silence the system's sound, because the page plays its own, which has a separate setting.
     options.set_silent(Some(true));
+    show(ui, conversation, title, &options).await
+}
+
+/// Shows a notification that opens a conversation. It replaces the one with the same tag.
+pub(super) async fn show(ui: Ui, conversation: u64, title: &str, options: &NotificationOptions) -> Result<(), JsValue> {
     if let Some(icon) = asset_url("apple-touch-icon") {
         options.set_icon(&icon);
     }
     // Prefer the service worker, because phones show notifications in no other way. There is none if the certificate is
     // not trusted.
     if let Some(registration) = registration().await {
-        return registration.show_notification_with_options(title, &options).map(drop);
+        return JsFuture::from(registration.show_notification_with_options(title, options)?).await.map(drop);
     }
-    let notification = Notification::new_with_options(title, &options)?;
+    let notification = Notification::new_with_options(title, options)?;
     listen(&notification, "click", move |_| {
         _ = window().focus();
         open(ui, conversation);
     });
-    SHOWN.with_borrow_mut(|shown| shown.insert(conversation, notification));
+    SHOWN.with_borrow_mut(|shown| shown.insert(notification.tag().unwrap_or_default(), notification));
     Ok(())
 }
 

@@ -32,6 +32,9 @@ extern "C" {
     #[wasm_bindgen(js_name = readLocal)]
     fn read_local(id: f64, cache_key: Option<String>) -> Promise;
     fn save(blob: &JsValue, name: &str);
+    /// Saves a text as a file with this name, in UTF-8.
+    #[wasm_bindgen(js_name = saveText)]
+    pub(crate) fn save_text(text: &str, name: &str);
     #[wasm_bindgen(js_name = saveFrom)]
     fn save_from(url: &str, name: &str) -> bool;
     #[wasm_bindgen(js_name = openTab)]

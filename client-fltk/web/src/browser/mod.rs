@@ -1,5 +1,6 @@
 //! The page's use of browser APIs, such as history, notifications and storage. These modules render nothing.
 
+pub(crate) mod alarms;
 pub(crate) mod alerts;
 pub(crate) mod certificate;
 pub(crate) mod files;

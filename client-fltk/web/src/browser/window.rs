@@ -11,11 +11,11 @@ use web_sys::{HtmlElement, HtmlTextAreaElement, KeyboardEvent};
 use super::{has, listen};
 use crate::leptos::prelude::*;
 use crate::ui::Ui;
-use crate::widgets;
+use crate::{alarms, widgets};
 
 /// Connects the window with the view model, for the lifetime of the page.
 pub(crate) fn attach(ui: Ui, is_shared: RwSignal<bool>) {
-    let title = ui.memo(App::window_title);
+    let title = ui.memo(alarms::window_title);
     widgets::effect(move || document().set_title(&title.read()));
     let theme = ui.memo(|app| app.device.shown_theme());
     widgets::effect(move || _ = apply_theme(theme.get()));

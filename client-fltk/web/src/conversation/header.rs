@@ -9,7 +9,7 @@ use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
 use crate::strings;
 use crate::ui::Ui;
-use crate::widgets::{self, Icon, block, icon_button, menu, show, show_some, text};
+use crate::widgets::{self, Icon, block, icon, icon_button, menu, show, show_some, text};
 
 /// What the header is about.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -72,7 +72,22 @@ fn conversation(ui: Ui) -> AnyView {
             menu::open(ui, menu::below(&event), items);
         }
     });
-    vec![back, unread, identity, block("tools", vec![search, block("wide-only", vec![members]), more])].into_any()
+    let tools = vec![raise_alarm(ui), search, block("wide-only", vec![members]), more];
+    vec![back, unread, identity, block("tools", tools)].into_any()
+}
+
+/// The button of an alarm room. It is no toggle, because a double tap must not close the question again.
+fn raise_alarm(ui: Ui) -> AnyView {
+    let is_offered = ui.memo(|app| app.chat().is_some_and(|chat| chat.may_raise_alarm()));
+    show(move || {
+        is_offered.get().then(|| {
+            html::button()
+                .attr("type", "button")
+                .class("button danger raise-alarm")
+                .on(ev::click, move |_| ui.post(Screen::RaiseAlarm))
+                .child(vec![icon(Icon::Warning), text("", strings::RAISE_ALARM)])
+        })
+    })
 }
 
 fn thread(ui: Ui) -> AnyView {
