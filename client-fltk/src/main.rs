@@ -4,9 +4,9 @@
 //! widgets. This file parses the command line, and `program` runs the event loop. `frames` measures how long a turn of
 //! that loop takes, and `transfers` does the slow work for attachments.
 //!
-//! The modules `instance`, `tray`, `notify`, `discovery` and `preferences` integrate the client with the desktop. Other
-//! threads send their results to the event loop through `signal`. `platform` has the code that differs between
-//! operating systems.
+//! The modules `instance`, `tray`, `notify`, `siren`, `discovery` and `preferences` integrate the client with the
+//! desktop. Other threads send their results to the event loop through `signal`. `platform` has the code that differs
+//! between operating systems.
 #![windows_subsystem = "windows"]
 
 mod discovery;
@@ -18,6 +18,7 @@ mod platform;
 mod preferences;
 mod program;
 mod signal;
+mod siren;
 mod transfers;
 mod tray;
 mod view;

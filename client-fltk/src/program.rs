@@ -17,18 +17,22 @@ use client_core::app::{
 };
 use client_core::command::{Command, Event, Failure, Ticket};
 use client_core::link::Link;
+use client_core::model::Text;
 use client_native::env::Clock;
 use client_native::net::driver::{Driver, SendError, Settings, StartError};
 use fltk::prelude::*;
 
 use crate::frames::{self, Frames};
+use crate::notify::{Kind, Notifier};
 use crate::preferences::Preferences;
+use crate::signal::{self, Signal};
+use crate::siren::Siren;
 use crate::transfers::Transfers;
 use crate::tray::Tray;
 use crate::view::Ui;
 use crate::view::file_dialog::FileDialog;
 use crate::view::shell::Shell;
-use crate::{look, notify, platform, signal};
+use crate::{look, platform};
 
 /// Maximum wait for the first event of a new driver, which is the model. The driver's thread sends that event before
 /// doing any disk or network I/O.
@@ -70,6 +74,11 @@ enum Purpose {
     Avatar(AvatarOwner),
     /// The file receives this backup.
     Backup(BackupJob),
+    /// The file receives `text`, and the dialog suggests `name`.
+    Text {
+        name: String,
+        text: Text,
+    },
 }
 
 /// Window, state and driver, with the loop that connects them.
@@ -91,7 +100,10 @@ pub(crate) struct Program {
     /// The pending timer that posts the next [`Msg::Tick`], or `None` once it has fired.
     tick_at: Rc<Cell<Option<TickTimer>>>,
     frames: Frames,
-    notifier: notify::Notifier,
+    notifier: Notifier,
+    alarm_notifier: Notifier,
+    /// `None` unless an alarm is sounding.
+    siren: Option<Siren>,
     transfers: Transfers,
     tray: Option<Tray>,
     choice: Option<Choice>,
@@ -131,7 +143,9 @@ impl Program {
             clock: Clock::start(),
             tick_at: Rc::default(),
             frames,
-            notifier: notify::Notifier::default(),
+            notifier: Notifier::new(Kind::Message),
+            alarm_notifier: Notifier::new(Kind::Alarm),
+            siren: None,
             transfers,
             tray: None,
             choice: None,
@@ -413,8 +427,16 @@ impl Program {
                 Cmd::SaveNotifications(chosen) => {
                     _ = std::fs::write(self.profile.join(NOTIFICATIONS), chosen.to_words())
                 }
-                Cmd::Notify(notification) => self.notifier.set(notification.conversation, Some(notification)),
+                Cmd::Notify(notification) => self.notifier.set(notification.conversation, Some(notification.into())),
                 Cmd::Withdraw(conversation) => self.notifier.set(conversation, None),
+                Cmd::NotifyAlarm(notification) => {
+                    if !notification.is_repeat {
+                        signal::send(Signal::Alarm);
+                    }
+                    self.alarm_notifier.set(notification.room, Some(notification.into()));
+                }
+                Cmd::WithdrawAlarm(room) => self.alarm_notifier.set(room, None),
+                Cmd::SaveText { name, text } => self.choose(Purpose::Text { name, text }),
                 cmd => self.for_views.push(cmd),
             }
         }

@@ -1,6 +1,7 @@
 //! Signals to the event loop from other threads and from code outside the view model, such as the tray icon.
 
 use std::collections::VecDeque;
+use std::io;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
@@ -14,6 +15,10 @@ pub(crate) enum Signal {
     Raise(Option<Link>),
     /// The notification of this conversation was clicked.
     Open(u64),
+    /// An alarm has begun to ring.
+    Alarm,
+    /// A file could not be saved.
+    NotSaved(io::Error),
     /// Open a downloaded file with the system's default program. On Windows this must be done on the main thread.
     OpenFile(PathBuf),
     Close,

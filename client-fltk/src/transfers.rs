@@ -16,7 +16,7 @@ use std::time::Duration;
 use client_core::app::files::{Input, PrepareError};
 use client_core::app::{AvatarOwner, BackupJob, Ended, Job, Task, Use, strings};
 use client_core::files::Location;
-use client_core::model::{Attachment, Prepared};
+use client_core::model::{Attachment, Prepared, Text};
 use client_native::env::{Clock, random};
 use client_native::net::backup;
 use client_native::net::files::{self, Download, DownloadError, Outbox};
@@ -376,6 +376,20 @@ impl Transfers {
             }
         }
     }
+}
+
+/// Writes a text to `path` on a new thread, and reports a failure as a [`Signal`].
+pub(crate) fn save_text(text: Text, path: PathBuf) {
+    let save = move || {
+        let mut file = files::temporary_in(path.parent().ok_or(io::ErrorKind::IsADirectory)?)?;
+        file.write_all(text.as_bytes())?;
+        files::save(file, &path.file_name().unwrap_or_default().to_string_lossy())
+    };
+    thread::spawn(move || {
+        if let Err(error) = save() {
+            signal::send(Signal::NotSaved(error));
+        }
+    });
 }
 
 /// Copies a file into the outbox. If it is a picture, also stores a version without metadata, and a preview.

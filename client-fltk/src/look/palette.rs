@@ -6,6 +6,13 @@ use client_core::app::describe::Avatar;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct Rgb(pub(crate) u8, pub(crate) u8, pub(crate) u8);
 
+/// Colours of an alarm's banner. Its answers have them the other way round.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct BannerColours {
+    pub(crate) ground: Rgb,
+    pub(crate) text: Rgb,
+}
+
 /// Set of colours, by role.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Palette {
@@ -55,6 +62,14 @@ pub(crate) struct Palette {
     pub(crate) warning: Rgb,
     /// Colour of text on the banner.
     pub(crate) warning_text: Rgb,
+    /// Banner of a real alarm.
+    pub(crate) alarm: BannerColours,
+    /// Banner of a drill.
+    pub(crate) drill: BannerColours,
+    /// Banner of an alarm that has not reached anybody.
+    pub(crate) unsent_alarm: BannerColours,
+    /// Banner of an alarm that has ended.
+    pub(crate) ended_alarm: BannerColours,
     /// Backgrounds of avatars.
     pub(crate) avatars: [Rgb; Avatar::COLOURS],
     /// Background of the avatar of a deleted account.
@@ -82,6 +97,16 @@ const AVATARS: [Rgb; Avatar::COLOURS] = [
     Rgb(0x7a, 0x5c, 0x2e),
 ];
 
+/// The banners of alarms look the same in the dark and the light theme, so that they are recognised on any screen.
+const ALARM: BannerColours = white_on(Rgb(0xc0, 0x1c, 0x28));
+const DRILL: BannerColours = white_on(Rgb(0x1c, 0x56, 0xc0));
+const UNSENT_ALARM: BannerColours = BannerColours { ground: Rgb(0xff, 0xc1, 0x3b), text: Rgb(0x24, 0x1a, 0x00) };
+const ENDED_ALARM: BannerColours = white_on(Rgb(0x1a, 0x6e, 0x43));
+
+const fn white_on(ground: Rgb) -> BannerColours {
+    BannerColours { ground, text: Rgb(0xff, 0xff, 0xff) }
+}
+
 /// Dark theme, the default.
 pub(crate) static DARK: Palette = Palette {
     surface: Rgb(0x16, 0x18, 0x1d),
@@ -107,6 +132,10 @@ pub(crate) static DARK: Palette = Palette {
     good_text: Rgb(0x6f, 0xd0, 0x9d),
     warning: Rgb(0x3a, 0x2f, 0x16),
     warning_text: Rgb(0xf0, 0xc6, 0x74),
+    alarm: ALARM,
+    drill: DRILL,
+    unsent_alarm: UNSENT_ALARM,
+    ended_alarm: ENDED_ALARM,
     avatars: AVATARS,
     avatar_gone: Rgb(0x5b, 0x63, 0x70),
 };
@@ -136,6 +165,10 @@ pub(crate) static LIGHT: Palette = Palette {
     good_text: Rgb(0x1a, 0x6e, 0x43),
     warning: Rgb(0xff, 0xf0, 0xcc),
     warning_text: Rgb(0x6b, 0x4a, 0x00),
+    alarm: ALARM,
+    drill: DRILL,
+    unsent_alarm: UNSENT_ALARM,
+    ended_alarm: ENDED_ALARM,
     avatars: AVATARS,
     avatar_gone: Rgb(0x5b, 0x63, 0x70),
 };
@@ -165,6 +198,10 @@ pub(crate) static CONTRAST: Palette = Palette {
     good_text: Rgb(0x7d, 0xff, 0xa8),
     warning: Rgb(0x33, 0x28, 0x00),
     warning_text: Rgb(0xff, 0xee, 0x9c),
+    alarm: white_on(Rgb(0xa8, 0x00, 0x12)),
+    drill: white_on(Rgb(0x00, 0x4a, 0xa8)),
+    unsent_alarm: UNSENT_ALARM,
+    ended_alarm: white_on(Rgb(0x0a, 0x5c, 0x36)),
     avatars: [
         Rgb(0x3d, 0x1f, 0xb8),
         Rgb(0x8a, 0x12, 0x50),
@@ -242,6 +279,8 @@ mod tests {
                 (("warning_text", p.warning_text), ("warning", p.warning)),
                 (("accent", p.accent), ("warning", p.warning)),
             ]);
+            let banners = [p.alarm, p.drill, p.unsent_alarm, p.ended_alarm];
+            pairs.extend(banners.map(|banner| (("text", banner.text), ("an alarm's banner", banner.ground))));
             pairs.extend(p.avatars.iter().map(|&avatar| (("on_fill", p.on_fill), ("avatar", avatar))));
             for ((text, one), (ground, other)) in pairs {
                 let contrast = contrast(one, other);

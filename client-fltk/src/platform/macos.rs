@@ -1,7 +1,7 @@
 //! Desktop integration for macOS. This code is type-checked but has never been run. It does not bounce the Dock icon,
 //! support VoiceOver, or register `samira://` links, which would need an application bundle.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use accesskit::TreeUpdate;
@@ -10,6 +10,8 @@ pub(crate) use fltk::app::event_text as typed_text;
 pub(crate) use fltk::draw::{draw_text_n as draw_text, width as text_width};
 use fltk::enums::Shortcut;
 use fltk::window::Window;
+
+use crate::notify::{Content, Kind};
 
 pub(crate) const COMMAND_KEY: &str = "Cmd";
 pub(crate) const WORD_MODIFIER: Shortcut = Shortcut::Alt;
@@ -63,11 +65,23 @@ pub(crate) fn dropped_path(line: &str) -> PathBuf {
     line.into()
 }
 
+pub(crate) fn play_sound(path: &Path) -> bool {
+    Command::new("afplay").arg(path).status().is_ok_and(|status| status.success())
+}
+
+pub(crate) fn beep() {
+    _ = Command::new("osascript").args(["-e", "beep"]).status();
+}
+
 pub(crate) struct Notification;
 
 impl Notification {
-    pub(crate) fn show(title: &str, body: &str, _: bool, _: impl FnOnce()) -> Option<Self> {
-        notify_rust::Notification::new().summary(title).body(body).show().ok().map(|_| Self)
+    pub(crate) fn show(_: Kind, content: &Content, _: impl FnOnce()) -> Option<Self> {
+        let mut notification = notify_rust::Notification::new();
+        if content.has_sound {
+            notification.sound_name("default");
+        }
+        notification.summary(&content.title).body(&content.body).show().ok().map(|_| Self)
     }
 
     pub(crate) fn close(self) {}

@@ -5,13 +5,14 @@ use std::sync::Once;
 use std::thread;
 use std::time::Duration;
 
-use client_core::app::{Destination, Msg, Page, Question, Theme};
+use client_core::app::{Action, Destination, Msg, Page, Question, Theme};
 use client_core::link::Link;
 use client_core::model::LinkState;
 use client_native::net::driver::StartError;
 
 use super::Program;
 use crate::signal::{self, Signal};
+use crate::siren::Siren;
 use crate::{discovery, platform};
 
 /// Maximum interval between searches for clusters on the local network, while the page for choosing a server is shown.
@@ -37,6 +38,8 @@ impl Program {
                 }
                 self.shell.raise();
             }
+            Signal::Alarm => self.shell.raise_for_alarm(),
+            Signal::NotSaved(error) => self.handle(Action::Notice(format!("The file was not saved: {error}"))),
             Signal::OpenFile(path) => platform::open_url(path.as_os_str()),
             Signal::Close if self.shell.ui.preferences.borrow().keeps_running => self.shell.close(),
             Signal::Close | Signal::Quit => {
@@ -72,12 +75,17 @@ impl Program {
         }
     }
 
-    /// Updates the tray icon, and starts the background threads that watch the system theme and search the local
-    /// network, if the state calls for them.
+    /// Updates the tray icon, and starts the background threads that sound an alarm, watch the system theme and search
+    /// the local network, if the state calls for them.
     pub(super) fn sync_desktop(&mut self) {
         let app = self.app.borrow();
         if let Some(tray) = &mut self.tray {
             tray.set_unread(app.unread_total());
+        }
+        if app.is_alarm_sounding() {
+            self.siren.get_or_insert_with(Siren::start);
+        } else {
+            self.siren = None;
         }
         if app.device.theme == Theme::System {
             static WATCH: Once = Once::new();

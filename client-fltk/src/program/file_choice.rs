@@ -6,6 +6,7 @@ use client_core::app::{Destination, FileAction, Msg, Route, strings};
 use fltk::prelude::*;
 
 use super::{Choice, Program, Purpose};
+use crate::transfers;
 use crate::view::file_dialog::{FileDialog, Wanted};
 
 impl Program {
@@ -22,6 +23,7 @@ impl Program {
                 self.transfers.expect_backup(job);
                 FileDialog::open(strings::SAVE_BACKUP_TITLE, Wanted::Destination(job.name.clone()), parent)
             }
+            Purpose::Text { name, .. } => FileDialog::open(strings::SAVE, Wanted::Destination(name.clone()), parent),
         };
         self.choice = Some(Choice { dialog, purpose });
     }
@@ -44,6 +46,7 @@ impl Program {
             Purpose::Attachments(route) => self.attach(paths, route),
             Purpose::Avatar(owner) => self.transfers.prepare_avatar(owner, paths.remove(0)),
             Purpose::Backup(job) => self.transfers.save_backup(job, paths.remove(0)),
+            Purpose::Text { text, .. } => transfers::save_text(text, paths.remove(0)),
         }
     }
 

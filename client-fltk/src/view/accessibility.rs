@@ -100,7 +100,7 @@ impl Accessibility {
     }
 
     /// Carries out what screen readers have requested. If there are any, the present state of the window is described
-    /// to them. While there is a `modal` widget, they get only what is inside it.
+    /// to them. While there is a `modal` widget, they get only what is inside it, and the alarms.
     pub(super) fn turn(&mut self, ui: &Ui, window: &Window, modal: Option<&Group>) {
         while let Ok(request) = self.requests.try_recv() {
             act(ui, &request);
@@ -129,8 +129,11 @@ fn describe(ui: &Ui, window: &Window, modal: Option<&Group>) -> TreeUpdate {
     let mut nodes = Vec::new();
     let mut children = Vec::new();
     let mut focus = WINDOW;
-    let is_reachable = |widget: &Widget| widget.visible_r() && modal.is_none_or(|modal| widget.inside(modal));
-    for (at, (widget, part)) in parts.iter().enumerate().filter(|(_, (widget, _))| is_reachable(widget)) {
+    for (at, (widget, part)) in parts.iter().enumerate() {
+        let is_blocked = modal.is_some_and(|modal| !widget.inside(modal)) && !part.is_above_dialogs();
+        if is_blocked || !widget.visible_r() {
+            continue;
+        }
         let ids = NodeIds::nth(at);
         let before = nodes.len();
         part.nodes(&app, ids, &mut nodes);

@@ -24,18 +24,17 @@ impl Banner {
         Self { text, button }
     }
 
-    /// Updates the banner for a window that is `w` pixels wide. Returns the banner's height, which is 0 if it is
-    /// hidden.
-    pub(super) fn sync(&mut self, app: &App, w: i32, is_allowed: bool) -> i32 {
+    /// Updates the banner at the top of `area`. Returns the banner's height, which is 0 if it is hidden.
+    pub(super) fn sync(&mut self, app: &App, Rect { y, w, .. }: Rect, is_allowed: bool) -> i32 {
         let banner = app.banner().filter(|_| is_allowed);
         let label = banner.as_ref().and_then(|banner| banner.button.as_ref()).map(|&(label, _)| label);
         show(&mut self.text, banner.is_some());
         show(&mut *self.button, label.is_some());
         let Some(banner) = banner else { return 0 };
         let height = paint::height_of_lines(&banner.text, text_width(w), SMALL) + 2 * sizes::BANNER_EDGE;
-        self.text.resize(0, 0, w, height);
+        self.text.resize(0, y, w, height);
         self.button.set_text(label.unwrap_or_default());
-        self.button.resize(w - 96, 0, 80, height);
+        self.button.resize(w - 96, y, 80, height);
         height
     }
 }

@@ -65,8 +65,9 @@ impl Dialog {
         Self { group, scrim, card, cancel, confirm, save, opener: None, question: None }
     }
 
-    /// Shows a question in the middle of the window, or closes the dialog if there is none.
-    pub(super) fn sync(&mut self, question: Option<&Question>, window: Rect) {
+    /// Shows a question in the middle of `window`, or closes the dialog if there is none. A question that is already open
+    /// does not take the focus back while that `is_on_alarms`.
+    pub(super) fn sync(&mut self, question: Option<&Question>, window: Rect, is_on_alarms: bool) {
         let Some(question) = question else { return self.close() };
         let wording = question.wording();
         self.cancel.set_text(wording.cancel);
@@ -79,8 +80,8 @@ impl Dialog {
         });
         self.save.set_text(wording.save.unwrap_or_default());
         show(&mut *self.save, wording.save.is_some());
-        self.group.widget_resize(0, 0, window.w, window.h);
-        self.scrim.resize(0, 0, window.w, window.h);
+        self.group.widget_resize(window.x, window.y, window.w, window.h);
+        self.scrim.resize(window.x, window.y, window.w, window.h);
         self.place(&wording.text, window);
         if !self.group.visible() {
             self.opener = app::focus().map(|focused| focused.as_base_widget());
@@ -90,7 +91,9 @@ impl Dialog {
         if self.question.replace(question.clone()).as_ref() != Some(question) {
             _ = self.cancel.take_focus();
         }
-        self.focus();
+        if !is_on_alarms {
+            self.focus();
+        }
     }
 
     /// Focuses Cancel, unless one of the buttons has focus.
@@ -120,7 +123,7 @@ impl Dialog {
         let lines = if is_stacked { buttons.len() as i32 } else { 1 };
         let buttons_height = lines * (sizes::FIELD + BUTTON_GAP) - BUTTON_GAP;
         let height = paint::height_of_lines(text, inner_width, PLAIN) + buttons_height + 3 * MARGIN;
-        self.card.resize((window.w - width) / 2, (window.h - height) / 2, width, height);
+        self.card.resize((window.w - width) / 2, window.y + (window.h - height) / 2, width, height);
 
         let inner = Rect::of(&self.card).inset(MARGIN);
         let mut x = if is_stacked { inner.x } else { inner.x + inner.w - line_width };

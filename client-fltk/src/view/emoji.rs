@@ -124,7 +124,7 @@ impl Picker {
         let is_resized = (self.backdrop.w(), self.backdrop.h()) != (window.w, window.h);
         // A message moves when others arrive, but the cells must stay under the mouse.
         if is_new || is_resized || target == EmojiTarget::Composer {
-            self.backdrop.resize(0, 0, window.w, window.h);
+            self.backdrop.resize(window.x, window.y, window.w, window.h);
             self.place(place_beside(anchor, window, target));
         }
         self.sync_content(picker, app.device.skin_tone, is_new);
@@ -195,7 +195,7 @@ impl Picker {
 
 /// The place of the popover: above `anchor`, or below it if there is more room, and always within the window.
 fn place_beside(anchor: Rect, window: Rect, target: EmojiTarget) -> Rect {
-    let bounds = Rect { x: 0, y: 0, ..window }.inset(DISTANCE);
+    let bounds = window.inset(DISTANCE);
     let bottom = bounds.y + bounds.h;
     let right = bounds.x + bounds.w;
     let room_above = anchor.y - DISTANCE - bounds.y;

@@ -49,6 +49,8 @@ pub(super) enum InWindow {
     Step(i32),
     /// Turn do not disturb on or off.
     DoNotDisturb,
+    /// Go to the buttons of the alarms, or back.
+    Alarms,
 }
 
 /// Action of a key in the field for searching.
@@ -204,6 +206,7 @@ pub(super) fn in_window() -> Option<InWindow> {
         Key::Up if alt => InWindow::Step(-1),
         Key::Down if alt => InWindow::Step(1),
         Key::Tab if app::is_event_ctrl() => InWindow::Step(if app::is_event_shift() { -1 } else { 1 }),
+        Key::F6 => InWindow::Alarms,
         Key::F1 => InWindow::Show(Screen::Help),
         _ if ctrl && (is_sign('+') || is_sign('=')) => InWindow::Zoom(1),
         _ if ctrl && is_sign('-') => InWindow::Zoom(-1),

@@ -101,7 +101,8 @@ impl State {
 
         let w = width + 2 * EDGE;
         let h = (bottom + EDGE).min(window.h - 2 * EDGE);
-        self.frame = Rect::new(x.min(window.w - w - EDGE), y.min(window.h - h - EDGE).max(EDGE), w, h);
+        let top = y.min(window.y + window.h - h - EDGE).max(window.y + EDGE);
+        self.frame = Rect::new(x.min(window.w - w - EDGE), top, w, h);
         self.places = places.iter().map(|place| place.moved(self.frame.x, self.frame.y)).collect();
         self.page = page;
         self.cursor = None;
@@ -182,7 +183,7 @@ impl Menu {
             let mut state = State { opener: app::focus().map(|it| it.as_base_widget()), context, ..State::default() };
             state.lay_out(menu, FIRST_PAGE, menu.at, window);
             self.state.replace(state);
-            self.widget.resize(0, 0, window.w, window.h);
+            self.widget.resize(window.x, window.y, window.w, window.h);
             self.widget.show();
             _ = self.widget.take_focus();
         }

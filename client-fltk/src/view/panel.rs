@@ -72,6 +72,9 @@ impl Panel {
         let drawn = Rc::clone(&layout);
         let top = canvas(ui, move |top, ui| draw(top, &drawn.borrow(), ui));
         AccessibleText::add(ui, &top, Role::Heading, false, |app| app.panel().title(app.cx()));
+        // Focus is in the field below, so a question such as "Alert 84 people now?" would otherwise go unheard.
+        let read = Rc::clone(&layout);
+        AccessibleText::add(ui, &top, Role::Paragraph, true, move |_| Some(read.borrow().lead.as_ref()?.0.clone()));
         let read = Rc::clone(&layout);
         AccessibleText::add(ui, &top, Role::Status, true, move |_| Some(read.borrow().status.as_ref()?.0.text.clone()));
         let mut fields: [Field; FIELDS_MAX] = std::array::from_fn(|_| Field::new(ui, FieldKind::Line, ""));

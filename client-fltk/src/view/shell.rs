@@ -13,6 +13,7 @@ use fltk::window::Window;
 
 use self::shortcuts::{key_on_any_page, key_on_main_page};
 use super::accessibility::{Accessibility, AccessibleText};
+use super::alarms::Alarms;
 use super::banner::Banner;
 use super::chat::Chat;
 use super::dialog::Dialog;
@@ -44,6 +45,9 @@ const BLANK_MARGIN: i32 = 20;
 pub(crate) struct Shell {
     pub(crate) ui: Ui,
     window: Window,
+    alarms: Alarms,
+    /// True while the window asks for attention because of an alarm.
+    wants_attention: bool,
     server: Server,
     login: LoginPage,
     sidebar: Sidebar,
@@ -79,6 +83,8 @@ impl Shell {
         window.set_xclass("samira");
         window.set_icon(Some(logo(false)));
         window.set_frame(FrameType::FlatBox);
+        // Screen readers read the parts in the order of their creation.
+        let alarms = Alarms::new(ui);
         let server = Server::new(ui);
         let login = LoginPage::new(ui);
         let sidebar = Sidebar::new(ui);
@@ -105,6 +111,8 @@ impl Shell {
         let dialog = Dialog::new(ui);
         let menu = Menu::new(ui);
         window.end();
+        // As the last child, the alarms are drawn over a page that does not fit below them.
+        window.add(&alarms.widget);
         window.make_resizable(true);
         window.resizable(&Widget::default());
         {
@@ -130,6 +138,7 @@ impl Shell {
             let timeline = chat.timeline.clone();
             let list = sidebar.list.clone();
             let modal = dialog.group.clone();
+            let alarms = alarms.clone();
             window.super_handle_first(false);
             window.handle(move |window, event| match event {
                 // Focus may also move between two widgets. So the next turn checks whether the window still has it.
@@ -141,6 +150,10 @@ impl Shell {
                 Event::Push => {
                     app::compose_reset();
                     false
+                }
+                Event::KeyDown | Event::Shortcut if keys::in_window() == Some(InWindow::Alarms) => {
+                    ui.post(Msg::Tick);
+                    alarms.focus()
                 }
                 Event::KeyDown | Event::Shortcut if modal.visible() => key_on_any_page(&ui),
                 // No widget wants this text. In the list or the panel it is more likely a name than a message.
@@ -165,6 +178,8 @@ impl Shell {
         Self {
             ui: ui.clone(),
             window,
+            alarms,
+            wants_attention: false,
             server,
             login,
             sidebar,
@@ -196,7 +211,9 @@ impl Shell {
         let was_typing = self.is_typing();
         self.placement.sync(&self.ui.preferences);
         self.paint();
-        self.arrange(page);
+        let banners = self.ui.app().alarm_banners();
+        let area = self.alarms.sync(banners, Rect::new(0, 0, self.window.w(), self.window.h()));
+        self.arrange(page, area);
         let mut msgs = Vec::new();
         match page {
             Page::Server | Page::Broken => self.server.sync(&self.ui),
@@ -214,7 +231,7 @@ impl Shell {
                 self.panel.sync(&self.ui);
             }
         }
-        self.sync_emoji_picker();
+        self.sync_emoji_picker(area);
         // The room was deleted, or the user may no longer write there. FLTK has passed the focus on, and in the search
         // field the rest of the message would open another conversation and be sent there.
         if was_typing && !self.is_typing() {
@@ -224,7 +241,14 @@ impl Shell {
                 self.chat.timeline.focus();
             }
         }
-        self.sync_dialog();
+        self.sync_dialog(area);
+        if self.alarms.poll_leave() {
+            self.leave_alarms();
+        }
+        if self.wants_attention && self.ui.app().device.has_focus {
+            self.wants_attention = false;
+            platform::request_attention(&self.window, false);
+        }
         let is_wide = self.window.w() >= sizes::WIDE_WITH_PANEL;
         if self.ui.app().device.is_wide != is_wide {
             msgs.push(Msg::Wide(is_wide));
@@ -240,7 +264,7 @@ impl Shell {
             self.server.forget();
         }
         self.page = Some(page);
-        self.menu.sync(Rect::of(&self.window));
+        self.menu.sync(area);
         self.window.redraw();
         msgs
     }
@@ -251,17 +275,17 @@ impl Shell {
     }
 
     /// Shows the emoji picker at its target, which must have been laid out.
-    fn sync_emoji_picker(&mut self) {
+    fn sync_emoji_picker(&mut self, area: Rect) {
         let target = self.ui.app().emoji_picker().map(EmojiPicker::target).filter(|_| self.chat.group.visible());
         let anchor = target.and_then(|target| self.chat.place_of(target));
-        self.emoji.sync(&self.ui, anchor, Rect::of(&self.window));
+        self.emoji.sync(&self.ui, anchor, area);
     }
 
     /// Shows the open question as a dialog, unless the conversation shows it.
-    fn sync_dialog(&mut self) {
+    fn sync_dialog(&mut self, area: Rect) {
         let app = self.ui.app();
         let question = app.question().filter(|question| !(question.is_of_chat() && self.chat.group.visible()));
-        self.dialog.sync(question, Rect::of(&self.window));
+        self.dialog.sync(question, area, self.alarms.has_focus());
     }
 
     /// Shows the window, or brings it to the front.
@@ -281,6 +305,18 @@ impl Shell {
         }
         self.sync();
         self.focus();
+    }
+
+    /// Brings the window to the front because an alarm has begun to ring, unless the user is already in it.
+    pub(crate) fn raise_for_alarm(&mut self) {
+        if self.ui.app().device.has_focus {
+            return;
+        }
+        self.raise();
+        // The user may be typing a password in another program, and the rest of it must not be sent as a message.
+        self.alarms.absorb_typing();
+        self.wants_attention = true;
+        platform::request_attention(&self.window, true);
     }
 
     /// Takes the window off the screen and the task bar.
@@ -349,6 +385,15 @@ impl Shell {
         &mut self.window
     }
 
+    /// Returns the focus from the alarms to the page.
+    fn leave_alarms(&mut self) {
+        if self.viewer.group.visible() && !self.dialog.group.visible() {
+            _ = self.viewer.group.take_focus();
+        } else {
+            self.focus();
+        }
+    }
+
     /// Gives focus to what is on top.
     fn focus(&mut self) {
         let page = self.ui.app().page();
@@ -392,15 +437,15 @@ impl Shell {
         platform::set_dark_frame(&self.window, theme != Theme::Light);
     }
 
-    fn arrange(&mut self, page: Page) {
-        let w = self.window.w();
-        let h = self.window.h();
+    /// Places the parts of a page in `area`, which is what the alarms leave of the window.
+    fn arrange(&mut self, page: Page, area: Rect) {
+        let w = area.w;
         let is_open = self.ui.app().conversation().is_some();
         let tab = self.ui.app().tab();
         let is_narrow = is_narrow(w);
         let viewed = self.ui.app().gallery().viewed().filter(|_| page == Page::Main);
         let has_closed = viewed.is_none() && self.viewer.group.visible();
-        self.viewer.sync(&self.ui.app(), viewed.as_ref(), (w, h));
+        self.viewer.sync(&self.ui.app(), viewed.as_ref(), area);
         let is_main = page == Page::Main && viewed.is_none();
         let is_of_chat = self.ui.app().panel().is_of_chat();
         let has_panel = is_main && self.ui.app().panel().is_open();
@@ -426,12 +471,12 @@ impl Shell {
         show(&mut self.chat.group, chat);
         show(&mut self.settings.group, settings);
         show(&mut self.blank, blank);
-        let y = self.banner.sync(&self.ui.app(), w, is_main);
+        let y = area.y + self.banner.sync(&self.ui.app(), area, is_main);
         match page {
-            Page::Server | Page::Broken => self.server.place(&self.ui, 0, 0, w, h),
-            Page::Login => self.login.place(&self.ui, Rect::new(0, 0, w, h)),
+            Page::Server | Page::Broken => self.server.place(&self.ui, 0, area.y, w, area.h),
+            Page::Login => self.login.place(&self.ui, area),
             Page::Main => {
-                let h = h - y;
+                let h = area.y + area.h - y;
                 let left = if is_narrow { w } else { sizes::SIDEBAR };
                 self.sidebar.place(0, y + notice_height, left, h - notice_height, &self.ui.app());
                 self.divider.resize(left, y, 1, h);
@@ -450,7 +495,7 @@ impl Shell {
         // The conversation and the blank area have their own place for a notice.
         let has_notice = page == Page::Main && !chat && !blank;
         let left = if sidebar && !is_narrow { sizes::SIDEBAR } else { 0 };
-        let beside_sidebar = Rect::new(left, 0, w - left, h);
+        let beside_sidebar = Rect { x: left, w: w - left, ..area };
         self.notice.sync(&self.ui.app(), has_notice, beside_sidebar);
         self.toast.sync(&self.ui.app(), if chat { Rect::of(&self.chat.group) } else { beside_sidebar });
         if has_closed {

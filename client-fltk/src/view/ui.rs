@@ -161,6 +161,11 @@ pub(super) trait Accessible {
         None
     }
 
+    /// Whether the part can be used while a modal dialog is open.
+    fn is_above_dialogs(&self) -> bool {
+        false
+    }
+
     /// Carries out an action that a screen reader asks for. `line` is one of the part's rows, or `None` for the part
     /// itself.
     fn act(&self, _ui: &Ui, _line: Option<u64>, _action: Action, _text: Option<&str>) {}

@@ -76,11 +76,11 @@ impl Viewer {
         picture.handle(move |widget, event| {
             let zoom = moved.get();
             let x = app::event_x() - widget.w() / 2;
-            let y = app::event_y() - (widget.h() + sizes::HEADER) / 2;
+            let y = app::event_y() - widget.y() - (widget.h() + sizes::HEADER) / 2;
             match event {
                 Event::MouseWheel => moved.set(zoom.by(-super::wheel().unwrap_or(0), (x, y))),
                 Event::Push if zoom.factor > 1.0 => grip = (x - zoom.offset.0, y - zoom.offset.1),
-                Event::Push if app::event_y() > sizes::HEADER => posted.post(Msg::Back),
+                Event::Push if app::event_y() > widget.y() + sizes::HEADER => posted.post(Msg::Back),
                 Event::Drag => moved.set(Zoom { offset: (x - grip.0, y - grip.1), ..zoom }),
                 _ => return false,
             }
@@ -124,19 +124,19 @@ impl Viewer {
         Self { group, picture, buttons, steps, zoom, shown: None }
     }
 
-    /// Shows the viewer over a window of this size, or hides it if `card` is `None`.
-    pub(super) fn sync(&mut self, app: &App, card: Option<&Card>, (w, h): (i32, i32)) {
+    /// Shows the viewer over an area of the window, or hides it if `card` is `None`.
+    pub(super) fn sync(&mut self, app: &App, card: Option<&Card>, Rect { y, w, h, .. }: Rect) {
         let id = card.and_then(|card| Some(card.picture?.content));
         let is_new = std::mem::replace(&mut self.shown, id) != id;
         show(&mut self.group, card.is_some());
         let Some(card) = card else { return };
-        self.group.widget_resize(0, 0, w, h);
-        self.picture.resize(0, 0, w, h);
+        self.group.widget_resize(0, y, w, h);
+        self.picture.resize(0, y, w, h);
         for (button, at) in self.buttons.iter_mut().zip(1..) {
-            button.resize(w - 8 - at * (BUTTON + 8), 14, BUTTON, 32);
+            button.resize(w - 8 - at * (BUTTON + 8), y + 14, BUTTON, 32);
         }
         for (button, (x, is_next)) in self.steps.iter_mut().zip([(sizes::PAD, false), (w - sizes::PAD - 40, true)]) {
-            button.resize(x, h / 2, 40, 40);
+            button.resize(x, y + h / 2, 40, 40);
             show(&mut **button, app.gallery().neighbour(is_next).is_some());
         }
         let [close, save, copy] = &mut self.buttons;
@@ -173,7 +173,7 @@ fn draw_caption(description: &str, window: Rect, palette: &Palette) -> i32 {
         return 0;
     }
     let shown = whole.min(window.h / 3 / sizes::LINE * sizes::LINE);
-    let place = Rect::new((window.w - w) / 2, window.h - sizes::PAD - shown, w, whole);
+    let place = Rect::new((window.w - w) / 2, window.y + window.h - sizes::PAD - shown, w, whole);
     draw::push_clip(place.x, place.y, w, shown);
     paint::paragraph(description, place, PLAIN, palette.text);
     draw::pop_clip();
@@ -187,11 +187,11 @@ fn draw(widget: &Widget, ui: &Ui, zoom: &Cell<Zoom>) {
     let Some((picture, card)) = ui.app().gallery().viewed().and_then(|card| Some((card.picture?, card))) else {
         return;
     };
-    let line = Rect::new(20, 10, rect.w - 3 * BUTTON - 60, 20);
+    let line = Rect::new(20, rect.y + 10, rect.w - 3 * BUTTON - 60, 20);
     paint::file_name(&card.name, line, BOLD, palette.text);
-    paint::line(&card.detail, Rect { y: 30, ..line }, SMALL, palette.text_dim);
+    paint::line(&card.detail, line.moved(0, line.h), SMALL, palette.text_dim);
     let caption = draw_caption(&card.description, rect, palette);
-    let area = Rect { y: sizes::HEADER, h: rect.h - sizes::HEADER - caption, ..rect }.inset(8);
+    let area = Rect { y: rect.y + sizes::HEADER, h: rect.h - sizes::HEADER - caption, ..rect }.inset(8);
     let mut all = ui.images();
     // Show the preview, enlarged, until the full picture has been downloaded.
     let whole = all.viewed.clone().filter(|(id, _)| *id == picture.content).map(|(_, image)| (image, 1.0));

@@ -14,14 +14,33 @@ const PATH: &str = "/org/freedesktop/Notifications";
 /// Summary and body of each open notification, by id.
 type Open = Arc<Mutex<BTreeMap<u32, (String, String)>>>;
 
+/// The value of the hint `urgency` for a notification that is shown during do not disturb.
+const CRITICAL: u8 = 2;
+
+/// Everything that the server was asked to show, the oldest first.
+type Received = Arc<Mutex<Vec<Request>>>;
+
+/// A request to show a notification.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Request {
+    /// Its title.
+    pub summary: String,
+    /// Whether it is shown during do not disturb, and never expires.
+    pub is_critical: bool,
+    /// The name of its sound; empty for the server's own choice, and `None` if sound is suppressed.
+    pub sound: Option<String>,
+}
+
 /// The running server.
 pub struct Notifications {
     connection: Connection,
     open: Open,
+    received: Received,
 }
 
 struct Service {
     open: Open,
+    received: Received,
     last_id: u32,
 }
 
@@ -39,6 +58,13 @@ impl Service {
         hints: HashMap<String, OwnedValue>,
         timeout_ms: i32,
     ) -> u32 {
+        let has = |name, value: OwnedValue| hints.get(name) == Some(&value);
+        let sound = hints.get("sound-name").and_then(|name| name.downcast_ref().ok()).unwrap_or_default();
+        self.received.lock().unwrap_or_else(PoisonError::into_inner).push(Request {
+            summary: summary.clone(),
+            is_critical: has("urgency", CRITICAL.into()) && timeout_ms == 0,
+            sound: (!has("suppress-sound", true.into())).then_some(sound),
+        });
         self.last_id += 1;
         self.open.lock().unwrap_or_else(PoisonError::into_inner).insert(self.last_id, (summary, body));
         self.last_id
@@ -57,15 +83,21 @@ impl Notifications {
     /// When the bus refuses.
     pub fn serve(address: &str) -> Self {
         let open = Open::default();
-        let service = Service { open: open.clone(), last_id: 0 };
+        let received = Received::default();
+        let service = Service { open: open.clone(), received: received.clone(), last_id: 0 };
         let connect = || Builder::address(address)?.name(NAME)?.serve_at(PATH, service)?.build();
-        Self { connection: connect().expect("the name is free on a private bus"), open }
+        Self { connection: connect().expect("the name is free on a private bus"), open, received }
     }
 
     /// Each open notification as `summary: body`, the oldest first.
     pub fn open(&self) -> Vec<String> {
         let open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
         open.values().map(|(summary, body)| format!("{summary}: {body}")).collect()
+    }
+
+    /// Everything that the server was asked to show, the oldest first.
+    pub fn received(&self) -> Vec<Request> {
+        self.received.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Clicks the newest open notification, if there is one.

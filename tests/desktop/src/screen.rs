@@ -206,6 +206,15 @@ impl<'s> Window<'s> {
         Starting::new(screen, profile, &mut command(screen, profile, args)).window()
     }
 
+    /// Waits for the new window of a client that has closed its window and kept running.
+    ///
+    /// # Panics
+    /// When no window appears in time.
+    #[must_use]
+    pub fn reopened(self) -> Self {
+        Starting(self).window()
+    }
+
     /// Process id of the client.
     pub fn pid(&self) -> u32 {
         self.process.borrow().0.id()
@@ -321,8 +330,13 @@ impl<'s> Window<'s> {
 
     /// Opens the file dialog, runs `meanwhile`, and chooses a file.
     pub fn attach(&self, path: &str, meanwhile: impl FnOnce()) {
-        let dialog = || self.screen.xdotool(&["search", "--onlyvisible", "--name", "^Attach"]);
         self.press("ctrl+o");
+        self.choose_file("^Attach", path, meanwhile);
+    }
+
+    /// Waits for the file dialog whose title matches this pattern, runs `meanwhile`, and enters a path.
+    pub fn choose_file(&self, title: &str, path: &str, meanwhile: impl FnOnce()) {
+        let dialog = || self.screen.xdotool(&["search", "--onlyvisible", "--name", title]);
         self.xdotool(&["windowfocus", "--sync", &wait_for("the file dialog", dialog)]);
         meanwhile();
         self.press("ctrl+a");

@@ -5,7 +5,8 @@ mod x11;
 
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::thread;
 
@@ -15,10 +16,11 @@ pub(crate) use fltk::draw::{draw_text_n as draw_text, width as text_width};
 use fltk::enums::Shortcut;
 use fltk::window::Window;
 use futures_lite::future::block_on;
-use notify_rust::{Hint, NotificationHandle};
+use notify_rust::{Hint, NotificationHandle, Timeout, Urgency};
 
 pub(crate) use self::portal::{choose_destination, choose_files, watch_theme};
-pub(crate) use self::x11::{activate, is_active, latin_letter, request_attention, set_dark_frame};
+pub(crate) use self::x11::{activate, beep, is_active, latin_letter, request_attention, set_dark_frame};
+use crate::notify::{Content, Kind};
 
 /// Name of the modifier key for shortcuts, as it is shown in menus.
 pub(crate) const COMMAND_KEY: &str = "Ctrl";
@@ -52,24 +54,39 @@ pub(crate) fn dropped_path(line: &str) -> PathBuf {
     )
 }
 
+/// Plays a WAV file, and blocks until its end. Returns false if the system could not play it.
+pub(crate) fn play_sound(path: &Path) -> bool {
+    // These are the players of PulseAudio, PipeWire and ALSA. Linking a library would make the client depend on one.
+    ["paplay", "pw-play", "aplay"].into_iter().any(|player| {
+        let mut command = Command::new(player);
+        command.arg(path).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+        command.status().is_ok_and(|status| status.success())
+    })
+}
+
 /// A notification on the screen (Desktop Notifications Specification 1.2). It holds a connection and a thread.
 pub(crate) struct Notification(Arc<NotificationHandle>);
 
 impl Notification {
     /// Shows a notification, which may block for seconds. Returns `None` if there is no notification service.
-    pub(crate) fn show(
-        title: &str,
-        body: &str,
-        has_sound: bool,
-        on_click: impl FnOnce() + Send + 'static,
-    ) -> Option<Self> {
+    pub(crate) fn show(kind: Kind, content: &Content, on_click: impl FnOnce() + Send + 'static) -> Option<Self> {
         // Escape the body, because a notification server may interpret it as markup and load the images that it refers
         // to.
-        let body = body.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
-        let sound = if has_sound { Hint::SoundName("message-new-instant".into()) } else { Hint::SuppressSound(true) };
+        let body = content.body.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
         let mut notification = notify_rust::Notification::new();
-        notification.appname("Samira").summary(title).body(&body).action("default", "Open");
-        let handle = Arc::new(notification.hint(Hint::Category("im.received".into())).hint(sound).show().ok()?);
+        notification.appname("Samira").summary(&content.title).body(&body).action("default", "Open");
+        let sound = match kind {
+            Kind::Message => {
+                notification.hint(Hint::Category("im.received".into()));
+                "message-new-instant"
+            }
+            Kind::Alarm => {
+                notification.urgency(Urgency::Critical).timeout(Timeout::Never);
+                "alarm-clock-elapsed"
+            }
+        };
+        notification.hint(if content.has_sound { Hint::SoundName(sound.into()) } else { Hint::SuppressSound(true) });
+        let handle = Arc::new(notification.show().ok()?);
         let waiting = Arc::clone(&handle);
         let wait =
             move || block_on(waiting.wait_for_action_async(|response| _ = response.is_default_action().then(on_click)));

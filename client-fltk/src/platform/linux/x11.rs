@@ -30,6 +30,12 @@ pub(crate) fn request_attention(window: &Window, urgent: bool) {
     });
 }
 
+/// Makes the system's warning sound, from any thread.
+pub(crate) fn beep() {
+    const FULL_VOLUME: i8 = 100;
+    with_display(|display| display.bell(FULL_VOLUME)?.check());
+}
+
 /// Asks the X server whether the window has the keyboard focus. FLTK cannot tell, because it assumes so as soon as a
 /// widget takes focus.
 pub(crate) fn is_active(window: &Window) -> bool {

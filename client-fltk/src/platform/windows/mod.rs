@@ -6,9 +6,10 @@ mod text;
 use std::cell::Cell;
 use std::ffi::{CStr, c_char};
 use std::num::NonZero;
-use std::path::PathBuf;
+use std::os::windows::ffi::OsStrExt as _;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
-use std::{env, io, thread};
+use std::{env, io, ptr, thread};
 
 use accesskit::{ActionHandler, ActivationHandler, TreeUpdate};
 use accesskit_windows::{HWND, SubclassingAdapter};
@@ -22,6 +23,7 @@ use raw_window_handle::{
 };
 use windows_registry::CURRENT_USER;
 use windows_sys::Win32::Graphics::Dwm::{DWMWA_USE_IMMERSIVE_DARK_MODE, DwmSetWindowAttribute};
+use windows_sys::Win32::Media::Audio::{PlaySoundW, SND_FILENAME, SND_NODEFAULT};
 use windows_sys::Win32::System::Console::{ATTACH_PARENT_PROCESS, AttachConsole, FreeConsole};
 use windows_sys::Win32::UI::Input::KeyboardAndMouse::{GetKeyState, VK_MENU};
 use windows_sys::Win32::UI::WindowsAndMessaging::{
@@ -29,6 +31,7 @@ use windows_sys::Win32::UI::WindowsAndMessaging::{
 };
 
 pub(crate) use self::text::{draw_text, text_width};
+use crate::notify::{Content, Kind};
 
 pub(crate) const COMMAND_KEY: &str = "Ctrl";
 pub(crate) const WORD_MODIFIER: Shortcut = Shortcut::Ctrl;
@@ -169,21 +172,31 @@ pub(crate) fn dropped_path(line: &str) -> PathBuf {
     if line.get(1..2) == Some(":") { line.into() } else { PathBuf::new() }
 }
 
+pub(crate) fn play_sound(path: &Path) -> bool {
+    let name = Vec::from_iter(path.as_os_str().encode_wide().chain([0]));
+    // SAFETY: `name` ends with a NUL, and outlives the call, which returns only when the sound has ended.
+    unsafe { PlaySoundW(name.as_ptr(), ptr::null_mut(), SND_FILENAME | SND_NODEFAULT) != 0 }
+}
+
+/// On Windows, FLTK only calls `MessageBeep`, which any thread may do.
+pub(crate) fn beep() {
+    fltk::dialog::beep(fltk::dialog::BeepType::Error);
+}
+
 /// A toast, which Windows hides after some seconds.
 pub(crate) struct Notification;
 
 impl Notification {
-    pub(crate) fn show(
-        title: &str,
-        body: &str,
-        has_sound: bool,
-        on_click: impl FnOnce() + Send + 'static,
-    ) -> Option<Self> {
+    pub(crate) fn show(kind: Kind, content: &Content, on_click: impl FnOnce() + Send + 'static) -> Option<Self> {
         let mut toast = notify_rust::Notification::new();
-        if has_sound {
-            toast.sound_name("IM");
+        // An alarm is not marked as critical. Such a toast stays, and this one could not be withdrawn or replaced.
+        if content.has_sound {
+            toast.sound_name(match kind {
+                Kind::Message => "IM",
+                Kind::Alarm => "Reminder",
+            });
         }
-        let shown = toast.app_id(APP_ID).summary(title).body(body).show().ok()?;
+        let shown = toast.app_id(APP_ID).summary(&content.title).body(&content.body).show().ok()?;
         let wait = || {
             shown.wait_for_response(|response: &NotificationResponse| _ = response.is_default_action().then(on_click))
         };

@@ -18,6 +18,9 @@ use crate::view::{Ui, show};
 const TITLE: i32 = 180;
 const TITLE_MIN: i32 = 48;
 
+/// Width that the title needs for the avatar to be shown too.
+const TITLE_BESIDE_AVATAR_MIN: i32 = 96;
+
 /// Distance from the left edge to the title, without and with a back button.
 const INDENT: i32 = 20;
 const INDENT_AFTER_BACK: i32 = 56;
@@ -28,6 +31,9 @@ const BESIDE_AVATAR: i32 = sizes::AVATAR + 12;
 /// Space between the edge of the title's button and what is drawn in it.
 const TITLE_PADDING: i32 = 6;
 
+/// Height of the button that raises an alarm.
+const ALARM_BUTTON: i32 = 32;
+
 /// Height of the bar for a pinned message.
 const PIN_BAR: i32 = 46;
 
@@ -37,6 +43,7 @@ pub(super) struct Header {
     close_thread: Button,
     /// Lies over the avatar and the title. Its place says where those are drawn, even while it is hidden.
     about: Button,
+    raise_alarm: Button,
     search: Button,
     pinned: Button,
     members: Button,
@@ -71,6 +78,7 @@ impl Header {
             back,
             close_thread,
             about,
+            raise_alarm: Button::new(ui, Style::Danger, strings::RAISE_ALARM, || Screen::RaiseAlarm),
             pinned: panel(Icon::Pin, strings::PINNED_MESSAGES, Screen::Messages(List::Pinned)),
             members: panel(Icon::People, strings::MEMBERS, Screen::Members),
             search: panel(Icon::Search, strings::SEARCH_HERE_TITLE, Screen::Search(Scope::Here)),
@@ -121,9 +129,15 @@ impl Header {
         let is_selecting = chat.chat.selecting;
         let is_plain = !is_selecting && chat.chat.thread().is_none();
         let is_on_cluster = conversations::is_on_cluster(chat.id());
-        let title_end = left + if is_selecting { 0 } else { TITLE };
+        let has_alarm_button = !is_selecting && chat.may_raise_alarm();
+        let alarm_width = if has_alarm_button { self.raise_alarm.text_width() - sizes::GAP } else { 0 };
+        let title_end = left + alarm_width + if is_selecting { 0 } else { TITLE };
+        show(&mut *self.more, !is_selecting);
+        if !is_selecting {
+            right -= sizes::ICON_BUTTON + sizes::GAP;
+            self.more.place_in_header(right, top);
+        }
         for (button, is_wanted) in [
-            (&mut self.more, !is_selecting),
             (&mut self.search, is_plain && is_on_cluster),
             (&mut self.members, is_plain && chat.room().is_some()),
             (&mut self.pinned, is_plain && is_on_cluster),
@@ -138,6 +152,12 @@ impl Header {
                 button.place_in_header(right, top);
             }
             show(&mut **button, is_shown);
+        }
+        // This one is never hidden for lack of space.
+        show(&mut *self.raise_alarm, has_alarm_button);
+        if has_alarm_button {
+            right -= alarm_width + sizes::GAP;
+            self.raise_alarm.resize(right, top + (sizes::HEADER - ALARM_BUTTON) / 2, alarm_width, ALARM_BUTTON);
         }
         right
     }
@@ -176,7 +196,7 @@ fn draw(header: Rect, mut title: Rect, ui: &Ui) {
     }
 
     let avatar = chat.chat.thread().is_none().then(|| Avatar::of_conversation(&app.model, chat.id()));
-    if let Some(avatar) = avatar.as_ref().filter(|_| title.w >= BESIDE_AVATAR + TITLE_MIN) {
+    if let Some(avatar) = avatar.as_ref().filter(|_| title.w >= BESIDE_AVATAR + TITLE_BESIDE_AVATAR_MIN) {
         paint::picture(avatar, (title.x, title.y + 2), None, palette);
         title = Rect { x: title.x + BESIDE_AVATAR, w: title.w - BESIDE_AVATAR, ..title };
     }

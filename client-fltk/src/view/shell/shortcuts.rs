@@ -41,7 +41,9 @@ pub(super) fn key_on_main_page(ui: &Ui, is_narrow: bool) -> bool {
         Some(InWindow::Open(Tab::Settings)) => ui.post(Destination::Tab(Tab::Settings)),
         Some(InWindow::Open(tab)) => go_to_sidebar(ui, Destination::Tab(tab), is_narrow),
         Some(InWindow::Find) => go_to_sidebar(ui, Destination::Search, is_narrow),
-        Some(InWindow::Leave | InWindow::Quit | InWindow::Close | InWindow::Zoom(_)) | None => return false,
+        Some(InWindow::Leave | InWindow::Quit | InWindow::Close | InWindow::Zoom(_) | InWindow::Alarms) | None => {
+            return false;
+        }
     }
     ui.flush();
     true

@@ -4,6 +4,7 @@
 
 mod accessibility;
 mod admin;
+mod alarms;
 mod conversations;
 mod formatting;
 mod integration;

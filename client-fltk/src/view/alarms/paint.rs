@@ -1,0 +1,69 @@
+//! The look of the banners.
+
+use client_core::app::alarms::Tone;
+use client_core::icon::Icon;
+use fltk::draw;
+
+use super::State;
+use super::layout::{ANSWER, Button, ICON, Target};
+use crate::look::paint::{self, BOLD, PLAIN, Rect};
+use crate::look::palette::BannerColours;
+use crate::look::{Palette, sizes};
+
+fn colours(tone: Tone, palette: &Palette) -> BannerColours {
+    match tone {
+        Tone::Alarm => palette.alarm,
+        Tone::Drill => palette.drill,
+        Tone::Warning => palette.unsent_alarm,
+        Tone::Ended => palette.ended_alarm,
+    }
+}
+
+pub(super) fn draw(state: &State, palette: &Palette) {
+    for banner in &state.layout.banners {
+        let BannerColours { ground, text } = colours(banner.tone, palette);
+        let Rect { x, y, w, h } = banner.rect;
+        paint::fill(banner.rect, ground);
+        paint::horizontal(x, y + h - 1, w, palette.surface);
+        if let Some(place) = banner.icon {
+            paint::icon(if banner.tone == Tone::Ended { Icon::Check } else { Icon::Warning }, place, ICON, text);
+        }
+        // Stacked accents reach far beyond their line.
+        draw::push_clip(x, y, w, h);
+        for line in &banner.lines {
+            paint::line(&line.text, line.rect, line.face, text);
+        }
+        draw::pop_clip();
+    }
+    for button in &state.layout.buttons {
+        let is_hovered = button.is_enabled && state.hover == Some(button.target);
+        draw_button(button, is_hovered, state.cursor == Some(button.target), colours(button.tone, palette));
+    }
+}
+
+fn draw_button(button: &Button, is_hovered: bool, has_cursor: bool, BannerColours { ground, text }: BannerColours) {
+    let rect = button.rect;
+    let (inside, ink) = if button.is_filled { (text, ground) } else { (ground, text) };
+    if button.target == Target::More {
+        paint::fill(rect, ground);
+    } else {
+        paint::boxed(if is_hovered { rect.inset(-1) } else { rect }, sizes::FIELD_RADIUS, inside, text);
+    }
+    if has_cursor {
+        paint::rounded_line(rect.inset(4), sizes::FIELD_RADIUS - 2, 2, ink);
+    }
+
+    let face = match button.target {
+        Target::Answer(..) => ANSWER,
+        Target::More => BOLD,
+        Target::Link(..) => PLAIN,
+    };
+    let mut label = rect;
+    if button.is_chosen {
+        let mark_width = sizes::ICON + sizes::GAP;
+        let left = rect.x + (rect.w - mark_width - face.width(&button.label).ceil() as i32) / 2;
+        paint::icon(Icon::Check, Rect { x: left, w: sizes::ICON, ..rect }, sizes::ICON, ink);
+        label = Rect { x: rect.x + mark_width, w: rect.w - mark_width, ..rect };
+    }
+    paint::centered(&button.label, label, face, ink);
+}
