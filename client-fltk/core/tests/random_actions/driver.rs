@@ -235,6 +235,10 @@ impl Driver {
         self.cluster.receive_message(&mut self.rng);
     }
 
+    pub(crate) fn receive_alarm(&mut self) {
+        self.cluster.receive_alarm(&mut self.rng);
+    }
+
     fn emit(&mut self, event: Event, cause: Cause) {
         self.events.push_back(Delivery { event, cause });
     }

@@ -129,6 +129,8 @@ impl Layout {
 /// A part of the window, or a menu.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Area {
+    /// The banners of alarms, which stay usable above a question.
+    Alarms,
     Login,
     /// The tabs, the menus above the list, the banner and the notice.
     Frame,
@@ -153,7 +155,8 @@ pub(crate) enum Area {
 
 impl Area {
     /// All but the menus of messages and the emoji picker, which show no names or texts.
-    pub(crate) const VISIBLE: [Self; 11] = [
+    pub(crate) const VISIBLE: [Self; 12] = [
+        Self::Alarms,
         Self::Login,
         Self::Frame,
         Self::Sidebar,
@@ -181,6 +184,15 @@ pub(crate) enum Kind {
     File,
     /// The button that logs out the device with this id.
     Device(u64),
+    /// A button that answers an alarm.
+    Answer {
+        room: u64,
+        number: u64,
+        /// False while the alarm is so new that a click must have been aimed at something else.
+        is_noticed: bool,
+        /// Whether it is enabled, and not chosen yet.
+        is_offered: bool,
+    },
     /// The answer to a question that goes on, whatever is lost.
     Confirm,
     /// The answer to a question that changes nothing.

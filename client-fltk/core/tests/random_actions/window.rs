@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use client_core::app::alarms::BannerId;
 use client_core::app::chat::{self, OpenChat, RowId};
 use client_core::app::panel::{self, Form, RowKind};
 use client_core::app::sidebar::{self, Listed};
@@ -26,6 +27,9 @@ const EMOJI_CELLS: usize = 4;
 
 /// Distance between the keys of a photo's original, its picture and its preview. It is more than any source.
 const KEY_DISTANCE: u64 = 1 << 48;
+
+/// Time that the user needs to notice a banner.
+const REACTION_MS: u64 = 300;
 
 /// An item with the input that a click posts.
 struct Control {
@@ -67,6 +71,8 @@ pub(crate) struct Window {
     composer: String,
     /// The conversation to which the composer is bound.
     recipient: u64,
+    /// When each alarm has appeared, by the id of its room and its number.
+    alarms_shown_ms: BTreeMap<(u64, u64), u64>,
     requests: BTreeMap<Ticket, RequestId>,
     /// The last ticket or source of a file.
     last_serial: u64,
@@ -86,6 +92,7 @@ impl Window {
             is_selected: false,
             composer: String::new(),
             recipient: 0,
+            alarms_shown_ms: BTreeMap::new(),
             requests: BTreeMap::new(),
             // The numbers of an earlier window are still in the outbox and the drafts.
             last_serial: now_ms,
@@ -346,6 +353,9 @@ impl Window {
     fn sync(&mut self) {
         let is_main = self.app.page() == app::Page::Main;
         self.form = self.app.form().filter(|_| is_main);
+        for (room, alarm) in self.app.model.open_alarms() {
+            self.alarms_shown_ms.entry((room, alarm.number)).or_insert(self.now_ms);
+        }
         let mut layout = Layout {
             place: self.place(),
             conversation_id: self.app.conversation(),
@@ -448,6 +458,7 @@ impl Window {
         let page = self.layout.place.page;
         let mut controls = match (area, self.visible_chat()) {
             (Area::Question, _) => return self.question(),
+            (Area::Alarms, _) => return self.alarms(),
             (Area::Login, _) if page == Page::Login => self.login(),
             (Area::Frame, _) if page == Page::Main => self.frame(),
             (Area::Sidebar, _) if page == Page::Main => self.sidebar(),
@@ -481,6 +492,24 @@ impl Window {
             controls.reverse();
         }
         controls.extend(wording.save.map(|label| Control::button((label, Msg::Save))));
+        controls
+    }
+
+    /// The banners. A disabled answer has its input too, which the view model must ignore.
+    fn alarms(&self) -> Vec<Control> {
+        let mut controls = Vec::new();
+        for banner in self.app.alarm_banners() {
+            controls.push(Control::text(banner.heading).with_detail(banner.text.0));
+            controls.push(Control::text(banner.status).with_detail(banner.detail));
+            for answer in banner.answers {
+                let BannerId::Open(room, number) = banner.id else { panic!("{:?} has answers", banner.id) };
+                let is_noticed = self.now_ms - self.alarms_shown_ms[&(room, number)] >= REACTION_MS;
+                let kind =
+                    Kind::Answer { room, number, is_noticed, is_offered: answer.is_enabled && !answer.is_chosen };
+                controls.push(Control::new(kind, answer.label, Some(answer.input)));
+            }
+            controls.extend(banner.links.into_iter().map(|link| Control::button((link.label(), link))));
+        }
         controls
     }
 

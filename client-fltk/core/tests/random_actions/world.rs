@@ -7,6 +7,7 @@ use wire::v2::Request;
 
 use crate::cluster::{Mark, Party, START_MS};
 use crate::driver::{Cause, Delivery, Driver, ends_access};
+use crate::invariants::alarms::{self, AlarmDeed};
 use crate::invariants::intents::Intents;
 use crate::invariants::lists::Lists;
 use crate::invariants::replies::Replies;
@@ -54,6 +55,8 @@ pub(crate) struct World {
     pub(crate) window: Window,
     pub(crate) driver: Driver,
     pub(crate) intents: Intents,
+    /// What the user means to do about an alarm with the next action.
+    pub(crate) meant: Option<AlarmDeed>,
     /// Number of events so far that take a screen away from the user, such as a logout, the end of a membership or a
     /// thread, the refusal of a new room, or the result of a form.
     pub(crate) disruptions: u64,
@@ -84,6 +87,7 @@ impl World {
             window: Window::open(START_MS, conditions.is_wide),
             driver: Driver::new(rng.fork(), conditions.failure_rate, rng.bool()),
             intents: Intents::default(),
+            meant: None,
             disruptions: 0,
             has_exited: false,
             violations: Vec::new(),
@@ -154,7 +158,8 @@ impl World {
         self.deliver_events();
     }
 
-    pub(crate) fn perform(&mut self, action: &Action) {
+    /// Returns what the user has [meant](Self::meant) by the action, if that has not happened.
+    pub(crate) fn perform(&mut self, action: &Action) -> Option<AlarmDeed> {
         if self.trace.is_some() {
             let line = match *action {
                 Action::Click(area, index) => format!("  Click({area:?}, {:?})", self.window.items(area)[index].label),
@@ -170,6 +175,7 @@ impl World {
         if !matches!(action, Action::Key(_)) {
             self.record(logins::check_screen(&self.window, &self.ended));
         }
+        self.meant.take()
     }
 
     /// Lets the time between two actions pass.
@@ -243,6 +249,9 @@ impl World {
         }
         if self.rng.u8(..32) == 0 {
             self.driver.receive_message();
+        }
+        if self.rng.u8(..128) == 0 {
+            self.driver.receive_alarm();
         }
     }
 
@@ -338,6 +347,8 @@ impl World {
                     self.replies.handle_command(ticket, &command, cause, place);
                     self.lists.handle_command(ticket, &command);
                     self.record(logins::check_command(&command, &self.ended));
+                    let result = alarms::check_command(&command, &mut self.meant);
+                    self.record(result);
                     let result = self.intents.check_command(&command, &self.driver);
                     self.record(result);
                     if matches!(&command, Command::Write(write) if matches!(write.request(0), Some(Request::Create(_))))

@@ -3,6 +3,7 @@
 //! Each login gets a cluster of its own, whose names, texts and ids carry its [`Mark`]. A client cannot tell that from
 //! another account on the same servers, and whatever is left of an earlier login is easy to recognise.
 
+mod alarms;
 mod powers;
 mod reads;
 mod writes;
@@ -10,6 +11,7 @@ mod writes;
 use std::collections::BTreeMap;
 
 use client_core::command::ListedDevice;
+use client_core::model::alarm::AlarmMode;
 use client_core::model::{
     Account, Act, Delta, Details, Message, MessageSource, Person, Receipts, References, Revision, Role, RoomSettings,
     Summary, Target,
@@ -89,6 +91,8 @@ pub(crate) struct Cluster {
     pub(crate) devices: Vec<ListedDevice>,
     /// Every name that a room has had, because a screen may still show an old one.
     room_names: Vec<(u64, String)>,
+    /// The answers to the latest alarms, by the ids of the room and the user.
+    answers: BTreeMap<(u64, u64), u64>,
     /// Changes that the device has not received yet.
     unsent: Vec<Delta>,
     /// The highest id of a user, a conversation or a device.
@@ -117,6 +121,7 @@ impl Cluster {
             conversations: BTreeMap::new(),
             devices: Vec::new(),
             room_names: Vec::new(),
+            answers: BTreeMap::new(),
             unsent: Vec::new(),
             last_id: me - 1,
             last_change: 0,
@@ -141,7 +146,9 @@ impl Cluster {
             members.insert(me, role);
             let public = role != Role::Owner;
             let topic = if public { format!("See https://example.org/{word}") } else { String::new() };
-            let settings = RoomSettings { name: format!("{name} {word}"), topic, public, ..RoomSettings::default() };
+            let alarm_mode = if public { AlarmMode::FirstAnswer } else { AlarmMode::RollCall }.number();
+            let settings =
+                RoomSettings { name: format!("{name} {word}"), topic, public, alarm_mode, ..RoomSettings::default() };
             let id = cluster.add_room(settings, members);
             if role.is_member() {
                 cluster.announce(id);

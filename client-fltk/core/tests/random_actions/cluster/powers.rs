@@ -34,6 +34,7 @@ impl Cluster {
         match request {
             Request::Administer(_)
             | Request::SetPolicy(_)
+            | Request::SetAlarms(_)
             | Request::Bot(_)
             | Request::Board(_)
             | Request::Rename(_)

@@ -130,6 +130,9 @@ impl Cluster {
                 return Reply { deltas, outcome: Ok(Answer::People { people, total, stale: false }) };
             }
             Request::Members(wanted) => return self.members(wanted),
+            Request::RollCall(wanted) => {
+                return self.roll_call(wanted.conversation).map_or_else(Reply::from, Reply::from);
+            }
             Request::Rooms(wanted) => Answer::Rooms(page(self.rooms(wanted))),
             Request::Search(wanted) => self.search(wanted),
             Request::Devices(_) => Answer::Devices(self.devices.clone()),

@@ -42,6 +42,10 @@ impl Cluster {
                 return self.send(self.recipient_of_forward(forward), copy);
             }
             Request::Create(create) => return Ok(self.create(create)),
+            Request::Alarm(alarm) => return self.raise_alarm(alarm, self.me()),
+            Request::Answer(answer) => self.answer_alarm(answer)?,
+            Request::EndAlarm(end) => self.end_alarm(end.conversation, end.number, self.me())?,
+            Request::SetAlarms(change) => self.set_alarms(change)?,
             Request::Edit(edit) => self.edit(edit)?,
             Request::SetRole(change) => self.set_role(change)?,
             Request::Configure(change) => self.configure(change)?,
@@ -159,10 +163,9 @@ impl Cluster {
     fn configure(&mut self, change: &request::Configure<'_>) -> Result<(), Code> {
         let changed = self.next_change();
         let room = self.joined(change.conversation)?;
-        if room.room.as_ref().is_none_or(|settings| settings.changed != change.room.changed) {
-            return Err(Code::Outdated);
-        }
-        room.room = Some(RoomSettings { changed, ..RoomSettings::from(&change.room) });
+        let current = room.room.as_ref().filter(|settings| settings.changed == change.room.changed);
+        let RoomSettings { alarm_mode, silent, alarm, .. } = *current.ok_or(Code::Outdated)?;
+        room.room = Some(RoomSettings { changed, alarm_mode, silent, alarm, ..RoomSettings::from(&change.room) });
         if change.room.gone {
             room.members.clear();
         }

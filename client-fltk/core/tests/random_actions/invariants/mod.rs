@@ -1,5 +1,6 @@
 //! The invariants, and the observers that check them.
 
+pub(crate) mod alarms;
 pub(crate) mod intents;
 pub(crate) mod lists;
 pub(crate) mod logins;
@@ -26,6 +27,8 @@ pub(crate) enum Invariant {
     Order,
     /// No screen says that it is offline or empty while its request is in flight.
     Loading,
+    /// An alarm is raised, answered or ended when the user means that, and never otherwise.
+    Alarms,
 }
 
 #[derive(Debug)]

@@ -3,6 +3,7 @@
 //! The typist reads the screen to find something to click, and to answer a question. Keys that follow each other are
 //! typed blindly, and replies arrive between any two of them.
 
+mod alarms;
 mod forms;
 mod messages;
 mod monkey;
@@ -39,7 +40,7 @@ const fn intent(name: &'static str, weight: usize, pursue: fn(&mut Typist) -> Ou
     Intent { name, weight, pursue }
 }
 
-const REPERTOIRE: [Intent; 23] = [
+const REPERTOIRE: [Intent; 25] = [
     intent("write to a name", 3, Typist::write_to_a_name),
     intent("write messages", 2, Typist::write_messages),
     intent("leave a draft", 1, Typist::leave_a_draft),
@@ -60,6 +61,8 @@ const REPERTOIRE: [Intent; 23] = [
     intent("follow a link", 1, Typist::follow_a_link),
     intent("follow the welcome", 2, Typist::follow_the_welcome),
     intent("jump to the pinned message", 1, Typist::jump_to_the_pinned_message),
+    intent("raise an alarm", 1, Typist::raise_an_alarm),
+    intent("answer an alarm", 1, Typist::answer_an_alarm),
     intent("restart", 1, Typist::restart),
     intent("log out", 1, Typist::log_out),
     intent("play the monkey", 7, Typist::play_the_monkey),

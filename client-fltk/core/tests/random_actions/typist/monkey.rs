@@ -57,6 +57,9 @@ impl Typist {
 
     fn make_a_move(&mut self) -> Outcome {
         let place = self.layout().place.clone();
+        if self.rng.u8(..10) == 0 && !self.world.window.items(Area::Alarms).is_empty() {
+            return self.click_anything(Area::Alarms);
+        }
         if place.question.is_some() {
             return match self.rng.u8(..6) {
                 0 => self.act(Action::Enter),
@@ -101,7 +104,7 @@ impl Typist {
         }
     }
 
-    fn click_anything(&mut self, area: Area) -> Outcome {
+    pub(super) fn click_anything(&mut self, area: Area) -> Outcome {
         let (index, item) = self.find(area, |item| item.kind != Kind::Text)?;
         self.note_comment();
         match area {
@@ -117,6 +120,7 @@ impl Typist {
             }
             _ => {}
         }
+        self.world.meant = self.deed_of(&item);
         self.act(Action::Click(area, index))
     }
 
@@ -175,6 +179,7 @@ impl Typist {
             }
             Focus::Field(_) | Focus::Question | Focus::Nothing => {}
         }
+        self.world.meant = self.deed_of_enter();
         self.act(Action::Enter)
     }
 

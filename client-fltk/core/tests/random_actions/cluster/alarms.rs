@@ -1,0 +1,123 @@
+//! Alarms, their answers and their roll calls.
+
+use client_core::command::Answer;
+use client_core::model::alarm::{AlarmMode, RollCall, RollCallEntry};
+use client_core::model::{Message, Role, RoomSettings};
+use fastrand::Rng;
+use wire::v2::alarm::{ALARM_PREFIX, DRILL_PREFIX, OwnedAlarm};
+use wire::v2::{Code, request};
+
+use super::{Cluster, START_MS};
+
+impl Cluster {
+    /// Lets somebody else raise an alarm, which may replace an open one, or end that.
+    pub(crate) fn receive_alarm(&mut self, rng: &mut Rng) {
+        let me = self.me();
+        let mut members = Vec::new();
+        for (&id, room) in self.conversations.iter().filter(|(_, room)| room.role(me).is_member()) {
+            members.extend(room.members.keys().filter(|&&user| user != me).map(|&user| (id, user)));
+        }
+        members.retain(|&(id, _)| self.alarm_room(id).is_ok());
+        let Some((id, user)) = rng.choice(members) else { return };
+        let open = self.latest_alarm(id).ok().filter(|alarm| alarm.ended_ms == 0);
+        let outcome = match open {
+            Some(alarm) if rng.bool() => self.end_alarm(id, alarm.number, user),
+            Some(_) | None => {
+                let text = format!("fire {}", self.mark.word());
+                let alarm = request::RaiseAlarm { conversation: id, text: &text, drill: rng.bool(), seq: 0 };
+                self.raise_alarm(&alarm, user).map(drop)
+            }
+        };
+        outcome.expect("the room has alarms");
+    }
+
+    pub(super) fn set_alarms(&mut self, change: &request::SetAlarms) -> Result<(), Code> {
+        if !self.account.admin {
+            return Err(Code::NotAllowed);
+        }
+        if let (0, Ok(alarm)) = (change.mode, self.latest_alarm(change.conversation)) {
+            self.end_alarm(change.conversation, alarm.number, self.me())?;
+        }
+        self.change_room(change.conversation, |room| {
+            room.alarm_mode = change.mode;
+            room.silent = change.silent;
+        })
+    }
+
+    pub(super) fn raise_alarm(&mut self, raise: &request::RaiseAlarm<'_>, sender: u64) -> Result<Answer, Code> {
+        let id = raise.conversation;
+        let RoomSettings { alarm_mode: mode, silent, .. } = *self.alarm_room(id)?;
+        let text = format!("{}{}", if raise.drill { DRILL_PREFIX } else { ALARM_PREFIX }, raise.text);
+        let number = self.post(id, Message { sender, text: text.into(), ..Message::default() });
+        let alarm =
+            OwnedAlarm { number, sender, time_ms: START_MS, mode, silent, drill: raise.drill, ..OwnedAlarm::default() };
+        self.answers.retain(|&(room, _), _| room != id);
+        self.change_room(id, |room| room.alarm = Some(alarm))?;
+        Ok(Answer::Stored { conversation: id, number })
+    }
+
+    pub(super) fn answer_alarm(&mut self, answer: &request::AnswerAlarm) -> Result<(), Code> {
+        let alarm = self.latest_alarm(answer.conversation)?;
+        if alarm.number != answer.number || alarm.ended_ms != 0 {
+            return Err(Code::Outdated);
+        }
+        let user = if answer.user == 0 { self.me() } else { answer.user };
+        self.answers.insert((answer.conversation, user), answer.answer);
+        if alarm.mode == AlarmMode::FirstAnswer.number() {
+            let ended = OwnedAlarm { ended_ms: START_MS, by: user, answered: true, ..alarm };
+            self.change_room(answer.conversation, |room| room.alarm = Some(ended))?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn end_alarm(&mut self, id: u64, number: u64, by: u64) -> Result<(), Code> {
+        let alarm = self.latest_alarm(id)?;
+        if alarm.number != number {
+            return Err(Code::Outdated);
+        }
+        if alarm.ended_ms != 0 {
+            return Ok(());
+        }
+        let ended = OwnedAlarm { ended_ms: START_MS, by, ..alarm };
+        self.change_room(id, |room| room.alarm = Some(ended))
+    }
+
+    pub(super) fn roll_call(&self, id: u64) -> Result<Answer, Code> {
+        let alarm = self.latest_alarm(id)?;
+        let room = &self.conversations[&id];
+        if room.role(self.me()) < Role::Moderator && alarm.sender != self.me() {
+            return Err(Code::NotAllowed);
+        }
+        let mut list = RollCall { number: alarm.number, ..RollCall::default() };
+        for (&user, _) in room.members.iter().filter(|(_, role)| role.is_member()) {
+            let answer = self.answers.get(&(id, user)).copied().unwrap_or(0);
+            list.total += 1;
+            list.count += u64::from(answer != 0);
+            list.people.push(RollCallEntry { person: self.people[&user].clone(), answer, ..RollCallEntry::default() });
+        }
+        Ok(Answer::RollCall(Box::new(list)))
+    }
+
+    fn joined_room(&self, id: u64) -> Result<&RoomSettings, Code> {
+        let joined = self.conversations.get(&id).filter(|found| found.role(self.me()).is_member());
+        joined.and_then(|found| found.room.as_ref()).ok_or(Code::NoSuchConversation)
+    }
+
+    fn alarm_room(&self, id: u64) -> Result<&RoomSettings, Code> {
+        let room = self.joined_room(id)?;
+        if room.alarm_mode == 0 || room.archived { Err(Code::NotAllowed) } else { Ok(room) }
+    }
+
+    fn latest_alarm(&self, id: u64) -> Result<OwnedAlarm, Code> {
+        self.joined_room(id)?.alarm.ok_or(Code::Outdated)
+    }
+
+    fn change_room(&mut self, id: u64, change: impl FnOnce(&mut RoomSettings)) -> Result<(), Code> {
+        let found = self.conversations.get_mut(&id).ok_or(Code::NoSuchConversation)?;
+        change(found.room.as_mut().ok_or(Code::NoSuchConversation)?);
+        if found.role(self.account.user).is_member() {
+            self.announce(id);
+        }
+        Ok(())
+    }
+}
