@@ -27,6 +27,8 @@
 //! * [`origin`]: connections from several loopback addresses.
 //! * [`administrator`]: requests about the servers.
 //! * [`rooms`]: requests that create and fill rooms.
+//! * [`alarms`]: requests that raise and answer alarms.
+//! * [`ntfy`]: a push service that reports what it receives.
 //! * [`load`]: a background write load.
 //!
 //! Checks and measurements:
@@ -38,6 +40,7 @@
 
 pub mod acks;
 pub mod administrator;
+pub mod alarms;
 pub mod board;
 pub mod cluster;
 pub mod declarative;
@@ -52,6 +55,7 @@ pub mod legacy_page;
 pub mod load;
 pub mod machines;
 pub mod netns;
+pub mod ntfy;
 pub mod oracle;
 pub mod origin;
 pub mod people;

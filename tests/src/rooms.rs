@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use wire::codec::Codec;
 use wire::limits::ITEMS_PER_REQUEST_MAX;
 use wire::v2::Request;
-use wire::v2::request::{Create, Hello, SetRole, Sync};
+use wire::v2::request::{Configure, Create, Hello, Page, SetRole, Sync};
 use wire::v2::room::{Role, Room};
 
 use crate::expect_reply;
@@ -35,6 +35,20 @@ pub fn create(client: &mut Client, name: &str) -> Result<u64> {
     let room = Room { name, public: true, history: true, ..Room::default() };
     let create = Create { room, seq: client.take_seq(), ..Create::default() };
     client.ask(Request::Create(create), expect_reply!(Sent(sent) => sent.conversation))
+}
+
+/// Gives a room this name and topic, and the defaults for all other settings.
+///
+/// # Errors
+/// When the connection fails, or the node refuses.
+pub fn rename(client: &mut Client, conversation: u64, name: &str, topic: &str) -> Result<()> {
+    let list = Request::Conversations(Page { conversation, ..Page::default() });
+    let changed =
+        expect_reply!(Conversations(page) => page.conversations.first().and_then(|it| Some(it.room?.changed)));
+    let changed = client.ask(list, changed)?.context("the user has no such room")?;
+    let room = Room { name, topic, changed, ..Room::default() };
+    let configure = Configure { conversation, room, seq: client.take_seq() };
+    client.ask(Request::Configure(configure), expect_reply!(Done(_) => ()))
 }
 
 /// Adds users to a room, in as many requests as needed.

@@ -46,6 +46,13 @@ pub fn provision(node: &Node, directory: &Path) -> String {
     chat(node, directory, &["devices", "add", "sensor"])
 }
 
+/// Makes the bot `button`, and returns the key of its board. The account `sensor` becomes the administrator who adds it.
+pub fn provision_bot(node: &Node, directory: &Path) -> String {
+    chat(node, directory, &["signup", "sensor"]);
+    node.cli_stdout(&["account", "promote", "sensor"]);
+    chat(node, directory, &["admin", "board", "add", "button"])
+}
+
 /// A board with its key and its flash, switched on or off.
 pub struct Board {
     qemu: Option<Running>,

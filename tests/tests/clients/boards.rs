@@ -34,7 +34,7 @@ fn new_key(ann: &Terminal, verb: &str, name: &str) -> Key {
     Key::parse(ann.chat(&["admin", "board", verb, name]).done().as_bytes()).unwrap()
 }
 
-fn plug(node: &Node, key: &Key) -> Plugged<Sealed<'static>, TcpStream> {
+pub(crate) fn plug(node: &Node, key: &Key) -> Plugged<Sealed<'static>, TcpStream> {
     Plugged::new(sealed(key), TcpStream::connect(node.address()).unwrap())
 }
 

@@ -3,7 +3,9 @@
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 mod boards;
+mod bot_alarms;
 mod chat_admin;
+mod chat_alarms;
 mod chat_binary;
 mod chat_bots;
 mod chat_files;
@@ -15,6 +17,7 @@ mod contract;
 mod firmware;
 mod grpc;
 mod grpc_admin;
+mod grpc_alarms;
 mod grpc_python;
 mod grpc_rooms;
 mod grpc_user;

@@ -26,10 +26,20 @@ fn texts(person: &Terminal) -> Vec<String> {
     column(person, "history #lab", "message", "text").iter().map(|text| text.as_str().unwrap().to_owned()).collect()
 }
 
+/// The path of a webhook's URL, which works on every node.
+fn path_of(url: &str) -> &str {
+    &url[url.find("/hooks/").unwrap()..]
+}
+
+/// The head of a POST request to the path of `url`.
+fn post_head(url: &str, headers: &[&str]) -> String {
+    request(path_of(url), headers).replacen("GET", "POST", 1)
+}
+
 /// Posts to the path of `url` on this node. Returns the status and the body.
-fn post(node: &Node, url: &str, header: &str, body: &str) -> (u16, String) {
-    let (path, length) = (&url[url.find("/hooks/").unwrap()..], format!("Content-Length: {}", body.len()));
-    let request = request(path, &[&length, header]).replacen("GET", "POST", 1) + body;
+pub(crate) fn post(node: &Node, url: &str, header: &str, body: &str) -> (u16, String) {
+    let length = format!("Content-Length: {}", body.len());
+    let request = post_head(url, &[&length, header]) + body;
     let response = Response::to(&request, &mut dial(Ipv4Addr::LOCALHOST, node.address()).unwrap()).unwrap();
     (response.status, String::from_utf8(response.body).unwrap())
 }
@@ -70,7 +80,7 @@ fn webhook_requests_without_a_body_do_not_keep_browsers_out() {
     harness::raise_file_limit();
     let (cluster, _ann, url) = with_webhook(1);
     let connect = || dial(Ipv4Addr::LOCALHOST, cluster.nodes[0].address()).unwrap();
-    let head = |length| request(&url[url.find("/hooks/").unwrap()..], &[length]).replacen("GET", "POST", 1);
+    let head = |length| post_head(&url, &[length]);
     let mut stalled = Vec::new();
     for _ in 0..1030 {
         let mut socket = connect();
@@ -119,9 +129,9 @@ fn webhook_mentions_by_the_rule_of_typed_text_and_names_the_words_that_reach_nob
         let body = format!(r#"{{"text": "{text}"}}"#);
         let length = format!("Content-Length: {}", body.len());
         let key = format!("Idempotency-Key: {}", text.as_bytes().escape_ascii());
-        let head = request(&url[url.find("/hooks/").unwrap()..], &[&length, &key]);
+        let head = post_head(&url, &[&length, &key]);
         let mut socket = dial(Ipv4Addr::LOCALHOST, node.address()).unwrap();
-        let response = Response::to(&(head.replacen("GET", "POST", 1) + &body), &mut socket).unwrap();
+        let response = Response::to(&(head + &body), &mut socket).unwrap();
         assert_eq!(response.body, b"ok");
         assert_eq!(response.header("samira-unreached"), unreached);
     };
@@ -196,7 +206,7 @@ fn run_micropython(servers: &[SocketAddr], trusted: &Node, url: &str) -> String 
     let servers = Vec::from_iter(servers.iter().map(|address| (address.ip().to_string(), address.port())));
     let cluster = trusted.admin("status").unwrap()["cluster_id"].as_str().unwrap().to_owned();
     let program = program.replace(own_servers, &format!("SERVERS = {servers:?}")).replace("CLUSTER_ID", &cluster);
-    let program = program.replace("/hooks/SECRET", &url[url.find("/hooks/").unwrap()..]);
+    let program = program.replace("/hooks/SECRET", path_of(url));
 
     let installed = rig::paths::target_dir().join("micropython/bin/micropython");
     let mut micropython = Command::new(if installed.exists() { installed } else { "micropython".into() });
@@ -244,13 +254,13 @@ fn micropython_example_of_the_guide_posts_once_across_failures_and_verifies_the_
 }
 
 /// A real Alertmanager with the configuration of the guide, but without TLS and with shorter delays.
-struct Alertmanager {
+pub(crate) struct Alertmanager {
     _process: Running,
     address: SocketAddr,
 }
 
 impl Alertmanager {
-    fn start(cluster: &Cluster, url: &str) -> Alertmanager {
+    pub(crate) fn start(cluster: &Cluster, url: &str) -> Alertmanager {
         let directory = cluster.profile("alertmanager");
         fs::create_dir_all(&directory).unwrap();
         let config = example("user/webhooks.md", "yaml").replace("WEBHOOK_URL", url);
@@ -266,7 +276,7 @@ impl Alertmanager {
     }
 
     /// Adds the alert `name`, and returns when Alertmanager has taken it.
-    fn alert(&self, name: &str, options: &[&str]) {
+    pub(crate) fn alert(&self, name: &str, options: &[&str]) {
         wait_until("Alertmanager to take the alert", || {
             let mut amtool = Command::new("amtool");
             amtool.arg(format!("--alertmanager.url=http://{}", self.address)).args(["alert", "add", name, "room=b12"]);
@@ -281,7 +291,7 @@ fn alertmanager_delivers_across_a_leader_kill() {
     let (cluster, ann, url) = with_webhook(3);
     let leader = cluster.leader();
     let follower = cluster.follower();
-    let url = format!("http://{}{}", cluster.nodes[follower].address(), &url[url.find("/hooks/").unwrap()..]);
+    let url = format!("http://{}{}", cluster.nodes[follower].address(), path_of(&url));
     let alertmanager = Alertmanager::start(&cluster, &url);
     // Alertmanager sends no idempotency key, so an alert may arrive more than once.
     let wait_for_alert = |name: &str| wait_until(name, || texts(&ann).iter().any(|text| text.contains(name)));

@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 mod addresses;
+mod alarms;
 mod clocks;
 mod date;
 mod declarative;
