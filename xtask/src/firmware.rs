@@ -38,13 +38,16 @@ enum Board {
         /// Room that the buttons post to: `conversation` in `chat room list --json`
         #[arg(long, value_name = "ID")]
         room: u64,
+        /// Alarm room in which button A raises an alarm. The board must be a bot, and a moderator there
+        #[arg(long, value_name = "ID")]
+        alarm_room: Option<u64>,
     },
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
     match &args.board {
         Some(Board::Esp32c3) => return esp32c3(),
-        Some(Board::Microbit { key, room }) => return microbit(key, *room),
+        Some(Board::Microbit { key, room, alarm_room }) => return microbit(key, *room, *alarm_room),
         None => {}
     }
     boards()?;
@@ -73,12 +76,12 @@ fn esp32c3() -> Result<()> {
     Ok(())
 }
 
-fn microbit(key_file: &Path, room: u64) -> Result<()> {
+fn microbit(key_file: &Path, room: u64, alarm_room: Option<u64>) -> Result<()> {
     let key = fs::read_to_string(key_file).with_context(|| format!("cannot read {}", key_file.display()))?;
     add_target(MICROBIT)?;
     FLASH_IMAGE.require()?;
     firmware::build_microbit()?;
-    let hex = firmware::microbit_hex(&key, room)?;
+    let hex = firmware::microbit_hex(&key, room, alarm_room)?;
     let path = key_file.with_extension("hex");
     let file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&path);
     let written = file.and_then(|mut file| file.write_all(hex.as_bytes()));
@@ -116,7 +119,7 @@ pub(crate) fn lint() -> Result<()> {
     wire.args(["clippy", "--package", "samira-wire", "--no-default-features", "--target", BARE_METAL]);
     wire.args(["--features", "embassy,rooms,blocking,defmt,log"]).args(strict);
     // Requests of the legacy dialect differ in size, and without an allocator there is no box for the large ones.
-    step("wire with every feature for boards", wire.args(["--allow", "clippy::large_enum_variant"]))
+    step("wire with every feature for boards", &mut wire)
 }
 
 /// Runs the tests of the codec and the sessions in Miri, which only nightly Rust has.

@@ -97,6 +97,28 @@ impl Microbit {
         }
     }
 
+    /// Closes a button's contact for single samples of the debouncer, as noise would.
+    ///
+    /// The panel's timer is stopped meanwhile, and each sample is triggered from here, so a busy machine cannot stretch a
+    /// spike into a press.
+    pub fn glitch(&mut self, pin: u8) {
+        const TIMER1_START: u32 = 0x4000_9000;
+        const TIMER1_STOP: u32 = 0x4000_9004;
+        const TIMER1_INTERRUPT: u32 = 1 << 9;
+        const NVIC_SET_PENDING: u32 = 0xe000_e200;
+        self.ask(&format!("writel {TIMER1_STOP} 1"));
+        for level in [1, 1, 0, 1].repeat(5) {
+            self.ask(&format!("set_irq_in /machine/nrf51 unnamed-gpio-in {pin} {level}"));
+            self.ask(&format!("writel {NVIC_SET_PENDING} {TIMER1_INTERRUPT}"));
+            wait_until("the timer's handler to start", || {
+                let reply = self.ask(&format!("readl {NVIC_SET_PENDING}"));
+                u32::from_str_radix(&reply["OK 0x".len()..], 16).expect("a number") & TIMER1_INTERRUPT == 0
+            });
+        }
+        self.ask(&format!("writel {TIMER1_START} 1"));
+        self.wait_refreshes();
+    }
+
     /// Resets the chip, whatever it is doing, by writing `SYSRESETREQ` to `AIRCR`.
     pub fn reset(&mut self) {
         self.ask("writel 0xe000ed0c 0x05fa0004");

@@ -48,8 +48,13 @@ impl Program {
 
     /// Sends an empty line, which stands for a press of the button.
     pub fn press(&mut self) {
+        self.type_line("");
+    }
+
+    /// Sends a line to the program's standard input.
+    pub fn type_line(&mut self, line: &str) {
         let input = self.process.as_mut().and_then(|process| process.0.stdin.as_mut()).expect("the board is on");
-        input.write_all(b"\n").expect("the board reads its input");
+        writeln!(input, "{line}").expect("the board reads its input");
     }
 
     /// CPU time that the program has used since it was switched on.

@@ -8,11 +8,13 @@ use harness::board::emulated::{self, serial_address};
 use harness::board::microbit::{BUTTON_A, BUTTON_B, Microbit};
 use harness::cluster::Node;
 use harness::v2_client::Client;
-use harness::{expect_reply, rooms, wait_for};
+use harness::{alarms, expect_reply, rooms, wait_for};
 use tempfile::TempDir;
 use wire::codec::Codec;
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
+use wire::v2::alarm::AlarmMode;
 use wire::v2::code::Remedy;
+use wire::v2::room::Role;
 use wire::v2::{Reply, Request, request};
 
 /// Address of the first record in the flash.
@@ -20,6 +22,8 @@ const JOURNAL: u32 = 0x3_7c00;
 const READY: &str = "..... ....# ...#. #.#.. .#...";
 const A: &str = "Button A pressed";
 const B: &str = "Button B pressed";
+/// The end of "OK". No other text in these tests has this letter.
+const LETTER_K: &str = "#..#. #.#.. ##... #.#.. #..#.";
 
 /// A teacher, a room with the board's account in it, and the .hex file.
 struct Class {
@@ -38,7 +42,7 @@ impl Class {
         let account = teacher.ask(find, expect_reply!(Users(found) => found.people[0].user)).unwrap();
         let mut class = Self { teacher, account, room: 0, directory };
         class.room = class.create_room("class");
-        let hex = rig::firmware::microbit_hex(&key, class.room).unwrap();
+        let hex = rig::firmware::microbit_hex(&key, class.room, None).unwrap();
         fs::write(class.directory.path().join("microbit.hex"), hex).unwrap();
         class
     }
@@ -168,6 +172,44 @@ fn continues_after_a_chip_erase_with_new_nonces() {
     board.press(BUTTON_B);
     class.check_posts(&["pong", A, "pong", B]);
     assert_ne!(start_count(&mut board), before);
+}
+
+#[test]
+#[ignore = "firmware"]
+fn only_button_a_raises_an_alarm() {
+    let cluster = emulated::cluster(1);
+    let node = &cluster.nodes[0];
+    let directory = tempfile::tempdir().unwrap();
+    let key = emulated::provision_bot(node, directory.path());
+    let mut teacher = alarms::administrator(node).unwrap();
+    let alarm_room = alarms::create_room(&mut teacher, "help", AlarmMode::FirstAnswer, &[]).unwrap();
+    let account = alarms::add_as(&mut teacher, alarm_room, "button", Role::Moderator).unwrap();
+    let mut class = Class { teacher, account, room: 0, directory };
+    class.room = class.create_room("class");
+    let hex = rig::firmware::microbit_hex(&key, class.room, Some(alarm_room)).unwrap();
+    fs::write(class.directory.path().join("microbit.hex"), hex).unwrap();
+    let mut board = class.flash([serial_address(node)]);
+    board.wait_shown(READY);
+
+    // The board posts in order, so the last `pong` follows whatever these have caused.
+    board.glitch(BUTTON_A);
+    board.press(BUTTON_B);
+    class.check_posts(&[B]);
+    class.teacher.send_text(alarm_room, "ping").unwrap();
+    class.say("ping");
+    class.check_posts(&[B, "pong"]);
+    assert_eq!(alarms::latest(&mut class.teacher, alarm_room).unwrap(), None);
+
+    // Without a server, the presses of B fill the record. They must leave space for the alarm.
+    node.freeze();
+    for _ in 0..45 {
+        board.press(BUTTON_B);
+    }
+    board.press(BUTTON_A);
+    node.thaw();
+    board.wait_shown(LETTER_K);
+    let alarm = alarms::latest(&mut class.teacher, alarm_room).unwrap().unwrap();
+    assert!(alarm.is_open() && alarm.sender == account, "{alarm:?}");
 }
 
 /// Address of a proxy that accepts one connection, and closes it after `bytes` from the node.

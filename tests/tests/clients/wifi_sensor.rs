@@ -1,17 +1,20 @@
 //! The Wi-Fi sensor's task on the real embassy-net, over a TAP device, against nodes on separate machines.
 
 use std::fs;
+use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use harness::board::emulated::{chat, provision};
+use harness::board::emulated::{chat, provision, provision_bot};
 use harness::board::program::Program;
 use harness::cluster::{Cluster, Node};
 use harness::machines::{at, cluster_on, on, open, printed_join_args};
 use harness::netns::{Lan, Machine};
 use harness::v2_client::Client;
-use harness::{oracle, rooms};
+use harness::{alarms, oracle, rooms};
 use wire::codec::Codec;
+use wire::v2::alarm::AlarmMode;
+use wire::v2::room::Role;
 use wire::v2::{Request, request};
 
 const PRESSED: &str = "The button was pressed.";
@@ -27,6 +30,11 @@ struct Site {
 impl Site {
     /// Starts `nodes` nodes, and a board that knows only the first.
     fn start(lan: Lan, nodes: usize) -> Self {
+        Self::start_with_account(lan, nodes, provision)
+    }
+
+    /// Starts like [`Site::start`]. `provision` makes the board's account, and returns its key.
+    fn start_with_account(lan: Lan, nodes: usize, provision: fn(&Node, &Path) -> String) -> Self {
         let cluster = cluster_on(&lan, nodes);
         let first = &lan.machines[0];
         let mut ann = first.run(|| Client::logged_in(at(first), Codec::Samira2, "ann")).unwrap();
@@ -80,6 +88,14 @@ impl Site {
         });
     }
 
+    /// Presses the button, and waits until the press has passed the debouncer.
+    fn press(&mut self) {
+        let presses = |board: &Program| board.printed().matches("the button was pressed").count();
+        let before = presses(&self.board);
+        self.board.press();
+        harness::wait_until("the press", || presses(&self.board) > before);
+    }
+
     /// The client stores its record before it returns an event, and a connection that fails always has a next one.
     fn press_and_wait_for_flash(&mut self) {
         self.board.press();
@@ -91,7 +107,7 @@ impl Site {
     fn survive(&mut self, fault: impl FnOnce(&mut Self)) {
         self.board.skip_printed();
         fault(self);
-        self.board.press();
+        self.press();
         self.board.wait_printed("online");
         self.board.wait_printed("stored as message");
     }
@@ -209,4 +225,38 @@ fn press_waits_while_the_board_has_no_address() {
     site.board.wait_printed("online");
     site.ping();
     site.finish(1, 1);
+}
+
+#[test]
+#[ignore = "firmware"]
+fn only_the_button_raises_an_alarm() {
+    let Some(lan) = Lan::for_test(2) else { return };
+    let mut site = Site::start_with_account(lan, 1, provision_bot);
+    let server = &site.lan.machines[0];
+    let mut root = server.run(|| rooms::greet(server.ip(), at(server))?.into_user("root")).unwrap();
+    alarms::promote_root(&site.cluster.nodes[0]).unwrap();
+    let alarm_room = alarms::create_room(&mut root, "help", AlarmMode::FirstAnswer, &[]).unwrap();
+    let account = alarms::add_as(&mut root, alarm_room, "button", Role::Moderator).unwrap();
+
+    let path = site.board.file("settings.txt");
+    let settings = fs::read_to_string(&path).unwrap();
+    fs::write(&path, format!("{settings}\nalarm_room = {}", site.room)).unwrap();
+    site.reset();
+    site.board.wait_printed("`alarm_room` must be the id of another room");
+    fs::write(&path, format!("{settings}\nalarm_room = {alarm_room}")).unwrap();
+    site.reset();
+    site.board.wait_printed("online");
+
+    // The board posts in order, so the answer to the second `ping` follows any answer to the first.
+    site.board.type_line("noise");
+    root.send_text(alarm_room, "ping").unwrap();
+    site.ping();
+    assert_eq!(alarms::latest(&mut root, alarm_room).unwrap(), None);
+
+    site.board.press();
+    site.board.wait_printed("the press was stored in the alarm room");
+    let alarm = alarms::latest(&mut root, alarm_room).unwrap().unwrap();
+    assert!(alarm.is_open() && alarm.sender == account, "{alarm:?}");
+    site.ping();
+    site.finish(1, 2);
 }

@@ -14,15 +14,25 @@ const BASE: u32 = 0x3_7c00;
 /// less than the node's retransmission timeout, so an erase costs at most one retransmission.
 pub const JOURNAL: Range<u32> = 0..32 * 1024;
 
+/// Ids of the rooms that the buttons post to.
+#[derive(Clone, Copy)]
+pub struct Rooms {
+    pub ordinary: u64,
+    /// The room of button A. Any message of the board raises an alarm there, so nothing else may be posted to it.
+    pub alarm: Option<u64>,
+}
+
 pub struct Flash(pub NVMC);
 
 impl Flash {
-    /// The room's id and the board's key.
-    pub fn settings(&mut self) -> Option<(u64, Key)> {
-        let mut bytes = [0; size_of::<u64>() + Key::TEXT_BYTES];
+    /// The board's rooms and its key.
+    pub fn settings(&mut self) -> Option<(Rooms, Key)> {
+        let mut bytes = [0; 2 * size_of::<u64>() + Key::TEXT_BYTES];
         self.read(JOURNAL.end, &mut bytes).ok()?;
-        let (room, key) = bytes.split_first_chunk()?;
-        Some((u64::from_le_bytes(*room), Key::parse(key)?))
+        let (ordinary, rest) = bytes.split_first_chunk()?;
+        let (alarm, key) = rest.split_first_chunk()?;
+        let alarm = Some(u64::from_le_bytes(*alarm)).filter(|&id| id != 0);
+        Some((Rooms { ordinary: u64::from_le_bytes(*ordinary), alarm }, Key::parse(key)?))
     }
 
     fn unlocked(&self, mode: Mode, operation: impl FnOnce()) {

@@ -1,5 +1,5 @@
 //! Chat firmware for the BBC micro:bit v1 (docs/user/microbit.md). It posts to a room when a button is pressed, scrolls
-//! the messages that it receives, and answers `ping`.
+//! the messages that it receives, and answers `ping`. If it has an alarm room, button A posts there.
 //!
 //! The main loop blocks while it encrypts, transmits and stores. Work with a deadline is therefore done in interrupt
 //! handlers: [`serial`] has the highest priority, then [`panel`].
@@ -16,16 +16,19 @@ use cortex_m::peripheral::SCB;
 use heapless::LinearMap;
 use microbit::Board;
 use microbit::hal::{Clocks, Rng, Timer};
-use wire::device::{Buffers, Event, Journal, Sealed, Stored, To, blocking};
+use wire::device::{Buffers, Event, Journal, Refusal, Sealed, Stored, To, blocking};
 use wire::time::Millis;
 use wire::v2::item::Message;
 
-use crate::flash::Flash;
+use crate::flash::{Flash, Rooms};
 use crate::panel::Button;
 use crate::serial::Serial;
 
 /// Value of the record's note once the cursor is past the messages that were read before the flash was erased.
 const PAST_HISTORY: u64 = 1;
+
+/// Number of queued messages at which a board with an alarm room queues only alarms. The record holds about 40.
+const QUEUED_BEFORE_ALARM_MAX: u32 = 30;
 
 /// The board's last post in each conversation, to be marked as read. A `pong` is retried after a lost connection, but the
 /// receipt for its `ping` is not, so this is a second receipt. Eight of them fit the transmit buffer.
@@ -43,7 +46,7 @@ fn main() -> ! {
     timer.start(u32::MAX);
 
     let mut flash = Flash(board.NVMC);
-    let Some((room, key)) = flash.settings() else { halt("NO KEY") };
+    let Some((rooms, key)) = flash.settings() else { halt("NO KEY") };
     let mut receive = [0; 512];
     let mut transmit = [0; 512];
     let mut record = [0; 1024];
@@ -58,7 +61,7 @@ fn main() -> ! {
     loop {
         now_us += u64::from(timer.read().wrapping_sub(now_us as u32));
         match blocking::poll(device, &mut serial, &mut journal, Millis::from_ms(now_us / 1000)) {
-            Ok(Some(event)) => handle_event(device, event, &mut posts),
+            Ok(Some(event)) => handle_event(device, rooms, event, &mut posts),
             // No earlier: an initial sync would skip the undelivered messages before these posts.
             Ok(None) if device.is_idle() && !posts.is_empty() => {
                 for (conversation, number) in core::mem::take(&mut posts) {
@@ -68,7 +71,7 @@ fn main() -> ! {
             Ok(None) => {
                 panel::set_ready(device.is_idle());
                 match panel::poll_press() {
-                    Some(button) => handle_press(device, room, button),
+                    Some(button) => handle_press(device, rooms, button),
                     // The panel's timer ends this within 6 ms.
                     None => wfi(),
                 }
@@ -78,17 +81,31 @@ fn main() -> ! {
     }
 }
 
-fn handle_press(device: &mut Sealed<'_>, room: u64, button: Button) {
+fn handle_press(device: &mut Sealed<'_>, rooms: Rooms, button: Button) {
+    if let (Button::A, Some(alarm_room)) = (button, rooms.alarm) {
+        let is_queued = device.send(To::Conversation(alarm_room), "The alarm button was pressed").is_ok();
+        return panel::scroll_now(if is_queued { "!" } else { "FULL" });
+    }
     let (label, text) = match button {
         Button::A => ("A", "Button A pressed"),
         Button::B => ("B", "Button B pressed"),
     };
-    panel::scroll(if device.send(To::Conversation(room), text).is_ok() { label } else { "FULL" });
+    panel::scroll(if send_ordinary(device, rooms, rooms.ordinary, text).is_ok() { label } else { "FULL" });
 }
 
-fn handle_message(device: &mut Sealed<'_>) {
+/// Queues a message that is no alarm, unless it would take the space of one.
+fn send_ordinary(device: &mut Sealed<'_>, rooms: Rooms, conversation: u64, text: &str) -> Result<(), Refusal> {
+    if rooms.alarm.is_some() && device.state().unanswered >= QUEUED_BEFORE_ALARM_MAX {
+        return Err(Refusal::Full);
+    }
+    device.send(To::Conversation(conversation), text)
+}
+
+fn handle_message(device: &mut Sealed<'_>, rooms: Rooms) {
     let Message { conversation, number, text, .. } = device.message();
-    if text.trim_ascii().eq_ignore_ascii_case("ping") && device.send(To::Conversation(conversation), "pong").is_err() {
+    // In the alarm room, the answer would raise an alarm.
+    let needs_answer = text.trim_ascii().eq_ignore_ascii_case("ping") && rooms.alarm != Some(conversation);
+    if needs_answer && send_ordinary(device, rooms, conversation, "pong").is_err() {
         return device.postpone();
     }
     panel::scroll(device.message().text);
@@ -96,15 +113,21 @@ fn handle_message(device: &mut Sealed<'_>) {
     let _ = device.mark(conversation, number);
 }
 
-fn handle_event(device: &mut Sealed<'_>, event: Event, posts: &mut Posts) {
+fn handle_event(device: &mut Sealed<'_>, rooms: Rooms, event: Event, posts: &mut Posts) {
     if matches!(event, Event::Message | Event::Online) && device.state().note != PAST_HISTORY {
         device.set_note(PAST_HISTORY);
     }
     match event {
-        Event::Message => handle_message(device),
-        Event::Sent { conversation: conversation @ 1.., number } => _ = posts.insert(conversation, number),
-        Event::Refused(_) => panel::scroll("NOT SENT"),
-        Event::OutcomeUnknown(_) => panel::scroll("MAYBE NOT SENT"),
+        Event::Message => handle_message(device, rooms),
+        Event::Sent { conversation: conversation @ 1.., number } => {
+            if rooms.alarm == Some(conversation) {
+                // "SENT" would be the end of "NOT SENT".
+                panel::scroll_now("OK");
+            }
+            let _ = posts.insert(conversation, number);
+        }
+        Event::Refused(_) => panel::scroll_now("NOT SENT"),
+        Event::OutcomeUnknown(_) => panel::scroll_now("MAYBE NOT SENT"),
         Event::Revoked => halt("NO KEY"),
         // See `restart_initial_sync`.
         Event::Lost(_) if device.state().note != PAST_HISTORY && device.state().cursor != 0 => SCB::sys_reset(),

@@ -72,6 +72,12 @@ pub fn scroll(text: &str) {
     }
 }
 
+/// Shows a text in place of all queued ones, which could take two minutes.
+pub fn scroll_now(text: &str) {
+    free(|cs| TEXT.borrow(cs).borrow_mut().clear());
+    scroll(text);
+}
+
 /// Whether no text is queued.
 pub fn is_drained() -> bool {
     free(|cs| TEXT.borrow(cs).borrow().is_empty())

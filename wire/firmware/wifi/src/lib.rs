@@ -1,14 +1,14 @@
-//! A thermometer with a button. It reports to a room, posts at each press, and answers `ping`.
+//! A thermometer with a button. It reports to a room, posts at each press, and answers `ping`. If it has an
+//! alarm room, the button posts there.
 //!
 //! [`run`] is the same on every chip. `esp32c3/` starts it on Wi-Fi, and `host/` on a TAP device of Linux. docs/embedded.md is
 //! the guide.
 #![no_std]
 
+mod button;
 mod settings;
 
 use embassy_futures::select::{Either3, select3};
-use embassy_sync::blocking_mutex::raw::CriticalSectionRawMutex;
-use embassy_sync::channel::Channel;
 use embassy_time::{Instant, Timer};
 use embedded_storage::nor_flash::NorFlash;
 use log::{error, info, warn};
@@ -16,16 +16,14 @@ use wire::device::embassy::Client;
 use wire::device::{Device, Event, Loss, Refusal, To};
 use wire::v2::Code;
 
+pub use self::button::{Button, watch_button};
 pub use self::settings::{Settings, SettingsError};
 
 /// Sockets that the network stack needs: for DHCP, DNS and the client.
 pub const SOCKETS: usize = 3;
 
-/// Number of queued messages at which readings stop, which leaves space for presses and answers.
-const QUEUED_READINGS_MAX: u32 = 40;
-
-/// Presses of the button. They wait here, so that none is missed while [`run`] writes to flash.
-pub type Button = Channel<CriticalSectionRawMutex, (), 4>;
+/// Number of queued messages at which readings and answers stop, which leaves space for presses.
+const QUEUED_BEFORE_PRESS_MAX: u32 = 40;
 
 /// Runs the sensor. `thermometer` returns degrees Celsius.
 pub async fn run(
@@ -42,12 +40,13 @@ pub async fn run(
     let mut next_reading = Instant::now();
     loop {
         match select3(client.next(), button.receive(), Timer::at(next_reading)).await {
-            Either3::First(Ok(Event::Message)) => answer(client),
-            Either3::First(Ok(event)) => log_event(client, room, event),
+            Either3::First(Ok(Event::Message)) => answer(client, settings),
+            Either3::First(Ok(event)) => log_event(client, settings, event),
             Either3::First(Err(failure)) => error!("{failure}; nothing is sent until it works again"),
             Either3::Second(()) => {
                 info!("the button was pressed");
-                warn_if_not_queued("a press", client.send(To::Conversation(room), "The button was pressed."));
+                let to = To::Conversation(settings.alarm_room.unwrap_or(room));
+                warn_if_not_queued("a press", client.send(to, "The button was pressed."));
             }
             Either3::Third(()) => {
                 next_reading = Instant::now() + settings.interval;
@@ -59,22 +58,29 @@ pub async fn run(
 
 /// Queues a reading. Its number is stored atomically with it, and so neither repeats nor skips after a reset.
 fn report(device: &mut Device<'_>, room: u64, celsius: f32) -> Result<(), Refusal> {
-    if device.state().unanswered >= QUEUED_READINGS_MAX {
-        return Err(Refusal::Full);
-    }
     let number = device.state().note + 1;
     let text = heapless::format!(64; "Reading {number}: {celsius:.1} °C").map_err(|_| Refusal::LimitExceeded)?;
-    device.send(To::Conversation(room), &text)?;
+    send_ordinary(device, room, &text)?;
     device.set_note(number);
     Ok(())
 }
 
-fn answer(device: &mut Device<'_>) {
+/// Queues a message, unless it would take the space of a press.
+fn send_ordinary(device: &mut Device<'_>, conversation: u64, text: &str) -> Result<(), Refusal> {
+    if device.state().unanswered >= QUEUED_BEFORE_PRESS_MAX {
+        return Err(Refusal::Full);
+    }
+    device.send(To::Conversation(conversation), text)
+}
+
+fn answer(device: &mut Device<'_>, settings: &Settings<'_>) {
     let message = device.message();
     let conversation = message.conversation;
     let number = message.number;
     let is_ping = message.text.trim().eq_ignore_ascii_case("ping");
-    if is_ping && device.send(To::Conversation(conversation), "pong").is_err() {
+    // In the alarm room, the answer would raise an alarm.
+    let needs_answer = is_ping && settings.alarm_room != Some(conversation);
+    if needs_answer && send_ordinary(device, conversation, "pong").is_err() {
         // The message is delivered again once the queue has drained.
         return device.postpone();
     }
@@ -88,7 +94,7 @@ fn warn_if_not_queued(what: &str, result: Result<(), Refusal>) {
     }
 }
 
-fn log_event(device: &Device<'_>, room: u64, event: Event) {
+fn log_event(device: &Device<'_>, settings: &Settings<'_>, event: Event) {
     match event {
         Event::Connect { .. } => {
             if let Some(server) = device.server() {
@@ -97,12 +103,13 @@ fn log_event(device: &Device<'_>, room: u64, event: Event) {
         }
         Event::Online => info!("online"),
         Event::Sent { number: 0, .. } => {}
+        Event::Sent { conversation, number } if settings.alarm_room == Some(conversation) => {
+            info!("the press was stored in the alarm room, as message {number}");
+        }
         Event::Sent { number, .. } => info!("stored as message {number}"),
         Event::Refused(code) => match Code::from_number(code) {
             Code::NoSuchConversation | Code::NotAllowed => {
-                warn!(
-                    "a message was refused and dropped; check that this account may post in the room with the id {room}"
-                );
+                warn!("a message was refused and dropped; check that this account may post in `room` and `alarm_room`");
             }
             Code::NumberTaken => warn!("a message was refused and dropped, because another board uses the same key"),
             _ => warn!("a message was refused with code {code}, and dropped"),

@@ -11,7 +11,7 @@ const ERASED: u8 = 0xff;
 const INTERVAL_DEFAULT_S: u32 = 600;
 
 /// Names of all settings.
-const NAMES: [&str; 8] = ["key", "servers", "room", "interval", "wifi", "password", "address", "gateway"];
+const NAMES: [&str; 9] = ["key", "servers", "room", "alarm_room", "interval", "wifi", "password", "address", "gateway"];
 
 /// Parsed settings. There is no debug output, because they hold secrets.
 pub struct Settings<'a> {
@@ -21,6 +21,9 @@ pub struct Settings<'a> {
     pub servers: &'a str,
     /// Id of the room that the board reports to.
     pub room: u64,
+    /// Id of the room that the button posts to, in place of `room`. Any message of the board raises an alarm there, so
+    /// nothing else may be posted to it.
+    pub alarm_room: Option<u64>,
     /// Time between two readings.
     pub interval: Duration,
     /// Name of the Wi-Fi network; empty on a board without a radio.
@@ -54,6 +57,7 @@ fn expected(name: &str) -> &'static str {
     match name {
         "key" => "the 144 characters of a board's key",
         "room" => "the id of a room, which is a number",
+        "alarm_room" => "the id of another room than `room`",
         "interval" => "a number of seconds above 0",
         "address" => "like 192.168.1.50/24",
         _ => "an IPv4 address",
@@ -68,10 +72,14 @@ impl<'a> Settings<'a> {
         // Some editors begin a file with a byte order mark.
         let lines = Lines::check(text.trim_start_matches('\u{feff}'))?;
         let interval_s = lines.optional("interval", |text| text.parse().ok().filter(|&seconds: &u32| seconds > 0))?;
+        let key = lines.required("key", |text| Key::parse(text.as_bytes()))?;
+        let room = lines.required("room", parse_id)?;
         Ok(Self {
-            key: lines.required("key", |text| Key::parse(text.as_bytes()))?,
+            key,
             servers: lines.required("servers", Some)?,
-            room: lines.required("room", |text| text.parse().ok().filter(|&id| id > 0))?,
+            room,
+            // With one room for both, each reading would raise an alarm.
+            alarm_room: lines.optional("alarm_room", |text| parse_id(text).filter(|&id| id != room))?,
             interval: Duration::from_secs(interval_s.unwrap_or(INTERVAL_DEFAULT_S).into()),
             wifi: lines.value("wifi").unwrap_or_default(),
             password: lines.value("password").unwrap_or_default(),
@@ -86,6 +94,10 @@ impl<'a> Settings<'a> {
         let dns_servers = self.gateway.into_iter().collect();
         embassy_net::Config::ipv4_static(StaticConfigV4 { address, gateway: self.gateway, dns_servers })
     }
+}
+
+fn parse_id(text: &str) -> Option<u64> {
+    text.parse().ok().filter(|&id| id > 0)
 }
 
 /// A text in which every line is a known setting, a comment or empty.

@@ -36,9 +36,6 @@ const SETTINGS_BYTES_MAX: usize = 4096;
 /// Pause between two attempts to join the Wi-Fi network.
 const WIFI_RETRY_DELAY: Duration = Duration::from_secs(5);
 
-/// Time for which the contacts of the button may bounce.
-const DEBOUNCE: Duration = Duration::from_millis(50);
-
 /// Transmit power in quarters of a dBm. The default of 5 dBm has little range, and some boards fail above 16 dBm.
 const TRANSMIT_POWER: i8 = 15 * 4;
 
@@ -112,13 +109,10 @@ async fn stay_connected(mut radio: WifiController<'_>) -> ! {
 }
 
 async fn watch_button(mut pin: Input<'_>) -> ! {
-    loop {
-        pin.wait_for_low().await;
-        BUTTON.send(()).await;
-        Timer::after(DEBOUNCE).await;
-        pin.wait_for_high().await;
-        Timer::after(DEBOUNCE).await;
-    }
+    let wait_until = async |is_closed| {
+        if is_closed { pin.wait_for_low().await } else { pin.wait_for_high().await }
+    };
+    wifi_sensor::watch_button(&BUTTON, wait_until).await
 }
 
 /// Returns the value, or repeats the error for good, so that a monitor that is attached later shows it too.

@@ -1,12 +1,14 @@
 //! The sensor as a Linux program. A TAP device is its radio, a file its flash, and the Enter key its button.
 
+mod contact;
 mod flash;
 
 use std::convert::Infallible;
-use std::{env, fs, io, process, thread};
+use std::{env, fs, process};
 
 use anyhow::{Context, Result, bail};
 use embassy_executor::Spawner;
+use embassy_futures::join::join;
 use embassy_net::{Runner, StackResources};
 use embassy_net_tuntap::TunTapDevice;
 use wifi_sensor::{Button, SOCKETS, Settings};
@@ -56,12 +58,8 @@ async fn run(spawner: Spawner) -> Result<Infallible> {
     let config = Config { key: settings.key, servers: settings.servers, random: getrandom::u32()? };
     let mut client = Client::new(stack, &config, flash, 0..FileFlash::BYTES, &mut memory)?;
 
-    thread::spawn(|| {
-        for _ in io::stdin().lines().map_while(Result::ok) {
-            embassy_futures::block_on(BUTTON.send(()));
-        }
-    });
-    wifi_sensor::run(&mut client, &settings, &BUTTON, temperature).await
+    let sensor = wifi_sensor::run(&mut client, &settings, &BUTTON, temperature);
+    join(contact::watch(&BUTTON), sensor).await.0
 }
 
 /// The temperature of this machine's first sensor, in degrees Celsius.
