@@ -1,5 +1,6 @@
 //! Benchmarks of a real cluster on this machine, of the desktop client, and of the codecs.
 //!
+//! * [`alarm`]: how soon an alarm reaches people and phones, and what their answers cost.
 //! * [`backup`]: writes during a backup of a large state, and restore time.
 //! * [`client`]: the desktop client, end to end.
 //! * [`closed_loop`]: a fixed number of messages in flight. [`grpc_loop`] is the same over gRPC.
@@ -21,6 +22,7 @@
 //! Clusters are measured as in the comparisons of `docs/performance.md`. Client and servers share the machine, and the
 //! client is one thread. A message's latency includes its wait behind the client's own earlier messages.
 
+pub mod alarm;
 pub mod backup;
 mod baselines;
 mod chat_producer;

@@ -230,15 +230,15 @@ impl Samira {
     }
 }
 
-/// Runs `work` for all logins at the same time.
-fn each<T: std::marker::Send>(
-    logins: &mut [Login],
-    work: impl Fn(usize, &mut Login) -> Result<T> + Sync,
+/// Runs `work` for all items at the same time.
+pub(crate) fn each<I: std::marker::Send, T: std::marker::Send>(
+    items: &mut [I],
+    work: impl Fn(usize, &mut I) -> Result<T> + Sync,
 ) -> Result<Vec<T>> {
     let work = &work;
     thread::scope(|scope| {
-        let logins = logins.iter_mut().enumerate();
-        let threads: Vec<_> = logins.map(|(index, login)| scope.spawn(move || work(index, login))).collect();
+        let items = items.iter_mut().enumerate();
+        let threads: Vec<_> = items.map(|(index, item)| scope.spawn(move || work(index, item))).collect();
         threads.into_iter().map(|thread| thread.join().expect("a client does not panic")).collect()
     })
 }

@@ -62,6 +62,12 @@ fn messages_reach_every_member_on_each_path() {
 }
 
 #[test]
+fn alarm_benchmark_counts_every_answer() {
+    let found = bench::alarm::run(10, 10).unwrap();
+    assert!(found.answering.counted == 10 && found.answering.frames_to_others == 0, "{found:?}");
+}
+
+#[test]
 fn working_day_delivers_every_message_and_survives_its_leader() {
     let found = day::samira(day::Plan { users: 60, history: 5, length: Duration::from_secs(4), fsync: Duration::ZERO })
         .unwrap();

@@ -102,6 +102,15 @@ enum Bench {
         #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u16).range(1..))]
         rounds: u16,
     },
+    /// The time until an alarm reaches all members and their phones, and the cost of their answers
+    Alarm {
+        /// Members who get the alarm, all online and with a phone
+        #[arg(long, default_value_t = 500, value_parser = clap::value_parser!(u16).range(1..5000))]
+        members: u16,
+        /// Members who answer at once, in another room
+        #[arg(long, default_value_t = 2000, value_parser = clap::value_parser!(u16).range(1..4997))]
+        answers: u16,
+    },
     /// Memory of a node per idle connection
     Connections {
         /// Protocol of the clients
@@ -230,6 +239,7 @@ fn main() -> Result<()> {
             Table::start("messages_per_s while_pushing while_merging direct_ms idle_entries").row(&found);
             ("push", found)
         }
+        Bench::Alarm { members, answers } => ("alarm", alarm(members.into(), answers.into())?),
         Bench::Rolling { rounds, from } => ("rolling", rolling(rounds.into(), from.as_deref())?),
         Bench::Backup { messages, seconds } => ("backup", backup(messages, secs(seconds))?),
         Bench::Growth { messages, accounts } => ("growth", growth(&messages, accounts as usize)?),
@@ -309,6 +319,21 @@ fn deliveries(members: usize, length: Duration) -> Result<Value> {
         rows.push(row);
     }
     Ok(json!({ "members": members, "rows": rows }))
+}
+
+fn alarm(members: usize, answers: usize) -> Result<Value> {
+    let found = bench::alarm::run(members, answers)?;
+    let bench::alarm::Figures { real_ntfy, raising, answering } = &found;
+    let service = if *real_ntfy { "ntfy" } else { "a stand-in, because ntfy is not installed" };
+    println!("3 nodes, {members} members who are online and in quiet hours; pushes go to {service}");
+    goal_row("all members have the alarm", format!("{} ms", raising.all_online_ms), "1000 ms");
+    goal_row("first push", format!("{} ms", raising.first_push_ms), "1000 ms");
+    goal_row("last push", format!("{} ms", raising.last_push_ms), "-");
+    goal_row(&format!("{answers} answers at once are stored"), format!("{} ms", answering.all_stored_ms), "10000 ms");
+    goal_row("answers in the roll call", answering.counted.to_string(), &answers.to_string());
+    goal_row("frames to other members", answering.frames_to_others.to_string(), "0");
+    goal_row("reading the whole roll call", format!("{} ms", answering.roll_call_ms), "-");
+    Ok(json!(found))
 }
 
 fn connections(protocol: Protocol, idle: usize) -> Result<Value> {
