@@ -9,9 +9,14 @@ use std::process::{Command, Stdio};
 use harness::cluster::{Cluster, Node, built, program_at, run_to_end};
 use harness::device::link;
 use harness::python::ROOT;
-use harness::{Running, WAIT_TIMEOUT, wait_until};
+use harness::v2_client::Client;
+use harness::{Running, WAIT_TIMEOUT, alarms, expect_reply, rooms, wait_until};
 use rig::paths::previous_release;
 use serde_json::Value;
+use wire::v2::alarm::AlarmMode;
+use wire::v2::request::{Page, SetAlarms};
+use wire::v2::room::Role;
+use wire::v2::{Code, Reply, Request};
 
 /// A bot that answers `!ping NAME`, where NAME is its first argument.
 const BOT: &str = r#"
@@ -163,6 +168,34 @@ fn upgrade(cluster: &mut Cluster, node: usize) {
     cluster.restart(&[node]);
 }
 
+/// Tries to turn on alarms in a room. Returns the code of the refusal, if there is one.
+fn refusal_of_alarms(root: &mut Client, conversation: u64) -> Option<Code> {
+    let set = SetAlarms { conversation, mode: AlarmMode::RollCall.number(), silent: false, seq: root.take_seq() };
+    let code = |reply: Reply<'_>| Ok(if let Reply::Error(error) = reply { Some(error.code) } else { None });
+    root.ask(Request::SetAlarms(set), code).unwrap()
+}
+
+/// An old client shows an alarm as a mention. It replaces all the settings that it knows, which must not affect the alarm.
+fn check_alarm_with_old_client(root: &mut Client, room: u64, owner: &Person) {
+    wait_until("the cluster to allow alarms", || refusal_of_alarms(root, room).is_none());
+    let number = alarms::raise(root, room, "Fire").unwrap();
+    let alarm = alarms::latest(root, room).unwrap();
+    let message = owner.message("room:school", &number.to_string()).unwrap();
+    assert!(message["text"] == "🚨 Fire" && message["mentions_me"] == true, "{message}");
+
+    owner.chat(&["room", "set", "school", "--name", "academy", "--topic", "Stay calm"]);
+    let list = Request::Conversations(Page { conversation: room, ..Page::default() });
+    let settings =
+        expect_reply!(Conversations(page) => page.conversations[0].room.map(|it| (it.name.to_owned(), it.alarm_mode)));
+    assert_eq!(root.ask(list, settings).unwrap(), Some(("academy".to_owned(), AlarmMode::RollCall.number())));
+    assert_eq!(alarms::latest(root, room).unwrap(), alarm);
+
+    // The notice of the end has an act that the old client does not know.
+    alarms::end(root, room, number).unwrap();
+    let marker = root.send_text(room, "all clear").unwrap();
+    assert!(owner.message("room:academy", &marker.to_string()).is_some());
+}
+
 #[test]
 #[ignore = "compatibility"]
 fn previous_release_works_beside_this_build() {
@@ -195,7 +228,13 @@ fn previous_release_works_beside_this_build() {
     elect(&cluster, Release::Current);
     everyday(&cluster, "under a new leader");
 
+    let mut root = alarms::administrator(&cluster.nodes[2]).unwrap();
+    let school = rooms::create(&mut root, "school").unwrap();
+    alarms::add_as(&mut root, school, "ann", Role::Owner).unwrap();
+    assert_eq!(refusal_of_alarms(&mut root, school), Some(Code::NotYet));
+
     upgrade(&mut cluster, 0);
+    check_alarm_with_old_client(&mut root, school, &ann);
     everyday(&cluster, "after the upgrade");
 
     // An old client gets live events from the new servers.
