@@ -59,6 +59,8 @@ pub(crate) enum Observed {
     ConfirmationResumesExpiry,
     /// A new node starts when all other servers have been upgraded, but the cluster still has its old version.
     JoinBeforeVersionRises,
+    /// A device queues a rate-limited write again, because the write of an alarm has overtaken it.
+    UrgentWriteOvertakes,
 }
 
 impl fmt::Display for State {

@@ -196,6 +196,7 @@ fn read_plan(file: &Path) -> Result<Plan> {
     let plan: Plan = serde_json::from_slice(&fs::read(file)?)?;
     ensure!((1..=5).contains(&plan.cluster.nodes), "a cluster has 1 to 5 nodes");
     ensure!(plan.cluster.rooms || !plan.cluster.admin, "a cluster with admin needs rooms");
+    ensure!(plan.cluster.rooms || !plan.cluster.alarms, "a cluster with alarms needs rooms");
     ensure!(
         plan.final_jump.is_none() || plan.cluster.scans_devices() && plan.recovery.is_none(),
         "a plan with a final jump needs a short device_scan_interval_ms, and can have no recovery"

@@ -77,6 +77,12 @@ pub(crate) struct Cluster {
     /// Whether the workload includes administration ([`crate::users::admin`]). It needs `rooms`.
     #[serde(default)]
     pub(crate) admin: bool,
+    /// Whether the workload includes alarms ([`crate::users::rooms::alarms`]). It needs `rooms`.
+    #[serde(default)]
+    pub(crate) alarms: bool,
+    /// Whether the rate limit on writes is so low that devices reach it, and their alarms must overtake other writes.
+    #[serde(default)]
+    pub(crate) limits_writes: bool,
     /// Whether the workload sends attachments.
     #[serde(default)]
     pub(crate) files: bool,
@@ -214,7 +220,7 @@ impl Plan {
             return Plan {
                 seed,
                 reaches: Vec::new(),
-                cluster: Cluster { scale, ..cluster },
+                cluster: Cluster { scale, limits_writes: false, ..cluster },
                 faults: Vec::new(),
                 rolls_back: false,
                 recovery: None,
@@ -308,6 +314,10 @@ impl Cluster {
         let scale = if files { Tunables { scrub_interval_ms: 1500, scrub_slices: 1, ..scale } } else { scale };
         // An old cluster has no verified date, so wrong clocks would log its devices out.
         let scale = if has_everything { Tunables { device_scan_interval_ms: 1000, ..scale } } else { scale };
+        let limits_writes = rooms && !admin;
+        // A client that overtakes its writes must learn the outcome of each, as it does from a real node.
+        let scale =
+            if limits_writes { Tunables { outcomes_kept: Tunables::DEFAULT.outcomes_kept, ..scale } } else { scale };
         Cluster {
             seed,
             nodes,
@@ -315,6 +325,8 @@ impl Cluster {
             scale,
             rooms,
             admin,
+            alarms: rooms,
+            limits_writes,
             files,
             declarative: nodes > 1 && seed.is_multiple_of(3),
         }

@@ -81,7 +81,10 @@ fn write(count: u8, rng: &mut Rng) {
         rooms::post_everywhere(address)?;
         let mut client = bot::log_in(address, pick(rng, &bot::SENDERS))?;
         let mut receivers = (0..count).flat_map(|_| [PEOPLE[0], PEOPLE[1], bot::ACCOUNT]);
-        receivers.try_for_each(|receiver| bot::send(&mut client, receiver))
+        receivers.try_for_each(|receiver| {
+            servers::pace_writes(1);
+            bot::send(&mut client, receiver)
+        })
     });
 }
 

@@ -1,6 +1,7 @@
 //! The scenario of one run: form a cluster, start the workload, inject faults, recover, and compare all state.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
@@ -67,6 +68,9 @@ pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> RunOut
         if cluster.admin {
             require(admin::set_up(cluster).context("an administrator can set a cluster up"));
         }
+        if cluster.alarms {
+            require(admin::alarms::set_up(cluster).context("an administrator can turn alarms on"));
+        }
         if cluster.files {
             require(webhooks::set_up(servers::all()[0].address()).context("people can create rooms"));
         }
@@ -132,6 +136,7 @@ fn form(cluster: Cluster) {
     if cluster.has_web_ca() {
         servers::WEB_NAME.get_or_init(|| "chat.test");
     }
+    servers::LIMITS_WRITES.store(cluster.limits_writes, Relaxed);
     let add_servers =
         || (1..=cluster.nodes).for_each(|number| drop(Server::add(&format!("n{number}"), cluster.cluster_version)));
     if cluster.declarative {
@@ -197,6 +202,11 @@ fn inject_faults(plan: &Plan, devices: &[Arc<Device>], file_link: Option<String>
         let rng = &mut Rng::with_seed(plan.seed.reverse_bits()).fork();
         devices.iter().for_each(|device| device.use_rooms(rng.fork()));
         rooms::start(rng);
+    }
+    if plan.cluster.alarms {
+        let rng = &mut Rng::with_seed(plan.seed.rotate_left(32) ^ 0xa1).fork();
+        devices.iter().for_each(|device| device.use_alarms(rng.fork()));
+        rooms::start_alarms(rng);
     }
     if plan.cluster.files {
         let mut rng = Rng::with_seed(!plan.seed).fork();

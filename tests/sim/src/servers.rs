@@ -20,6 +20,7 @@ use node::config::resolved::Config;
 use node::operator::confirm;
 use node::os::signals::Signals;
 use node::run::{RunError, run_until};
+use node_base::fairness::rate::Rate;
 use node_consensus::cluster::identity::IdentityError;
 use node_storage::fault::{Cause, Fault};
 use rig::admin::{self, Status};
@@ -43,6 +44,13 @@ const ADMIN_TIMEOUT: Duration = ms(1000);
 
 /// Delay before a failed node is restarted.
 const RESTART_DELAY: Duration = ms(500);
+
+/// The rate limit on writes while [`LIMITS_WRITES`] is set. A burst of messages exceeds it, but a device that was offline
+/// still empties its outbox within a stage.
+pub(crate) const LOW_WRITE_RATE: Rate = Rate::per_second(12, 48);
+
+/// Whether the servers have [`LOW_WRITE_RATE`] in place of the default.
+pub(crate) static LIMITS_WRITES: AtomicBool = AtomicBool::new(false);
 
 /// Servers that are members or are joining.
 static SERVERS: Mutex<Vec<Arc<Server>>> = Mutex::new(Vec::new());
@@ -410,11 +418,21 @@ fn install_secret(config: &mut Config) -> io::Result<()> {
     Ok(())
 }
 
+/// Waits until the rate limit has replenished `count` writes. A client calls it if it must not be refused.
+pub(crate) fn pace_writes(count: u32) {
+    if LIMITS_WRITES.load(Relaxed) {
+        sleep(count * LOW_WRITE_RATE.every);
+    }
+}
+
 /// Runs a node as its `main` does.
 fn serve(arguments: RunArgs, omits_peers: bool, signals: Signals) -> Result<(), RunError> {
     let mut config = Config::resolve(arguments).expect("the arguments are valid");
     while HAVE_SECRET.load(Relaxed) && install_secret(&mut config).is_err() {
         sleep(RESTART_DELAY);
+    }
+    if LIMITS_WRITES.load(Relaxed) {
+        config.rates.writes = LOW_WRITE_RATE;
     }
     if omits_peers {
         config.peers.clear();

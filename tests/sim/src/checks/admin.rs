@@ -12,6 +12,7 @@ use chat_state::features::{
     AddWebhook, ClaimReservation, DeleteAccount, DeleteMessages, DownloadBackup, Forward, Register, ResetPassword,
     SetPassword, SetRole, Signup,
 };
+use chat_state::room::RoomState;
 use chat_state::time::{JUMP_MS_MIN, VerifiedDate};
 use wire::limits::RECENT_PASSWORD_MS;
 use wire::replication::command::Command;
@@ -34,10 +35,30 @@ pub(crate) struct Account {
     pub(crate) is_deleted: bool,
     /// How often the user has become an administrator.
     pub(crate) promotions: u32,
-    /// Id of its room, if it is a webhook.
-    webhook_of: Option<u64>,
+    webhook: Option<Webhook>,
     /// Logins, each with the time at which it ends.
     logins: BTreeMap<Login, u64>,
+}
+
+/// Where the account of a webhook belongs.
+#[derive(Debug, Clone, Copy)]
+struct Webhook {
+    room: u64,
+    /// Id of the owner who has added it.
+    creator: Option<u64>,
+}
+
+impl Webhook {
+    /// Whether a row ends the webhook, by deleting its room or removing its creator from it.
+    fn is_ended_by(self, row: &Row) -> bool {
+        match *row {
+            Row::Room { id, ref room } => id == self.room && room.state == RoomState::Gone,
+            Row::Membership { room, user, membership, .. } => {
+                room == self.room && Some(user) == self.creator && !membership.role.is_member()
+            }
+            _ => false,
+        }
+    }
 }
 
 impl Account {
@@ -138,6 +159,11 @@ impl Administration {
     /// Ids of all devices that `user` has ever had.
     pub(crate) fn devices_of(&self, user: u64) -> Vec<u64> {
         self.devices.iter().filter(|(_, owner)| **owner == user).map(|(&device, _)| device).collect()
+    }
+
+    /// Id of the user who has or had this device.
+    pub(super) fn owner_of(&self, device: u64) -> Option<u64> {
+        self.devices.get(&device).copied()
     }
 
     fn account(&mut self, id: u64) -> &mut Account {
@@ -266,6 +292,8 @@ impl Administration {
             Row::Room { .. } | Row::Membership { .. } => self.check_room(row, group)?,
             Row::ImportBatch { .. }
             | Row::InvitationUsed { .. }
+            | Row::Answer { .. }
+            | Row::AnsweredBy { .. }
             | Row::Read { .. }
             | Row::Floor { .. }
             | Row::End { .. } => {}
@@ -354,7 +382,8 @@ impl Administration {
             true
         } else if let Some((_, op)) = commands.writes::<AddWebhook<'_>>().find(|(_, op)| op.signup.username == name) {
             let account = self.account(id);
-            (account.flags.bot, account.webhook_of) = (true, Some(op.room));
+            account.flags.bot = true;
+            account.webhook = Some(Webhook { room: op.room, creator: group.author });
             let members = group.rooms.all[&op.room].members();
             let owners = Vec::from_iter(members.filter(|(_, role)| *role == Role::Owner).map(|(user, _)| user));
             return group.require_audit(&[AdminAct::AddWebhook], id, &owners);
@@ -370,9 +399,10 @@ impl Administration {
     }
 
     fn delete_account(&mut self, id: u64, group: &Group<'_>) -> Result<()> {
-        let room = self.account(id).webhook_of;
-        let is_revoked =
-            group.commands.writes::<SetRole>().any(|(_, op)| Some(op.room) == room && op.users.contains(&id));
+        let is_revoked = self.account(id).webhook.is_some_and(|webhook| {
+            group.commands.writes::<SetRole>().any(|(_, op)| op.room == webhook.room && op.users.contains(&id))
+                || group.rows.iter().any(|row| webhook.is_ended_by(row))
+        });
         if !is_revoked && !group.commands.writes::<DeleteAccount>().any(|(auth, _)| self.is_own(auth, id)) {
             group.require_audit(&[AdminAct::DeleteAccount, AdminAct::EraseAccount], id, &self.superiors(id))?;
         }
@@ -543,6 +573,9 @@ impl Administration {
         }
         let (own, was) = (room.membership(author).role, &room.row);
         match *row {
+            Row::Room { room: ref new, .. } if new.alarms.settings != was.alarms.settings && new.state == was.state => {
+                group.require_audit(&[AdminAct::SetAlarms], 0, &self.admins())
+            }
             Row::Room { room: ref new, .. } if new.retention.days != was.retention.days && new.state == was.state => {
                 let permitted = if own == Role::Owner { vec![author] } else { self.admins() };
                 group.require_audit(&[AdminAct::SetPolicy], 0, &permitted)

@@ -6,6 +6,7 @@ use anyhow::{Context, Result, ensure};
 use chat_state::room::RoomState;
 use client_core::model::{Conversation, Model, RoomSettings, is_orphaned};
 use wire::limits::{ROOM_UNREAD_MAX, SMALL_ROOM_MEMBERS_MAX};
+use wire::v2::alarm::{AnswerRecord, OwnedAlarm};
 use wire::v2::item::is_mentioned;
 
 use super::revisions::Versions;
@@ -61,7 +62,7 @@ pub(crate) fn check_kept(rooms: &Rooms, before: &Model, after: &Model) -> Result
     Ok(())
 }
 
-/// Compares a client at rest: its rooms, roles, settings, floors, read positions and messages.
+/// Compares a client at rest: its rooms, roles, settings, floors, read positions, messages and answers to alarms.
 pub(crate) fn compare(rooms: &Rooms, model: &Model) -> Result<()> {
     let me = model.me();
     for talk in model.conversations.values().filter(|talk| talk.room.is_none()) {
@@ -82,6 +83,12 @@ pub(crate) fn compare(rooms: &Rooms, model: &Model) -> Result<()> {
     }
     rooms.of(me).try_for_each(|(id, room)| {
         let talk = model.conversations.get(&id).with_context(|| format!("it lacks room {id}"))?;
+        let answer = model.record(AnswerRecord::TABLE, id);
+        ensure!(
+            answer == room.alarms.record(me),
+            "its answer in {id} is {answer:#x}, not {:#x}",
+            room.alarms.record(me)
+        );
         compare_room(room, &rooms.versions, talk, me).with_context(|| format!("room {id}"))
     })
 }
@@ -131,8 +138,12 @@ fn compare_room(room: &RoomHistory, versions: &Versions, talk: &Conversation, me
     let (cached, own) = (talk.room.as_ref().context("it is no room")?, room.membership(me));
     // Members of a large room are not told of every change of its size.
     let size = if room.row.size > SMALL_ROOM_MEMBERS_MAX { cached.settings.size } else { room.row.size };
+    // A client keeps an alarm that it has received before its floor rose, and does not show it.
+    let is_shown = |alarm: &OwnedAlarm| alarm.number > own.floor;
+    let held = RoomSettings { alarm: cached.settings.alarm.filter(is_shown), ..cached.settings.clone() };
+    let stored = settings(room);
     ensure!(
-        cached.settings == RoomSettings { size, ..settings(room) },
+        held == RoomSettings { size, alarm: stored.alarm.filter(is_shown), ..stored },
         "the settings are {:?}, not {:?}",
         cached.settings,
         room.row

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, ensure};
 use client_core::model::Message;
+use wire::v2::alarm::{ALARM_PREFIX, DRILL_PREFIX};
 
 /// Conversation id and message number.
 pub(crate) type Position = (u64, u64);
@@ -39,6 +40,8 @@ struct Written {
     position: Option<Position>,
     /// Whether it is also queued in a copy of the profile, which will resend it as another device.
     is_copied: bool,
+    /// Whether it is the text of an alarm, which may overtake the device's other messages.
+    is_alarm: bool,
 }
 
 #[derive(Debug, Default)]
@@ -63,7 +66,15 @@ impl Messages {
             status: WriteStatus::Unknown,
             position: None,
             is_copied: false,
+            is_alarm: false,
         });
+        text
+    }
+
+    /// Returns the text for a new alarm. The cluster stores it with a prefix.
+    pub(crate) fn write_alarm(&mut self, device: &'static str, between: [&'static str; 2]) -> String {
+        let text = self.write(device, between, 0);
+        self.written.last_mut().expect("one was just added").is_alarm = true;
         text
     }
 
@@ -173,7 +184,7 @@ impl Messages {
             }
             ensure!(message.status != WriteStatus::Refused, "a refused write is not stored: message {index}");
             if must_be_stored {
-                let before = newest.insert((message.device, position.0), position);
+                let before = newest.insert((message.device, position.0, message.is_alarm), position);
                 ensure!(
                     before < Some(position),
                     "a device's messages keep their order: {index} has overtaken {before:?}"
@@ -190,9 +201,11 @@ impl Messages {
     }
 
     fn find(&self, text: &str) -> Result<usize> {
-        let index = text.split(' ').next().and_then(|index| index.parse().ok());
-        let index = index
-            .filter(|&index: &usize| self.written.get(index).is_some_and(|message| message.text == unedited(text)));
+        let alarm_text = text.strip_prefix(ALARM_PREFIX).or_else(|| text.strip_prefix(DRILL_PREFIX));
+        let sent = unedited(alarm_text.unwrap_or(text));
+        let is_same = |message: &Written| message.text == sent && (message.is_alarm || alarm_text.is_none());
+        let index = sent.split(' ').next().and_then(|index| index.parse().ok());
+        let index = index.filter(|&index: &usize| self.written.get(index).is_some_and(is_same));
         index.with_context(|| format!("texts arrive as they were written: {text:.60}"))
     }
 }

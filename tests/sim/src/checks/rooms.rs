@@ -10,6 +10,7 @@ use chat_state::room::{Membership, Room, RoomState};
 use wire::v2::admin::{AdminAct, Setting};
 use wire::v2::room::Role;
 
+use super::alarms::AlarmHistory;
 use super::messages::Position;
 use super::revisions::Versions;
 use super::rows::{Posted, Row, audits, has_import};
@@ -20,6 +21,8 @@ pub(crate) struct RoomHistory {
     pub(crate) row: Room,
     /// All messages, from number 1 on.
     pub(crate) messages: Vec<Posted>,
+    /// Answers and roll calls. The latest alarm itself is in the row.
+    pub(crate) alarms: AlarmHistory,
     /// For each user, every membership with the change number from which it held.
     memberships: BTreeMap<u64, Vec<(u64, Membership)>>,
     /// Number of messages at the time when the history was opened to new members; `None` while it is closed.
@@ -187,6 +190,10 @@ impl Rooms {
                     "a reply quotes what its sender may see: {message:?} in {conversation}"
                 );
                 room.messages.push(message.clone());
+            }
+            Row::Answer { room, user, value } => self.all.entry(room).or_default().alarms.set_record(user, value),
+            Row::AnsweredBy { room, user, moderator } => {
+                self.all.entry(room).or_default().alarms.set_answered_by(user, moderator)
             }
             Row::Edit { position, .. } => self.check_revision(position, None)?,
             Row::Reaction { position, user, .. } => self.check_revision(position, Some(user))?,

@@ -13,6 +13,7 @@ use wire::replication::decode;
 use wire::replication::entry::{Entry, Payload};
 use wire::replication::op::Auth;
 use wire::v2::admin::{AdminAct, Setting};
+use wire::v2::alarm::{ALARM_PREFIX, AnswerRecord, DRILL_PREFIX};
 use wire::v2::request::Block;
 
 use super::messages::Position;
@@ -65,6 +66,13 @@ pub(crate) struct Posted {
     pub(crate) deleted: Option<u64>,
 }
 
+impl Posted {
+    /// Whether the request `alarm` has stored this message.
+    pub(crate) fn is_from_alarm_request(&self) -> bool {
+        self.text.starts_with(ALARM_PREFIX) || self.text.starts_with(DRILL_PREFIX)
+    }
+}
+
 /// A row of the audit log.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Audit {
@@ -102,6 +110,8 @@ pub(crate) enum Row {
     Logout { user: u64, login: Login },
     IdleLogout { user: u64, device: u64 },
     Block { by: u64, user: u64, is_on: bool },
+    Answer { room: u64, user: u64, value: u64 },
+    AnsweredBy { room: u64, user: u64, moderator: u64 },
     Direct { id: u64, members: Vec<u64> },
     Room { id: u64, room: Room },
     Membership { room: u64, user: u64, membership: Membership, changed: u64 },
@@ -153,6 +163,12 @@ impl Row {
             Change::AddressFreed { address, user } => Row::Logout { user, login: Login::Address(*address) },
             Change::RecordSet { owner, name: Block::TABLE, key, value, .. } => {
                 Row::Block { by: owner, user: key, is_on: value != 0 }
+            }
+            Change::RecordSet { owner, name: AnswerRecord::TABLE, key, value, .. } => {
+                Row::Answer { room: key, user: owner, value }
+            }
+            Change::RecordSet { owner, name: AnswerRecord::BY_TABLE, key, value, .. } => {
+                Row::AnsweredBy { room: key, user: owner, moderator: value }
             }
             Change::ConversationAdded { id, members, .. } => Row::Direct { id, members: members.into() },
             Change::RoomSet { id, room, .. } => Row::Room { id, room: room.clone() },

@@ -7,7 +7,8 @@ use std::ops::Range;
 
 use anyhow::{Context, Result, ensure};
 use client_core::model;
-use wire::v2::item::{Conversation, Deleted, Message};
+use wire::v2::alarm::{Alarm, AnswerRecord};
+use wire::v2::item::{Conversation, Deleted, Message, Record};
 use wire::v2::reply::Changes;
 use wire::v2::{Event, Reply};
 
@@ -60,7 +61,7 @@ impl<'a> Viewer<'a> {
                 // The room ends with the change that deletes it.
                 let was_member = room.could_see(self.user, u64::MAX, changed.id - 1, u64::MAX);
                 ensure!(was_member, "only members see a room: {} has {changed:?}", self.user);
-                Ok(())
+                self.alarm(room, changed.room.alarm, changed.id - 1)
             }
             Event::Mark(moved) => self.receipt(moved.mark.conversation, moved.mark.user),
             _ => Ok(()),
@@ -104,6 +105,7 @@ impl<'a> Viewer<'a> {
     fn changes(self, changes: &Changes<'_>) -> Result<()> {
         changes.conversations.iter().try_for_each(|summary| self.summary(summary, changes.cursor))?;
         changes.messages.iter().try_for_each(|message| self.message(message, changes.cursor))?;
+        changes.records.iter().try_for_each(|record| self.record(record))?;
         changes.marks.iter().try_for_each(|mark| self.receipt(mark.conversation, mark.user))?;
         changes.deleted.iter().try_for_each(|deleted| self.deleted(deleted))
     }
@@ -113,8 +115,26 @@ impl<'a> Viewer<'a> {
         let is_bare = summary.last_number == 0 && summary.room.is_none_or(|room| room.gone);
         let is_member = room.could_see(self.user, u64::MAX, read_at, u64::MAX);
         ensure!(is_bare || is_member, "only members see a room: {} has {summary:?}", self.user);
+        self.alarm(room, summary.room.and_then(|item| item.alarm), read_at)?;
         summary.members.iter().try_for_each(|member| self.receipt(summary.conversation, member.person.user))?;
         summary.newest.iter().try_for_each(|it| self.text((summary.conversation, it.number), it.text, read_at))
+    }
+
+    /// Checks the alarm in the settings of a room, which were read at the change number `read_at` or later.
+    fn alarm(self, room: &RoomHistory, alarm: Option<Alarm>, read_at: u64) -> Result<()> {
+        let is_visible = alarm.is_none_or(|alarm| room.could_see(self.user, alarm.number, read_at, u64::MAX));
+        ensure!(is_visible, "an alarm below the floor is hidden: {} has {alarm:?}, read at {read_at}", self.user);
+        Ok(())
+    }
+
+    fn record(self, record: &Record<'_>) -> Result<()> {
+        if record.table != AnswerRecord::TABLE {
+            return Ok(());
+        }
+        let is_own =
+            self.rooms.all.get(&record.key).is_some_and(|room| room.alarms.had_record(self.user, record.value));
+        ensure!(is_own, "an answer reaches only its owner's devices: {} has {record:?}", self.user);
+        Ok(())
     }
 
     fn message(self, message: &Message<'_>, read_at: u64) -> Result<()> {

@@ -1,6 +1,7 @@
 //! A simulated user's device: the full client library, and the model that a window would show.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread::sleep;
 use std::time::Duration;
@@ -12,11 +13,13 @@ use client_core::link::Link;
 use client_core::model::{Delta, LinkState, Message, MessageSource, Model, Target, Write, WriteState, is_orphaned};
 use client_native::net::driver::{Driver, Settings};
 use fastrand::Rng;
-use sim_os::{Machine, Process};
+use sim_os::{Machine, Process, WallClock};
 use wire::codec::Codec;
+use wire::limits::{ALARM_DELAY_MS_MAX, OUTCOMES_KEPT};
 use wire::v2::{Code, Request};
 
 use super::rooms::actions::Actor;
+use super::rooms::alarms;
 use super::rooms::session::REFUSALS;
 use super::workload::{PEOPLE, is_workload_running, think_time};
 use crate::checks::caches;
@@ -26,7 +29,7 @@ use crate::coverage::Observed;
 use crate::plan::{Moment, pick};
 use crate::run_outcome::{count, has_counted, lock, reach, require};
 use crate::servers;
-use crate::time::ms;
+use crate::time::{ms, true_ms};
 use crate::users::workload::password_of;
 use crate::watch::{self, messages};
 
@@ -43,16 +46,34 @@ struct Person {
     rng: Rng,
     /// Source of the choices in rooms; `None` if the user does nothing there.
     room_rng: Option<Rng>,
+    /// Source of the choices about alarms; `None` if the user takes no part in them.
+    alarm_rng: Option<Rng>,
+    /// How far the device's wall clock is ahead.
+    clock_ahead: Duration,
     process: Option<Process>,
     shown: Model,
     /// Commands of the running program that have no answer yet.
-    asked: BTreeMap<Ticket, Command>,
+    asked: BTreeMap<Ticket, Asked>,
     /// Whether the profile was rolled back. The cluster treats its old token as stolen.
     has_old_profile: bool,
     /// Whether the next thing that the user does is to load older messages.
     scrolls_back: bool,
     /// Whether a node has welcomed the client, and has not answered its login yet.
     is_logging_in: bool,
+}
+
+impl Person {
+    /// Whether the client may send blanks in place of messages, so that the write of an alarm overtakes them.
+    fn may_send_blanks(&self) -> bool {
+        self.alarm_rng.is_some()
+    }
+}
+
+/// A command that the user has given.
+struct Asked {
+    command: Command,
+    /// True time at which it was given, in milliseconds since 1970.
+    time_ms: u64,
 }
 
 impl Device {
@@ -73,6 +94,8 @@ impl Device {
         let person = Person {
             rng,
             room_rng: None,
+            alarm_rng: None,
+            clock_ahead: Duration::ZERO,
             process: None,
             shown: Model::default(),
             asked: BTreeMap::new(),
@@ -100,6 +123,11 @@ impl Device {
     /// Lets the user act in rooms too.
     pub(crate) fn use_rooms(&self, rng: Rng) {
         self.person().room_rng = Some(rng);
+    }
+
+    /// Lets the user raise and answer alarms too.
+    pub(crate) fn use_alarms(&self, rng: Rng) {
+        self.person().alarm_rng = Some(rng);
     }
 
     pub(crate) fn shown(&self) -> Model {
@@ -170,8 +198,9 @@ impl Device {
         let mut due = sim_os::now() + think_time(&mut self.person().rng);
         loop {
             for command in commands.drain(..) {
+                let time_ms = true_ms();
                 let ticket = driver.send(command.clone())?;
-                self.person().asked.insert(ticket, command);
+                self.person().asked.insert(ticket, Asked { command, time_ms });
             }
             let event = driver.wait_event(due.saturating_sub(sim_os::now()));
             let person = &mut *self.person();
@@ -181,7 +210,13 @@ impl Device {
                     deltas.iter().try_for_each(|delta| self.changed(person, delta))?;
                     caches::check_known(&watch::rooms(), &person.shown)?;
                 }
-                Some(Event::Answer { ticket, outcome }) => self.answered(person.asked.remove(&ticket), outcome)?,
+                Some(Event::Answer { ticket, outcome }) => {
+                    let asked = person.asked.remove(&ticket);
+                    if let Some(asked) = &asked {
+                        self.check_alarm_outcome(person.shown.me(), asked, &outcome)?;
+                    }
+                    self.answered(person, asked.map(|asked| asked.command), outcome)?
+                }
                 Some(Event::Queued { .. }) => {}
                 Some(Event::Broken(why)) => bail!("a client goes on: {why}"),
                 None => (commands, due) = (self.choose(person), sim_os::now() + think_time(&mut person.rng)),
@@ -190,7 +225,8 @@ impl Device {
     }
 
     /// Chooses the user's next commands.
-    fn choose(&self, Person { rng, room_rng, shown, asked, scrolls_back, .. }: &mut Person) -> Vec<Command> {
+    fn choose(&self, person: &mut Person) -> Vec<Command> {
+        let Person { rng, room_rng, shown, asked, scrolls_back, .. } = person;
         if std::mem::take(scrolls_back) {
             let oldest = shown.conversations.values().filter_map(|talk| Some((talk.id, *talk.messages.keys().next()?)));
             return oldest
@@ -198,7 +234,9 @@ impl Device {
                 .collect();
         }
         if matches!(shown.link.state, LinkState::LogInNeeded { .. }) {
-            return Vec::from_iter(Some(self.log_in()).filter(|login| asked.values().all(|other| other != login)));
+            return Vec::from_iter(
+                Some(self.log_in()).filter(|login| asked.values().all(|other| other.command != *login)),
+            );
         }
         if !is_workload_running() {
             return Vec::new();
@@ -213,7 +251,65 @@ impl Device {
                 rng.choice(shown.conversations.keys()).filter(|_| rng.u8(..8) == 0).map(|&id| Command::View(Some(id))),
             );
         }
+        commands.extend(self.choose_for_alarm(person));
         commands
+    }
+
+    /// Chooses what the user does about alarms, and the messages that such a write then has to overtake.
+    fn choose_for_alarm(&self, Person { alarm_rng, clock_ahead, shown, .. }: &mut Person) -> Vec<Command> {
+        let Some(rng) = alarm_rng else { return Vec::new() };
+        // No run is long enough for the client to give an alarm up, so its clock skips the wait.
+        if shown.unsent_alarms().next().is_some() && rng.u8(..3) == 0 {
+            *clock_ahead += ms(ALARM_DELAY_MS_MAX);
+            self.machine.set_clock(WallClock::Ahead(*clock_ahead));
+        }
+
+        let actor = Actor { device: self.name, account: self.account };
+        let Some(command) = actor.choose_for_alarm(rng) else { return Vec::new() };
+        let mut commands = Vec::new();
+        if servers::LIMITS_WRITES.load(Relaxed) && shown.outbox.len() < 4 && rng.u8(..3) == 0 {
+            let to = pick(rng, &PEOPLE);
+            for _ in 0..servers::LOW_WRITE_RATE.burst + 3 {
+                let text = messages().write(self.name, [self.account, to], 0);
+                commands.push(Command::Send { to: Target::Username(to.into()), text: text.into() });
+            }
+        }
+        commands.push(command);
+        commands
+    }
+
+    /// Checks the outcome of a command that raises or answers an alarm, or reads a roll call.
+    fn check_alarm_outcome(&self, me: u64, asked: &Asked, outcome: &Result<Answer, Failure>) -> Result<()> {
+        let request = match &asked.command {
+            Command::Read(request) => request.decode(),
+            Command::Write(write) => write.request(0),
+            _ => None,
+        };
+        // A restored profile may get the outcome of another write, and a forgotten outcome may have been a refusal.
+        let is_own_outcome = !has_counted("fault OldProfile");
+        match (&asked.command, request, outcome) {
+            (_, Some(Request::RollCall(wanted)), Ok(Answer::RollCall(page))) => {
+                alarms::check_roll_call(me, wanted.conversation, page, asked.time_ms)
+            }
+            (Command::Write(write), Some(Request::Answer(_)), Ok(_)) if is_own_outcome && keeps_all_outcomes() => {
+                alarms::check_acknowledged(me, write, asked.time_ms)
+            }
+            (_, Some(Request::Alarm(alarm)), &Ok(Answer::Stored { conversation, number }))
+                if is_own_outcome && number != 0 =>
+            {
+                messages().set_status(alarm.text, WriteStatus::Stored)?;
+                messages().seen(self.account, (conversation, number), alarm.text)
+            }
+            (_, Some(Request::Alarm(alarm)), Err(Failure::Refused(refusal))) => {
+                // An alarm that the client has given up may still have been stored.
+                count("alarms given up", usize::from(refusal.code == Code::AlarmTooLate));
+                if is_own_outcome && REFUSALS.contains(&refusal.code) {
+                    messages().set_status(alarm.text, WriteStatus::Refused)?;
+                }
+                Ok(())
+            }
+            _ => Ok(()),
+        }
     }
 
     fn choose_direct(&self, shown: &Model, rng: &mut Rng) -> Vec<Command> {
@@ -275,12 +371,12 @@ impl Device {
         tracing::debug!(?delta);
         let was_empty = person.shown.is_empty();
         // The simulator keeps fewer outcomes than a client has writes in flight, which a real node never does. A refusal
-        // for a full disk can then be forgotten, and its retry is answered with `already_done`.
+        // for a full disk, or that of a blank, can then be forgotten, and its retry is answered with `already_done`.
         if let Delta::Dropped { key } = delta
             && let Some(outgoing) = person.shown.outbox.get(key)
             && let (Write::Send { text, .. }, WriteState::Sent) = (&outgoing.write, &outgoing.state)
-            && has_counted("fault FullDisk")
-            && node_base::tunables::tunables().outcomes_kept < wire::limits::OUTCOMES_KEPT
+            && (has_counted("fault FullDisk") || person.may_send_blanks())
+            && !keeps_all_outcomes()
         {
             messages().set_status(text, WriteStatus::Unknown)?;
         }
@@ -331,7 +427,7 @@ impl Device {
         Ok(())
     }
 
-    fn answered(&self, command: Option<Command>, outcome: Result<Answer, Failure>) -> Result<()> {
+    fn answered(&self, person: &Person, command: Option<Command>, outcome: Result<Answer, Failure>) -> Result<()> {
         tracing::debug!(?command, ?outcome);
         let command = command.map(|command| match command {
             Command::Send { to, text } => Command::Write(Write::send(to, text)),
@@ -347,7 +443,8 @@ impl Device {
                 // forgotten outcome may have been a refusal, or another write.
                 let may_be_refused =
                     is_refusable(write) || ["fault FullDisk", "fault OldProfile"].into_iter().any(has_counted);
-                let is_certain = number != 0 || !may_be_refused;
+                let may_be_blank = person.may_send_blanks() && !keeps_all_outcomes();
+                let is_certain = number != 0 || !(may_be_refused || may_be_blank);
                 messages().set_status(text, if is_certain { WriteStatus::Stored } else { WriteStatus::Unknown })?;
                 match number {
                     0 => count("outcomes forgotten", 1),
@@ -389,6 +486,11 @@ fn note_reached(person: &mut Person, delta: &Delta) {
                 watch::trigger(Moment::Login, server.machine);
             }
         }
+        Delta::WriteState { key, state: WriteState::Queued, .. }
+            if person.shown.outbox.get(key).is_some_and(|outgoing| outgoing.state == WriteState::Sent) =>
+        {
+            reach(Observed::UrgentWriteOvertakes)
+        }
         Delta::WriteState { state: WriteState::Refused(refusal), .. } => match refusal.code {
             Code::Malformed if has_counted("fault FullDisk") => reach(Observed::DiskFullRefusalRepeated),
             Code::NumberTaken if person.has_old_profile => reach(Observed::SeqTaken),
@@ -411,6 +513,11 @@ fn check_local_copy(shown: &Model, conversation: u64, message: &Message) -> Resu
     let reply_to = message.details().references.reply_to;
     ensure!(reply_to == references.reply_to, "a reply keeps its quote: {outgoing:?} has become {message:?}");
     Ok(())
+}
+
+/// Whether the nodes keep the outcomes of all writes that a client can have in flight, as real ones do.
+fn keeps_all_outcomes() -> bool {
+    node_base::tunables::tunables().outcomes_kept >= OUTCOMES_KEPT
 }
 
 fn is_room(conversation: u64) -> bool {

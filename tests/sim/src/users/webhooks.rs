@@ -85,7 +85,7 @@ fn check_mentions(room: u64, webhook: u64, owner: u64) -> Result<()> {
 }
 
 /// Posts a text, which is also its idempotency key, to any server. Returns the status.
-fn post(code: &Secret, text: &str, rng: &mut Rng) -> Result<u16> {
+pub(super) fn post(code: &Secret, text: &str, rng: &mut Rng) -> Result<u16> {
     let (mut socket, body) = (dial(pick(rng, &servers::all()).address())?, format!("{{\"text\":{text:?}}}"));
     socket.set_read_timeout(Some(TIMEOUT))?;
     let head = format!("Host: localhost\r\nIdempotency-Key: {text}\r\nContent-Length: {}", body.len());

@@ -7,10 +7,12 @@
 //! * [`session`]: a raw session that does it, and checks who is refused.
 //! * [`sources`]: the writes that follow logins at a directory or provider.
 //! * [`backups`]: downloads of backups, and writes that only a node may make.
+//! * [`alarms`]: an administrator who turns alarms on and off, in clusters whose plan has `alarms`.
 //! * [`links`]: guests who race for invitations and reset links.
 
 mod accounts;
 mod actions;
+pub(crate) mod alarms;
 mod backups;
 mod import;
 mod links;

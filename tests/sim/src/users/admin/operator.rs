@@ -22,6 +22,13 @@ pub(super) fn set_up(server: &Server) -> Result<()> {
     manage(server, json!({ "action": "set-up", "valid_s": VALID_S }))
 }
 
+/// Adds an account that is an administrator.
+pub(super) fn add_administrator(server: &Server) -> Result<()> {
+    let account = accounts::new_name();
+    let digest = password(&account);
+    manage(server, json!({ "action": "add-account", "account": account, "password_digest": digest, "admin": true }))
+}
+
 /// Replaces the default period of devices by one that outlasts any confirmed jump of the clocks during the faults.
 pub(super) fn keep_devices(server: &Server) -> Result<()> {
     let days = import::PERIODS_DAYS[1];

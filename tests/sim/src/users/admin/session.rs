@@ -84,6 +84,18 @@ impl Session {
         })
     }
 
+    /// Checks that the directory of public rooms, or the list of `all` rooms, shows nobody an alarm.
+    pub(super) fn check_directory(&mut self, all: bool) -> Result<()> {
+        self.client.ask(Request::Rooms(Rooms { all, ..Rooms::default() }), |reply| {
+            let Reply::Conversations(list) = reply else { return Ok(()) };
+            if let Some(listed) = list.conversations.iter().find(|it| it.room.is_some_and(|room| room.alarm.is_some()))
+            {
+                fail(format_args!("the directory shows no alarm: it has {listed:?}"));
+            }
+            Ok(())
+        })
+    }
+
     /// Acts in short bursts. Of twelve actions, `privileged` need a role on average.
     fn work(&mut self, rng: &mut Rng, privileged: u8) -> Result<()> {
         loop {

@@ -2,12 +2,14 @@
 //!
 //! * [`actions`]: what devices and raw clients do.
 //! * [`revisions`]: what they do with single messages.
+//! * [`alarms`]: what they do about alarms.
 //! * [`session`]: a raw session whose frames are checked.
 //! * [`member`]: raw clients that feed the client library's model with late replies.
 //! * [`follower`]: a bot with `hello.all`.
 //! * This file: the first rooms, a session without `hello.rooms`, and the final checks.
 
 pub(crate) mod actions;
+pub(crate) mod alarms;
 mod follower;
 mod member;
 mod revisions;
@@ -29,11 +31,18 @@ use wire::v2::{Reply, Request};
 
 use self::actions::{ACCOUNTS, Actor, FOLLOWER, MEMBERS};
 use self::session::Session;
+use super::admin;
 use super::workload::{PEOPLE, Visit, greet, think_and_continue, visit_servers};
 use crate::plan::pick;
 use crate::run_outcome::lock;
 use crate::time::{STAGE_TIMEOUT, retry_until};
 use crate::{servers, watch};
+
+/// Name of the first public room.
+pub(super) const LOBBY: &str = "lobby";
+
+/// Name of the first private room.
+pub(super) const STAFF: &str = "staff";
 
 /// Processes of the raw clients, while faults are injected.
 static VISITORS: Mutex<Vec<Process>> = Mutex::new(Vec::new());
@@ -51,13 +60,15 @@ pub(crate) fn set_up(address: SocketAddr) -> Result<()> {
     let (mut session, owner) =
         (Session::with_rooms(address, MEMBERS[0])?, Actor { device: "setup", account: MEMBERS[0] });
     let ids = |names: &[&str]| names.iter().map(|&name| watch::rooms().users[name]).collect();
-    for (name, is_open) in [("lobby", true), ("staff", false)] {
+    for (name, is_open) in [(LOBBY, true), (STAFF, false)] {
         let settings = RoomSettings { name: name.into(), public: is_open, history: is_open, ..RoomSettings::default() };
         session.write(Command::create_room(&settings, Vec::new()))?;
         let id = *watch::rooms().all.keys().next_back().expect("the room was created");
         (0..8).try_for_each(|_| session.write(owner.post(id, 0)))?;
+        servers::pace_writes(servers::LOW_WRITE_RATE.burst);
         session.write(Command::set_role(id, ids(&ACCOUNTS), Role::Member))?;
         session.write(Command::set_role(id, ids(&[MEMBERS[1], PEOPLE[0]]), Role::Moderator))?;
+        servers::pace_writes(servers::LOW_WRITE_RATE.burst);
     }
     Ok(())
 }
@@ -70,7 +81,18 @@ pub(crate) fn start(rng: &mut Rng) {
         (FOLLOWER, follower::visit),
         ("no-rooms", visit_without_rooms),
     ];
-    for (name, visit) in visits {
+    start_visitors(&visits, rng);
+}
+
+/// Starts the raw clients that turn alarms on, raise them and answer them.
+pub(crate) fn start_alarms(rng: &mut Rng) {
+    let visits: [(&str, Visit); _] =
+        [("warden", admin::alarms::visit), ("responder", alarms::visit), ("freezer", alarms::visit_with_webhook)];
+    start_visitors(&visits, rng);
+}
+
+fn start_visitors(visits: &[(&str, Visit)], rng: &mut Rng) {
+    for &(name, visit) in visits {
         let mut rng = rng.fork();
         let process = Machine::new(name).start(move || visit_servers(&mut rng, visit));
         lock(&VISITORS).push(process);

@@ -10,15 +10,31 @@ use wire::codec::Codec;
 use wire::v2::request::{Hello, Nothing};
 use wire::v2::{Code, Event, Reply, Request};
 
+use super::alarms;
 use crate::checks::messages::WriteStatus;
 use crate::checks::visibility::Viewer;
 use crate::run_outcome::{count, require};
+use crate::time::true_ms;
 use crate::users::workload::dial;
 use crate::watch::{self, messages};
 
 /// Refusals by the rules of rooms. They consume the sequence number, so the session can go on.
 pub(crate) const REFUSALS: [Code; 6] =
     [Code::NotAllowed, Code::NoSuchConversation, Code::NotYours, Code::Outdated, Code::NotYet, Code::NoSuchMessage];
+
+/// Whether the rules have refused a write. The session can then go on.
+pub(crate) fn is_refusal(write: &Write, code: Code) -> bool {
+    REFUSALS.contains(&code) || (write.is_urgent() && matches!(code, Code::LimitReached | Code::AlarmTooLate))
+}
+
+/// The text of a write that stores a message: that of a `send`, or of an `alarm`.
+pub(crate) fn text_of(write: &Write) -> Option<&str> {
+    match (write, write.request(0)) {
+        (Write::Send { text, .. }, _) => Some(text),
+        (_, Some(Request::Alarm(alarm))) => Some(alarm.text),
+        _ => None,
+    }
+}
 
 pub(in crate::users) struct Session {
     pub(in crate::users) user: u64,
@@ -63,7 +79,7 @@ impl Session {
         pinged
     }
 
-    /// Sends the write of a command, and records the outcome of a message. A refusal by the rules is no error.
+    /// Sends the write of a command, and checks the outcome of a message or an answer. A refusal by the rules is no error.
     pub(in crate::users) fn write(&mut self, command: Command) -> Result<()> {
         let write = match command {
             Command::Send { to, text } => Write::send(to, text),
@@ -71,16 +87,25 @@ impl Session {
             other => unreachable!("{other:?} is no write"),
         };
         let (request, account) = (write.request(self.client.take_seq()).context("an unknown write")?, self.account);
+        let user = self.user;
+        let sent_ms = true_ms();
         let position = self.ask(request, |reply| match reply {
             Reply::Sent(sent) => Ok(Some((sent.conversation, sent.number))),
-            Reply::Error(error) if !REFUSALS.contains(&error.code) => bail!("to {write:?}: {error:?}"),
-            Reply::Error(_) => {
+            Reply::Error(error) if !is_refusal(&write, error.code) => bail!("to {write:?}: {error:?}"),
+            Reply::Error(error) => {
                 count("room writes refused", 1);
+                count(
+                    "alarm writes refused as outdated",
+                    usize::from(write.is_urgent() && error.code == Code::Outdated),
+                );
                 Ok(None)
             }
-            _ => Ok(None),
+            _ => {
+                require(alarms::check_acknowledged(user, &write, sent_ms));
+                Ok(None)
+            }
         })?;
-        if let Write::Send { text, .. } = &write {
+        if let Some(text) = text_of(&write) {
             require(messages().set_status(text, position.map_or(WriteStatus::Refused, |_| WriteStatus::Stored)));
             position.into_iter().for_each(|position| require(messages().seen(account, position, text)));
         }
