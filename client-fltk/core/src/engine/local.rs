@@ -42,6 +42,7 @@ pub(super) struct Local {
     pub(super) model: Model,
     /// Time of the current input.
     pub(super) time: Now,
+    cluster_time: ClusterTime,
     /// Whether `identity` is not yet on disk.
     is_identity_new: bool,
     /// Addresses of the cluster that are not yet on disk.
@@ -62,6 +63,13 @@ pub(super) struct Local {
     /// that an error from a server is not replaced by a local one.
     last_error: String,
     error_is_from_server: bool,
+}
+
+/// The cluster's time at one moment of the monotonic clock.
+#[derive(Debug, Default)]
+struct ClusterTime {
+    unix_ms: u64,
+    at: Millis,
 }
 
 /// Request for a page of history from disk.
@@ -120,10 +128,18 @@ impl Local {
 
     /// Records that the cluster's time is `cluster_ms` now, in Unix milliseconds.
     pub(super) fn set_cluster_time(&mut self, cluster_ms: u64) {
+        self.cluster_time = ClusterTime { unix_ms: cluster_ms, at: self.now() };
         let clock_offset_ms = cluster_ms.cast_signed().saturating_sub(self.time.unix_ms.cast_signed());
         if clock_offset_ms.abs_diff(self.model.link.clock_offset_ms) > CLOCK_TOLERANCE_MS {
             self.change(Delta::Link(Link { clock_offset_ms, ..self.model.link.clone() }));
         }
+    }
+
+    /// Corrects the clock offset, because a clock that was set since the `welcome` must not make a new alarm look too old
+    /// to ring. `stored_ms` is the alarm's time. It is only a lower bound, because an entry may commit late.
+    pub(super) fn recheck_cluster_time(&mut self, stored_ms: u64) {
+        let elapsed_ms = self.now().since(self.cluster_time.at);
+        self.set_cluster_time(stored_ms.max(self.cluster_time.unix_ms.saturating_add(elapsed_ms)));
     }
 
     /// Ends the warning about the [`SecurityEvent`] with this number, if this device has caused it.

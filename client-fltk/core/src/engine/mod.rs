@@ -600,10 +600,8 @@ impl Engine {
             }
             NodeEvent::Update(changes) => self.handle_sync_flags(changes),
             NodeEvent::Room(changed) => {
-                // A clock may have been set since the `welcome`. That must not make a new alarm look too old to ring.
-                let known = self.local.model.alarm(changed.conversation).map_or(0, |alarm| alarm.number);
-                if let Some(alarm) = changed.room.alarm.filter(|alarm| alarm.is_open() && alarm.number > known) {
-                    self.local.set_cluster_time(alarm.time_ms);
+                if let Some(alarm) = changed.room.alarm {
+                    self.local.recheck_cluster_time(alarm.time_ms);
                 }
             }
             _ => {}

@@ -154,6 +154,7 @@ impl Outbox {
             Ok(writes) => outbox.writes = writes,
             Err(_) => outbox.give_up_unanswered(local),
         }
+        outbox.urgent.resume_overtaking(&local.model, outbox.numbers.values().copied());
         outbox
     }
 

@@ -251,6 +251,19 @@ fn overtaken_message_that_was_stored_after_all_is_not_sent_again() {
 }
 
 #[test]
+fn overtaken_message_is_sent_again_after_a_restart_that_has_lost_the_reply_to_its_blank() {
+    let (mut local, mut outbox) = queued();
+    exchange(&mut local, &mut outbox, |_| error(Code::Busy, 60_000));
+    queue_alarm(&mut local, &mut outbox);
+    outbox.number(&mut local);
+
+    let mut outbox = Outbox::restored(&mut local);
+    outbox.logged_in(&mut local, &Session { user: 7, device: 70, last_seq: 1, ..Session::default() }, true);
+    assert_eq!(exchange(&mut local, &mut outbox, accepting), ["clear", "alarm"]);
+    assert_eq!(exchange(&mut local, &mut outbox, accepting), ["send"]);
+}
+
+#[test]
 fn alarm_is_given_up_after_two_minutes_even_across_a_restart() {
     for was_sent in [false, true] {
         let (mut local, mut outbox) = queued();

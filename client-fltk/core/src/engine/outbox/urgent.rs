@@ -20,8 +20,9 @@ use crate::model::{Model, Outgoing, Write};
 pub(super) struct Urgent {
     /// Urgent writes without a final outcome.
     keys: BTreeSet<u64>,
-    /// Whether a node has told an ordinary write to wait, and none was accepted since.
-    is_blocked: bool,
+    /// Ordinary writes that a node has told to wait. Each is tracked by itself, because the success of an earlier write
+    /// arrives only after its commit, and so usually later than these refusals.
+    blocked: BTreeSet<u64>,
     /// Ordinary writes in whose place a blank is sent.
     overtaken: BTreeSet<u64>,
 }
@@ -43,10 +44,10 @@ impl Urgent {
     /// Records the reply to a write, which is a success or has an error `code`.
     pub(super) fn note_reply(&mut self, key: u64, code: Option<Code>) {
         match code {
-            None => self.is_blocked = false,
             // If the node also tells the blanks to wait, it is overloaded, and the usual backoff applies.
-            Some(Code::Busy) => self.is_blocked |= !self.keys.contains(&key) && !self.overtaken.contains(&key),
-            Some(_) => {}
+            Some(Code::Busy) if self.keys.contains(&key) || self.overtaken.contains(&key) => {}
+            Some(Code::Busy) => _ = self.blocked.insert(key),
+            Some(_) | None => _ = self.blocked.remove(&key),
         }
     }
 
@@ -76,14 +77,29 @@ impl Urgent {
         numbered: impl Iterator<Item = u64>,
         writes: &mut Writes<WRITES_MAX>,
     ) {
-        if !self.is_blocked || self.keys.is_empty() || writes.in_flight() > 0 {
+        if self.blocked.is_empty() || self.keys.is_empty() || writes.in_flight() > 0 {
             return;
         }
+        self.overtake(model, numbered);
+        self.blocked.clear();
+        writes.retry_now();
+    }
+
+    /// Overtakes the ordinary writes among `numbered` after a restart, if an urgent write is still waiting.
+    ///
+    /// The previous process may have sent blanks for some of them, which is not stored. Such a write would now get the
+    /// refusal of its blank, and would not be queued again.
+    pub(super) fn resume_overtaking(&mut self, model: &Model, numbered: impl Iterator<Item = u64>) {
+        self.forget_answered(model);
+        if !self.keys.is_empty() {
+            self.overtake(model, numbered);
+        }
+    }
+
+    fn overtake(&mut self, model: &Model, numbered: impl Iterator<Item = u64>) {
         let is_ordinary =
             |key: &u64| !self.keys.contains(key) && model.outbox.get(key).is_some_and(Outgoing::is_unanswered);
         self.overtaken.extend(numbered.filter(is_ordinary));
-        self.is_blocked = false;
-        writes.retry_now();
     }
 
     pub(super) fn is_overtaking(&self) -> bool {
@@ -99,8 +115,9 @@ impl Urgent {
         self.overtaken.remove(&key)
     }
 
-    /// Forgets the overtaken writes, because their sequence numbers are no longer valid.
+    /// Forgets the blocked and the overtaken writes, because their sequence numbers are no longer valid.
     pub(super) fn stop_overtaking(&mut self) {
+        self.blocked.clear();
         self.overtaken.clear();
     }
 }

@@ -1,6 +1,7 @@
 //! Commands that arrive while a request is in flight. The tests play the node, one reply at a time.
 
 mod admin;
+mod alarms;
 mod files;
 mod rooms;
 
