@@ -13,6 +13,7 @@ mod discovery;
 mod frames;
 mod instance;
 mod look;
+mod notification;
 mod notify;
 mod platform;
 mod preferences;

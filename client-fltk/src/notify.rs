@@ -8,9 +8,7 @@ use std::sync::mpsc::{self, Receiver, Sender};
 use std::thread;
 use std::time::Duration;
 
-use client_core::app::{AlarmNotification, Notification};
-use client_core::sanitize;
-
+use crate::notification::{Content, Kind};
 use crate::platform;
 use crate::signal::{self, Signal};
 
@@ -21,39 +19,6 @@ const DELAY: Duration = Duration::from_millis(400);
 /// Maximum number of notifications on the screen; beyond it, the oldest is closed. On Linux, each notification holds a
 /// D-Bus connection and a thread.
 const SHOWN_MAX: usize = 16;
-
-/// What a notification is about.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Kind {
-    Message,
-    /// It is shown at once, and where the system allows that, during do not disturb and until it is withdrawn.
-    Alarm,
-}
-
-/// What a notification shows. Each text is one line.
-pub(crate) struct Content {
-    pub(crate) title: String,
-    pub(crate) body: String,
-    pub(crate) has_sound: bool,
-}
-
-impl Content {
-    fn new(title: &str, body: &str, has_sound: bool) -> Self {
-        Self { title: sanitize::for_line(title).to_string(), body: sanitize::for_line(body).to_string(), has_sound }
-    }
-}
-
-impl From<Notification> for Content {
-    fn from(notification: Notification) -> Self {
-        Self::new(&notification.title, &notification.body, notification.has_sound)
-    }
-}
-
-impl From<AlarmNotification> for Content {
-    fn from(notification: AlarmNotification) -> Self {
-        Self::new(&notification.title, &notification.body, notification.has_sound)
-    }
-}
 
 /// A conversation id and its new notification. `None` withdraws the conversation's notification.
 type Request = (u64, Option<Content>);

@@ -23,7 +23,8 @@ use client_native::net::driver::{Driver, SendError, Settings, StartError};
 use fltk::prelude::*;
 
 use crate::frames::{self, Frames};
-use crate::notify::{Kind, Notifier};
+use crate::notification::Kind;
+use crate::notify::Notifier;
 use crate::preferences::Preferences;
 use crate::signal::{self, Signal};
 use crate::siren::Siren;

@@ -75,7 +75,8 @@ pub fn raise(client: &mut Client, conversation: u64, text: &str) -> Result<u64> 
 
 /// Gives the user's own answer to the alarm with this `number`.
 pub fn answer(client: &mut Client, conversation: u64, number: u64, answer: AlarmAnswer) -> Result<()> {
-    let answer = AnswerAlarm { conversation, number, answer: answer.number(), user: 0, seq: client.take_seq() };
+    let answer =
+        AnswerAlarm { conversation, number, answer: answer.number(), user: 0, helped: false, seq: client.take_seq() };
     client.ask(Request::Answer(answer), expect_reply!(Done(_) => ()))
 }
 

@@ -400,7 +400,7 @@ pub enum Answer {
         stale: bool,
     },
     /// A page of the roll call of a room's latest alarm.
-    RollCall(Box<wire::v2::alarm::OwnedRollCall>),
+    RollCall(Box<wire::v2::roll_call::OwnedRollCall>),
     /// People that a search found.
     People {
         /// One page of matches, in the order of their user names.

@@ -283,14 +283,23 @@ impl Command {
     pub fn answer_alarm(conversation: u64, number: u64, answer: AlarmAnswer) -> Self {
         let value = AnswerRecord { number, answer, delay_s: 0 }.value();
         let record = Record { table: AnswerRecord::TABLE.to_owned(), key: conversation, value };
-        let request = request::AnswerAlarm { conversation, number, answer: answer.number(), user: 0, seq: 0 };
+        let request = request::AnswerAlarm { conversation, number, answer: answer.number(), ..Default::default() };
         Self::write(Request::Answer(request), Some(record))
     }
 
-    /// Answers a roll call for the member `user`, as a moderator.
+    /// Answers a roll call for the member `user`, as a moderator. "Safe" is refused if the member has asked for help.
     #[must_use]
     pub fn answer_alarm_for(conversation: u64, number: u64, user: u64, answer: AlarmAnswer) -> Self {
-        let request = request::AnswerAlarm { conversation, number, answer: answer.number(), user, seq: 0 };
+        let request =
+            request::AnswerAlarm { conversation, number, answer: answer.number(), user, helped: false, seq: 0 };
+        Self::write(Request::Answer(request), None)
+    }
+
+    /// Marks the member `user`, who has asked for help, as safe.
+    #[must_use]
+    pub fn mark_as_helped(conversation: u64, number: u64, user: u64) -> Self {
+        let answer = AlarmAnswer::Safe.number();
+        let request = request::AnswerAlarm { conversation, number, answer, user, helped: true, seq: 0 };
         Self::write(Request::Answer(request), None)
     }
 

@@ -45,10 +45,15 @@ class AlarmRef:
     number: int
     _bot: AlarmActions = field(repr=False, compare=False)
 
-    def answer(self, answer: Answer = Answer.ON_IT, *, person: Person | int | None = None) -> None:
-        """Answers the alarm. If the bot is a moderator, it can answer a roll call for a `person` or a user id."""
+    def answer(
+        self, answer: Answer = Answer.ON_IT, *, person: Person | int | None = None, helped: bool = False
+    ) -> None:
+        """Answers the alarm. If the bot is a moderator, it can answer a roll call for a `person` or a user id.
+
+        Somebody who has asked for help is marked as safe only with `helped`.
+        """
         user = person.id if isinstance(person, Person) else person
-        self._bot._change_alarm(self, "answer", {"answer": Answer(answer).value, "user": user or 0})
+        self._bot._change_alarm(self, "answer", {"answer": Answer(answer).value, "user": user or 0, "helped": helped})
 
     def end(self) -> None:
         """Ends the alarm, unless it has ended already. The bot must have raised it, or be a moderator."""

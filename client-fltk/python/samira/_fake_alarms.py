@@ -45,6 +45,9 @@ class FakeAlarms:
             raise Refused(codes.OUTDATED, "this alarm has ended")
         if body["answer"] not in _ANSWERS[alarm["mode"]] or (is_first_answer and member != user):
             raise Refused(codes.NOT_ALLOWED, "this kind of alarm does not take that answer")
+        needs_help = self.answers.get(member, {}).get("answer") == Answer.NEEDS_HELP
+        if member != user and needs_help and body["answer"] == Answer.SAFE and not body.get("helped"):
+            raise Refused(codes.OUTDATED, "this person has asked for help, and was not marked as safe")
         self.answers[member] = {"answer": body["answer"], "delay_s": (now_ms - alarm["time_ms"]) // 1000}
         if member != user:
             self.answers[member]["by"] = user

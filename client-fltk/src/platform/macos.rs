@@ -11,7 +11,7 @@ pub(crate) use fltk::draw::{draw_text_n as draw_text, width as text_width};
 use fltk::enums::Shortcut;
 use fltk::window::Window;
 
-use crate::notify::{Content, Kind};
+use crate::notification::{Content, Kind};
 
 pub(crate) const COMMAND_KEY: &str = "Cmd";
 pub(crate) const WORD_MODIFIER: Shortcut = Shortcut::Alt;

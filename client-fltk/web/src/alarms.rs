@@ -47,15 +47,6 @@ pub(crate) fn view(ui: Ui) -> AnyView {
         .into_any()
 }
 
-/// The title of the tab, which begins with the first alarm that is open.
-pub(crate) fn window_title(app: &App) -> String {
-    let is_open = |banner: &AlarmBanner| matches!(banner.tone, Tone::Alarm | Tone::Drill);
-    match app.alarm_banners().into_iter().find(is_open) {
-        Some(banner) => strings::title_during_alarm(&banner.heading, &app.window_title()),
-        None => app.window_title(),
-    }
-}
-
 fn key_of(banner: &AlarmBanner) -> u64 {
     BuildHasherDefault::<DefaultHasher>::new().hash_one(banner.id)
 }

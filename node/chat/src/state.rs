@@ -168,6 +168,9 @@ pub trait Rows: Lookup + Sized {
     /// The figures of the roll call for the latest alarm of a room. It reads all members, in about 4 ms for 5,000.
     fn answer_counts(&self, room: u64, alarm: &Alarm) -> Result<AnswerCounts, Self::Error>;
 
+    /// Whether a bot or a webhook is a moderator or an owner of a room.
+    fn has_moderator_bot(&self, room: u64) -> Result<bool, Self::Error>;
+
     /// The device with this id, logged out or not.
     fn device(&self, id: u64) -> Result<Option<Device>, Self::Error>;
 

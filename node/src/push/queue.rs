@@ -354,7 +354,12 @@ impl Queue {
         if let Some(later) = self.remove(entry.key) {
             entry.pending.merge(later.pending);
         }
-        self.insert(Entry { due: now + backoff(failing_for, retry_after), ..entry });
+        let mut delay = backoff(failing_for, retry_after);
+        if entry.pending.priority == Priority::Alarm {
+            // The alarm's later rounds are merged into this entry, so a long `Retry-After` would cancel them all.
+            delay = delay.min(seconds(BACKOFF_S_MAX));
+        }
+        self.insert(Entry { due: now + delay, ..entry });
     }
 
     /// The change number from which a new leader would find all pushes whose first attempt has not ended; `None` if there
@@ -517,6 +522,15 @@ mod tests {
         queue.add(10, Personal, 2, "a");
         queue.add_alarm(11);
         assert_eq!(Vec::from_iter(queue.start().iter().map(|entry| entry.pending.user)), [11]);
+    }
+
+    #[test]
+    fn alarm_is_retried_within_a_minute_whatever_its_service_asks_for() {
+        let mut queue = Fixture::new();
+        queue.add_alarm(1);
+        let entry = queue.start().remove(0);
+        queue.0.handle_failed(entry, Some(seconds(3600)), queue.1);
+        assert_eq!(queue.0.next_due(), Some(queue.1 + seconds(60)));
     }
 
     #[test]

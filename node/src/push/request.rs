@@ -135,9 +135,9 @@ impl Content {
         }
     }
 
-    /// Whether the notification makes no sound; `None` if the device's own setting decides.
-    pub(super) fn is_silent(&self) -> Option<bool> {
-        self.alarm.map(|alarm| alarm.settings.is_silent)
+    /// The alarm that the notification is about, if any.
+    pub(super) fn alarm(&self) -> Option<Alarm> {
+        self.alarm
     }
 
     fn is_ringing(&self) -> bool {

@@ -17,6 +17,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{io, thread};
 
+use chat_state::alarm::Alarm;
 use chat_state::features::SetPush;
 use chat_state::op::EncodedOp;
 use chat_state::push::Subscription;
@@ -425,8 +426,9 @@ impl Sender<'_> {
             let Some(notification) = notification_for(reader, &entry, now_ms)? else { return Ok(None) };
             let Some(mut subscription) = reader.subscription(entry.key.device)? else { return Ok(None) };
             // An alarm overrides the device's choice of sound, but a silent alarm overrides everything.
-            subscription.is_silent = notification.content.is_silent().unwrap_or(subscription.is_silent)
-                || self.has_silent_alarm(reader, entry.pending.user)?;
+            let alarm = notification.content.alarm();
+            subscription.is_silent = alarm.map_or(subscription.is_silent, |alarm| alarm.settings.is_silent)
+                || self.is_silenced(reader, entry.pending.user, alarm)?;
             Ok(Some((notification, subscription)))
         })?;
         let Some((Notification { content, trace }, subscription)) = found else { return Ok(None) };
@@ -442,12 +444,16 @@ impl Sender<'_> {
         Ok(Some(Attempt { entry, subscription, request }))
     }
 
-    /// Whether a silent alarm is open for `user`, whose devices must then make no sound for anything.
-    fn has_silent_alarm(&self, reader: &StateReader, user: u64) -> Result<bool, QueryError> {
+    /// Whether a silent alarm keeps the devices of `user` from making a sound for the `pushed` alarm, or else for a message.
+    fn is_silenced(&self, reader: &StateReader, user: u64, pushed: Option<Alarm>) -> Result<bool, QueryError> {
+        let silences = |open: &Alarm| match pushed {
+            Some(pushed) => open.wire().silences(&pushed.wire()),
+            None => open.settings.is_silent,
+        };
         // The apply thread waits for as long as the alarms are borrowed, so the queries come afterwards.
         let mut silent_alarms = Vec::new();
         for (&room, alarms) in &*self.parts.consensus.alarm_rooms.borrow() {
-            if let Some(alarm) = alarms.open().filter(|alarm| alarm.settings.is_silent) {
+            if let Some(alarm) = alarms.open().filter(silences) {
                 silent_alarms.push((room, alarm.number));
             }
         }

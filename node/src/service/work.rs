@@ -155,6 +155,16 @@ impl<C: Cluster, W, D: Send + 'static> Work<C, W, D> {
         self.begin();
     }
 
+    /// Begins a job that must not wait for others. It may use no query thread, and its answer must be short.
+    pub(super) fn spawn_at_once<F: Future<Output = D> + Send + 'static>(
+        &mut self,
+        client: &Client,
+        run: impl FnOnce(Backend<C>) -> F,
+    ) {
+        let running = run(self.backend_for(client.origin, None));
+        self.jobs.spawn(async move { (running.await, None, None) });
+    }
+
     /// Begins the waiting jobs that the fair queue releases, each as a task of its own.
     fn begin(&mut self) {
         while let Some((network, connection, Job { answer_bytes, connected, run })) = self.waiting.begin() {

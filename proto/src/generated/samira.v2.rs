@@ -1491,6 +1491,8 @@ pub struct AnswerAlarmRequest {
     pub user: u64,
     #[prost(uint64, tag = "5")]
     pub seq: u64,
+    #[prost(bool, tag = "6")]
+    pub helped: bool,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]

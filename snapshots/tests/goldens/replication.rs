@@ -208,7 +208,7 @@ fn ops_match_the_goldens() {
             board_replace_key: SetBoard::ReplaceKey { user: 300, key: BOARD },
             set_alarms: SetAlarms { room: 9, settings: Some(AlarmSettings { mode: AlarmMode::RollCall, is_silent: true }) },
             alarm: RaiseAlarm { room: 9, text: "Lockdown", is_drill: true, deadline_ms: 1_795_000_000_000 },
-            answer: AnswerAlarm { room: 9, number: 300, answer: AlarmAnswer::NeedsHelp, member: Some(5) },
+            answer: AnswerAlarm { room: 9, number: 300, answer: AlarmAnswer::NeedsHelp, member: Some(5), was_helped: true },
             end_alarm: EndAlarm { room: 9, number: 300 },
             bot_set_token: SetBot::SetToken { user: 300, password_hash: StoredCredential::Token("abab") },
     send_references: SendMessage { to: Recipient::Chat(Chat::Id(9)), text: "[file: a.jpg, 2.1 MB]", references },

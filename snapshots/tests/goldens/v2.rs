@@ -7,12 +7,12 @@ use wire::v2::admin::{
     AccountInfo, AdminAct, AuditEntry, BackupState, Finding, Invitation, NodeHealth, Report, Setting, Severity,
     SignupMode,
 };
-use wire::v2::alarm::RollCallEntry;
 use wire::v2::file::{Attachment, Blob, Playback};
 use wire::v2::item::{
     Conversation, Deleted, Device, Mark, Member, Message, Node, Person, Reaction, Record, Revised, Token,
 };
 use wire::v2::request::{self, Nothing};
+use wire::v2::roll_call::RollCallEntry;
 use wire::v2::room::{Act, Notice, Role, Room};
 use wire::v2::{Code, Event, FromClient, FromNode, List, Reply, Request, event, reply};
 
@@ -367,7 +367,14 @@ fn requests() -> Vec<Request<'static>> {
         Request::Boards(request::Skip { skip: 20 }),
         Request::SetAlarms(request::SetAlarms { conversation: 8, mode: 1, silent: true, seq: 100 }),
         Request::Alarm(request::RaiseAlarm { conversation: 8, text: "Lockdown", drill: true, seq: 101 }),
-        Request::Answer(request::AnswerAlarm { conversation: 8, number: 41, answer: 2, user: 5, seq: 102 }),
+        Request::Answer(request::AnswerAlarm {
+            conversation: 8,
+            number: 41,
+            answer: 2,
+            user: 5,
+            helped: true,
+            seq: 102,
+        }),
         Request::EndAlarm(request::EndAlarm { conversation: 8, number: 41, seq: 103 }),
         Request::RollCall(request::ReadRollCall { conversation: 8, after: 4 }),
     ]
@@ -676,7 +683,7 @@ fn replies_match_the_goldens() {
             }),
             Reply::Security(reply::Security { method: 1, second_factor: true, count: 9, expires_ms: 300 }),
             Reply::Mentioned(reply::Mentioned { mentions: list([5]), unreached: list(["@zed"]) }),
-            Reply::RollCall(wire::v2::alarm::RollCall {
+            Reply::RollCall(wire::v2::roll_call::RollCall {
                 number: 41,
                 total: 30,
                 count: 27,

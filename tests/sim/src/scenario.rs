@@ -22,7 +22,7 @@ use crate::time::{STAGE_TIMEOUT, retry_until};
 use crate::users::audit::Auditor;
 use crate::users::device::Device;
 use crate::users::workload::{self, PEOPLE};
-use crate::users::{admin, bot, files, legacy, lifecycle, push, rooms, sign_in, test_client, webhooks};
+use crate::users::{admin, alarms, bot, files, legacy, lifecycle, push, rooms, sign_in, test_client, webhooks};
 use crate::watch::{self, messages};
 use crate::{clock_jumps, declarative, faults, persistent, recovery, rollback};
 
@@ -206,7 +206,7 @@ fn inject_faults(plan: &Plan, devices: &[Arc<Device>], file_link: Option<String>
     if plan.cluster.alarms {
         let rng = &mut Rng::with_seed(plan.seed.rotate_left(32) ^ 0xa1).fork();
         devices.iter().for_each(|device| device.use_alarms(rng.fork()));
-        rooms::start_alarms(rng);
+        alarms::start(rng);
     }
     if plan.cluster.files {
         let mut rng = Rng::with_seed(!plan.seed).fork();

@@ -121,6 +121,7 @@ fn waiting_succeeds_only_if_somebody_answers() {
     create_alarm_room(&cluster, &ann, &["freezer", "bob"], "first-answer");
     create_alarm_room(&cluster, &ann, &["ship", "bob"], "roll-call");
 
+    run(&ann, "room role freezer bob moderator").done();
     let replaced = Raising::start(&ann, &["freezer", "--wait"]);
     replaced.number();
     let mut answered = Raising::start(&bob, &["freezer", "--wait"]);

@@ -33,7 +33,8 @@ fn alarm_is_raised_answered_listed_and_ended() {
         assert!(alarm == expected);
 
         let answer = pb::AlarmAnswer::NeedsHelp.into();
-        let needs_help = pb::AnswerAlarmRequest { conversation, number, answer, user: 0, seq: bob.seq() };
+        let needs_help =
+            pb::AnswerAlarmRequest { conversation, number, answer, user: 0, helped: false, seq: bob.seq() };
         call!(bob, answer_alarm, needs_help).unwrap();
         let read = pb::GetRollCallRequest { conversation, after: 0 };
         assert_eq!(refusal(call!(bob, get_roll_call, read)).1, Code::NotAllowed.number());

@@ -550,7 +550,7 @@ pub enum AlarmRefusal {
     TooMany,
     /// The write has reached the leader after its deadline.
     TooLate,
-    /// A bot would replace an alarm that is ringing.
+    /// A bot, or a member who could not end it, would replace a real alarm that is ringing.
     AlreadyRinging,
     /// A drill, or clearing the user's view, would hide an open alarm.
     StillOpen,
@@ -568,4 +568,8 @@ pub enum AlarmRefusal {
     NotInCharge,
     /// The person for whom a moderator answers is not a member, or cannot see the alarm.
     NotListed,
+    /// A moderator would mark somebody as safe without knowing that they have asked for help.
+    NeedsHelp,
+    /// Turning on alarms would make the messages of a bot raise them, because it is a moderator.
+    BotIsModerator,
 }

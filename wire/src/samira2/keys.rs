@@ -328,6 +328,7 @@ pub const KEYS: &[&str] = &[
     "needs_help",
     "delay_s",
     "unreachable",
+    "helped",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

@@ -1,10 +1,8 @@
 //! Alarms: messages that notify until they are answered (docs/wire.md, "Alarms", and docs/adr/0079).
 
-use super::List;
-use super::content::{messages, numbered};
-use super::item::Person;
 #[cfg(doc)]
-use super::{Reply, Request};
+use super::Request;
+use super::content::{messages, numbered};
 use crate::limits::ALARM_RINGING_MS;
 
 /// What the message of an alarm begins with, so that it stands out in the history and in clients that know no alarms.
@@ -110,6 +108,8 @@ messages! {
         answer: u64,
         /// Id of the member for whom a moderator answers a roll call; 0 for the user's own answer.
         user: u64,
+        /// Whether the moderator knows that `user` has asked for help. Otherwise "safe" does not replace that answer.
+        helped: bool,
         /// Sequence number of the write.
         seq: u64,
     }
@@ -131,40 +131,6 @@ messages! {
         /// The reply begins above this user id.
         after: u64,
     }
-
-    /// Content of [`Reply::RollCall`]. It covers the people who were members when the alarm was raised, and those who
-    /// have joined and answered since. Bots are left out.
-    RollCall<'a> as OwnedRollCall {
-        /// [`Alarm::number`] of the room's latest alarm.
-        number: u64,
-        /// Number of people on all pages.
-        total: u64,
-        /// Number of those who have answered.
-        count: u64,
-        /// Number of those whose answer is [`AlarmAnswer::NeedsHelp`].
-        needs_help: u64,
-        /// A page of the people, by ascending user id.
-        people: List<'a, RollCallEntry<'a>>,
-        /// Whether the list goes on after these.
-        more: bool,
-        /// Whether no majority confirmed this reply.
-        stale: bool,
-    }
-
-    /// One person in a [`RollCall`].
-    #[derive(Copy, Eq)]
-    RollCallEntry<'a> as OwnedRollCallEntry {
-        /// Id and names of the person.
-        person: Person<'a>,
-        /// Number of the person's [`AlarmAnswer`]; 0 for none.
-        answer: u64,
-        /// Seconds from the alarm to the answer.
-        delay_s: u64,
-        /// Id of the moderator who has answered for the person; 0 for the person's own answer.
-        by: u64,
-        /// Whether the alarm cannot reach a person who has not answered, because they are offline and get no pushes.
-        unreachable: bool,
-    }
 }
 
 #[cfg(feature = "alloc")]
@@ -182,6 +148,12 @@ impl Alarm {
     pub const fn is_ringing(&self, now_ms: u64) -> bool {
         // An alarm that is dated in the future, because the clocks were set back, must not ring until that date.
         self.is_open() && now_ms.abs_diff(self.time_ms) < ALARM_RINGING_MS
+    }
+
+    /// Whether this alarm keeps an `other` one, or itself, from making a sound. A drill never silences a real alarm.
+    #[must_use]
+    pub const fn silences(&self, other: &Alarm) -> bool {
+        self.is_open() && self.silent && (other.drill || !self.drill)
     }
 }
 

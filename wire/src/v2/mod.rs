@@ -9,7 +9,7 @@
 //! * [`request`], [`reply`], [`event`]: the three kinds of messages.
 //! * [`item`]: the parts of messages, like conversations, people and nodes.
 //! * [`room`]: settings, roles and notices of rooms.
-//! * [`alarm`]: alarms, their answers and the roll call.
+//! * [`alarm`]: alarms and their answers; [`roll_call`]: who has answered.
 //! * [`admin`]: what administrators see and set.
 //! * [`file`](mod@file): attachments.
 //! * `owned`: twins that outlive their frame.
@@ -55,6 +55,7 @@ pub mod owned;
 pub mod redact;
 pub mod reply;
 pub mod request;
+pub mod roll_call;
 pub mod room;
 pub mod rule;
 

@@ -2,12 +2,12 @@
 //! {"conversation": 3, "number": 9, "id": 71}}`.
 
 use super::admin::{AccountInfo, AuditEntry, Finding, Invitation, NodeHealth, Report, Setting};
-use super::alarm::RollCall;
 use super::content::messages;
 use super::item::{
     Conversation as Summary, Deleted, Device, Mark, Member, Message, Node, Person, Record, Revised, Token,
 };
 use super::request::Nothing;
+use super::roll_call::RollCall;
 use super::{Code, List};
 
 super::frame::bodies! {

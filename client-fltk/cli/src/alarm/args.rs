@@ -57,6 +57,9 @@ pub(crate) struct AnswerArgs {
     /// Answer a roll call for this member, as a moderator
     #[arg(long = "for", value_name = "USER")]
     pub(super) member: Option<String>,
+    /// With --for and safe: confirm that a member who has asked for help has had it
+    #[arg(long, requires = "member")]
+    pub(super) helped: bool,
     /// Fail unless the alarm has this number, so that a script cannot answer a newer one
     #[arg(long)]
     pub(super) number: Option<u64>,

@@ -90,7 +90,12 @@ fn answer(client: &mut Client, args: &AnswerArgs, out: &mut Output) -> Result<()
     let (command, who) = match &args.member {
         Some(name) => {
             let member = room::person(client, name.strip_prefix('@').unwrap_or(name))?;
-            (Command::answer_alarm_for(id, alarm.number, member.user, answer), for_line(&member.username))
+            let command = if args.helped && answer == AlarmAnswer::Safe {
+                Command::mark_as_helped(id, alarm.number, member.user)
+            } else {
+                Command::answer_alarm_for(id, alarm.number, member.user, answer)
+            };
+            (command, for_line(&member.username))
         }
         None => (Command::answer_alarm(id, alarm.number, answer), "you".to_owned()),
     };

@@ -12,7 +12,8 @@ use client_native::env::Clock;
 use wire::limits::ALARM_TEXT_BYTES_MAX;
 
 use super::args::RaiseArgs;
-use super::{show, wait};
+use super::show;
+use super::wait::{self, Raised};
 use crate::client::{Client, unexpected_answer};
 use crate::output::{CHAT, Output, warn};
 use crate::show::title;
@@ -32,13 +33,6 @@ static IS_SENDING: AtomicBool = AtomicBool::new(false);
 
 /// Whether a signal has arrived while the alarm was in the outbox.
 static IS_INTERRUPTED: AtomicBool = AtomicBool::new(false);
-
-/// An alarm that the cluster has stored.
-#[derive(Clone, Copy)]
-pub(super) struct Raised {
-    pub(super) room: u64,
-    pub(super) number: u64,
-}
 
 pub(super) fn run(
     args: &RaiseArgs,

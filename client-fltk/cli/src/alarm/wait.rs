@@ -7,7 +7,6 @@ use client_native::env::Clock;
 use wire::limits::ALARM_RINGING_MS;
 use wire::v2::Code;
 
-use super::raise::Raised;
 use super::{roll_call, show};
 use crate::client::Client;
 use crate::output::Output;
@@ -16,6 +15,13 @@ use crate::{CliError, json};
 
 /// Time between two requests for a roll call, whose answers are not pushed (docs/wire.md, section 32).
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
+
+/// An alarm that the cluster has stored.
+#[derive(Clone, Copy)]
+pub(super) struct Raised {
+    pub(super) room: u64,
+    pub(super) number: u64,
+}
 
 /// Waits until somebody has answered, and prints who. It keeps waiting while no server is reachable.
 pub(super) fn for_answer(

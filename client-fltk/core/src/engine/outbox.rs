@@ -515,7 +515,7 @@ impl Outbox {
         &mut self,
         local: &mut Local,
         seq: u64,
-        mut was_blank: bool,
+        sent_blank: bool,
         reply: Option<&Reply<'_>>,
     ) -> bool {
         let error = match reply {
@@ -529,14 +529,13 @@ impl Outbox {
         self.urgent.note_reply(key, code);
         let is_refused =
             local.model.outbox.get(&key).is_some_and(|outgoing| matches!(outgoing.state, WriteState::Refused(_)));
-        if fate == Disposition::Final && self.urgent.finish_overtaking(key) && !is_refused {
-            // A blank gets this code if its number was unused. Any other reply is that to an earlier attempt at the write.
-            if code == Some(Code::NoSuchConversation) {
-                self.requeue(local, key, seq);
-                return false;
-            }
-            was_blank = false;
+        let was_overtaken = fate == Disposition::Final && self.urgent.finish_overtaking(key) && !is_refused;
+        // A blank gets this code if its number was unused. Any other reply is that to an earlier attempt at the write.
+        if was_overtaken && code == Some(Code::NoSuchConversation) {
+            self.requeue(local, key, seq);
+            return false;
         }
+        let was_blank = sent_blank && !was_overtaken;
         let is_disk_full = !was_blank && final_refusal.is_some_and(|error| error.code == Code::DiskFull);
         if (was_blank || fate == Disposition::Final) && is_message(&local.model, key) {
             self.record_outcome(key, is_disk_full, local.now());

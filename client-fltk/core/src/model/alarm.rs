@@ -4,9 +4,8 @@
 
 use wire::v2::Request;
 use wire::v2::alarm::AnswerRecord;
-pub use wire::v2::alarm::{
-    Alarm, AlarmAnswer, AlarmMode, OwnedRollCall as RollCall, OwnedRollCallEntry as RollCallEntry,
-};
+pub use wire::v2::alarm::{Alarm, AlarmAnswer, AlarmMode};
+pub use wire::v2::roll_call::{OwnedRollCall as RollCall, OwnedRollCallEntry as RollCallEntry};
 use wire::v2::room::Role;
 
 use super::{Model, WriteState, is_orphaned};
@@ -54,10 +53,16 @@ impl Model {
         with_alarm.filter_map(|(id, _)| Some((id, self.alarm(id).filter(Alarm::is_open)?)))
     }
 
-    /// Whether a silent alarm is open. The device must then make no sound for anything.
+    /// Whether a silent alarm is open. The device must then make no sound for any message.
     #[must_use]
     pub fn has_silent_alarm(&self) -> bool {
         self.open_alarms().any(|(_, alarm)| alarm.silent)
+    }
+
+    /// Whether `alarm` must make no sound, because it or another open alarm is silent.
+    #[must_use]
+    pub fn is_silenced(&self, alarm: &Alarm) -> bool {
+        self.open_alarms().any(|(_, open)| open.silences(alarm))
     }
 
     /// The user's answer to the alarm with this `number`, from any of their devices.

@@ -20,7 +20,7 @@ use notify_rust::{Hint, NotificationHandle, Timeout, Urgency};
 
 pub(crate) use self::portal::{choose_destination, choose_files, watch_theme};
 pub(crate) use self::x11::{activate, beep, is_active, latin_letter, request_attention, set_dark_frame};
-use crate::notify::{Content, Kind};
+use crate::notification::{Content, Kind};
 
 /// Name of the modifier key for shortcuts, as it is shown in menus.
 pub(crate) const COMMAND_KEY: &str = "Ctrl";

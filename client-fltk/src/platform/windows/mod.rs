@@ -31,7 +31,7 @@ use windows_sys::Win32::UI::WindowsAndMessaging::{
 };
 
 pub(crate) use self::text::{draw_text, text_width};
-use crate::notify::{Content, Kind};
+use crate::notification::{Content, Kind};
 
 pub(crate) const COMMAND_KEY: &str = "Ctrl";
 pub(crate) const WORD_MODIFIER: Shortcut = Shortcut::Ctrl;

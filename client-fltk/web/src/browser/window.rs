@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use client_core::app::alarms::{AlarmBanner, Tone};
 use client_core::app::{App, Destination, Msg, Page, Scope, Screen, Theme, composer};
 use js_sys::{Function, Reflect};
 use wasm_bindgen::prelude::*;
@@ -11,11 +12,11 @@ use web_sys::{HtmlElement, HtmlTextAreaElement, KeyboardEvent};
 use super::{has, listen};
 use crate::leptos::prelude::*;
 use crate::ui::Ui;
-use crate::{alarms, widgets};
+use crate::{strings, widgets};
 
 /// Connects the window with the view model, for the lifetime of the page.
 pub(crate) fn attach(ui: Ui, is_shared: RwSignal<bool>) {
-    let title = ui.memo(alarms::window_title);
+    let title = ui.memo(window_title);
     widgets::effect(move || document().set_title(&title.read()));
     let theme = ui.memo(|app| app.device.shown_theme());
     widgets::effect(move || _ = apply_theme(theme.get()));
@@ -156,4 +157,13 @@ fn copy_selection(text: &str) -> Result<(), JsValue> {
     let copied = execute.call1(&document(), &"copy".into());
     area.remove();
     copied.map(drop)
+}
+
+/// The title of the tab, which begins with the first alarm that is open.
+fn window_title(app: &App) -> String {
+    let is_open = |banner: &AlarmBanner| matches!(banner.tone, Tone::Alarm | Tone::Drill);
+    match app.alarm_banners().into_iter().find(is_open) {
+        Some(banner) => strings::title_during_alarm(&banner.heading, &app.window_title()),
+        None => app.window_title(),
+    }
 }

@@ -8,7 +8,7 @@ use wire::replication::op::Auth;
 use wire::v2::request;
 use wire::v2::room::Act;
 
-use super::alarms::lifecycle;
+use super::alarm_lifecycle;
 use super::blocks::{Contact, require_reach};
 use super::revisions::{find_message, is_outcome_of_revision, may_mention_all};
 use super::rooms::timeline;
@@ -114,7 +114,7 @@ pub(super) fn delete_message<S: State>(
     conversation: u64,
     number: u64,
 ) -> Result<(), S::Error> {
-    lifecycle::end_if_removed(state, at, conversation, number..=number)?;
+    alarm_lifecycle::end_if_removed(state, at, conversation, number..=number)?;
     let reply_to = state.details(conversation, number, 0)?.references.reply_to;
     let changed = change_number(state);
     state.write(&Change::MessageDeleted { conversation, number, changed })?;

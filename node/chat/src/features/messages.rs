@@ -13,7 +13,7 @@ use wire::v2::item::MENTION_ALL;
 use wire::v2::room::Act;
 use wire::v2::{Code, request};
 
-use super::alarms::lifecycle::{self, AlarmMessage};
+use super::alarm_lifecycle::{self, AlarmMessage};
 use super::annotations::{annotate, delete_message};
 use super::conversations::{check_peer, check_peer_name, direct_with};
 use super::rooms::timeline;
@@ -165,7 +165,7 @@ impl Recipient<'_> {
         revisions::check_references(state, conversation, at.user, references)?;
         revisions::mention_author(state, (conversation, references.reply_to), at.user, &mut references.mentions)?;
         let alarm = match reach {
-            Some(_) => lifecycle::raised_by_message(state, at, conversation, references.reply_to)?,
+            Some(_) => alarm_lifecycle::raised_by_message(state, at, conversation, references.reply_to)?,
             None => None,
         };
         if alarm.is_some() && !references.mentions.contains(&MENTION_ALL) {
@@ -188,7 +188,7 @@ impl Recipient<'_> {
         })?;
         annotate(state, conversation, references.reply_to, |original| original.replies += 1)?;
         if let Some(settings) = alarm {
-            lifecycle::start(state, at, AlarmMessage { room: conversation, number, id }, settings, false)?;
+            alarm_lifecycle::start(state, at, AlarmMessage { room: conversation, number, id }, settings, false)?;
         }
         Ok(match reach {
             Some(reach) => Outcome::Posted { conversation, number, id, reach },

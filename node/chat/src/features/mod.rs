@@ -5,6 +5,8 @@
 pub mod accounts;
 pub(crate) mod addresses;
 pub mod admin;
+mod alarm_lifecycle;
+mod alarm_limits;
 pub mod alarms;
 pub mod annotations;
 pub mod audit;

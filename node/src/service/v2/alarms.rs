@@ -6,8 +6,8 @@ use node_storage::query::alarms::{self, RollCallPage};
 use wire::limits::{ALARM_DELAY_MS_MAX, ROLL_CALL_PAGE_MAX};
 use wire::replication::command::AlarmRefusal;
 use wire::session::server::Identity;
-use wire::v2::alarm::{RollCall, RollCallEntry};
 use wire::v2::request;
+use wire::v2::roll_call::{RollCall, RollCallEntry};
 
 use super::presence::Presence;
 use super::rejection::Rejection;

@@ -298,10 +298,11 @@ fn cut<'a>(message: &FromNode<'a>, bytes_max: usize) -> FromNode<'a> {
 mod tests {
     use wire::limits::{FRAME_BYTES_MIN, TOPIC_BYTES_MAX};
     use wire::v2::admin::{AccountInfo, AuditEntry, Finding, Invitation, NodeHealth, Report};
-    use wire::v2::alarm::{Alarm, RollCall, RollCallEntry};
+    use wire::v2::alarm::Alarm;
     use wire::v2::file::Attachment;
     use wire::v2::item::{Member, Node, Reaction, Record};
     use wire::v2::reply::{Accounts, Audit, Changes, Found, Health, Invitations, Mentioned, Reports, Revisions};
+    use wire::v2::roll_call::{RollCall, RollCallEntry};
     use wire::v2::room::Notice;
 
     use super::*;

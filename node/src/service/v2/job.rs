@@ -8,6 +8,7 @@ use chat_state::features::messages::Recipient;
 use chat_state::features::{OpenConversation, SendMessage};
 use chat_state::op::EncodedOp;
 use chat_state::state::Lookup;
+use node_base::limits::RETRY_AT_RATE_MIN;
 use node_consensus::raft::io::read::Freshness;
 use node_storage::query::people::Search;
 use node_storage::query::sync::{RoomSync, SyncFrom};
@@ -33,7 +34,7 @@ use super::files::{self, FileJob};
 use super::push_subscription::{self, PushJob};
 use super::queries::{self, QueryJob, at_most};
 use super::rejection::Rejection;
-use super::requester::{ANONYMOUS, Done, Opening, Requester, Update, Watchable};
+use super::requester::{ANONYMOUS, Done, HeldWrite, Opening, Requester, Update, Watchable};
 use super::sign_in::{self, SignInJob};
 use super::{answer, render};
 use crate::service::backend::{Backend, Cluster, Read, ReadError};
@@ -321,7 +322,22 @@ async fn may_open<C: Cluster>(
         let Opening { seq, limited, .. } = *opening;
         return Ok(requester.refuse(&Rejection::from(limited), Update::Held { seq, after: limited.after }));
     }
-    Ok(Done { requester, frame: None, update: Update::OpensNothing(opening) })
+    let write = HeldWrite { seq: opening.seq, op: opening.op };
+    Ok(Done { requester, frame: None, update: Update::Propose(Box::new(write)) })
+}
+
+/// Lets the write of a new alarm proceed once a majority has confirmed the leader.
+///
+/// A leader that has lost its majority goes on appending entries until it notices. Those commit whenever the majority returns,
+/// and no deadline can stop them.
+pub(super) async fn confirm_majority<C: Cluster>(backend: Backend<C>, requester: Requester, write: HeldWrite) -> Done {
+    match backend.cluster.barrier().await {
+        Freshness::Linearizable => Done { requester, frame: None, update: Update::Propose(Box::new(write)) },
+        Freshness::Stale => {
+            let held = Update::Held { seq: write.seq, after: RETRY_AT_RATE_MIN };
+            requester.refuse(&Rejection::unconfirmed("it can store this alarm"), held)
+        }
+    }
 }
 
 /// Whether a message from `user` to this recipient would create a conversation.

@@ -57,7 +57,7 @@ use chat_state::state::Revocation;
 use node_base::trace_hooks::{self, EdgeCase};
 use node_consensus::raft::io::propose::ProposeError;
 use rejection::Rejection;
-use requester::{Done, Opening, Requester, Update};
+use requester::{Done, HeldWrite, Requester, Update};
 use retries::UsedNumbers;
 use wire::replication::command::{Outcome, Refusal};
 use wire::replication::rpc::GossipEvent;
@@ -304,10 +304,10 @@ impl<C: Cluster> V2<C> {
                 session.held = Some(Box::new((seq, self.work.now() + after)));
                 slows = true;
             }
-            Update::OpensNothing(opening) => {
+            Update::Propose(write) => {
                 let Some(id) = id else { return };
                 if session.who() == Some(who) {
-                    let Opening { seq, op, .. } = *opening;
+                    let HeldWrite { seq, op } = *write;
                     return self.propose(session, id, dispatch::IdempotentWrite { seq, op, wrong: None });
                 }
                 return self.answer(session, id, &Err(Rejection::new(Code::NotLoggedIn, "log in first")));

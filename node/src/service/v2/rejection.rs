@@ -277,6 +277,11 @@ impl From<AlarmRefusal> for Rejection {
                 (Code::NotAllowed, "only moderators, owners and the person who raised the alarm can do this")
             }
             AlarmRefusal::NotListed => (Code::NotAllowed, "this person is not in the roll call"),
+            AlarmRefusal::NeedsHelp => (Code::Outdated, "this person has asked for help, and was not marked as safe"),
+            AlarmRefusal::BotIsModerator => (
+                Code::NotAllowed,
+                "a bot or webhook is a moderator here, so its messages would raise alarms: make it a member first",
+            ),
         };
         Rejection::new(code, text)
     }

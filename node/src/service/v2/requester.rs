@@ -79,6 +79,13 @@ pub(super) struct Opening {
     pub(super) limited: RateLimited,
 }
 
+/// Idempotent write that is proposed only after a check.
+#[derive(Debug)]
+pub(super) struct HeldWrite {
+    pub(super) seq: u64,
+    pub(super) op: EncodedOp,
+}
+
 /// The users whose presence a client may see. Both lists are sorted.
 #[derive(Debug)]
 pub(super) struct Watchable {
@@ -130,8 +137,8 @@ pub(super) enum Update {
     Rechecked {
         writable: bool,
     },
-    /// The message goes to somebody with whom there is a conversation or to nobody, or is an administrator's.
-    OpensNothing(Box<Opening>),
+    /// The write has passed the check that held it back, and is proposed now.
+    Propose(Box<HeldWrite>),
     /// The write with this sequence number is refused for this long, and so are later ones.
     Held {
         seq: u64,

@@ -29,7 +29,7 @@ use super::presence::Presence;
 use super::receipts::ReceiptBatch;
 use super::recent::RecentEffects;
 use super::rejection::Rejection;
-use super::requester::{ANONYMOUS, Done, Opening, Watchable};
+use super::requester::{ANONYMOUS, Done, HeldWrite, Opening, Watchable};
 use super::retries::UsedNumbers;
 use super::session::V2Session;
 use super::{alarms, answer};
@@ -228,6 +228,14 @@ impl<C: Cluster> V2<C> {
                 return self.answer(session, id, &Err(rejection));
             }
             write.op = op;
+            if session.held_for(write.seq, self.work.now()).is_none() {
+                // Later writes wait for the check.
+                session.held = Some(Box::new((write.seq, self.work.now() + RETRY_AT_RATE_MIN)));
+                let requester = session.requester(Some(id));
+                let held = HeldWrite { seq: write.seq, op: write.op };
+                let check = move |backend| job::confirm_majority(backend, requester, held);
+                return self.work.spawn_at_once(&session.client, check);
+            }
         }
         let user = session.who().unwrap_or(ANONYMOUS).user;
         if write.op.cost().may_open_conversation

@@ -366,6 +366,10 @@ impl Rows for Tx<'_> {
         alarms::answer_counts(self.connection, room, alarm)
     }
 
+    fn has_moderator_bot(&self, room: u64) -> rusqlite::Result<bool> {
+        alarms::has_moderator_bot(self.connection, room)
+    }
+
     fn device(&self, id: u64) -> rusqlite::Result<Option<Device>> {
         if let Some(device) = self.cache.devices.borrow().get(&id) {
             return Ok(Some(*device));

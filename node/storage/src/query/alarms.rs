@@ -38,7 +38,8 @@ pub struct RollCallEntry {
     pub answered_by: u64,
     /// Whether one of the person's devices has a push subscription.
     pub has_subscription: bool,
-    /// Whether the reader may learn that the person is offline. It is set only for a person without an answer.
+    /// Whether the reader may learn that the person is offline. It is set only for a person without an answer, and
+    /// only while the alarm is open, because who is offline afterwards says nothing about the alarm.
     pub shows_presence: bool,
 }
 
@@ -107,7 +108,7 @@ impl StateReader {
         })?;
         let more = entries.len() > count;
         entries.truncate(count);
-        for entry in entries.iter_mut().filter(|entry| entry.answer.is_none()) {
+        for entry in entries.iter_mut().filter(|entry| entry.answer.is_none() && alarm.end.is_none()) {
             entry.shows_presence = self.may_reach(entry.person.user, user, Contact::Presence)?;
         }
         let counts = alarms::answer_counts(&self.connection, room, &alarm)?;

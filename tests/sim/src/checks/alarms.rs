@@ -11,149 +11,43 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{Context, Result, ensure};
 use chat_state::alarm::Alarm;
 use chat_state::features::{AnswerAlarm, RaiseAlarm};
-use client_core::model::alarm::RollCall;
 use wire::replication::op::Auth;
-use wire::v2::alarm::{AlarmAnswer, AnswerRecord};
+use wire::v2::alarm::AnswerRecord;
 use wire::v2::item::MENTION_ALL;
 use wire::v2::room::Role;
 
 use super::admin::Administration;
+#[cfg(doc)]
+use super::roll_calls::AlarmHistory;
+use super::roll_calls::TrueRollCall;
 use super::rooms::{RoomHistory, Rooms};
 use super::rows::{Commands, Row};
 
-/// An answer as the roll call shows it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct ListedAnswer {
-    answer: AlarmAnswer,
-    delay_s: u64,
-    /// Id of the moderator who has given it; 0 for the person's own answer.
-    by: u64,
-}
-
-/// The roll call of a room's latest alarm at one moment.
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct TrueRollCall {
-    number: u64,
-    /// The people in it, by user id.
-    people: BTreeMap<u64, Option<ListedAnswer>>,
-    /// Ids of the users who may read it.
-    readers: BTreeSet<u64>,
-}
-
-impl TrueRollCall {
-    /// The current roll call of a room; `None` if the room has had no alarm, or is deleted.
-    fn of(room: &RoomHistory, administration: &Administration) -> Option<TrueRollCall> {
-        let alarm = room.row.alarms.latest.filter(|_| !room.is_gone())?;
-        let mut people = BTreeMap::new();
-        let mut readers = BTreeSet::new();
-        for (user, role) in room.members() {
-            let membership = room.membership(user);
-            let flags = administration.accounts[&user].flags;
-            let answer = room.alarms.answer(user, alarm.number);
-            let is_expected = membership.joined < alarm.id && !flags.suspended;
-            if !flags.bot && (is_expected || answer.is_some()) {
-                people.insert(user, answer);
-            }
-            if membership.floor < alarm.number && (role >= Role::Moderator || user == alarm.sender) {
-                readers.insert(user);
-            }
+/// The current roll call of a room; `None` if the room has had no alarm, or is deleted.
+fn true_roll_call(room: &RoomHistory, administration: &Administration) -> Option<TrueRollCall> {
+    let alarm = room.row.alarms.latest.filter(|_| !room.is_gone())?;
+    let mut people = BTreeMap::new();
+    let mut readers = BTreeSet::new();
+    // An answer stays listed after its member has left, unless the account is deleted.
+    for user in room.alarms.respondents() {
+        let account = &administration.accounts[&user];
+        if let Some(answer) =
+            room.alarms.answer(user, alarm.number).filter(|_| !account.is_deleted && !account.flags.bot)
+        {
+            people.insert(user, Some(answer));
         }
-        Some(TrueRollCall { number: alarm.number, people, readers })
     }
-
-    /// Whether `page` is this roll call. The rooms of a simulation fit on one page.
-    fn is_shown_by(&self, page: &RollCall) -> bool {
-        let shown = page.people.iter().map(|entry| {
-            let answer = AlarmAnswer::from_number(entry.answer);
-            (entry.person.user, answer.map(|answer| ListedAnswer { answer, delay_s: entry.delay_s, by: entry.by }))
-        });
-        let answers = || self.people.values().flatten();
-        let needs_help = answers().filter(|listed| listed.answer == AlarmAnswer::NeedsHelp).count();
-        page.number == self.number
-            && shown.eq(self.people.iter().map(|(&user, &answer)| (user, answer)))
-            && page.total == self.people.len() as u64
-            && page.count == answers().count() as u64
-            && page.needs_help == needs_help as u64
+    for (user, role) in room.members() {
+        let membership = room.membership(user);
+        let flags = administration.accounts[&user].flags;
+        if !flags.bot && !flags.suspended && membership.joined < alarm.id {
+            people.entry(user).or_insert(None);
+        }
+        if membership.floor < alarm.number && (role >= Role::Moderator || user == alarm.sender) {
+            readers.insert(user);
+        }
     }
-}
-
-/// The answers in one room, and the roll calls that have followed from them.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct AlarmHistory {
-    /// For each user, all values that their record in [`AnswerRecord::TABLE`] has had, the oldest first.
-    records: BTreeMap<u64, Vec<u64>>,
-    /// For each user, the value of their record in [`AnswerRecord::BY_TABLE`].
-    answered_by: BTreeMap<u64, u64>,
-    /// Every state of the roll call, with the true time in milliseconds from which it held.
-    roll_calls: Vec<(u64, Option<TrueRollCall>)>,
-}
-
-impl AlarmHistory {
-    pub(super) fn set_record(&mut self, user: u64, value: u64) {
-        self.records.entry(user).or_default().push(value);
-    }
-
-    pub(super) fn set_answered_by(&mut self, user: u64, moderator: u64) {
-        self.answered_by.insert(user, moderator);
-    }
-
-    /// The current value of a user's answer record; 0 for none.
-    pub(crate) fn record(&self, user: u64) -> u64 {
-        self.records.get(&user).and_then(|values| values.last().copied()).unwrap_or(0)
-    }
-
-    /// Whether the answer record of `user` has ever had this value.
-    pub(super) fn had_record(&self, user: u64, value: u64) -> bool {
-        self.records.get(&user).is_some_and(|values| values.contains(&value))
-    }
-
-    /// Whether the current answer of `user` is one to the alarm with this `number`.
-    pub(crate) fn has_answered(&self, user: u64, number: u64) -> bool {
-        self.answer(user, number).is_some()
-    }
-
-    fn answer(&self, user: u64, number: u64) -> Option<ListedAnswer> {
-        let AnswerRecord { answer, delay_s, .. } = AnswerRecord::for_alarm(self.record(user), number)?;
-        Some(ListedAnswer { answer, delay_s, by: self.answered_by.get(&user).copied().unwrap_or(0) })
-    }
-
-    /// The states that the roll call has had from the true time `from_ms` on.
-    fn roll_calls_from(&self, from_ms: u64) -> impl Iterator<Item = &TrueRollCall> {
-        let older = self.roll_calls.partition_point(|(since_ms, _)| *since_ms < from_ms);
-        // The last of the older states still held at that time.
-        self.roll_calls[older.saturating_sub(1)..].iter().filter_map(|(_, roll_call)| roll_call.as_ref())
-    }
-
-    /// Checks the acknowledgement of an answer for `member` to the alarm `number`, which was sent at `sent_ms` or later.
-    pub(crate) fn check_acknowledged(&self, number: u64, member: u64, answer: AlarmAnswer, sent_ms: u64) -> Result<()> {
-        let has_answer = |roll_call: &TrueRollCall| {
-            let listed = roll_call.people.get(&member).copied().flatten();
-            roll_call.number == number && listed.is_some_and(|listed| listed.answer == answer)
-        };
-        ensure!(
-            self.roll_calls_from(sent_ms).any(has_answer),
-            "no acknowledged answer is lost: {answer:?} of user {member} to alarm {number} is not in {:?}",
-            self.roll_calls.last()
-        );
-        Ok(())
-    }
-
-    /// Checks a roll call that `reader` has asked for at the true time `asked_ms`.
-    pub(crate) fn check_roll_call(&self, reader: u64, page: &RollCall, asked_ms: u64) -> Result<()> {
-        // A node without a majority may be in any earlier state.
-        let from_ms = if page.stale { 0 } else { asked_ms };
-        let matching = Vec::from_iter(self.roll_calls_from(from_ms).filter(|roll_call| roll_call.is_shown_by(page)));
-        ensure!(
-            !matching.is_empty(),
-            "a roll call has exactly the stored answers: {page:?} is not {:?}",
-            self.roll_calls.last()
-        );
-        ensure!(
-            matching.iter().any(|roll_call| roll_call.readers.contains(&reader)),
-            "only moderators and the sender learn who needs help: user {reader} has {page:?}"
-        );
-        Ok(())
-    }
+    Some(TrueRollCall { number: alarm.number, people, readers })
 }
 
 /// Checks the alarms after a group of rows was recorded, and records the roll calls that have changed.
@@ -167,10 +61,8 @@ pub(crate) fn record_roll_calls(rooms: &mut Rooms, administration: &Administrati
                 room.row.alarms
             );
         }
-        let current = TrueRollCall::of(room, administration);
-        if room.alarms.roll_calls.last().is_none_or(|(_, last)| *last != current) {
-            room.alarms.roll_calls.push((true_ms, current));
-        }
+        let current = true_roll_call(room, administration);
+        room.alarms.set_roll_call(current, true_ms);
     }
     Ok(())
 }
@@ -241,6 +133,13 @@ impl Group<'_> {
             is_from_sensor || (is_requested && (is_moderator || !room.row.public)),
             "an alarm is raised only by those who may: {alarm:?} in room {id}"
         );
+        if let Some(ringing) = before.filter(|before| !before.is_drill && before.is_ringing(alarm.time_ms)) {
+            let may_end = is_moderator || ringing.sender == alarm.sender;
+            ensure!(
+                may_end && !is_from_sensor,
+                "only a person who may end an alarm replaces it: {alarm:?} follows {ringing:?}"
+            );
+        }
         ensure!(
             !alarm.is_drill || before.is_none_or(|before| before.is_drill || before.end.is_some()),
             "a drill replaces no real alarm: {alarm:?} follows {before:?}"
@@ -266,26 +165,5 @@ impl Group<'_> {
             "only moderators answer for others: user {author} has for {user} in room {id}"
         );
         Ok(())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn detects_an_answer_that_is_missing_older_than_its_write_or_for_another_alarm() {
-        let state = |answer| {
-            let people = BTreeMap::from([(2, Some(ListedAnswer { answer, delay_s: 0, by: 0 }))]);
-            Some(TrueRollCall { number: 5, people, readers: BTreeSet::new() })
-        };
-        let roll_calls = vec![(10, state(AlarmAnswer::Safe)), (20, state(AlarmAnswer::NeedsHelp))];
-        let history = AlarmHistory { roll_calls, ..AlarmHistory::default() };
-
-        history.check_acknowledged(5, 2, AlarmAnswer::Safe, 15).unwrap();
-        history.check_acknowledged(5, 2, AlarmAnswer::NeedsHelp, 25).unwrap();
-        history.check_acknowledged(5, 2, AlarmAnswer::Safe, 25).unwrap_err();
-        history.check_acknowledged(4, 2, AlarmAnswer::Safe, 15).unwrap_err();
-        history.check_acknowledged(5, 3, AlarmAnswer::Safe, 15).unwrap_err();
     }
 }

@@ -10,9 +10,9 @@ use chat_state::room::{Membership, Room, RoomState};
 use wire::v2::admin::{AdminAct, Setting};
 use wire::v2::room::Role;
 
-use super::alarms::AlarmHistory;
 use super::messages::Position;
 use super::revisions::Versions;
+use super::roll_calls::AlarmHistory;
 use super::rows::{Posted, Row, audits, has_import};
 
 #[derive(Debug, Clone, Default)]

@@ -19,7 +19,7 @@ use wire::limits::{ALARM_DELAY_MS_MAX, OUTCOMES_KEPT};
 use wire::v2::{Code, Request};
 
 use super::rooms::actions::Actor;
-use super::rooms::alarms;
+use super::rooms::answers;
 use super::rooms::session::REFUSALS;
 use super::workload::{PEOPLE, is_workload_running, think_time};
 use crate::checks::caches;
@@ -289,10 +289,10 @@ impl Device {
         let is_own_outcome = !has_counted("fault OldProfile");
         match (&asked.command, request, outcome) {
             (_, Some(Request::RollCall(wanted)), Ok(Answer::RollCall(page))) => {
-                alarms::check_roll_call(me, wanted.conversation, page, asked.time_ms)
+                answers::check_roll_call(me, wanted.conversation, page, asked.time_ms)
             }
             (Command::Write(write), Some(Request::Answer(_)), Ok(_)) if is_own_outcome && keeps_all_outcomes() => {
-                alarms::check_acknowledged(me, write, asked.time_ms)
+                answers::check_acknowledged(me, write, asked.time_ms)
             }
             (_, Some(Request::Alarm(alarm)), &Ok(Answer::Stored { conversation, number }))
                 if is_own_outcome && number != 0 =>

@@ -7,11 +7,13 @@
 //! * [`bot`]: a v2 client that stores only its cursor.
 //! * [`rooms`]: what devices do in rooms, and further raw clients for them.
 //! * [`admin`]: an operator, administrators, invited guests, and users who block and report.
+//! * [`alarms`]: the raw clients that set up, raise and answer alarms.
 //! * [`files`]: a client library that sends attachments, and a raw client that downloads them.
 //! * [`webhooks`]: an owner of a room who adds, uses and revokes webhooks.
 //! * [`audit`]: the final comparison of all clients with the cluster.
 
 pub(crate) mod admin;
+pub(crate) mod alarms;
 pub(crate) mod audit;
 pub(crate) mod bot;
 pub(crate) mod device;

@@ -100,8 +100,14 @@ fn new_leader_pushes_only_to_those_without_an_answer_and_counts_exactly() {
     let mut in_flight = Vec::new();
     for Member { client, .. } in &mut pupils[4..8] {
         let answer = AlarmAnswer::NeedsHelp.number();
-        let write =
-            Request::Answer(AnswerAlarm { conversation: room, number, answer, user: 0, seq: client.take_seq() });
+        let write = Request::Answer(AnswerAlarm {
+            conversation: room,
+            number,
+            answer,
+            user: 0,
+            helped: false,
+            seq: client.take_seq(),
+        });
         client.send(write.clone()).unwrap();
         in_flight.push((client, write));
     }

@@ -91,25 +91,24 @@ impl Site {
 }
 
 #[test]
-fn alarm_that_a_follower_has_held_for_five_minutes_is_not_stored() {
+fn alarm_that_reaches_a_follower_without_a_majority_is_not_stored_an_hour_later() {
     let mut site = Site::start(Cluster::follower);
+    site.lose_majority();
+    site.raise_in_vain();
+    site.regain_majority_after(HOUR_S);
+    let aftermath = site.aftermath();
+    assert!(aftermath.alarm.is_none() && !aftermath.has_rung, "{aftermath:?}");
+}
+
+/// The leader has not noticed its loss yet. If it appended the entry, that would commit when the majority returns.
+#[test]
+fn alarm_that_reaches_a_leader_just_after_the_loss_of_its_majority_is_not_stored() {
+    let mut site = Site::start(Cluster::leader);
     site.lose_majority();
     site.raise_in_vain();
     site.regain_majority_after(FIVE_MINUTES_S);
     let aftermath = site.aftermath();
     assert!(aftermath.alarm.is_none() && !aftermath.has_rung, "{aftermath:?}");
-}
-
-/// The entry commits when the majority returns, with its original time. On a busy machine the leader may step down before
-/// it appends the entry, and then nothing is stored.
-#[test]
-fn alarm_that_a_leader_has_appended_does_not_ring_an_hour_later() {
-    let mut site = Site::start(Cluster::leader);
-    site.lose_majority();
-    site.raise_in_vain();
-    site.regain_majority_after(HOUR_S);
-    let aftermath = site.aftermath();
-    assert!(!aftermath.has_rung, "{aftermath:?}");
 }
 
 #[test]

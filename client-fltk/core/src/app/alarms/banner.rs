@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use wire::v2::alarm::without_prefix;
 
-use super::state::{Alarms, Failed, Input, Seen, WARNING_MS, is_off_duty};
+use super::state::{Alarms, AttemptKind, Failed, Input, Seen, WARNING_MS, is_off_duty};
 use crate::app::base::{Destination, Screen};
 use crate::app::context::Context;
 use crate::app::describe::alarms;
@@ -44,7 +44,7 @@ pub enum BannerId {
     Ended(u64, u64),
     /// The user's own alarm that is not stored yet, with the time at which it was raised.
     Unsent(u64),
-    /// The user's own alarm that has failed, with the id of its room.
+    /// The user's own alarm or call for help that has failed, with the id of its room.
     Failed(u64),
 }
 
@@ -216,21 +216,29 @@ fn unsent_banner(UnsentAlarm { room, is_drill, created_ms }: UnsentAlarm, cx: Co
     if cx.now_ms.abs_diff(created_ms) < WARNING_MS {
         return AlarmBanner { text: strings::SENDING_ALARM.into(), ..banner };
     }
-    AlarmBanner { text: not_sent(is_drill).into(), status: strings::KEEPS_TRYING.to_owned(), ..banner }
-}
-
-fn failure_banner(Failed { raise, reason }: &Failed, cx: Context<'_>) -> AlarmBanner {
-    let heading = alarms::heading(&cx.model.title(raise.room), raise.is_drill, false);
     AlarmBanner {
-        text: not_sent(raise.is_drill).into(),
-        status: reason.clone(),
-        links: vec![BannerLink::Dismiss(Input::DismissFailure(raise.room))],
-        ..AlarmBanner::new(BannerId::Failed(raise.room), Tone::Warning, heading)
+        text: not_sent(AttemptKind::of_alarm(is_drill)).into(),
+        status: strings::KEEPS_TRYING.to_owned(),
+        ..banner
     }
 }
 
-fn not_sent(is_drill: bool) -> &'static str {
-    if is_drill { strings::DRILL_NOT_SENT } else { strings::ALARM_NOT_SENT }
+fn failure_banner(Failed { attempt, reason }: &Failed, cx: Context<'_>) -> AlarmBanner {
+    let heading = alarms::heading(&cx.model.title(attempt.room), attempt.kind == AttemptKind::Drill, false);
+    AlarmBanner {
+        text: not_sent(attempt.kind).into(),
+        status: reason.clone(),
+        links: vec![BannerLink::Dismiss(Input::DismissFailure(attempt.room))],
+        ..AlarmBanner::new(BannerId::Failed(attempt.room), Tone::Warning, heading)
+    }
+}
+
+fn not_sent(kind: AttemptKind) -> &'static str {
+    match kind {
+        AttemptKind::Alarm => strings::ALARM_NOT_SENT,
+        AttemptKind::Drill => strings::DRILL_NOT_SENT,
+        AttemptKind::CallForHelp => strings::HELP_NOT_SENT,
+    }
 }
 
 /// How long ago something has happened at `time_ms` in cluster time. After an hour, the time itself is more useful.

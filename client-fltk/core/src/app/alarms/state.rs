@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use wire::v2::Request;
 use wire::v2::alarm::without_prefix;
 use wire::v2::notify::NotifyLevel;
 
@@ -12,7 +13,7 @@ use crate::app::strings;
 use crate::command::{Answer, Command};
 use crate::format::Formatted;
 use crate::model::alarm::{Alarm, AlarmAnswer, AlarmMode};
-use crate::model::{Message, Model, Text};
+use crate::model::{Delta, Message, Model, Text, WriteState};
 
 /// Milliseconds between two notifications of an alarm that is ringing.
 const REPEAT_MS: u64 = 10_000;
@@ -25,6 +26,9 @@ const REFRESH_MS: u64 = 15_000;
 
 /// Longest text of a banner, in bytes. A bot's alarm may be as long as any message, and the room has all of it.
 const TEXT_BYTES_MAX: usize = 600;
+
+/// Most lines of a banner's text, so that a few bytes cannot fill the screen.
+const TEXT_LINES_MAX: usize = 4;
 
 /// A press in a banner. It names its alarm, so it cannot hit one that has replaced it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,7 +44,7 @@ pub enum Input {
     },
     /// The user closes the banner that says that the alarm in the room with this id has ended.
     DismissEnd(u64),
-    /// The user closes the banner that says that their alarm in the room with this id was not sent.
+    /// The user closes the banner that says that their alarm or call for help in the room with this id was not sent.
     DismissFailure(u64),
 }
 
@@ -48,9 +52,9 @@ pub enum Input {
 pub(in crate::app) struct Alarms {
     /// For each room id, the latest alarm that this window has seen open. It stays after its end, until it is dismissed.
     pub(super) seen: BTreeMap<u64, Seen>,
-    /// The user's alarms that were refused or given up, by room id.
+    /// The user's alarms and calls for help that were refused or given up, by room id.
     pub(super) failures: BTreeMap<u64, Failed>,
-    raises: Requests<Raise>,
+    raises: Requests<Attempt>,
     /// Requests for the message of an alarm, each with the id of its room.
     text_requests: Requests<u64>,
 }
@@ -69,17 +73,47 @@ pub(super) struct Seen {
     pub(super) answer_pending_ms: Option<u64>,
 }
 
+/// A write of the user whose failure gets a banner.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Raise {
+pub(super) struct Attempt {
     pub(super) room: u64,
-    pub(super) is_drill: bool,
-    /// Number of the room's latest alarm when the user raised theirs; 0 for none.
-    previous: u64,
+    pub(super) kind: AttemptKind,
+    /// Number of the room's latest alarm at the time.
+    previous: Option<u64>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum AttemptKind {
+    Alarm,
+    Drill,
+    CallForHelp,
+}
+
+impl AttemptKind {
+    pub(super) fn of_alarm(is_drill: bool) -> Self {
+        if is_drill { Self::Drill } else { Self::Alarm }
+    }
+}
+
+impl Attempt {
+    fn new(room: u64, kind: AttemptKind, model: &Model) -> Self {
+        Self { room, kind, previous: model.alarm(room).map(|alarm| alarm.number) }
+    }
+
+    fn of(request: &Request<'_>, model: &Model) -> Option<Self> {
+        match request {
+            Request::Alarm(alarm) => Some(Self::new(alarm.conversation, AttemptKind::of_alarm(alarm.drill), model)),
+            Request::Answer(answer) if answer.user == 0 && answer.answer == AlarmAnswer::NeedsHelp.number() => {
+                Some(Self::new(answer.conversation, AttemptKind::CallForHelp, model))
+            }
+            _ => None,
+        }
+    }
 }
 
 #[derive(Debug)]
 pub(super) struct Failed {
-    pub(super) raise: Raise,
+    pub(super) attempt: Attempt,
     pub(super) reason: String,
 }
 
@@ -110,6 +144,7 @@ impl Alarms {
                     self.seen.get(&room).is_some_and(|seen| seen.number == number && seen.takes_answers(cx.now_ms));
                 let is_repeat = cx.model.own_answer(room, number).is_some_and(|own| own.answer == answer);
                 if is_shown && !is_repeat {
+                    self.failures.remove(&room);
                     out.send(Command::answer_alarm(room, number, answer));
                 }
             }
@@ -129,17 +164,32 @@ impl Alarms {
         out: &mut Output,
     ) {
         self.failures.remove(&room);
-        let previous = model.alarm(room).map_or(0, |alarm| alarm.number);
-        self.raises.add(Command::raise_alarm(room, &text, is_drill), Raise { room, is_drill, previous }, out);
+        let attempt = Attempt::new(room, AttemptKind::of_alarm(is_drill), model);
+        self.raises.add(Command::raise_alarm(room, &text, is_drill), attempt, out);
         // The client may be waiting out a long backoff.
         if !model.link.has_majority() {
             out.send_quietly(Command::ConnectNow);
         }
     }
 
+    /// Records the alarms and calls for help that `deltas` refuse. One from before a restart, or from another tab, gets no reply
+    /// here.
+    ///
+    /// Call this before the model applies the deltas, because the outbox then drops them.
+    pub(in crate::app) fn note_refusals(&mut self, deltas: &[Delta], model: &Model) {
+        for delta in deltas {
+            if let Delta::WriteState { key, state: WriteState::Refused(refusal), .. } = delta
+                && let Some(outgoing) = model.outbox.get(key).filter(|outgoing| outgoing.is_unanswered())
+                && let Some(attempt) = outgoing.write.request(0).and_then(|request| Attempt::of(&request, model))
+            {
+                self.failures.insert(attempt.room, Failed { attempt, reason: strings::sentence(&refusal.text) });
+            }
+        }
+    }
+
     pub(in crate::app) fn handle_reply(&mut self, reply: &mut Reply) {
-        if let Some((raise, Err(failure))) = self.raises.claim(reply) {
-            self.failures.insert(raise.room, Failed { raise, reason: strings::failure(&failure) });
+        if let Some((attempt, Err(failure))) = self.raises.claim(reply) {
+            self.failures.insert(attempt.room, Failed { attempt, reason: strings::failure(&failure) });
         }
         if let Some((room, Ok(Answer::Messages { messages, .. }))) = self.text_requests.claim(reply)
             && let Some(seen) = self.seen.get_mut(&room)
@@ -163,7 +213,8 @@ impl Alarms {
             let seen = self.seen.entry(room).or_insert_with(|| Seen::new(alarm.number, cx.now_ms));
             if let Some(message) = messages::find(cx.model, room, alarm.number) {
                 seen.text = Some(text_of(message));
-            } else if seen.text.is_none() && !std::mem::replace(&mut seen.has_asked_for_text, true) {
+            } else if seen.text.is_none() && !seen.has_asked_for_text {
+                seen.has_asked_for_text = true;
                 let history = Command::History { conversation: room, before: alarm.number + 1, limit: 1 };
                 self.text_requests.add(history, room, out);
             }
@@ -188,7 +239,9 @@ impl Alarms {
         }
         // An alarm that was given up may have been stored after all.
         self.failures.retain(|&room, failed| {
-            model.alarm(room).is_none_or(|alarm| alarm.sender != model.me() || alarm.number <= failed.raise.previous)
+            model
+                .alarm(room)
+                .is_none_or(|alarm| alarm.sender != model.me() || Some(alarm.number) <= failed.attempt.previous)
         });
     }
 
@@ -205,7 +258,8 @@ impl Alarms {
 
     /// Whether an alarm is ringing that may make a sound.
     pub(in crate::app) fn is_sounding(&self, model: &Model) -> bool {
-        self.seen.values().any(|seen| seen.notified_ms.is_some()) && !model.has_silent_alarm()
+        let ringing = self.seen.iter().filter(|(_, seen)| seen.notified_ms.is_some());
+        ringing.filter_map(|(&room, _)| model.alarm(room)).any(|alarm| !model.is_silenced(&alarm))
     }
 
     /// Withdraws all notifications, because the login has ended.
@@ -241,7 +295,7 @@ impl Seen {
             number: alarm.number,
             title: alarms::heading(&cx.model.title(room), alarm.drill, alarm.silent),
             body: body.into(),
-            has_sound: !cx.model.has_silent_alarm(),
+            has_sound: !cx.model.is_silenced(&alarm),
             is_repeat: self.notified_ms.replace(cx.now_ms).is_some(),
         }));
     }
@@ -267,6 +321,9 @@ pub(super) fn is_off_duty(room: u64, alarm: &Alarm, cx: Context<'_>) -> bool {
 /// The beginning of a message, without markup.
 fn text_of(message: &Message) -> Text {
     let beginning = &message.text[..message.text.floor_char_boundary(TEXT_BYTES_MAX)];
-    let ellipsis = if beginning.len() < message.text.len() { "…" } else { "" };
-    (Formatted::parse(beginning).to_plain_text() + ellipsis).into()
+    let plain = Formatted::parse(beginning).to_plain_text();
+    let mut lines = plain.lines().filter(|line| !line.trim().is_empty());
+    let shown = Vec::from_iter(lines.by_ref().take(TEXT_LINES_MAX)).join("\n");
+    let is_cut = lines.next().is_some() || beginning.len() < message.text.len();
+    (shown + if is_cut { "…" } else { "" }).into()
 }

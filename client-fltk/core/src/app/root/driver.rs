@@ -66,8 +66,9 @@ impl App {
         }
 
         let is_main = self.page() == Page::Main;
-        let Parts { cx, workspace, notifier, out, .. } = self.parts();
+        let Parts { cx, alarms, workspace, notifier, out, .. } = self.parts();
         let open_room = workspace.open_room_name(cx.model);
+        alarms.note_refusals(deltas, cx.model);
         workspace.composers.keep_refused_edits(deltas, cx, out);
         workspace.composers.note_deleted_rooms(deltas, cx.model, out);
         notifier.note_unread(cx);

@@ -32,13 +32,16 @@ pub const IS_DRILL: &str = "This is a drill";
 pub const IS_DRILL_ABOUT: &str = "It notifies like an alarm, and is marked as a drill everywhere";
 pub const ALARM_IS_LOUD: &str = "Their devices will ring, even during quiet hours.";
 pub const ALARM_IS_SILENT: &str = "This alarm is silent. Their devices will show it without a sound.";
-pub const REPLACES_ALARM: &str =
-    "An alarm is already open here. A new one replaces it, and everybody has to answer again.";
+pub const REPLACES_ALARM: &str = "An alarm is already open here. A new one deletes its roll call, and everybody has to \
+    answer again. To give news, send a message instead.";
+pub const ALREADY_RINGING: &str =
+    "An alarm is already ringing here, and only a moderator can replace it. Send a message if you know more.";
 pub const CANNOT_RAISE_ALARM: &str = "You cannot raise an alarm in this room.";
 
 pub const SENDING_ALARM: &str = "Sending…";
 pub const ALARM_NOT_SENT: &str = "Not sent. Warn people another way.";
 pub const DRILL_NOT_SENT: &str = "The drill was not sent.";
+pub const HELP_NOT_SENT: &str = "Your call for help has reached nobody. Get help another way.";
 pub const KEEPS_TRYING: &str = "Samira keeps trying for two minutes.";
 
 pub const I_AM_SAFE: &str = "I’m safe";
@@ -58,6 +61,7 @@ pub const ON_IT: &str = "On it";
 pub const UNREACHABLE: &str = "Not reachable";
 pub const MARK_SAFE: &str = "Mark as safe";
 pub const MARK_NEEDS_HELP: &str = "Mark as needing help";
+pub const HAS_ASKED_FOR_HELP: &str = "This person needs help. Mark them as safe only when they have had it.";
 pub const MARK_ABOUT: &str = "The roll call will show that you answered for them.";
 pub const SAVE_CSV: &str = "Save as CSV";
 pub const NO_ROLL_CALL: &str = "There is no roll call that you can see.";

@@ -13,7 +13,9 @@ use crate::app::{Action, Cmd, Destination, Msg, Preferences, Screen, strings};
 use crate::command::{Answer, Command};
 use crate::model::alarm::{AlarmAnswer, AlarmMode, RollCall, RollCallEntry};
 use crate::model::tests::{BO, CHAT, ME, model, person, streamed};
-use crate::model::{Delta, Link, LinkState, Message, Outgoing, Record, Role, RoomChange, RoomSettings, WriteState};
+use crate::model::{
+    Delta, Link, LinkState, Message, Outgoing, Record, Refusal, Role, RoomChange, RoomSettings, WriteState,
+};
 
 const NUMBER: u64 = 5;
 
@@ -237,4 +239,66 @@ fn roll_call_of_an_earlier_alarm_is_not_shown_for_a_newer_one() {
     window.input(Screen::RollCall(CHAT)).answer(is_roll_call, page_of(&[(3, 1)], false));
     window.receive([changed(OwnedAlarm { number: NUMBER + 1, ..alarm() })]);
     assert_eq!(window.labels(), [strings::LOADING]);
+}
+
+#[test]
+fn silent_drill_does_not_silence_a_real_alarm_in_another_room() {
+    for (is_drill, sounds) in [(true, true), (false, false)] {
+        let mut window = raised(Role::Member, alarm());
+        let mut lockdown =
+            [room(Role::Member, settings(Some(OwnedAlarm { silent: true, drill: is_drill, ..alarm() })))];
+        let [Delta::Conversation(summary)] = &mut lockdown else { panic!("a room begins with its summary") };
+        summary.conversation = CHAT + 1;
+        window.receive(lockdown);
+        assert_eq!((window.app.alarm_banners().len(), window.app.is_alarm_sounding()), (2, sounds));
+    }
+}
+
+#[test]
+fn line_breaks_cannot_make_a_banner_fill_the_screen() {
+    let mut window = alarm_room(Role::Member);
+    let text = format!("a{}b\nc\nd\ne", "\n".repeat(200)).into();
+    window.receive([pushed(Message { number: NUMBER, id: NUMBER, text, ..Message::default() }), changed(alarm())]);
+    assert_eq!(&*window.banner().text, "a\nb\nc\nd…");
+}
+
+#[test]
+fn alarm_from_before_a_restart_says_when_it_is_given_up() {
+    let mut window = alarm_room(Role::Member);
+    let Command::Write(write) = Command::raise_alarm(CHAT, "", false) else { panic!("an alarm is a write") };
+    window.receive([Delta::Queued(Outgoing {
+        key: 1,
+        seq: 0,
+        write,
+        created_ms: START_MS,
+        state: WriteState::Queued,
+    })]);
+    let state = WriteState::Refused(Refusal { code: Code::AlarmTooLate, text: "too late".to_owned() });
+    window.receive([Delta::WriteState { key: 1, seq: 0, state }, Delta::Dropped { key: 1 }]);
+    assert_eq!((&*window.banner().text, &*window.banner().status), (strings::ALARM_NOT_SENT, "Too late."));
+}
+
+#[test]
+fn member_is_not_offered_to_replace_a_ringing_alarm() {
+    let mut window = raised(Role::Member, alarm());
+    window.open(CHAT).choose_in_menu(strings::RAISE_ALARM_ITEM);
+    assert_eq!(window.labels(), [strings::ALREADY_RINGING]);
+}
+
+#[test]
+fn moderator_is_reminded_of_a_call_for_help_before_marking_somebody_as_safe() {
+    let mut window = raised(Role::Moderator, alarm());
+    window.input(Screen::RollCall(CHAT)).answer(is_roll_call, page_of(&[(5, 2)], false)).choose("U5");
+    assert_eq!(window.labels()[1], strings::HAS_ASKED_FOR_HELP);
+    assert_eq!(window.choose(strings::MARK_SAFE).writes(), [&Command::mark_as_helped(CHAT, NUMBER, 5)]);
+}
+
+#[test]
+fn call_for_help_that_arrives_after_the_end_says_so() {
+    let mut window = raised(Role::Member, alarm());
+    let needs_help = window.wait(CONFIRM_DELAY_MS).banner().answers[1].input;
+    window.input(needs_help).queue_write();
+    let state = WriteState::Refused(Refusal { code: Code::Outdated, text: "this alarm has ended".to_owned() });
+    window.receive([Delta::WriteState { key: 1, seq: 0, state }, Delta::Dropped { key: 1 }]);
+    assert_eq!(&*window.app.alarm_banners()[0].text, strings::HELP_NOT_SENT);
 }

@@ -7,8 +7,8 @@ use wire::v2::alarm::{AlarmAnswer, AlarmMode, AnswerRecord};
 use wire::v2::room::{Act, Role};
 use wire::v2::{Code, request};
 
-use super::lifecycle;
 use crate::alarm::Alarm;
+use crate::features::alarm_lifecycle;
 use crate::features::rooms::timeline::{add_notice, append_notice, enter};
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::records::Table;
@@ -31,6 +31,8 @@ pub struct AnswerAlarm {
     pub answer: AlarmAnswer,
     /// Id of the member for whom a moderator answers; `None` for the user's own answer.
     pub member: Option<u64>,
+    /// Whether the moderator knows that `member` has asked for help.
+    pub was_helped: bool,
 }
 
 impl Prepare for request::AnswerAlarm {
@@ -39,7 +41,13 @@ impl Prepare for request::AnswerAlarm {
             return Err(Invalid::new(Code::Malformed, "answer must be 1, 2 or 3"));
         };
         let member = (self.user != 0).then_some(self.user);
-        Ok(EncodedOp::new(&AnswerAlarm { room: self.conversation, number: self.number, answer, member }))
+        Ok(EncodedOp::new(&AnswerAlarm {
+            room: self.conversation,
+            number: self.number,
+            answer,
+            member,
+            was_helped: self.helped,
+        }))
     }
 }
 
@@ -70,11 +78,15 @@ impl Op for AnswerAlarm {
             require(mode == AlarmMode::RollCall, AlarmRefusal::WrongAnswer)?;
             let theirs = state.membership(self.room, member)?.unwrap_or(Membership::NONE);
             require(theirs.role.is_member() && theirs.floor < alarm.number, AlarmRefusal::NotListed)?;
+            // The moderator may have decided before the call for help, and must not erase it unseen.
+            let previous = AnswerRecord::for_alarm(ANSWERS.get(state, member, self.room)?, alarm.number);
+            let needs_help = previous.is_some_and(|previous| previous.answer == AlarmAnswer::NeedsHelp);
+            require(self.answer != AlarmAnswer::Safe || !needs_help || self.was_helped, AlarmRefusal::NeedsHelp)?;
         }
 
         self.store(state, at, &alarm, member)?;
         if mode == AlarmMode::FirstAnswer {
-            lifecycle::end_by_answer(state, at, self.room)?;
+            alarm_lifecycle::end_by_answer(state, at, self.room)?;
             let act = if alarm.is_drill { Act::AnsweredDrill } else { Act::AnsweredAlarm };
             add_notice(state, at, self.room, (act, &[], ""))?;
         }
@@ -137,7 +149,7 @@ impl Op for EndAlarm {
             return Ok(Outcome::RoomChanged(Reach { notified: 0, added: 0 }));
         }
 
-        lifecycle::end(state, at, self.room)?;
+        alarm_lifecycle::end(state, at, self.room)?;
         let act = if alarm.is_drill { Act::EndedDrill } else { Act::EndedAlarm };
         match alarm.settings.mode {
             // All members see the notice, so it leaves out how many needed help.

@@ -1,16 +1,14 @@
 //! Alarms: messages that notify until they are answered (docs/adr/0079).
 //!
 //! * [`settings`]: making a room an alarm room.
-//! * [`raise`]: raising an alarm, and the rate limit on that.
+//! * [`raise`]: raising an alarm.
 //! * [`answers`]: answering an alarm, and ending it.
-//! * `lifecycle`: the start and the end of an alarm, which other features also cause.
 //!
 //! Invariants: a room has at most one open alarm, and only while it is an alarm room and the alarm's message exists.
 //! An answer names its alarm, and never counts for another. No rule here looks at blocks, and only [`SetAlarms`] needs a
 //! recent password.
 
 pub mod answers;
-pub(crate) mod lifecycle;
 pub mod raise;
 pub mod settings;
 

@@ -9,24 +9,14 @@ use wire::v2::item::MENTION_ALL;
 use wire::v2::room::Role;
 use wire::v2::{Code, request};
 
-use super::lifecycle::{self, AlarmMessage};
+use crate::features::alarm_lifecycle::{self, AlarmMessage};
+use crate::features::alarm_limits::RateLimit;
 use crate::features::revisions::accept_text;
 use crate::features::rooms::timeline::{check_post, enter};
 use crate::message::References;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
-use crate::records::Table;
-use crate::rule::{Context, Rejection, RuleResult, change_number, refuse, require};
+use crate::rule::{Context, RuleResult, change_number, refuse, require};
 use crate::state::{Change, Rows, State};
-
-/// The time at which a user's rate limit is fully replenished, in milliseconds since 1970. The key is 1 for drills and 0
-/// for real alarms, so that a drill never uses up the limit of a real alarm.
-const RATE_LIMITS: Table = Table::new("alarm_limit");
-
-/// Alarms that a user may raise at once.
-const BURST: u64 = 3;
-
-/// Milliseconds after which a user may raise one more.
-const REFILL_MS: u64 = 60_000;
 
 /// Posts a message that mentions everybody, and makes it the room's alarm.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -76,11 +66,15 @@ impl Op for RaiseAlarm<'_> {
         if self.is_drill {
             require(room.alarms.open().is_none_or(|open| open.is_drill), AlarmRefusal::StillOpen)?;
         }
-        // A script that repeats its alarm would otherwise discard the answers each time.
-        if lifecycle::is_live_bot(state, at.user)? {
-            require(!lifecycle::has_real_alarm_ringing(&room, at), AlarmRefusal::AlreadyRinging)?;
+        if let Some(ringing) = alarm_lifecycle::real_alarm_ringing(&room, at) {
+            // A replacement discards the answers, and its sender may end it. Any member could thus give a false all-clear,
+            // and a script that repeats its alarm would restart the roll call each time.
+            let may_replace =
+                ringing.is_managed_by(at.user, own.role) && !alarm_lifecycle::is_live_bot(state, at.user)?;
+            require(may_replace, AlarmRefusal::AlreadyRinging)?;
         }
-        self.charge_rate_limit(state, at)?;
+        let limit = if self.is_drill { RateLimit::Drills } else { RateLimit::Alarms };
+        require(limit.take(state, at, at.user)?, AlarmRefusal::TooMany)?;
 
         let prefix = if self.is_drill { DRILL_PREFIX } else { ALARM_PREFIX };
         let text = if self.text.is_empty() { &room.name } else { self.text };
@@ -98,28 +92,11 @@ impl Op for RaiseAlarm<'_> {
             seq: 0,
             references: &References { mentions: vec![MENTION_ALL], ..References::default() },
         })?;
-        lifecycle::start(state, at, AlarmMessage { room: self.room, number, id }, settings, self.is_drill)?;
+        alarm_lifecycle::start(state, at, AlarmMessage { room: self.room, number, id }, settings, self.is_drill)?;
         Ok(Outcome::Posted { conversation: self.room, number, id, reach })
     }
 
     fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
         Ok(matches!(*first, Outcome::Posted { conversation, .. } if conversation == self.room))
-    }
-}
-
-impl RaiseAlarm<'_> {
-    /// Takes one alarm from the user's rate limit, by the generic cell rate algorithm.
-    ///
-    /// Unlike other rate limits, this one is replicated. It then cannot be evaded by changing nodes, and its refusal is
-    /// final, so that no client retries the alarm later or makes an answer wait behind it.
-    fn charge_rate_limit<S: State>(&self, state: &mut S, at: Context) -> Result<(), Rejection<S::Error>> {
-        let key = u64::from(self.is_drill);
-        let mut debt_ms = RATE_LIMITS.get(state, at.user, key)?.saturating_sub(at.time_ms);
-        if debt_ms > BURST * REFILL_MS {
-            // The clocks were set back.
-            debt_ms = 0;
-        }
-        require(debt_ms + REFILL_MS <= BURST * REFILL_MS, AlarmRefusal::TooMany)?;
-        Ok(RATE_LIMITS.put(state, at.user, key, at.time_ms + debt_ms + REFILL_MS)?)
     }
 }

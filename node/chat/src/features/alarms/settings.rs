@@ -1,16 +1,16 @@
 //! Making a room an alarm room.
 
 use serde::{Deserialize, Serialize};
-use wire::replication::command::{Outcome, Reach, RoomRefusal};
+use wire::replication::command::{AlarmRefusal, Outcome, Reach, RoomRefusal};
 use wire::replication::op::Auth;
 use wire::v2::admin::AdminAct;
 use wire::v2::alarm::AlarmMode;
 use wire::v2::room::Act;
 use wire::v2::{Code, request};
 
-use super::lifecycle;
 use crate::admin::Subject;
 use crate::alarm::AlarmSettings;
+use crate::features::alarm_lifecycle;
 use crate::features::audit;
 use crate::features::powers::require_admin;
 use crate::features::rooms::settings::manage;
@@ -65,11 +65,15 @@ impl Op for SetAlarms {
             return Ok(Outcome::RoomChanged(Reach { notified: 0, added: 0 }));
         }
         require(room.state == RoomState::Live || self.settings.is_none(), RoomRefusal::Archived)?;
+        if room.alarms.settings.is_none() {
+            // In an announcement room, a bot is a moderator only so that it can post. Its next post must not start a lockdown.
+            require(!state.has_moderator_bot(id)?, AlarmRefusal::BotIsModerator)?;
+        }
 
         if self.settings.is_none() {
-            lifecycle::end(state, at, id)?;
+            alarm_lifecycle::end(state, at, id)?;
         }
-        lifecycle::update(state, id, |alarms| alarms.settings = self.settings)?;
+        alarm_lifecycle::update(state, id, |alarms| alarms.settings = self.settings)?;
         let act = if self.settings.is_some() { Act::EnabledAlarms } else { Act::DisabledAlarms };
         add_notice(state, at, id, (act, &[], ""))?;
         let mode = self.settings.map_or(0, |settings| settings.mode.number());

@@ -37,7 +37,7 @@ use super::signup::Signup;
 use crate::admin::{ImportKey, ImportProgress, InvitationFilter, Subject};
 use crate::alarm::AlarmSettings;
 use crate::credential::StoredCredential;
-use crate::features::alarms::lifecycle;
+use crate::features::alarm_lifecycle;
 use crate::file::Attachment;
 use crate::message::{Details, Message, References};
 use crate::op::{Cost, Op};
@@ -522,7 +522,7 @@ impl<S: State> Importer<'_, S> {
                 self.room(id)?;
                 // A room that is in use keeps its settings.
                 if self.progress.has_conversation(id) {
-                    lifecycle::update(self.state, id, |alarms| alarms.settings = Some(settings))?;
+                    alarm_lifecycle::update(self.state, id, |alarms| alarms.settings = Some(settings))?;
                 }
                 Ok(())
             }

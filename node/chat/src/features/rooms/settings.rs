@@ -17,7 +17,7 @@ use super::roles::check_new_member;
 use super::timeline::{add_notice, enter, set_membership};
 use crate::admin::Subject;
 use crate::features::accounts;
-use crate::features::alarms::lifecycle;
+use crate::features::alarm_lifecycle;
 use crate::features::audit;
 use crate::features::blocks::{Contact, require_reach};
 use crate::features::pins::UNREAD;
@@ -234,7 +234,7 @@ impl Op for ConfigureRoom<'_> {
                 add_notice(state, at, id, (act, &[], text))?;
             }
             if room.state == RoomState::Archived {
-                lifecycle::end(state, at, id)?;
+                alarm_lifecycle::end(state, at, id)?;
             }
         }
         Ok(Outcome::RoomChanged(Reach { notified: was.size, added: 0 }))

@@ -22,7 +22,7 @@ pub(super) const FOLLOWER: &str = "follower";
 pub(crate) const ACCOUNTS: [&str; 6] = [MEMBERS[0], MEMBERS[1], FOLLOWER, PEOPLE[0], PEOPLE[1], PEOPLE[2]];
 
 /// Stands for the recipient in the text of a post.
-pub(super) const ROOM: &str = "a room";
+pub(crate) const ROOM: &str = "a room";
 
 /// A device and its account.
 #[derive(Clone, Copy)]

@@ -1,13 +1,11 @@
-//! The workload of alarms, for clusters whose plan has `alarms`: what members do, and a webhook that raises alarms.
+//! The workload of alarms, for clusters whose plan has `alarms`: what members do.
 
 use std::net::SocketAddr;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Result, bail, ensure};
 use chat_state::alarm::Alarm;
 use client_core::command::Command;
-use client_core::model::Write;
 use client_core::model::alarm::RollCall;
-use client_core::secret::Secret;
 use fastrand::Rng;
 use wire::v2::alarm::AlarmAnswer;
 use wire::v2::request::{ReadRollCall, SetPush};
@@ -15,18 +13,17 @@ use wire::v2::room::Role;
 use wire::v2::{Code, Reply, Request};
 
 use super::actions::{ACCOUNTS, Actor, FOLLOWER, MEMBERS, ROOM};
+use super::answers::check_roll_call;
 use super::session::Session;
-use crate::checks::messages::WriteStatus;
-use crate::checks::rooms::{RoomHistory, Rooms};
+use crate::checks::rooms::RoomHistory;
 use crate::plan::pick;
 use crate::run_outcome::{count, require};
 use crate::time::true_ms;
-use crate::users::webhooks;
 use crate::users::workload::think_and_continue;
 use crate::watch::{self, messages};
 
 /// Accounts of the raw clients that take part in alarms.
-const RAW_ACCOUNTS: [&str; 3] = [MEMBERS[0], MEMBERS[1], FOLLOWER];
+pub(crate) const RAW_ACCOUNTS: [&str; 3] = [MEMBERS[0], MEMBERS[1], FOLLOWER];
 
 impl Actor {
     /// Chooses something to do about the alarm of a room; `None` if the chosen action is impossible.
@@ -75,24 +72,8 @@ fn any_answer(room: &RoomHistory, rng: &mut Rng) -> AlarmAnswer {
     }
 }
 
-/// Checks the acknowledgement of any write of `user`, if it is an answer. It was sent at the true time `sent_ms` or later.
-pub(crate) fn check_acknowledged(user: u64, write: &Write, sent_ms: u64) -> Result<()> {
-    let Some(Request::Answer(sent)) = write.request(0) else { return Ok(()) };
-    let answer = AlarmAnswer::from_number(sent.answer).context("the workload sends valid answers")?;
-    let member = if sent.user == 0 { user } else { sent.user };
-    count(if member == user { "alarm answers acknowledged" } else { "alarm answers acknowledged for others" }, 1);
-    watch::rooms().all[&sent.conversation].alarms.check_acknowledged(sent.number, member, answer, sent_ms)
-}
-
-/// Checks a roll call that `user` has asked for at the true time `asked_ms`.
-pub(crate) fn check_roll_call(user: u64, room: u64, page: &RollCall, asked_ms: u64) -> Result<()> {
-    count("alarm roll calls read", 1);
-    count("alarm roll calls read with somebody who needs help", usize::from(page.needs_help > 0));
-    watch::rooms().all[&room].alarms.check_roll_call(user, page, asked_ms)
-}
-
 /// A raw client that subscribes to pushes, and takes part in alarms.
-pub(super) fn visit(address: SocketAddr, rng: &mut Rng) -> Result<()> {
+pub(crate) fn visit(address: SocketAddr, rng: &mut Rng) -> Result<()> {
     let account = pick(rng, &RAW_ACCOUNTS);
     let mut session = Session::with_rooms(address, account)?;
     session.ask(Request::SetPush(SetPush { ntfy: true, ..SetPush::default() }), |_| Ok(()))?;
@@ -127,41 +108,6 @@ fn read_roll_call(session: &mut Session, conversation: u64) -> Result<Option<Rol
         None => count("alarm roll calls refused", 1),
     }
     Ok(page)
-}
-
-/// An owner of an alarm room who adds a webhook, posts to it, and revokes it. Each visit needs a new webhook, because a
-/// bot raises only one alarm in ten minutes.
-pub(super) fn visit_with_webhook(address: SocketAddr, rng: &mut Rng) -> Result<()> {
-    let (account, room) = rng.choice(owned_alarm_rooms(&watch::rooms())).context("nobody owns an alarm room")?;
-    let mut session = Session::with_rooms(address, account)?;
-    let code = Secret::from_random(rng.u128(..).to_le_bytes());
-    session.write(Command::add_webhook(room, "Freezer", &code))?;
-    let webhook = *watch::rooms().users.get(&wire::names::of_webhook(&code.digest())).context("it was refused")?;
-
-    while think_and_continue(rng) {
-        let text = messages().write("freezer", [account, ROOM], 0);
-        if webhooks::post(&code, &text, rng)? == 200 {
-            require(messages().set_status(&text, WriteStatus::Stored));
-        }
-        if rng.u8(..3) == 0 {
-            break;
-        }
-    }
-    session.write(Command::set_role(room, vec![webhook], Role::Out))
-}
-
-/// Pairs of a raw client's account and an alarm room that it owns.
-fn owned_alarm_rooms(rooms: &Rooms) -> Vec<(&'static str, u64)> {
-    let mut owned = Vec::new();
-    for account in RAW_ACCOUNTS {
-        let user = rooms.users[account];
-        for (id, room) in rooms.of(user) {
-            if room.row.alarms.settings.is_some() && room.membership(user).role == Role::Owner {
-                owned.push((account, id));
-            }
-        }
-    }
-    owned
 }
 
 /// Asks for the roll calls in the rooms of a session at rest. A node must show each to exactly those who may read it.

@@ -2,7 +2,7 @@
 //!
 //! * [`actions`]: what devices and raw clients do.
 //! * [`revisions`]: what they do with single messages.
-//! * [`alarms`]: what they do about alarms.
+//! * [`alarms`]: what they do about alarms; [`answers`] checks what they are told.
 //! * [`session`]: a raw session whose frames are checked.
 //! * [`member`]: raw clients that feed the client library's model with late replies.
 //! * [`follower`]: a bot with `hello.all`.
@@ -10,6 +10,7 @@
 
 pub(crate) mod actions;
 pub(crate) mod alarms;
+pub(crate) mod answers;
 mod follower;
 mod member;
 mod revisions;
@@ -31,7 +32,6 @@ use wire::v2::{Reply, Request};
 
 use self::actions::{ACCOUNTS, Actor, FOLLOWER, MEMBERS};
 use self::session::Session;
-use super::admin;
 use super::workload::{PEOPLE, Visit, greet, think_and_continue, visit_servers};
 use crate::plan::pick;
 use crate::run_outcome::lock;
@@ -84,14 +84,7 @@ pub(crate) fn start(rng: &mut Rng) {
     start_visitors(&visits, rng);
 }
 
-/// Starts the raw clients that turn alarms on, raise them and answer them.
-pub(crate) fn start_alarms(rng: &mut Rng) {
-    let visits: [(&str, Visit); _] =
-        [("warden", admin::alarms::visit), ("responder", alarms::visit), ("freezer", alarms::visit_with_webhook)];
-    start_visitors(&visits, rng);
-}
-
-fn start_visitors(visits: &[(&str, Visit)], rng: &mut Rng) {
+pub(super) fn start_visitors(visits: &[(&str, Visit)], rng: &mut Rng) {
     for &(name, visit) in visits {
         let mut rng = rng.fork();
         let process = Machine::new(name).start(move || visit_servers(&mut rng, visit));

@@ -10,7 +10,7 @@ use wire::codec::Codec;
 use wire::v2::request::{Hello, Nothing};
 use wire::v2::{Code, Event, Reply, Request};
 
-use super::alarms;
+use super::answers;
 use crate::checks::messages::WriteStatus;
 use crate::checks::visibility::Viewer;
 use crate::run_outcome::{count, require};
@@ -101,7 +101,7 @@ impl Session {
                 Ok(None)
             }
             _ => {
-                require(alarms::check_acknowledged(user, &write, sent_ms));
+                require(answers::check_acknowledged(user, &write, sent_ms));
                 Ok(None)
             }
         })?;

@@ -1,7 +1,7 @@
 //! Alarms: who may raise, answer and end one, the roll call, and whom an alarm is pushed to.
 
 use chat_state::alarm::{Alarm, AnswerCounts};
-use chat_state::features::{PostWebhook, RaiseAlarm};
+use chat_state::features::{AnswerAlarm, PostWebhook, RaiseAlarm};
 use chat_state::op::Prepare as _;
 use chat_state::resolve::Chat;
 use wire::limits::{ALARM_RINGING_MS, RECENT_PASSWORD_MS};
@@ -55,7 +55,8 @@ fn answer(number: u64, answer: AlarmAnswer) -> EncodedOp {
 }
 
 fn answer_for(user: u64, number: u64, answer: AlarmAnswer) -> EncodedOp {
-    request::AnswerAlarm { conversation: ROOM, number, answer: answer.number(), user, seq: 0 }.prepare().unwrap()
+    let answer = answer.number();
+    request::AnswerAlarm { conversation: ROOM, number, answer, user, helped: false, seq: 0 }.prepare().unwrap()
 }
 
 fn end(number: u64) -> EncodedOp {
@@ -104,7 +105,11 @@ impl Fixture {
     }
 
     fn add_webhook(&mut self) {
-        let digest = &"ab".repeat(32);
+        self.add_webhook_with(WEBHOOK_DIGEST);
+    }
+
+    fn add_webhook_with(&mut self, digest: [u8; 32]) {
+        let digest = &String::from_iter(digest.map(|byte| format!("{byte:02x}")));
         self.accept(
             HEAD,
             request::Webhook { conversation: ROOM, nickname: "Freezer", digest, seq: 0 }.prepare().unwrap(),
@@ -113,7 +118,11 @@ impl Fixture {
 
     /// Posts as the webhook, and returns whether that has raised an alarm.
     fn post_webhook(&mut self) -> bool {
-        let post = PostWebhook { digest: WEBHOOK_DIGEST, key: None, text: "-60 °C", mentions_all: false };
+        self.post_webhook_with(WEBHOOK_DIGEST)
+    }
+
+    fn post_webhook_with(&mut self, digest: [u8; 32]) -> bool {
+        let post = PostWebhook { digest, key: None, text: "-60 °C", mentions_all: false };
         let Outcome::Posted { number, .. } = self.apply(anonymous(op(post))) else { panic!("the post was refused") };
         self.open_alarm() == Some(number)
     }
@@ -183,7 +192,7 @@ fn moderator_answers_for_a_member_until_the_member_answers() {
 #[test]
 fn writes_for_an_earlier_alarm_never_affect_a_newer_one() {
     let mut f = alarm_room(PRIVATE, RollCall);
-    let first = f.raise(HEAD);
+    let first = f.raise(BEN);
     f.accept(ANN, answer(first, Safe));
     let second = f.raise(BEN);
     assert_eq!(f.write(BEN, answer(first, Safe)), not(AlarmRefusal::Replaced));
@@ -226,7 +235,8 @@ fn alarms_are_rate_limited_and_drills_do_not_count() {
     assert_eq!(f.write(ANN, drill()), not(AlarmRefusal::TooMany));
     (0..3).for_each(|_| f.accept(ANN, raise("")));
     assert_eq!(f.write(ANN, raise("")), not(AlarmRefusal::TooMany));
-    f.accept(BEN, raise(""));
+    f.accept(HEAD, raise(""));
+    f.accept(HEAD, end(f.open_alarm().unwrap()));
     f.wait(MINUTE_MS);
     f.accept(ANN, raise(""));
     assert_eq!(f.write(ANN, raise("")), not(AlarmRefusal::TooMany));
@@ -304,4 +314,59 @@ fn neither_new_settings_nor_clearing_the_view_hide_an_alarm() {
     f.accept(HEAD, ops::configure(ROOM, Room { topic: "from release 0.1.0", changed, ..PRIVATE }));
     assert_eq!(f.write(BEN, ops::clear(ROOM, number)), not(AlarmRefusal::StillOpen));
     assert_eq!((f.open_alarm(), f.pushed_to()), (Some(number), vec![HEAD, BEN]));
+}
+
+#[test]
+fn member_cannot_replace_a_ringing_alarm_that_they_could_not_end() {
+    let mut f = alarm_room(PRIVATE, RollCall);
+    f.accept(HEAD, drill());
+    f.raise(ANN);
+    assert_eq!(f.write(BEN, raise("All clear")), not(AlarmRefusal::AlreadyRinging));
+    f.raise(ANN);
+    f.raise(HEAD);
+    f.wait(ALARM_RINGING_MS);
+    f.raise(BEN);
+}
+
+#[test]
+fn call_for_help_survives_a_moderator_who_has_not_seen_it_and_leaving_the_room() {
+    let mut f = alarm_room(PRIVATE, RollCall);
+    let number = f.raise(HEAD);
+    f.accept(ANN, answer(number, NeedsHelp));
+    f.accept(BEN, answer(number, NeedsHelp));
+    assert_eq!(f.write(HEAD, answer_for(ANN, number, Safe)), not(AlarmRefusal::NeedsHelp));
+    f.accept(HEAD, op(AnswerAlarm { room: ROOM, number, answer: Safe, member: Some(ANN), was_helped: true }));
+    f.accept(BEN, ops::set_role(ROOM, &[BEN], Role::Out));
+    assert_eq!(f.answers(), [(HEAD, None), (ANN, Some(Safe)), (BEN, Some(NeedsHelp))]);
+}
+
+#[test]
+fn turning_on_alarms_never_arms_a_webhook_that_only_posts_announcements() {
+    let (mut f, _) = Fixture::administered(["head"]);
+    f.create_room(HEAD, Room { announce: true, ..PRIVATE }, &[]);
+    f.add_webhook();
+    assert_eq!(f.write(HEAD, set_alarms(Some(RollCall))), not(AlarmRefusal::BotIsModerator));
+    f.accept(HEAD, ops::demote(ROOM, &[f.number("SELECT id FROM users WHERE bot")]));
+    f.accept(HEAD, set_alarms(Some(RollCall)));
+}
+
+#[test]
+fn new_webhooks_do_not_evade_the_rate_limit() {
+    let mut f = alarm_room(PRIVATE, RollCall);
+    let raised = [1, 2, 3, 4].map(|byte| {
+        f.add_webhook_with([byte; 32]);
+        let has_raised = f.post_webhook_with([byte; 32]);
+        f.accept(HEAD, end(f.latest_alarm().unwrap().number));
+        has_raised
+    });
+    assert_eq!(raised, [true, true, true, false]);
+}
+
+#[test]
+fn roll_call_of_an_ended_alarm_does_not_say_who_is_offline() {
+    let mut f = alarm_room(PRIVATE, RollCall);
+    let number = f.raise(HEAD);
+    assert!(f.roll_call(HEAD).unwrap().entries[1].shows_presence);
+    f.accept(HEAD, end(number));
+    assert!(!f.roll_call(HEAD).unwrap().entries[1].shows_presence);
 }

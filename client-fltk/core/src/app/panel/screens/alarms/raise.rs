@@ -24,6 +24,13 @@ impl Raise {
     pub(in crate::app::panel) fn new(room: u64) -> Self {
         Self { room, text: String::new(), is_drill: false, shown_ms: None }
     }
+
+    /// Whether a real alarm is ringing that the user may not replace.
+    fn must_not_replace(&self, cx: Context<'_>) -> bool {
+        let now_ms = cx.model.cluster_time_ms(cx.now_ms);
+        let is_ringing = cx.model.alarm(self.room).is_some_and(|alarm| !alarm.drill && alarm.is_ringing(now_ms));
+        is_ringing && !cx.model.may_manage_alarm(self.room)
+    }
 }
 
 impl Page for Raise {
@@ -33,13 +40,16 @@ impl Page for Raise {
 
     fn lead(&self, cx: Context<'_>) -> Option<String> {
         let others = cx.model.room(self.room)?.settings.size.saturating_sub(1);
-        Some(strings::alert_question(others))
+        (!self.must_not_replace(cx)).then(|| strings::alert_question(others))
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let Some(room) = cx.model.room(self.room).filter(|_| cx.model.may_raise_alarm(self.room)) else {
             return Content::rows(vec![Row::text(strings::CANNOT_RAISE_ALARM)]);
         };
+        if self.must_not_replace(cx) {
+            return Content::rows(vec![Row::text(strings::ALREADY_RINGING)]);
+        }
         let field = FormField::new(Field::Reason, strings::ALARM_TEXT, &self.text).with_hint(strings::OPTIONAL);
         // The buttons come first, so that they are in sight above a phone's keyboard, and never move.
         let button = if self.is_drill { strings::START_DRILL } else { strings::RAISE_ALARM };

@@ -164,7 +164,9 @@ impl RollCall {
 
         let is_moderator = rooms::joined(model, self.room).is_some_and(|room| room.role >= Role::Moderator);
         if is_moderator && alarm.is_open() && alarm.mode == alarm::AlarmMode::RollCall.number() {
-            return row.on(Press::push(AnswerFor { room: self.room, number: alarm.number, person: person.clone() }));
+            let needs_help = entry.answer == AlarmAnswer::NeedsHelp.number();
+            let page = AnswerFor { room: self.room, number: alarm.number, person: person.clone(), needs_help };
+            return row.on(Press::push(page));
         }
         row
     }
@@ -247,7 +249,7 @@ impl Page for RollCall {
 
     fn poll(&mut self, cx: Context<'_>, out: &mut Output) {
         // A time that is too far ahead is from before the clock was set back.
-        if self.next_poll_ms.is_some_and(|time_ms| !(cx.now_ms + 1..=cx.now_ms + POLL_MS).contains(&time_ms)) {
+        if self.next_poll_ms.is_some_and(|time_ms| time_ms <= cx.now_ms || time_ms > cx.now_ms + POLL_MS) {
             self.ask_for_first_page(cx.model, out);
         }
         self.stale_at_ms =
@@ -283,6 +285,8 @@ struct AnswerFor {
     room: u64,
     number: u64,
     person: Person,
+    /// Whether the person needed help when the page was opened.
+    needs_help: bool,
 }
 
 impl Page for AnswerFor {
@@ -292,15 +296,20 @@ impl Page for AnswerFor {
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let person = &self.person;
-        let answer =
-            |answer| Write::new(Command::answer_alarm_for(self.room, self.number, person.user, answer)).closing(1);
         let portrait = Row::new(RowKind::Portrait(Avatar::of_person(cx.model, person)), person.shown());
-        Content::rows(vec![
-            portrait.with_detail(format!("@{}", person.username)),
-            Row::button(strings::MARK_SAFE, answer(AlarmAnswer::Safe)),
-            Row::new(RowKind::Button { is_danger: true }, strings::MARK_NEEDS_HELP).on(answer(AlarmAnswer::NeedsHelp)),
-            Row::text(strings::MARK_ABOUT),
-        ])
+        let mut rows = vec![portrait.with_detail(format!("@{}", person.username))];
+        if self.needs_help {
+            let helped = Write::new(Command::mark_as_helped(self.room, self.number, person.user)).closing(1);
+            rows.extend([Row::warning(strings::HAS_ASKED_FOR_HELP), Row::button(strings::MARK_SAFE, helped)]);
+        } else {
+            let answer =
+                |answer| Write::new(Command::answer_alarm_for(self.room, self.number, person.user, answer)).closing(1);
+            let needs_help = Row::new(RowKind::Button { is_danger: true }, strings::MARK_NEEDS_HELP);
+            rows.push(Row::button(strings::MARK_SAFE, answer(AlarmAnswer::Safe)));
+            rows.push(needs_help.on(answer(AlarmAnswer::NeedsHelp)));
+        }
+        rows.push(Row::text(strings::MARK_ABOUT));
+        Content::rows(rows)
     }
 }
 

@@ -15,7 +15,8 @@ use crate::model::alarm::AlarmMode;
 pub(in crate::app::panel) fn settings_item(room: u64, settings: &RoomSettings, pages_closed: usize) -> Row {
     let saved = Choices { mode: AlarmMode::from_number(settings.alarm_mode), is_silent: settings.silent };
     let form = Settings { room, name: settings.name.clone(), saved, chosen: saved, pages_closed };
-    Row::item(strings::ALARMS, "", Press::push(form))
+    let detail = if saved.is_silent { strings::SILENT_ALARMS } else { "" };
+    Row::item(strings::ALARMS, detail, Press::push(form))
         .tagged(alarms::mode_name(saved.mode), false)
         .with_icon(Icon::Warning)
 }

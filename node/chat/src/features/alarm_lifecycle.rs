@@ -1,7 +1,9 @@
-//! Starts and ends alarms. These functions do not check permissions; their callers do.
+//! Starts and ends alarms, for [`super::alarms`] and for the other features that cause that. These functions do not check
+//! permissions; their callers do.
 
 use wire::v2::room::Role;
 
+use super::alarm_limits::RateLimit;
 use crate::alarm::{Alarm, AlarmEnd, AlarmSettings, Alarms};
 use crate::records::Table;
 use crate::room::Room;
@@ -61,31 +63,39 @@ pub(crate) fn end_if_removed<S: State>(
     Ok(())
 }
 
-/// The settings of the alarm that a message of `at.user` raises in a room; `None` if it is only a message.
+/// Decides whether a message of `at.user` raises an alarm in a room, and if so charges the rate limit. Returns the settings of
+/// that alarm; `None` if it is only a message.
 ///
 /// Any message of a bot that is a moderator raises one, so that webhooks and firmware need to know nothing about alarms.
 pub(crate) fn raised_by_message<S: State>(
-    state: &S,
+    state: &mut S,
     at: Context,
-    id: u64,
+    room_id: u64,
     reply_to: u64,
 ) -> Result<Option<AlarmSettings>, S::Error> {
-    let Some(room) = state.room(id)? else { return Ok(None) };
-    if room.alarms.settings.is_none() || reply_to != 0 || has_real_alarm_ringing(&room, at) {
+    let Some(room) = state.room(room_id)? else { return Ok(None) };
+    let Some(settings) = room.alarms.settings else { return Ok(None) };
+    if reply_to != 0 || real_alarm_ringing(&room, at).is_some() {
         return Ok(None);
     }
-    let is_moderator = state.membership(id, at.user)?.is_some_and(|own| own.role >= Role::Moderator);
+    let is_moderator = state.membership(room_id, at.user)?.is_some_and(|own| own.role >= Role::Moderator);
     if !is_moderator || !is_live_bot(state, at.user)? {
         return Ok(None);
     }
-    let last_end_ms = LAST_END.get(state, at.user, id)?;
-    let is_cooling_down = last_end_ms != 0 && at.time_ms.abs_diff(last_end_ms) < BOT_COOLDOWN_MS;
-    Ok(room.alarms.settings.filter(|_| !is_cooling_down))
+    let last_end_ms = LAST_END.get(state, at.user, room_id)?;
+    if last_end_ms != 0 && at.time_ms.abs_diff(last_end_ms) < BOT_COOLDOWN_MS {
+        return Ok(None);
+    }
+    let is_within_limit = match state.webhook_creator(at.user)? {
+        Some(creator) => RateLimit::Webhooks { room: room_id }.take(state, at, creator)?,
+        None => true,
+    };
+    Ok(is_within_limit.then_some(settings))
 }
 
-/// Whether an alarm is ringing in a room. A drill does not count, because it must never suppress a real alarm.
-pub(super) fn has_real_alarm_ringing(room: &Room, at: Context) -> bool {
-    room.alarms.latest.is_some_and(|alarm| !alarm.is_drill && alarm.is_ringing(at.time_ms))
+/// The alarm that is ringing in a room. A drill does not count, because it must never suppress a real alarm.
+pub(super) fn real_alarm_ringing(room: &Room, at: Context) -> Option<Alarm> {
+    room.alarms.latest.filter(|alarm| !alarm.is_drill && alarm.is_ringing(at.time_ms))
 }
 
 pub(super) fn is_live_bot<S: State>(state: &S, user: u64) -> Result<bool, S::Error> {
@@ -94,12 +104,12 @@ pub(super) fn is_live_bot<S: State>(state: &S, user: u64) -> Result<bool, S::Err
 
 /// Changes the alarms of a room, and notifies its members. [`Room::changed`] stays, so that an alarm does not outdate the
 /// settings that an owner is editing.
-pub(crate) fn update<S: State>(state: &mut S, id: u64, change: impl FnOnce(&mut Alarms)) -> Result<(), S::Error> {
-    let Some(stored) = state.room(id)? else { return Ok(()) };
+pub(crate) fn update<S: State>(state: &mut S, room_id: u64, change: impl FnOnce(&mut Alarms)) -> Result<(), S::Error> {
+    let Some(stored) = state.room(room_id)? else { return Ok(()) };
     let mut room = Room::clone(&stored);
     change(&mut room.alarms);
     let touched = Some(change_number(state));
-    state.write(&Change::RoomSet { id, room: &room, touched })
+    state.write(&Change::RoomSet { id: room_id, room: &room, touched })
 }
 
 fn open_alarm<S: State>(state: &S, room: u64) -> Result<Option<Alarm>, S::Error> {
