@@ -118,7 +118,6 @@ pub(crate) fn lint() -> Result<()> {
     let mut wire = cargo();
     wire.args(["clippy", "--package", "samira-wire", "--no-default-features", "--target", BARE_METAL]);
     wire.args(["--features", "embassy,rooms,blocking,defmt,log"]).args(strict);
-    // Requests of the legacy dialect differ in size, and without an allocator there is no box for the large ones.
     step("wire with every feature for boards", &mut wire)
 }
 

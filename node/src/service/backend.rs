@@ -51,6 +51,9 @@ pub(crate) trait Cluster: Clone + Send + Sync + 'static {
     /// Waits until reads see everything acknowledged before; see [`node_consensus::raft::io::read::Reads::barrier`].
     fn barrier(&self) -> impl Future<Output = Freshness> + Send;
 
+    /// Whether a majority confirms the leader now, even if this node lags behind.
+    fn confirm_leader(&self) -> impl Future<Output = bool> + Send;
+
     /// Whether the databases may grow; see [`node_consensus::raft::monitor::disk_space`].
     fn has_free_space(&self) -> bool;
 

@@ -270,6 +270,10 @@ impl Cluster for RealCluster {
         self.consensus.reads.barrier().await
     }
 
+    async fn confirm_leader(&self) -> bool {
+        self.consensus.reads.confirm_leader().await
+    }
+
     fn has_free_space(&self) -> bool {
         self.consensus.space.has_free_space()
     }

@@ -137,6 +137,10 @@ impl Cluster for FakeCluster {
         Ok(())
     }
 
+    async fn confirm_leader(&self) -> bool {
+        self.barrier().await == Freshness::Linearizable
+    }
+
     async fn barrier(&self) -> Freshness {
         let gate = self.inner.lock().unwrap().gate.take();
         if let Some(gate) = gate {

@@ -331,13 +331,11 @@ async fn may_open<C: Cluster>(
 /// A leader that has lost its majority goes on appending entries until it notices. Those commit whenever the majority returns,
 /// and no deadline can stop them.
 pub(super) async fn confirm_majority<C: Cluster>(backend: Backend<C>, requester: Requester, write: HeldWrite) -> Done {
-    match backend.cluster.barrier().await {
-        Freshness::Linearizable => Done { requester, frame: None, update: Update::Propose(Box::new(write)) },
-        Freshness::Stale => {
-            let held = Update::Held { seq: write.seq, after: RETRY_AT_RATE_MIN };
-            requester.refuse(&Rejection::unconfirmed("it can store this alarm"), held)
-        }
+    if !backend.cluster.confirm_leader().await {
+        let held = Update::Held { seq: write.seq, after: RETRY_AT_RATE_MIN };
+        return requester.refuse(&Rejection::unconfirmed("it can store this alarm"), held);
     }
+    Done { requester, frame: None, update: Update::Propose(Box::new(write)) }
 }
 
 /// Whether a message from `user` to this recipient would create a conversation.

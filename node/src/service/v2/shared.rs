@@ -229,7 +229,7 @@ impl<C: Cluster> V2<C> {
             }
             write.op = op;
             if session.held_for(write.seq, self.work.now()).is_none() {
-                // Later writes wait for the check.
+                // Later writes are refused for a moment, because the cluster would find them out of order.
                 session.held = Some(Box::new((write.seq, self.work.now() + RETRY_AT_RATE_MIN)));
                 let requester = session.requester(Some(id));
                 let held = HeldWrite { seq: write.seq, op: write.op };

@@ -116,16 +116,16 @@ impl Alarms {
     /// The banners from top to bottom: the user's own unsent alarms, open alarms, and ended ones. An answer never changes
     /// the order, so a double tap cannot answer two alarms.
     ///
-    /// `open` is the open conversation. Somebody who is off duty sees an alarm only there.
+    /// `open` is the open conversation. Somebody who is off duty sees an alarm only there, unless it silences their
+    /// device.
     pub(in crate::app) fn banners(&self, open: Option<u64>, cx: Context<'_>) -> Vec<AlarmBanner> {
         let mut banners = Vec::from_iter(cx.model.unsent_alarms().map(|unsent| unsent_banner(unsent, cx)));
         banners.extend(self.failures.values().map(|failed| failure_banner(failed, cx)));
 
         let mut shown = Vec::new();
         for (&room, seen) in &self.seen {
-            if let Some(alarm) =
-                cx.model.alarm(room).filter(|alarm| open == Some(room) || !is_off_duty(room, alarm, cx))
-            {
+            let Some(alarm) = cx.model.alarm(room) else { continue };
+            if open == Some(room) || !is_off_duty(room, &alarm, cx) || (alarm.silent && alarm.is_open()) {
                 shown.push((room, alarm, seen));
             }
         }

@@ -100,6 +100,12 @@ impl Attempt {
         Self { room, kind, previous: model.alarm(room).map(|alarm| alarm.number) }
     }
 
+    /// Whether the room has since got an alarm of the user. It may be the one that was given up, and was stored after all.
+    fn is_superseded(self, model: &Model) -> bool {
+        let own = model.alarm(self.room).filter(|alarm| alarm.sender == model.me());
+        own.is_some_and(|alarm| self.previous.is_none_or(|previous| alarm.number > previous))
+    }
+
     fn of(request: &Request<'_>, model: &Model) -> Option<Self> {
         match request {
             Request::Alarm(alarm) => Some(Self::new(alarm.conversation, AttemptKind::of_alarm(alarm.drill), model)),
@@ -237,12 +243,7 @@ impl Alarms {
                 out.push(Cmd::WithdrawAlarm(room));
             }
         }
-        // An alarm that was given up may have been stored after all.
-        self.failures.retain(|&room, failed| {
-            model
-                .alarm(room)
-                .is_none_or(|alarm| alarm.sender != model.me() || Some(alarm.number) <= failed.attempt.previous)
-        });
+        self.failures.retain(|_, failed| !failed.attempt.is_superseded(model));
     }
 
     /// When a banner changes or a notification is due, in Unix milliseconds.

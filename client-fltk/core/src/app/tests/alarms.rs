@@ -198,6 +198,14 @@ fn muted_first_answer_room_shows_its_alarm_only_while_it_is_open() {
 }
 
 #[test]
+fn silent_alarm_is_shown_to_somebody_off_duty_because_it_silences_their_device() {
+    let mut window = alarm_room(Role::Member);
+    let silent = OwnedAlarm { mode: AlarmMode::FirstAnswer.number(), silent: true, ..alarm() };
+    window.receive([record(Notify::TABLE, CHAT, 2), changed(silent)]);
+    assert_eq!(window.banner().tone, Tone::Alarm);
+}
+
+#[test]
 fn raiser_is_asked_once_and_warned_after_five_seconds() {
     let mut window = alarm_room(Role::Member);
     window.open(CHAT).choose_in_menu(strings::RAISE_ALARM_ITEM).wait(CONFIRM_DELAY_MS);

@@ -77,9 +77,10 @@ impl Op for AnswerAlarm {
             require(own.role >= Role::Moderator, RoomRefusal::NeedsModerator)?;
             require(mode == AlarmMode::RollCall, AlarmRefusal::WrongAnswer)?;
             let theirs = state.membership(self.room, member)?.unwrap_or(Membership::NONE);
-            require(theirs.role.is_member() && theirs.floor < alarm.number, AlarmRefusal::NotListed)?;
-            // The moderator may have decided before the call for help, and must not erase it unseen.
             let previous = AnswerRecord::for_alarm(ANSWERS.get(state, member, self.room)?, alarm.number);
+            let sees_alarm = theirs.role.is_member() && theirs.floor < alarm.number;
+            require(sees_alarm || previous.is_some(), AlarmRefusal::NotListed)?;
+            // The moderator may have decided before the call for help, and must not erase it unseen.
             let needs_help = previous.is_some_and(|previous| previous.answer == AlarmAnswer::NeedsHelp);
             require(self.answer != AlarmAnswer::Safe || !needs_help || self.was_helped, AlarmRefusal::NeedsHelp)?;
         }

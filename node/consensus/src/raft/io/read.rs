@@ -36,8 +36,24 @@ pub enum Freshness {
     Stale,
 }
 
-/// Readers that wait, each with its arrival.
-type Readers = Vec<(oneshot::Sender<Freshness>, Instant)>;
+/// A caller that waits for the next read index.
+#[derive(Debug)]
+struct Reader {
+    done: oneshot::Sender<Freshness>,
+    arrived: Instant,
+    goal: Goal,
+}
+
+type Readers = Vec<Reader>;
+
+/// What a [`Reader`] waits for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Goal {
+    /// A quorum has confirmed the leader.
+    Confirmed,
+    /// This node has also applied the log up to the read index.
+    Applied,
+}
 
 /// Handle to the read barrier.
 #[derive(Debug, Clone)]
@@ -51,8 +67,18 @@ impl Reads {
     /// Returns once this node's state contains everything that was acknowledged before the call, or when no quorum has
     /// answered in time.
     pub async fn barrier(&self) -> Freshness {
+        self.wait_for(Goal::Applied).await
+    }
+
+    /// Whether a quorum confirms the leader in time. Unlike [`Reads::barrier`], it does not wait for this node's state.
+    pub async fn confirm_leader(&self) -> bool {
+        self.wait_for(Goal::Confirmed).await == Freshness::Linearizable
+    }
+
+    async fn wait_for(&self, goal: Goal) -> Freshness {
         let (done, freshness) = oneshot::channel();
-        self.waiting.lock().expect("nobody panics while holding this lock").push((done, self.clock.now()));
+        let reader = Reader { done, arrived: self.clock.now(), goal };
+        self.waiting.lock().expect("nobody panics while holding this lock").push(reader);
         self.arrived.notify_one();
         freshness.await.unwrap_or(Freshness::Stale)
     }
@@ -85,13 +111,15 @@ async fn serve(reads: Reads, raft: Raft, leadership: Leadership, applied: watch:
         // All of them arrived before the question is asked, so one answer serves all, and the longest deadline counts.
         // The question takes up to three round trips: to the leader, the heartbeat in flight, and the next one.
         let travel = 4 * leadership.round_trip();
-        let Some(deadline) = readers.iter().map(|(_, since)| *since + timeout + travel).max() else { continue };
+        let Some(deadline) = readers.iter().map(|reader| reader.arrived + timeout + travel).max() else { continue };
         let index = tokio::time::timeout_at(deadline, ask_until_answered(&raft, leadership.clone())).await;
         timeout = if index.is_ok() { STALE_AFTER } else { STALE_AGAIN_AFTER };
         match index {
             Err(_) => release(readers, Freshness::Stale),
             Ok(index) if reached(*applied.borrow(), index) => release(readers, Freshness::Linearizable),
             Ok(index) => {
+                let (confirmed, readers) = readers.into_iter().partition(|reader| reader.goal == Goal::Confirmed);
+                release(confirmed, Freshness::Linearizable);
                 // A task of its own waits for apply, so that the next readers can ask meanwhile.
                 let mut applied = applied.clone();
                 task::spawn(async move {
@@ -112,9 +140,9 @@ fn reached(applied: Option<u64>, index: u64) -> bool {
 }
 
 fn release(readers: Readers, freshness: Freshness) {
-    for (reader, _) in readers {
+    for reader in readers {
         // The reader may have left.
-        let _ = reader.send(freshness);
+        let _ = reader.done.send(freshness);
     }
 }
 

@@ -338,6 +338,7 @@ fn call_for_help_survives_a_moderator_who_has_not_seen_it_and_leaving_the_room()
     f.accept(HEAD, op(AnswerAlarm { room: ROOM, number, answer: Safe, member: Some(ANN), was_helped: true }));
     f.accept(BEN, ops::set_role(ROOM, &[BEN], Role::Out));
     assert_eq!(f.answers(), [(HEAD, None), (ANN, Some(Safe)), (BEN, Some(NeedsHelp))]);
+    f.accept(HEAD, op(AnswerAlarm { room: ROOM, number, answer: Safe, member: Some(BEN), was_helped: true }));
 }
 
 #[test]
