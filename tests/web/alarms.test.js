@@ -10,8 +10,9 @@ import { installed } from "./support/device.js";
 import { sendPhotos } from "./support/media.js";
 import { button, choose, chooseInMenu, confirm, panel } from "./support/tour.js";
 
-/** The role with which `set_role` adds somebody to a room. */
+/** The roles with which `set_role` adds somebody to a room, and promotes them. */
 const MEMBER = 3;
+const MODERATOR = 4;
 
 const banners = (page) => page.getByRole("region", { name: "Alarms", exact: true }).and(page.locator(".alarms"));
 const banner = (page, text) => banners(page).locator(".alarm").filter({ hasText: text });
@@ -143,11 +144,13 @@ test("a teacher sets up a room, raises an alarm, follows the roll call and ends 
 
   browser.proxy.cut();
   await list.getByText("may be out of date").waitFor();
+  // This notice moves the page down, and must not appear while a button is held.
+  await page.getByText("No connection since").waitFor();
   await lookEverywhere(page, "stale");
-  browser.proxy.restore();
   await choose(page, "End alarm…");
   await lookEverywhere(page, "end");
   await confirm(page, "End alarm");
+  browser.proxy.restore();
   await banner(ann.page, "The alarm in Class 7b has ended").waitFor();
   await lookEverywhere(ann.page, "ended");
   await button(banners(ann.page), "Dismiss").click();
@@ -173,10 +176,10 @@ test("a member's browser", async (t) => {
   await openConversation(page, "School");
 
   let senders = 0;
-  /** Raises an alarm as a new member, because each may raise only three. */
+  /** Raises an alarm as a new moderator, because each may raise only three. */
   async function raise(text, { conversation = room, drill = false } = {}) {
     const sender = await cluster.user(`staff${++senders}`);
-    await bob.write("set_role", { conversation, users: [sender.id], role: MEMBER });
+    for (const role of [MEMBER, MODERATOR]) await bob.write("set_role", { conversation, users: [sender.id], role });
     const { number } = await sender.write("alarm", { conversation, text, drill });
     return { conversation, number };
   }
