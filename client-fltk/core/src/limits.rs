@@ -56,3 +56,6 @@ pub const MEMORY_MESSAGES_MAX: usize = 800;
 
 const _: () = assert!(PENDING_MAX < PIPELINE_MAX, "the node's own bound is never met");
 const _: () = assert!(WRITES_MAX < PENDING_MAX, "writes leave capacity for other requests");
+
+/// Milliseconds after which the user is warned that an alarm or an answer has not been confirmed (docs/wire.md, section 32).
+pub const ALARM_WARNING_MS: u64 = 5_000;

@@ -8,6 +8,7 @@ use std::{process, thread};
 
 use client_core::app::strings;
 use client_core::command::{Answer, Command, Failure, Ticket};
+use client_core::limits::ALARM_WARNING_MS;
 use client_native::env::Clock;
 use wire::limits::ALARM_TEXT_BYTES_MAX;
 
@@ -20,7 +21,7 @@ use crate::show::title;
 use crate::{CliError, input, json, room};
 
 /// Time without a confirmation after which the user is told to warn people another way (docs/wire.md, section 32).
-const WARN_AFTER: Duration = Duration::from_secs(5);
+const WARN_AFTER: Duration = Duration::from_millis(ALARM_WARNING_MS);
 
 /// Longest time from a signal to the withdrawal of the alarm.
 const SIGNAL_CHECK_INTERVAL: Duration = Duration::from_millis(50);

@@ -4,11 +4,12 @@ use std::cmp::Reverse;
 
 use wire::v2::alarm::without_prefix;
 
-use super::state::{Alarms, AttemptKind, Failed, Input, Seen, WARNING_MS, is_off_duty};
+use super::state::{Alarms, AttemptKind, Failed, Input, Seen, is_off_duty};
 use crate::app::base::{Destination, Screen};
 use crate::app::context::Context;
 use crate::app::describe::alarms;
 use crate::app::strings;
+use crate::limits::ALARM_WARNING_MS;
 use crate::model::Text;
 use crate::model::alarm::{Alarm, AlarmAnswer, AlarmMode, OwnAnswer, UnsentAlarm};
 
@@ -48,7 +49,7 @@ pub enum BannerId {
     Failed(u64),
 }
 
-/// The colour of an [`AlarmBanner`]. Its heading says the same in words.
+/// The colour of an [`AlarmBanner`]. Its heading tells the same to those who cannot see the colour.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Tone {
     /// Red, for a real alarm.
@@ -182,7 +183,7 @@ fn open_banner(room: u64, alarm: &Alarm, seen: &Seen, is_in_view: bool, cx: Cont
 
 fn answer_status(own: OwnAnswer, seen: &Seen, cx: Context<'_>) -> String {
     if !own.is_stored {
-        let is_late = seen.answer_pending_ms.is_some_and(|since_ms| cx.now_ms.abs_diff(since_ms) >= WARNING_MS);
+        let is_late = seen.answer_pending_ms.is_some_and(|since_ms| cx.now_ms.abs_diff(since_ms) >= ALARM_WARNING_MS);
         return (if is_late { strings::ANSWER_NOT_SENT } else { strings::SENDING_ANSWER }).to_owned();
     }
     match (own.answer, own.by) {
@@ -213,7 +214,7 @@ fn end_banner(room: u64, alarm: &Alarm, cx: Context<'_>) -> AlarmBanner {
 fn unsent_banner(UnsentAlarm { room, is_drill, created_ms }: UnsentAlarm, cx: Context<'_>) -> AlarmBanner {
     let heading = alarms::heading(&cx.model.title(room), is_drill, false);
     let banner = AlarmBanner::new(BannerId::Unsent(created_ms), Tone::Warning, heading);
-    if cx.now_ms.abs_diff(created_ms) < WARNING_MS {
+    if cx.now_ms.abs_diff(created_ms) < ALARM_WARNING_MS {
         return AlarmBanner { text: strings::SENDING_ALARM.into(), ..banner };
     }
     AlarmBanner {

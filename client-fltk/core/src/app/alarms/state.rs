@@ -12,14 +12,12 @@ use crate::app::describe::{alarms, messages, notifications};
 use crate::app::strings;
 use crate::command::{Answer, Command};
 use crate::format::Formatted;
+use crate::limits::ALARM_WARNING_MS;
 use crate::model::alarm::{Alarm, AlarmAnswer, AlarmMode};
 use crate::model::{Delta, Message, Model, Text, WriteState};
 
 /// Milliseconds between two notifications of an alarm that is ringing.
 const REPEAT_MS: u64 = 10_000;
-
-/// Milliseconds after which the user is warned that an alarm or an answer has not been confirmed.
-pub(super) const WARNING_MS: u64 = 5_000;
 
 /// Milliseconds between two refreshes of the banners, which show their age.
 const REFRESH_MS: u64 = 15_000;
@@ -248,11 +246,11 @@ impl Alarms {
 
     /// When a banner changes or a notification is due, in Unix milliseconds.
     pub(in crate::app) fn poll_timeout(&self, cx: Context<'_>) -> Option<u64> {
-        let mut deadlines = Vec::from_iter(cx.model.unsent_alarms().map(|unsent| unsent.created_ms + WARNING_MS));
+        let mut deadlines = Vec::from_iter(cx.model.unsent_alarms().map(|unsent| unsent.created_ms + ALARM_WARNING_MS));
         for seen in self.seen.values() {
             deadlines.extend([seen.shown_ms + CONFIRM_DELAY_MS, cx.now_ms + REFRESH_MS]);
             deadlines.extend(seen.notified_ms.map(|time_ms| time_ms + REPEAT_MS));
-            deadlines.extend(seen.answer_pending_ms.map(|time_ms| time_ms + WARNING_MS));
+            deadlines.extend(seen.answer_pending_ms.map(|time_ms| time_ms + ALARM_WARNING_MS));
         }
         deadlines.into_iter().filter(|&time_ms| time_ms > cx.now_ms).min()
     }
