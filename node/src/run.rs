@@ -14,7 +14,7 @@ use node_base::env::{Clock, Entropy};
 use node_base::fairness::quota::FairQuota;
 use node_base::limits::{
     DRAIN_TIMEOUT, GOSSIP_BATCHES_MAX, GRPC_CALLS_MAX, GRPC_HANDED_OVER_MAX, HTTP_CONNECTIONS_MAX,
-    LEADER_TRANSFER_TIMEOUT,
+    LEADER_TRANSFER_TIMEOUT, SIGNALS_QUEUED_MAX,
 };
 use node_base::program::NODE;
 use node_base::{task, tunables};
@@ -432,6 +432,7 @@ async fn serve(
     let Sockets { listen, listeners, socket, admin_http, serial_links } = sockets;
     let (completed, completions) = mpsc::channel(COMPLETIONS_MAX);
     let (gossip_tx, gossip_rx) = mpsc::channel(GOSSIP_BATCHES_MAX);
+    let (signal_tx, signal_rx) = mpsc::channel(SIGNALS_QUEUED_MAX);
     let (effects, applied) = service::applied_queue();
     let fault_latch = FaultLatch::default();
     let quota = Quota::new(config.account_quota);
@@ -453,11 +454,12 @@ async fn serve(
         quota: quota.clone(),
         settings: cluster_wide(&config),
     };
-    let consensus = Consensus::start(parts, completed, gossip_tx).await.map_err(|error| match fault_latch.first() {
-        // openraft's error for a failed disk has less detail than the recorded storage fault.
-        Some(raised) => RunError::from(raised),
-        None => error.into(),
-    })?;
+    let consensus =
+        Consensus::start(parts, completed, gossip_tx, signal_tx).await.map_err(|error| match fault_latch.first() {
+            // openraft's error for a failed disk has less detail than the recorded storage fault.
+            Some(raised) => RunError::from(raised),
+            None => error.into(),
+        })?;
     if identity.bootstrapped || identity.restored_ms.is_some() {
         seed_policy(&consensus, &config)
             .await
@@ -534,7 +536,7 @@ async fn serve(
         rates: config.rates,
         downloads: downloads.clone().map(|downloads| downloads as _),
     };
-    let inputs = service::Inputs { batches, called: calls, completions, applied, gossip_rx };
+    let inputs = service::Inputs { batches, called: calls, completions, applied, gossip_rx, signal_rx };
     let service::Started { task: service, legacy_calls, verifier, managed, webhooks } =
         service::start(parts, inputs).map_err(RunError::Thread)?;
     let parts = serial::Parts {

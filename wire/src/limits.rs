@@ -204,6 +204,24 @@ pub const ALARM_DELAY_MS_MAX: u64 = 2 * 60 * 1000;
 /// People in one `roll_call`.
 pub const ROLL_CALL_PAGE_MAX: usize = 500;
 
+/// People in one call. Each browser sends its media to every other, so the cost grows with their number.
+pub const CALL_PARTICIPANTS_MAX: usize = 6;
+
+/// Bytes of the `data` of a signal.
+pub const SIGNAL_DATA_BYTES_MAX: usize = 16 << 10;
+
+/// Milliseconds after which a client repeats a signal.
+pub const SIGNAL_REPEAT_MS: u64 = 2_000;
+
+/// Milliseconds for which a `ring` or a `present` holds. Two repetitions may be lost in that time.
+pub const SIGNAL_TTL_MS: u64 = 3 * SIGNAL_REPEAT_MS;
+
+/// Milliseconds for which a call rings. A push may take half of that, and so may the failover of an idle client.
+pub const CALL_RINGING_MS: u64 = 60_000;
+
+/// Milliseconds for which credentials for the TURN relay are valid.
+pub const RELAY_CREDENTIALS_MS: u64 = 12 * 60 * 60 * 1000;
+
 /// Bytes of a status line.
 pub const STATUS_BYTES_MAX: usize = 128;
 

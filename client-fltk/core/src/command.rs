@@ -4,6 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use wire::v2::Request;
+use wire::v2::call::{OwnedRelay, OwnedSignal};
 pub use wire::v2::item::OwnedDevice as ListedDevice;
 pub use wire::v2::reply::OwnedLost as Lost;
 use wire::v2::request::Method;
@@ -296,6 +297,9 @@ pub enum Command {
         /// Id of the file.
         file: u64,
     },
+    /// Sends the signal of a call, or fails at once while disconnected. It is never queued or repeated. Answered with
+    /// [`Answer::Excluded`].
+    Signal(Box<OwnedSignal>),
 }
 
 impl Command {
@@ -451,6 +455,10 @@ pub enum Answer {
         /// True if no majority confirmed the answer.
         stale: bool,
     },
+    /// Ids of the participants in a signal with whom the user must have no connection.
+    Excluded(Vec<u64>),
+    /// The TURN relay for calls.
+    Relay(Box<OwnedRelay>),
 }
 
 /// Why a command failed.

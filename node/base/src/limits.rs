@@ -133,6 +133,10 @@ pub const BYTES_BEFORE_KEY_MAX: usize = 1024;
 /// Maximum queued gossip batches (presence and typing) in each direction. Further ones are dropped: they expire soon.
 pub const GOSSIP_BATCHES_MAX: usize = 64;
 
+/// Maximum signals of calls that are queued for one peer, and from all peers for the service. Further ones are dropped,
+/// and their clients repeat them. A full queue takes at most 4 MiB.
+pub const SIGNALS_QUEUED_MAX: usize = 256;
+
 // ---- transport ---------------------------------------------------------------------------------------------
 
 /// Time within which a new connection must send its first complete frame, or else it is closed.

@@ -28,6 +28,7 @@ use wire::replication::command::{Command, Outcome, Reach, Writer};
 use wire::replication::op::Auth;
 use wire::replication::rpc::{GossipEvent, NodeReport};
 use wire::session::server::Identity;
+use wire::v2::call::OwnedSignal;
 use zeroize::Zeroizing;
 
 use super::auth::login_throttle::{AccountHash, AttemptSource, LoginAttempt, LoginThrottle};
@@ -96,6 +97,9 @@ pub(crate) trait Cluster: Clone + Send + Sync + 'static {
 
     /// Sends gossip to the other nodes. Delivery is best effort, and nothing is stored.
     fn send_gossip(&self, gossip: Vec<GossipEvent>);
+
+    /// Sends the signal of a call to the other nodes. Delivery is best effort, and nothing is stored.
+    fn forward_signal(&self, signal: &OwnedSignal);
 
     /// See [`node_consensus::files::Files::progress`].
     fn file_progress(&self, file: File) -> impl Future<Output = Progress> + Send;

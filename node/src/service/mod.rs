@@ -62,6 +62,7 @@ use wire::replication::command::{Command, Writer};
 use wire::replication::entry::Member;
 use wire::replication::op::VERSION_0_2;
 use wire::replication::rpc::{GossipEvent, NodeReport};
+use wire::v2::call::OwnedSignal;
 
 pub use self::applied::{AppliedQueue, applied_queue};
 use self::auth::sources::Sources;
@@ -155,6 +156,8 @@ pub struct Inputs {
     pub applied: AppliedQueue,
     /// Gossip from other nodes.
     pub gossip_rx: mpsc::Receiver<Received>,
+    /// Signals of calls from other nodes.
+    pub signal_rx: mpsc::Receiver<OwnedSignal>,
 }
 
 /// Starts the service as a task of the running runtime. The task ends when the channel from the transport or from the
@@ -359,6 +362,10 @@ impl Cluster for RealCluster {
         self.consensus.gossip.send(gossip);
     }
 
+    fn forward_signal(&self, signal: &OwnedSignal) {
+        self.consensus.signals.send(signal);
+    }
+
     async fn file_progress(&self, file: File) -> Progress {
         self.consensus.files.progress(file).await
     }
@@ -401,7 +408,7 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
     }
 
     async fn run(mut self, inputs: Inputs, mut leadership: Option<Leadership>) {
-        let Inputs { mut batches, mut called, mut completions, applied, mut gossip_rx } = inputs;
+        let Inputs { mut batches, mut called, mut completions, applied, mut gossip_rx, mut signal_rx } = inputs;
         let AppliedQueue { mut queue, gap, .. } = applied;
         let mut pin = self.backend.cluster.pin();
         let mut ticks = tokio::time::interval(PROCESS_STALL_CHECK_INTERVAL);
@@ -457,6 +464,12 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
                     self.backend.login_throttle.handle_gossip(&gossip);
                     if let Some(sources) = self.backend.cluster.sources() {
                         sources.handle_gossip(&gossip);
+                    }
+                }
+                Some(signal) = signal_rx.recv() => {
+                    self.v2.push_signal(&mut self.sessions, &signal);
+                    while let Ok(more) = signal_rx.try_recv() {
+                        self.v2.push_signal(&mut self.sessions, &more);
                     }
                 }
             }

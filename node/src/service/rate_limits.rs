@@ -13,6 +13,7 @@ use node_base::fairness::network::Network;
 use node_base::fairness::rate::{Rate, RateKind, RateLimited, Rates, TokenBuckets};
 use node_base::fairness::refusal_counts::{RefusalCounts, ReportTimer};
 use node_base::limits::RETRY_AT_RATE_MIN;
+use wire::limits::{CALL_RINGING_MS, SIGNAL_TTL_MS};
 use wire::replication::command::Reach;
 
 /// Bytes of text that count as a further write. So 100 writes a second are at most 400 KiB.
@@ -30,6 +31,25 @@ const URGENT_WRITE_RATE: Rate = Rate::per_second(2 * wire::limits::PIPELINE_MAX 
 
 /// Messages of one user to alarm rooms that are stored although a rate limit, the quota or the disk would refuse them.
 const POSSIBLE_ALARM_RATE: Rate = Rate::over(3, 1, 60);
+
+/// Signals of one user, in units of [`SIGNAL_BYTES_PER_UNIT`]. The burst covers joining a full call, which takes a few offers
+/// for each of five people. The rate covers repeating those, and is at most 40 KiB a second.
+const SIGNAL_RATE: Rate = Rate::per_second(200, 20);
+
+/// Bytes of data that count as a further signal.
+const SIGNAL_BYTES_PER_UNIT: usize = 2 << 10;
+
+/// Signals of one user in one conversation that are not for a single endpoint. A client sends one every two seconds.
+const SIGNAL_TO_ALL_RATE: Rate = Rate::per_second(15, 2);
+
+/// New calls of one user to another.
+const NEW_CALL_RATE: Rate = Rate::over(3, 3, 60);
+
+/// Time after which a call that is still ringing counts as a new one.
+const RINGING_MAX: Duration = Duration::from_millis(CALL_RINGING_MS + SIGNAL_TTL_MS);
+
+/// Ringing calls that a node remembers, at some 50 bytes each.
+const RINGING_COUNT_MAX: usize = 10_000;
 
 /// Members of a room for which a write there counts once more. So 100 writes a second are 9 in the largest room.
 const MEMBERS_PER_WRITE: u64 = 500;
@@ -63,6 +83,12 @@ struct LimiterState {
     room_typing: TokenBuckets<u64>,
     urgent_writes: TokenBuckets<u64>,
     possible_alarms: TokenBuckets<u64>,
+    signals: TokenBuckets<u64>,
+    /// Keys are the user and the conversation, as in `new_calls` and `ringing`.
+    signals_to_all: TokenBuckets<(u64, u64)>,
+    new_calls: TokenBuckets<(u64, u64)>,
+    /// Id of the latest call that was counted as new.
+    ringing: ExpiringMap<(u64, u64), u64>,
     refused_users: RefusalCounts<u64>,
     refused_networks: RefusalCounts<Network>,
     report_timer: ReportTimer,
@@ -93,6 +119,10 @@ impl RateLimits {
             room_typing: TokenBuckets::new(ROOM_TYPING_RATE),
             urgent_writes: TokenBuckets::new(URGENT_WRITE_RATE),
             possible_alarms: TokenBuckets::new(POSSIBLE_ALARM_RATE),
+            signals: TokenBuckets::new(SIGNAL_RATE),
+            signals_to_all: TokenBuckets::new(SIGNAL_TO_ALL_RATE),
+            new_calls: TokenBuckets::new(NEW_CALL_RATE),
+            ringing: ExpiringMap::new(RINGING_MAX, RINGING_COUNT_MAX),
             refused_users: RefusalCounts::default(),
             refused_networks: RefusalCounts::default(),
             report_timer: ReportTimer::default(),
@@ -215,6 +245,37 @@ impl RateLimits {
     /// dropped, because they contain nothing new.
     pub(crate) fn allow_typing(&self, user: u64, conversation: u64, on: bool) -> bool {
         self.with(RateKind::Requests, |state, now| state.typing.take((user, conversation, on), 1, now)).is_ok()
+    }
+
+    /// Takes the cost of a signal with this much data from the bucket of `user`. Signals have buckets of their own, so a
+    /// flood of them leaves the user's other requests alone.
+    pub(crate) fn signal(&self, user: u64, data_bytes: usize) -> Result<(), RateLimited> {
+        let units = 1 + u32::try_from(data_bytes / SIGNAL_BYTES_PER_UNIT).expect("a request has a bound");
+        self.with(RateKind::Requests, |state, now| {
+            state.signals.take(user, units, now).inspect_err(|_| state.refused_users.note(user))
+        })
+    }
+
+    /// Takes the further cost of a signal that reaches people who are not in the call.
+    pub(crate) fn signal_to_all(&self, user: u64, conversation: u64) -> Result<(), RateLimited> {
+        self.with(RateKind::Requests, |state, now| {
+            state.signals_to_all.take((user, conversation), 1, now).inspect_err(|_| state.refused_users.note(user))
+        })
+    }
+
+    /// Whether `user` may ring for the call with the id `call`. Only its first `ring` counts towards [`NEW_CALL_RATE`].
+    pub(crate) fn allow_ring(&self, user: u64, conversation: u64, call: u64) -> bool {
+        let now = self.clock.monotonic();
+        let mut state = self.state();
+        let key = (user, conversation);
+        if state.ringing.get(&key, now).is_some_and(|(_, &ringing)| ringing == call) {
+            return true;
+        }
+        let is_allowed = state.new_calls.take(key, 1, now).is_ok();
+        if is_allowed {
+            *state.ringing.touch(key, now) = call;
+        }
+        is_allowed
     }
 
     /// Returns the refusals since the last report, or `None` if there are none or the last report is too recent.

@@ -7,6 +7,7 @@
 
 pub mod admin;
 pub mod alarms;
+pub mod calls;
 mod codes;
 pub mod conversations;
 pub mod devices;

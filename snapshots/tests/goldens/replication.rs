@@ -480,7 +480,7 @@ fn admin_refusals_match_the_goldens() {
 fn settings_keep_their_index_in_the_log() {
     assert_eq!(
         Setting::ALL.map(|setting| encode(&setting)),
-        [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10].map(|index| vec![VERSION, index])
+        [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11].map(|index| vec![VERSION, index])
     );
 }
 
@@ -564,6 +564,26 @@ fn peer_requests_match_the_goldens() {
         ("peer_request_ticket_key", PeerRequest::TicketKey),
         ("peer_request_report", PeerRequest::Report { examine: true }),
         ("peer_request_quorum_round_trip", PeerRequest::QuorumRoundTrip),
+        (
+            "peer_request_signals",
+            PeerRequest::Signals {
+                signals: vec![wire::v2::call::OwnedSignal {
+                    conversation: 3,
+                    call: 4,
+                    kind: 5,
+                    from_endpoint: 6,
+                    to_endpoint: 7,
+                    receiver: 8,
+                    data: "sdp".into(),
+                    video: true,
+                    cause: 9,
+                    joined_ms: 10,
+                    participants: Vec::new(),
+                    sender: 11,
+                    device: 12,
+                }],
+            },
+        ),
         ("peer_request_file_inventory", PeerRequest::FileInventory),
     ] {
         golden(name, &request, &mut Vec::new());

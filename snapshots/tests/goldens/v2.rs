@@ -7,6 +7,7 @@ use wire::v2::admin::{
     AccountInfo, AdminAct, AuditEntry, BackupState, Finding, Invitation, NodeHealth, Report, Setting, Severity,
     SignupMode,
 };
+use wire::v2::call::{Participant, Relay, Signal, SignalKind, Signalled};
 use wire::v2::file::{Attachment, Blob, Playback};
 use wire::v2::item::{
     Conversation, Deleted, Device, Mark, Member, Message, Node, Person, Reaction, Record, Revised, Token,
@@ -377,6 +378,15 @@ fn requests() -> Vec<Request<'static>> {
         }),
         Request::EndAlarm(request::EndAlarm { conversation: 8, number: 41, seq: 103 }),
         Request::RollCall(request::ReadRollCall { conversation: 8, after: 4 }),
+        Request::Signal(Signal {
+            conversation: 8,
+            kind: SignalKind::Present.number(),
+            from_endpoint: 9001,
+            joined_ms: NOON_MS,
+            participants: list([Participant { user: 2, device: 6 }]),
+            ..Signal::default()
+        }),
+        Request::Relay(Nothing {}),
     ]
 }
 
@@ -404,6 +414,7 @@ fn replies() -> Vec<Reply<'static>> {
             url: "",
             revisions: false,
             alarms: false,
+            calls: false,
         }),
         Reply::Session(reply::Session {
             user: 1,
@@ -519,6 +530,7 @@ fn admin_replies() -> Vec<Reply<'static>> {
     vec![
         Reply::Policy(reply::Policy {
             two_factor: 1,
+            calls: 1,
             signup: SignupMode::Invitation.number(),
             room_creation: 1,
             webhook_creation: 1,
@@ -625,6 +637,18 @@ fn events() -> Vec<Event<'static>> {
             count: 2,
         }),
         Event::Annotated(event::Annotated { id: 4713, conversation: 3, number: 12, pinned: true, replies: 2 }),
+        Event::Signal(Signal {
+            conversation: 3,
+            call: 9001,
+            kind: SignalKind::Offer.number(),
+            from_endpoint: 9001,
+            to_endpoint: 9002,
+            receiver: 2,
+            data: r#"{"attempt":1,"round":0,"revision":1,"sdp":"v=0"}"#,
+            sender: 1,
+            device: 5,
+            ..Signal::default()
+        }),
     ]
 }
 
@@ -694,6 +718,12 @@ fn replies_match_the_goldens() {
                 ]),
                 more: true,
                 stale: false,
+            }),
+            Reply::Signalled(Signalled { excluded: list([2]) }),
+            Reply::Relay(Relay {
+                urls: list(["turn:relay.lab"]),
+                username: "1800043200:1",
+                password: "mZ0dKzjIPeD0uJ5gAEhR1i5WkVo=",
             }),
         ],
     ]

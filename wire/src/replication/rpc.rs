@@ -10,6 +10,7 @@ use super::command::{Outcome, Run};
 use super::entry::{Entry, LogId, Member, Membership};
 use super::join::CrossSignature;
 use crate::v2::admin::{BackupState, Severity};
+use crate::v2::call::OwnedSignal;
 
 /// A Raft vote: the candidate or leader that a node follows in a term.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -207,6 +208,12 @@ pub enum PeerRequest<'a> {
     },
     /// Asks how far the receiver is from the nearest majority of the voters. The reply is [`PeerReply::QuorumRoundTrip`].
     QuorumRoundTrip,
+    /// Forwards signals of calls to the receiver's clients. Delivery is best effort, and nothing is stored. The reply is
+    /// [`PeerReply::Done`].
+    Signals {
+        /// Signals that the sending node has authorized, in the order in which it did so.
+        signals: Vec<OwnedSignal>,
+    },
 }
 
 // `Debug` leaves out the join request, which holds the secret of a join code, and the contents of files.
@@ -239,6 +246,7 @@ super::debug_only! {
         TicketKey,
         Report { examine },
         QuorumRoundTrip,
+        Signals,
     }
 }
 

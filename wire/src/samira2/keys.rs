@@ -329,6 +329,21 @@ pub const KEYS: &[&str] = &[
     "delay_s",
     "unreachable",
     "helped",
+    "calls",
+    "signal",
+    "signalled",
+    "call",
+    "kind",
+    "from_endpoint",
+    "to_endpoint",
+    "data",
+    "video",
+    "cause",
+    "joined_ms",
+    "participants",
+    "excluded",
+    "relay",
+    "urls",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

@@ -345,6 +345,8 @@ numbered! {
         PasswordLength = 10,
         /// Who needs a second factor at login: 0 nobody, 1 administrators, 2 everybody.
         TwoFactor = 11,
+        /// Whether people can call each other: 1 for on, 0 for off. See [`allows_calls`].
+        Calls = 12,
     }
 }
 
@@ -375,7 +377,7 @@ impl OwnedNodeHealth {
 
 impl Setting {
     /// All settings, in the order of their numbers.
-    pub const ALL: [Setting; 11] = [
+    pub const ALL: [Setting; 12] = [
         Setting::Signup,
         Setting::RoomCreation,
         Setting::MessageDays,
@@ -387,6 +389,7 @@ impl Setting {
         Setting::DirectMessages,
         Setting::PasswordLength,
         Setting::TwoFactor,
+        Setting::Calls,
     ];
 
     /// Name of the setting on command lines and in exports.
@@ -404,6 +407,7 @@ impl Setting {
             Setting::DirectMessages => "direct-messages",
             Setting::PasswordLength => "password-length",
             Setting::TwoFactor => "two-factor",
+            Setting::Calls => "calls",
         }
     }
 
@@ -418,6 +422,7 @@ impl Setting {
             | Setting::MessageDays
             | Setting::TwoFactor
             | Setting::DefaultRoom => 0,
+            Setting::Calls => 1,
             Setting::DeviceDays => 90,
             Setting::PasswordLength => 8,
             Setting::FileMaxMb => 1 << 10,
@@ -439,6 +444,7 @@ impl Setting {
     pub const fn named_values(self) -> &'static [(&'static str, u64)] {
         match self {
             Setting::TwoFactor => &[("optional", 0), ("administrators", 1), ("everybody", 2)],
+            Setting::Calls => &[("on", 1), ("off", 0)],
             Setting::Signup => &[
                 ("open", SignupMode::Open as u64),
                 ("invitation", SignupMode::Invitation as u64),
@@ -467,6 +473,7 @@ impl Setting {
             Setting::DefaultRoom => "the name or id of a public room, or 0 for none",
             Setting::PasswordLength => "a number from 1 to 64",
             Setting::TwoFactor => "optional, administrators or everybody",
+            Setting::Calls => "on or off",
             Setting::FileMaxMb => "a number of MiB, or 0 for no files",
             Setting::FileQuotaMb => "a number of MiB, or 0 for no limit",
         }
@@ -478,6 +485,7 @@ impl Setting {
         match self {
             Setting::Signup
             | Setting::TwoFactor
+            | Setting::Calls
             | Setting::RoomCreation
             | Setting::Webhooks
             | Setting::DirectMessages => self.named_values().iter().any(|named| named.1 == value),
@@ -489,6 +497,13 @@ impl Setting {
             Setting::FileMaxMb | Setting::FileQuotaMb => value <= crate::limits::POLICY_MB_MAX,
         }
     }
+}
+
+/// Whether the values of [`Setting::Calls`] and [`Setting::DirectMessages`] allow calls. A site that restricts direct
+/// messages has no calls either, because a call leaves nothing that could be reported.
+#[must_use]
+pub const fn allows_calls(calls: u64, direct_messages: u64) -> bool {
+    calls != 0 && direct_messages == 0
 }
 
 /// Whether a new retention period deletes messages sooner; 0 days keeps them for ever. If so, a program shows
@@ -632,6 +647,8 @@ impl AuditEntry<'_> {
                 write!(f, "{by} required two-factor authentication of {}", Setting::TwoFactor.display(value))
             }
             (Some(Setting::PasswordLength), _) => write!(f, "{by} set the minimum length of passwords to {value}"),
+            (Some(Setting::Calls), 0) => write!(f, "{by} turned calls off"),
+            (Some(Setting::Calls), _) => write!(f, "{by} turned calls on"),
             (None, _) => write!(f, "{by} changed a setting"),
         }
     }

@@ -4,6 +4,7 @@
 //! Events of the replicated state carry a change number, as `id` or (in an update) as `cursor`. These numbers rise over
 //! the events of a connection. A device that has stored everything up to one of them keeps it as its new cursor.
 
+use super::call::Signal;
 use super::content::messages;
 use super::item::{Deleted as Gone, Mark, Message as Item, Node};
 use super::reply::Changes;
@@ -39,6 +40,8 @@ super::frame::bodies! {
         reacted: Reacted(Reacted<'a>),
         /// A message was pinned or unpinned, or has another number of replies.
         annotated: Annotated(Annotated),
+        /// A signal of a call. Never stored.
+        signal: Signal(Signal<'a>),
     }
 }
 

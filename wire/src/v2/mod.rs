@@ -43,6 +43,7 @@
 
 pub mod admin;
 pub mod alarm;
+pub mod call;
 pub mod code;
 mod content;
 pub mod event;

@@ -2,7 +2,8 @@
 //! {"conversation": 3, "number": 9, "id": 71}}`.
 
 use super::admin::{AccountInfo, AuditEntry, Finding, Invitation, NodeHealth, Report, Setting};
-use super::content::messages;
+use super::call::{Relay, Signalled};
+use super::content::{listing, messages};
 use super::item::{
     Conversation as Summary, Deleted, Device, Mark, Member, Message, Node, Person, Record, Revised, Token,
 };
@@ -77,6 +78,10 @@ super::frame::bodies! {
         mentioned: Mentioned(Mentioned<'a>),
         /// Answers `roll_call` with a part of the list.
         roll_call: RollCall(RollCall<'a>),
+        /// Answers `signal`. It does not mean that anybody has received the signal.
+        signalled: Signalled(listing!(Signalled, 'a)),
+        /// Answers `relay`.
+        relay: Relay(Relay<'a>),
     }
 }
 
@@ -122,6 +127,8 @@ messages! {
         revisions: bool,
         /// Whether the node supports alarms. It is set together with `admin`.
         alarms: bool,
+        /// Whether the node supports calls. It is set only for a client that has asked.
+        calls: bool,
     }
 
     /// Content of [`Reply::Session`].
@@ -367,6 +374,8 @@ messages! {
         password_length: u64,
         /// Who needs a second factor: 0 nobody, 1 administrators, 2 everybody.
         two_factor: u64,
+        /// Whether calls are turned on: 1 for on, 0 for off. They also need `direct_messages` to be 0.
+        calls: u64,
     }
 
     /// Content of [`Reply::Accounts`].
@@ -521,6 +530,7 @@ impl Policy {
             Setting::DirectMessages => &mut self.direct_messages,
             Setting::PasswordLength => &mut self.password_length,
             Setting::TwoFactor => &mut self.two_factor,
+            Setting::Calls => &mut self.calls,
         }
     }
 }

@@ -12,6 +12,7 @@ pub use self::push::*;
 pub use self::sign_in::*;
 use super::List;
 pub use super::alarm::{AnswerAlarm, EndAlarm, RaiseAlarm, ReadRollCall, SetAlarms};
+use super::call::Signal;
 use super::content::{listing, messages};
 use super::file::{Attachment, Blob};
 pub use super::file::{Discard, Fetch};
@@ -295,6 +296,10 @@ requests! {
     end_alarm: EndAlarm(EndAlarm) => done, LoggedIn open IdempotentWrite, EndAlarm, log 48;
     /// For moderators and the alarm's sender: lists who has answered the latest alarm of a room, and who has not.
     roll_call: RollCall(ReadRollCall) => roll_call, LoggedIn open None, GetRollCall;
+    /// Sends a signal to the others in a call. Never stored.
+    signal: Signal(Signal<'a>) => signalled, LoggedIn open None;
+    /// Returns the TURN relay for calls, with new credentials.
+    relay: Relay(Nothing) => relay, LoggedIn secret None;
 }
 
 /// One row of the table of requests.
@@ -341,6 +346,8 @@ messages! {
         /// Time on the client's clock, in milliseconds since 1970, UTC; 0 if it has none. The node uses it only to
         /// explain that its own clock may be wrong.
         time_ms: u64,
+        /// Whether the client gets the signals of calls. It has no effect together with `frame_max`.
+        calls: bool,
     }
 
     /// Content of [`Request::Health`].

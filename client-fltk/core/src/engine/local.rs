@@ -113,6 +113,7 @@ impl Local {
             }
             Delta::Record(record) => self.want_people(self.model.added_by(record.key)),
             Delta::Typing { conversation, user, .. } => self.want_names(*conversation, [*user]),
+            Delta::Signal(signal) => self.want_names(signal.conversation, [signal.sender]),
             Delta::Conversation(summary) if summary.role.is_some() => self.want_names_in(summary.conversation),
             Delta::Room { conversation, change: RoomChange::Recounted(_) } => self.want_names_in(*conversation),
             Delta::Person(person) => _ = self.unnamed.remove(&person.user),

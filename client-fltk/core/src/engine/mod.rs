@@ -527,6 +527,7 @@ impl Engine {
                     self.login.may_have_changed_password |= matches!(command, Command::ChangePassword { .. });
                     self.local.answer(ticket, Err(Failure::Unknown));
                 }
+                Command::Signal(_) => self.local.answer(ticket, Err(Failure::Unknown)),
                 Command::LogOut => self.log_out(ticket),
                 repeatable => self.requests.waiting.push_front((ticket, repeatable)),
             }

@@ -297,6 +297,8 @@ pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Rep
         Reply::Health(health) => Answer::Health(health.into()),
         Reply::Challenge(challenge) => Answer::Challenge(Box::new(challenge.into())),
         Reply::Security(security) => Answer::Security(security.into()),
+        Reply::Signalled(signalled) => Answer::Excluded(signalled.excluded.clone()),
+        Reply::Relay(relay) => Answer::Relay(Box::new(relay.into())),
         Reply::Push(push) => Answer::Push(push.into()),
         // These replies belong to requests that the engine sends by itself, or that only bots send.
         Reply::Mentioned(_)
@@ -344,7 +346,10 @@ pub(super) fn is_read(request: &Request<'_>) -> bool {
     let Rule { stage, effect, .. } = request.rule();
     stage == Stage::LoggedIn
         && (effect == Effect::None || matches!(request, Request::SetPush(_)))
-        && !matches!(request, Request::Sync(_) | Request::Next(_) | Request::Watch(_) | Request::Typing(_))
+        && !matches!(
+            request,
+            Request::Sync(_) | Request::Next(_) | Request::Watch(_) | Request::Typing(_) | Request::Signal(_)
+        )
 }
 
 /// Whether a command has a name, or a total size, that is larger than any node accepts.

@@ -1,5 +1,6 @@
 //! The engine's handling of commands, replies and `sync`.
 
+use wire::v2::call::OwnedSignal;
 use wire::v2::reply::Changes;
 use wire::v2::{Code, Reply, Request, request};
 
@@ -9,11 +10,11 @@ use super::pending::{self, Purpose};
 use super::uploader::Next;
 use super::{Engine, Now, fetch, sync};
 use crate::command::Password;
-use crate::command::{Answer, Command, Ticket};
+use crate::command::{Answer, Command, Failure, Ticket};
 use crate::files::{Put, PutEnded};
 use crate::limits::FIELD_BYTES_MAX;
 use crate::model::delta::of_changes;
-use crate::model::{Delta, Link, Receipts, Write, is_orphaned};
+use crate::model::{Delta, Link, Receipts, Write, is_orphaned, is_provisional};
 
 impl Engine {
     // ---- commands and replies ----------------------------------------------------------------------------------
@@ -83,6 +84,7 @@ impl Engine {
                     self.ask(&Request::Typing(request::Typing { conversation, on }), Purpose::Typing);
                 }
             }
+            Command::Signal(signal) => return self.signal(ticket, signal),
             Command::Watch(users) => self.sync.watch(users),
             Command::View(view) => self.sync.set_view(view),
             Command::DismissWarning { event, time_ms } => self.local.dismiss_warning(event, time_ms),
@@ -91,6 +93,15 @@ impl Engine {
             command => return self.requests.add(&mut self.local, ticket, command),
         }
         self.local.answer(ticket, Ok(Answer::Done));
+    }
+
+    /// Sends the signal of a call. It is not queued, because it would be outdated by the time that it is sent.
+    fn signal(&mut self, ticket: Ticket, signal: Box<OwnedSignal>) {
+        let is_known = !is_orphaned(signal.conversation) && !is_provisional(signal.conversation);
+        if !is_known || !self.local.model.link.has_calls || !self.wire.has_capacity() {
+            return self.local.answer(ticket, Err(Failure::Busy("the signal cannot be sent now".to_owned())));
+        }
+        self.ask(&Request::Signal(signal.wire()), Purpose::Command(ticket, Command::Signal(signal.clone())));
     }
 
     /// Answers a request for a page of history from the store if possible, and otherwise queues it for a node.
@@ -179,6 +190,7 @@ impl Engine {
     /// Handles the reply to the request that was sent for `command`.
     fn answered(&mut self, ticket: Ticket, command: Command, reply: Option<&Reply<'_>>) {
         match (&command, reply) {
+            (Command::Signal(_), _) => {}
             // The engine logs in again by itself and then repeats the command.
             (_, Some(Reply::Error(error))) if error.code == Code::NotLoggedIn => {
                 return self.requests.waiting.push_back((ticket, command));

@@ -268,6 +268,7 @@ impl Wire {
                 hello.rooms = true;
                 hello.admin = true;
                 hello.revisions = true;
+                hello.calls = true;
                 hello.time_ms = unix_ms.unwrap_or(0);
             }
             self.encode(&frame);

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use wire::limits::TYPING_TTL_MS;
 use wire::v2::Event;
+use wire::v2::call::OwnedSignal;
 use wire::v2::room::Role;
 use wire::v2::{item, reply};
 
@@ -237,6 +238,8 @@ pub enum Delta {
         /// True if the person is connected.
         online: bool,
     },
+    /// Passes on the signal of a call. The model keeps nothing of it.
+    Signal(Box<OwnedSignal>),
 }
 
 impl Delta {
@@ -324,6 +327,7 @@ pub fn of_event(event: &Event<'_>, now_ms: u64) -> Vec<Delta> {
         }],
         Event::Presence(presence) => vec![Delta::Presence { user: presence.user, online: presence.online }],
         Event::Nodes(nodes) => vec![Delta::Nodes(nodes.nodes.iter().map(Node::from).collect())],
+        Event::Signal(signal) => vec![Delta::Signal(Box::new(signal.into()))],
         Event::Bye(_) => Vec::new(),
     }
 }

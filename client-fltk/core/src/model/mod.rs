@@ -402,6 +402,7 @@ impl Model {
                 self.online.remove(user);
                 self.presumed_online.remove(user);
             }
+            Delta::Signal(_) => {}
         }
     }
 

@@ -134,7 +134,8 @@ impl Touched {
             | Delta::FirstLogin
             | Delta::Nodes(_)
             | Delta::Typing { .. }
-            | Delta::Presence { .. } => {}
+            | Delta::Presence { .. }
+            | Delta::Signal(_) => {}
         }
     }
 }

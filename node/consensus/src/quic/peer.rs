@@ -65,6 +65,8 @@ pub enum Lane {
     Control,
     /// Presence and typing: frequent, never urgent.
     Gossip,
+    /// The signals of calls. Users can send many, so they yield to consensus.
+    Signal,
     /// The bytes of attachments, which yield to everything else.
     File,
 }
@@ -76,7 +78,7 @@ impl Lane {
             Lane::Vote | Lane::Heartbeat => 3,
             Lane::Append => 2,
             Lane::Forward | Lane::Read | Lane::Control => 1,
-            Lane::Snapshot | Lane::Gossip => 0,
+            Lane::Snapshot | Lane::Gossip | Lane::Signal => 0,
             Lane::File => -1,
         }
     }

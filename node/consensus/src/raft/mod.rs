@@ -59,6 +59,7 @@ use io::gossip::Gossip;
 use io::propose::{Completion, Proposer, ProposerTask};
 use io::read::{Freshness, Reads};
 use io::sequencer::Sequencer;
+use io::signals::SignalForwarder;
 use membership::ca_rotation::{Rotation, RotationError, Rotator};
 use membership::changes::MemberAdmission;
 use membership::keys::Keys;
@@ -97,6 +98,7 @@ use prometheus_client::metrics::histogram::Histogram;
 use tokio::sync::{mpsc, watch};
 use wire::replication::entry::Member;
 use wire::replication::rpc::NodeSettings;
+use wire::v2::call::OwnedSignal;
 
 use self::membership::join_codes::JoinCodes;
 use self::server::{AnswerParts, PeerServer};
@@ -205,6 +207,8 @@ pub struct Consensus {
     pub settings: Settings,
     /// Queue of gossip for the other nodes.
     pub gossip: Gossip,
+    /// Queues of the signals of calls for the other nodes.
+    pub signals: SignalForwarder,
     /// The rollback guard, with the members' acknowledged indexes.
     pub rollback_guard: RollbackGuard,
     /// Detector of servers that serve a different history of this cluster.
@@ -393,8 +397,8 @@ fn spawn_membership_tasks(
 }
 
 impl Consensus {
-    /// Opens the databases and starts all tasks. `completions` receives the outcomes of the service's writes, and
-    /// `gossip_sink` the gossip from other nodes.
+    /// Opens the databases and starts all tasks. `completions` receives the outcomes of the service's writes.
+    /// `gossip_sink` and `signal_sink` receive the gossip and the signals of calls from other nodes.
     ///
     /// # Errors
     /// See [`StartError`].
@@ -402,16 +406,18 @@ impl Consensus {
         parts: Parts,
         completions: mpsc::Sender<Vec<Completion>>,
         gossip_sink: mpsc::Sender<io::gossip::Received>,
+        signal_sink: mpsc::Sender<OwnedSignal>,
     ) -> BoxFuture<'static, Result<Self, StartError>> {
         // A future is compiled in the crate that polls it, with every task that it spawns. Boxing it here keeps openraft
         // and QUIC in this crate, so that they are not compiled again after each change to the server.
-        Box::pin(Self::start_unboxed(parts, completions, gossip_sink))
+        Box::pin(Self::start_unboxed(parts, completions, gossip_sink, signal_sink))
     }
 
     async fn start_unboxed(
         parts: Parts,
         completions: mpsc::Sender<Vec<Completion>>,
         gossip_sink: mpsc::Sender<io::gossip::Received>,
+        signal_sink: mpsc::Sender<OwnedSignal>,
     ) -> Result<Self, StartError> {
         let Parts { ref data, ref identity, ref fault_latch, clock, entropy, listen, .. } = parts;
         trace_hooks::emit(Step::Began(identity.node));
@@ -556,6 +562,7 @@ impl Consensus {
             candidate,
             snapshots: incoming::SnapshotGate::new(state_files),
             gossip_sink,
+            signal_sink,
             received_hashes: received_hashes.clone(),
             space: space.clone(),
             files: files.clone(),
@@ -569,6 +576,7 @@ impl Consensus {
             monitor::divergence::run_divergence_check(compared, ours, theirs, &state_path, failed).await;
         });
         let gossip = Gossip::start(leadership.clone());
+        let signals = SignalForwarder::new(leadership.clone());
         Ok(Consensus {
             proposer,
             reads,
@@ -578,6 +586,7 @@ impl Consensus {
             alerts,
             settings,
             gossip,
+            signals,
             rollback_guard,
             forks,
             space,

@@ -17,6 +17,7 @@ use wire::replication::entry::Member;
 use wire::replication::join::{CaCertificates, ClusterView, JoinRefusal, JoinReply, JoinRequest, KnownPeers};
 use wire::replication::rpc::{AppendOutcome, CrossSignatures, Heartbeat, PeerReply, PeerRequest, Vote};
 use wire::replication::{decode, encode};
+use wire::v2::call::OwnedSignal;
 
 use super::adapter::Raft;
 use super::adapter::log_storage::RaftLog;
@@ -61,6 +62,7 @@ pub(super) struct AnswerParts {
     pub(super) candidate: Candidate,
     pub(super) snapshots: SnapshotGate,
     pub(super) gossip_sink: mpsc::Sender<gossip::Received>,
+    pub(super) signal_sink: mpsc::Sender<OwnedSignal>,
     pub(super) received_hashes: ReceivedHashes,
     pub(super) space: Space,
     pub(super) files: Arc<Files>,
@@ -341,6 +343,16 @@ impl AnswerParts {
                 let _ = self.gossip_sink.try_send((from, events));
                 PeerReply::Done
             }
+            PeerRequest::Report { .. } | PeerRequest::Signals { .. } if !self.is_member(from) => {
+                PeerReply::Failed { reason: "the sender is not a member".into() }
+            }
+            PeerRequest::Signals { signals } => {
+                for signal in signals {
+                    // A signal is dropped if the queue is full. Its client repeats it.
+                    let _ = self.signal_sink.try_send(signal);
+                }
+                PeerReply::Done
+            }
             PeerRequest::Disk { low, fsync_ms } => {
                 self.space.note(from, low, &self.leadership);
                 if let Some(peer) = self.leadership.peers().find(from) {
@@ -351,9 +363,6 @@ impl AnswerParts {
             }
             PeerRequest::Reaches { node } => PeerReply::Reaches { linked: self.leadership.reaches(node) },
             PeerRequest::Alerts => PeerReply::Alerts(self.alerts.own()),
-            PeerRequest::Report { .. } if !self.is_member(from) => {
-                PeerReply::Failed { reason: "the sender is not a member".into() }
-            }
             PeerRequest::Report { examine } => {
                 self.alerts.own_report(examine).map_or(PeerReply::Overloaded, PeerReply::Report)
             }

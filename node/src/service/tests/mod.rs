@@ -2,6 +2,7 @@
 
 mod account;
 mod admin;
+mod calls;
 mod conversation;
 mod cursors;
 mod determinism;
@@ -209,6 +210,8 @@ impl Cluster for FakeCluster {
     }
 
     fn send_gossip(&self, _: Vec<GossipEvent>) {}
+
+    fn forward_signal(&self, _: &OwnedSignal) {}
 }
 
 /// Running service, with the replies and events that its clients have received.
@@ -290,8 +293,9 @@ impl Server {
             }
         });
         let (_, gossip_rx) = mpsc::channel(1);
+        let (_, signal_rx) = mpsc::channel(1);
         let (_, called) = mpsc::channel(1);
-        tokio::spawn(service.run(Inputs { batches: input, called, completions, applied, gossip_rx }, None));
+        tokio::spawn(service.run(Inputs { batches: input, called, completions, applied, gossip_rx, signal_rx }, None));
         let (received, sent) = Default::default();
         Server { cluster, queries, gap, batches, outgoing, received, sent, next_slot: 0, directory }
     }

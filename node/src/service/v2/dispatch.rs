@@ -6,6 +6,7 @@ use chat_state::features::{DiscardFile, Void};
 use chat_state::op::{EncodedOp, Prepare, check_list};
 use wire::limits::{CONVERSATIONS_PER_REPLY_MAX, ITEMS_PER_REQUEST_MAX, PEOPLE_PER_REPLY_MAX, WATCHED_MAX};
 use wire::replication::op::VERSION_0_2;
+use wire::v2::call::Signal;
 use wire::v2::item::Mark;
 use wire::v2::{Code, Request, request};
 
@@ -22,16 +23,7 @@ use super::sign_in::SignInJob;
 #[derive(Debug)]
 pub(super) enum Plan<'r> {
     /// Reply with the greeting, which holds limits, names and nodes.
-    Welcome {
-        frame_max: u64,
-        all: bool,
-        lean: bool,
-        nodes: bool,
-        rooms: bool,
-        admin: bool,
-        revisions: bool,
-        time_ms: u64,
-    },
+    Welcome(&'r request::Hello<'r>),
     /// Reply that the request is done, without further work.
     Done,
     /// Propose a write under the device's own sequence number.
@@ -42,6 +34,8 @@ pub(super) enum Plan<'r> {
     Sync(&'r request::Sync),
     /// Send the presence of these users from now on.
     Watch(&'r request::Watch),
+    /// Check the signal of a call, and deliver it.
+    Signal(&'r Signal<'r>),
     /// Run a job as a task of its own.
     Job(V2Job),
 }
@@ -127,9 +121,7 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool) -> Result<Plan<'r
     let sign_in = |job| Ok(Plan::Job(V2Job::SignIn(job)));
     let file = |job| Ok(Plan::Job(V2Job::File(job)));
     match request {
-        &Request::Hello(request::Hello { frame_max, all, lean, nodes, rooms, admin, revisions, time_ms, .. }) => {
-            Ok(Plan::Welcome { frame_max, all, lean, nodes, rooms, admin, revisions, time_ms })
-        }
+        Request::Hello(hello) => Ok(Plan::Welcome(hello)),
         Request::Ping(_) => Ok(Plan::Done),
         Request::Signup(signup) => enter(Authenticate::SignUp {
             username: signup.username.to_owned(),
@@ -178,6 +170,8 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool) -> Result<Plan<'r
             Ok(if receipts.is_empty() { Plan::Done } else { Plan::Mark(receipts) })
         }
         Request::Typing(typing) => Ok(Plan::Job(V2Job::Typing { conversation: typing.conversation, on: typing.on })),
+        Request::Signal(signal) => Ok(Plan::Signal(signal)),
+        Request::Relay(_) => Ok(Plan::Job(V2Job::Relay)),
         Request::Watch(watch) => {
             check_list(&watch.users, WATCHED_MAX)?;
             Ok(Plan::Watch(watch))

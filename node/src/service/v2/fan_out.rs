@@ -12,6 +12,7 @@ use wire::replication::rpc::GossipEvent;
 use wire::session::server::Identity;
 use wire::v2::Code;
 use wire::v2::Event;
+use wire::v2::call::{OwnedSignal, SignalKind};
 use wire::v2::event::{self, Annotated, Edited, Reacted, RoomChanged};
 use wire::v2::item::{Deleted, Mark, Message, Revised};
 use wire::v2::reply::Changes;
@@ -225,6 +226,37 @@ impl<C: Cluster> V2<C> {
             }
         }
     }
+
+    /// Sends an authorized signal to its receivers on this node.
+    ///
+    /// The sender's own sessions are among them, so that the user's other devices and tabs learn of an answer.
+    pub(in crate::service) fn push_signal(&mut self, sessions: &mut Sessions, signal: &OwnedSignal) {
+        let has_data = SignalKind::from_number(signal.kind).is_some_and(SignalKind::has_data);
+        let is_for_room = signal.receiver == 0 && !has_data;
+        let conns_of = |user| self.by_user.get(&user).into_iter().flatten().copied();
+        let conns: Vec<ConnId> = if is_for_room {
+            self.by_room.get(&signal.conversation).into_iter().flatten().copied().collect()
+        } else if has_data {
+            conns_of(signal.receiver).collect()
+        } else {
+            conns_of(signal.receiver).chain(conns_of(signal.sender)).collect()
+        };
+
+        let now = self.work.now();
+        for conn in conns {
+            let Some(session) = sessions.v2(conn).filter(|session| session.has_calls) else { continue };
+            let mut endpoints = session.endpoints.iter().flat_map(|known| known.in_call(signal.conversation, now));
+            let is_receiver = if is_for_room {
+                session.room_in_view == signal.conversation || endpoints.next().is_some()
+            } else {
+                !has_data || endpoints.any(|endpoint| endpoint == signal.to_endpoint)
+            };
+            if is_receiver {
+                let frame = answer::event(session.form, Event::Signal(signal.wire()));
+                self.work.out.push(Outgoing::ephemeral(conn, frame));
+            }
+        }
+    }
 }
 
 /// How long an effect may wait for the session, which is at `index` among its receivers.
@@ -331,6 +363,8 @@ fn as_update(event: Event<'_>, cursor: u64) -> Event<'_> {
         Event::Mark(moved) => Changes { marks: vec![moved.mark], ..none },
         Event::Update(changes) => Changes { cursor, ..changes },
         // The feed has a room's settings read instead, and no effect becomes one of the others.
-        Event::Room(_) | Event::Typing(_) | Event::Presence(_) | Event::Nodes(_) | Event::Bye(_) => none,
+        Event::Room(_) | Event::Typing(_) | Event::Presence(_) | Event::Nodes(_) | Event::Bye(_) | Event::Signal(_) => {
+            none
+        }
     })
 }

@@ -23,12 +23,14 @@ use wire::names::Pattern;
 use wire::replication::command::{Outcome, Refusal};
 use wire::replication::rpc::GossipEvent;
 use wire::session::server::Identity;
+use wire::v2::call::{OwnedSignal, Signalled};
 use wire::v2::item::Conversation;
 use wire::v2::{Code, Event, Reply, reply, request};
 
 use super::accounts::{self, AccountJob, Authenticate};
 use super::admin::{self, AdminJob, CodeDigest};
 use super::alarms::RollCallRows;
+use super::calls::check::{self, Authorized};
 use super::feed::{Found, From};
 use super::files::{self, FileJob};
 use super::push_subscription::{self, PushJob};
@@ -86,6 +88,9 @@ pub(super) enum V2Job {
         conversation: u64,
         on: bool,
     },
+    /// Checks whether the user may send the signal of a call.
+    Signal(Box<OwnedSignal>),
+    Relay,
     /// Finds out which of these users share a direct conversation or `room` with the user.
     Watch {
         users: Box<[u64]>,
@@ -110,7 +115,7 @@ impl V2Job {
                 REPLY_CONTENT_BYTES_MAX + MESSAGE_TEXT_BYTES_MAX
             }
             // Their answers are as short as those of writes, and need not wait until the client's `sync` has freed its memory.
-            V2Job::Authenticate { .. } | V2Job::Typing { .. } | V2Job::Watch { .. } => 0,
+            V2Job::Authenticate { .. } | V2Job::Typing { .. } | V2Job::Signal(_) | V2Job::Watch { .. } => 0,
             V2Job::Query(QueryJob::Picture(_)) => 2 * wire::limits::AVATAR_BYTES_MAX,
             V2Job::Conversations(_) | V2Job::Users { .. } | V2Job::Query(_) => {
                 CONVERSATIONS_PER_REPLY_MAX * 2 * PREVIEW_BYTES_MAX
@@ -181,6 +186,8 @@ pub(super) async fn run<C: Cluster>(backend: Backend<C>, job: V2Job, requester: 
         V2Job::RollCall(wanted) => roll_call(&backend, requester, wanted).await,
         V2Job::Users { pattern, skip, limit } => users(&backend, requester, pattern, (skip, limit)).await,
         V2Job::Typing { conversation, on } => typing(&backend, requester, conversation, on).await,
+        V2Job::Signal(unchecked) => signal(&backend, requester, *unchecked).await,
+        V2Job::Relay => Ok(requester.reply(Reply::Relay(Default::default()))),
         V2Job::Watch { users } => watch(&backend, requester, users).await,
         V2Job::MayOpen(opening) => may_open(&backend, requester, opening).await,
         V2Job::Recheck => {
@@ -460,6 +467,15 @@ async fn typing<C: Cluster>(
         }
     };
     Ok(Done { update, ..requester.reply(answer::done()) })
+}
+
+async fn signal<C: Cluster>(
+    backend: &Backend<C>,
+    requester: Requester,
+    unchecked: OwnedSignal,
+) -> Result<Done, Rejection> {
+    let Authorized { signal, excluded } = check::authorize(backend, requester.who, unchecked).await?;
+    Ok(Done { update: Update::Signals(Box::new(signal)), ..requester.reply(Reply::Signalled(Signalled { excluded })) })
 }
 
 /// Finds the users whose presence the user may see. This node's state is recent enough, because the session repeats the

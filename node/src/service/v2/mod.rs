@@ -14,6 +14,7 @@
 //! * [`presence`]: who is online, over all nodes; never stored.
 //! * [`job`], [`accounts`], [`queries`], [`admin`], [`files`]: requests that run as tasks of their own.
 //! * [`alarms`]: the deadline of a new alarm, and the roll call.
+//! * [`calls`]: the checks of the signals with which browsers set up a call.
 //! * [`health`]: the state of the servers, for administrators.
 //! * [`render`], [`answer`]: convert rows and outcomes to messages.
 //! * [`form`]: encodes messages within the client's maximum frame size.
@@ -26,6 +27,7 @@ mod accounts;
 mod admin;
 mod alarms;
 mod answer;
+mod calls;
 mod checks;
 mod dispatch;
 mod external;
@@ -234,6 +236,7 @@ impl<C: Cluster> V2<C> {
         let Some(session) = sessions.v2(conn) else { return };
         let mut next = None;
         let mut watches = None;
+        let mut signal = None;
         let mut sends_nodes = false;
         let mut slows = false;
         let is_outdated = session.who().is_some_and(|present| requester.is_replaced_by(present));
@@ -243,6 +246,7 @@ impl<C: Cluster> V2<C> {
             Update::LoggedOut if is_outdated && id.is_none() => {}
             Update::Revoked(_)
             | Update::Types(_)
+            | Update::Signals(_)
             | Update::Watches(_)
             | Update::Rechecked { .. }
             | Update::Held { .. }
@@ -293,6 +297,11 @@ impl<C: Cluster> V2<C> {
             }
             Update::Types(item) if session.who().is_some() => self.typing.push(item),
             Update::Types(_) => {}
+            Update::Signals(authorized) if session.who().is_some() => {
+                session.endpoints.get_or_insert_default().handle_sent(&authorized, self.work.now());
+                signal = Some(authorized);
+            }
+            Update::Signals(_) => {}
             Update::Watches(found) => watches = Some(found),
             Update::Rechecked { writable } => {
                 session.rechecking = false;
@@ -332,6 +341,10 @@ impl<C: Cluster> V2<C> {
             // A gRPC call that does not listen ends with its reply.
             Some(Next::Replay) if session.entered.is_some() => self.replay(session),
             _ => {}
+        }
+        if let Some(signal) = signal {
+            self.push_signal(sessions, &signal);
+            self.work.backend.cluster.forward_signal(&signal);
         }
     }
 

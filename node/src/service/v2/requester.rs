@@ -7,6 +7,7 @@ use node_base::fairness::rate::RateLimited;
 use node_storage::query::timeline::HistoryPage;
 use wire::replication::rpc::GossipEvent;
 use wire::session::server::Identity;
+use wire::v2::call::OwnedSignal;
 use wire::v2::reply::Messages;
 use wire::v2::{Code, Reply};
 
@@ -133,6 +134,8 @@ pub(super) enum Update {
     /// A page of a roll call was read. The session makes the reply.
     RollCall(Box<RollCallRows>),
     Types(GossipEvent),
+    /// The signal of a call is authorized, and is delivered now.
+    Signals(Box<OwnedSignal>),
     Watches(Box<Watchable>),
     Rechecked {
         writable: bool,

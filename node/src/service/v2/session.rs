@@ -6,6 +6,7 @@ use wire::session::server::{Identity, Server};
 use wire::v2::{Event, Reply};
 
 use super::answer;
+use super::calls::endpoints::Endpoints;
 use super::feed::Feed;
 use super::form::Form;
 use super::receipts::ReceiptBatch;
@@ -33,6 +34,10 @@ pub(in crate::service) struct V2Session {
     pub(super) has_rooms: bool,
     /// Whether the hello has asked for edits and reactions.
     pub(super) has_revisions: bool,
+    /// Whether the hello has asked for the signals of calls.
+    pub(super) has_calls: bool,
+    /// The session's endpoints in calls; allocated at its first signal.
+    pub(super) endpoints: Option<Box<Endpoints>>,
     /// The client's clock, if its hello had the time.
     pub(super) clock: Option<ClientClock>,
     /// Device whose key has opened this serial link; `None` on other connections.
@@ -80,6 +85,8 @@ impl V2Session {
             wants_nodes: true,
             has_rooms: false,
             has_revisions: false,
+            has_calls: false,
+            endpoints: None,
             clock: None,
             serial_device: None,
             token_hash: None,

@@ -23,6 +23,7 @@ use wire::v2::reply::Welcome;
 use wire::v2::{Code, Event, List, Reply, request};
 
 use super::accounts::Authenticate;
+use super::calls::check;
 use super::dispatch::{self, IdempotentWrite, Plan};
 use super::job::{self, V2Job};
 use super::presence::Presence;
@@ -111,7 +112,9 @@ impl<C: Cluster> V2<C> {
 
     pub(super) fn execute(&mut self, session: &mut V2Session, id: u64, plan: Plan<'_>) {
         match plan {
-            Plan::Welcome { frame_max, all, lean, nodes, rooms, admin, revisions, time_ms } => {
+            Plan::Welcome(hello) => {
+                let request::Hello { frame_max, all, lean, nodes, rooms, admin, revisions, time_ms, calls, .. } =
+                    *hello;
                 session.clock = ClientClock::new(time_ms, self.work.now());
                 session.form.frame_max = usize::try_from(frame_max).ok().filter(|max| *max > 0);
                 session.takes_all = all;
@@ -119,6 +122,8 @@ impl<C: Cluster> V2<C> {
                 session.wants_nodes = nodes || !lean;
                 session.has_rooms = rooms;
                 session.has_revisions = revisions;
+                // A signal cannot be shortened to fit a small frame.
+                session.has_calls = calls && frame_max == 0;
                 let (url, pin) = match (lean, admin) {
                     (true, _) => Default::default(),
                     (false, true) => self.work.backend.cluster.link_parts(),
@@ -139,6 +144,7 @@ impl<C: Cluster> V2<C> {
                     url: &url,
                     revisions,
                     alarms: admin,
+                    calls: session.has_calls,
                 });
                 let reply =
                     session.reply(id, welcome).with_idle_timeout(Duration::from_millis(tunables().silence_ms_max));
@@ -170,6 +176,12 @@ impl<C: Cluster> V2<C> {
             Plan::Watch(watch) => {
                 if let Err(limited) = self.watch_asked(session, id, watch) {
                     self.answer(session, id, &Err(Rejection::from(limited)));
+                }
+            }
+            Plan::Signal(signal) => {
+                match check::admit(&self.work.backend, session.who().unwrap_or(ANONYMOUS).user, signal) {
+                    Ok(()) => self.spawn(session, Some(id), V2Job::Signal(Box::new(signal.into()))),
+                    Err(rejection) => self.answer(session, id, &Err(rejection)),
                 }
             }
             Plan::Job(job @ (V2Job::Authenticate { .. } | V2Job::SignIn(_))) if session.serial_device.is_some() => {
@@ -481,6 +493,7 @@ impl<C: Cluster> V2<C> {
         self.presence.left(user, self.work.now());
         self.follow(session, &session.feed.rooms());
         (session.wanted, session.room_in_view) = Default::default();
+        session.endpoints = None;
         self.watch(session, Box::default());
     }
 

@@ -1,4 +1,4 @@
-//! Idempotent, pipelined writes, linearizable reads and gossip.
+//! Idempotent, pipelined writes, linearizable reads, gossip, and the signals of calls.
 
 pub(super) mod authorization;
 pub(super) mod gaps;
@@ -6,3 +6,4 @@ pub mod gossip;
 pub mod propose;
 pub mod read;
 pub(super) mod sequencer;
+pub mod signals;
