@@ -11,6 +11,7 @@
 //! * [`model`]: the user-visible state as plain data, and the rules that update it.
 //! * [`store`]: the trait that the storage of a profile implements, what its implementations share, and their tests.
 //! * [`app`]: the view model of a graphical client, a pure function from inputs to actions.
+//! * [`call`]: the state machine of calls, between the signals of the nodes and the WebRTC of a browser.
 //! * [`secret`], [`board`], [`qr`]: codes of invitations, tokens of bots, keys of boards, and QR codes of links.
 //! * [`mod@format`], [`layout`]: the styles of a message, and its lines for a client that draws text itself.
 //! * [`files`]: transfers of attachments, and their file names.
@@ -21,6 +22,7 @@
 pub mod admin;
 pub mod app;
 pub mod board;
+pub mod call;
 pub mod command;
 pub mod dial;
 pub mod emoji;

@@ -369,6 +369,9 @@ impl Shell {
             | Cmd::Notify(_)
             | Cmd::NotifyAlarm(_)
             | Cmd::WithdrawAlarm(_)
+            | Cmd::NotifyCall(_)
+            | Cmd::WithdrawCall(_)
+            | Cmd::Media(_)
             | Cmd::SaveText { .. }
             | Cmd::Withdraw(_) => {}
         }

@@ -154,6 +154,9 @@ impl Session {
             | Cmd::Withdraw(_)
             | Cmd::NotifyAlarm(_)
             | Cmd::WithdrawAlarm(_)
+            | Cmd::NotifyCall(_)
+            | Cmd::WithdrawCall(_)
+            | Cmd::Media(_)
             | Cmd::ShowNew => return Some(cmd),
         }
         None

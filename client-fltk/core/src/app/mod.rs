@@ -12,7 +12,7 @@
 //! | `held` | Requests that wait until the user has proved who they are. |
 //! | `context` | What every part may read. |
 //! | `checklist` | The steps of setting up a new cluster. |
-//! | [`alarms`], [`login`], [`settings`], [`composer`], [`emoji_picker`], [`panel`] | Parts that know no other part. |
+//! | [`alarms`], [`calls`], [`login`], [`settings`], [`composer`], [`emoji_picker`], [`panel`] | Parts that know no other part. |
 //! | [`sidebar`], [`chat`] | Parts that also read the composers. |
 //! | `root` | [`App`], which owns the parts and passes inputs and replies to them. |
 //!
@@ -41,6 +41,7 @@
 pub mod alarms;
 mod base;
 pub mod cache;
+pub mod calls;
 pub mod chat;
 mod checklist;
 pub mod composer;
@@ -61,10 +62,10 @@ pub mod strings;
 mod tests;
 
 pub use base::{
-    Action, AlarmNotification, AvatarOwner, BackupJob, CacheUpdate, Cmd, Compose, Confirmation, Destination, Device,
-    EmojiTarget, Ended, FileAction, Intent, Job, List, Menu, MenuItem, NewAlarm, Notification, Outcome, Place,
-    Position, Preferences, PushSubscription, Question, QuitLoss, RandomnessError, Reportable, RequestId, Route, Scope,
-    Screen, SecretSource, Tab, Task, Theme, TypeAhead, Use, Wording,
+    Action, AlarmNotification, AvatarOwner, BackupJob, CacheUpdate, CallNotification, Cmd, Compose, Confirmation,
+    Destination, Device, EmojiTarget, Ended, FileAction, Intent, Job, List, Menu, MenuItem, NewAlarm, Notification,
+    Outcome, Place, Position, Preferences, PushSubscription, Question, QuitLoss, RandomnessError, Reportable,
+    RequestId, Route, Scope, Screen, SecretSource, Tab, Task, Theme, TypeAhead, Use, Wording,
 };
 pub use context::Context;
 pub use root::{App, Banner, Gallery, Msg, Page, Top, Welcome, WelcomeButton};

@@ -6,6 +6,7 @@
 
 mod admin;
 mod alarms;
+mod calls;
 mod common;
 mod conversations;
 mod files;
@@ -29,6 +30,7 @@ use crate::model::{Delivery, Link, LinkState, Model};
 
 pub use admin::*;
 pub use alarms::*;
+pub use calls::*;
 pub use common::*;
 pub use conversations::*;
 pub use files::*;

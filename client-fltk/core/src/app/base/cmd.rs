@@ -3,6 +3,7 @@
 use super::device::{Preferences, Theme};
 use super::route::Position;
 use super::transfer::Task;
+use crate::call::MediaCommand;
 use crate::command::Command;
 use crate::emoji::SkinTone;
 use crate::model::Text;
@@ -40,6 +41,12 @@ pub enum Cmd {
     NotifyAlarm(AlarmNotification),
     /// Removes the notification of the alarm in the room with this id.
     WithdrawAlarm(u64),
+    /// Shows the notification of an incoming call. It stays until it is withdrawn.
+    NotifyCall(CallNotification),
+    /// Removes the notification of the call in the conversation with this id.
+    WithdrawCall(u64),
+    /// Work for the browser's WebRTC. Only a device with [`Device::has_webrtc`](super::Device::has_webrtc) gets it.
+    Media(MediaCommand),
     /// Lets the user save a text as a file.
     SaveText {
         /// The name to offer for the file.
@@ -121,4 +128,19 @@ pub struct AlarmNotification {
     pub has_sound: bool,
     /// False for the first notification of the alarm, and true for those that follow every ten seconds.
     pub is_repeat: bool,
+}
+
+/// The notification of a call that is ringing. A click on it brings the window to the front, and does not answer.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CallNotification {
+    /// Id of the conversation.
+    pub conversation: u64,
+    /// Id of the call.
+    pub call: u64,
+    /// Name of the caller.
+    pub title: String,
+    /// The kind of call.
+    pub body: &'static str,
+    /// Whether to play a sound.
+    pub has_sound: bool,
 }

@@ -24,6 +24,8 @@ pub struct Device {
     pub waiting_recordings: usize,
     /// In a browser, the URL to which a sign-in provider returns.
     pub page_url: Option<String>,
+    /// True in a browser. Any other program opens a call there.
+    pub has_webrtc: bool,
 }
 
 impl Device {

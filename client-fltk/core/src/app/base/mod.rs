@@ -15,7 +15,7 @@ mod route;
 mod transfer;
 
 pub use action::{Action, CacheUpdate, Compose, Confirmation, EmojiTarget, FileAction, Intent, NewAlarm, TypeAhead};
-pub use cmd::{AlarmNotification, Cmd, Notification, RequestId};
+pub use cmd::{AlarmNotification, CallNotification, Cmd, Notification, RequestId};
 pub use device::{Device, Preferences, PushSubscription, Theme};
 pub(super) use fetch::{Fetch, LoadFailure};
 pub use menu::{Menu, MenuItem};

@@ -4,6 +4,7 @@ use super::content::{RowContent, RowId};
 use super::open::OpenChat;
 use super::state::Input;
 use crate::app::base::{Action, Compose, Destination, EmojiTarget, Screen};
+use crate::app::describe::calls::{self, CallEntry};
 use crate::app::describe::messages::{self, Quote};
 use crate::app::describe::{Avatar, people, rooms};
 use crate::app::files::Card;
@@ -157,9 +158,16 @@ impl<'a> OpenChat<'a> {
         self.cx.cards().of_message(self.attachments(row_id), row_id.outbox_key())
     }
 
+    /// The call that a row stands for, which a view shows in place of its text.
+    pub fn call_entry(self, row_id: RowId) -> Option<CallEntry> {
+        let model = self.cx.model;
+        let body = self.shown(row_id)?.body().filter(|_| self.attachments(row_id).is_empty())?;
+        calls::entry(model, self.id(), body.by.unwrap_or(model.me()), body.text)
+    }
+
     /// Word before the time of a row that was edited.
     pub fn edit_label(self, row_id: RowId) -> Option<&'static str> {
-        let number = row_id.number()?;
+        let number = row_id.number().filter(|_| self.call_entry(row_id).is_none())?;
         if self.cx.model.pending_edit(self.id(), number).is_some() {
             return Some(strings::EDIT_QUEUED);
         }

@@ -4,6 +4,7 @@
 
 pub mod alarms;
 mod avatar;
+pub mod calls;
 pub mod conversations;
 pub(super) mod invitations;
 pub mod messages;

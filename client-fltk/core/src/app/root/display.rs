@@ -6,6 +6,7 @@ use super::state::{App, DriverState, Page};
 use super::workspace::Top;
 use crate::app::alarms::AlarmBanner;
 use crate::app::base::{Action, Destination, EmojiTarget, Intent, Place, Position, Question, Route, Screen, Tab};
+use crate::app::calls::{CallButtons, CallSound, CallView, EndedView, IncomingView, RoomCallBar};
 use crate::app::chat::{OpenChat, RowId};
 use crate::app::describe::notifications;
 use crate::app::emoji_picker::EmojiPicker;
@@ -205,6 +206,41 @@ impl App {
         self.session.alarms.is_sounding(&self.model)
     }
 
+    /// The buttons for calls in the header of the open conversation; `None` if the user cannot call there, or is in its call.
+    pub fn call_buttons(&self) -> Option<CallButtons> {
+        self.session.calls.buttons(self.conversation()?, self.cx())
+    }
+
+    /// The bar of the open room, while others are in its call and the user is not.
+    pub fn room_call_bar(&self) -> Option<RoomCallBar> {
+        self.session.calls.room_bar(self.conversation()?, self.cx())
+    }
+
+    /// The call that is ringing. A view shows it on every page, and must not give it the keyboard focus.
+    pub fn incoming_call(&self) -> Option<IncomingView> {
+        self.session.calls.incoming(self.cx())
+    }
+
+    /// The call that the user is in.
+    pub fn call(&self) -> Option<CallView> {
+        self.session.calls.view(self.cx())
+    }
+
+    /// Whether the user is in a call.
+    pub fn is_in_call(&self) -> bool {
+        self.session.calls.conversation().is_some()
+    }
+
+    /// The card that says why the user's call has ended.
+    pub fn ended_call(&self) -> Option<EndedView> {
+        self.session.calls.ended_view(self.cx())
+    }
+
+    /// The sound that the program has to play for a call. The sound of an alarm takes precedence.
+    pub fn call_sound(&self) -> Option<CallSound> {
+        self.session.calls.sound(self.cx()).filter(|_| !self.is_alarm_sounding())
+    }
+
     /// The most urgent warning, if something is wrong.
     pub fn banner(&self) -> Option<Banner> {
         if strings::connection_warning(&self.model.link, self.now_ms).is_none()
@@ -293,6 +329,7 @@ impl App {
         let deadlines = [
             self.session.alarms.poll_timeout(self.cx()),
             self.session.cache.poll_timeout(),
+            self.session.calls.poll_timeout(self.now_ms),
             self.session.held.poll_timeout(),
             self.session.workspace.composers.poll_timeout(),
             self.panel().poll_timeout(),

@@ -76,8 +76,10 @@ impl App {
 
         self.session.downloads.handle_changes(deltas, &mut self.out);
         self.settle_provisional();
-        let Parts { cx, workspace, notifier, out, .. } = self.parts();
+        let Parts { cx, calls, workspace, notifier, out, .. } = self.parts();
         workspace.handle_changes(deltas, open_room, cx, out);
+        calls.handle_changes(deltas, cx);
+        notifier.set_ringing(calls.ringing_in());
         notifier.handle_changes(deltas, is_main, workspace.conversation_in_view(cx), cx, out);
         if self.is_online() && (!was_online || !ended.is_empty()) {
             self.handle_connected();
@@ -106,8 +108,9 @@ impl App {
     /// Moves the state of each provisional conversation that the model has given a new id.
     fn settle_provisional(&mut self) {
         for renumbered in self.model.settle_provisional() {
-            let Parts { cx, workspace, out, .. } = self.parts();
+            let Parts { cx, calls, workspace, out, .. } = self.parts();
             workspace.renumber(renumbered, cx, out);
+            calls.renumber(renumbered);
         }
     }
 
@@ -156,7 +159,8 @@ impl App {
         self.session.cache.handle_reply(&mut reply, &self.device, &mut self.out);
         self.session.downloads.handle_reply(&mut reply, &self.model, self.now_ms, &mut self.out);
 
-        let Parts { cx, login, workspace, out, .. } = self.parts();
+        let Parts { cx, calls, login, workspace, out, .. } = self.parts();
+        calls.handle_reply(&mut reply, cx);
         if has_new_about {
             login.handle_about(cx);
         }

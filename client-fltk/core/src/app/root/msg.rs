@@ -1,7 +1,7 @@
 //! The inputs of the view model.
 
 use crate::app::base::{Action, Outcome, Place, Position, PushSubscription, RequestId, Theme};
-use crate::app::{alarms, chat, composer, emoji_picker, files, login, panel, settings, sidebar};
+use crate::app::{alarms, calls, chat, composer, emoji_picker, files, login, panel, settings, sidebar};
 use crate::model::{Delta, Model, Text};
 use crate::secret::Secret;
 
@@ -82,6 +82,8 @@ pub enum Msg {
 
     /// A press in the banner of an alarm.
     Alarms(alarms::Input),
+    /// An input of calls.
+    Calls(calls::Input),
     /// An input of the login page.
     Login(login::Input),
     /// An input of the sidebar.
@@ -128,6 +130,7 @@ macro_rules! from_input {
 
 from_input!(
     Alarms(alarms::Input),
+    Calls(calls::Input),
     Login(login::Input),
     Sidebar(sidebar::Input),
     Chat(chat::Input),

@@ -27,6 +27,9 @@ pub(super) struct Notifier {
     /// Conversation id and message number of each mention that has already had its chance to notify.
     mentions: BTreeSet<(u64, u64)>,
     shown: BTreeMap<u64, Shown>,
+    /// Ids of the conversations in which a call is ringing. The call has a notification of its own, so its message notifies
+    /// only afterwards, when it has been missed.
+    ringing: Vec<u64>,
     /// Number of unread messages before the changes that are being handled.
     unread_before: u64,
     wants_attention: bool,
@@ -58,6 +61,10 @@ impl Notifier {
     /// Counts the unread messages. Call it before the model applies changes.
     pub(super) fn note_unread(&mut self, cx: Context<'_>) {
         self.unread_before = notifications::unread_total(cx.model, None, cx.now_ms);
+    }
+
+    pub(super) fn set_ringing(&mut self, conversations: Vec<u64>) {
+        self.ringing = conversations;
     }
 
     /// Raises and withdraws notifications after the model has applied `deltas`. `is_shown` tells whether the main page
@@ -104,7 +111,7 @@ impl Notifier {
     /// remembers it.
     fn find_unread(&mut self, model: &Model) -> BTreeMap<u64, Due> {
         let mut due = BTreeMap::new();
-        for found in model.conversations.values() {
+        for found in model.conversations.values().filter(|found| !self.ringing.contains(&found.id)) {
             let is_text_on_its_way = self.is_armed && found.lacks_newest();
             if let Some(number) = newest_unread(model, found).filter(|_| !is_text_on_its_way)
                 && self.newest.get(&found.id).is_none_or(|&considered| considered < number)

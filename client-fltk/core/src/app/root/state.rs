@@ -8,6 +8,7 @@ use crate::admin::About;
 use crate::app::alarms::Alarms;
 use crate::app::base::{Device, Fetch, Output, SecretSource};
 use crate::app::cache::Cache;
+use crate::app::calls::CallsPart;
 use crate::app::context::Context;
 use crate::app::files::Downloads;
 use crate::app::held::HeldRequests;
@@ -49,6 +50,7 @@ pub(super) enum DriverState {
 pub(super) struct Session {
     pub(super) alarms: Alarms,
     pub(super) cache: Cache,
+    pub(super) calls: CallsPart,
     pub(super) downloads: Downloads,
     pub(super) held: HeldRequests,
     pub(super) workspace: Workspace,
@@ -75,6 +77,7 @@ pub enum Page {
 pub(super) struct Parts<'a> {
     pub(super) cx: Context<'a>,
     pub(super) alarms: &'a mut Alarms,
+    pub(super) calls: &'a mut CallsPart,
     pub(super) login: &'a mut Login,
     pub(super) workspace: &'a mut Workspace,
     pub(super) notifier: &'a mut Notifier,
@@ -113,11 +116,12 @@ impl App {
     }
 
     pub(super) fn parts(&mut self) -> Parts<'_> {
-        let Session { alarms, cache, downloads, held, workspace, notifier, subscriptions, .. } = &mut self.session;
+        let Session { alarms, cache, calls, downloads, held, workspace, notifier, subscriptions, .. } =
+            &mut self.session;
         let about = self.about.value();
         let cx =
             Context { model: &self.model, now_ms: self.now_ms, device: &self.device, about, cache, downloads, held };
-        Parts { cx, alarms, login: &mut self.login, workspace, notifier, subscriptions, out: &mut self.out }
+        Parts { cx, alarms, calls, login: &mut self.login, workspace, notifier, subscriptions, out: &mut self.out }
     }
 
     /// Page that is shown now.
@@ -142,8 +146,9 @@ impl App {
     /// Drops all state of the current login, and tells the program to cancel its downloads, delete its attachments and
     /// withdraw its notifications.
     pub(super) fn end_session(&mut self) {
-        let Session { alarms, mut downloads, workspace, mut notifier, .. } = std::mem::take(&mut self.session);
+        let Session { alarms, calls, mut downloads, workspace, mut notifier, .. } = std::mem::take(&mut self.session);
         alarms.close(&mut self.out);
+        calls.close(&mut self.out);
         workspace.close(&mut self.out);
         downloads.cancel_all(&mut self.out);
         notifier.withdraw_all(&mut self.out);

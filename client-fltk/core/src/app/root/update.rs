@@ -38,7 +38,7 @@ impl App {
 
     fn handle(&mut self, msg: Msg) {
         let page = self.page();
-        let Parts { cx, alarms, login, workspace, out, .. } = self.parts();
+        let Parts { cx, alarms, calls, login, workspace, out, .. } = self.parts();
         match msg {
             Msg::Started(model) => self.handle_started(*model),
             Msg::NotStarted(why) => {
@@ -92,6 +92,7 @@ impl App {
             Msg::Act(action) => out.act(action),
 
             Msg::Alarms(input) => alarms.update(input, cx, out),
+            Msg::Calls(input) => calls.update(input, cx, out),
             Msg::Login(input) => login.update(input, cx, out),
             Msg::Sidebar(input) => workspace.update_sidebar(input, cx, out),
             Msg::Chat(input) => workspace.update_chat(input, cx, out),
@@ -174,8 +175,9 @@ impl App {
         self.model.trim(self.session.workspace.conversation());
         self.session.cache.poll(&self.model, &self.device, self.now_ms, &mut self.out);
 
-        let Parts { cx, alarms, workspace, notifier, subscriptions, out, .. } = self.parts();
+        let Parts { cx, alarms, calls, workspace, notifier, subscriptions, out, .. } = self.parts();
         alarms.poll(cx, out);
+        calls.poll(cx, out);
         workspace.poll(cx, out);
         notifier.poll(workspace.conversation_in_view(cx), cx, out);
         if is_main {

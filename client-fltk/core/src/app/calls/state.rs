@@ -1,0 +1,345 @@
+//! The state of the calls part.
+
+use wire::limits::SIGNAL_TTL_MS;
+use wire::time::Millis;
+use wire::v2::Request;
+use wire::v2::call::{CALL_TEXT, EndCause, MISSED_CALL_TEXT, OwnedRelay, OwnedSignal};
+use wire::v2::code::Remedy;
+
+use super::rules;
+use crate::app::base::{CONFIRM_DELAY_MS, CallNotification, Cmd, Outcome, Output, Reply, Requests};
+use crate::app::context::Context;
+use crate::app::describe::rooms;
+use crate::app::strings;
+use crate::call::{self, Calls, EndReason, Incoming, MediaEvent, SignalRefusal, Source};
+use crate::command::{Answer, Command, Failure};
+use crate::model::{Delta, LinkState, Model, Renumbered, is_provisional};
+
+/// Milliseconds between two runs of the timers while a call rings or lasts.
+const TICK_MS: u64 = 500;
+
+/// Milliseconds for which the card of a call that has ended normally is shown. The card of a failure stays.
+const ENDED_SHOWN_MS: u64 = 3_000;
+
+/// Bits of an endpoint. JSON parsers that read numbers as doubles keep 53.
+const ENDPOINT_BITS: u32 = 52;
+
+/// An action of the user, or an event of the browser.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Input {
+    /// The user calls the other person in a direct conversation, or joins the call of a room.
+    Start {
+        /// Id of the conversation.
+        conversation: u64,
+        /// Whether to turn the camera on.
+        video: bool,
+    },
+    /// The user answers. The input names its call, so it cannot hit one that has replaced it.
+    Answer {
+        /// Id of the conversation.
+        conversation: u64,
+        /// Id of the call.
+        call: u64,
+        /// Whether to turn the camera on.
+        video: bool,
+    },
+    /// The user declines.
+    Decline {
+        /// Id of the conversation.
+        conversation: u64,
+        /// Id of the call.
+        call: u64,
+    },
+    /// The user hangs up, or leaves the page.
+    HangUp,
+    /// The user presses the button of the microphone, the camera or the screen.
+    Toggle(Source),
+    /// The user closes the card of a call that has ended.
+    Dismiss,
+    /// An event of the browser's WebRTC.
+    Media(MediaEvent),
+}
+
+#[derive(Debug, Default)]
+pub(in crate::app) struct CallsPart {
+    pub(super) machine: Calls,
+    pub(super) clock: SteadyClock,
+    pub(super) ended: Option<Ended>,
+    requests: Requests<Purpose>,
+    /// The message of the user's latest call in a direct conversation.
+    message: Option<CallMessage>,
+    /// The incoming call that has a notification.
+    notified: Option<Incoming>,
+}
+
+/// A monotonic clock that is derived from the wall clock of the inputs. It ignores a step back, and a long step forward
+/// counts as a short one. So setting the time of day neither ends a call nor keeps one ringing.
+#[derive(Debug, Default)]
+pub(super) struct SteadyClock {
+    pub(super) now: Millis,
+    wall_ms: u64,
+}
+
+impl SteadyClock {
+    fn advance(&mut self, wall_ms: u64) -> Millis {
+        self.now = self.now.after(wall_ms.saturating_sub(self.wall_ms).min(SIGNAL_TTL_MS));
+        self.wall_ms = wall_ms;
+        self.now
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Ended {
+    pub(super) conversation: u64,
+    pub(super) reason: EndReason,
+    at: Millis,
+}
+
+impl Ended {
+    /// Whether the user has something to read or to do.
+    pub(super) fn is_failure(&self) -> bool {
+        !matches!(
+            self.reason,
+            EndReason::Remote(EndCause::HungUp | EndCause::Declined | EndCause::Unanswered)
+                | EndReason::OnAnotherDevice
+        )
+    }
+}
+
+#[derive(Debug)]
+enum Purpose {
+    Signal(Box<OwnedSignal>),
+    Relay,
+    /// Creates the direct conversation for a call in the provisional conversation with this id.
+    Open(u64),
+    /// Posts the message of the call from this endpoint.
+    Announce(u64),
+}
+
+/// The message of a call. It is edited once it is stored and the call is missed, which may happen in either order.
+#[derive(Debug, Default)]
+struct CallMessage {
+    endpoint: u64,
+    /// Id of the conversation, and number of the message.
+    stored: Option<(u64, u64)>,
+    is_missed: bool,
+}
+
+impl CallsPart {
+    pub(in crate::app) fn update(&mut self, input: Input, cx: Context<'_>, out: &mut Output) {
+        let now = self.clock.advance(cx.now_ms);
+        match input {
+            Input::Start { conversation, video } => self.start(conversation, video, cx, out),
+            // A tap that was aimed at whatever the incoming call has covered must not turn the microphone on.
+            Input::Answer { conversation, call, .. } | Input::Decline { conversation, call }
+                if !self.has_rung_long_enough(conversation, call) => {}
+            Input::Answer { conversation, call, .. } if !cx.device.has_webrtc => {
+                self.machine.silence(conversation, call, now);
+                out.push(Cmd::OpenUrl(cx.model.url(conversation, None)));
+            }
+            Input::Answer { conversation, call, video } => {
+                self.machine.answer(conversation, call, new_endpoint(out), video, now);
+                self.ended = None;
+            }
+            Input::Decline { conversation, call } => self.machine.decline(conversation, call, now),
+            Input::HangUp => self.machine.end(EndReason::HungUp, now),
+            Input::Toggle(source) => self.machine.toggle(source, now),
+            Input::Dismiss => self.ended = None,
+            Input::Media(event) => self.machine.handle_media(event, now),
+        }
+    }
+
+    fn has_rung_long_enough(&self, conversation: u64, call: u64) -> bool {
+        let is_named = |incoming: &&Incoming| incoming.conversation == conversation && incoming.call == call;
+        let incoming = self.machine.incoming().iter().find(is_named);
+        incoming.is_some_and(|incoming| self.clock.now.since(incoming.since) >= CONFIRM_DELAY_MS)
+    }
+
+    fn start(&mut self, conversation: u64, video: bool, cx: Context<'_>, out: &mut Output) {
+        let model = cx.model;
+        if !rules::may_call(conversation, cx) {
+            return;
+        }
+        if !cx.device.has_webrtc {
+            let url = if is_provisional(conversation) { page_url(model) } else { model.url(conversation, None) };
+            return out.push(Cmd::OpenUrl(url));
+        }
+        match self.machine.current() {
+            Some(call) if call.conversation() == conversation => return,
+            Some(_) => return out.notice(strings::ALREADY_IN_CALL),
+            None if model.link.why().is_some() => return out.notice(strings::CALL_NEEDS_CONNECTION),
+            None => {}
+        }
+
+        self.ended = None;
+        let endpoint = new_endpoint(out);
+        if model.room(conversation).is_some() {
+            let cluster_ms = cx.now_ms.saturating_add_signed(model.link.clock_offset_ms);
+            return self.machine.join(conversation, model.me(), endpoint, video, cluster_ms, self.clock.now);
+        }
+        self.machine.start(conversation, endpoint, video, self.clock.now);
+        if let Some(person) = model.peer(conversation).filter(|_| is_provisional(conversation)) {
+            let open = Command::OpenConversation { username: person.username.clone() };
+            self.requests.add(open, Purpose::Open(conversation), out);
+        }
+    }
+
+    /// Handles the signals among `deltas`, after the model has applied them.
+    pub(in crate::app) fn handle_changes(&mut self, deltas: &[Delta], cx: Context<'_>) {
+        for delta in deltas {
+            // A signal in a conversation that has not arrived yet is repeated.
+            if let Delta::Signal(signal) = delta
+                && let Some(conversation) = cx.model.conversations.get(&signal.conversation)
+            {
+                let now = self.clock.advance(cx.now_ms);
+                self.machine.handle_signal(signal, cx.model.me(), conversation.room.is_some(), now);
+            }
+        }
+    }
+
+    pub(in crate::app) fn renumber(&mut self, renumbered: Renumbered) {
+        self.machine.renumber(renumbered.from, renumbered.to, self.clock.now);
+    }
+
+    pub(in crate::app) fn handle_reply(&mut self, reply: &mut Reply, cx: Context<'_>) {
+        let Some((purpose, outcome)) = self.requests.claim(reply) else { return };
+        let now = self.clock.advance(cx.now_ms);
+        let refusal = final_refusal(&outcome);
+        match (purpose, outcome, refusal) {
+            (Purpose::Signal(sent), Ok(Answer::Excluded(users)), _) => self.machine.handle_reply(&sent, Ok(users), now),
+            (Purpose::Signal(sent), _, Some(refusal)) => self.machine.handle_reply(&sent, Err(refusal), now),
+            (Purpose::Relay, Ok(Answer::Relay(relay)), _) => self.machine.handle_relay(Some(*relay), now),
+            // Most calls need no relay, so one that the node cannot provide must not prevent them.
+            (Purpose::Relay, _, Some(_)) => self.machine.handle_relay(Some(OwnedRelay::default()), now),
+            (Purpose::Relay, _, None) => self.machine.handle_relay(None, now),
+            (Purpose::Open(conversation), Err(failure), _) if self.conversation() == Some(conversation) => {
+                self.machine.end(EndReason::Refused(strings::notice(&failure)), now);
+            }
+            (Purpose::Announce(endpoint), Ok(Answer::Stored { conversation, number }), _) if number != 0 => {
+                self.message_of(endpoint).stored = Some((conversation, number));
+            }
+            (Purpose::Signal(_) | Purpose::Open(_) | Purpose::Announce(_), _, _) => {}
+        }
+    }
+
+    fn message_of(&mut self, endpoint: u64) -> &mut CallMessage {
+        self.message.take_if(|message| message.endpoint != endpoint);
+        self.message.get_or_insert_with(|| CallMessage { endpoint, ..CallMessage::default() })
+    }
+
+    /// Id of the conversation in whose call the user is.
+    pub(in crate::app) fn conversation(&self) -> Option<u64> {
+        self.machine.current().map(call::Call::conversation)
+    }
+
+    /// Ids of the conversations in which a call is ringing.
+    pub(in crate::app) fn ringing_in(&self) -> Vec<u64> {
+        self.machine.incoming().iter().map(|incoming| incoming.conversation).collect()
+    }
+
+    /// Runs at the end of every input.
+    pub(in crate::app) fn poll(&mut self, cx: Context<'_>, out: &mut Output) {
+        let now = self.clock.advance(cx.now_ms);
+        let is_logged_out = matches!(cx.model.link.state, LinkState::LogInNeeded { .. });
+        if self.conversation().is_some_and(|conversation| is_logged_out || !rooms::may_write(cx.model, conversation)) {
+            self.machine.end(EndReason::NotAllowed, now);
+        }
+        self.machine.handle_timeout(now);
+        while let Some(output) = self.machine.poll_output() {
+            self.perform(output, cx, out);
+        }
+
+        if let Some(CallMessage { stored: Some((conversation, number)), .. }) =
+            self.message.take_if(|message| message.is_missed && message.stored.is_some())
+        {
+            out.send_quietly(Command::edit(conversation, number, MISSED_CALL_TEXT, Vec::new()));
+        }
+        self.ended.take_if(|ended| !ended.is_failure() && now.since(ended.at) >= ENDED_SHOWN_MS);
+        self.update_notification(cx, out);
+    }
+
+    fn perform(&mut self, output: call::Output, cx: Context<'_>, out: &mut Output) {
+        match output {
+            call::Output::Signal(signal) => {
+                // The reply is matched without the description, which is large.
+                let sent = OwnedSignal { data: String::new(), ..signal.clone() };
+                self.requests.add(Command::Signal(Box::new(signal)), Purpose::Signal(Box::new(sent)), out);
+            }
+            call::Output::FetchRelay => {
+                self.requests.add(Command::read(Request::Relay(Default::default())), Purpose::Relay, out);
+            }
+            call::Output::Media(command) => out.push(Cmd::Media(command)),
+            call::Output::Announce { conversation, endpoint } => {
+                let send = Command::Send { to: cx.model.target(conversation), text: CALL_TEXT.into() };
+                self.requests.add(send, Purpose::Announce(endpoint), out);
+            }
+            call::Output::Missed { endpoint } => self.message_of(endpoint).is_missed = true,
+            call::Output::Ended { reason: EndReason::HungUp, .. } => self.ended = None,
+            call::Output::Ended { conversation, reason } => {
+                self.ended = Some(Ended { conversation, reason, at: self.clock.now });
+            }
+        }
+    }
+
+    /// Keeps a notification for the call that is ringing. A tab that was never clicked may not play the ringtone.
+    fn update_notification(&mut self, cx: Context<'_>, out: &mut Output) {
+        let wanted = self.machine.incoming().first().filter(|incoming| rules::may_interrupt(incoming.conversation, cx));
+        let identity = |incoming: &Incoming| (incoming.conversation, incoming.call);
+        if wanted.map(identity) == self.notified.as_ref().map(identity) {
+            return;
+        }
+        if let Some(previous) = self.notified.take() {
+            out.push(Cmd::WithdrawCall(previous.conversation));
+        }
+        if let Some(&incoming) = wanted {
+            self.notified = Some(incoming);
+            out.push(Cmd::NotifyCall(CallNotification {
+                conversation: incoming.conversation,
+                call: incoming.call,
+                title: cx.model.title(incoming.conversation),
+                body: strings::incoming_call(incoming.video),
+                has_sound: rules::may_sound(cx),
+            }));
+        }
+    }
+
+    /// When [`CallsPart::poll`] has to run next, in Unix milliseconds.
+    pub(in crate::app) fn poll_timeout(&self, now_ms: u64) -> Option<u64> {
+        let has_fading_card = self.ended.as_ref().is_some_and(|ended| !ended.is_failure());
+        (has_fading_card || !self.machine.is_idle()).then_some(now_ms + TICK_MS)
+    }
+
+    /// Ends the call and withdraws the notification, because the login has ended.
+    pub(in crate::app) fn close(mut self, out: &mut Output) {
+        self.machine.end(EndReason::HungUp, self.clock.now);
+        while let Some(output) = self.machine.poll_output() {
+            if let call::Output::Media(command) = output {
+                out.push(Cmd::Media(command));
+            }
+        }
+        if let Some(incoming) = self.notified {
+            out.push(Cmd::WithdrawCall(incoming.conversation));
+        }
+    }
+}
+
+fn final_refusal(outcome: &Outcome) -> Option<SignalRefusal> {
+    match outcome {
+        Err(failure @ Failure::Refused(refusal)) if refusal.code.remedy() == Remedy::GiveUp => {
+            Some(SignalRefusal(strings::notice(failure)))
+        }
+        Ok(_) | Err(_) => None,
+    }
+}
+
+/// The address of the browser client.
+fn page_url(model: &Model) -> String {
+    model.origin().map(|origin| format!("{origin}/")).unwrap_or_default()
+}
+
+/// Chooses an endpoint. It has to be unique, but is no secret, so a counter does if there is no randomness.
+fn new_endpoint(out: &mut Output) -> u64 {
+    let digest = out.new_secret().map(|secret| secret.digest()).unwrap_or_default();
+    let random = digest.get(..16).and_then(|hex| u64::from_str_radix(hex, 16).ok()).unwrap_or_default();
+    1 << ENDPOINT_BITS | (random ^ out.new_id()) & ((1 << ENDPOINT_BITS) - 1)
+}
