@@ -154,8 +154,21 @@ impl Outbox {
             Ok(writes) => outbox.writes = writes,
             Err(_) => outbox.give_up_unanswered(local),
         }
+        outbox.restore_echoed(local.model.last_assigned_seq);
         outbox.urgent.resume_overtaking(&local.model, outbox.numbers.values().copied());
         outbox
+    }
+
+    /// Restores the numbers after the last unanswered write, up to `last_assigned`.
+    ///
+    /// Their messages have left the outbox, so blanks are sent for them, as after a lost connection. Without these numbers,
+    /// the cluster's `last_seq` would look as if a copy of this profile had been used.
+    fn restore_echoed(&mut self, last_assigned: u64) {
+        let Some(&last_unanswered) = self.numbers.keys().next_back() else { return };
+        let echoed = last_assigned.saturating_sub(last_unanswered).min(WRITES_MAX as u64);
+        for _ in 0..echoed {
+            self.writes.assign();
+        }
     }
 
     /// Handles a successful login. If the device id has changed, the old sequence numbers are invalid, and the writes

@@ -92,6 +92,10 @@ pub struct Model {
     pub records: Records,
     /// Writes of this device that are not finished, by their key.
     pub outbox: BTreeMap<u64, Outgoing>,
+    /// The sequence number that was last given to a write; 0 if that is not known. The outbox may no longer hold that write
+    /// while earlier ones are unanswered, because a message leaves it as soon as its stored copy arrives.
+    #[serde(default)]
+    pub last_assigned_seq: u64,
     /// Drafts, by conversation.
     pub drafts: BTreeMap<u64, Draft>,
     /// Change number up to which this device knows everything.
@@ -501,6 +505,9 @@ impl Model {
     }
 
     fn write_state(&mut self, key: u64, seq: u64, state: &WriteState) {
+        if *state == WriteState::Sent && seq != 0 {
+            self.last_assigned_seq = seq;
+        }
         let me = self.me();
         let Some(outgoing) = self.outbox.get_mut(&key) else { return };
         outgoing.seq = seq;

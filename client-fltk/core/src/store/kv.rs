@@ -6,7 +6,7 @@
 //! | key | value |
 //! |---|---|
 //! | `identity`, `addresses` | the same parts of a [`Batch`] |
-//! | `data/head` | the account and the cursor |
+//! | `data/head` | the account, the cursor, and the last sequence number that was assigned |
 //! | `data/person/USER` | a [`Person`] |
 //! | `data/conversation/ID` | a [`Conversation`] without its messages |
 //! | `data/message/ID/NUMBER` | a [`Message`]; the number's bits are inverted, so that the newest comes first |
@@ -78,6 +78,8 @@ pub struct Damaged;
 struct Head {
     account: Option<Account>,
     cursor: u64,
+    #[serde(default)]
+    last_assigned_seq: u64,
 }
 
 // ---- keys ----------------------------------------------------------------------------------------------------
@@ -143,10 +145,11 @@ pub async fn load<T: Transaction>(from: &T) -> Result<Contents, T::Error> {
     let outbox = read_table::<Outgoing, _>(from, OUTBOX);
     let drafts = read_table::<(u64, Draft), _>(from, DRAFTS);
     let addresses = load_addresses(from);
-    let Head { account, cursor } = head.await?.unwrap_or_default();
+    let Head { account, cursor, last_assigned_seq } = head.await?.unwrap_or_default();
     let mut model = Model::default();
     model.account = account;
     model.cursor = cursor;
+    model.last_assigned_seq = last_assigned_seq;
     let conversations = conversations.await?;
     let tails = Vec::from_iter(conversations.iter().map(|conversation| {
         let id = conversation.id;
@@ -254,8 +257,9 @@ async fn write_model<T: Transaction>(to: &T, touched: &Touched, model: &Model) -
     if touched.orphan_history {
         orphan_history(to, touched, model).await?;
     }
-    if touched.account || touched.cursor {
-        let head = Head { account: model.account.clone(), cursor: model.cursor };
+    if touched.account || touched.cursor || touched.last_assigned_seq {
+        let head =
+            Head { account: model.account.clone(), cursor: model.cursor, last_assigned_seq: model.last_assigned_seq };
         put(to, HEAD.to_owned(), &head)?;
     }
     for person in touched.people.iter().filter_map(|user| model.people.get(user)) {

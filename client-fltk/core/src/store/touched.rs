@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::model::{Delta, Model};
+use crate::model::{Delta, Model, WriteState};
 
 /// Rows to write again from the model. The default writes nothing.
 #[derive(Debug, Default, PartialEq)]
@@ -21,6 +21,8 @@ pub(crate) struct Touched {
     pub(crate) account: bool,
     /// Whether the cursor has changed.
     pub(crate) cursor: bool,
+    /// Whether a write has been given a sequence number.
+    pub(crate) last_assigned_seq: bool,
     /// User ids of people.
     pub(crate) people: BTreeSet<u64>,
     /// Ids of conversations, whose rows include members, spans and the room.
@@ -124,7 +126,11 @@ impl Touched {
             Delta::Record(record) => _ = self.records.insert((record.table.clone(), record.key)),
             Delta::Cursor { .. } => self.cursor = true,
             Delta::Queued(outgoing) => _ = self.outbox.insert(outgoing.key),
-            Delta::WriteState { key, .. } | Delta::Dropped { key } => _ = self.outbox.insert(*key),
+            Delta::WriteState { key, state, .. } => {
+                self.outbox.insert(*key);
+                self.last_assigned_seq |= *state == WriteState::Sent;
+            }
+            Delta::Dropped { key } => _ = self.outbox.insert(*key),
             Delta::Draft { conversation, .. } => _ = self.drafts.insert(*conversation),
             // Every connection reports these again, so they are not stored.
             Delta::Link(_)

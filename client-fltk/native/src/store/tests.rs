@@ -1,6 +1,6 @@
 //! Runs the tests that all stores share, and those of failed commits and other formats.
 
-use client_core::model::{MessageSource, Record};
+use client_core::model::{MessageSource, Record, WriteState};
 use client_core::store::suite::{self, Subject};
 use client_core::store::{Contents, block_on};
 use tempfile::TempDir;
@@ -80,6 +80,23 @@ fn settings_survive_reopen() {
     db = db.reopen();
     assert_eq!(db.store.setting("theme").unwrap().as_deref(), Some("dark"));
     assert_eq!(db.store.setting("size").unwrap(), None);
+}
+
+#[test]
+fn signal_of_a_call_writes_nothing() {
+    let mut db = Db::new();
+    db.commit(&[message(1)]);
+    let changes = db.store.connection.total_changes();
+    db.commit(&[Delta::Signal(Box::default())]);
+    assert_eq!(db.store.connection.total_changes(), changes);
+}
+
+#[test]
+fn last_assigned_sequence_number_outlasts_its_write() {
+    let mut db = Db::new();
+    db.commit(&[Delta::WriteState { key: 1, seq: 9, state: WriteState::Sent }]);
+    db.commit(&[Delta::Dropped { key: 1 }]);
+    assert_eq!(db.reopen().model.last_assigned_seq, 9);
 }
 
 #[test]

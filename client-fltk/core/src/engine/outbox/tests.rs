@@ -4,7 +4,7 @@ use wire::v2::request;
 
 use super::*;
 use crate::model::orphaned::ORPHANED_ID_MIN;
-use crate::model::{Account, Record};
+use crate::model::{Account, Message, MessageSource, Record};
 use crate::store::Identity;
 
 /// Profile of a device that is logged in, with a message in its outbox under the key 1.
@@ -261,6 +261,54 @@ fn overtaken_message_is_sent_again_after_a_restart_that_has_lost_the_reply_to_it
     outbox.logged_in(&mut local, &Session { user: 7, device: 70, last_seq: 1, ..Session::default() }, true);
     assert_eq!(exchange(&mut local, &mut outbox, accepting), ["clear", "alarm"]);
     assert_eq!(exchange(&mut local, &mut outbox, accepting), ["send"]);
+}
+
+#[test]
+fn overtaken_message_is_sent_again_after_a_restart_although_the_alarm_was_withdrawn() {
+    let (mut local, mut outbox) = queued();
+    exchange(&mut local, &mut outbox, |_| error(Code::Busy, 60_000));
+    queue_alarm(&mut local, &mut outbox);
+    outbox.number(&mut local);
+    outbox.discard(&mut local, Ticket(10), 2);
+
+    let mut outbox = Outbox::restored(&mut local);
+    outbox.logged_in(&mut local, &Session { user: 7, device: 70, last_seq: 1, ..Session::default() }, true);
+    // The node repeats its reply to the blank for any request with that number.
+    exchange(&mut local, &mut outbox, |_| error(Code::NoSuchConversation, 0));
+    assert_eq!(states(&local), [WriteState::Queued]);
+}
+
+/// Restarts while the write with the number 1 is unanswered, and the stored copy of the message with the number 2 has
+/// arrived. The cluster then reports `last_seq`.
+fn restarted_after_an_echo(last_seq: u64) -> (Local, Outbox) {
+    let (mut local, mut outbox) = queued();
+    outbox.discard(&mut local, Ticket(9), 1);
+    outbox.queue(&mut local, Ticket(2), delete(1, vec![4]));
+    outbox.queue(&mut local, Ticket(3), Write::send(Target::Conversation(1), "later".into()));
+    outbox.number(&mut local);
+    let message = Message { number: 5, sender: 7, seq: 2, text: "later".into(), ..Message::default() };
+    local.change(Delta::Message { conversation: 1, message, source: MessageSource::Stream });
+    assert_eq!(states(&local), [WriteState::Sent]);
+
+    let mut outbox = Outbox::restored(&mut local);
+    outbox.logged_in(&mut local, &Session { user: 7, device: 70, last_seq, ..Session::default() }, true);
+    (local, outbox)
+}
+
+#[test]
+fn unanswered_write_gets_its_reply_after_a_restart_although_later_messages_were_echoed() {
+    let (mut local, mut outbox) = restarted_after_an_echo(2);
+    assert_eq!(states(&local), [WriteState::Sent]);
+    exchange(&mut local, &mut outbox, |_| Reply::Done(Default::default()));
+    assert!(local.model.outbox.is_empty());
+    assert_eq!(outbox.writes.assign(), Some(3));
+}
+
+#[test]
+fn unanswered_write_is_given_up_if_a_copy_of_the_profile_has_used_further_numbers() {
+    let (local, outbox) = restarted_after_an_echo(3);
+    assert!(local.model.outbox.is_empty());
+    assert_eq!(outbox.writes.first_unanswered(), 4);
 }
 
 #[test]

@@ -85,13 +85,15 @@ impl Urgent {
         writes.retry_now();
     }
 
-    /// Overtakes the ordinary writes among `numbered` after a restart, if an urgent write is still waiting.
+    /// Overtakes the ordinary writes among `numbered` after a restart, if the outbox holds an urgent write, even one that
+    /// was given up.
     ///
     /// The previous process may have sent blanks for some of them, which is not stored. Such a write would now get the
     /// refusal of its blank, and would not be queued again.
     pub(super) fn resume_overtaking(&mut self, model: &Model, numbered: impl Iterator<Item = u64>) {
+        let may_have_overtaken = !self.keys.is_empty();
         self.forget_answered(model);
-        if !self.keys.is_empty() {
+        if may_have_overtaken {
             self.overtake(model, numbered);
         }
     }
