@@ -1,9 +1,9 @@
-//! A roll call as a CSV file (RFC 4180), for the records of a school or a ship.
+//! Roll calls: joining their pages, and the CSV file (RFC 4180) for the records of a school or a ship.
 
 use chrono::{DateTime, Local, SecondsFormat};
 
 use crate::model::Model;
-use crate::model::alarm::{Alarm, AlarmAnswer, RollCallEntry};
+use crate::model::alarm::{Alarm, AlarmAnswer, RollCall, RollCallEntry};
 
 const HEADER: [&str; 9] =
     ["kind", "room", "raised_at", "name", "username", "answer", "delay_s", "answered_by", "unreachable"];
@@ -19,8 +19,55 @@ pub fn answer_name(answer: Option<AlarmAnswer>) -> &'static str {
     }
 }
 
+/// The pages of one roll call that have arrived.
+#[derive(Debug, Default)]
+pub struct Pages {
+    joined: Option<RollCall>,
+}
+
+/// What follows from a page of a roll call.
+#[derive(Debug, PartialEq)]
+pub enum Progress {
+    /// The caller has to ask for the page after the user with this id.
+    After(u64),
+    /// The whole list, with those who need help first.
+    Complete(RollCall),
+    /// A newer alarm has replaced that of the earlier pages, which were dropped.
+    Replaced,
+}
+
+impl Pages {
+    /// Adds the next page. Unless the result is [`Progress::After`], the next one has to be a first page.
+    pub fn add(&mut self, mut page: RollCall) -> Progress {
+        let next = page.people.last().filter(|_| page.more).map(|last| last.person.user);
+        if let Some(earlier) = self.joined.take() {
+            if earlier.number != page.number {
+                return Progress::Replaced;
+            }
+            page.people.splice(..0, earlier.people);
+            page.stale |= earlier.stale;
+            // Answers keep arriving between the pages, and the counts must agree with the people below them.
+            recount(&mut page);
+        }
+        if let Some(user) = next {
+            self.joined = Some(page);
+            return Progress::After(user);
+        }
+        page.more = false;
+        sort(&mut page.people);
+        Progress::Complete(page)
+    }
+}
+
+fn recount(list: &mut RollCall) {
+    let answers = || list.people.iter().map(|entry| entry.answer);
+    list.total = answers().count() as u64;
+    list.count = answers().filter(|&answer| answer != 0).count() as u64;
+    list.needs_help = answers().filter(|&answer| answer == AlarmAnswer::NeedsHelp.number()).count() as u64;
+}
+
 /// Sorts people as a reader needs them: those who need help, those without an answer, and the others, each by name.
-pub fn sort(people: &mut [RollCallEntry]) {
+fn sort(people: &mut [RollCallEntry]) {
     people.sort_by_cached_key(|entry| {
         let urgency = match AlarmAnswer::from_number(entry.answer) {
             Some(AlarmAnswer::NeedsHelp) => 0,
@@ -88,6 +135,29 @@ fn cell(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// A page with one person.
+    fn page(number: u64, user: u64, answer: AlarmAnswer, more: bool) -> RollCall {
+        let mut entry = RollCallEntry { answer: answer.number(), ..RollCallEntry::default() };
+        entry.person.user = user;
+        RollCall { number, people: vec![entry], more, ..RollCall::default() }
+    }
+
+    #[test]
+    fn pages_are_joined_sorted_and_counted() {
+        let mut pages = Pages::default();
+        assert_eq!(pages.add(RollCall { stale: true, ..page(9, 1, AlarmAnswer::Safe, true) }), Progress::After(1));
+        let Progress::Complete(list) = pages.add(page(9, 2, AlarmAnswer::NeedsHelp, false)) else { panic!() };
+        assert_eq!(Vec::from_iter(list.people.iter().map(|entry| entry.person.user)), [2, 1]);
+        assert_eq!((list.total, list.count, list.needs_help, list.stale), (2, 2, 1, true));
+    }
+
+    #[test]
+    fn pages_of_different_alarms_are_not_joined() {
+        let mut pages = Pages::default();
+        pages.add(page(9, 1, AlarmAnswer::Safe, true));
+        assert_eq!(pages.add(page(10, 2, AlarmAnswer::Safe, false)), Progress::Replaced);
+    }
 
     #[test]
     fn cells_are_quoted_and_never_run_as_formulas() {

@@ -132,8 +132,11 @@ impl SerialLink<'_> {
         Millis::from_ms((self.parts.clock.now() - self.began).as_millis() as u64)
     }
 
-    /// Ends the connection. On the main port that is an error, which ends the link too.
-    fn hang_up(&mut self) -> io::Result<()> {
+    /// Closes the connection, so that the link can carry the next one.
+    ///
+    /// # Errors
+    /// Always fails on the main port, where a link carries only one connection. The error ends the link.
+    fn close_connection(&mut self) -> io::Result<()> {
         if self.medium.is_main_port() {
             return Err(io::Error::other("the session has ended"));
         }
@@ -154,7 +157,7 @@ impl SerialLink<'_> {
         }
         let end = connection.deadline();
         if channel.is_lost(now) || end <= self.parts.clock.now() || (connection.is_closed && channel.is_drained()) {
-            self.hang_up()?;
+            self.close_connection()?;
             return Ok(None);
         }
         self.port.write(channel.poll_transmit(now, &mut Packet::default())).await?;
@@ -187,7 +190,7 @@ impl SerialLink<'_> {
             LinkEvent::Bytes(bytes) => bytes,
         };
         if async { self.connection.as_mut()?.handle_bytes(bytes).await }.await.is_none() {
-            self.hang_up()?;
+            self.close_connection()?;
         }
         Ok(())
     }

@@ -4,7 +4,7 @@ use client_core::app::strings;
 use client_core::command::{Answer, Command};
 use client_core::model::Model;
 use client_core::model::alarm::{Alarm, AlarmAnswer, RollCall, RollCallEntry};
-use client_core::roll_call::sort;
+use client_core::roll_call::{Pages, Progress};
 use client_core::sanitize::for_line;
 use wire::v2::Code;
 
@@ -16,20 +16,15 @@ use crate::{CliError, json};
 
 /// Reads all pages of the roll call of the alarm with this `number`. Those who need help come first.
 pub(super) fn read(client: &mut Client, room: u64, number: u64) -> Result<RollCall, CliError> {
-    let mut list = read_page(client, room, number, 0)?;
-    while let Some(last) = list.people.last().filter(|_| list.more) {
-        let page = read_page(client, room, number, last.person.user)?;
-        list.more = page.more && !page.people.is_empty();
-        list.stale |= page.stale;
-        list.people.extend(page.people);
-    }
-    sort(&mut list.people);
-
-    // Answers keep arriving between the pages, and the counts must agree with the lines below them.
-    list.total = list.people.len() as u64;
-    list.count = list.people.iter().filter(|entry| entry.answer != 0).count() as u64;
-    list.needs_help = list.people.iter().filter(|entry| entry.answer == AlarmAnswer::NeedsHelp.number()).count() as u64;
-
+    let mut pages = Pages::default();
+    let mut after = 0;
+    let list = loop {
+        match pages.add(read_page(client, room, number, after)?) {
+            Progress::After(user) => after = user,
+            Progress::Complete(list) => break list,
+            Progress::Replaced => return Err(replaced()),
+        }
+    };
     client.warn_if_stale(list.stale);
     client.fetch_people(list.people.iter().map(|entry| entry.by));
     Ok(list)
@@ -41,10 +36,13 @@ fn read_page(client: &mut Client, room: u64, number: u64, after: u64) -> Result<
         return Err(CliError::Unreachable("this server does not know the alarm yet: try again".to_owned()));
     }
     if page.number > number {
-        let text = "a newer alarm has just replaced this one: repeat the command";
-        return Err(CliError::RefusedWith(Code::Outdated, text.to_owned()));
+        return Err(replaced());
     }
     Ok(*page)
+}
+
+fn replaced() -> CliError {
+    CliError::RefusedWith(Code::Outdated, "a newer alarm has just replaced this one: repeat the command".to_owned())
 }
 
 /// Prints the counts, and then one line for each person.

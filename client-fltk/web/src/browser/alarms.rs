@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use client_core::app::alarms::NOTIFICATION_REPEAT_MS;
 use client_core::app::{AlarmNotification, App, Cmd, Page};
 use js_sys::Array;
 use wasm_bindgen::prelude::*;
@@ -13,9 +14,6 @@ use super::alerts::{self, Permission};
 use crate::leptos::prelude::*;
 use crate::ui::Ui;
 use crate::widgets;
-
-/// Milliseconds in which the repeated notifications of all tabs count as one. The view model repeats them as often.
-const REPEAT_MS: u64 = 10_000;
 
 #[wasm_bindgen(raw_module = "./alarms.js")]
 extern "C" {
@@ -85,7 +83,8 @@ async fn notify(ui: Ui, connection: Connection, alarm: AlarmNotification, ringin
     if Permission::now() != Permission::Granted || (alarm.is_repeat && is_audible().await.is_truthy()) {
         return;
     }
-    let round = if alarm.is_repeat { js_sys::Date::now() as u64 / REPEAT_MS } else { 0 };
+    // The repetitions of all tabs within one interval count as one.
+    let round = if alarm.is_repeat { js_sys::Date::now() as u64 / NOTIFICATION_REPEAT_MS } else { 0 };
     if !connection.claim(widgets::key_of(&format!("{} {round}", tag(alarm.room)), alarm.number)).await {
         return;
     }

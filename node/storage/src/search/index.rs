@@ -135,7 +135,7 @@ impl Index {
             for id in statement.query_map(params![filter, sql(before)], |row| u64_at(row, 0))? {
                 match visit(id?) {
                     Ok(ControlFlow::Continue(())) => {}
-                    ended => return Ok(ended.map(|_| Stop::Visitor)),
+                    ended => return Ok(ended.map(|_| Stop::Break)),
                 }
             }
             Ok(Ok(Stop::Exhausted))
@@ -149,8 +149,8 @@ impl Index {
 
 /// Why [`Index::visit_candidates`] has returned.
 pub(super) enum Stop {
-    /// The visitor wants no further candidates.
-    Visitor,
+    /// `visit` has returned [`ControlFlow::Break`]. There may be further candidates.
+    Break,
     /// There are no further candidates.
     Exhausted,
     /// The index cannot be read.

@@ -223,8 +223,9 @@ impl Hits<'_> {
                 Ok(if is_outdated { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
             })?;
             match stop {
-                Stop::Visitor if self.found.before.is_none() => continue,
-                Stop::Visitor => {}
+                // The page has not ended, so the visit has stopped only to go on with a narrower filter.
+                Stop::Break if self.found.before.is_none() => continue,
+                Stop::Break => {}
                 Stop::Exhausted => _ = self.look_up_down_to(&mut edited, 0)?,
                 Stop::Unreadable => self.found.before = Some(before),
             }

@@ -11,4 +11,4 @@ mod state;
 
 pub use banner::{AlarmBanner, AnswerButton, BannerId, BannerLink, Tone};
 pub(in crate::app) use state::Alarms;
-pub use state::Input;
+pub use state::{Input, NOTIFICATION_REPEAT_MS};

@@ -17,7 +17,7 @@ use crate::model::alarm::{Alarm, AlarmAnswer, AlarmMode};
 use crate::model::{Delta, Message, Model, Text, WriteState};
 
 /// Milliseconds between two notifications of an alarm that is ringing.
-const REPEAT_MS: u64 = 10_000;
+pub const NOTIFICATION_REPEAT_MS: u64 = 10_000;
 
 /// Milliseconds between two refreshes of the banners, which show their age.
 const REFRESH_MS: u64 = 15_000;
@@ -249,7 +249,7 @@ impl Alarms {
         let mut deadlines = Vec::from_iter(cx.model.unsent_alarms().map(|unsent| unsent.created_ms + ALARM_WARNING_MS));
         for seen in self.seen.values() {
             deadlines.extend([seen.shown_ms + CONFIRM_DELAY_MS, cx.now_ms + REFRESH_MS]);
-            deadlines.extend(seen.notified_ms.map(|time_ms| time_ms + REPEAT_MS));
+            deadlines.extend(seen.notified_ms.map(|time_ms| time_ms + NOTIFICATION_REPEAT_MS));
             deadlines.extend(seen.answer_pending_ms.map(|time_ms| time_ms + ALARM_WARNING_MS));
         }
         deadlines.into_iter().filter(|&time_ms| time_ms > cx.now_ms).min()
@@ -279,7 +279,7 @@ impl Seen {
             }
             return;
         };
-        if self.notified_ms.is_some_and(|time_ms| cx.now_ms.abs_diff(time_ms) < REPEAT_MS) {
+        if self.notified_ms.is_some_and(|time_ms| cx.now_ms.abs_diff(time_ms) < NOTIFICATION_REPEAT_MS) {
             return;
         }
         let body = match &self.text {

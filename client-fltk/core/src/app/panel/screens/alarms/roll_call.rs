@@ -11,7 +11,7 @@ use crate::command::{Answer, Command};
 use crate::icon::Icon;
 use crate::model::alarm::{self, Alarm, AlarmAnswer, RollCallEntry};
 use crate::model::{Delta, Model, Person, Role};
-use crate::roll_call;
+use crate::roll_call::{self, Pages, Progress};
 
 /// Milliseconds from a complete list to the next request. Answers are not pushed, because a large room has thousands.
 const POLL_MS: u64 = 2_000;
@@ -38,7 +38,7 @@ pub(in crate::app::panel) struct RollCall {
     /// The last complete list.
     list: Option<List>,
     /// The pages of the next list that have arrived.
-    partial: Option<alarm::RollCall>,
+    pages: Pages,
     request: Request,
     /// The room's alarm when the current request began. A change causes another request.
     asked_for: Option<Alarm>,
@@ -76,7 +76,7 @@ impl RollCall {
         Self {
             room,
             list: None,
-            partial: None,
+            pages: Pages::default(),
             request: Request::default(),
             asked_for: None,
             next_poll_ms: None,
@@ -98,7 +98,7 @@ impl RollCall {
     }
 
     fn ask_for_first_page(&mut self, model: &Model, out: &mut Output) {
-        self.partial = None;
+        self.pages = Pages::default();
         self.next_poll_ms = None;
         self.asked_for = self.alarm(model);
         if self.asked_for.is_some() {
@@ -106,30 +106,23 @@ impl RollCall {
         }
     }
 
-    fn handle_page(&mut self, mut page: alarm::RollCall, now_ms: u64, out: &mut Output) {
-        if let Some(earlier) = self.partial.take() {
-            if earlier.number != page.number {
-                self.next_poll_ms = Some(now_ms);
-                return;
-            }
-            page.people.splice(..0, earlier.people);
-            page.stale |= earlier.stale;
+    fn handle_page(&mut self, page: alarm::RollCall, now_ms: u64, out: &mut Output) {
+        match self.pages.add(page) {
+            Progress::After(user) => self.request.ask(Command::roll_call(self.room, user), out),
+            Progress::Complete(content) => self.handle_list(content, now_ms),
+            Progress::Replaced => self.next_poll_ms = Some(now_ms),
         }
-        if let Some(last) = page.people.last().filter(|_| page.more) {
-            self.request.ask(Command::roll_call(self.room, last.person.user), out);
-            self.partial = Some(page);
-            return;
-        }
+    }
 
+    fn handle_list(&mut self, content: alarm::RollCall, now_ms: u64) {
         let is_final =
-            !page.stale && self.asked_for.is_some_and(|alarm| alarm.number == page.number && !alarm.is_open());
+            !content.stale && self.asked_for.is_some_and(|alarm| alarm.number == content.number && !alarm.is_open());
         self.next_poll_ms = (!is_final).then_some(now_ms + POLL_MS);
         self.failure = None;
         // A server without a majority may know less than the list that is shown.
-        let keeps_list = page.stale && self.list.as_ref().is_some_and(|list| list.content.number == page.number);
+        let keeps_list = content.stale && self.list.as_ref().is_some_and(|list| list.content.number == content.number);
         if !keeps_list {
-            roll_call::sort(&mut page.people);
-            self.list = Some(List { content: page, time_ms: now_ms, is_final });
+            self.list = Some(List { content, time_ms: now_ms, is_final });
         }
     }
 
