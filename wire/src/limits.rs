@@ -222,6 +222,9 @@ pub const CALL_RINGING_MS: u64 = 60_000;
 /// Milliseconds for which credentials for the TURN relay are valid.
 pub const RELAY_CREDENTIALS_MS: u64 = 12 * 60 * 60 * 1000;
 
+/// Bytes of the meeting URL. The links of Microsoft Teams, which are the longest in common use, have about 300.
+pub const MEETING_URL_BYTES_MAX: usize = 512;
+
 /// Bytes of a status line.
 pub const STATUS_BYTES_MAX: usize = 128;
 

@@ -195,6 +195,10 @@ impl Cluster for Remote<'_> {
         self.client.write(Command::write(Request::SetPolicy(request), None)).map(drop)
     }
 
+    fn set_meeting_url(&mut self, url: &str) -> Result<(), CliError> {
+        self.client.write(Command::set_meeting_url(url)).map(drop)
+    }
+
     fn audit(&mut self, before: u64, count_max: usize) -> Result<Vec<AuditEntry>, CliError> {
         let query = |all: &[AuditEntry]| {
             Request::Audit(request::Before { before: all.last().map_or(before, |last| last.id), limit: 0 })

@@ -183,6 +183,12 @@ impl Command {
         Self::write(Request::SetPolicy(request::SetPolicy { key, value, conversation: 0, seq: 0 }), None)
     }
 
+    /// Sets the [meeting URL](wire::v2::meeting). An empty `url` removes it.
+    #[must_use]
+    pub fn set_meeting_url(url: &str) -> Self {
+        Self::write(Request::SetMeetingUrl(request::SetMeetingUrl { url, seq: 0 }), None)
+    }
+
     /// Sets the days after which the messages of a room are deleted; 0 leaves that to the cluster's policy.
     #[must_use]
     pub fn set_room_days(conversation: u64, days: u64) -> Self {

@@ -203,6 +203,7 @@ fn input_of(field: panel::Field) -> (&'static str, Kind) {
         panel::Field::Uses => ("panel-uses", Kind::Number),
         panel::Field::Days => ("panel-days", Kind::Number),
         panel::Field::Message => ("panel-message", Kind::Text),
+        panel::Field::Url => ("panel-url", Kind::Text),
     }
 }
 

@@ -58,6 +58,8 @@ pub trait Cluster {
     fn policy(&mut self, days: u64, room: u64) -> Result<OwnedPolicy, Self::Error>;
     /// Changes a policy setting of the room with the id `room`, or of the whole cluster if `room` is 0.
     fn set_policy(&mut self, setting: Setting, value: u64, room: u64) -> Result<(), Self::Error>;
+    /// Sets the URL that clients post to start a meeting. An empty `url` removes it.
+    fn set_meeting_url(&mut self, url: &str) -> Result<(), Self::Error>;
     /// Returns up to `limit` entries of the audit log, with the newest first. Unless `before` is 0, only entries with an id
     /// below `before` are returned.
     fn audit(&mut self, before: u64, limit: usize) -> Result<Vec<OwnedAuditEntry>, Self::Error>;

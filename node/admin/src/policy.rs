@@ -2,6 +2,7 @@
 
 use serde_json::json;
 use wire::v2::admin::{Setting, shortens_retention};
+use wire::v2::meeting::{ID_PLACEHOLDER, check_url};
 use wire::v2::room::OwnedRoom;
 
 use crate::args::PolicyCommand;
@@ -19,8 +20,24 @@ pub fn run<C: Cluster>(cluster: &mut C, command: PolicyCommand) -> Result<Output
             cluster.rename(0, "", &name)?;
             Ok(Output::line(json!({ "type": "done" }), &format!("The organisation is called {name}.")))
         }
+        PolicyCommand::MeetingUrl { url: Some(url), .. } => set_meeting_url(cluster, &url),
+        PolicyCommand::MeetingUrl { url: None, .. } => {
+            cluster.set_meeting_url("")?;
+            Ok(Output::line(json!({ "type": "done" }), "The meeting URL is removed."))
+        }
         PolicyCommand::Set { setting, value, room, yes } => set(cluster, setting, &value, room.as_deref(), yes),
     }
+}
+
+fn set_meeting_url<C: Cluster>(cluster: &mut C, url: &str) -> Result<Output, C::Error> {
+    check_url(url).map_err(|error| C::usage(error.to_string()))?;
+    cluster.set_meeting_url(url)?;
+
+    let mut text = format!("\"Start a meeting\" posts {url} from now on.");
+    if !url.contains(ID_PLACEHOLDER) {
+        text += " All meetings share this address. To give each its own, put {id} into it.";
+    }
+    Ok(Output::line(json!({ "type": "done" }), &text))
 }
 
 fn set<C: Cluster>(
@@ -33,6 +50,11 @@ fn set<C: Cluster>(
     let rooms = cluster.rooms()?;
     let room = room.map(|room| find_room::<C>(&rooms, room)).transpose()?;
     let value = parse_value::<C>(setting, value, &rooms)?;
+    let keeps_calls_off = match setting {
+        Setting::DirectMessages => value != 0,
+        Setting::Calls => value != 0 && cluster.policy(0, 0)?.direct_messages != 0,
+        _ => false,
+    };
 
     if setting == Setting::MessageDays {
         set_retention(cluster, room, value, yes)?;
@@ -48,6 +70,10 @@ fn set<C: Cluster>(
     if requires_second_factor {
         text += " From now on, an administrator without two-factor authentication cannot administer. If you have none, \
                  run `chat two-factor on`.";
+    }
+    if keeps_calls_off {
+        text += " Nobody can call while direct-messages is administrators, because a call leaves nothing that could be \
+                 reported.";
     }
     Ok(Output::line(json!({ "type": "done" }), &text))
 }
@@ -91,7 +117,7 @@ pub fn set_retention<C: Cluster>(
     cluster.set_policy(Setting::MessageDays, days, room_id)
 }
 
-/// Lists every setting of the cluster, followed by the rooms that have their own retention period.
+/// Lists every setting of the cluster and the meeting URL, followed by the rooms that have their own retention period.
 fn show<C: Cluster>(cluster: &mut C) -> Result<Output, C::Error> {
     let rooms = cluster.rooms()?;
     let policy = cluster.policy(0, 0)?;
@@ -103,8 +129,17 @@ fn show<C: Cluster>(cluster: &mut C) -> Result<Output, C::Error> {
         let json_key = setting.name().replace('-', "_");
         object[json_key] =
             if setting.named_values().is_empty() { value.into() } else { setting.display(value).to_string().into() };
-        rows.push(cells(setting, value, None, &rooms));
+
+        let [name, mut shown] = cells(setting, value, None, &rooms);
+        if setting == Setting::Calls && value != 0 && policy.direct_messages != 0 {
+            shown += " (no effect while direct-messages is administrators)";
+        }
+        rows.push([name, shown]);
     }
+
+    let meeting_url = Some(policy.meeting_url.as_str()).filter(|url| !url.is_empty());
+    object["meeting_url"] = meeting_url.into();
+    rows.push(["meeting-url".to_owned(), meeting_url.unwrap_or("none").to_owned()]);
 
     for (id, room) in rooms.0.iter().filter(|(_, room)| room.days != 0) {
         object["room_days"][id.to_string()] = room.days.into();

@@ -385,6 +385,7 @@ impl Effects {
             | Change::PictureSet { .. }
             | Change::UserRenamed { .. }
             | Change::OrganisationNamed(_)
+            | Change::MeetingUrlSet(_)
             | Change::InvitationUsed { .. }
             | Change::ImportAdvanced { .. }
             | Change::PasswordSet { .. }

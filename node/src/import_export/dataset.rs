@@ -81,6 +81,7 @@ pub(super) struct Dataset {
     pub(super) blocks: Vec<(u64, u64)>,
     pub(super) policy: BTreeMap<Setting, u64>,
     pub(super) organisation: Option<String>,
+    pub(super) meeting_url: Option<String>,
     pub(super) changes: Changes,
     pub(super) omitted: Omitted,
     /// The number of each direct conversation, by the numbers of its two people in ascending order.

@@ -257,11 +257,13 @@ fn describe(data: &mut Dataset, had_accounts: bool) -> Imported {
             Some(Conversation::Room(room)) if setting == Setting::DefaultRoom => Some(&*room.name),
             _ => setting.named_values().iter().find(|named| named.1 == value).map(|named| named.0),
         };
-        let shown = format!("{} = {}", setting.name(), named.unwrap_or(&value.to_string()));
-        if had_accounts {
-            changes.note("Policy omitted, because this cluster has accounts; change it with `policy set`", shown);
-        } else {
-            policy.push(shown);
+        policy.push(format!("{} = {}", setting.name(), named.unwrap_or(&value.to_string())));
+    }
+    policy.extend(data.meeting_url.as_ref().map(|url| format!("meeting-url = {url}")));
+    if had_accounts {
+        for shown in policy.drain(..) {
+            changes
+                .note("Policy omitted, because this cluster has accounts; change it with the command `policy`", shown);
         }
     }
     let admins = data.people.iter().filter(|person| person.admin && !person.bot && person.deleted_ms.is_none());

@@ -176,6 +176,7 @@ impl<'d> Plan<'d> {
         }
         after.extend(data.policy.iter().map(|(&setting, &value)| Item::Policy { setting, value }));
         after.extend(data.organisation.as_deref().map(Item::Organisation));
+        after.extend(data.meeting_url.as_deref().map(Item::MeetingUrl));
         after.append(&mut activations);
         // Spare keys come last. If another import has stored one of them meanwhile, it then redirects no content.
         for &OtherKey { number: person, key } in &data.keys.spare_people {

@@ -22,7 +22,7 @@ use wire::v2::file::{Attachment, Blob, Playback};
 use wire::v2::request::{
     Block, Bot, Forward, Hide, Notify, Pin, PinMessage, Send, SetPicture, SetPolicy, SetStatus, Webhook,
 };
-use wire::v2::request::{EndAlarm, RaiseAlarm, SetAlarms};
+use wire::v2::request::{EndAlarm, RaiseAlarm, SetAlarms, SetMeetingUrl};
 use wire::v2::room::{Role, Room};
 
 use super::plan::{DatasetKeys, Plan};
@@ -64,6 +64,8 @@ fn draw([kind, conversation, number, other, bits]: [u64; 5], changed: u64) -> En
         13 => prepare(&Pin { conversation, pinned: a || b, seq }),
         14 => prepare(&Notify { conversation, notify: bits % 3, until_ms: bits, seq }),
         15 => prepare(&Block { user: other, on: a, seq }),
+        16 if d && a => prepare(&SetMeetingUrl { url: if b { "" } else { "https://example.org/{id}" }, seq }),
+        16 if d => prepare(&SetPolicy { key: Setting::Calls.number(), value: b.into(), conversation: 0, seq }),
         16 if b => {
             prepare(&wire::v2::request::Rename { user: if a { other } else { 0 }, username: text, name: text, seq })
         }
@@ -177,7 +179,8 @@ fn view(reader: &StateReader, user: u64) -> impl PartialEq + std::fmt::Debug + u
         }
         conversations.push((summary, messages, records(&|is_block, key| !is_block && key == id)));
     }
-    let policy = (Setting::ALL.map(|setting| reader.setting(setting).unwrap()), reader.organisation().unwrap());
+    let settings = Setting::ALL.map(|setting| reader.setting(setting).unwrap());
+    let policy = (settings, reader.organisation().unwrap(), reader.meeting_url().unwrap());
     let webhook = reader.webhook(&[user as u8; 32]).unwrap().map(|webhook| (webhook.user, webhook.by));
     (
         format!(
@@ -220,7 +223,7 @@ proptest! {
 
 #[test]
 fn every_op_is_drawn_or_known_not_to_be_exported() {
-    let drawn = (0..40).flat_map(|kind| [0, 6, 40, 41].map(|bits| draw([kind, 1, 1, 1, bits], 0).raw().tag));
+    let drawn = (0..40).flat_map(|kind| [0, 1, 6, 40, 41].map(|bits| draw([kind, 1, 1, 1, bits], 0).raw().tag));
     let known = BTreeSet::from_iter(drawn.chain(NOT_DRAWN.split_whitespace().map(tag_of)));
     for name in OPS.iter().flatten() {
         assert!(known.contains(&tag_of(name)), "add `{name}` to `draw`, and export what it stores");

@@ -286,6 +286,10 @@ impl Cluster for Manager {
         self.ask(Action::SetPolicy(request::SetPolicy { key: setting.number(), value, conversation, seq: 0 }))
     }
 
+    fn set_meeting_url(&mut self, url: &str) -> Result<(), CommandError> {
+        self.ask(Action::SetMeetingUrl { url: url.to_owned() })
+    }
+
     fn audit(&mut self, before: u64, limit: usize) -> Result<Vec<OwnedAuditEntry>, CommandError> {
         self.list(limit, |all: &[OwnedAuditEntry]| Action::Audit { before: all.last().map_or(before, |last| last.id) })
     }

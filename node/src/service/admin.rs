@@ -163,6 +163,7 @@ impl Operator<'_> {
                 json(self.query(move |reader| super::policy::read(reader, &request, now_ms)).await?)
             }
             Action::SetPolicy(request) => json(self.request(request).await?),
+            Action::SetMeetingUrl { ref url } => json(self.request(request::SetMeetingUrl { url, seq: 0 }).await?),
             Action::Audit { before } => {
                 let (rows, _) = self.query(move |reader| reader.audit_log(before, PAGE_ROWS_MAX)).await?;
                 json(Vec::from_iter(rows.iter().map(render::audit_entry)).to_twin())

@@ -6,13 +6,15 @@ use node_consensus::raft::io::read::Freshness;
 use node_storage::query::{QueryError, StateReader};
 use wire::replication::command::AdminRefusal;
 use wire::v2::admin::{Setting, SignupMode};
-use wire::v2::{reply, request};
+use wire::v2::reply::{OwnedPolicy, Policy};
+use wire::v2::request;
 
 use super::backend::{Backend, Cluster};
 
 /// The answer to the request `policy`, whose permission the caller has checked.
-pub(super) fn read(reader: &StateReader, request: &request::Policy, now_ms: u64) -> Result<reply::Policy, QueryError> {
-    let mut policy = reply::Policy::default();
+pub(super) fn read(reader: &StateReader, request: &request::Policy, now_ms: u64) -> Result<OwnedPolicy, QueryError> {
+    let meeting_url = reader.meeting_url()?.unwrap_or_default();
+    let mut policy = Policy { meeting_url: &meeting_url, ..Policy::default() };
     for setting in Setting::ALL {
         *policy.value_mut(setting) = reader.setting(setting)?;
     }
@@ -22,7 +24,7 @@ pub(super) fn read(reader: &StateReader, request: &request::Policy, now_ms: u64)
     if request.days != 0 {
         policy.count = reader.count_older(request.conversation, expired_before_ms(now_ms, request.days, 0))?;
     }
-    Ok(policy)
+    Ok(OwnedPolicy::from(&policy))
 }
 
 impl<C: Cluster> Backend<C> {

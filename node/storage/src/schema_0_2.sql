@@ -59,6 +59,14 @@ CREATE TABLE boards (
 ALTER TABLE rooms ADD COLUMN alarms BLOB;
 CREATE INDEX rooms_with_alarms ON rooms (id) WHERE alarms IS NOT NULL;
 
+---- Calls (docs/adr/0080) ----
+
+-- The URL that clients post to start a meeting. There is no row while none is set.
+CREATE TABLE meeting_url (
+    id   INTEGER PRIMARY KEY CHECK (id = 0),
+    url  TEXT    NOT NULL
+);
+
 ---- Reports ----
 
 -- A `chat_state::admin::ReportContext`. It is deleted with its report. A report from release 0.1.0 has no row.

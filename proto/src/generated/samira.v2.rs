@@ -1092,7 +1092,7 @@ pub struct GetPolicyRequest {
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct Policy {
     #[prost(enumeration = "SignupMode", tag = "1")]
@@ -1123,6 +1123,10 @@ pub struct Policy {
     pub password_length: u64,
     #[prost(uint64, tag = "14")]
     pub two_factor: u64,
+    #[prost(uint64, tag = "15")]
+    pub calls: u64,
+    #[prost(string, tag = "16")]
+    pub meeting_url: ::prost::alloc::string::String,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1326,6 +1330,16 @@ pub struct RenameRequest {
     #[prost(string, tag = "3")]
     pub name: ::prost::alloc::string::String,
     #[prost(uint64, tag = "4")]
+    pub seq: u64,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct SetMeetingUrlRequest {
+    #[prost(string, tag = "1")]
+    pub url: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "2")]
     pub seq: u64,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
@@ -1958,7 +1972,7 @@ pub struct Lost {
 pub struct WriteRequest {
     #[prost(
         oneof = "write_request::Write",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34"
     )]
     pub write: ::core::option::Option<write_request::Write>,
 }
@@ -2034,6 +2048,8 @@ pub mod write_request {
         AnswerAlarm(super::AnswerAlarmRequest),
         #[prost(message, tag = "33")]
         EndAlarm(super::EndAlarmRequest),
+        #[prost(message, tag = "34")]
+        SetMeetingUrl(super::SetMeetingUrlRequest),
     }
 }
 #[derive(serde::Serialize, serde::Deserialize)]
@@ -2234,6 +2250,7 @@ pub enum Setting {
     DirectMessages = 9,
     PasswordLength = 10,
     TwoFactor = 11,
+    Calls = 12,
 }
 impl Setting {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -2254,6 +2271,7 @@ impl Setting {
             Self::DirectMessages => "SETTING_DIRECT_MESSAGES",
             Self::PasswordLength => "SETTING_PASSWORD_LENGTH",
             Self::TwoFactor => "SETTING_TWO_FACTOR",
+            Self::Calls => "SETTING_CALLS",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -2271,6 +2289,7 @@ impl Setting {
             "SETTING_DIRECT_MESSAGES" => Some(Self::DirectMessages),
             "SETTING_PASSWORD_LENGTH" => Some(Self::PasswordLength),
             "SETTING_TWO_FACTOR" => Some(Self::TwoFactor),
+            "SETTING_CALLS" => Some(Self::Calls),
             _ => None,
         }
     }
@@ -2358,6 +2377,7 @@ pub enum AdminAct {
     DownloadBackup = 43,
     ReplaceServer = 44,
     SetAlarms = 45,
+    SetMeetingUrl = 46,
 }
 impl AdminAct {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -2412,6 +2432,7 @@ impl AdminAct {
             Self::DownloadBackup => "ADMIN_ACT_DOWNLOAD_BACKUP",
             Self::ReplaceServer => "ADMIN_ACT_REPLACE_SERVER",
             Self::SetAlarms => "ADMIN_ACT_SET_ALARMS",
+            Self::SetMeetingUrl => "ADMIN_ACT_SET_MEETING_URL",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -2463,6 +2484,7 @@ impl AdminAct {
             "ADMIN_ACT_DOWNLOAD_BACKUP" => Some(Self::DownloadBackup),
             "ADMIN_ACT_REPLACE_SERVER" => Some(Self::ReplaceServer),
             "ADMIN_ACT_SET_ALARMS" => Some(Self::SetAlarms),
+            "ADMIN_ACT_SET_MEETING_URL" => Some(Self::SetMeetingUrl),
             _ => None,
         }
     }
@@ -3959,6 +3981,27 @@ pub mod chat_client {
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "Rename"));
             self.inner.unary(req, path, codec).await
         }
+        pub async fn set_meeting_url(
+            &mut self,
+            request: impl tonic::IntoRequest<super::SetMeetingUrlRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/SetMeetingUrl",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "SetMeetingUrl"));
+            self.inner.unary(req, path, codec).await
+        }
         pub async fn accept_invitation(
             &mut self,
             request: impl tonic::IntoRequest<super::AcceptInvitationRequest>,
@@ -4331,6 +4374,10 @@ pub mod chat_server {
         async fn rename(
             &self,
             request: tonic::Request<super::RenameRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status>;
+        async fn set_meeting_url(
+            &self,
+            request: tonic::Request<super::SetMeetingUrlRequest>,
         ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status>;
         async fn accept_invitation(
             &self,
@@ -7417,6 +7464,51 @@ pub mod chat_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = RenameSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/samira.v2.Chat/SetMeetingUrl" => {
+                    #[allow(non_camel_case_types)]
+                    struct SetMeetingUrlSvc<T: Chat>(pub Arc<T>);
+                    impl<
+                        T: Chat,
+                    > tonic::server::UnaryService<super::SetMeetingUrlRequest>
+                    for SetMeetingUrlSvc<T> {
+                        type Response = super::Done;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetMeetingUrlRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Chat>::set_meeting_url(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = SetMeetingUrlSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

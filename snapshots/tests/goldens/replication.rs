@@ -210,6 +210,8 @@ fn ops_match_the_goldens() {
             alarm: RaiseAlarm { room: 9, text: "Lockdown", is_drill: true, deadline_ms: 1_795_000_000_000 },
             answer: AnswerAlarm { room: 9, number: 300, answer: AlarmAnswer::NeedsHelp, member: Some(5), was_helped: true },
             end_alarm: EndAlarm { room: 9, number: 300 },
+            set_calls: SetCalls { on: true },
+            set_meeting_url: SetMeetingUrl { url: Some("https://meet.example.org/{id}") },
             bot_set_token: SetBot::SetToken { user: 300, password_hash: StoredCredential::Token("abab") },
     send_references: SendMessage { to: Recipient::Chat(Chat::Id(9)), text: "[file: a.jpg, 2.1 MB]", references },
             edit: EditMessage { conversation: 9, number: 300, text: "hello", mentions: vec![0, 2] },
@@ -284,6 +286,7 @@ fn import_items<'a>(names: Signup<'a>, settings: rooms::settings::Settings<'a>) 
         }),
         Item::RevokedWebhook { person: 3, by: person },
         Item::Alarms { conversation, settings: AlarmSettings { mode: AlarmMode::FirstAnswer, is_silent: false } },
+        Item::MeetingUrl("https://meet.example.org/{id}"),
     ]
 }
 

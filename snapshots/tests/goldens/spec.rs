@@ -6,6 +6,7 @@ use wire::codec::Codec;
 use wire::limits;
 use wire::samira2::{keys, tag};
 use wire::v2::admin::{AdminAct, Setting, SignupMode};
+use wire::v2::call::{EndCause, SignalKind};
 use wire::v2::code::Remedy;
 use wire::v2::request::REQUESTS;
 use wire::v2::room::{Act, Role};
@@ -139,6 +140,8 @@ fn every_numbered_value_is_documented() {
     check("administrative act", AdminAct::from_number);
     check("setting", Setting::from_number);
     check("sign-up mode", SignupMode::from_number);
+    check("signal kind", SignalKind::from_number);
+    check("end cause", EndCause::from_number);
 }
 
 fn snake_case(name: &str) -> String {
@@ -253,8 +256,10 @@ fn documented_limits_match_the_code() {
         MESSAGES_PER_REPLY_MAX CONVERSATIONS_PER_REPLY_MAX PEOPLE_PER_REPLY_MAX PREVIEW_BYTES_MAX OUTCOMES_KEPT
         IDLE_TIMEOUT_MS_MAX FRAME_MS_MAX WEBSOCKET_MESSAGE_BYTES_MAX TYPING_TTL_MS REPLY_TIMEOUT_MS
         ROOM_MEMBERS_MAX ROOMS_PER_USER_MAX SMALL_ROOM_MEMBERS_MAX TOPIC_BYTES_MAX
-        ALARM_TEXT_BYTES_MAX ALARM_RINGING_MS ALARM_DELAY_MS_MAX ROLL_CALL_PAGE_MAX ROOM_UNREAD_MAX
-        ROOM_SYNC_MESSAGES_MAX ROOM_PUSH_TEXT_BYTES_MAX
+        ALARM_TEXT_BYTES_MAX ALARM_RINGING_MS ALARM_DELAY_MS_MAX ROLL_CALL_PAGE_MAX
+        CALL_PARTICIPANTS_MAX SIGNAL_DATA_BYTES_MAX SIGNAL_REPEAT_MS SIGNAL_TTL_MS CALL_RINGING_MS MEETING_URL_BYTES_MAX
+        RELAY_CREDENTIALS_MS
+        ROOM_UNREAD_MAX ROOM_SYNC_MESSAGES_MAX ROOM_PUSH_TEXT_BYTES_MAX
         CODE_CHARS WEBHOOKS_PER_USER_MAX INVITATIONS_MAX INVITATION_USES_MAX INVITATION_VALID_MS_MAX INVITATION_ROOMS_MAX RESET_VALID_MS_MAX RECENT_PASSWORD_MS LOGIN_LINK_VALID_MS
         POLICY_DAYS_MAX BLOCKS_PER_USER_MAX REPORTS_MAX REPORTS_PER_USER_MAX
         REPORT_REASON_BYTES_MAX AUDIT_ROWS_MAX

@@ -387,6 +387,7 @@ fn requests() -> Vec<Request<'static>> {
             ..Signal::default()
         }),
         Request::Relay(Nothing {}),
+        Request::SetMeetingUrl(request::SetMeetingUrl { url: "https://meet.example.org/{id}", seq: 104 }),
     ]
 }
 
@@ -531,6 +532,7 @@ fn admin_replies() -> Vec<Reply<'static>> {
         Reply::Policy(reply::Policy {
             two_factor: 1,
             calls: 1,
+            meeting_url: "https://meet.example.org/{id}",
             signup: SignupMode::Invitation.number(),
             room_creation: 1,
             webhook_creation: 1,
@@ -822,6 +824,13 @@ fn small_frames_match_the_goldens() {
     event("message_cut", Event::Message(Message { length: 5000, ..HELLO }));
     let devices = list([Device { device: 11, ..Device::default() }]);
     reply("devices_more", Reply::Devices(reply::Devices { devices, more: true, stale: false }));
+}
+
+/// Covers the keys that calls add to messages which also exist without calls.
+#[test]
+fn call_keys_match_the_goldens() {
+    request("hello_calls", 1, Request::Hello(request::Hello { samira: 2, calls: true, ..Default::default() }));
+    reply("welcome_calls", Reply::Welcome(reply::Welcome { samira: 2, calls: true, ..Default::default() }));
 }
 
 /// Covers the keys that rooms add to messages which also exist without rooms.

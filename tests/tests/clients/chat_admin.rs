@@ -141,6 +141,39 @@ fn node_and_chat_print_the_same_and_leave_names_alone() {
 }
 
 #[test]
+fn calls_and_the_meeting_url_are_set_from_both_command_lines() {
+    const URL: &str = "https://meet.example.org/{id}?pwd=secret";
+    let (cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
+    let node = |command: &str| cluster.nodes[0].cli_stdout(&Vec::from_iter(command.split(' ')));
+    let policy = |key| column(&bob, "admin policy get", "policy", key).remove(0);
+    node("account promote ann");
+    assert_eq!((policy("calls"), policy("meeting_url")), ("on".into(), Value::Null));
+
+    run(&bob, &format!("admin policy meeting-url {URL}")).failed(REFUSED, "administrator");
+    run(&ann, "admin policy meeting-url meet.example.org").failed(USAGE, "must begin with https://");
+    run(&ann, &format!("admin policy meeting-url {URL}")).done();
+    run(&ann, "admin policy set calls off").done();
+    assert_eq!((policy("calls"), policy("meeting_url")), ("off".into(), URL.into()));
+    assert!(node("policy get").contains(URL));
+
+    assert!(line(&ann, "admin policy set direct-messages administrators").contains("Nobody can call"));
+    assert!(node("policy set calls on").contains("Nobody can call"));
+    assert!(node("policy get").contains("on (no effect while"));
+    assert!(node("policy meeting-url https://meet.example.org/all").contains("All meetings share"));
+    node("policy meeting-url --remove");
+    assert_eq!(policy("meeting_url"), Value::Null);
+
+    let audit = node("audit");
+    for row in
+        ["ann turned calls off", "ann set the meeting URL to an address at meet.example.org", "removed the meeting URL"]
+    {
+        assert!(audit.contains(row), "{audit}");
+    }
+    assert!(!audit.contains("secret"), "{audit}");
+    cluster.finish();
+}
+
+#[test]
 fn class_joins_reports_and_is_renamed() {
     let (cluster, [ann, bob, eve]) = signed_up(1, ["ann", "bob", "eve"]);
     cluster.nodes[0].cli_stdout(&["account", "promote", "ann"]);

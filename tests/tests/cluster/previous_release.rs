@@ -13,8 +13,10 @@ use harness::v2_client::Client;
 use harness::{Running, WAIT_TIMEOUT, alarms, expect_reply, rooms, wait_until};
 use rig::paths::previous_release;
 use serde_json::Value;
+use wire::v2::admin::Setting;
 use wire::v2::alarm::AlarmMode;
-use wire::v2::request::{Page, SetAlarms};
+use wire::v2::call::{CALL_TEXT, Signal, SignalKind};
+use wire::v2::request::{Page, SetAlarms, SetMeetingUrl, SetPolicy};
 use wire::v2::room::Role;
 use wire::v2::{Code, Reply, Request};
 
@@ -25,6 +27,12 @@ from samira import Bot
 bot = Bot(sys.argv[1])
 bot.on_message("!ping " + sys.argv[1])(lambda message: message.reply("pong from " + sys.argv[1]))
 bot.run()
+"#;
+
+/// An export that has nothing but a setting which release 0.1.0 does not know.
+const EXPORT_WITH_CALLS_OFF: &str = r#"{"type":"samira","version":1}
+{"type":"policy","setting":"calls","value":0}
+{"type":"end","lines":2}
 "#;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -168,11 +176,56 @@ fn upgrade(cluster: &mut Cluster, node: usize) {
     cluster.restart(&[node]);
 }
 
+/// Sends a request, and returns the code of the refusal, if there is one.
+fn refusal(client: &mut Client, request: Request<'_>) -> Option<Code> {
+    let code = |reply: Reply<'_>| Ok(if let Reply::Error(error) = reply { Some(error.code) } else { None });
+    client.ask(request, code).unwrap()
+}
+
 /// Tries to turn on alarms in a room. Returns the code of the refusal, if there is one.
 fn refusal_of_alarms(root: &mut Client, conversation: u64) -> Option<Code> {
     let set = SetAlarms { conversation, mode: AlarmMode::RollCall.number(), silent: false, seq: root.take_seq() };
-    let code = |reply: Reply<'_>| Ok(if let Reply::Error(error) = reply { Some(error.code) } else { None });
-    root.ask(Request::SetAlarms(set), code).unwrap()
+    refusal(root, Request::SetAlarms(set))
+}
+
+/// Tries a signal in a room, the policy `calls` and the meeting URL. Returns the code of each refusal.
+fn refusals_of_calls(root: &mut Client, conversation: u64) -> [Option<Code>; 3] {
+    let signal = Signal { conversation, kind: SignalKind::Present.number(), from_endpoint: 1, ..Signal::default() };
+    let calls = SetPolicy { key: Setting::Calls.number(), value: 1, conversation: 0, seq: root.take_seq() };
+    let url = SetMeetingUrl { url: "https://meet.example.org/{id}", seq: root.take_seq() };
+    [Request::Signal(signal), Request::SetPolicy(calls), Request::SetMeetingUrl(url)]
+        .map(|request| refusal(root, request))
+}
+
+/// Nothing about calls gets past a new server while an old voter is left, whoever asks for it.
+fn check_calls_wait_for_the_upgrade(cluster: &Cluster, node: &Node, root: &mut Client, room: u64) {
+    assert_eq!(refusals_of_calls(root, room), [Some(Code::NotYet); 3]);
+
+    let export = cluster.profile("calls.jsonl");
+    fs::write(&export, EXPORT_WITH_CALLS_OFF).unwrap();
+    let commands: [&[&str]; 3] = [
+        &["policy", "set", "calls", "off"],
+        &["policy", "meeting-url", "https://meet.example.org"],
+        &["import", export.to_str().unwrap(), "--from", "samira", "--yes"],
+    ];
+    for command in commands {
+        let output = node.cli(command);
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert!(!output.status.success() && error.contains("runs an older release"), "{command:?}: {error}");
+    }
+
+    // The old server goes on applying entries, and reaches the same state hash.
+    root.send_text(room, "still here").unwrap();
+    cluster.settle();
+}
+
+/// An old client shows a call as a plain message, and reads a policy and an audit log that have more than it knows.
+fn check_call_with_old_client(root: &mut Client, room: u64, administrator: &Person) {
+    assert_eq!(refusals_of_calls(root, room), [None; 3]);
+    let number = root.send_text(room, CALL_TEXT).unwrap();
+    assert_eq!(administrator.message("room:academy", &number.to_string()).unwrap()["text"], "📞 Call");
+    assert_eq!(administrator.json(&["admin", "policy", "get"])[0]["direct_messages"], "everybody");
+    assert!(administrator.chat(&["admin", "audit"]).contains("changed a setting"));
 }
 
 /// An old client shows an alarm as a mention. It replaces all the settings that it knows, which must not affect the alarm.
@@ -232,9 +285,11 @@ fn previous_release_works_beside_this_build() {
     let school = rooms::create(&mut root, "school").unwrap();
     alarms::add_as(&mut root, school, "ann", Role::Owner).unwrap();
     assert_eq!(refusal_of_alarms(&mut root, school), Some(Code::NotYet));
+    check_calls_wait_for_the_upgrade(&cluster, &cluster.nodes[2], &mut root, school);
 
     upgrade(&mut cluster, 0);
     check_alarm_with_old_client(&mut root, school, &ann);
+    check_call_with_old_client(&mut root, school, &ann);
     everyday(&cluster, "after the upgrade");
 
     // An old client gets live events from the new servers.

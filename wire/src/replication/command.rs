@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 pub use super::op::CLUSTER_VERSION;
-use super::op::{Auth, RawOp};
+use super::op::{Auth, RawOp, VERSION_0_2};
 use crate::v2::admin::Setting;
 
 /// Content of one log entry: the runs of several writers, applied in order under one timestamp.
@@ -201,6 +201,7 @@ impl Command<'_> {
     pub fn since(&self) -> u16 {
         match self {
             Command::Write { op, .. } => op.since(),
+            Command::SeedPolicy(values) if values.iter().any(|&(setting, _)| setting == Setting::Calls) => VERSION_0_2,
             Command::Void
             | Command::AddJoinCode { .. }
             | Command::ConsumeJoinCode { .. }

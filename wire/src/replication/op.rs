@@ -35,6 +35,7 @@ const OTHER_OPS: &[(&str, u16)] = &[
     ("record_replacement", 125),
     ("post_webhook_with_mentions", 126),
     ("mark_unread_from", 127),
+    ("set_calls", 128),
 ];
 
 /// Newest cluster version that this build can apply. An entry with a higher version stops the node, which could
@@ -70,10 +71,12 @@ const ADDED: &[(u16, u16)] = &[
     (tag_of("alarm"), VERSION_0_2),
     (tag_of("answer"), VERSION_0_2),
     (tag_of("end_alarm"), VERSION_0_2),
+    (tag_of("set_calls"), VERSION_0_2),
+    (tag_of("set_meeting_url"), VERSION_0_2),
 ];
 
 /// Length of [`OPS`]. It may grow, because a tag is a varint in the log.
-const TAGS_MAX: usize = 128;
+const TAGS_MAX: usize = 160;
 
 /// Names of all ops, indexed by tag. A tag that is declared twice is a compile error.
 pub const OPS: &[Option<&str>; TAGS_MAX] = &{

@@ -344,6 +344,8 @@ pub const KEYS: &[&str] = &[
     "excluded",
     "relay",
     "urls",
+    "set_meeting_url",
+    "meeting_url",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

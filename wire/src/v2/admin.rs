@@ -316,6 +316,8 @@ numbered! {
         /// The alarms of a room were set up or turned off. `value` is the number of the
         /// [`AlarmMode`](super::alarm::AlarmMode), or 0 for none.
         SetAlarms = 45,
+        /// The meeting URL was set, if `value` is 1, or else removed. `name` is its host; the rest may hold a passcode.
+        SetMeetingUrl = 46,
     }
 }
 
@@ -605,6 +607,9 @@ impl fmt::Display for AuditEntry<'_> {
             AdminAct::DownloadBackup => write!(f, "{by} downloaded a backup"),
             AdminAct::SetAlarms if value == 0 => write!(f, "{by} turned off alarms in the room \"{room}\""),
             AdminAct::SetAlarms => write!(f, "{by} set up alarms in the room \"{room}\""),
+            AdminAct::SetMeetingUrl if value == 0 => write!(f, "{by} removed the meeting URL"),
+            AdminAct::SetMeetingUrl if self.name.is_empty() => write!(f, "{by} set the meeting URL"),
+            AdminAct::SetMeetingUrl => write!(f, "{by} set the meeting URL to an address at {}", self.name),
             AdminAct::ReplaceServer => write!(f, "The server {} was replaced by one without data", self.name),
         }
     }

@@ -10,6 +10,7 @@
 //! * [`item`]: the parts of messages, like conversations, people and nodes.
 //! * [`room`]: settings, roles and notices of rooms.
 //! * [`alarm`]: alarms and their answers; [`roll_call`]: who has answered.
+//! * [`call`]: the signals of calls; [`meeting`]: the URL for larger meetings.
 //! * [`admin`]: what administrators see and set.
 //! * [`file`](mod@file): attachments.
 //! * `owned`: twins that outlive their frame.
@@ -50,6 +51,7 @@ pub mod event;
 pub mod file;
 pub mod frame;
 pub mod item;
+pub mod meeting;
 pub mod notify;
 #[cfg(feature = "alloc")]
 pub mod owned;

@@ -49,7 +49,7 @@ super::frame::bodies! {
         /// Answers `revisions` with the changes to earlier messages.
         revisions: Revisions(Revisions<'a>),
         /// Answers `policy`.
-        policy: Policy(Policy),
+        policy: Policy(Policy<'a>),
         /// Answers `accounts` with a part of the list.
         accounts: Accounts(Accounts<'a>),
         /// Answers `invitations` with a part of the list, and `invitation` with the one that was named.
@@ -343,9 +343,9 @@ messages! {
         stale: bool,
     }
 
-    /// Content of [`Reply::Policy`]: the value in effect of each [`Setting`].
+    /// Content of [`Reply::Policy`]: the value in effect of each [`Setting`], and the meeting URL.
     #[derive(Copy, Eq)]
-    Policy as OwnedPolicy {
+    Policy<'a> as OwnedPolicy {
         /// Number of the [`SignupMode`](super::admin::SignupMode).
         signup: u64,
         /// Who may create rooms: 0 for everybody, 1 for administrators only.
@@ -376,6 +376,8 @@ messages! {
         two_factor: u64,
         /// Whether calls are turned on: 1 for on, 0 for off. They also need `direct_messages` to be 0.
         calls: u64,
+        /// The [meeting URL](super::meeting); empty if there is none, or if the reply would exceed the client's frames.
+        meeting_url: &'a str => private,
     }
 
     /// Content of [`Reply::Accounts`].
@@ -515,7 +517,7 @@ messages! {
     }
 }
 
-impl Policy {
+impl Policy<'_> {
     /// The key that holds a setting.
     pub const fn value_mut(&mut self, setting: Setting) -> &mut u64 {
         match setting {
@@ -534,9 +536,6 @@ impl Policy {
         }
     }
 }
-
-#[cfg(feature = "alloc")]
-impl Copy for OwnedPolicy {}
 
 #[cfg(feature = "alloc")]
 impl OwnedPolicy {

@@ -17,6 +17,7 @@ use super::content::{listing, messages};
 use super::file::{Attachment, Blob};
 pub use super::file::{Discard, Fetch};
 use super::item::{Mark, Token};
+pub use super::meeting::SetMeetingUrl;
 use super::room::Room;
 pub use super::room::Webhook;
 use super::rule::{Effect, Rule, Stage};
@@ -300,6 +301,8 @@ requests! {
     signal: Signal(Signal<'a>) => signalled, LoggedIn open None;
     /// Returns the TURN relay for calls, with new credentials.
     relay: Relay(Nothing) => relay, LoggedIn secret None;
+    /// For administrators: sets or removes the URL that clients post to start a meeting.
+    set_meeting_url: SetMeetingUrl(SetMeetingUrl<'a>) => done, LoggedIn open IdempotentWrite, SetMeetingUrl, log 49;
 }
 
 /// One row of the table of requests.

@@ -119,6 +119,8 @@ crate::op::ops! {
     alarm: alarms::RaiseAlarm<'a>,
     answer: alarms::AnswerAlarm,
     end_alarm: alarms::EndAlarm,
+    set_calls: admin::SetCalls,
+    set_meeting_url: admin::SetMeetingUrl<'a>,
 }
 
 #[cfg(test)]

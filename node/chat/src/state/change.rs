@@ -690,4 +690,6 @@ pub enum Change<'a> {
         /// Id of the device.
         device: u64,
     },
+    /// The meeting URL is set, or with `None` removed.
+    MeetingUrlSet(Option<&'a str>),
 }

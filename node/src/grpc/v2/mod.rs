@@ -352,6 +352,10 @@ impl pb::chat_server::Chat for Service {
         self.ask("rename", request, |reply| reply.done).await
     }
 
+    async fn set_meeting_url(&self, request: Request<pb::SetMeetingUrlRequest>) -> Answer<pb::Done> {
+        self.ask("set_meeting_url", request, |reply| reply.done).await
+    }
+
     async fn mark_unread(&self, request: Request<pb::MarkUnreadRequest>) -> Answer<pb::Done> {
         self.ask("mark_unread", request, |reply| reply.done).await
     }

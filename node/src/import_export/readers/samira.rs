@@ -228,6 +228,10 @@ impl Reader {
                 require(wire::names::check_nickname(&name).is_ok(), LineError::InvalidName)?;
                 require(self.data.organisation.replace(name).is_none(), LineError::Duplicate { kind: "name" })
             }
+            Line::MeetingUrl { url } => {
+                require(wire::v2::meeting::check_url(&url).is_ok(), LineError::OutOfRange { field: "the URL" })?;
+                require(self.data.meeting_url.replace(url).is_none(), LineError::Duplicate { kind: "meeting URL" })
+            }
             Line::Policy { setting, value } => {
                 let setting = Setting::ALL
                     .into_iter()

@@ -128,6 +128,11 @@ pub enum Action {
     Policy(request::Policy),
     /// Changes one setting of the policy.
     SetPolicy(request::SetPolicy),
+    /// Sets or removes the meeting URL.
+    SetMeetingUrl {
+        /// The URL; empty for none.
+        url: String,
+    },
     /// Lists all rooms. The answer is an [`admin_cli::Rooms`].
     Rooms,
     /// Returns one page of the audit log, with the newest row first.

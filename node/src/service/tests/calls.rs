@@ -1,11 +1,11 @@
 //! The signals of calls: who may send them, and who gets them.
 
-use chat_state::features::SetPolicy;
-use chat_state::op::EncodedOp;
+use chat_state::op::Prepare as _;
 use node_storage::testing::as_operator;
 use wire::limits::SIGNAL_DATA_BYTES_MAX;
 use wire::v2::admin::Setting;
 use wire::v2::call::SignalKind::{self, Accept, Answer, End, Offer, Present, Ring};
+use wire::v2::request::SetPolicy;
 use wire::v2::room::Role;
 
 use super::rooms::{Node, User, int, list};
@@ -113,7 +113,7 @@ async fn block_and_policy_refuse_signals() {
     node.write(ann, "block", json!({"user": bob.id, "on": false})).await;
 
     for (setting, value) in [(Setting::Calls, 0), (Setting::DirectMessages, 1)] {
-        let set = |value| EncodedOp::new(&SetPolicy { setting, value, room: 0 });
+        let set = |value| SetPolicy { key: setting.number(), value, conversation: 0, seq: 0 }.prepare().unwrap();
         node.apply(|machine| machine.apply(as_operator(set(value)))).await;
         let reply = signal(&mut node, ann, conversation, Ring, json!({})).await;
         assert_eq!(reply["error"]["text"], "an administrator has turned calls off");
@@ -157,6 +157,17 @@ async fn reply_excludes_participants_who_are_removed_blocked_or_logged_out() {
     for user in [bob, cai] {
         assert_eq!(code(&signal(&mut node, ann, room, Offer, offer_to(user)).await), 221);
     }
+}
+
+#[tokio::test]
+async fn unknown_device_is_excluded_unless_the_node_is_stale() {
+    let (mut node, [ann, bob]) = callers(["ann", "bob"]).await;
+    let conversation = direct(&mut node, ann, bob).await;
+    let listed = json!({"participants": [{"user": bob.id, "device": 123_456}]});
+    let reply = signal(&mut node, ann, conversation, Present, listed.clone()).await;
+    assert_eq!(reply["signalled"]["excluded"], json!([bob.id]));
+    node.server.set_freshness(Freshness::Stale);
+    assert_eq!(signal(&mut node, ann, conversation, Present, listed).await["signalled"], json!({}));
 }
 
 #[tokio::test]

@@ -186,8 +186,8 @@ pub(super) async fn policy<C: Cluster>(
         {
             return Ok(Err(rejection));
         }
-        let policy = reply::Policy { stale, ..crate::service::policy::read(reader, &request, now_ms)? };
-        Ok(Ok(requester.reply(Reply::Policy(policy))))
+        let policy = crate::service::policy::read(reader, &request, now_ms)?;
+        Ok(Ok(requester.reply(Reply::Policy(reply::Policy { stale, ..policy.wire() }))))
     });
     read.await?.value
 }

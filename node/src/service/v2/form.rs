@@ -236,6 +236,7 @@ fn leave_out_names(message: &mut FromNode<'_>) {
         FromNode::Event(Some(Event::Room(changed))) => changed.room.name = "",
         reply!(Reply::Mentioned(found)) => found.unreached.truncate(1),
         reply!(Reply::Image(image)) => image.jpeg = "",
+        reply!(Reply::Policy(policy)) => policy.meeting_url = "",
         reply!(Reply::Push(push)) => push.endpoint = "",
         reply!(Reply::About(about)) => (about.name, about.directory, about.provider) = Default::default(),
         reply!(Reply::Challenge(challenge)) => (challenge.url, challenge.recovery_codes) = Default::default(),
@@ -301,7 +302,9 @@ mod tests {
     use wire::v2::alarm::Alarm;
     use wire::v2::file::Attachment;
     use wire::v2::item::{Member, Node, Reaction, Record};
-    use wire::v2::reply::{Accounts, Audit, Changes, Found, Health, Invitations, Mentioned, Reports, Revisions};
+    use wire::v2::reply::{
+        Accounts, Audit, Changes, Found, Health, Invitations, Mentioned, Policy, Reports, Revisions,
+    };
     use wire::v2::roll_call::{RollCall, RollCallEntry};
     use wire::v2::room::Notice;
 
@@ -486,6 +489,24 @@ mod tests {
                 people: vec![RollCallEntry { person, answer: 2, delay_s: 99_999, by: big, unreachable: true }; 3],
                 more,
                 stale,
+            }),
+            Reply::Policy(Policy {
+                signup: 3,
+                room_creation: 1,
+                days: 36_500,
+                device_days: 36_500,
+                default_room: big,
+                file_mb: big,
+                quota_mb: big,
+                webhook_creation: 1,
+                direct_messages: 1,
+                sole_admin: big,
+                count: big,
+                stale,
+                password_length: 64,
+                two_factor: 2,
+                calls: 1,
+                meeting_url: &text[..wire::limits::MEETING_URL_BYTES_MAX],
             }),
             Reply::Profile(account),
             Reply::Accounts(Accounts { accounts: vec![info; 3], total: big, more, stale }),

@@ -719,6 +719,7 @@ impl Rows for Tx<'_> {
             Change::DateSet(date) => self.set_date(date)?,
             Change::CredentialsRedated { after_ms, time_ms } => self.redate_credentials(after_ms, time_ms)?,
             Change::BoardDeclared { device } => self.declare_board(device)?,
+            Change::MeetingUrlSet(url) => admin::set_meeting_url(db, url)?,
             Change::BackupRequested => self.count_backup_request()?,
             Change::JoinCodesCleared => db.write("DELETE FROM join_codes", [])?,
             Change::OrphanKeysDropped => {

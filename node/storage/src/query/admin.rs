@@ -152,6 +152,11 @@ impl StateReader {
         Ok(admin::organisation(&self.connection)?)
     }
 
+    /// The URL that clients post to start a meeting, if one is set.
+    pub fn meeting_url(&self) -> Result<Option<String>, QueryError> {
+        Ok(admin::meeting_url(&self.connection)?)
+    }
+
     /// Whether no block keeps a contact from the account `sender` from reaching the user `recipient`.
     pub fn may_reach(&self, sender: u64, recipient: u64, contact: Contact) -> Result<bool, QueryError> {
         Ok(blocks::decide(self, sender, recipient, contact)? == Decision::Allowed)

@@ -31,10 +31,19 @@ pub enum CallRefusal {
     AsMessage(Refusal),
 }
 
+/// Why a user gets no credentials for the TURN relay.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RelayRefusal {
+    /// The policy allows no calls.
+    TurnedOff,
+    /// The account is a bot, or is suspended or deleted.
+    Account,
+}
+
 impl StateReader {
     /// Checks whether `user` may call in a conversation.
     pub fn call_scope(&self, user: u64, conversation: u64) -> Result<Result<CallScope, CallRefusal>, QueryError> {
-        if !allows_calls(self.setting(Setting::Calls)?, self.setting(Setting::DirectMessages)?) {
+        if !self.allows_calls()? {
             return Ok(Err(CallRefusal::TurnedOff));
         }
         let (scope, refusal) = match self.conversation(conversation)? {
@@ -49,22 +58,36 @@ impl StateReader {
         Ok(refusal.map_or(Ok(scope), |refusal| Err(CallRefusal::AsMessage(refusal))))
     }
 
-    /// Whether `user` must have no connection with `other` in a call. `device` is that of `other`, or 0 if it is unknown.
+    /// Whether a device in a call is logged out. The rows of old devices are deleted, so that includes an unknown one, unless
+    /// this node is `stale` and may lack it. Device 0 stands for a login without a majority, which has no device.
+    pub fn is_logged_out(&self, device: u64, stale: bool) -> Result<bool, QueryError> {
+        Ok(self.device(device)?.map_or(device != 0 && !stale, |known| known.revoked))
+    }
+
+    /// Whether `user` must have no connection with `other` in the call of a conversation.
     ///
-    /// A device or a member that this node does not know is not excluded. They may be in entries that it lacks, and a node
-    /// that lags behind must not end a call.
-    pub fn is_excluded_from_call(
-        &self,
-        user: u64,
-        conversation: u64,
-        other: u64,
-        device: u64,
-    ) -> Result<bool, QueryError> {
-        let is_logged_out = self.device(device)?.is_some_and(|known| known.user == other && known.revoked);
+    /// Somebody who has never been a member is not excluded. They can have sent a signal only if this node lacks the entry
+    /// that has added them.
+    pub fn is_excluded_from_call(&self, user: u64, conversation: u64, other: u64) -> Result<bool, QueryError> {
         let is_locked_out = self.user(other)?.is_some_and(|account| !account.live || account.flags.suspended);
         let has_been_member = rooms::membership(&self.connection, conversation, other)?.is_some();
         let may_not_post = has_been_member && self.room_refusal(other, conversation)?.is_some();
-        Ok(is_logged_out || is_locked_out || may_not_post || !self.may_reach(user, other, Contact::Direct)?)
+        Ok(is_locked_out || may_not_post || !self.may_reach(user, other, Contact::Direct)?)
+    }
+
+    /// Checks whether `user` may use the TURN relay, and returns `None` if so.
+    pub fn relay_refusal(&self, user: u64) -> Result<Option<RelayRefusal>, QueryError> {
+        if !self.allows_calls()? {
+            return Ok(Some(RelayRefusal::TurnedOff));
+        }
+        Ok(match self.user(user)? {
+            Some(account) if account.live && !account.flags.suspended && !account.flags.bot => None,
+            Some(_) | None => Some(RelayRefusal::Account),
+        })
+    }
+
+    fn allows_calls(&self) -> Result<bool, QueryError> {
+        Ok(allows_calls(self.setting(Setting::Calls)?, self.setting(Setting::DirectMessages)?))
     }
 
     fn direct_refusal(&self, user: u64, other: u64) -> Result<Option<Refusal>, QueryError> {

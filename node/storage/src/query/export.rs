@@ -106,6 +106,10 @@ pub enum Line {
     Organisation {
         name: String,
     },
+    /// The URL that clients post to start a meeting.
+    MeetingUrl {
+        url: String,
+    },
     End {
         lines: u64,
     },
@@ -652,6 +656,9 @@ impl<'c> Export<'c> {
         let name = admin::organisation(self.connection)?;
         if !name.is_empty() {
             emit(Line::Organisation { name })?;
+        }
+        if let Some(url) = admin::meeting_url(self.connection)? {
+            emit(Line::MeetingUrl { url })?;
         }
         for setting in Setting::ALL {
             let value = match admin::policy(self.connection, setting)? {

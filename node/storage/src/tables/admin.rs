@@ -60,6 +60,17 @@ pub(crate) fn organisation(connection: &Connection) -> rusqlite::Result<String> 
     Ok(connection.find_one("SELECT name FROM organisation", [], |row| row.get(0))?.unwrap_or_default())
 }
 
+pub(crate) fn meeting_url(connection: &Connection) -> rusqlite::Result<Option<String>> {
+    connection.find_one("SELECT url FROM meeting_url", [], |row| row.get(0))
+}
+
+pub(crate) fn set_meeting_url(connection: &Connection, url: Option<&str>) -> rusqlite::Result<()> {
+    match url {
+        Some(url) => connection.write("INSERT OR REPLACE INTO meeting_url VALUES (0, ?1)", [url]),
+        None => connection.write("DELETE FROM meeting_url", []),
+    }
+}
+
 pub(crate) fn set_policy(connection: &Connection, setting: Setting, value: u64) -> rusqlite::Result<()> {
     connection
         .write("INSERT OR REPLACE INTO policy (setting, value) VALUES (?1, ?2)", [setting.number(), value].map(sql))

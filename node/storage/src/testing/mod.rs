@@ -196,9 +196,13 @@ impl Machine {
     /// Applies a write from the device of `user` as a v2 client makes it: with the next sequence number if it is an
     /// idempotent write.
     pub fn write(&mut self, user: u64, op: EncodedOp) -> Outcome {
-        // The request `administer` has several ops.
+        // The requests `administer` and `set_policy` have several ops.
         let is_administer = ["restore_access", "confirm_date", "request_backup"].map(tag_of).contains(&op.raw().tag);
-        let tag = if is_administer { tag_of("administer") } else { op.raw().tag };
+        let tag = match op.raw().tag {
+            _ if is_administer => tag_of("administer"),
+            tag if tag == tag_of("set_calls") => tag_of("set_policy"),
+            tag => tag,
+        };
         let row = REQUESTS.iter().find(|row| row.log == Some(tag));
         if row.is_none_or(|row| row.rule.effect != Effect::IdempotentWrite) {
             return self.apply(as_device(user, op));

@@ -250,6 +250,7 @@ impl Administration {
                     group.require_audit(&[act], 0, &self.admins())?;
                 }
             }
+            Row::MeetingUrl => group.require_audit(&[AdminAct::SetMeetingUrl], 0, &self.admins())?,
             Row::Invitation { digest, ref invitation } => self.add_link(digest, invitation, group)?,
             Row::InvitationDropped { digest } => {
                 if self.links.get_mut(&digest).is_some_and(|link| std::mem::take(&mut link.uses) > 0) {
@@ -673,6 +674,8 @@ mod tests {
             (1, vec![Row::Flags { id: 1, flags: Flags::default() }, audit(1, AdminAct::Demote, 1)], "remains"),
             (1, vec![Row::Message { conversation: 9, message: message() }], "a block"),
             (1, vec![Row::Deletion { conversation: 9, number: 1, changed: 2 }], "for a reason"),
+            (1, vec![Row::MeetingUrl], "is audited"),
+            (2, vec![Row::MeetingUrl, audit(2, AdminAct::SetMeetingUrl, 0)], "only administrators"),
             (1, vec![Row::BackupRequested], "is audited"),
             (2, vec![Row::BackupRequested, audit(2, AdminAct::BackUp, 0)], "only administrators"),
             (2, vec![audit(2, AdminAct::ConfirmDate, 0)], "only administrators"),

@@ -125,6 +125,7 @@ pub(crate) enum Row {
     Profile { id: u64 },
     Expiry { conversation: u64, upto: u64 },
     Policy { setting: Setting, value: u64 },
+    MeetingUrl,
     Invitation { digest: [u8; 32], invitation: Invitation },
     InvitationDropped { digest: [u8; 32] },
     Report { conversation: u64, number: u64 },
@@ -196,6 +197,7 @@ impl Row {
             Change::ProfileSet { id, .. } => Row::Profile { id },
             Change::MessagesExpired { conversation, upto, .. } => Row::Expiry { conversation, upto },
             Change::PolicySet { setting, value } => Row::Policy { setting, value },
+            Change::MeetingUrlSet(_) => Row::MeetingUrl,
             Change::InvitationSet { digest, invitation } if invitation.login_ms == 0 => {
                 Row::Invitation { digest: *digest, invitation: invitation.clone() }
             }

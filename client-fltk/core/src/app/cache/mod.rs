@@ -26,10 +26,16 @@ const LINK_CODES_MAX: usize = 64;
 /// Time before the end of a login at which the user is warned.
 const EXPIRY_WARNING_MS: u64 = 3 * DAY_MS;
 
+/// Age at which the policy is fetched again, because nodes do not announce its changes. This happens at the next input while
+/// the window has the focus, so a client that nobody uses sends nothing.
+const POLICY_AGE_MS_MAX: u64 = 60_000;
+
 /// The cache of one session.
 #[derive(Debug, Default)]
 pub struct Cache {
     pub(super) policy: Fetch<Policy>,
+    /// When the policy was last asked for, in Unix milliseconds.
+    policy_asked_ms: u64,
     pub(super) security: Fetch<OwnedSecurity>,
     pub(super) administration: Administration,
     /// Notifications for a locked phone.
@@ -80,7 +86,7 @@ impl Cache {
 
     pub(super) fn update(&mut self, update: CacheUpdate, now_ms: u64, out: &mut Output) {
         match update {
-            CacheUpdate::Refresh => self.policy.ask(ask_policy(), out),
+            CacheUpdate::Refresh => self.refresh_policy(now_ms, out),
             CacheUpdate::RefreshSecurity => {
                 self.security = Fetch::default();
                 self.security.ask(Command::security(), out);
@@ -103,9 +109,14 @@ impl Cache {
         }
     }
 
-    /// Fetches everything that may have changed while the device was not connected.
-    pub(super) fn handle_connected(&mut self, out: &mut Output) {
+    fn refresh_policy(&mut self, now_ms: u64, out: &mut Output) {
         self.policy.ask(ask_policy(), out);
+        self.policy_asked_ms = now_ms;
+    }
+
+    /// Fetches everything that may have changed while the device was not connected.
+    pub(super) fn handle_connected(&mut self, now_ms: u64, out: &mut Output) {
+        self.refresh_policy(now_ms, out);
         self.security.ask(Command::security(), out);
         self.push.handle_connected();
     }
@@ -129,6 +140,9 @@ impl Cache {
             {
                 out.send_quietly(command);
             }
+        }
+        if is_ready && device.has_focus && now_ms.abs_diff(self.policy_asked_ms) >= POLICY_AGE_MS_MAX {
+            self.refresh_policy(now_ms, out);
         }
         // The user may have renewed the login at the provider meanwhile.
         if has_returned && self.method() == Method::Provider {

@@ -97,6 +97,8 @@ pub enum Field {
     Start,
     /// Their end.
     End,
+    /// A web address.
+    Url,
 }
 
 /// Single-line text field.

@@ -35,6 +35,7 @@ impl Cluster {
             Request::Administer(_)
             | Request::SetPolicy(_)
             | Request::SetAlarms(_)
+            | Request::SetMeetingUrl(_)
             | Request::Bot(_)
             | Request::Board(_)
             | Request::Rename(_)

@@ -4,6 +4,7 @@
 //! * [`accounts`]: promotion, suspension and deletion of accounts, and the resolution of reports.
 //! * [`boards`]: devices that may use the device link on the main port, and bot accounts for them.
 //! * [`bots`]: accounts with a token in place of a password.
+//! * [`calls`]: whether calls are on, and the meeting URL.
 //! * [`invitations`]: invitations, password reset links, and the link that creates the first administrator.
 //! * [`policy`]: the settings of the cluster.
 //! * [`reports`]: copies of messages for the administrators.
@@ -16,6 +17,7 @@ pub mod access;
 pub mod accounts;
 pub mod boards;
 pub mod bots;
+pub mod calls;
 pub mod invitations;
 pub mod names;
 pub mod policy;
@@ -27,6 +29,7 @@ pub use access::RestoreAccess;
 pub use accounts::Administer;
 pub use boards::SetBoard;
 pub use bots::SetBot;
+pub use calls::{SetCalls, SetMeetingUrl};
 pub use invitations::{AcceptInvitation, Invite, ResetPassword, SetUp};
 pub use names::Rename;
 pub use policy::SetPolicy;

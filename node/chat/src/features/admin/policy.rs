@@ -6,6 +6,7 @@ use wire::replication::op::Auth;
 use wire::v2::admin::{AdminAct, Setting, shortens_retention};
 use wire::v2::{Code, request};
 
+use super::calls::SetCalls;
 use crate::admin::Subject;
 use crate::features::audit;
 use crate::features::powers::{may_administer, require_admin, require_password_in_0_1};
@@ -15,7 +16,7 @@ use crate::room::RoomState;
 use crate::rule::{Context, Rejection, RuleResult, require};
 use crate::state::{Change, Lookup, Rows, State};
 
-/// Changes a setting.
+/// Changes a setting, except the one that [`SetCalls`] changes.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetPolicy {
     /// The setting.
@@ -30,11 +31,26 @@ impl Prepare for request::SetPolicy {
     fn prepare(&self) -> Result<EncodedOp, Invalid> {
         let setting = Setting::from_number(self.key).ok_or_else(|| Invalid::new(Code::Malformed, "unknown setting"))?;
         let op = SetPolicy { setting, value: self.value, room: self.conversation };
-        if !op.validate() {
+        if !op.is_within_bounds() {
             let of_room = if op.room == 0 { "" } else { " of a room" };
             return Err(Invalid::new(Code::Malformed, format!("{}{of_room} cannot be {}", setting.name(), op.value)));
         }
+        if setting == Setting::Calls {
+            return Ok(EncodedOp::new(&SetCalls { on: op.value != 0 }));
+        }
         Ok(EncodedOp::new(&op))
+    }
+}
+
+impl SetPolicy {
+    fn is_within_bounds(&self) -> bool {
+        self.setting.accepts(self.value) && (self.room == 0 || self.setting == Setting::MessageDays)
+    }
+
+    /// Whether release 0.1.0 fails to decode the op. Only a faulty node proposes one, but all replicas must agree on
+    /// its outcome: it is refused, and a repetition of its sequence number gets the first outcome.
+    fn is_unknown_to_0_1(&self) -> bool {
+        self.setting == Setting::Calls
     }
 }
 
@@ -49,7 +65,7 @@ impl Op for SetPolicy {
     }
 
     fn validate(&self) -> bool {
-        self.setting.accepts(self.value) && (self.room == 0 || self.setting == Setting::MessageDays)
+        self.is_within_bounds() && !self.is_unknown_to_0_1()
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
@@ -76,7 +92,7 @@ impl Op for SetPolicy {
     }
 
     fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
-        Ok(matches!(first, Outcome::Done | Outcome::RoomChanged(_)))
+        Ok(self.is_unknown_to_0_1() || matches!(first, Outcome::Done | Outcome::RoomChanged(_)))
     }
 }
 

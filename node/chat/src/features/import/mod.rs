@@ -22,6 +22,7 @@ use wire::limits::{
 use wire::replication::command::{Outcome, Refusal, RoomRefusal, Writer};
 use wire::replication::op::Auth;
 use wire::v2::admin::{AdminAct, Setting};
+use wire::v2::meeting;
 use wire::v2::room::{Act, Role};
 
 use super::accounts::change_flags;
@@ -37,6 +38,7 @@ use super::signup::Signup;
 use crate::admin::{ImportKey, ImportProgress, InvitationFilter, Subject};
 use crate::alarm::AlarmSettings;
 use crate::credential::StoredCredential;
+use crate::features::admin::calls::set_meeting_url;
 use crate::features::alarm_lifecycle;
 use crate::file::Attachment;
 use crate::message::{Details, Message, References};
@@ -237,6 +239,8 @@ pub enum Item<'a> {
         /// Its alarm settings.
         settings: AlarmSettings,
     },
+    /// Sets the meeting URL, unless the cluster had accounts before the import.
+    MeetingUrl(&'a str),
 }
 
 /// Content of [`Item::Member`].
@@ -297,12 +301,7 @@ impl Op for Import<'_> {
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         // Release 0.1.0 cannot decode such an item, and refuses the whole op. All replicas must have the same outcome.
-        let needs_0_2 = |item: &Item<'_>| {
-            let Item::Message { message, .. } = item else { return matches!(item, Item::Alarms { .. }) };
-            message.notice.is_some_and(|notice| notice.act.number() >= Act::Unpinned.number())
-                || message.details.references.files.iter().any(Attachment::is_described)
-        };
-        require(at.has_0_2_rules() || !self.items.iter().any(needs_0_2), Refusal::Malformed)?;
+        require(at.has_0_2_rules() || !self.items.iter().any(Item::needs_0_2), Refusal::Malformed)?;
 
         let stored = state.import(&self.digest)?;
         let mut progress = match (stored, self.position, self.items.first()) {
@@ -348,6 +347,18 @@ impl Op for Import<'_> {
 }
 
 impl Item<'_> {
+    /// Whether release 0.1.0 cannot decode the item, so that it needs cluster version 2.
+    pub fn needs_0_2(&self) -> bool {
+        let Item::Message { message, .. } = self else {
+            return matches!(
+                self,
+                Item::Alarms { .. } | Item::MeetingUrl(_) | Item::Policy { setting: Setting::Calls, .. }
+            );
+        };
+        message.notice.is_some_and(|notice| notice.act.number() >= Act::Unpinned.number())
+            || message.details.references.files.iter().any(Attachment::is_described)
+    }
+
     /// Whether all fields are within their bounds. References are checked against the state.
     pub fn validate(&self) -> bool {
         match *self {
@@ -373,6 +384,7 @@ impl Item<'_> {
             Item::Block { person, blocked } => person != blocked,
             Item::Publish { settings, days, .. } => settings.validate() && Setting::MessageDays.accepts(days),
             Item::Organisation(name) => name_is_bounded(name),
+            Item::MeetingUrl(url) => meeting::check_url(url).is_ok(),
             Item::Policy { setting, value } => setting.accepts(value),
             Item::Activate { password_hash, reset_ms, promoted_ms, .. } => {
                 password_hash.is_bounded() && reset_ms.max(promoted_ms) <= TIME_MS_MAX
@@ -533,8 +545,9 @@ impl<S: State> Importer<'_, S> {
                 let id = self.conversation_id(conversation)?;
                 Ok(profiles::set_room_picture(self.state, id, &*self.room(id)?, jpeg)?)
             }
-            Item::Organisation(_) if self.progress.had_accounts => Ok(()),
+            Item::Organisation(_) | Item::MeetingUrl(_) if self.progress.had_accounts => Ok(()),
             Item::Organisation(name) => self.write(&Change::OrganisationNamed(name)),
+            Item::MeetingUrl(url) => Ok(set_meeting_url(self.state, self.at, Some(url))?),
             Item::Policy { setting, value } => self.set_policy(setting, value),
             Item::Activate { person, password_hash, admin, suspended, reset_ms, promoted_ms } => {
                 let id = self.user(person)?;

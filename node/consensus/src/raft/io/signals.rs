@@ -11,7 +11,7 @@ use node_base::limits::SIGNALS_QUEUED_MAX;
 use node_base::task;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
-use wire::limits::SIGNAL_REPEAT_MS;
+use wire::limits::{PEER_FRAME_BYTES_MAX, SIGNAL_DATA_BYTES_MAX, SIGNAL_REPEAT_MS};
 use wire::replication::op::VERSION_0_2;
 use wire::replication::rpc::PeerRequest;
 use wire::v2::call::OwnedSignal;
@@ -22,8 +22,8 @@ use crate::raft::election::leader::Leadership;
 /// Time after which a signal is not worth sending, because its client has repeated it or has changed its mind.
 const SIGNAL_AGE_MAX: Duration = Duration::from_millis(SIGNAL_REPEAT_MS);
 
-/// Most signals in one request. With the largest signals, the request has half a megabyte.
-const BATCH_SIGNALS_MAX: usize = 32;
+// A request takes the whole queue, so that a long round trip does not limit the number of signals.
+const _: () = assert!(SIGNALS_QUEUED_MAX * (SIGNAL_DATA_BYTES_MAX + 256) <= PEER_FRAME_BYTES_MAX);
 
 /// The queues of signals for the other nodes.
 pub struct SignalForwarder {
@@ -74,7 +74,7 @@ impl SignalForwarder {
 /// Sends the signals in `queue` to one node, with one request in flight.
 async fn forward(leadership: Leadership, node: u64, mut queue: mpsc::Receiver<Queued>) {
     let mut batch = Vec::new();
-    while queue.recv_many(&mut batch, BATCH_SIGNALS_MAX).await > 0 {
+    while queue.recv_many(&mut batch, SIGNALS_QUEUED_MAX).await > 0 {
         let now = leadership.clock().now();
         let fresh = batch.drain(..).filter(|queued| now < queued.expires);
         let signals: Vec<_> = fresh.map(|queued| queued.signal).collect();

@@ -18,13 +18,13 @@ use super::*;
 
 const HOUR_MS: u64 = 60 * 60 * 1000;
 
-fn sha256(text: &str) -> String {
+pub(super) fn sha256(text: &str) -> String {
     HEXLOWER.encode(&Sha256::digest(text))
 }
 
 impl Node {
     /// Starts a node on which these users have signed up. The first one is an administrator.
-    async fn with_admin<const N: usize>(rates: Rates, names: [&'static str; N]) -> (Node, [User; N]) {
+    pub(super) async fn with_admin<const N: usize>(rates: Rates, names: [&'static str; N]) -> (Node, [User; N]) {
         let mut node = Node::start(rates);
         // Links expire by the clock of the entries, which must not lag behind this machine's.
         node.apply(|machine| machine.later_than(Clock::system().unix_ms())).await;

@@ -16,7 +16,7 @@ async fn reads_of_administrators_are_refused_to_others() {
         let anonymous = node.anonymously(name, content).await;
         assert_eq!(code(&anonymous), u64::from(wire::v2::Code::NotLoggedIn.number()), "{name}");
     }
-    let defaults = json!({"signup": SignupMode::Open.number(), "password_length": 8, "device_days": 90, "file_mb": 1024, "quota_mb": 4096, "sole_admin": 1});
+    let defaults = json!({"signup": SignupMode::Open.number(), "password_length": 8, "device_days": 90, "file_mb": 1024, "quota_mb": 4096, "sole_admin": 1, "calls": 1});
     assert_eq!(node.get(bob, "policy", json!({})).await, defaults);
 }
 

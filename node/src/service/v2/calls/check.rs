@@ -4,7 +4,7 @@ use node_consensus::raft::io::read::Freshness;
 use node_storage::query::calls::{CallRefusal, CallScope};
 use node_storage::query::{QueryError, StateReader};
 use wire::limits::{CALL_PARTICIPANTS_MAX, SIGNAL_DATA_BYTES_MAX};
-use wire::replication::command::Refusal;
+use wire::replication::command::{AdminRefusal, Refusal};
 use wire::replication::op::VERSION_0_2;
 use wire::session::server::Identity;
 use wire::v2::Code;
@@ -73,11 +73,12 @@ pub(in crate::service::v2) async fn authorize<C: Cluster>(
 ) -> Result<Authorized, Rejection> {
     let queries = backend.queries.for_account(who.user);
     let first_attempt = signal.clone();
-    let decided = queries.without_commit_wait().run(move |reader| decide(reader, who, first_attempt, true)).await?;
-    if decided.is_ok() {
+    let decided = queries.without_commit_wait().run(move |reader| decide(reader, who, first_attempt, false)).await?;
+    if decided.as_ref().is_ok_and(|authorized| authorized.excluded.is_empty()) {
         return decided;
     }
-    // This node may lack the entry that has created the conversation. A refusal ends the call, so it is worth the barrier.
+    // This node may lack the entry that has created the conversation or the device. A refusal or an exclusion ends a call,
+    // so it is worth the barrier.
     let stale = backend.cluster.barrier().await == Freshness::Stale;
     queries.run(move |reader| decide(reader, who, signal, stale)).await?
 }
@@ -96,7 +97,7 @@ fn decide(
         (CallScope::Direct(other), _) => signal.receiver = other,
         (CallScope::Room, Some(SignalKind::Present | SignalKind::End)) => signal.receiver = 0,
         (CallScope::Room, Some(SignalKind::Offer | SignalKind::Answer)) => {
-            if reader.is_excluded_from_call(who.user, signal.conversation, signal.receiver, 0)? {
+            if reader.is_excluded_from_call(who.user, signal.conversation, signal.receiver)? {
                 return Ok(Err(Rejection::new(Code::NotAllowed, "you cannot be connected with this person")));
             }
         }
@@ -107,7 +108,9 @@ fn decide(
 
     let mut excluded = Vec::new();
     for participant in std::mem::take(&mut signal.participants) {
-        if reader.is_excluded_from_call(who.user, signal.conversation, participant.user, participant.device)? {
+        if reader.is_logged_out(participant.device, stale)?
+            || reader.is_excluded_from_call(who.user, signal.conversation, participant.user)?
+        {
             excluded.push(participant.user);
         }
     }
@@ -121,6 +124,9 @@ fn rejection_of(refusal: &CallRefusal, stale: bool) -> Rejection {
         CallRefusal::TurnedOff => Rejection::new(Code::NotAllowed, "an administrator has turned calls off"),
         CallRefusal::NobodyElse => Rejection::new(Code::NotAllowed, "you cannot call yourself"),
         CallRefusal::AsMessage(Refusal::NoSuchConversation) => Rejection::no_such_conversation(stale),
+        CallRefusal::AsMessage(Refusal::Admin(AdminRefusal::BlockedBy(name))) => {
+            Rejection::new(Code::NotAllowed, format!("{name} does not accept your calls"))
+        }
         CallRefusal::AsMessage(refusal) => Rejection::from(refusal),
     }
 }

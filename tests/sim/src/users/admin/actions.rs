@@ -55,7 +55,8 @@ pub(super) fn administer(rng: &mut Rng) -> Option<Command> {
         // The passwords of the simulation follow from user names, so these stay.
         18 => match prefer(rng, |_| true).filter(|_| rng.bool()) {
             Some(user) => Command::rename(user, &accounts::credentials(user).0, "renamed"),
-            None => Command::rename(0, "", "School"),
+            None if rng.bool() => Command::rename(0, "", "School"),
+            None => Command::set_meeting_url(pick(rng, &["https://meet.example.org/{id}", ""])),
         },
         15..18 => {
             let (setting, value) = policy(rng);
@@ -134,7 +135,7 @@ pub(super) fn policy(rng: &mut Rng) -> (Setting, u64) {
     use SignupMode::{Closed, Invitation, Open};
     match rng.u8(..9) {
         0..3 => (Setting::Signup, pick(rng, &[Open, Open, Invitation, Closed]).number()),
-        3 => (Setting::RoomCreation, rng.u64(..2)),
+        3 => (pick(rng, &[Setting::RoomCreation, Setting::Calls]), rng.u64(..2)),
         4 => (Setting::DeviceDays, pick(rng, &PERIODS_DAYS)),
         5 => (Setting::DefaultRoom, any_room(rng).unwrap_or(0)),
         _ => (Setting::MessageDays, pick(rng, &PERIODS_DAYS)),

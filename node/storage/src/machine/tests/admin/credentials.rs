@@ -45,7 +45,7 @@ const NO_CREDENTIALS: &str = "audit.room_name conversations.legacy_id details.co
     skipped_numbers.life users.fold users.name users.nickname users.nickname_search users.search users.skeleton
     users.status pictures.jpeg rooms.alarms details.new_mentions
     webhook_keys.key failed_logins.person failed_logins.network known_networks.identity known_networks.network
-    source_names.login source_names.username source_names.nickname";
+    source_names.login source_names.username source_names.nickname meeting_url.url";
 
 /// A state with every kind of credential.
 fn with_credentials() -> Fixture {

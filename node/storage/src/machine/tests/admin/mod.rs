@@ -3,6 +3,7 @@
 mod accounts;
 mod alarms;
 mod boards;
+mod calls;
 mod credentials;
 mod directory;
 mod invitations;

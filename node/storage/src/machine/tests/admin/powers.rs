@@ -1,7 +1,9 @@
 //! Tests of the conditions under which administrators may use their powers.
 
 use chat_state::features::sign_in::Proof;
-use chat_state::features::{AddDevice, Invite, Reauthenticate, RestoreAccess, SetPicture, SignIn};
+use chat_state::features::{
+    AddDevice, Invite, Reauthenticate, RestoreAccess, SetCalls, SetMeetingUrl, SetPicture, SignIn,
+};
 use chat_state::op::Prepare as _;
 use wire::limits::RECENT_PASSWORD_MS;
 use wire::v2::request;
@@ -58,6 +60,8 @@ impl School {
             ("add a bot", request::Bot { username: "bot", digest, ..Default::default() }.prepare().unwrap()),
             ("rename a person", rename(bob, "robert")),
             ("rename the organisation", rename(0, "")),
+            ("turn calls off", op(SetCalls { on: false })),
+            ("meeting URL", op(SetMeetingUrl { url: Some("https://meet.example.org") })),
             ("promote", op(Administer::SetAdmin { user: bob, admin: true })),
             ("suspend", op(Administer::SetSuspended { user: bob, suspended: true })),
             ("delete an account", op(Administer::Delete { user: bob, with_messages: true })),

@@ -149,7 +149,7 @@ impl Account {
         let question = strings::reset_two_factor_question(&handle(person));
         Confirm::new(strings::RESET_TWO_FACTOR_TITLE, question, strings::RESET_TWO_FACTOR, change)
             .dangerous()
-            .link(Icon::Phone, strings::RESET_TWO_FACTOR_ITEM)
+            .link(Icon::Smartphone, strings::RESET_TWO_FACTOR_ITEM)
     }
 
     fn suspension_link(&self) -> Row {

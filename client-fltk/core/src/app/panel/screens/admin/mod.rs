@@ -6,6 +6,7 @@ mod boards;
 mod health;
 mod home;
 mod invitations;
+mod meeting;
 mod organisation;
 mod period;
 mod policy;

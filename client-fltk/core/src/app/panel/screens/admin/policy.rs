@@ -2,6 +2,7 @@
 
 use wire::v2::request::Method;
 
+use super::meeting::meeting_url_item;
 use super::period::{Period, period_item};
 use crate::admin::{Policy, Setting, SignupMode};
 use crate::app::base::{Action, CacheUpdate, Fetch, Output, Reply};
@@ -19,8 +20,11 @@ const FILE_SIZES_MB: [u64; 4] = [0, 100, 1 << 10, 16 << 10];
 const QUOTAS_MB: [u64; 4] = [1 << 10, 4 << 10, 32 << 10, 0];
 
 fn set(setting: Setting, value: u64, purpose: String) -> Write {
-    let is_restriction = setting == Setting::Signup && value == SignupMode::Invitation.number();
-    let success = if is_restriction { strings::SIGNUP_RESTRICTED } else { strings::SAVED };
+    let success = match setting {
+        Setting::Signup if value == SignupMode::Invitation.number() => strings::SIGNUP_RESTRICTED,
+        Setting::DirectMessages if value != 0 => strings::DIRECT_MESSAGES_LIMITED,
+        _ => strings::SAVED,
+    };
     Write::admin(Command::set_policy(setting, value), purpose).reporting(success)
 }
 
@@ -46,6 +50,29 @@ fn sizes(
     let choices =
         offered.into_iter().chain(present).map(|value| choice(heading, &label(value), "", setting, value, policy));
     [Row::heading(heading)].into_iter().chain(choices).collect()
+}
+
+/// The section about calls and meetings.
+fn call_rows(policy: &Policy, cx: Context<'_>) -> Vec<Row> {
+    let mut rows = vec![Row::heading(strings::CALLS_HEADING)];
+    // A server of release 0.1.0 knows neither setting.
+    if !cx.model.link.has_calls {
+        rows.push(Row::text(strings::CALLS_NEED_UPGRADE));
+        return rows;
+    }
+
+    let is_on = policy.calls != 0;
+    let are_direct_messages_limited = policy.direct_messages != 0;
+    let mut toggle = set(Setting::Calls, (!is_on).into(), purpose::switch(strings::ALLOW_CALLS, !is_on));
+    if !is_on && are_direct_messages_limited {
+        toggle = toggle.reporting(strings::CALLS_STILL_OFF);
+    }
+    rows.push(Row::switch(strings::ALLOW_CALLS, strings::ALLOW_CALLS_ABOUT, is_on, toggle));
+    if are_direct_messages_limited {
+        rows.push(Row::warning(strings::CALLS_OFF_WITH_DIRECT_MESSAGES));
+    }
+    rows.push(meeting_url_item(policy));
+    rows
 }
 
 #[derive(Default)]
@@ -95,11 +122,14 @@ fn policy_rows(policy: &Policy, cx: Context<'_>) -> Vec<Row> {
             policy,
         ),
         restriction(strings::LIMIT_WEBHOOKS, strings::LIMIT_WEBHOOKS_ABOUT, Setting::Webhooks, policy),
+    ];
+    rows.extend(call_rows(policy, cx));
+    rows.extend([
         Row::heading(strings::TWO_FACTOR),
         two_factor(strings::TWO_FACTOR_OPTIONAL, "", 0),
         two_factor(strings::TWO_FACTOR_ADMINS, strings::TWO_FACTOR_ADMINS_ABOUT, 1),
         two_factor(strings::TWO_FACTOR_ALL, strings::TWO_FACTOR_ALL_ABOUT, 2),
-    ];
+    ]);
     if lacks_second_factor(cx) {
         rows.push(Row::warning(strings::OWN_TWO_FACTOR_MISSING));
     }
@@ -137,7 +167,7 @@ impl Page for PolicyPage {
 
     fn handle_reply(&mut self, reply: &mut Reply, cx: Context<'_>, out: &mut Output) -> Option<Event> {
         let policy = self.policy.handle_reply(reply)?;
-        out.act(Action::Cache(CacheUpdate::Policy(*policy)));
+        out.act(Action::Cache(CacheUpdate::Policy(policy.clone())));
         if policy.value(Setting::TwoFactor) != 0 && lacks_second_factor(cx) {
             // The refusal of that request shows the banner that leads to the enrolment.
             out.act(Action::Cache(CacheUpdate::RefreshHealth));
