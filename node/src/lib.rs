@@ -14,6 +14,7 @@
 //! * [`cluster_records`]: settings and encrypted keys that all nodes share.
 //! * [`web_identity`]: names and certificates for browsers.
 //! * [`push`]: notifications for locked phones.
+//! * [`turn`]: credentials for the relay of calls, and its check.
 //! * [`operator`], [`config`]: admin commands, logs, metrics and configuration.
 //! * [`network`]: listening sockets, and HTTP requests to other services.
 //! * [`os`]: standard streams, signals, systemd and re-execution.
@@ -49,4 +50,5 @@ mod slack;
 #[cfg(test)]
 mod testing;
 pub mod transport;
+pub mod turn;
 pub mod web_identity;

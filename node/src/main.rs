@@ -26,7 +26,9 @@ use node::network::remote;
 use node::operator::admin::{self, AskError, Barrier, Readiness, Request, Rotated, Status};
 use node::operator::commands::{Checked, Initialized};
 use node::operator::manage::Manager;
-use node::operator::{commands, confirm, date, doctor, files, logging, manual, push, records, report, setup, web};
+use node::operator::{
+    calls, commands, confirm, date, doctor, files, logging, manual, push, records, report, setup, web,
+};
 use node::os::{arguments, service, terminal};
 use node::{import_export, run};
 use node_base::env::Clock;
@@ -268,6 +270,9 @@ fn administer(command: AdminCommand) -> Outcome {
         AdminCommand::Push { command, node } => {
             let status = push::run(&data_dir(node.data_dir), command)?;
             show_sanitized(node.json, &status, push::report)
+        }
+        AdminCommand::Calls { command, node } => {
+            show(node.json, &calls::run(&data_dir(node.data_dir), command)?, calls::report)
         }
         AdminCommand::Web { command, yes, node } => {
             let is_question = matches!(command, WebCommand::Due);

@@ -55,6 +55,7 @@ use crate::operator::running::RunningNode;
 use crate::operator::{admin, monitoring};
 use crate::os::signals::Signals;
 use crate::os::{arguments, systemd};
+use crate::turn::Turn;
 use crate::{grpc, http, push, serial, service, transport, web_identity};
 
 /// Interval between checks that the data directory is still in place.
@@ -491,6 +492,7 @@ async fn serve(
         state: data.file("state.db"),
     };
     let push = push::Push::start(parts, &fault_latch);
+    let turn = Turn::new(records.clone(), outbound.clone(), entropy);
     let queries = consensus.queries.clone();
     let disk = consensus.space.disk().clone();
     let removed_texts = consensus.removed_texts.clone();
@@ -528,6 +530,7 @@ async fn serve(
         chains: chains.clone(),
         site: web.site(),
         push: push.clone(),
+        turn: turn.clone(),
         records: records.clone(),
         outbound,
         quota,
@@ -606,6 +609,7 @@ async fn serve(
         records,
         web,
         push,
+        turn,
         schedule,
         admin_http: admin_http.as_ref().and_then(|listener| listener.local_addr().ok()),
         leaving: AtomicBool::new(false),

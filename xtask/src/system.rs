@@ -93,8 +93,8 @@ pub(crate) const ACCESSIBILITY: Needs = Needs {
 };
 
 /// Three browsers, and Node.js, which drives them. WebKit needs a virtual X server, and GStreamer to record and play.
-/// The other tools install, read and forge certificates, and build a network with reverse proxies, an ACME server
-/// and two directories.
+/// The other tools install, read and forge certificates, and build a network with reverse proxies, an ACME server,
+/// a TURN relay and two directories.
 pub(crate) const BROWSERS: Needs = Needs {
     who: "the browser tests need",
     parts: &[
@@ -113,6 +113,7 @@ pub(crate) const BROWSERS: Needs = Needs {
         (Probe::Program("caddy"), "caddy"),
         (Probe::Program("pebble"), "pebble"),
         (Probe::Program("lego"), "lego"),
+        (Probe::Program("turnserver"), "coturn"),
         (Probe::File("/usr/sbin/slapd"), "slapd"),
         (Probe::Program("ldapmodify"), "ldap-utils"),
         (Probe::Program("oathtool"), "oathtool"),
@@ -180,7 +181,7 @@ pub(crate) const PODMAN: Needs = Needs {
     ],
 };
 
-/// The programs that the documentation of monitoring, webhooks and bots uses, and Unicode's list of emoji.
+/// The programs that the documentation of monitoring, webhooks, bots and calls uses, and Unicode's list of emoji.
 pub(crate) const THIRD_PARTY: Needs = Needs {
     who: "the tests with third-party programs need",
     parts: &[
@@ -188,6 +189,7 @@ pub(crate) const THIRD_PARTY: Needs = Needs {
         (Probe::Program("prometheus-alertmanager"), "prometheus-alertmanager"),
         (Probe::Program("curl"), "curl"),
         (Probe::Program("jq"), "jq"),
+        (Probe::Program("turnserver"), "coturn"),
         (Probe::File("/usr/share/unicode/emoji/emoji-test.txt"), "unicode-data"),
     ],
 };
@@ -221,7 +223,7 @@ pub(crate) const EMULATORS: Needs = Needs {
 
 /// Keeps dpkg from unpacking the units and init scripts of the servers above. Debian would enable and start them, and the
 /// tests run their own. `apt-get purge` and a new installation bring them back.
-const WITHOUT_SERVICES: [&str; 9] = [
+const WITHOUT_SERVICES: [&str; 11] = [
     "-oDPkg::Options::=--path-exclude=*/systemd/system/nginx*",
     "-oDPkg::Options::=--path-exclude=*/systemd/system/prometheus*",
     "-oDPkg::Options::=--path-exclude=/etc/init.d/nginx",
@@ -231,6 +233,8 @@ const WITHOUT_SERVICES: [&str; 9] = [
     "-oDPkg::Options::=--path-exclude=/etc/init.d/?mbd",
     "-oDPkg::Options::=--path-exclude=/etc/init.d/samba*",
     "-oDPkg::Options::=--path-exclude=/etc/init.d/slapd",
+    "-oDPkg::Options::=--path-exclude=*/systemd/system/coturn*",
+    "-oDPkg::Options::=--path-exclude=/etc/init.d/coturn",
 ];
 
 impl Probe {

@@ -68,7 +68,7 @@ pub fn dns_name(text: &str) -> Result<String, InvalidDnsName> {
 }
 
 /// Whether `label` consists of 1 to 63 ASCII letters, digits and hyphens, with no hyphen at either end.
-fn is_dns_label(label: &str) -> bool {
+pub fn is_dns_label(label: &str) -> bool {
     (1..=63).contains(&label.len())
         && !label.starts_with('-')
         && !label.ends_with('-')

@@ -29,6 +29,8 @@ pub enum RecordId {
     FactorKey = 7,
     /// The client certificate and its key for the LDAP directory
     DirectoryCertificate = 8,
+    /// The URLs and the secret of the TURN relay for calls
+    Turn = 9,
 }
 
 impl fmt::Display for RecordId {

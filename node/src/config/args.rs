@@ -19,6 +19,7 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 use wire::v2::admin::SignupMode;
 
+use super::calls_command::CallsCommand;
 use super::error::ValueError;
 use super::import::ImportArgs;
 use super::manage::AccountCommand;
@@ -213,6 +214,15 @@ pub enum AdminCommand {
         /// Without one, it shows the settings.
         #[command(subcommand)]
         command: Option<PushCommand>,
+        /// Data directory of the node to ask.
+        #[command(flatten)]
+        node: RunningNode,
+    },
+    /// Show or set up the relay for calls
+    Calls {
+        /// Without one, it shows the settings.
+        #[command(subcommand)]
+        command: Option<CallsCommand>,
         /// Data directory of the node to ask.
         #[command(flatten)]
         node: RunningNode,

@@ -3,7 +3,8 @@
 //! * [`args`]: the command line, as clap parses it, and the keys of the configuration file.
 //! * [`manage`]: the subcommands for accounts, invitations and policy.
 //! * [`import`]: the arguments of `node import`.
-//! * [`push_command`], [`sign_in_command`], [`web_command`]: the arguments of `node push`, `node sign-in` and `node web`.
+//! * [`calls_command`], [`push_command`], [`sign_in_command`], [`web_command`]: the arguments of `node calls`, `node push`,
+//!   `node sign-in` and `node web`.
 //! * [`web`]: names and certificates for browsers.
 //! * [`peers`]: parsing of `--peers` and other lists.
 //! * [`size`]: parsing and formatting of byte sizes.
@@ -12,6 +13,7 @@
 //! * [`error`]: errors in any of these.
 
 pub mod args;
+pub mod calls_command;
 pub mod error;
 pub mod import;
 pub mod listed;

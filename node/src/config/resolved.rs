@@ -29,7 +29,7 @@ use crate::network::outbound;
 use crate::os::service;
 
 /// Bytes that are read of a file with a join code or a token, which is one line.
-const SECRET_FILE_BYTES_MAX: u64 = 4096;
+pub(crate) const SECRET_FILE_BYTES_MAX: u64 = 4096;
 
 /// Shortest token for monitoring, whose guesses are not throttled, and shortest password for the account `admin`.
 const TOKEN_BYTES_MIN: usize = 16;

@@ -22,13 +22,15 @@ use hyper_util::client::legacy::connect::{HttpConnector, dns};
 use hyper_util::client::proxy::matcher::Matcher;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use node_base::causes::causes;
-use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::{self, PemObject as _};
+use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{CertificateError, ClientConfig, RootCertStore};
 use tokio::net::TcpStream;
 use tokio::sync::{OnceCell, Semaphore, oneshot};
 use tokio::time::error::Elapsed;
 use tokio::time::timeout;
+use tokio_rustls::TlsConnector;
+use tokio_rustls::client::TlsStream;
 use tower::util::BoxCloneSyncService;
 use tower::{BoxError, ServiceExt as _, service_fn};
 
@@ -218,6 +220,23 @@ impl Outbound {
     }
 
     async fn build_client(&self) -> Result<HttpsClient, RequestError> {
+        let connector = HttpsConnector::from((connector(self.settings.proxy_matcher()), self.tls_config().await?));
+        Ok(Client::builder(TokioExecutor::new()).pool_timer(TokioTimer::new()).build(connector))
+    }
+
+    /// Performs a TLS handshake on a connection of another protocol than HTTP, and verifies that the server has a
+    /// certificate for `host`. It has no timeout, and reads the root certificates again each time.
+    ///
+    /// # Errors
+    /// The root certificates cannot be read, or the handshake fails. The error's text may quote the server.
+    pub async fn start_tls(&self, stream: TcpStream, host: &str) -> io::Result<TlsStream<TcpStream>> {
+        let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
+        let config = self.tls_config().await.map_err(io::Error::other)?;
+        TlsConnector::from(Arc::new(config)).connect(name, stream).await
+    }
+
+    /// Builds a TLS configuration that trusts the system's root certificates and those of `--outbound-ca`.
+    async fn tls_config(&self) -> Result<ClientConfig, RequestError> {
         let mut roots = self.settings.extra_roots().map_err(RequestError::Settings)?;
         let system_roots = on_thread(rustls_native_certs::load_native_certs).await.map_err(RequestError::Io)?;
         roots.add_parsable_certificates(system_roots.certs);
@@ -230,15 +249,13 @@ impl Outbound {
             .map_err(RequestError::TlsSetup)?
             .with_root_certificates(roots)
             .with_no_client_auth();
-
-        let connector = HttpsConnector::from((connector(self.settings.proxy_matcher()), tls));
-        Ok(Client::builder(TokioExecutor::new()).pool_timer(TokioTimer::new()).build(connector))
+        Ok(tls)
     }
 }
 
 /// Builds a connector that uses an HTTP `CONNECT` tunnel for the URLs that `proxies` matches, and plain TCP for others.
 fn connector(proxies: Matcher) -> Connector {
-    let mut tcp = HttpConnector::new_with_resolver(service_fn(resolve));
+    let mut tcp = HttpConnector::new_with_resolver(service_fn(|name: dns::Name| lookup(name.to_string(), 0)));
     tcp.enforce_http(false);
     tcp.set_nodelay(true);
     tcp.set_connect_timeout(Some(TIMEOUT));
@@ -258,14 +275,17 @@ fn connector(proxies: Matcher) -> Connector {
     }))
 }
 
-/// Looks up a host name with the system's resolver.
-async fn resolve(name: dns::Name) -> io::Result<vec::IntoIter<SocketAddr>> {
+/// Looks up a host name with the system's resolver, and returns its addresses with `port`. It has no timeout.
+///
+/// # Errors
+/// The name does not resolve, or no thread can be started.
+pub async fn lookup(host: String, port: u16) -> io::Result<vec::IntoIter<SocketAddr>> {
     static LOOKUPS: Semaphore = Semaphore::const_new(LOOKUPS_MAX);
     let permit = LOOKUPS.acquire().await.map_err(io::Error::other)?;
     let lookup = move || {
         // The thread holds the permit, because a lookup goes on after its request has timed out.
         let _permit = permit;
-        (name.as_str(), 0).to_socket_addrs()
+        (host, port).to_socket_addrs()
     };
     on_thread(lookup).await?
 }

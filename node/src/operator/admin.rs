@@ -97,6 +97,13 @@ pub enum Request {
     },
     /// Contacts the push services. The answer is an [`Examined`].
     CheckPush,
+    /// Shows or changes the TURN relay for calls. The answer is a [`TurnStatus`](crate::turn::TurnStatus).
+    Turn {
+        /// The change.
+        change: Option<crate::turn::Change>,
+    },
+    /// Contacts the TURN relay. The answer is a [`RelayFindings`](crate::turn::RelayFindings).
+    CheckTurn,
     /// Changes the public certificate. The answer is a [`Changed`](crate::web_identity::Changed).
     ChangeWeb {
         /// The change.

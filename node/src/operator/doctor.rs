@@ -22,16 +22,18 @@ use node_consensus::trust::WRONG_SERVER;
 use node_storage::free_space;
 use serde::{Deserialize, Serialize};
 use wire::replication::command::CLUSTER_VERSION;
+use wire::replication::op::VERSION_0_2;
 
 use super::admin::{self, AskError, Examined, MemberStatus, Members, Request, Status, WriteChecked};
 use super::banner::no_administrator;
-use super::web;
+use super::{calls, web};
 use crate::backup::schedule::BackupStatus;
 use crate::backup::{BackupError, archive};
 use crate::network::remote::{self, RemoteError};
 use crate::os::disk_encryption::{self, Encryption};
 use crate::push::PushStatus;
 use crate::service::admin::protocol::{Action, SignIn, Steps};
+use crate::turn::{RelayFindings, TurnStatus};
 use crate::web_identity::WebStatus;
 
 /// Number of fsyncs that `node doctor` times. Their median is not affected by a single slow one.
@@ -166,6 +168,7 @@ pub fn examine(directory: &Path) -> Examination {
         }
         findings.of_backups(status);
         findings.of_push(directory);
+        findings.of_relay(directory, status);
         findings.of_sign_in(directory, status);
         findings.of_web(directory);
     }
@@ -300,6 +303,33 @@ impl Findings {
             Ok(Examined { faults, .. }) if faults.is_empty() => self.pass("push", "this server reaches the services"),
             Ok(Examined { faults, .. }) => self.fail("push", faults.join("; ")),
             Err(error) => self.fail("push", causes(&error)),
+        }
+    }
+
+    fn of_relay(&mut self, directory: &Path, status: &Status) {
+        // Calls need this version, and a server of release 0.1.0 would not understand the requests.
+        if status.cluster_version < VERSION_0_2 {
+            return;
+        }
+        let urls = match admin::ask::<TurnStatus>(directory, &Request::Turn { change: None }) {
+            Ok(relay) if relay.turn_urls.is_empty() => return,
+            Ok(relay) => relay.turn_urls,
+            Err(error) => return self.fail("relay", causes(&error)),
+        };
+        let RelayFindings { faults, advice, has_passed } = match admin::ask(directory, &Request::CheckTurn) {
+            Ok(checked) => checked,
+            Err(error) => return self.fail("relay", causes(&error)),
+        };
+
+        if has_passed {
+            self.pass("relay", format!("it accepts this server's credentials at {}", calls::list(&urls)));
+        }
+        // `of_cluster` has reported a lost secret.
+        for fault in faults.into_iter().filter(|fault| !status.warnings.contains(fault)) {
+            self.fail("relay", fault);
+        }
+        for text in advice {
+            self.advise("relay", text);
         }
     }
 

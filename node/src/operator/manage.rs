@@ -24,7 +24,7 @@ pub use self::input::InputError;
 use self::input::read_password;
 use super::admin::{self, AskError, LoggedOut, Request};
 use super::confirm::{self, Declined};
-use super::push;
+use super::{calls, push};
 use crate::config::args::RunningNode;
 use crate::config::manage::AccountCommand;
 use crate::config::resolved::data_dir;
@@ -32,6 +32,7 @@ use crate::config::sign_in_command::LdapArgsError;
 use crate::os::terminal;
 use crate::service::admin::WEEK_S;
 use crate::service::admin::protocol::{Action, NewAccount, SignIn};
+use crate::turn::TurnUrl;
 
 /// Reasons why one of the operator's commands for accounts, invitations, the policy or sign-in has failed.
 #[derive(Debug, thiserror::Error)]
@@ -175,8 +176,10 @@ impl Manager {
         self.ask::<()>(Action::RevokeAll { keep_passwords })?;
         // The passwords are gone by now, so a failure here must not keep the operator from getting the reset links.
         let vapid_replacement = push::replace_vapid_key(&self.directory);
+        // An error is left to `node status`, which reports an unreadable record.
+        let turn_urls = calls::run(&self.directory, None).map(|relay| relay.turn_urls).unwrap_or_default();
 
-        let mut report = RevocationReport::default();
+        let mut report = RevocationReport { turn_urls, ..RevocationReport::default() };
         for Account { person: Person { username, bot, .. }, admin, suspended, .. } in self.accounts("")? {
             if admin {
                 report.administrators.push(username.clone());
@@ -301,6 +304,8 @@ struct RevocationReport {
     administrators: Vec<String>,
     bots: Vec<String>,
     reset_links: Vec<ResetLink>,
+    /// The URLs of the relay for calls. Its secret can be revoked only on the relay itself.
+    turn_urls: Vec<TurnUrl>,
 }
 
 #[derive(Serialize)]
@@ -326,6 +331,13 @@ impl RevocationReport {
              Demote those who should not be. Look for other changes with `{NODE} audit`, `{NODE} account list` and \
              `{NODE} policy get`."
         );
+        if !self.turn_urls.is_empty() {
+            text += &format!(
+                "\nThe secret of the relay for calls is still valid: {}\n\
+                 Check that the relay is yours, give it a new secret, and run `{NODE} calls turn` with that.",
+                calls::list(&self.turn_urls)
+            );
+        }
         Output { text, objects: vec![object], ..Output::default() }
     }
 }

@@ -18,7 +18,7 @@ const OF_ONE_START: [&str; 4] = ["config", "join-code", "trust-data", "yes"];
 /// Headings of `--help`, with their commands.
 const GROUPS: [Group; 6] = [
     ("Install", &["setup", "init", "check"]),
-    ("People and policy", &["account", "invite", "policy", "sign-in", "push", "audit"]),
+    ("People and policy", &["account", "invite", "policy", "sign-in", "push", "calls", "audit"]),
     ("Monitor", &["status", "ready", "doctor", "log-level"]),
     ("Servers and certificates", &["join-code", "members", "reload", "ca", "web"]),
     ("Data", &["backup", "restore", "recover", "files", "records", "export", "import", "confirm-date"]),

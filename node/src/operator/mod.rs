@@ -6,6 +6,7 @@
 //! * [`manage`]: the commands for accounts, invitations, policy and the audit log.
 //! * [`files`]: the commands for attached files.
 //! * [`web`]: the commands for the web certificate.
+//! * [`calls`]: the commands for the TURN relay.
 //! * [`records`]: the command that discards an unreadable cluster record.
 //! * [`date`]: the command that confirms the date after the clocks have jumped.
 //! * [`running`]: a running node's implementation of the admin and monitoring interfaces.
@@ -20,6 +21,7 @@
 
 pub mod admin;
 pub mod banner;
+pub mod calls;
 pub(crate) mod checks;
 pub mod commands;
 mod compaction;

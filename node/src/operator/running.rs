@@ -60,6 +60,7 @@ use crate::service::AdminHandle;
 use crate::service::admin::Operator;
 use crate::service::admin::protocol::Action;
 use crate::transport::Stats;
+use crate::turn::Turn;
 use crate::web_identity::{self, CertificateError, LeafFault, Web};
 
 /// Time after the start for links to all members, before a node prints how many servers the cluster can lose.
@@ -82,6 +83,7 @@ pub struct RunningNode {
     pub(crate) chains: Arc<Chains>,
     pub(crate) records: Arc<Records>,
     pub(crate) push: Arc<Push>,
+    pub(crate) turn: Arc<Turn>,
     pub(crate) web: Arc<Web>,
     /// Scheduled backups, if they are configured.
     pub(crate) schedule: Option<Schedule>,
@@ -145,6 +147,8 @@ impl Administration for RunningNode {
             Request::Web => Answer::new(self.web.status()),
             Request::Push { change } => Answer::new(self.push.manage(change).await?),
             Request::CheckPush => Answer::new(Examined { faults: self.push.check_access().await, advice: Vec::new() }),
+            Request::Turn { change } => Answer::new(self.turn.manage(change).await?),
+            Request::CheckTurn => Answer::new(self.turn.check(self.consensus.clocks.now_ms()).await),
             Request::RotateWeb => Answer::new(self.web.rotate().await?),
             Request::ChangeWeb { change, confirm } => Answer::new(self.web.change(change, confirm).await?),
             Request::Log { filter } => Answer::new(set_log_filter(filter)?),
@@ -269,6 +273,7 @@ impl RunningNode {
                 .chain(self.records.unreadable().iter().map(ToString::to_string))
                 .chain(self.web.warnings())
                 .chain(self.push.warnings())
+                .chain(self.turn.warning())
                 .chain(source_warnings)
                 .chain(settings_warnings)
                 .chain(self.schedule.as_ref().and_then(|schedule| schedule.status().warning()))

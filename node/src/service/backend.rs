@@ -39,7 +39,7 @@ use super::client_clocks::ClientClocks;
 use super::downloads::DownloadRefusal;
 use super::rate_limits::{Offenders, RateLimits};
 use crate::connection::bridge::{Answers, Origin};
-use crate::push;
+use crate::{push, turn};
 
 /// Longest message that is stored beyond the limits because it may raise an alarm. A monitoring system's alert fits.
 const POSSIBLE_ALARM_BYTES_MAX: usize = 8 << 10;
@@ -100,6 +100,10 @@ pub(crate) trait Cluster: Clone + Send + Sync + 'static {
 
     /// Sends the signal of a call to the other nodes. Delivery is best effort, and nothing is stored.
     fn forward_signal(&self, signal: &OwnedSignal);
+
+    /// The TURN relay for calls; `None` if the cluster has none, or if this node cannot read its secret. Most calls need
+    /// no relay, so only the operator is told about the latter.
+    fn relay(&self) -> Option<turn::Relay>;
 
     /// See [`node_consensus::files::Files::progress`].
     fn file_progress(&self, file: File) -> impl Future<Output = Progress> + Send;

@@ -95,6 +95,7 @@ use crate::cluster_records::{Records, UnreadableRecord};
 use crate::connection::bridge::{Answers, CallReplies, ConnId, Event, InputBatch, Origin, Outgoing, Replies, Security};
 use crate::network::outbound::Outbound;
 use crate::push;
+use crate::turn::{Relay, Turn};
 use crate::web_identity::Site;
 pub use admin::AdminHandle;
 pub use auth::login_throttle::Counts as LoginFailureCounts;
@@ -127,6 +128,8 @@ pub struct Parts {
     pub site: watch::Receiver<Arc<Site>>,
     /// Push notifications.
     pub push: Arc<push::Push>,
+    /// The TURN relay for calls.
+    pub turn: Arc<Turn>,
     /// Settings of the directory and the provider.
     pub records: Arc<Records>,
     /// Client for the provider.
@@ -178,6 +181,7 @@ pub fn start(parts: Parts, inputs: Inputs) -> io::Result<Started> {
             chains: parts.chains,
             site: parts.site,
             push: parts.push,
+            turn: parts.turn,
             sources,
             downloads: parts.downloads,
         },
@@ -235,6 +239,7 @@ pub(crate) struct RealCluster {
     chains: Arc<Chains>,
     sources: Arc<Sources>,
     push: Arc<push::Push>,
+    turn: Arc<Turn>,
     site: watch::Receiver<Arc<Site>>,
     downloads: Option<Arc<dyn BackupSource>>,
 }
@@ -364,6 +369,10 @@ impl Cluster for RealCluster {
 
     fn forward_signal(&self, signal: &OwnedSignal) {
         self.consensus.signals.send(signal);
+    }
+
+    fn relay(&self) -> Option<Relay> {
+        self.turn.relay().ok().flatten()
     }
 
     async fn file_progress(&self, file: File) -> Progress {

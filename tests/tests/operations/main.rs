@@ -14,6 +14,7 @@ mod import_completeness;
 mod manual;
 mod monitoring;
 mod packages;
+mod relay;
 mod reload;
 mod servers_page;
 mod shutdown;

@@ -145,6 +145,7 @@ fn every_command_of_the_manual_works() {
         ("node policy set file-max-mb 100", "file-max-mb is 100"),
         ("node policy set file-quota-mb 20480", "file-quota-mb is 20480"),
         ("node policy set signup invitation", "signup is invitation"),
+        ("node policy set calls off", "calls is off"),
         ("node policy set message-days 30 --room General", "message-days of General is 30"),
         ("node policy get", "message-days of General"),
         ("node audit --limit 20", "An operator suspended bob"),
@@ -152,6 +153,7 @@ fn every_command_of_the_manual_works() {
         let output = page.run(&first, command, &[]);
         assert!(output.contains(expected), "{command}: {output}");
     }
+    page.run(&first, "node policy meeting-url 'https://meet.example.org/{id}'", &[("'", "")]);
     page.run(&first, "node files import /mnt/backup/samira-files-ID", &[("/mnt/backup/samira-files-ID", &srv)]);
 
     // Settings and logs.

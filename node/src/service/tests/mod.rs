@@ -11,6 +11,7 @@ mod logins;
 mod order;
 mod pushes;
 mod rate_limiting;
+mod relay;
 mod retention;
 mod rooms;
 mod sessions;
@@ -42,7 +43,7 @@ use wire::replication::op::Auth;
 use super::downloads::DownloadRefusal;
 use super::*;
 use crate::connection::bridge::{ConnId, ConnKey, Security};
-use crate::push;
+use crate::{push, turn};
 
 /// Digest that the tests send in place of a password.
 const PASSWORD: &str = "9028ea0d15decaa35b2da21c0290af3b1a5ba0a30a591906f89b5074e209ea72";
@@ -77,6 +78,7 @@ struct Inner {
     has_free_space: bool,
     /// Tag of an op that a voter does not support.
     unsupported: Option<u16>,
+    relay: Option<turn::Relay>,
 }
 
 impl Inner {
@@ -212,6 +214,10 @@ impl Cluster for FakeCluster {
     fn send_gossip(&self, _: Vec<GossipEvent>) {}
 
     fn forward_signal(&self, _: &OwnedSignal) {}
+
+    fn relay(&self) -> Option<turn::Relay> {
+        self.inner.lock().unwrap().relay.clone()
+    }
 }
 
 /// Running service, with the replies and events that its clients have received.
@@ -274,6 +280,7 @@ impl Server {
             submitted: 0,
             has_free_space: true,
             unsupported: None,
+            relay: None,
         };
         let cluster = FakeCluster { clock, inner: Arc::new(Mutex::new(inner)) };
         let mut backend =

@@ -31,6 +31,7 @@ use super::accounts::{self, AccountJob, Authenticate};
 use super::admin::{self, AdminJob, CodeDigest};
 use super::alarms::RollCallRows;
 use super::calls::check::{self, Authorized};
+use super::calls::relay;
 use super::feed::{Found, From};
 use super::files::{self, FileJob};
 use super::push_subscription::{self, PushJob};
@@ -90,6 +91,7 @@ pub(super) enum V2Job {
     },
     /// Checks whether the user may send the signal of a call.
     Signal(Box<OwnedSignal>),
+    /// Issues credentials for the TURN relay.
     Relay,
     /// Finds out which of these users share a direct conversation or `room` with the user.
     Watch {
@@ -187,7 +189,7 @@ pub(super) async fn run<C: Cluster>(backend: Backend<C>, job: V2Job, requester: 
         V2Job::Users { pattern, skip, limit } => users(&backend, requester, pattern, (skip, limit)).await,
         V2Job::Typing { conversation, on } => typing(&backend, requester, conversation, on).await,
         V2Job::Signal(unchecked) => signal(&backend, requester, *unchecked).await,
-        V2Job::Relay => Ok(requester.reply(Reply::Relay(Default::default()))),
+        V2Job::Relay => relay::run(&backend, requester).await,
         V2Job::Watch { users } => watch(&backend, requester, users).await,
         V2Job::MayOpen(opening) => may_open(&backend, requester, opening).await,
         V2Job::Recheck => {

@@ -5,6 +5,8 @@
 //!
 //! * [`check`]: the bounds of a signal, and whether its sender may send it.
 //! * [`endpoints`]: the calls in which a session takes part.
+//! * [`relay`]: credentials for the TURN relay.
 
 pub(super) mod check;
 pub(super) mod endpoints;
+pub(super) mod relay;
