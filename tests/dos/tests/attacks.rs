@@ -81,6 +81,11 @@ fn typing_flood_does_not_disconnect_other_clients() {
 }
 
 #[test]
+fn signal_flood_does_not_disconnect_other_clients() {
+    withstand("signals");
+}
+
+#[test]
 fn floods_in_the_largest_room_do_not_disconnect_other_clients() {
     withstand("largest-room");
 }

@@ -4,6 +4,7 @@
 
 mod boards;
 mod bot_alarms;
+mod calls;
 mod chat_admin;
 mod chat_alarms;
 mod chat_binary;

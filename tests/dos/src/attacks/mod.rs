@@ -9,6 +9,7 @@ pub mod joins;
 mod largest_room;
 mod passwords;
 mod request_floods;
+mod signals;
 mod transfers;
 mod typing;
 mod unread_events;
@@ -51,6 +52,7 @@ pub const ALL: &[Attack] = &[
     transfers::ATTACK,
     request_floods::WATCHING,
     typing::ATTACK,
+    signals::ATTACK,
     request_floods::SIGN_UPS,
     request_floods::CONVERSATIONS,
     request_floods::MESSAGES,

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use harness::expect_reply;
-use harness::v2_client::read_some;
+use harness::v2_client::{Client, read_some};
 use rustix::net::sockopt::set_socket_recv_buffer_size;
 use wire::v2::Request;
 use wire::v2::request::{Sync, Typing};
@@ -32,20 +32,17 @@ const READ_RATE: (usize, Duration) = (1_600, Duration::from_millis(100));
 /// Receive buffer of the victim in bytes. By default the kernel would take megabytes in advance.
 const WINDOW_BYTES: usize = 4 << 10;
 
-const VICTIM: &str = "slow";
+pub(super) const VICTIM: &str = "slow";
 
 fn prepare(ctx: &AttackContext<'_>) -> Result<AttackFn> {
     let mut victim = greet(NEIGHBOUR, ctx.target(), CODEC)?;
     victim.sign_up(VICTIM)?;
     let mut client = ctx.attacker(CODEC, "typist")?;
     let conversation = client.open(VICTIM)?;
-    // After a sync the node pushes all events to the victim.
-    victim.ask(Request::Sync(Sync::default()), expect_reply!(Changes(_) => ()))?;
-    let (victim, ..) = victim.into_stream();
-    set_socket_recv_buffer_size(&victim, WINDOW_BYTES)?;
+    let listener = SlowListener::new(victim)?;
     Ok(Box::new(move |ctx| {
         thread::scope(|scope| {
-            scope.spawn(|| listen_slowly(ctx, victim));
+            scope.spawn(|| listener.run(ctx));
             flood(ctx, client, OPEN, &mut |number, say| {
                 say(Request::Typing(Typing { conversation, on: number.is_multiple_of(2) }));
             })
@@ -54,18 +51,33 @@ fn prepare(ctx: &AttackContext<'_>) -> Result<AttackFn> {
     }))
 }
 
-fn listen_slowly(ctx: &AttackContext<'_>, mut stream: TcpStream) {
-    let (bytes, interval) = READ_RATE;
-    let mut chunk = vec![0; bytes];
-    let listens = stream.set_read_timeout(Some(interval)).is_ok();
-    while listens && !ctx.is_over() {
-        ctx.sleep(interval);
-        match read_some(&mut stream.by_ref(), &mut chunk) {
-            Ok(0) => return ctx.harm("the slow listener was cut off"),
-            Err(error) if error.kind() != std::io::ErrorKind::WouldBlock => {
-                return ctx.harm(&format!("the slow listener was cut off: {error}"));
+/// The connection of a user on a slow link, which the node must not close.
+pub(super) struct SlowListener(TcpStream);
+
+impl SlowListener {
+    pub(super) fn new(mut client: Client) -> Result<Self> {
+        // After a sync the node pushes all events to the client.
+        client.ask(Request::Sync(Sync::default()), expect_reply!(Changes(_) => ()))?;
+        let (stream, ..) = client.into_stream();
+        set_socket_recv_buffer_size(&stream, WINDOW_BYTES)?;
+        Ok(Self(stream))
+    }
+
+    /// Reads until the attack is over.
+    pub(super) fn run(self, ctx: &AttackContext<'_>) {
+        let Self(mut stream) = self;
+        let (bytes, interval) = READ_RATE;
+        let mut chunk = vec![0; bytes];
+        let listens = stream.set_read_timeout(Some(interval)).is_ok();
+        while listens && !ctx.is_over() {
+            ctx.sleep(interval);
+            match read_some(&mut stream.by_ref(), &mut chunk) {
+                Ok(0) => return ctx.harm("the slow listener was cut off"),
+                Err(error) if error.kind() != std::io::ErrorKind::WouldBlock => {
+                    return ctx.harm(&format!("the slow listener was cut off: {error}"));
+                }
+                _ => {}
             }
-            _ => {}
         }
     }
 }
