@@ -4,7 +4,7 @@
 //! widgets. This file parses the command line, and `program` runs the event loop. `frames` measures how long a turn of
 //! that loop takes, and `transfers` does the slow work for attachments.
 //!
-//! The modules `instance`, `tray`, `notify`, `siren`, `discovery` and `preferences` integrate the client with the
+//! The modules `instance`, `tray`, `notify`, `sound`, `discovery` and `preferences` integrate the client with the
 //! desktop. Other threads send their results to the event loop through `signal`. `platform` has the code that differs
 //! between operating systems.
 #![windows_subsystem = "windows"]
@@ -19,7 +19,7 @@ mod platform;
 mod preferences;
 mod program;
 mod signal;
-mod siren;
+mod sound;
 mod transfers;
 mod tray;
 mod view;

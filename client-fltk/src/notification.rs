@@ -1,6 +1,6 @@
 //! The content of a desktop notification, which [`crate::notify`] hands to the platform.
 
-use client_core::app::{AlarmNotification, Notification};
+use client_core::app::{AlarmNotification, CallNotification, Notification};
 use client_core::sanitize;
 
 /// What a notification is about.
@@ -9,6 +9,8 @@ pub(crate) enum Kind {
     Message,
     /// It is shown at once, and where the system allows that, during do not disturb and until it is withdrawn.
     Alarm,
+    /// It is shown at once, and where the system allows that, until it is withdrawn.
+    Call,
 }
 
 /// What a notification shows. Each text is one line.
@@ -33,5 +35,12 @@ impl From<Notification> for Content {
 impl From<AlarmNotification> for Content {
     fn from(notification: AlarmNotification) -> Self {
         Self::new(&notification.title, &notification.body, notification.has_sound)
+    }
+}
+
+impl From<CallNotification> for Content {
+    fn from(notification: CallNotification) -> Self {
+        // The client plays the ringtone itself.
+        Self::new(&notification.title, notification.body, false)
     }
 }

@@ -23,7 +23,8 @@ const SHOWN_MAX: usize = 16;
 /// A conversation id and its new notification. `None` withdraws the conversation's notification.
 type Request = (u64, Option<Content>);
 
-/// A handle to the thread that shows notifications of one kind. Messages can therefore neither delay nor displace an alarm.
+/// A handle to the thread that shows notifications of one kind. Messages can therefore neither delay nor displace an alarm
+/// or a call.
 pub(crate) struct Notifier {
     kind: Kind,
     requests: Option<Sender<Request>>,

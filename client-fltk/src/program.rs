@@ -13,7 +13,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use client_core::app::{
-    Action, App, AvatarOwner, BackupJob, Cmd, Destination, Msg, Page, RequestId, Route, Task, Theme, composer, files,
+    Action, App, AvatarOwner, BackupJob, Cmd, Destination, Msg, Page, RequestId, Route, Task, Theme, calls, composer,
+    files,
 };
 use client_core::command::{Command, Event, Failure, Ticket};
 use client_core::link::Link;
@@ -27,7 +28,7 @@ use crate::notification::Kind;
 use crate::notify::Notifier;
 use crate::preferences::Preferences;
 use crate::signal::{self, Signal};
-use crate::siren::Siren;
+use crate::sound::Player;
 use crate::transfers::Transfers;
 use crate::tray::Tray;
 use crate::view::Ui;
@@ -103,8 +104,9 @@ pub(crate) struct Program {
     frames: Frames,
     notifier: Notifier,
     alarm_notifier: Notifier,
-    /// `None` unless an alarm is sounding.
-    siren: Option<Siren>,
+    call_notifier: Notifier,
+    /// `None` unless an alarm or a call is sounding.
+    player: Option<Player>,
     transfers: Transfers,
     tray: Option<Tray>,
     choice: Option<Choice>,
@@ -146,7 +148,8 @@ impl Program {
             frames,
             notifier: Notifier::new(Kind::Message),
             alarm_notifier: Notifier::new(Kind::Alarm),
-            siren: None,
+            call_notifier: Notifier::new(Kind::Call),
+            player: None,
             transfers,
             tray: None,
             choice: None,
@@ -413,7 +416,11 @@ impl Program {
                 },
                 Cmd::Quit => self.has_quit = true,
                 Cmd::Copy(text) => look::toolkit::copy(&text),
-                Cmd::OpenUrl(address) => platform::open_url(address.as_ref()),
+                Cmd::OpenUrl(url) => {
+                    if platform::open_url(url.as_ref()).is_err() {
+                        self.shell.ui.post(calls::Input::NotOpened(url));
+                    }
+                }
                 Cmd::Files(Task::Choose) => {
                     let route = self.app.borrow().route();
                     self.choose(Purpose::Attachments(route));
@@ -437,6 +444,11 @@ impl Program {
                     self.alarm_notifier.set(notification.room, Some(notification.into()));
                 }
                 Cmd::WithdrawAlarm(room) => self.alarm_notifier.set(room, None),
+                Cmd::NotifyCall(notification) => {
+                    self.shell.request_attention();
+                    self.call_notifier.set(notification.conversation, Some(notification.into()));
+                }
+                Cmd::WithdrawCall(conversation) => self.call_notifier.set(conversation, None),
                 Cmd::SaveText { name, text } => self.choose(Purpose::Text { name, text }),
                 cmd => self.for_views.push(cmd),
             }

@@ -371,7 +371,7 @@ impl Transfers {
             // Open only the containing folder, never the file itself, which is untrusted.
             Task::ShowFolder(path) => {
                 if let Some(folder) = Path::new(&path).parent() {
-                    platform::open_url(folder.as_os_str());
+                    _ = platform::open_url(folder.as_os_str());
                 }
             }
         }

@@ -10,6 +10,7 @@ use client_core::limits::TAIL_MESSAGES;
 use client_core::link::Link;
 use client_core::model::{Conversation, Delta, LinkState, Model, Outgoing, WriteState};
 use client_native::net::driver::{Driver, SendError, Settings};
+use wire::v2::call::OwnedSignal;
 
 use crate::cluster::Node;
 use crate::{WAIT_TIMEOUT, now, wait_for};
@@ -25,6 +26,8 @@ pub struct Device {
     pub model: Model,
     /// Every message received since this value was made, in the order of arrival: conversation, number and text.
     pub received: Vec<(u64, u64, String)>,
+    /// Every signal of a call received since this value was made, in the order of arrival.
+    pub signals: Vec<OwnedSignal>,
     /// Number of commands without an answer. Those that ended with the driver do not count.
     open: usize,
     answers: HashMap<Ticket, Result<Answer, Failure>>,
@@ -81,7 +84,7 @@ impl Device {
         let directory = Some(directory.to_owned());
         let settings = Settings { directory, link: Some(link), ..Settings::default() };
         let (model, received, answers) = (Model::default(), Vec::new(), HashMap::new());
-        let mut device = Self { settings, driver: None, model, received, open: 0, answers };
+        let mut device = Self { settings, driver: None, model, received, signals: Vec::new(), open: 0, answers };
         device.resume();
         // From now on the profile holds the link.
         device.settings.link = None;
@@ -350,8 +353,12 @@ impl Device {
             Event::Model(_) => panic!("the model comes once"),
             Event::Changed(deltas) => {
                 for delta in &deltas {
-                    if let Delta::Message { conversation, message, .. } = delta {
-                        self.received.push((*conversation, message.number, message.text.0.clone()));
+                    match delta {
+                        Delta::Message { conversation, message, .. } => {
+                            self.received.push((*conversation, message.number, message.text.0.clone()));
+                        }
+                        Delta::Signal(signal) => self.signals.push((**signal).clone()),
+                        _ => {}
                     }
                 }
                 self.model.apply_all(&deltas);

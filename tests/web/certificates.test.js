@@ -90,4 +90,7 @@ test("the trust page shows the root's fingerprint, and leads an invited user to 
   await page.goto(link.href);
   await page.getByText("You are invited").waitFor();
   assert.equal(page.url(), `${url}/${link.hash}`);
+
+  await page.goto(`${trust_url}?c=7`, { waitUntil: "commit" });
+  await page.waitForURL(`${url}/?c=7`);
 });

@@ -46,7 +46,10 @@ pub enum Icon {
     Leave,
     Link,
     Lock,
+    Maximize,
     Microphone,
+    MicrophoneOff,
+    Minimize,
     More,
     Music,
     Muted,
@@ -58,12 +61,15 @@ pub enum Icon {
     People,
     Person,
     Phone,
+    PhoneDown,
+    PhoneMissed,
     Pin,
     Play,
     Plus,
     Quote,
     Reply,
     Retry,
+    Screen,
     Search,
     Select,
     Send,
@@ -72,15 +78,18 @@ pub enum Icon {
     Share,
     Shield,
     Slides,
+    Smartphone,
     Smile,
     Speaker,
     Stop,
     Strike,
+    SwitchCamera,
     Table,
     Thread,
     Trash,
     Unread,
     Video,
+    VideoOff,
     Warning,
 }
 
@@ -200,7 +209,7 @@ impl Icon {
             }
             Self::Key => "M8 11.5a4 4 0 100 8 4 4 0 000-8zM11 12.5L19.5 4M16.5 7l3 3M14 9.5l2 2",
             Self::Laptop => "M5 16V7a1.5 1.5 0 011.5-1.5h11A1.5 1.5 0 0119 7v9zM2.5 19h19",
-            Self::Phone => "M9 3h6a2 2 0 012 2v14a2 2 0 01-2 2H9a2 2 0 01-2-2V5a2 2 0 012-2zM11 17.5h2",
+            Self::Smartphone => "M9 3h6a2 2 0 012 2v14a2 2 0 01-2 2H9a2 2 0 01-2-2V5a2 2 0 012-2zM11 17.5h2",
             Self::Servers => "M4 4.5h16v6H4zM4 13.5h16v6H4zM7.5 7.5h1M7.5 16.5h1",
             Self::Speaker => "M4 9.5h3.5L12 5.5v13l-4.5-4H4zM15.5 9a4.2 4.2 0 010 6M18 6.5a7.8 7.8 0 010 11",
             Self::Stop => "M7 7h10v10H7z",
@@ -214,6 +223,34 @@ impl Icon {
             Self::Unread => {
                 "M13 5H7a4 4 0 00-4 4v4a4 4 0 004 4v4l5-4h5a4 4 0 004-4v-1M18.5 3.5a2.5 2.5 0 100 5 2.5 2.5 0 000-5z"
             }
+            Self::Phone => {
+                "M5.5 4h3l1.7 4.3-2.1 1.6a11.5 11.5 0 006 6l1.6-2.1 4.3 1.7v3a1.5 1.5 0 01-1.6 1.5\
+                 A15.4 15.4 0 014 5.6 1.5 1.5 0 015.5 4z"
+            }
+            Self::PhoneDown => {
+                "M2.3 13.6l1.9 1.9 4.2-1.7.3-2.5a11.5 11.5 0 016.6 0l.3 2.5 4.2 1.7 1.9-1.9a1.5 1.5 0 00-.1-2.2\
+                 a15 15 0 00-19.2 0 1.5 1.5 0 00-.1 2.2z"
+            }
+            Self::PhoneMissed => {
+                "M5.5 4h3l1.7 4.3-2.1 1.6a11.5 11.5 0 006 6l1.6-2.1 4.3 1.7v3a1.5 1.5 0 01-1.6 1.5\
+                 A15.4 15.4 0 014 5.6 1.5 1.5 0 015.5 4zM15 4l5 5M20 4l-5 5"
+            }
+            Self::MicrophoneOff => {
+                "M9.2 5A3 3 0 0115 6v4.5M9 9.5v2a3 3 0 004.5 2.6M5.5 11a6.5 6.5 0 0010.4 5.2M18.5 11c0 .8-.1 1.6-.4 2.3\
+                 M12 17.5V21M3.5 3.5l17 17"
+            }
+            Self::VideoOff => {
+                "M6 6.5H5a2 2 0 00-2 2v7a2 2 0 002 2h8.5a2 2 0 002-1.7M10.5 6.5h3a2 2 0 012 2v2L21 7.5v9M3 3.5l17 17"
+            }
+            Self::Screen => {
+                "M5 4.5h14a2 2 0 012 2V15a2 2 0 01-2 2H5a2 2 0 01-2-2V6.5a2 2 0 012-2zM8.5 20.5h7M12 13.5V8\
+                 M9.5 10.3L12 7.8l2.5 2.5"
+            }
+            Self::SwitchCamera => {
+                "M4.5 11a7.6 7.6 0 0113.7-3.5M18.5 3.5v4.3h-4.3M19.5 13a7.6 7.6 0 01-13.7 3.5M5.5 20.5v-4.3h4.3"
+            }
+            Self::Maximize => "M14 4.5h5.5V10M19.5 4.5L14 10M10 19.5H4.5V14M4.5 19.5L10 14",
+            Self::Minimize => "M19.5 10H14V4.5M14 10l6-6M4.5 14H10v5.5M10 14l-6 6",
             Self::Video => {
                 "M5 6.5h8.5a2 2 0 012 2v7a2 2 0 01-2 2H5a2 2 0 01-2-2v-7a2 2 0 012-2zM15.5 10.5L21 7.5v9l-5.5-3"
             }

@@ -261,14 +261,18 @@ pub struct WebLink {
     pub code: Secret,
 }
 
+/// URL of the trust page for `origin`. It has to open on any device, so it uses no TLS, and the first of the `nodes` in
+/// place of an mDNS name.
+pub(crate) fn trust_page(origin: &Origin, nodes: &[Address]) -> String {
+    let node = nodes.first().filter(|_| origin.address.host.ends_with(".local"));
+    format!("http://{}{TRUST_PATH}", node.unwrap_or(&origin.address))
+}
+
 impl WebLink {
-    /// URL of the first page. The trust page has to open on any device, so it uses neither TLS nor an mDNS name.
+    /// URL of the first page.
     fn page(&self) -> String {
         match &self.origin {
-            Some(Origin { address, .. }) if self.needs_root => {
-                let node = self.nodes.first().filter(|_| address.host.ends_with(".local"));
-                format!("http://{}{TRUST_PATH}", node.unwrap_or(address))
-            }
+            Some(origin) if self.needs_root => trust_page(origin, &self.nodes),
             Some(origin) => format!("{origin}/"),
             None => "/".to_owned(),
         }

@@ -48,6 +48,8 @@ pub(crate) struct Palette {
     pub(crate) accent_hover: Rgb,
     /// Background of buttons that delete something.
     pub(crate) danger_fill: Rgb,
+    /// Background of the button that answers a call.
+    pub(crate) good_fill: Rgb,
     /// Colour of text on filled buttons, badges and circles.
     pub(crate) on_fill: Rgb,
     /// Edge of fields with errors.
@@ -125,6 +127,7 @@ pub(crate) static DARK: Palette = Palette {
     accent_fill: Rgb(0x2f, 0x6a, 0xdb),
     accent_hover: Rgb(0x29, 0x5f, 0xc6),
     danger_fill: Rgb(0xc2, 0x3b, 0x42),
+    good_fill: Rgb(0x1a, 0x7f, 0x4b),
     on_fill: Rgb(0xff, 0xff, 0xff),
     danger: Rgb(0xe5, 0x64, 0x6a),
     danger_text: Rgb(0xff, 0x8a, 0x8f),
@@ -158,6 +161,7 @@ pub(crate) static LIGHT: Palette = Palette {
     accent_fill: Rgb(0x2f, 0x6a, 0xdb),
     accent_hover: Rgb(0x29, 0x5f, 0xc6),
     danger_fill: Rgb(0xc2, 0x3b, 0x42),
+    good_fill: Rgb(0x1a, 0x7f, 0x4b),
     on_fill: Rgb(0xff, 0xff, 0xff),
     danger: Rgb(0xc9, 0x2a, 0x33),
     danger_text: Rgb(0xb3, 0x1f, 0x28),
@@ -191,6 +195,7 @@ pub(crate) static CONTRAST: Palette = Palette {
     accent_fill: Rgb(0x00, 0x4a, 0xa8),
     accent_hover: Rgb(0x00, 0x3a, 0x86),
     danger_fill: Rgb(0x9b, 0x00, 0x10),
+    good_fill: Rgb(0x0a, 0x5c, 0x36),
     on_fill: Rgb(0xff, 0xff, 0xff),
     danger: Rgb(0xff, 0x6e, 0x6e),
     danger_text: Rgb(0xff, 0x9c, 0x9c),
@@ -269,6 +274,8 @@ mod tests {
                 (("on_fill", p.on_fill), ("accent_fill", p.accent_fill)),
                 (("on_fill", p.on_fill), ("accent_hover", p.accent_hover)),
                 (("on_fill", p.on_fill), ("danger_fill", p.danger_fill)),
+                (("on_fill", p.on_fill), ("good_fill", p.good_fill)),
+                (("danger_text", p.danger_text), ("bubble_in", p.bubble_in)),
                 (("on_fill", p.on_fill), ("avatar_gone", p.avatar_gone)),
                 (("danger_text", p.danger_text), ("surface", p.surface)),
                 (("danger_text", p.danger_text), ("panel", p.panel)),

@@ -7,6 +7,7 @@
 mod system;
 
 use std::ffi::OsStr;
+use std::io;
 
 use fltk::app;
 use fltk::prelude::*;
@@ -20,6 +21,9 @@ pub(crate) fn scale() -> f32 {
 
 /// Opens a URL or path with the desktop's default program. This could run anything, so callers pass only http(s) URLs,
 /// the downloads directory, and files that `transfers` has checked.
-pub(crate) fn open_url(address: &OsStr) {
-    _ = open::that_detached(address);
+///
+/// # Errors
+/// Fails if there is no such program, or if it fails at once. A later failure is not noticed.
+pub(crate) fn open_url(address: &OsStr) -> io::Result<()> {
+    open::that_detached(address)
 }

@@ -5,6 +5,7 @@ use std::sync::Once;
 use std::thread;
 use std::time::Duration;
 
+use client_core::app::calls::CallSound;
 use client_core::app::{Action, Destination, Msg, Page, Question, Theme};
 use client_core::link::Link;
 use client_core::model::LinkState;
@@ -12,7 +13,7 @@ use client_native::net::driver::StartError;
 
 use super::Program;
 use crate::signal::{self, Signal};
-use crate::siren::Siren;
+use crate::sound::{Player, Sound};
 use crate::{discovery, platform};
 
 /// Maximum interval between searches for clusters on the local network, while the page for choosing a server is shown.
@@ -40,7 +41,7 @@ impl Program {
             }
             Signal::Alarm => self.shell.raise_for_alarm(),
             Signal::NotSaved(error) => self.handle(Action::Notice(format!("The file was not saved: {error}"))),
-            Signal::OpenFile(path) => platform::open_url(path.as_os_str()),
+            Signal::OpenFile(path) => _ = platform::open_url(path.as_os_str()),
             Signal::Close if self.shell.ui.preferences.borrow().keeps_running => self.shell.close(),
             Signal::Close | Signal::Quit => {
                 self.handle(Msg::Quit);
@@ -75,17 +76,20 @@ impl Program {
         }
     }
 
-    /// Updates the tray icon, and starts the background threads that sound an alarm, watch the system theme and search
+    /// Updates the tray icon, and starts the background threads that play a sound, watch the system theme and search
     /// the local network, if the state calls for them.
     pub(super) fn sync_desktop(&mut self) {
         let app = self.app.borrow();
         if let Some(tray) = &mut self.tray {
             tray.set_unread(app.unread_total());
         }
-        if app.is_alarm_sounding() {
-            self.siren.get_or_insert_with(Siren::start);
-        } else {
-            self.siren = None;
+        let sound = match app.call_sound() {
+            _ if app.is_alarm_sounding() => Some(Sound::Siren),
+            Some(CallSound::Ringtone(_)) => Some(Sound::Ringtone),
+            Some(CallSound::RingBack) | None => None,
+        };
+        if self.player.as_ref().map(|player| player.sound) != sound {
+            self.player = sound.map(Player::start);
         }
         if app.device.theme == Theme::System {
             static WATCH: Once = Once::new();

@@ -1,9 +1,11 @@
-//! The banners of alarms, at the top of every page and above dialogs, with their mouse and keyboard input.
+//! The banners of alarms and of an incoming call, at the top of every page and above dialogs, with their mouse and keyboard
+//! input.
 //!
 //! The widget refuses the focus that FLTK offers, so neither Tab nor a widget that disappears can lead typing into it.
 //! Only F6 and screen readers move the focus to a button.
 
 mod accessibility;
+mod calls;
 mod layout;
 mod paint;
 
@@ -18,6 +20,7 @@ use fltk::enums::{Cursor, Event, Key};
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
+pub(super) use self::calls::CallBanner;
 use self::layout::{Effect, Layout, Target};
 use super::keys::{self, InList, InWindow};
 use super::{Ui, repaint, show};
@@ -33,10 +36,11 @@ pub(super) struct Alarms {
 #[derive(Default)]
 struct State {
     banners: Vec<AlarmBanner>,
+    call: Option<CallBanner>,
     /// The topmost banner that is shown, after the user has asked for those that did not fit.
     first: Option<BannerId>,
     layout: Layout,
-    /// The button that Space and Enter press. It names its alarm, so it does not pass to one that replaces it.
+    /// The button that Space and Enter press. It names its alarm or call, so it does not pass to one that replaces it.
     cursor: Option<Target>,
     hover: Option<Target>,
     /// The button on which the last click began.
@@ -69,8 +73,8 @@ impl Alarms {
         alarms
     }
 
-    /// Shows the banners at the top of `window`, and returns the rest of it.
-    pub(super) fn sync(&mut self, banners: Vec<AlarmBanner>, window: Rect) -> Rect {
+    /// Shows the banners at the top of `window`, with that of a call below those of alarms. Returns the rest of the window.
+    pub(super) fn sync(&mut self, banners: Vec<AlarmBanner>, call: Option<CallBanner>, window: Rect) -> Rect {
         let has_focus = self.has_focus();
         let mut state = self.state.borrow_mut();
         // A new alarm must not appear among those that are out of sight.
@@ -79,9 +83,13 @@ impl Alarms {
         }
         let first = banners.iter().position(|banner| state.first == Some(banner.id)).unwrap_or(0);
         state.layout = Layout::new(&banners, first, window);
-        state.is_leaving |= has_focus && banners.is_empty();
+        if let Some(call) = &call {
+            call.place_below(&mut state.layout, window.w);
+        }
+        state.is_leaving |= has_focus && banners.is_empty() && call.is_none();
         state.awaits_window_focus &= app::focus().is_none();
         state.banners = banners;
+        state.call = call;
         state.cursor = state.cursor.filter(|&target| has_focus && state.layout.button(target).is_some());
         let height = state.layout.height;
         // Hiding the widget sends it an event.
@@ -196,6 +204,8 @@ impl State {
         match &button.effect {
             Effect::Answer(input) => ui.post(*input),
             Effect::Follow(link) => ui.post(link.clone()),
+            Effect::Call(input) => ui.post(input.clone()),
+            Effect::Act(action) => ui.post(action.clone()),
             Effect::ShowFrom(banner) => {
                 self.first = Some(*banner);
                 return;

@@ -2,6 +2,7 @@
 //! does the reason why the user cannot post in a room.
 
 mod above_composer;
+mod call_bar;
 mod header;
 mod offer;
 

@@ -49,7 +49,7 @@ pub(super) enum InWindow {
     Step(i32),
     /// Turn do not disturb on or off.
     DoNotDisturb,
-    /// Go to the buttons of the alarms, or back.
+    /// Go to the buttons of the alarms and of an incoming call, or back.
     Alarms,
 }
 

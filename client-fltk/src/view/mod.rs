@@ -4,8 +4,8 @@
 //! [`shell`] has the [`window`], and chooses the page in it. [`server`], [`login`], [`sidebar`], [`chat`], [`viewer`],
 //! [`panel`] and [`settings`] are its parts, made of [`button`] and [`field`]. [`emoji`], [`notice`], [`toast`],
 //! [`dialog`] and [`menu`] lie above them, and [`pop_up`] has the content of a menu. [`timeline`] and [`list`] draw their
-//! own rows. [`alarms`] has the top of the window while there is one. [`keys`] says what each key does, and
-//! [`accessibility`] describes everything to screen readers.
+//! own rows. [`alarms`] has the top of the window during an alarm or an incoming call. [`keys`] says what each key
+//! does, and [`accessibility`] describes everything to screen readers.
 
 mod accessibility;
 mod alarms;

@@ -13,7 +13,7 @@ use fltk::window::Window;
 
 use self::shortcuts::{key_on_any_page, key_on_main_page};
 use super::accessibility::{Accessibility, AccessibleText};
-use super::alarms::Alarms;
+use super::alarms::{Alarms, CallBanner};
 use super::banner::Banner;
 use super::chat::Chat;
 use super::dialog::Dialog;
@@ -46,7 +46,7 @@ pub(crate) struct Shell {
     pub(crate) ui: Ui,
     window: Window,
     alarms: Alarms,
-    /// True while the window asks for attention because of an alarm.
+    /// True while the window asks for attention because of an alarm or a call.
     wants_attention: bool,
     server: Server,
     login: LoginPage,
@@ -212,7 +212,8 @@ impl Shell {
         self.placement.sync(&self.ui.preferences);
         self.paint();
         let banners = self.ui.app().alarm_banners();
-        let area = self.alarms.sync(banners, Rect::new(0, 0, self.window.w(), self.window.h()));
+        let call = CallBanner::of(&self.ui.app());
+        let area = self.alarms.sync(banners, call, Rect::new(0, 0, self.window.w(), self.window.h()));
         self.arrange(page, area);
         let mut msgs = Vec::new();
         match page {
@@ -315,8 +316,15 @@ impl Shell {
         self.raise();
         // The user may be typing a password in another program, and the rest of it must not be sent as a message.
         self.alarms.absorb_typing();
-        self.wants_attention = true;
-        platform::request_attention(&self.window, true);
+        self.request_attention();
+    }
+
+    /// Highlights the window in the task bar until it gets the focus.
+    pub(crate) fn request_attention(&mut self) {
+        if self.is_open() && !self.ui.app().device.has_focus {
+            self.wants_attention = true;
+            platform::request_attention(&self.window, true);
+        }
     }
 
     /// Takes the window off the screen and the task bar.

@@ -124,6 +124,13 @@ enum Role {
     Answerer,
 }
 
+/// When a connection is given up unless it is up by then, and the reason in that case.
+#[derive(Debug, Clone, Copy)]
+struct Deadline {
+    at: Millis,
+    loss: Loss,
+}
+
 #[derive(Debug)]
 pub(super) struct Connection {
     pub(super) id: ConnectionId,
@@ -143,8 +150,7 @@ pub(super) struct Connection {
     is_connected: bool,
     /// When the connection was first up.
     pub(super) connected_at: Option<Millis>,
-    /// When the connection is given up unless it is up by then, and the reason in that case.
-    deadline: (Millis, Loss),
+    deadline: Deadline,
     is_channel_open: bool,
     /// What the peer was last told over the data channel.
     told: Option<Sharing>,
@@ -185,7 +191,7 @@ impl Connection {
             is_description_owed: false,
             is_connected: false,
             connected_at: None,
-            deadline: (now.after(CONTACT_TIMEOUT_MS), Loss::NotConnected),
+            deadline: Deadline { at: now.after(CONTACT_TIMEOUT_MS), loss: Loss::NotConnected },
             is_channel_open: false,
             told: None,
             peer_sharing: Sharing::default(),
@@ -227,7 +233,7 @@ impl Connection {
             self.round_at = now;
         }
         if is_first_answer && self.connected_at.is_none() {
-            self.deadline = (now.after(ICE_TIMEOUT_MS), Loss::NoPath);
+            self.deadline = Deadline { at: now.after(ICE_TIMEOUT_MS), loss: Loss::NoPath };
         }
         self.remote_revision = remote.revision;
         let connection = self.id;
@@ -276,7 +282,7 @@ impl Connection {
             }
             MediaEvent::Disconnected { .. } if self.is_connected => {
                 self.is_connected = false;
-                self.deadline = (now.after(CONTACT_TIMEOUT_MS), Loss::TimedOut);
+                self.deadline = Deadline { at: now.after(CONTACT_TIMEOUT_MS), loss: Loss::TimedOut };
             }
             MediaEvent::ChannelOpened { .. } => self.is_channel_open = true,
             MediaEvent::Message { text, .. } if text.len() <= CHANNEL_MESSAGE_BYTES_MAX => {
@@ -307,9 +313,8 @@ impl Connection {
         now: Millis,
         out: &mut Outputs,
     ) -> Result<(), Loss> {
-        let (deadline, loss) = self.deadline;
-        if !self.is_connected && deadline <= now {
-            return Err(loss);
+        if !self.is_connected && self.deadline.at <= now {
+            return Err(self.deadline.loss);
         }
 
         let sharing = local.tracks.sharing();

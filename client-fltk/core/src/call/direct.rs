@@ -15,6 +15,8 @@ use super::tracks::TrackState;
 /// How far a call in a direct conversation has come.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DirectStage {
+    /// No node has taken a `ring` yet.
+    Dialling,
     /// The caller waits for an answer.
     Ringing,
     /// The callee has answered.
@@ -24,6 +26,8 @@ pub enum DirectStage {
 #[derive(Debug)]
 pub(super) struct Direct {
     is_caller: bool,
+    /// Whether a node has taken a `ring`.
+    pub(super) has_rung: bool,
     /// The other side; `None` while the caller waits for an answer.
     pub(super) remote: Option<Remote>,
     /// When `remote` became known.
@@ -33,15 +37,19 @@ pub(super) struct Direct {
 
 impl Direct {
     pub(super) fn as_caller(now: Millis) -> Self {
-        Self { is_caller: true, remote: None, answered_at: now, connection: None }
+        Self { is_caller: true, has_rung: false, remote: None, answered_at: now, connection: None }
     }
 
     pub(super) fn as_callee(caller: Remote, now: Millis) -> Self {
-        Self { is_caller: false, remote: Some(caller), answered_at: now, connection: None }
+        Self { is_caller: false, has_rung: false, remote: Some(caller), answered_at: now, connection: None }
     }
 
     pub(super) fn stage(&self) -> DirectStage {
-        if self.remote.is_some() { DirectStage::Answered } else { DirectStage::Ringing }
+        match self.remote {
+            Some(_) => DirectStage::Answered,
+            None if self.has_rung => DirectStage::Ringing,
+            None => DirectStage::Dialling,
+        }
     }
 
     /// Handles a signal of the other user in this call.
@@ -60,10 +68,17 @@ impl Direct {
         if self.remote.is_some_and(|remote| !remote.has_sent(signal)) {
             return Ok(());
         }
+        if let Some(remote) = &mut self.remote {
+            remote.device = signal.device;
+        }
         let is_for_this_endpoint = signal.to_endpoint == local.endpoint;
         match kind {
             SignalKind::End => {
-                return Err(EndReason::Remote(EndCause::from_number(signal.cause).unwrap_or(EndCause::HungUp)));
+                let has_been_connected = self.connection.as_ref().is_some_and(|known| known.connected_at.is_some());
+                return Err(match EndCause::from_number(signal.cause) {
+                    Some(EndCause::Failed) if has_been_connected => EndReason::ConnectionLost,
+                    cause => EndReason::Remote(cause.unwrap_or(EndCause::HungUp)),
+                });
             }
             SignalKind::Accept if self.remote.is_none() && is_for_this_endpoint && local.ready_at.is_some() => {
                 self.remote = Some(Remote::sender_of(signal));
@@ -102,7 +117,7 @@ impl Direct {
         let Some(ready_at) = local.ready_at else { return Ok(()) };
         let Some(remote) = self.remote else {
             if now.since(ready_at) >= CALL_RINGING_MS {
-                return Err(EndReason::Unanswered);
+                return Err(if self.has_rung { EndReason::Unanswered } else { EndReason::NotConnected });
             }
             if local.take_heartbeat(now) {
                 let mut ring = local.signal(SignalKind::Ring);

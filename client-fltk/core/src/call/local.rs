@@ -4,9 +4,12 @@ use wire::limits::{RELAY_CREDENTIALS_MS, SIGNAL_REPEAT_MS};
 use wire::time::Millis;
 use wire::v2::call::{OwnedRelay, OwnedSignal, SignalKind};
 
-use super::media::{MediaEvent, Source};
+use super::media::{CaptureError, MediaEvent, Source};
 use super::output::{EndReason, Output, Outputs};
 use super::tracks::{TrackState, Tracks};
+
+/// Milliseconds for which the browser may ask for the microphone before the call is given up.
+const PERMISSION_TIMEOUT_MS: u64 = 60_000;
 
 /// The state that calls in direct conversations and in rooms have in common.
 #[derive(Debug)]
@@ -16,9 +19,12 @@ pub(super) struct Local {
     pub(super) call: u64,
     pub(super) endpoint: u64,
     pub(super) tracks: Tracks,
+    entered_at: Millis,
     /// When the microphone first started. No signal is sent before that, because a browser without the permission offers
     /// only mDNS candidates, which do not cross routers.
     pub(super) ready_at: Option<Millis>,
+    /// When the user last began to share the screen.
+    pub(super) screen_at: Option<Millis>,
     /// `None` until a node has answered. No peer connection is created before that.
     pub(super) relay: Option<OwnedRelay>,
     /// When the relay is fetched next; `None` while a request is in flight.
@@ -46,7 +52,9 @@ impl Local {
             call,
             endpoint,
             tracks,
+            entered_at: now,
             ready_at: None,
+            screen_at: None,
             relay: None,
             relay_due: Some(now),
             heartbeat_due: now,
@@ -75,6 +83,9 @@ impl Local {
             return Err(EndReason::Microphone(error));
         }
         self.tracks.handle_event(event, out);
+        if *event == (MediaEvent::Captured { source: Source::Screen }) {
+            self.screen_at = Some(now);
+        }
         if self.tracks.microphone == TrackState::On {
             self.ready_at.get_or_insert(now);
         }
@@ -88,10 +99,18 @@ impl Local {
         self.relay = relay.or(self.relay.take());
     }
 
-    pub(super) fn fetch_relay_if_due(&mut self, now: Millis, out: &mut Outputs) {
+    /// Fetches the relay if that is due.
+    ///
+    /// # Errors
+    /// The user has not reacted to the browser's question about the microphone.
+    pub(super) fn handle_timeout(&mut self, now: Millis, out: &mut Outputs) -> Result<(), EndReason> {
+        if self.ready_at.is_none() && now.since(self.entered_at) >= PERMISSION_TIMEOUT_MS {
+            return Err(EndReason::Microphone(CaptureError::Denied));
+        }
         if self.relay_due.take_if(|due| *due <= now).is_some() {
             out.push(Output::FetchRelay);
         }
+        Ok(())
     }
 
     /// Whether the signal that this side repeats has to be sent now. If so, the next one is scheduled.

@@ -17,6 +17,9 @@ use super::tracks::{CAMERAS_PARTICIPANTS_MAX, Sharing, TrackNotice, Tracks};
 /// Milliseconds by which the cluster's time may differ between two honest devices.
 const CLOCK_SKEW_MS_MAX: u64 = 15_000;
 
+/// Milliseconds after which a shared screen no longer gives way to that of somebody else.
+const SCREEN_CONTESTED_MS: u64 = 5_000;
+
 /// The calls of one browser tab or window: the one that the user is in, those that ring, and those of the rooms in view.
 #[derive(Debug, Default)]
 pub struct Calls {
@@ -74,7 +77,7 @@ impl Call {
     pub fn started_at(&self) -> Option<Millis> {
         match &self.kind {
             Kind::Direct(direct) => direct.connection.as_ref()?.connected_at,
-            Kind::Room(room) => room.accepted_at(),
+            Kind::Room(room) => room.admitted_at(),
         }
     }
 
@@ -107,23 +110,24 @@ impl Call {
     }
 
     /// Why the user cannot turn a source on now, if there is a reason.
-    pub fn obstacle(&self, source: Source, now: Millis) -> Option<TrackNotice> {
+    pub fn obstacle(&self, source: Source) -> Option<TrackNotice> {
+        // Somebody who only claims to be present costs no bandwidth, and must not be able to turn the cameras off.
+        let connected = self.connections().iter().filter(|(_, connection)| connection.connected_at.is_some()).count();
         match source {
-            Source::Camera if self.participants(now).len() >= CAMERAS_PARTICIPANTS_MAX => {
-                Some(TrackNotice::TooManyForCameras)
-            }
+            Source::Camera if connected >= CAMERAS_PARTICIPANTS_MAX => Some(TrackNotice::TooManyForCameras),
             Source::Screen if self.presenter().is_some() => Some(TrackNotice::ScreenIsTaken),
             Source::Microphone | Source::Camera | Source::Screen => None,
         }
     }
 
     fn handle_timeout(&mut self, presence: &Presence, now: Millis, out: &mut Outputs) -> Result<(), EndReason> {
-        self.local.fetch_relay_if_due(now, out);
+        self.local.handle_timeout(now, out)?;
         // If two people begin to share at once, the one with the lower endpoint goes on.
-        if self.presenter().is_some_and(|presenter| presenter < self.local.endpoint) {
+        let is_contested = self.local.screen_at.is_some_and(|screen_at| now.since(screen_at) < SCREEN_CONTESTED_MS);
+        if is_contested && self.presenter().is_some_and(|presenter| presenter < self.local.endpoint) {
             self.local.tracks.force_off(Source::Screen, TrackNotice::ScreenIsTaken, out);
         }
-        if let Some(notice) = self.obstacle(Source::Camera, now) {
+        if let Some(notice) = self.obstacle(Source::Camera) {
             self.local.tracks.force_off(Source::Camera, notice, out);
         }
         match &mut self.kind {
@@ -189,9 +193,9 @@ impl Calls {
     }
 
     /// Stops a call from ringing on this device alone, so that the user can answer it on another.
-    pub fn silence(&mut self, conversation: u64, call: u64, now: Millis) {
+    pub fn silence(&mut self, conversation: u64, call: u64) {
         if self.is_ringing(conversation, call) {
-            self.ringing.finish(conversation, call, now);
+            self.ringing.finish(conversation, call);
         }
     }
 
@@ -212,13 +216,13 @@ impl Calls {
         let latest_ms = self.presence.in_room(room).last().map_or(0, |present| present.order.joined_ms);
         let joined_ms = latest_ms.saturating_add(1).clamp(cluster_ms, cluster_ms.saturating_add(CLOCK_SKEW_MS_MAX));
         let local = Local::enter(room, 0, endpoint, video, now, &mut self.out);
-        self.current = Some(Call { local, kind: Kind::Room(Room::new(me, JoinOrder { joined_ms, endpoint })) });
+        self.current = Some(Call { local, kind: Kind::Room(Room::new(me, JoinOrder { joined_ms, endpoint }, now)) });
     }
 
     /// Mutes or unmutes the microphone, or turns the camera or the screen on or off.
-    pub fn toggle(&mut self, source: Source, now: Millis) {
+    pub fn toggle(&mut self, source: Source) {
         if let Some(call) = &mut self.current {
-            let obstacle = call.obstacle(source, now);
+            let obstacle = call.obstacle(source);
             call.local.tracks.toggle(source, obstacle, &mut self.out);
         }
     }
@@ -236,14 +240,14 @@ impl Calls {
         end.cause = reason.cause().number();
         match kind {
             // Nobody has been rung yet.
-            Kind::Direct(direct) if direct.stage() == DirectStage::Ringing && local.ready_at.is_none() => {}
+            Kind::Direct(direct) if direct.remote.is_none() && local.ready_at.is_none() => {}
             // The call goes on with the other device.
             Kind::Direct(_) if reason == EndReason::OnAnotherDevice => {
-                self.ringing.finish(local.conversation, local.call, now);
+                self.ringing.finish(local.conversation, local.call);
             }
             Kind::Direct(direct) => {
                 let has_callee_reacted = matches!(reason, EndReason::Remote(cause) if cause != EndCause::Busy);
-                if direct.stage() == DirectStage::Ringing && !has_callee_reacted {
+                if direct.remote.is_none() && !has_callee_reacted {
                     self.out.push(Output::Missed { endpoint: local.endpoint });
                 }
                 self.ringing.finish_with(end, now, &mut self.out);
@@ -311,19 +315,23 @@ impl Calls {
             SignalKind::Ring if is_own => {}
             SignalKind::Ring => self.handle_ring(signal, now),
             // Any other signal shows that the call was answered, declined or cancelled.
-            _ => self.ringing.finish(signal.conversation, signal.call, now),
+            _ => self.ringing.finish(signal.conversation, signal.call),
         }
         Ok(())
     }
 
     fn handle_ring(&mut self, ring: &OwnedSignal, now: Millis) {
         match &mut self.current {
+            // Until the microphone is on, the user may have walked away from the browser's question.
+            Some(call) if call.local.conversation != ring.conversation && call.is_waiting_for_microphone() => {
+                self.ringing.handle_ring(ring, now);
+            }
             Some(call) if call.local.conversation != ring.conversation => {
                 self.ringing.decline(ring.conversation, ring.call, EndCause::Busy, now, &mut self.out);
             }
             // Both are calling each other. The user has already chosen to talk to this person, so the call with the lower id
             // is answered without asking, with the media that the user chose.
-            Some(Call { local, kind: Kind::Direct(direct) }) if direct.stage() == DirectStage::Ringing => {
+            Some(Call { local, kind: Kind::Direct(direct) }) if direct.remote.is_none() => {
                 let has_rung = local.ready_at.is_some();
                 if has_rung && local.call < ring.call {
                     return;
@@ -355,8 +363,8 @@ impl Calls {
         let is_of_call = |call: &&mut Call| call.local.endpoint == sent.from_endpoint && call.local.call == sent.call;
         let Some(call) = self.current.as_mut().filter(is_of_call).filter(|_| is_heartbeat) else { return };
         match (reply, &mut call.kind) {
-            (Ok(excluded), Kind::Room(room)) => room.handle_accepted(&excluded, now, &mut self.out),
-            (Ok(excluded), Kind::Direct(_)) if excluded.is_empty() => {}
+            (Ok(excluded), Kind::Room(room)) => room.handle_admitted(&excluded, now, &mut self.out),
+            (Ok(excluded), Kind::Direct(direct)) if excluded.is_empty() => direct.has_rung = true,
             (Ok(_), Kind::Direct(_)) => self.end(EndReason::NotAllowed, now),
             (Err(SignalRefusal(text)), _) => self.end(EndReason::Refused(text), now),
         }
@@ -397,6 +405,13 @@ impl Calls {
         };
         if let Err(reason) = outcome {
             self.end(reason, now);
+        }
+    }
+
+    /// Handles a long step of the wall clock, which means that the device has slept or that the clock was set.
+    pub fn handle_wake_up(&mut self, now: Millis) {
+        if let Some(Call { kind: Kind::Room(room), .. }) = &mut self.current {
+            room.handle_wake_up(now);
         }
     }
 

@@ -33,6 +33,8 @@ pub enum CaptureError {
     InUse,
     /// The page was loaded over plain HTTP.
     InsecurePage,
+    /// The browser has no WebRTC, or it is turned off.
+    Unsupported,
 }
 
 /// Work for the browser.

@@ -57,6 +57,8 @@ pub enum EndReason {
     OnAnotherDevice,
     /// The room's call has as many participants as it can have.
     Full,
+    /// The user has had no connection to anybody in a room's call for a long time, or since the device has slept.
+    Alone,
     /// The user or the other person may no longer be in the call.
     NotAllowed,
     /// A node has refused the call, with this explanation.
@@ -72,11 +74,12 @@ impl EndReason {
             Self::Microphone(CaptureError::InsecurePage) => EndCause::InsecurePage,
             Self::Unanswered => EndCause::Unanswered,
             Self::NetworkBlocked => EndCause::NetworkBlocked,
-            Self::NotConnected | Self::ConnectionLost => EndCause::Failed,
+            Self::Microphone(CaptureError::Unsupported) | Self::NotConnected | Self::ConnectionLost => EndCause::Failed,
             Self::HungUp
             | Self::Remote(_)
             | Self::OnAnotherDevice
             | Self::Full
+            | Self::Alone
             | Self::NotAllowed
             | Self::Refused(_) => EndCause::HungUp,
         }

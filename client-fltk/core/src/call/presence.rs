@@ -36,12 +36,12 @@ impl Presence {
     pub(super) fn handle_present(&mut self, signal: &OwnedSignal, now: Millis) {
         let order = JoinOrder { joined_ms: signal.joined_ms, endpoint: signal.from_endpoint };
         let key = (signal.conversation, signal.sender);
-        let is_taken = match self.0.get(&key) {
+        let is_ignored = match self.0.get(&key) {
             Some(known) if known.has_left => known.remote.has_sent(signal),
             Some(known) => order < known.order,
             None => self.entries(signal.conversation).count() >= PER_ROOM_MAX,
         };
-        if !is_taken {
+        if !is_ignored {
             let remote = Remote::sender_of(signal);
             self.0.insert(key, Present { remote, order, expires: now.after(SIGNAL_TTL_MS), has_left: false });
         }

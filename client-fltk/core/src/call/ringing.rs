@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use wire::limits::{CALL_RINGING_MS, SIGNAL_REPEAT_MS, SIGNAL_TTL_MS};
+use wire::limits::{CALL_RINGING_MS, SIGNAL_TTL_MS};
 use wire::time::Millis;
 use wire::v2::call::{EndCause, OwnedSignal, SignalKind};
 
@@ -14,6 +14,10 @@ const INCOMING_MAX: usize = 8;
 
 /// Number of finished calls that are remembered.
 const FINISHED_MAX: usize = 32;
+
+/// Shortest time between two repetitions of an `end`, over all calls, in milliseconds. Other people decide when one is
+/// repeated, and must not be able to use up the user's rate limit.
+const REPEAT_INTERVAL_MS_MIN: u64 = 500;
 
 /// The endpoint from which a call is declined. The user has not entered that call, and so has no endpoint in it.
 const DECLINING_ENDPOINT: u64 = 1;
@@ -40,7 +44,6 @@ struct Finished {
     call: u64,
     /// The `end` that this device has sent, if any. It is repeated when a signal shows that it was lost.
     end: Option<OwnedSignal>,
-    repeat_due: Millis,
 }
 
 #[derive(Debug, Default)]
@@ -49,6 +52,8 @@ pub(super) struct Ringing {
     incoming: Vec<Incoming>,
     /// The newest first.
     finished: VecDeque<Finished>,
+    /// The earliest time at which an `end` is repeated.
+    repeat_due: Millis,
 }
 
 impl Ringing {
@@ -65,12 +70,12 @@ impl Ringing {
     /// Handles a signal of a finished call. Returns false if the signal belongs to no such call.
     pub(super) fn handle_late(&mut self, signal: &OwnedSignal, is_own: bool, now: Millis, out: &mut Outputs) -> bool {
         let is_same =
-            |finished: &&mut Finished| finished.conversation == signal.conversation && finished.call == signal.call;
-        let Some(finished) = self.finished.iter_mut().find(is_same) else { return false };
+            |finished: &&Finished| finished.conversation == signal.conversation && finished.call == signal.call;
+        let Some(finished) = self.finished.iter().find(is_same) else { return false };
         let is_still_in_call = !is_own && signal.kind != SignalKind::End.number();
-        if let Some(end) = finished.end.as_ref().filter(|_| is_still_in_call && finished.repeat_due <= now) {
+        if let Some(end) = finished.end.as_ref().filter(|_| is_still_in_call && self.repeat_due <= now) {
             out.signal(end.clone());
-            finished.repeat_due = now.after(SIGNAL_REPEAT_MS / 2);
+            self.repeat_due = now.after(REPEAT_INTERVAL_MS_MIN);
         }
         true
     }
@@ -107,21 +112,17 @@ impl Ringing {
 
     /// Sends an `end`, and remembers its call as finished.
     pub(super) fn finish_with(&mut self, end: OwnedSignal, now: Millis, out: &mut Outputs) {
-        self.finish(end.conversation, end.call, now);
+        self.finish(end.conversation, end.call);
         self.finished[0].end = Some(end.clone());
+        self.repeat_due = now.after(REPEAT_INTERVAL_MS_MIN);
         out.signal(end);
     }
 
     /// Remembers a call as finished on this device, without telling anybody.
-    pub(super) fn finish(&mut self, conversation: u64, call: u64, now: Millis) {
+    pub(super) fn finish(&mut self, conversation: u64, call: u64) {
         self.incoming.retain(|incoming| incoming.conversation != conversation || incoming.call != call);
         self.finished.truncate(FINISHED_MAX - 1);
-        self.finished.push_front(Finished {
-            conversation,
-            call,
-            end: None,
-            repeat_due: now.after(SIGNAL_REPEAT_MS / 2),
-        });
+        self.finished.push_front(Finished { conversation, call, end: None });
     }
 
     pub(super) fn handle_timeout(&mut self, now: Millis) {
@@ -129,7 +130,7 @@ impl Ringing {
         self.incoming.retain(|incoming| now.since(incoming.last_ring) < SIGNAL_TTL_MS);
         let is_too_long = |incoming: &&Incoming| now.since(incoming.since) >= CALL_RINGING_MS + SIGNAL_TTL_MS;
         while let Some(&Incoming { conversation, call, .. }) = self.incoming.iter().find(is_too_long) {
-            self.finish(conversation, call, now);
+            self.finish(conversation, call);
         }
     }
 }

@@ -8,7 +8,9 @@ use wire::limits::{CALL_PARTICIPANTS_MAX, SIGNAL_REPEAT_MS};
 use wire::time::Millis;
 use wire::v2::call::{OwnedSignal, SignalKind};
 
-use super::connection::{Connection, Description, ICE_TIMEOUT_MS, Loss, Participant, ParticipantStatus, Remote};
+use super::connection::{
+    CONTACT_TIMEOUT_MS, Connection, Description, ICE_TIMEOUT_MS, Loss, Participant, ParticipantStatus, Remote,
+};
 use super::local::Local;
 use super::media::MediaEvent;
 use super::output::{EndReason, Output, Outputs};
@@ -22,16 +24,24 @@ const DISPLACEABLE_MS: u64 = 15_000;
 /// Milliseconds after which a newcomer has heard from everybody else, and knows whether the call is new.
 const DISCOVERY_MS: u64 = SIGNAL_REPEAT_MS * 3 / 2;
 
+/// Milliseconds after which a user who is connected to nobody leaves. Otherwise any member could later listen to a
+/// microphone that was forgotten.
+const ALONE_MS_MAX: u64 = 5 * 60 * 1000;
+
 #[derive(Debug)]
 pub(super) struct Room {
     me: u64,
     order: JoinOrder,
     /// The other participants, by user id.
     peers: BTreeMap<u64, Peer>,
-    /// When a node first accepted a `present` of the user.
-    accepted_at: Option<Millis>,
+    /// When a node first forwarded a `present` of the user.
+    admitted_at: Option<Millis>,
     /// False once it is decided who posts the message about the call.
     may_announce: bool,
+    /// When the user was last connected to anybody, or else when they joined.
+    accompanied_at: Millis,
+    /// When the device last woke from sleep.
+    woke_at: Option<Millis>,
 }
 
 #[derive(Debug)]
@@ -77,8 +87,16 @@ impl Peer {
 }
 
 impl Room {
-    pub(super) fn new(me: u64, order: JoinOrder) -> Self {
-        Self { me, order, peers: BTreeMap::new(), accepted_at: None, may_announce: true }
+    pub(super) fn new(me: u64, order: JoinOrder, now: Millis) -> Self {
+        Self {
+            me,
+            order,
+            peers: BTreeMap::new(),
+            admitted_at: None,
+            may_announce: true,
+            accompanied_at: now,
+            woke_at: None,
+        }
     }
 
     pub(super) fn participants(&self, now: Millis) -> Vec<Participant> {
@@ -90,13 +108,17 @@ impl Room {
         self.peers.values().filter_map(|peer| Some((peer.remote, peer.connection.as_ref()?)))
     }
 
-    pub(super) fn accepted_at(&self) -> Option<Millis> {
-        self.accepted_at
+    pub(super) fn admitted_at(&self) -> Option<Millis> {
+        self.admitted_at
     }
 
     /// The user's own endpoint, as the others know it.
     pub(super) fn own_remote(&self) -> Remote {
         Remote { user: self.me, device: 0, endpoint: self.order.endpoint }
+    }
+
+    pub(super) fn handle_wake_up(&mut self, now: Millis) {
+        self.woke_at = Some(now);
     }
 
     /// Handles a signal of another user in this room.
@@ -135,8 +157,8 @@ impl Room {
     }
 
     /// Handles the node's reply to a `present`.
-    pub(super) fn handle_accepted(&mut self, excluded: &[u64], now: Millis, out: &mut Outputs) {
-        self.accepted_at.get_or_insert(now);
+    pub(super) fn handle_admitted(&mut self, excluded: &[u64], now: Millis, out: &mut Outputs) {
+        self.admitted_at.get_or_insert(now);
         for (user, peer) in &mut self.peers {
             peer.is_excluded = excluded.contains(user);
             if peer.is_excluded {
@@ -160,7 +182,7 @@ impl Room {
     /// Follows who is present, and sends what is due.
     ///
     /// # Errors
-    /// The call is full, or the user has joined it on another device.
+    /// The call is full, the user has joined it on another device, or the user is alone in it.
     pub(super) fn handle_timeout(
         &mut self,
         local: &mut Local,
@@ -174,13 +196,15 @@ impl Room {
             return Err(EndReason::OnAnotherDevice);
         }
         let ahead = others.iter().filter(|present| present.order < self.order).count();
-        let since_accepted_ms = self.accepted_at.map_or(0, |accepted_at| now.since(accepted_at));
-        if ahead >= CALL_PARTICIPANTS_MAX && since_accepted_ms < DISPLACEABLE_MS {
+        let since_admitted_ms = self.admitted_at.map_or(0, |admitted_at| now.since(admitted_at));
+        if ahead >= CALL_PARTICIPANTS_MAX && since_admitted_ms < DISPLACEABLE_MS {
             return Err(EndReason::Full);
         }
 
+        self.check_company(now)?;
+
         self.may_announce &= ahead == 0;
-        if self.may_announce && since_accepted_ms >= DISCOVERY_MS {
+        if self.may_announce && since_admitted_ms >= DISCOVERY_MS {
             self.may_announce = false;
             out.push(Output::Announce { conversation: local.conversation, endpoint: local.endpoint });
         }
@@ -195,7 +219,7 @@ impl Room {
         }
         for peer in self.peers.values_mut() {
             let is_offerer = local.endpoint < peer.remote.endpoint;
-            let may_offer = is_offerer && self.accepted_at.is_some() && !peer.is_excluded && peer.retry_due <= now;
+            let may_offer = is_offerer && self.admitted_at.is_some() && !peer.is_excluded && peer.retry_due <= now;
             if may_offer && peer.connection.is_none() {
                 peer.connection = Connection::offer(local, now, out);
                 peer.retry_due = now.after(SIGNAL_REPEAT_MS);
@@ -209,6 +233,16 @@ impl Room {
             }
         }
         Ok(())
+    }
+
+    /// Ends a call in which the user is alone. After sleep, the browser needs a moment to notice that its connections are gone.
+    fn check_company(&mut self, now: Millis) -> Result<(), EndReason> {
+        if self.connections().any(|(_, connection)| connection.status() == ParticipantStatus::Connected) {
+            self.accompanied_at = now;
+            return Ok(());
+        }
+        let has_just_woken = self.woke_at.is_some_and(|woke_at| now.since(woke_at) < CONTACT_TIMEOUT_MS);
+        if has_just_woken || now.since(self.accompanied_at) >= ALONE_MS_MAX { Err(EndReason::Alone) } else { Ok(()) }
     }
 
     /// Adds and removes peers to match the `others` who are present. A peer whose connection has been up stays as long as

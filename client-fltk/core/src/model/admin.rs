@@ -74,6 +74,15 @@ impl Model {
             + &crate::link::path_of((conversation, number))
     }
 
+    /// The URL of the page that installs the cluster's root certificate, and then leads to `conversation`. It is `None` if
+    /// browsers need no such certificate.
+    #[must_use]
+    pub fn trust_url(&self, conversation: Option<u64>) -> Option<String> {
+        let origin = self.link.origin.as_ref().filter(|_| self.link.needs_root)?;
+        let query = conversation.map(|id| format!("?c={id}")).unwrap_or_default();
+        Some(crate::link::trust_page(origin, &self.addresses()) + &query)
+    }
+
     /// Makes the link with which somebody else uses a code. It has no address until a node has answered.
     #[must_use]
     pub fn share_link(&self, code: &Secret) -> WebLink {
@@ -108,6 +117,7 @@ mod tests {
                 ["a", "b"].map(|name| Node { name: name.into(), address: format!("{name}:1"), leader: false }).into();
             let (code, zeros) = (Secret::from_random([0; 16]), "a".repeat(26));
             assert_eq!(model.share_link(&code).to_string(), format!("{page}/trust?nodes=b:1,a:1#/{zeros}"));
+            assert_eq!(model.trust_url(Some(7)), Some(format!("{page}/trust?c=7")));
             assert_eq!(model.webhook_url(&code), format!("{origin}/hooks/{zeros}"));
         }
     }

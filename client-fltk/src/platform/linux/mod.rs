@@ -84,6 +84,10 @@ impl Notification {
                 notification.urgency(Urgency::Critical).timeout(Timeout::Never);
                 "alarm-clock-elapsed"
             }
+            Kind::Call => {
+                notification.hint(Hint::Category("call.incoming".into())).timeout(Timeout::Never);
+                "phone-incoming-call"
+            }
         };
         notification.hint(if content.has_sound { Hint::SoundName(sound.into()) } else { Hint::SuppressSound(true) });
         let handle = Arc::new(notification.show().ok()?);

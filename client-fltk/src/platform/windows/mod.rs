@@ -192,7 +192,7 @@ impl Notification {
         // An alarm is not marked as critical. Such a toast stays, and this one could not be withdrawn or replaced.
         if content.has_sound {
             toast.sound_name(match kind {
-                Kind::Message => "IM",
+                Kind::Message | Kind::Call => "IM",
                 Kind::Alarm => "Reminder",
             });
         }

@@ -18,6 +18,12 @@ const HOW_TO_ANSWER: &str = "Press F6 to answer.";
 /// Name of the group, which has the focus while it absorbs typing.
 const HOW_TO_LEAVE: &str = "Alarms. Press F6 for the buttons, or Escape to go on.";
 
+/// The same as [`HOW_TO_ANSWER`], for the instructions that follow a call.
+const HOW_TO_REACH: &str = "Press F6 for the buttons.";
+
+/// Name of the group while it has only the banner of a call.
+const CALL: &str = "Call";
+
 /// Number for a node. It stays the same while other banners come and go, so that nothing is announced twice.
 fn number_of(key: impl Hash) -> u64 {
     let mut hasher = DefaultHasher::new();
@@ -65,13 +71,22 @@ impl Accessible for Alarms {
             }
             let is_own = |button: &&Button| match button.target {
                 Target::Answer(id, _) | Target::Link(id, _) => id == banner.id,
-                Target::More => false,
+                Target::More | Target::Call(..) => false,
             };
             children.extend(state.layout.buttons.iter().filter(is_own).map(button_node));
         }
         children.extend(state.layout.button(Target::More).map(button_node));
+        if let Some((call, placed)) = state.call.as_ref().zip(state.layout.call.as_ref()) {
+            let hint = if call.id().is_some() { HOW_TO_ANSWER } else { HOW_TO_REACH };
+            let mut alert = node_in(placed.rect, Role::Alert, &[call.title(), call.text(), hint].join("\n"));
+            alert.set_live(Live::Assertive);
+            children.push((number_of((call.id(), "call")), alert));
+            let is_own = |button: &&Button| matches!(button.target, Target::Call(..));
+            children.extend(state.layout.buttons.iter().filter(is_own).map(button_node));
+        }
 
-        let mut group = node_of(&self.widget, Role::Group, HOW_TO_LEAVE);
+        let name = if state.banners.is_empty() { CALL } else { HOW_TO_LEAVE };
+        let mut group = node_of(&self.widget, Role::Group, name);
         group.set_children(Vec::from_iter(children.iter().map(|&(number, _)| ids.line(number))));
         nodes.push((ids.whole(), group));
         nodes.extend(children.into_iter().map(|(number, node)| (ids.line(number), node)));

@@ -4,7 +4,8 @@
 //! not enough, a button below the banners leads to the others.
 
 use client_core::app::alarms::{AlarmBanner, BannerId, BannerLink, Input, Tone};
-use client_core::app::strings;
+use client_core::app::{Action, calls, strings};
+use client_core::icon::Icon;
 use client_core::layout::lay_out;
 
 use crate::look::paint::{BOLD, Face, PLAIN, Rect};
@@ -26,7 +27,7 @@ const STATUS_LINES_MAX: usize = 2;
 const TEXT_WIDTH_MIN: i32 = 340;
 
 /// Space above and below the content of a banner, and between its buttons.
-const SPACING: i32 = 10;
+pub(super) const SPACING: i32 = 10;
 
 /// Side of the icon, and the width that it takes together with its distance to the texts.
 pub(super) const ICON: i32 = 28;
@@ -42,6 +43,8 @@ pub(super) enum Target {
     Answer(BannerId, &'static str),
     Link(BannerId, &'static str),
     More,
+    /// A button of the call with this id, or of the instructions for the browser.
+    Call(Option<u64>, &'static str),
 }
 
 pub(super) enum Effect {
@@ -49,13 +52,27 @@ pub(super) enum Effect {
     Follow(BannerLink),
     /// Shows the banners from this one on.
     ShowFrom(BannerId),
+    Call(calls::Input),
+    Act(Action),
+}
+
+/// The colours of a button.
+#[derive(Clone, Copy)]
+pub(super) enum Style {
+    /// Those of an alarm's banner.
+    Alarm(Tone),
+    Accept,
+    Decline,
+    Plain,
 }
 
 pub(super) struct Button {
     pub(super) target: Target,
     pub(super) label: String,
     pub(super) rect: Rect,
-    pub(super) tone: Tone,
+    pub(super) style: Style,
+    /// Icon before the label.
+    pub(super) icon: Option<Icon>,
     /// False for an answer that the user has decided against, and for a link.
     pub(super) is_filled: bool,
     pub(super) is_chosen: bool,
@@ -80,9 +97,18 @@ pub(super) struct Placed {
     pub(super) lines: Vec<Line>,
 }
 
+/// The banner of a call.
+pub(super) struct PlacedCall {
+    pub(super) rect: Rect,
+    pub(super) avatar: Rect,
+    pub(super) title: Rect,
+    pub(super) text: Rect,
+}
+
 #[derive(Default)]
 pub(super) struct Layout {
     pub(super) banners: Vec<Placed>,
+    pub(super) call: Option<PlacedCall>,
     /// In the order in which Tab reaches them.
     pub(super) buttons: Vec<Button>,
     pub(super) height: i32,
@@ -107,7 +133,8 @@ impl Layout {
                 target: Target::More,
                 label: strings::show_more((banners.len() - shown) as u64),
                 rect: Rect::new(0, layout.height, window.w, LINK_HEIGHT),
-                tone: next.tone,
+                style: Style::Alarm(next.tone),
+                icon: None,
                 is_filled: false,
                 is_chosen: false,
                 is_enabled: true,
@@ -219,7 +246,8 @@ fn answer_buttons(banner: &AlarmBanner) -> Vec<Button> {
         target: Target::Answer(banner.id, answer.label),
         label: answer.label.to_owned(),
         rect: Rect::new(0, 0, ANSWER_WIDTH, ANSWER_HEIGHT),
-        tone: banner.tone,
+        style: Style::Alarm(banner.tone),
+        icon: answer.is_chosen.then_some(Icon::Check),
         is_filled: answer.is_chosen || (answer.is_enabled && !has_answered),
         is_chosen: answer.is_chosen,
         is_enabled: answer.is_enabled,
@@ -233,7 +261,8 @@ fn link_buttons(banner: &AlarmBanner) -> Vec<Button> {
         target: Target::Link(banner.id, link.label()),
         label: link.label().to_owned(),
         rect: Rect::new(0, 0, PLAIN.width(link.label()).ceil() as i32 + 2 * sizes::PAD, LINK_HEIGHT),
-        tone: banner.tone,
+        style: Style::Alarm(banner.tone),
+        icon: None,
         is_filled: false,
         is_chosen: false,
         is_enabled: true,
@@ -243,12 +272,12 @@ fn link_buttons(banner: &AlarmBanner) -> Vec<Button> {
 }
 
 /// Width of a row of buttons, with a space for each.
-fn width_of(buttons: &[Button]) -> i32 {
+pub(super) fn width_of(buttons: &[Button]) -> i32 {
     buttons.iter().map(|button| button.rect.w + SPACING).sum()
 }
 
 /// Puts buttons side by side from `left` on, centred vertically on `middle`.
-fn place_row<'b>(buttons: impl IntoIterator<Item = &'b mut Button>, mut left: i32, middle: i32) {
+pub(super) fn place_row<'b>(buttons: impl IntoIterator<Item = &'b mut Button>, mut left: i32, middle: i32) {
     for button in buttons {
         button.rect = Rect { x: left, y: middle - button.rect.h / 2, ..button.rect };
         left += button.rect.w + SPACING;

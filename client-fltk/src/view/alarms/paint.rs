@@ -5,7 +5,7 @@ use client_core::icon::Icon;
 use fltk::draw;
 
 use super::State;
-use super::layout::{ANSWER, Button, ICON, Target};
+use super::layout::{ANSWER, Button, ICON, Style, Target};
 use crate::look::paint::{self, BOLD, PLAIN, Rect};
 use crate::look::palette::BannerColours;
 use crate::look::{Palette, sizes};
@@ -16,6 +16,15 @@ fn colours(tone: Tone, palette: &Palette) -> BannerColours {
         Tone::Drill => palette.drill,
         Tone::Warning => palette.unsent_alarm,
         Tone::Ended => palette.ended_alarm,
+    }
+}
+
+fn button_colours(style: Style, palette: &Palette) -> BannerColours {
+    match style {
+        Style::Alarm(tone) => colours(tone, palette),
+        Style::Accept => BannerColours { ground: palette.good_fill, text: palette.on_fill },
+        Style::Decline => BannerColours { ground: palette.danger_fill, text: palette.on_fill },
+        Style::Plain => BannerColours { ground: palette.surface, text: palette.text },
     }
 }
 
@@ -35,19 +44,28 @@ pub(super) fn draw(state: &State, palette: &Palette) {
         }
         draw::pop_clip();
     }
+    if let Some((call, placed)) = state.call.as_ref().zip(state.layout.call.as_ref()) {
+        call.draw(placed, palette);
+    }
     for button in &state.layout.buttons {
         let is_hovered = button.is_enabled && state.hover == Some(button.target);
-        draw_button(button, is_hovered, state.cursor == Some(button.target), colours(button.tone, palette));
+        draw_button(button, is_hovered, state.cursor == Some(button.target), palette);
     }
 }
 
-fn draw_button(button: &Button, is_hovered: bool, has_cursor: bool, BannerColours { ground, text }: BannerColours) {
+fn draw_button(button: &Button, is_hovered: bool, has_cursor: bool, palette: &Palette) {
+    let BannerColours { ground, text } = button_colours(button.style, palette);
     let rect = button.rect;
     let (inside, ink) = if button.is_filled { (text, ground) } else { (ground, text) };
+    let edge = match button.style {
+        Style::Alarm(_) => text,
+        Style::Accept | Style::Decline => ground,
+        Style::Plain => palette.floating_edge,
+    };
     if button.target == Target::More {
         paint::fill(rect, ground);
     } else {
-        paint::boxed(if is_hovered { rect.inset(-1) } else { rect }, sizes::FIELD_RADIUS, inside, text);
+        paint::boxed(if is_hovered { rect.inset(-1) } else { rect }, sizes::FIELD_RADIUS, inside, edge);
     }
     if has_cursor {
         paint::rounded_line(rect.inset(4), sizes::FIELD_RADIUS - 2, 2, ink);
@@ -55,14 +73,14 @@ fn draw_button(button: &Button, is_hovered: bool, has_cursor: bool, BannerColour
 
     let face = match button.target {
         Target::Answer(..) => ANSWER,
-        Target::More => BOLD,
+        Target::More | Target::Call(..) => BOLD,
         Target::Link(..) => PLAIN,
     };
     let mut label = rect;
-    if button.is_chosen {
+    if let Some(icon) = button.icon {
         let mark_width = sizes::ICON + sizes::GAP;
         let left = rect.x + (rect.w - mark_width - face.width(&button.label).ceil() as i32) / 2;
-        paint::icon(Icon::Check, Rect { x: left, w: sizes::ICON, ..rect }, sizes::ICON, ink);
+        paint::icon(icon, Rect { x: left, w: sizes::ICON, ..rect }, sizes::ICON, ink);
         label = Rect { x: rect.x + mark_width, w: rect.w - mark_width, ..rect };
     }
     paint::centered(&button.label, label, face, ink);

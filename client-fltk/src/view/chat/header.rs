@@ -1,4 +1,4 @@
-//! The header of a conversation or a thread, and the bar for the newest pinned message below it.
+//! The header of a conversation or a thread, and the bars for a room's call and the newest pinned message below it.
 
 use accesskit::Role;
 use client_core::app::chat::{Input, OpenChat};
@@ -8,6 +8,7 @@ use client_core::icon::Icon;
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
+use super::call_bar::CallBar;
 use crate::look::paint::{self, BOLD, Rect, SMALL};
 use crate::look::sizes;
 use crate::view::accessibility::AccessibleText;
@@ -44,6 +45,7 @@ pub(super) struct Header {
     /// Lies over the avatar and the title. Its place says where those are drawn, even while it is hidden.
     about: Button,
     raise_alarm: Button,
+    call: Button,
     search: Button,
     pinned: Button,
     members: Button,
@@ -52,6 +54,7 @@ pub(super) struct Header {
     delete: Button,
     cancel_selection: Button,
     more: Button,
+    call_bar: CallBar,
     pin_bar: Button,
 }
 
@@ -79,6 +82,9 @@ impl Header {
             close_thread,
             about,
             raise_alarm: Button::new(ui, Style::Danger, strings::RAISE_ALARM, || Screen::RaiseAlarm),
+            call: Button::with_state(ui, Style::Icon(Icon::Phone), strings::CALL_IN_BROWSER, |app| {
+                Some(Msg::Calls(app.call_buttons()?.voice))
+            }),
             pinned: panel(Icon::Pin, strings::PINNED_MESSAGES, Screen::Messages(List::Pinned)),
             members: panel(Icon::People, strings::MEMBERS, Screen::Members),
             search: panel(Icon::Search, strings::SEARCH_HERE_TITLE, Screen::Search(Scope::Here)),
@@ -87,6 +93,7 @@ impl Header {
             delete: Button::new(ui, Style::Icon(Icon::Trash), "Delete…", || Input::DeleteSelected),
             cancel_selection: Button::new(ui, Style::Icon(Icon::Close), strings::CANCEL, || Msg::Back),
             more: Button::with_menu(ui, Icon::More, strings::MORE_ITEMS, |app| Some(app.chat()?.menu().convert())),
+            call_bar: CallBar::new(ui),
             pin_bar: Button::with_state(ui, Style::Bar(Icon::Pin, strings::PINNED_MESSAGE), "", |app| {
                 Some(app.chat()?.pin_bar()?.jump)
             }),
@@ -107,14 +114,14 @@ impl Header {
         show(&mut *self.close_thread, has_back && is_thread);
 
         let left = x + if has_back { INDENT_AFTER_BACK } else { INDENT };
-        let right = self.place_buttons(chat, left, x + w - 12, y);
+        let right = self.place_buttons(app, chat, left, x + w - 12, y);
         let title = Rect::new(left, y + 10, right - 8 - left, 2 * sizes::LINE).inset(-TITLE_PADDING);
         let about = chat.about().filter(|_| !chat.chat.selecting);
         self.about.resize(title.x, title.y, title.w, title.h);
         self.about.set_text(about.as_ref().map_or("", label_of));
         show(&mut *self.about, about.is_some());
 
-        let bottom = y + sizes::HEADER;
+        let bottom = self.call_bar.sync(app, x, y + sizes::HEADER, w);
         let pin = chat.pin_bar();
         show(&mut *self.pin_bar, pin.is_some());
         let Some(pin) = pin else { return bottom };
@@ -125,13 +132,15 @@ impl Header {
 
     /// Places the buttons from `right` to `left`, and returns the left edge of the last. Those that do not fit beside the
     /// title are hidden; their actions are also in the menu, or on a key.
-    fn place_buttons(&mut self, chat: OpenChat<'_>, left: i32, mut right: i32, top: i32) -> i32 {
+    fn place_buttons(&mut self, app: &App, chat: OpenChat<'_>, left: i32, mut right: i32, top: i32) -> i32 {
         let is_selecting = chat.chat.selecting;
         let is_plain = !is_selecting && chat.chat.thread().is_none();
         let is_on_cluster = conversations::is_on_cluster(chat.id());
         let has_alarm_button = !is_selecting && chat.may_raise_alarm();
         let alarm_width = if has_alarm_button { self.raise_alarm.text_width() - sizes::GAP } else { 0 };
-        let title_end = left + alarm_width + if is_selecting { 0 } else { TITLE };
+        let has_call_button = is_plain && app.call_buttons().is_some();
+        let call_width = if has_call_button { sizes::ICON_BUTTON + sizes::GAP } else { 0 };
+        let title_end = left + alarm_width + call_width + if is_selecting { 0 } else { TITLE };
         show(&mut *self.more, !is_selecting);
         if !is_selecting {
             right -= sizes::ICON_BUTTON + sizes::GAP;
@@ -153,7 +162,10 @@ impl Header {
             }
             show(&mut **button, is_shown);
         }
-        // This one is never hidden for lack of space.
+        // These two are never hidden for lack of space.
+        show(&mut *self.call, has_call_button);
+        right -= call_width;
+        self.call.place_in_header(right, top);
         show(&mut *self.raise_alarm, has_alarm_button);
         if has_alarm_button {
             right -= alarm_width + sizes::GAP;

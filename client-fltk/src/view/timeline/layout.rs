@@ -63,6 +63,9 @@ const AVATARS: i32 = sizes::AVATAR + 8;
 /// Font of a lone emoji, which takes two lines.
 pub(super) const LARGE: Face = Face { bold: false, size: 32 };
 
+/// Distance from the icon of a call to its description.
+pub(super) const CALL_INDENT: i32 = 26;
+
 /// Side of a button beside a bubble.
 const BUTTON: i32 = 28;
 
@@ -312,6 +315,7 @@ impl Cache {
         let mentions = chat.mentions(row_id);
         let is_shortened = chat.show_more(row_id).is_some();
         let is_large = emoji::is_lone(body.text);
+        let call = chat.call_entry(row_id);
         let source = self.blocks.hasher().hash_one((
             is_shortened,
             body.text,
@@ -319,7 +323,10 @@ impl Cache {
             mentions::named(chat.cx.model, &mentions),
         ));
         if self.blocks.get(&row_id).is_none_or(|(known, ..)| *known != source) {
-            let parse = || chat.formatted(row_id).unwrap_or_else(|| Formatted::plain(""));
+            let parse = || match call {
+                Some(call) => Formatted::plain(call.text),
+                None => chat.formatted(row_id).unwrap_or_else(|| Formatted::plain("")),
+            };
             let lines_max = if is_shortened { SHORTENED_LINES } else { usize::MAX };
             self.blocks.insert(row_id, (source, Text::new(parse, inner, lines_max, run_width)));
         }
@@ -334,6 +341,7 @@ impl Cache {
             .last()
             .map_or(0.0, |line| if is_large { LARGE.width(body.text) } else { line.inset + line.width() })
             .ceil() as i32;
+        let last = last + call.map_or(0, |_| CALL_INDENT);
         let is_filled = block
             .lines
             .last()
@@ -350,7 +358,7 @@ impl Cache {
         row.quote_top += label.map_or(0, |_| sizes::LINE);
         row.text_top = row.quote_top + quote.map_or(0, |_| QUOTE) + attached.1;
         row.is_own = own;
-        let width = if beside { widest.max(last + META_GAP + meta) } else { widest.max(meta) };
+        let width = if beside { widest.max(last + META_GAP + meta) } else { widest.max(last.min(inner)).max(meta) };
         let further_lines = i32::from(!beside) + i32::from(is_large);
         let height = (text.height() + further_lines * sizes::LINE).max(sizes::LINE);
         let mut y = if row.day || row.has_divider {

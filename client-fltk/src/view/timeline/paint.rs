@@ -1,15 +1,17 @@
 //! Drawing of the rows in view.
 
 use client_core::app::chat::{OpenChat, RowContent, RowId};
+use client_core::app::describe::calls::CallEntry;
 use client_core::app::describe::{Avatar, messages};
 use client_core::app::{App, strings};
+use client_core::icon::Icon;
 use fltk::draw;
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
 use super::layout::{
-    BUBBLE_X, BUBBLE_Y, DAY, LARGE, MARGIN, META_SPACE, NAME, QUOTE, REPLIER, REPLIER_STEP, Row, status_label,
-    time_label, width_of_repliers,
+    BUBBLE_X, BUBBLE_Y, CALL_INDENT, DAY, LARGE, MARGIN, META_SPACE, NAME, QUOTE, REPLIER, REPLIER_STEP, Row,
+    status_label, time_label, width_of_repliers,
 };
 use super::text::Look;
 use super::{BAR, BAR_REACH, TimelineState, Ui, cards};
@@ -149,7 +151,9 @@ impl TimelineState {
             paint::line(&text, if sender.is_some() { Rect { y: half.y + half.h, ..half } } else { line }, SMALL, dim);
         }
         reactions(row, chat, window, palette);
-        if client_core::emoji::is_lone(body.text) {
+        if let Some(call) = chat.call_entry(row.id) {
+            call_entry(call, line_at(row.text_top), palette);
+        } else if client_core::emoji::is_lone(body.text) {
             paint::text(
                 body.text,
                 inner.x,
@@ -173,6 +177,14 @@ impl TimelineState {
         }
         meta(chat, row.id, &found, line_at(row.meta_top + 1), dim, palette);
     }
+}
+
+/// Draws the icon and the description of a call, in place of the text of its message.
+fn call_entry(call: CallEntry, line: Rect, palette: &Palette) {
+    let (icon, rgb) =
+        if call.is_missed { (Icon::PhoneMissed, palette.danger_text) } else { (Icon::Phone, palette.text) };
+    paint::icon(icon, Rect { w: sizes::ICON, ..line }, 18, rgb);
+    paint::line(call.text, Rect { x: line.x + CALL_INDENT, w: line.w - CALL_INDENT, ..line }, PLAIN, rgb);
 }
 
 /// Draws the link to the replies, and the buttons of the row under the mouse.

@@ -15,8 +15,10 @@ async function findClient({ origin, host, hostname }) {
 
 const links = document.querySelectorAll("a.open");
 const found = findClient(links[0]);
+// The desktop client names the conversation of a call.
+const conversation = /^\?c=\d+$/.test(location.search) ? location.search : "";
 // An invitation is in the URL's fragment, which never reaches the server. So only a script can pass it on.
-const destination = async () => `${await found}/${location.hash}`;
+const destination = async () => `${await found}/${conversation}${location.hash}`;
 
 for (const link of links) {
   link.hash = location.hash;
@@ -27,5 +29,5 @@ for (const link of links) {
   destination().then((url) => (link.href = url));
 }
 
-// An invited device that accepts the certificate already has nothing to do here.
-if (location.hash && (await answers(await found))) location.replace(await destination());
+// A device that is on its way to an invitation or a call, and accepts the certificate already, has nothing to do here.
+if ((location.hash || conversation) && (await answers(await found))) location.replace(await destination());

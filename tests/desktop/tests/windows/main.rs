@@ -5,6 +5,7 @@
 mod accessibility;
 mod admin;
 mod alarms;
+mod calls;
 mod conversations;
 mod formatting;
 mod integration;

@@ -81,6 +81,8 @@ pub enum Action {
     UseLink(Secret, Box<Invitation>),
     /// Raises an alarm, whose progress its banner shows.
     RaiseAlarm(NewAlarm),
+    /// Posts the link to a new meeting in the conversation with this id, and opens it.
+    StartMeeting(u64),
 }
 
 /// An alarm that the user has confirmed.

@@ -3,9 +3,10 @@
 use wire::limits::SIGNAL_TTL_MS;
 use wire::time::Millis;
 use wire::v2::Request;
-use wire::v2::call::{CALL_TEXT, EndCause, MISSED_CALL_TEXT, OwnedRelay, OwnedSignal};
+use wire::v2::call::{CALL_TEXT, EndCause, MISSED_CALL_TEXT, OwnedRelay, OwnedSignal, SignalKind};
 use wire::v2::code::Remedy;
 
+use super::handoff::{Goal, Handoff};
 use super::rules;
 use crate::app::base::{CONFIRM_DELAY_MS, CallNotification, Cmd, Outcome, Output, Reply, Requests};
 use crate::app::context::Context;
@@ -13,13 +14,21 @@ use crate::app::describe::rooms;
 use crate::app::strings;
 use crate::call::{self, Calls, EndReason, Incoming, MediaEvent, SignalRefusal, Source};
 use crate::command::{Answer, Command, Failure};
-use crate::model::{Delta, LinkState, Model, Renumbered, is_provisional};
+use crate::model::{Conversation, Delta, LinkState, Model, Renumbered, is_provisional};
 
 /// Milliseconds between two runs of the timers while a call rings or lasts.
 const TICK_MS: u64 = 500;
 
 /// Milliseconds for which the card of a call that has ended normally is shown. The card of a failure stays.
 const ENDED_SHOWN_MS: u64 = 3_000;
+
+/// Milliseconds after answering or declining in which the message of that call is marked as read. On a slow link it arrives
+/// well after the ring.
+const MESSAGE_EXPECTED_MS: u64 = 10_000;
+
+/// Milliseconds between two inputs from which the device counts as having slept. A browser runs the timers of a hidden tab
+/// at least once a minute.
+const SLEEP_MS_MIN: u64 = 2 * 60 * 1000;
 
 /// Bits of an endpoint. JSON parsers that read numbers as doubles keep 53.
 const ENDPOINT_BITS: u32 = 52;
@@ -54,8 +63,10 @@ pub enum Input {
     HangUp,
     /// The user presses the button of the microphone, the camera or the screen.
     Toggle(Source),
-    /// The user closes the card of a call that has ended.
+    /// The user closes the card of a call that has ended, or the instructions for the browser.
     Dismiss,
+    /// The program could not carry out the [`Cmd::OpenUrl`] with this URL.
+    NotOpened(String),
     /// An event of the browser's WebRTC.
     Media(MediaEvent),
 }
@@ -65,11 +76,14 @@ pub(in crate::app) struct CallsPart {
     pub(super) machine: Calls,
     pub(super) clock: SteadyClock,
     pub(super) ended: Option<Ended>,
+    pub(super) handoff: Option<Handoff>,
     requests: Requests<Purpose>,
     /// The message of the user's latest call in a direct conversation.
     message: Option<CallMessage>,
     /// The incoming call that has a notification.
     notified: Option<Incoming>,
+    /// The latest call that the user has answered or declined, on any device.
+    handled: Option<Handled>,
 }
 
 /// A monotonic clock that is derived from the wall clock of the inputs. It ignores a step back, and a long step forward
@@ -106,6 +120,13 @@ impl Ended {
     }
 }
 
+/// A call that the user has reacted to. Its message is no news to them.
+#[derive(Debug)]
+struct Handled {
+    conversation: u64,
+    at: Millis,
+}
+
 #[derive(Debug)]
 enum Purpose {
     Signal(Box<OwnedSignal>),
@@ -114,6 +135,7 @@ enum Purpose {
     Open(u64),
     /// Posts the message of the call from this endpoint.
     Announce(u64),
+    MarkRead,
 }
 
 /// The message of a call. It is edited once it is stored and the call is missed, which may happen in either order.
@@ -127,15 +149,19 @@ struct CallMessage {
 
 impl CallsPart {
     pub(in crate::app) fn update(&mut self, input: Input, cx: Context<'_>, out: &mut Output) {
-        let now = self.clock.advance(cx.now_ms);
+        let now = self.advance_clock(cx.now_ms);
+        if let Input::Answer { conversation, call, .. } | Input::Decline { conversation, call } = input {
+            // A tap that was aimed at whatever the incoming call has covered must not turn the microphone on.
+            if !self.has_rung_long_enough(conversation, call) {
+                return;
+            }
+            self.handled = Some(Handled { conversation, at: now });
+        }
         match input {
             Input::Start { conversation, video } => self.start(conversation, video, cx, out),
-            // A tap that was aimed at whatever the incoming call has covered must not turn the microphone on.
-            Input::Answer { conversation, call, .. } | Input::Decline { conversation, call }
-                if !self.has_rung_long_enough(conversation, call) => {}
             Input::Answer { conversation, call, .. } if !cx.device.has_webrtc => {
-                self.machine.silence(conversation, call, now);
-                out.push(Cmd::OpenUrl(cx.model.url(conversation, None)));
+                self.machine.silence(conversation, call);
+                self.handoff = Some(Handoff::open(conversation, Goal::Answer, cx, out));
             }
             Input::Answer { conversation, call, video } => {
                 self.machine.answer(conversation, call, new_endpoint(out), video, now);
@@ -143,10 +169,33 @@ impl CallsPart {
             }
             Input::Decline { conversation, call } => self.machine.decline(conversation, call, now),
             Input::HangUp => self.machine.end(EndReason::HungUp, now),
-            Input::Toggle(source) => self.machine.toggle(source, now),
-            Input::Dismiss => self.ended = None,
+            Input::Toggle(source) => self.machine.toggle(source),
+            Input::Dismiss => {
+                self.ended = None;
+                self.handoff = None;
+            }
+            Input::NotOpened(url) => {
+                if !self.handoff.as_mut().is_some_and(|handoff| handoff.handle_failure(&url)) {
+                    out.notice(strings::LINK_NOT_OPENED);
+                }
+            }
             Input::Media(event) => self.machine.handle_media(event, now),
         }
+    }
+
+    fn advance_clock(&mut self, wall_ms: u64) -> Millis {
+        let has_slept = wall_ms.saturating_sub(self.clock.wall_ms) >= SLEEP_MS_MIN;
+        let now = self.clock.advance(wall_ms);
+        if has_slept {
+            self.machine.handle_wake_up(now);
+        }
+        now
+    }
+
+    /// The incoming call to show: the oldest, unless a later one may interrupt the user and it may not.
+    pub(super) fn shown_incoming(&self, cx: Context<'_>) -> Option<&Incoming> {
+        let incoming = self.machine.incoming();
+        incoming.iter().find(|call| rules::may_interrupt(call.conversation, cx)).or(incoming.first())
     }
 
     fn has_rung_long_enough(&self, conversation: u64, call: u64) -> bool {
@@ -161,8 +210,9 @@ impl CallsPart {
             return;
         }
         if !cx.device.has_webrtc {
-            let url = if is_provisional(conversation) { page_url(model) } else { model.url(conversation, None) };
-            return out.push(Cmd::OpenUrl(url));
+            let goal = if self.machine.in_room(conversation).is_empty() { Goal::Start } else { Goal::Join };
+            self.handoff = Some(Handoff::open(conversation, goal, cx, out));
+            return;
         }
         match self.machine.current() {
             Some(call) if call.conversation() == conversation => return,
@@ -191,7 +241,13 @@ impl CallsPart {
             if let Delta::Signal(signal) = delta
                 && let Some(conversation) = cx.model.conversations.get(&signal.conversation)
             {
-                let now = self.clock.advance(cx.now_ms);
+                let now = self.advance_clock(cx.now_ms);
+                let is_own = signal.sender == cx.model.me();
+                let is_reaction =
+                    signal.kind == SignalKind::Accept.number() || signal.cause == EndCause::Declined.number();
+                if is_own && is_reaction {
+                    self.handled = Some(Handled { conversation: signal.conversation, at: now });
+                }
                 self.machine.handle_signal(signal, cx.model.me(), conversation.room.is_some(), now);
             }
         }
@@ -203,7 +259,7 @@ impl CallsPart {
 
     pub(in crate::app) fn handle_reply(&mut self, reply: &mut Reply, cx: Context<'_>) {
         let Some((purpose, outcome)) = self.requests.claim(reply) else { return };
-        let now = self.clock.advance(cx.now_ms);
+        let now = self.advance_clock(cx.now_ms);
         let refusal = final_refusal(&outcome);
         match (purpose, outcome, refusal) {
             (Purpose::Signal(sent), Ok(Answer::Excluded(users)), _) => self.machine.handle_reply(&sent, Ok(users), now),
@@ -218,7 +274,7 @@ impl CallsPart {
             (Purpose::Announce(endpoint), Ok(Answer::Stored { conversation, number }), _) if number != 0 => {
                 self.message_of(endpoint).stored = Some((conversation, number));
             }
-            (Purpose::Signal(_) | Purpose::Open(_) | Purpose::Announce(_), _, _) => {}
+            (Purpose::Signal(_) | Purpose::Open(_) | Purpose::Announce(_) | Purpose::MarkRead, _, _) => {}
         }
     }
 
@@ -232,14 +288,15 @@ impl CallsPart {
         self.machine.current().map(call::Call::conversation)
     }
 
-    /// Ids of the conversations in which a call is ringing.
-    pub(in crate::app) fn ringing_in(&self) -> Vec<u64> {
-        self.machine.incoming().iter().map(|incoming| incoming.conversation).collect()
+    /// Ids of the conversations whose messages must not notify yet, because a call is ringing or was just answered.
+    pub(in crate::app) fn quiet_conversations(&self) -> Vec<u64> {
+        let ringing = self.machine.incoming().iter().map(|incoming| incoming.conversation);
+        ringing.chain(self.handled.as_ref().map(|handled| handled.conversation)).collect()
     }
 
     /// Runs at the end of every input.
     pub(in crate::app) fn poll(&mut self, cx: Context<'_>, out: &mut Output) {
-        let now = self.clock.advance(cx.now_ms);
+        let now = self.advance_clock(cx.now_ms);
         let is_logged_out = matches!(cx.model.link.state, LinkState::LogInNeeded { .. });
         if self.conversation().is_some_and(|conversation| is_logged_out || !rooms::may_write(cx.model, conversation)) {
             self.machine.end(EndReason::NotAllowed, now);
@@ -255,7 +312,23 @@ impl CallsPart {
             out.send_quietly(Command::edit(conversation, number, MISSED_CALL_TEXT, Vec::new()));
         }
         self.ended.take_if(|ended| !ended.is_failure() && now.since(ended.at) >= ENDED_SHOWN_MS);
+        self.mark_handled_call_as_read(cx.model, out);
+        self.handoff.take_if(|handoff| handoff.has_expired(cx.now_ms));
         self.update_notification(cx, out);
+    }
+
+    /// Marks the message of a call as read once the user has answered or declined, unless other messages are unread too.
+    fn mark_handled_call_as_read(&mut self, model: &Model, out: &mut Output) {
+        let now = self.clock.now;
+        self.handled.take_if(|handled| now.since(handled.at) >= MESSAGE_EXPECTED_MS);
+        if let Some(Handled { conversation, .. }) = self.handled
+            && model.unread(conversation) == 1
+            && let Some(newest) = model.conversations.get(&conversation).and_then(Conversation::newest)
+            && *newest.text == *CALL_TEXT
+            && !self.requests.purposes().any(|purpose| matches!(purpose, Purpose::MarkRead))
+        {
+            self.requests.add(Command::MarkRead { conversation, upto: newest.number }, Purpose::MarkRead, out);
+        }
     }
 
     fn perform(&mut self, output: call::Output, cx: Context<'_>, out: &mut Output) {
@@ -283,15 +356,16 @@ impl CallsPart {
 
     /// Keeps a notification for the call that is ringing. A tab that was never clicked may not play the ringtone.
     fn update_notification(&mut self, cx: Context<'_>, out: &mut Output) {
-        let wanted = self.machine.incoming().first().filter(|incoming| rules::may_interrupt(incoming.conversation, cx));
+        let wanted =
+            self.shown_incoming(cx).copied().filter(|incoming| rules::may_interrupt(incoming.conversation, cx));
         let identity = |incoming: &Incoming| (incoming.conversation, incoming.call);
-        if wanted.map(identity) == self.notified.as_ref().map(identity) {
+        if wanted.as_ref().map(identity) == self.notified.as_ref().map(identity) {
             return;
         }
         if let Some(previous) = self.notified.take() {
             out.push(Cmd::WithdrawCall(previous.conversation));
         }
-        if let Some(&incoming) = wanted {
+        if let Some(incoming) = wanted {
             self.notified = Some(incoming);
             out.push(Cmd::NotifyCall(CallNotification {
                 conversation: incoming.conversation,
@@ -306,7 +380,10 @@ impl CallsPart {
     /// When [`CallsPart::poll`] has to run next, in Unix milliseconds.
     pub(in crate::app) fn poll_timeout(&self, now_ms: u64) -> Option<u64> {
         let has_fading_card = self.ended.as_ref().is_some_and(|ended| !ended.is_failure());
-        (has_fading_card || !self.machine.is_idle()).then_some(now_ms + TICK_MS)
+        if has_fading_card || self.handled.is_some() || !self.machine.is_idle() {
+            return Some(now_ms + TICK_MS);
+        }
+        self.handoff.as_ref()?.poll_timeout()
     }
 
     /// Ends the call and withdraws the notification, because the login has ended.
@@ -330,11 +407,6 @@ fn final_refusal(outcome: &Outcome) -> Option<SignalRefusal> {
         }
         Ok(_) | Err(_) => None,
     }
-}
-
-/// The address of the browser client.
-fn page_url(model: &Model) -> String {
-    model.origin().map(|origin| format!("{origin}/")).unwrap_or_default()
 }
 
 /// Chooses an endpoint. It has to be unique, but is no secret, so a counter does if there is no randomness.

@@ -3,6 +3,7 @@
 use wire::limits::CALL_PARTICIPANTS_MAX;
 use wire::v2::call::EndCause;
 
+use super::handoff::HandoffView;
 use super::rules;
 use super::state::{CallsPart, Input};
 use crate::app::context::Context;
@@ -133,6 +134,8 @@ pub struct EndedView {
     pub retry: Option<Input>,
     /// Whether the page that tests the microphone and the connection may help.
     pub offers_test: bool,
+    /// Whether a meeting may help, because the call is full.
+    pub offers_meeting: bool,
 }
 
 /// The sound that a program plays for a call, in a loop.
@@ -171,7 +174,7 @@ impl CallsPart {
     }
 
     pub(in crate::app) fn incoming(&self, cx: Context<'_>) -> Option<IncomingView> {
-        let incoming = self.machine.incoming().first()?;
+        let incoming = self.shown_incoming(cx)?;
         let conversation = incoming.conversation;
         let call = incoming.call;
         let has_video = incoming.video && cx.device.has_webrtc;
@@ -198,7 +201,7 @@ impl CallsPart {
         let toggle = |source, is_on, [off, on]: [&'static str; 2]| Toggle {
             label: if is_on { on } else { off },
             is_on,
-            is_available: is_on || call.obstacle(source, now).is_none(),
+            is_available: is_on || call.obstacle(source).is_none(),
             input: Input::Toggle(source),
         };
         let own_notice = tracks.notice.map(|notice| strings::track_notice(notice, CAMERAS_PARTICIPANTS_MAX));
@@ -254,7 +257,12 @@ impl CallsPart {
             is_failure: ended.is_failure(),
             retry: may_retry.then_some(Input::Start { conversation, video: false }),
             offers_test,
+            offers_meeting: ended.reason == EndReason::Full,
         })
+    }
+
+    pub(in crate::app) fn handoff_view(&self, cx: Context<'_>) -> Option<HandoffView> {
+        self.handoff.as_ref().map(|handoff| handoff.view(cx))
     }
 
     pub(in crate::app) fn sound(&self, cx: Context<'_>) -> Option<CallSound> {
@@ -262,7 +270,7 @@ impl CallsPart {
             let is_ringing = call.direct_stage() == Some(DirectStage::Ringing) && !call.is_waiting_for_microphone();
             return (is_ringing && !cx.model.has_silent_alarm()).then_some(CallSound::RingBack);
         }
-        let incoming = self.machine.incoming().first()?;
+        let incoming = self.shown_incoming(cx)?;
         let is_audible = rules::may_interrupt(incoming.conversation, cx) && rules::may_sound(cx);
         is_audible.then_some(CallSound::Ringtone(incoming.call))
     }

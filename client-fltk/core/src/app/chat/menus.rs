@@ -4,7 +4,7 @@ use super::content::{RowContent, RowId};
 use super::open::OpenChat;
 use super::state::Input;
 use crate::app::base::{self, Action, Compose, FileAction, List, Question, Reportable, Scope, Screen};
-use crate::app::describe::{conversations, messages, people, rooms};
+use crate::app::describe::{calls, conversations, messages, people, rooms};
 use crate::app::{files, strings};
 use crate::command::Command;
 use crate::format::{BlockKind, Formatted};
@@ -90,8 +90,14 @@ impl OpenChat<'_> {
         ]
     }
 
+    /// The action that starts a meeting; `None` if no meeting URL is set, or if the user cannot post here.
+    pub(in crate::app) fn start_meeting(self) -> Option<Action> {
+        calls::meeting_url(self.cx.model, self.cx.policy(), self.id()).map(|_| Action::StartMeeting(self.id()))
+    }
+
     fn people_items(self) -> Vec<Item> {
         let mut items = Vec::new();
+        items.extend(optional(Icon::Video, strings::START_MEETING, self.start_meeting()));
         if self.is_live() {
             items.push(Item::new(Icon::Bell, strings::NOTIFICATIONS_ITEM, Screen::Notify).with_shortcut('m'));
         }
@@ -246,10 +252,10 @@ impl OpenChat<'_> {
         let is_local = is_refused || outgoing.state == WriteState::Queued;
         // In a read-only conversation, the text would disappear into a composer that is hidden.
         let may_rewrite = is_local && self.why_read_only().is_none();
-        let has_files = !self.attachments(row_id).is_empty();
+        let is_text = self.attachments(row_id).is_empty() && self.call_entry(row_id).is_none();
         let mut items = group([
             optional(Icon::Retry, strings::RESEND, (may_rewrite && is_refused).then_some(Compose::Resend(key))),
-            optional(Icon::Edit, strings::EDIT_UNSENT, (may_rewrite && !has_files).then_some(Compose::Rewrite(key))),
+            optional(Icon::Edit, strings::EDIT_UNSENT, (may_rewrite && is_text).then_some(Compose::Rewrite(key))),
             self.copy_text(row_id),
             optional(Icon::Code, strings::COPY_CODE_ITEM, self.copy_code(row_id)),
         ]);

@@ -161,7 +161,9 @@ impl<'a> OpenChat<'a> {
     /// The call that a row stands for, which a view shows in place of its text.
     pub fn call_entry(self, row_id: RowId) -> Option<CallEntry> {
         let model = self.cx.model;
-        let body = self.shown(row_id)?.body().filter(|_| self.attachments(row_id).is_empty())?;
+        let content = self.shown(row_id)?;
+        let is_plain = content.references().is_none_or(|it| !it.forwarded && it.files.is_empty());
+        let body = content.body().filter(|_| is_plain)?;
         calls::entry(model, self.id(), body.by.unwrap_or(model.me()), body.text)
     }
 
@@ -250,7 +252,7 @@ impl<'a> OpenChat<'a> {
     /// The input that edits a row; `None` if that is not possible.
     pub fn edit(self, row_id: RowId) -> Option<Input> {
         let message = self.message(row_id).filter(|message| rooms::may_edit(self.cx.model, self.id(), message))?;
-        Some(Action::Compose(Compose::Edit(message.number)).into())
+        self.call_entry(row_id).is_none().then(|| Action::Compose(Compose::Edit(message.number)).into())
     }
 
     /// The input for the Up arrow in the empty composer, which edits the user's last message. If that message is still being

@@ -8,7 +8,7 @@ use super::text::join_lines;
 use crate::app::base::{Action, Cmd, Output, Question};
 use crate::app::context::Context;
 use crate::app::describe::conversations::is_on_cluster;
-use crate::app::describe::{messages, rooms};
+use crate::app::describe::{calls, messages, rooms};
 use crate::app::files::Staging;
 use crate::command::Command;
 use crate::format::MENTION_SIGNS;
@@ -245,7 +245,8 @@ impl Composer {
         // In a thread, Up must not edit a message that the thread hides.
         let is_in = |thread: &InThread| [last.number, last.details().references.reply_to].contains(&thread.root);
         let is_shown = self.thread.as_ref().is_none_or(is_in);
-        (is_shown && rooms::may_edit(model, self.conversation, last)).then_some(last.number)
+        let is_call = calls::entry_of(model, self.conversation, last).is_some();
+        (is_shown && !is_call && rooms::may_edit(model, self.conversation, last)).then_some(last.number)
     }
 
     /// Whether the user has sent a message that the conversation does not show as stored yet.

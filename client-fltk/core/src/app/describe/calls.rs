@@ -1,9 +1,12 @@
-//! How the message of a call is shown in the history.
+//! How the message of a call is shown in the history, and where a meeting can be started.
 
 use wire::v2::call::{CALL_TEXT, MISSED_CALL_TEXT};
+use wire::v2::meeting;
 
+use super::rooms;
+use crate::admin::Policy;
 use crate::app::strings;
-use crate::model::Model;
+use crate::model::{Message, Model};
 
 /// A message that stands for a call. Views show it with an icon and this description, in place of its text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,4 +31,26 @@ pub fn entry(model: &Model, conversation: u64, sender: u64, text: &str) -> Optio
         _ => return None,
     };
     Some(CallEntry { text: description, is_missed: text == MISSED_CALL_TEXT && !is_own })
+}
+
+/// The meeting URL, if there is one and the user may post it in the conversation. Calls need not be turned on.
+pub(in crate::app) fn meeting_url<'a>(model: &Model, policy: Option<&'a Policy>, conversation: u64) -> Option<&'a str> {
+    let url = policy?.meeting_url.as_str();
+    // Nodes check this too, but a program that opens a URL must not rely on that.
+    meeting::check_url(url).ok()?;
+
+    let is_confirmed = model.unconfirmed_name(conversation).is_none();
+    (is_confirmed && rooms::may_write(model, conversation)).then_some(url)
+}
+
+/// The [`entry`] of a stored message. A forwarded one is no call in this conversation.
+pub fn entry_of(model: &Model, conversation: u64, message: &Message) -> Option<CallEntry> {
+    let references = &message.details().references;
+    let is_plain = !references.forwarded && references.files.is_empty();
+    entry(model, conversation, message.sender, &message.text).filter(|_| is_plain)
+}
+
+/// Replaces the `excerpt` of a call's message with the description that the history has. Any other is returned as it is.
+pub fn describe_excerpt(model: &Model, conversation: u64, sender: u64, excerpt: String) -> String {
+    entry(model, conversation, sender, &excerpt).map_or(excerpt, |entry| strings::call_excerpt(entry.text))
 }

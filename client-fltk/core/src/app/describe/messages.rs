@@ -2,6 +2,7 @@
 
 use wire::limits::{PEOPLE_PER_REPLY_MAX, UNREAD_MENTIONS_MAX};
 
+use super::calls;
 use crate::app::strings;
 use crate::command::Command;
 use crate::format::Formatted;
@@ -38,7 +39,10 @@ impl Quote {
         }
         Some(match model.notice_text(message).filter(|_| message.notice.is_some()) {
             Some(text) => Self { number, sender: None, text },
-            None => Self { number, sender: Some(model.name(message.sender)), text: excerpt_of(message) },
+            None => {
+                let text = calls::describe_excerpt(model, conversation, message.sender, excerpt_of(message));
+                Self { number, sender: Some(model.name(message.sender)), text }
+            }
         })
     }
 
@@ -77,6 +81,7 @@ pub fn with_origin(message: &Message, shown: String) -> String {
 
 /// The `excerpt` of a message as the list shows it. In a room it begins with the name of the `sender`.
 pub fn preview(model: &Model, conversation: u64, sender: u64, excerpt: String) -> String {
+    let excerpt = calls::describe_excerpt(model, conversation, sender, excerpt);
     if sender == model.me() || model.room(conversation).is_none() {
         excerpt
     } else if model.may_reach(sender, Exposure::Message(conversation)) {

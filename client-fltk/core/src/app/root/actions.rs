@@ -12,7 +12,7 @@ use crate::model::{Contact, Model, Person, Renumbered};
 
 impl App {
     pub(super) fn act(&mut self, action: Action) {
-        let Parts { cx, alarms, login, workspace, out, .. } = self.parts();
+        let Parts { cx, alarms, login, meetings, workspace, out, .. } = self.parts();
         match action {
             Action::Go(destination) => self.go(destination),
             Action::Replace { conversation, destination } => {
@@ -78,6 +78,7 @@ impl App {
             Action::Confirm(step) => self.handle_confirmation(step),
             Action::UseLink(code, invitation) => *login = Login::with_link(code, invitation),
             Action::RaiseAlarm(alarm) => alarms.raise(alarm, cx.model, out),
+            Action::StartMeeting(conversation) => meetings.start(conversation, cx, out),
         }
     }
 

@@ -6,7 +6,7 @@ use super::state::{App, DriverState, Page};
 use super::workspace::Top;
 use crate::app::alarms::AlarmBanner;
 use crate::app::base::{Action, Destination, EmojiTarget, Intent, Place, Position, Question, Route, Screen, Tab};
-use crate::app::calls::{CallButtons, CallSound, CallView, EndedView, IncomingView, RoomCallBar};
+use crate::app::calls::{CallButtons, CallSound, CallView, EndedView, HandoffView, IncomingView, RoomCallBar};
 use crate::app::chat::{OpenChat, RowId};
 use crate::app::describe::notifications;
 use crate::app::emoji_picker::EmojiPicker;
@@ -211,6 +211,12 @@ impl App {
         self.session.calls.buttons(self.conversation()?, self.cx())
     }
 
+    /// The input of the button [`strings::START_MEETING`], which posts the meeting URL in the open conversation and opens
+    /// it; `None` if no such URL is set, or if the user cannot post there.
+    pub fn meeting_button(&self) -> Option<Msg> {
+        self.chat()?.start_meeting().map(Msg::from)
+    }
+
     /// The bar of the open room, while others are in its call and the user is not.
     pub fn room_call_bar(&self) -> Option<RoomCallBar> {
         self.session.calls.room_bar(self.conversation()?, self.cx())
@@ -234,6 +240,11 @@ impl App {
     /// The card that says why the user's call has ended.
     pub fn ended_call(&self) -> Option<EndedView> {
         self.session.calls.ended_view(self.cx())
+    }
+
+    /// The instructions that a program without WebRTC shows after it has passed a call to the browser.
+    pub fn call_handoff(&self) -> Option<HandoffView> {
+        self.session.calls.handoff_view(self.cx())
     }
 
     /// The sound that the program has to play for a call. The sound of an alarm takes precedence.

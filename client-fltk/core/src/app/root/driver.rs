@@ -79,7 +79,7 @@ impl App {
         let Parts { cx, calls, workspace, notifier, out, .. } = self.parts();
         workspace.handle_changes(deltas, open_room, cx, out);
         calls.handle_changes(deltas, cx);
-        notifier.set_ringing(calls.ringing_in());
+        notifier.hold_back(calls.quiet_conversations());
         notifier.handle_changes(deltas, is_main, workspace.conversation_in_view(cx), cx, out);
         if self.is_online() && (!was_online || !ended.is_empty()) {
             self.handle_connected();
@@ -134,7 +134,7 @@ impl App {
         self.login.is_wanted = false;
         self.about.ask(Command::About, &mut self.out);
         self.session.alarms.handle_connected();
-        self.session.cache.handle_connected(&mut self.out);
+        self.session.cache.handle_connected(self.now_ms, &mut self.out);
         self.session.downloads.handle_connected(&mut self.out);
         let Parts { cx, workspace, out, .. } = self.parts();
         workspace.handle_connected(cx, out);

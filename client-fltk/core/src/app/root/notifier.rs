@@ -27,9 +27,9 @@ pub(super) struct Notifier {
     /// Conversation id and message number of each mention that has already had its chance to notify.
     mentions: BTreeSet<(u64, u64)>,
     shown: BTreeMap<u64, Shown>,
-    /// Ids of the conversations in which a call is ringing. The call has a notification of its own, so its message notifies
-    /// only afterwards, when it has been missed.
-    ringing: Vec<u64>,
+    /// Ids of the conversations whose messages notify later. A call that is ringing has a notification of its own, so its
+    /// message notifies only once the call has been missed.
+    held_back: Vec<u64>,
     /// Number of unread messages before the changes that are being handled.
     unread_before: u64,
     wants_attention: bool,
@@ -63,8 +63,9 @@ impl Notifier {
         self.unread_before = notifications::unread_total(cx.model, None, cx.now_ms);
     }
 
-    pub(super) fn set_ringing(&mut self, conversations: Vec<u64>) {
-        self.ringing = conversations;
+    /// Postpones the notifications of these conversations, and no others. Returns whether that is a change.
+    pub(super) fn hold_back(&mut self, conversations: Vec<u64>) -> bool {
+        std::mem::replace(&mut self.held_back, conversations) != self.held_back
     }
 
     /// Raises and withdraws notifications after the model has applied `deltas`. `is_shown` tells whether the main page
@@ -111,7 +112,7 @@ impl Notifier {
     /// remembers it.
     fn find_unread(&mut self, model: &Model) -> BTreeMap<u64, Due> {
         let mut due = BTreeMap::new();
-        for found in model.conversations.values().filter(|found| !self.ringing.contains(&found.id)) {
+        for found in model.conversations.values().filter(|found| !self.held_back.contains(&found.id)) {
             let is_text_on_its_way = self.is_armed && found.lacks_newest();
             if let Some(number) = newest_unread(model, found).filter(|_| !is_text_on_its_way)
                 && self.newest.get(&found.id).is_none_or(|&considered| considered < number)

@@ -8,7 +8,7 @@ use crate::admin::About;
 use crate::app::alarms::Alarms;
 use crate::app::base::{Device, Fetch, Output, SecretSource};
 use crate::app::cache::Cache;
-use crate::app::calls::CallsPart;
+use crate::app::calls::{CallsPart, Meetings};
 use crate::app::context::Context;
 use crate::app::files::Downloads;
 use crate::app::held::HeldRequests;
@@ -51,6 +51,7 @@ pub(super) struct Session {
     pub(super) alarms: Alarms,
     pub(super) cache: Cache,
     pub(super) calls: CallsPart,
+    pub(super) meetings: Meetings,
     pub(super) downloads: Downloads,
     pub(super) held: HeldRequests,
     pub(super) workspace: Workspace,
@@ -78,6 +79,7 @@ pub(super) struct Parts<'a> {
     pub(super) cx: Context<'a>,
     pub(super) alarms: &'a mut Alarms,
     pub(super) calls: &'a mut CallsPart,
+    pub(super) meetings: &'a mut Meetings,
     pub(super) login: &'a mut Login,
     pub(super) workspace: &'a mut Workspace,
     pub(super) notifier: &'a mut Notifier,
@@ -116,12 +118,22 @@ impl App {
     }
 
     pub(super) fn parts(&mut self) -> Parts<'_> {
-        let Session { alarms, cache, calls, downloads, held, workspace, notifier, subscriptions, .. } =
+        let Session { alarms, cache, calls, downloads, held, meetings, workspace, notifier, subscriptions, .. } =
             &mut self.session;
         let about = self.about.value();
         let cx =
             Context { model: &self.model, now_ms: self.now_ms, device: &self.device, about, cache, downloads, held };
-        Parts { cx, alarms, calls, login: &mut self.login, workspace, notifier, subscriptions, out: &mut self.out }
+        Parts {
+            cx,
+            alarms,
+            calls,
+            meetings,
+            login: &mut self.login,
+            workspace,
+            notifier,
+            subscriptions,
+            out: &mut self.out,
+        }
     }
 
     /// Page that is shown now.

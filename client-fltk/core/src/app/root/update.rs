@@ -179,6 +179,9 @@ impl App {
         alarms.poll(cx, out);
         calls.poll(cx, out);
         workspace.poll(cx, out);
+        if notifier.hold_back(calls.quiet_conversations()) {
+            notifier.handle_changes(&[], is_main, workspace.conversation_in_view(cx), cx, out);
+        }
         notifier.poll(workspace.conversation_in_view(cx), cx, out);
         if is_main {
             subscriptions.poll(workspace, cx.model, out);

@@ -50,7 +50,8 @@ impl LastMessage {
         if let Some(outgoing) = model.outgoing(found.id).last()
             && let Write::Send { text, references, .. } = &outgoing.write
         {
-            let preview = messages::excerpt(&references.text_with(text));
+            let preview =
+                messages::preview(model, found.id, model.me(), messages::excerpt(&references.text_with(text)));
             return Some(Self { preview, time_ms: outgoing.created_ms, delivery: Some(Delivery::Queued) });
         }
         let message = model.newest_shown(found)?;

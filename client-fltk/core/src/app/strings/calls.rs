@@ -1,7 +1,9 @@
 //! Strings about calls.
 #![expect(missing_docs, reason = "each text describes itself")]
 
+use wire::limits::MEETING_URL_BYTES_MAX;
 use wire::v2::call::EndCause;
+use wire::v2::meeting::UrlError;
 
 use crate::call::{CaptureError, EndReason, Source, TrackNotice};
 use crate::sanitize::isolated;
@@ -34,17 +36,59 @@ pub const CALL_IS_FULL: &str = "This call is full.";
 pub const ALREADY_IN_CALL: &str = "You are already in a call. Hang up first.";
 pub const CALL_NEEDS_CONNECTION: &str = "Starting a call needs a connection.";
 
+pub const CALL_IN_BROWSER: &str = "Call in your browser";
+pub const ANSWER_IN_BROWSER: &str = "Answer in browser";
+pub const JOIN_IN_BROWSER: &str = "Join in browser";
+pub const CONTINUE_IN_BROWSER: &str = "Continue in your browser";
+pub const ANSWER_THERE: &str = "Log in there if you are asked to, and press Answer.";
+pub const CALL_THERE: &str = "Log in there if you are asked to, and press the call button in the conversation.";
+pub const LINK_NOT_OPENED: &str = "No browser could be opened. Copy the link, and paste it into your browser.";
+pub const JOIN_THERE: &str = "Log in there if you are asked to, and press Join call.";
+pub const BROWSER_MAY_WARN: &str = "If the browser shows a warning, set it up first.";
+pub const SET_UP_BROWSER: &str = "Set up browser";
+pub const NO_BROWSER_OPENED: &str = "No browser could be opened";
+pub const PASTE_LINK_INTO_BROWSER: &str = "Copy the link, and paste it into a browser.";
+
 pub const STARTED_A_CALL: &str = "Started a call";
 pub const OUTGOING_CALL: &str = "Outgoing call";
 pub const INCOMING_CALL: &str = "Incoming call";
 pub const UNANSWERED_CALL: &str = "Unanswered call";
 pub const MISSED_CALL: &str = "Missed call";
 
+pub const START_MEETING: &str = "Start a meeting";
+pub const MEETING_NOT_STARTED: &str =
+    "The meeting could not be started, because this device could not make up a name for it.";
+
+// The administrators' policy page.
+pub const CALLS_HEADING: &str = "Calls and meetings";
+pub const ALLOW_CALLS: &str = "Allow calls";
+pub const ALLOW_CALLS_ABOUT: &str = "Voice and video calls in the browser, for up to six people.";
+pub const CALLS_OFF_WITH_DIRECT_MESSAGES: &str =
+    "Calls are off while direct messages are limited, because a call leaves nothing that could be reported.";
+pub const DIRECT_MESSAGES_LIMITED: &str = "Direct messages are limited now. This also turns calls off.";
+pub const CALLS_STILL_OFF: &str = "Saved. Calls stay off until direct messages are no longer limited.";
+pub const CALLS_NEED_UPGRADE: &str = "Calls and meetings can be set up once the servers are upgraded.";
+pub const MEETING_URL: &str = "Meeting URL";
+pub const MEETING_URL_DETAIL: &str = "For larger meetings at Jitsi or a similar service.";
+pub const MEETING_URL_HINT: &str = "https://meet.example.org/{id}";
+pub const MEETING_URL_ABOUT: &str = "“Start a meeting” posts this link in a conversation, and opens it. Everybody who has an \
+    account can see it. Leave the field empty to remove the button.";
+pub const MEETING_ID_ABOUT: &str = "With {id} in the link, each meeting gets a new name that nobody can guess.";
+
+/// The section of the help that only a device with WebRTC shows.
+pub const CALL_SHORTCUTS: (&str, &[(&str, &str)]) =
+    ("In a call", &[("Mute or unmute", "Ctrl+D"), ("Turn the camera on or off", "Ctrl+E")]);
+
 const INSECURE_PAGE: &str = "Calls need a secure connection, and this page was opened without one. \
     Open it with https://, or ask whoever runs this chat for that address.";
 
 pub fn incoming_call(has_video: bool) -> &'static str {
     if has_video { "Incoming video call" } else { "Incoming voice call" }
+}
+
+/// A call in the list of conversations, in a quote or in a notification, where there is no icon.
+pub fn call_excerpt(description: &str) -> String {
+    format!("📞 {description}")
 }
 
 /// Formats the duration of a call: `0:07`, `12:05`, `1:02:03`.
@@ -90,6 +134,9 @@ pub fn track_notice(notice: TrackNotice, cameras_max: usize) -> String {
 pub fn capture_error(source: Source, error: CaptureError) -> &'static str {
     match (source, error) {
         (_, CaptureError::InsecurePage) => INSECURE_PAGE,
+        (_, CaptureError::Unsupported) => {
+            "This browser cannot make calls. Turn on WebRTC in its settings or extensions, or use another browser."
+        }
         (Source::Microphone, CaptureError::Denied) => {
             "Samira is not allowed to use your microphone. Allow it in the site settings beside the address bar."
         }
@@ -135,7 +182,26 @@ pub fn call_ended(reason: &EndReason, name: &str) -> String {
         EndReason::NotConnected | EndReason::Remote(EndCause::Failed) => "The call could not be connected.".to_owned(),
         EndReason::ConnectionLost => format!("The connection to {name} was lost."),
         EndReason::Full => CALL_IS_FULL.to_owned(),
+        EndReason::Alone => "You left the call, because you were alone in it or your device was asleep.".to_owned(),
         EndReason::NotAllowed => "This call is no longer allowed, and has ended.".to_owned(),
         EndReason::Refused(text) => text.clone(),
+    }
+}
+
+/// The message that invites to a meeting.
+pub fn join_the_meeting(url: &str) -> String {
+    format!("📹 Join the meeting: {url}")
+}
+
+/// Says why a text cannot be the meeting URL.
+pub fn meeting_url_error(error: UrlError) -> String {
+    match error {
+        UrlError::TooLong => format!("The link can have at most {MEETING_URL_BYTES_MAX} characters."),
+        UrlError::Scheme => "The link must begin with https:// or http://.".to_owned(),
+        UrlError::Host => "The link needs the name of a server, without a username in front of it.".to_owned(),
+        UrlError::Character => {
+            "The link cannot have spaces or special characters other than {id}. Copy it from your browser’s address bar."
+                .to_owned()
+        }
     }
 }

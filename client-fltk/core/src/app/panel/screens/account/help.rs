@@ -11,9 +11,10 @@ impl Page for Help {
         strings::HELP.to_owned()
     }
 
-    fn describe(&self, _: Context<'_>) -> Content {
+    fn describe(&self, cx: Context<'_>) -> Content {
         let mut rows = Vec::new();
-        for (title, items) in strings::HELP_SECTIONS {
+        let call_shortcuts = cx.device.has_webrtc.then_some(strings::CALL_SHORTCUTS);
+        for (title, items) in strings::HELP_SECTIONS.into_iter().chain(call_shortcuts) {
             rows.push(Row::heading(title));
             rows.extend(items.iter().map(|&(label, keys)| Row::text(label).tagged(keys, false)));
         }
