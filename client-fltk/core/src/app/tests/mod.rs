@@ -2,6 +2,7 @@
 
 mod administration;
 mod alarms;
+mod calls;
 mod chat;
 mod composer;
 mod confirmation;
@@ -10,6 +11,7 @@ mod files;
 mod forward;
 mod login;
 mod media;
+mod meetings;
 mod menus;
 mod navigation;
 mod notifications;
