@@ -17,7 +17,7 @@ import {
   startCluster,
   waitFor,
 } from "./harness.js";
-import { button, choose, chooseMenuItem, openTab, panel, seed, tour } from "./support/tour.js";
+import { button, choose, chooseInMenu, chooseMenuItem, openTab, panel, seed, tour } from "./support/tour.js";
 
 const field = (page, label) => page.getByLabel(label, { exact: true });
 
@@ -52,7 +52,7 @@ test("an invited user writes in a room on a phone, and goes on after the page's 
   });
 
   await t.test("the browser's Back button leaves one layer at a time", async () => {
-    await button(page, "Search this conversation").click();
+    await chooseInMenu(page, "Conversation menu", "Search this conversation");
     await page.getByRole("region", { name: /^Search/ }).waitFor();
     await page.goBack();
     await message(page, "So am I").getByText("So am I").tap();

@@ -27,9 +27,10 @@ const HEADERS = {
 /** How long to wait for the active service worker to report its build number. */
 const ANSWER_MS = 5000;
 
-/** The tag of a notification is the id of its conversation, with this prefix for an alarm. No message replaces that one. */
+/** The tag of a notification is the id of its conversation, with a prefix for an alarm or a call. No message replaces those. */
 const ALARM_TAG = "alarm-";
-const conversationOf = (tag) => tag.replace(ALARM_TAG, "");
+const CALL_TAG = "call-";
+const conversationOf = (tag) => tag.replace(ALARM_TAG, "").replace(CALL_TAG, "");
 
 /** Milliseconds for which a phone alternately vibrates and pauses for an alarm. */
 const ALARM_VIBRATION_MS = [600, 200, 600, 200, 600, 200, 600];

@@ -9,6 +9,7 @@
 //! * [`ui`]: the handle through which views read the view model and post inputs.
 //! * [`session`]: connects the view model to the engine in the worker.
 //! * [`shell`]: the frame, with [`login`], [`sidebar`], [`conversation`], [`panel`] and [`settings`] inside.
+//! * [`calls`]: the call, its small window and its test page.
 //! * [`alarms`]: the banners of alarms, above all of those.
 //! * [`welcome`]: what greets a new user, and the parts of the first administrator's checklist.
 //! * [`question`], [`focus`]: the modal dialog above those views, and the rules for the keyboard focus.
@@ -20,6 +21,7 @@
 
 mod alarms;
 mod browser;
+mod calls;
 mod conversation;
 mod focus;
 mod gestures;
@@ -53,14 +55,16 @@ pub async fn start_page(worker_url: String, worker: Option<web_sys::SharedWorker
     document().get_element_by_id("splash").inspect(|splash| splash.remove());
     let page = leptos::mount(move || {
         let (ui, session) = session::start(&worker_url, worker, certificate);
-        browser::window::attach(ui, session.is_shared);
+        let layout = calls::layout::Layout::new(ui);
+        browser::window::attach(ui, session.is_shared, Memo::new(move |_| layout.overlay.read().is_some()));
         focus::attach(ui);
         browser::files::attach(ui);
         browser::history::follow(ui, session.is_shared);
         let alerts = browser::alerts::Alerts::start(ui, session.connection());
         browser::alarms::start(ui, session.connection(), session.is_shared);
+        browser::calls::start(ui, session.connection());
         browser::push::start(ui, alerts, session.is_shared, session.certificate);
-        shell::view(ui, session, browser::install::register(ui), alerts)
+        shell::view(ui, session, browser::install::register(ui), alerts, layout)
     });
     std::mem::forget(page);
 }

@@ -2,8 +2,8 @@
 
 use std::collections::HashMap;
 
-use client_core::app::{Action, App, Cmd, Msg, Page, Preferences, RandomnessError, RequestId, Theme, login};
-use client_core::command::{Event, Ticket};
+use client_core::app::{Action, App, Cmd, Msg, Outcome, Page, Preferences, RandomnessError, RequestId, Theme, login};
+use client_core::command::{Command, Event, Ticket};
 use client_core::emoji::SkinTone;
 use client_core::link::Link;
 use client_core::secret::Secret;
@@ -31,8 +31,14 @@ pub(crate) struct Session {
     /// True if the login is for a shared computer, and stores nothing.
     pub(crate) is_shared: RwSignal<bool>,
     connection: StoredValue<Option<Connection>, LocalStorage>,
-    /// The requests of the view model that the connection has yet to answer.
-    requests: StoredValue<HashMap<Ticket, RequestId>>,
+    /// The commands that the connection has yet to answer.
+    requests: StoredValue<HashMap<Ticket, Requester>, LocalStorage>,
+}
+
+/// Who gets the answer to a command.
+enum Requester {
+    ViewModel(RequestId),
+    View(Box<dyn FnOnce(Outcome)>),
 }
 
 /// Creates the view model, and connects to the worker.
@@ -43,7 +49,7 @@ pub(crate) fn start(worker_url: &str, worker: Option<SharedWorker>, certificate:
         is_persistent: RwSignal::new(false),
         is_shared: RwSignal::new(false),
         connection: StoredValue::new_local(None),
-        requests: StoredValue::default(),
+        requests: StoredValue::new_local(HashMap::new()),
     };
     let mut app = App::new(secret);
     app.device.theme = saved_theme();
@@ -52,8 +58,10 @@ pub(crate) fn start(worker_url: &str, worker: Option<SharedWorker>, certificate:
     app.device.skin_tone = skin_tone.map(SkinTone::from_index).unwrap_or_default();
     app.server = window().location().host().unwrap_or_default();
     app.device.page_url = window().location().origin().ok().map(|origin| origin + "/");
+    app.device.has_webrtc = true;
     let ui = Ui::new(app, move |ui, cmd| session.perform(ui, cmd));
     ui.post(browser::history::restored());
+    browser::calls::attach_media(ui);
     let may_share = certificate == Certificate::Unknown;
     let connection = Connection::start(worker_url, worker, may_share, move |update| session.handle(ui, update));
     browser::certificate::watch(ui, session.certificate);
@@ -86,6 +94,16 @@ impl Session {
         self.connection().set_shared_computer(is_shared);
     }
 
+    /// Sends a command for a view that the view model knows nothing of, and passes its outcome to `handle`.
+    pub(crate) fn ask(self, command: Command, handle: impl FnOnce(Outcome) + 'static) {
+        self.send(command, Requester::View(Box::new(handle)));
+    }
+
+    fn send(self, command: Command, requester: Requester) {
+        let ticket = self.connection().send(command);
+        self.requests.write_value().insert(ticket, requester);
+    }
+
     /// Starts the engine again after a stop.
     pub(crate) fn restart(self) {
         self.connection().restart();
@@ -99,8 +117,11 @@ impl Session {
             }
             Update::Event(Event::Changed(deltas)) => ui.post(Msg::Changed(deltas)),
             Update::Event(Event::Answer { ticket, outcome }) => {
-                if let Some(request) = self.requests.write_value().remove(&ticket) {
-                    ui.post(Msg::Answered(request, outcome));
+                let requester = self.requests.write_value().remove(&ticket);
+                match requester {
+                    Some(Requester::ViewModel(request)) => ui.post(Msg::Answered(request, outcome)),
+                    Some(Requester::View(handle)) => handle(outcome),
+                    None => {}
                 }
             }
             // Neither event needs handling: the view model sees queued writes in the model, and the worker reports a
@@ -114,10 +135,8 @@ impl Session {
     /// Carries out a command, or returns it if it is meant for the views.
     fn perform(self, ui: Ui, cmd: Cmd) -> Option<Cmd> {
         match cmd {
-            Cmd::Ask(command, request) => {
-                let ticket = self.connection().send(command);
-                self.requests.write_value().insert(ticket, request);
-            }
+            Cmd::Ask(command, request) => self.send(command, Requester::ViewModel(request)),
+            Cmd::Media(command) => browser::calls::perform(&command),
             Cmd::Files(task) => browser::files::perform(ui, task, self.connection().memory_port()),
             Cmd::SaveText { name, text } => browser::files::save_text(&text, &name),
             Cmd::Copy(text) => browser::window::copy(&text),
@@ -156,7 +175,6 @@ impl Session {
             | Cmd::WithdrawAlarm(_)
             | Cmd::NotifyCall(_)
             | Cmd::WithdrawCall(_)
-            | Cmd::Media(_)
             | Cmd::ShowNew => return Some(cmd),
         }
         None

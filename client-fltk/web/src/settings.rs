@@ -24,7 +24,7 @@ const LAST_PASSWORD: Field = Field::new("last-password", strings::OWN_PASSWORD, 
 /// The icons of [`notifications::switches`], in their order.
 const SWITCH_ICONS: [Icon; 3] = [Icon::Muted, Icon::Speaker, Icon::Eye];
 
-pub(crate) fn view(ui: Ui, alerts: Alerts) -> AnyView {
+pub(crate) fn view(ui: Ui, alerts: Alerts, open_test_page: impl Fn() + 'static) -> AnyView {
     ui.on_command(|cmd| {
         if *cmd == Cmd::ClearPasswords {
             for field in [OLD_PASSWORD, NEW_PASSWORD, REPEATED_PASSWORD, LAST_PASSWORD] {
@@ -38,6 +38,7 @@ pub(crate) fn view(ui: Ui, alerts: Alerts) -> AnyView {
         profile.child(vec![portrait(ui), nickname(ui)]).into_any(),
         section(strings::APPEARANCE, vec![themes(ui)]),
         section(strings::NOTIFICATIONS, vec![notifications(ui, alerts)]),
+        section(strings::CALLS_SECTION, vec![call_test(open_test_page)]),
         section(strings::PRIVACY_AND_SECURITY, security(ui)),
         section(strings::DEVICES, vec![devices(ui), link_device]),
         section(strings::MESSAGES, vec![view_limit(ui)]),
@@ -195,8 +196,13 @@ fn notifications(ui: Ui, alerts: Alerts) -> AnyView {
             switch(symbol, shown.label, shown.detail, shown.is_on, move |_| ui.post(shown.toggle.clone()))
         })
     });
-    let push =
-        opener(ui, Icon::Phone, strings::LOCKED_PHONE, |app| app.cx().cache.push.summary().to_owned(), Screen::Push);
+    let push = opener(
+        ui,
+        Icon::Smartphone,
+        strings::LOCKED_PHONE,
+        |app| app.cx().cache.push.summary().to_owned(),
+        Screen::Push,
+    );
     let quiet =
         opener(ui, Icon::Clock, strings::QUIET_HOURS, |app| quiet_hours::summary(&app.model), Screen::QuietHours);
     [notify, push].into_iter().chain(others).chain([quiet]).collect::<Vec<_>>().into_any()
@@ -212,6 +218,13 @@ fn opener(ui: Ui, symbol: Icon, label: &'static str, detail: fn(&App) -> String,
         .child(block("lines", vec![text("", label), show(move || text("detail", detail.get()))]))
         .child(icon(Icon::Forward))
         .into_any()
+}
+
+/// Row that opens the test page for calls.
+fn call_test(open: impl Fn() + 'static) -> AnyView {
+    let lines = block("lines", vec![text("", strings::TEST_DEVICES), text("detail", strings::TEST_DEVICES_ABOUT)]);
+    let content = vec![leading(Icon::Video), lines, icon(Icon::Forward)];
+    html::button().class("row").on(ev::click, move |_| open()).child(content).into_any()
 }
 
 fn security(ui: Ui) -> Vec<AnyView> {

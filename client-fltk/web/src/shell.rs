@@ -1,7 +1,8 @@
 //! The frame of the page: banners on top, and below them the login page or the columns.
 
-use client_core::app::{App, Msg, Page, Screen, Tab};
+use client_core::app::{Action, App, Msg, Page, Screen, Tab};
 use client_core::link::TRUST_PATH;
+use web_sys::{Element, MouseEvent};
 use web_worker::Stop;
 
 use crate::browser::alerts::Alerts;
@@ -9,28 +10,47 @@ use crate::browser::certificate;
 use crate::browser::certificate::{Certificate, is_https};
 use crate::browser::install::{self, Installation};
 use crate::browser::preferences;
+use crate::browser::window::watch_press;
+use crate::calls::layout::Layout;
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
 use crate::session::Session;
 use crate::ui::Ui;
 use crate::widgets::{self, Icon, Style, block, button, icon, icon_button, paragraph, show, show_some};
-use crate::{alarms, conversation, login, panel, question, settings, sidebar, strings, welcome};
+use crate::{alarms, calls, conversation, login, panel, question, settings, sidebar, strings, welcome};
 
-pub(crate) fn view(ui: Ui, session: Session, installation: Installation, alerts: Alerts) -> AnyView {
+/// CSS selector of the buttons that lead to a conversation or a tab, and that a large call leaves in sight.
+const NAVIGATION_BUTTONS: &str = ".side .listed, .tabs button, .alarm:not(.ended) .alarm-links button";
+
+pub(crate) fn view(ui: Ui, session: Session, installation: Installation, alerts: Alerts, layout: Layout) -> AnyView {
     let page = ui.memo(|app| if app.is_login_loading() { Page::Server } else { app.page() });
     let shown = Memo::new(move |_| session.stop.read().is_none().then(|| page.get()));
+    let is_main_page_hidden = Memo::new(move |_| shown.get() != Some(Page::Main));
     // The columns stay mounted, so that the composer and the scroll position survive a stop or a new login.
     let content = vec![
+        calls::cards::view(ui, layout),
+        // A call outlives the engine, and the user must always be able to hang up.
+        calls::window::view(ui, layout, is_main_page_hidden, calls::window::Size::SmallOnly),
         show_some(Memo::new(move |_| session.stop.get()), move |stop| stopped(session, stop)),
         when(move || shown.get() == Some(Page::Server), || login::card(Vec::new())),
         when(move || shown.get() == Some(Page::Login), move || login::view(ui, session)),
-        columns(ui, alerts, Memo::new(move |_| shown.get() != Some(Page::Main))),
+        columns(ui, session, alerts, layout, is_main_page_hidden),
     ];
     // `pages.css` shows only the first of these banners that is present. The certificate's banner comes first, because
     // it explains the outage that the next one would report.
-    let banners = vec![certificate(ui, session), connection(ui, session), update(installation)];
+    let banners = vec![certificate(ui, session), connection(ui, session), update(ui, installation)];
     let banners = html::aside().attr("aria-label", strings::NOTICES).attr("aria-live", "polite").child(banners);
-    block("app", vec![alarms::view(ui), banners.into_any(), content.into_any(), question::view(ui)])
+    // Choosing what is already open is no navigation, but the user wants to see it.
+    let close_overlay_on_navigation = move |click: MouseEvent| {
+        if widgets::closest(&event_target::<Element>(&click), NAVIGATION_BUTTONS).is_some() {
+            layout.close_overlay();
+        }
+    };
+    html::div()
+        .class("app")
+        .on(ev::capture(ev::click), close_overlay_on_navigation)
+        .child(vec![alarms::view(ui), banners.into_any(), content.into_any(), question::view(ui)])
+        .into_any()
 }
 
 fn reload() {
@@ -101,19 +121,29 @@ impl Pane {
     }
 }
 
-fn columns(ui: Ui, alerts: Alerts, is_hidden: Memo<bool>) -> AnyView {
+fn columns(ui: Ui, session: Session, alerts: Alerts, layout: Layout, is_hidden: Memo<bool>) -> AnyView {
     let pane = ui.memo(Pane::of);
     let has_settings = Memo::new(move |_| Vec::from_iter((pane.get() == Pane::Settings).then_some(0)));
+    let open_test_page = move || {
+        if ui.with(App::is_in_call) {
+            ui.post(Action::Notice(strings::TEST_AFTER_CALL.to_owned()));
+        } else {
+            layout.open_test_page();
+        }
+    };
     let content = vec![
         welcome::blank(ui),
         block("open", vec![conversation::view(ui)]),
-        widgets::keyed(has_settings, move |_| settings::view(ui, alerts)),
+        widgets::keyed(has_settings, move |_| settings::view(ui, alerts, open_test_page)),
         panel::view(ui),
         conversation::files::viewer(ui),
     ];
     // The conversation normally shows notices above its composer. Show a toast when the conversation is absent or may
     // be covered.
-    let notice = ui.memo(|app| app.notice().filter(|_| !conversation::shows_notice(app)).map(str::to_owned));
+    let notice = ui.memo(move |app| {
+        let is_shown_elsewhere = conversation::shows_notice(app) && layout.overlay.read().is_none();
+        app.notice().filter(|_| !is_shown_elsewhere).map(str::to_owned)
+    });
     let toast = show_some(notice, move |notice| {
         block(
             "toast",
@@ -126,7 +156,10 @@ fn columns(ui: Ui, alerts: Alerts, is_hidden: Memo<bool>) -> AnyView {
         .class("columns")
         .attr("hidden", move || is_hidden.get())
         .attr("data-pane", move || pane.get().name())
+        .attr("data-is-covered", move || layout.overlay.read().is_some())
         .child(block("side", vec![sidebar::view(ui), notification_offer(ui, alerts)]))
+        .child(calls::window::view(ui, layout, Memo::new(move |_| !is_hidden.get()), calls::window::Size::Expandable))
+        .child(calls::test_page::view(ui, session, layout))
         .child(html::main().child(content))
         .child(sidebar::tabs(ui))
         .child(html::div().attr("role", "alert").class("toasts").child(toast))
@@ -148,11 +181,20 @@ fn connection(ui: Ui, session: Session) -> AnyView {
     let state = ui.memo(move |app| {
         let banner = app.banner().filter(|_| app.page() == Page::Main)?;
         let mut sentences = vec![banner.text];
+        if app.call().is_some_and(|call| call.status.is_none()) {
+            sentences.push(strings::CALL_CONTINUES.to_owned());
+        }
         let suspects_certificate = is_cut_off(app) && session.certificate.get() == Certificate::Unknown;
         let expired_on = suspects_certificate.then(certificate::expired_on).flatten();
         sentences.extend(expired_on.map(|day| strings::expired_certificate(&day)));
         sentences.extend(eviction(app, session).map(str::to_owned));
         Some((sentences.join(" "), banner.button.map(|(label, _)| label), suspects_certificate))
+    });
+    // The banner moves the page, so a button would slide away from under a press. It waits until the press has ended.
+    let is_pressed = watch_press();
+    let state = Memo::new(move |shown: Option<&Option<_>>| match (is_pressed.get(), shown) {
+        (true, Some(shown)) => shown.clone(),
+        (true, None) | (false, _) => state.get(),
     });
     let act = move || ui.post_from(|app| app.banner()?.button.map(|(_, msg)| msg));
     show_some(state, move |(text, action, suspects_certificate)| {
@@ -186,9 +228,11 @@ fn trust_link(label: &'static str) -> AnyView {
     html::a().class("button link").attr("href", TRUST_PATH).attr("target", "_blank").child(label).into_any()
 }
 
-fn update(Installation { has_update, .. }: Installation) -> AnyView {
+/// The offer to reload for a new version. It waits for the end of a call, which a reload would end.
+fn update(ui: Ui, Installation { has_update, .. }: Installation) -> AnyView {
+    let is_in_call = ui.memo(App::is_in_call);
     when(
-        move || has_update.get(),
+        move || has_update.get() && !is_in_call.get(),
         move || {
             let later = icon_button(Icon::Close, strings::DISMISS, move |_| has_update.set(false));
             banner("banner info", strings::NEW_BUILD, vec![button(Style::Link, strings::RELOAD, reload), later])

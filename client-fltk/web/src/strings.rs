@@ -3,6 +3,7 @@
 //! It includes [`client_core::app::strings`], which the desktop client shares.
 
 pub(crate) use client_core::app::strings::*;
+use client_core::sanitize::isolated;
 
 // Strings that several pages use.
 pub(crate) const PRODUCT: &str = "Samira";
@@ -48,7 +49,7 @@ pub(crate) const CHOOSE_CONVERSATION: &str = "Choose a conversation, or start a 
 
 // The settings that only a browser has.
 pub(crate) const SHOW_NOTIFICATIONS: &str = "Show notifications";
-pub(crate) const SHOW_NOTIFICATIONS_ABOUT: &str = "For new messages, on this device.";
+pub(crate) const SHOW_NOTIFICATIONS_ABOUT: &str = "For new messages and calls, on this device.";
 pub(crate) const PUSH_INSTALL: &str =
     "For notifications, tap Share, then Add to Home Screen, and open Samira from there.";
 pub(crate) const PUSH_SHARED: &str = "A shared computer is notified only while Samira is open.";
@@ -83,6 +84,62 @@ pub(crate) const SPEED: &str = "Speed";
 pub(crate) const EDIT_DESCRIPTION: &str = "Edit the description";
 pub(crate) const TAB_BLOCKED: &str = "The browser has blocked the new tab";
 pub(crate) const NOT_COPIED: &str = "Not copied";
+
+// Calls. The desktop client has no media, so it needs none of these.
+pub(crate) const JOIN_CALL: &str = "Join call";
+pub(crate) const CURRENT_CALL: &str = "Call";
+pub(crate) const ENDED_CALL: &str = "Ended call";
+pub(crate) const MINIMIZE_CALL: &str = "Minimize call";
+pub(crate) const EXPAND_CALL: &str = "Expand call";
+pub(crate) const FULL_SCREEN: &str = "Full screen";
+pub(crate) const IS_MUTED: &str = "Muted";
+pub(crate) const YOU_ARE_PRESENTING: &str = "You are sharing your screen.";
+pub(crate) const CALL_DEVICES: &str = "Audio and video settings";
+pub(crate) const SWITCH_CAMERA: &str = "Switch camera";
+pub(crate) const MICROPHONE: &str = "Microphone";
+pub(crate) const CAMERA: &str = "Camera";
+pub(crate) const SPEAKER: &str = "Speaker";
+pub(crate) const CALL_CONTINUES: &str = "Your call continues.";
+pub(crate) const RECORD_AFTER_CALL: &str = "You can record a voice message when the call has ended.";
+
+// The test page for calls.
+pub(crate) const CALLS_SECTION: &str = "Calls";
+pub(crate) const TEST_DEVICES: &str = "Test microphone and camera";
+pub(crate) const TEST_DEVICES_ABOUT: &str = "Choose your devices, and check that calls work.";
+pub(crate) const TEST_AFTER_CALL: &str = "You can run the test when the call has ended.";
+pub(crate) const TEST_MICROPHONE: &str = "Test microphone";
+pub(crate) const STOP_MICROPHONE_TEST: &str = "Stop microphone";
+pub(crate) const MICROPHONE_TEST_ABOUT: &str = "The bar should move when you speak.";
+pub(crate) const MICROPHONE_LEVEL: &str = "Microphone level";
+pub(crate) const TEST_CAMERA: &str = "Test camera";
+pub(crate) const STOP_CAMERA_TEST: &str = "Stop camera";
+pub(crate) const CAMERA_TEST_ABOUT: &str = "Only you see this picture.";
+pub(crate) const TEST_SPEAKER: &str = "Test speaker";
+pub(crate) const SPEAKER_TEST_ABOUT: &str = "You should hear four notes.";
+pub(crate) const CALL_CONNECTION: &str = "Connection";
+pub(crate) const TEST_CONNECTION: &str = "Test connection";
+pub(crate) const CONNECTION_TEST_ABOUT: &str = "This turns the microphone on for a moment. Nobody is called.";
+pub(crate) const TESTING_BROWSER: &str = "Testing this browser…";
+pub(crate) const BROWSER_CONNECTS: &str = "This browser can connect calls.";
+pub(crate) const BROWSER_CANNOT_CONNECT: &str =
+    "This browser could not connect a call. Allow the microphone, and check that no VPN or extension blocks WebRTC.";
+pub(crate) const TESTING_RELAY: &str = "Testing the relay…";
+pub(crate) const RELAY_WORKS: &str = "The relay works. It carries calls that the network would block.";
+pub(crate) const NO_RELAY: &str =
+    "This chat has no relay. Calls work between devices that can reach each other, such as on the same network.";
+pub(crate) const RELAY_UNKNOWN: &str = "Testing the relay needs a connection to the servers.";
+pub(crate) const RELAY_REFUSED: &str = "The relay refused the credentials. Tell whoever runs this chat.";
+pub(crate) const RELAY_UNREACHABLE: &str =
+    "The relay could not be reached. Try another network, or tell whoever runs this chat.";
+pub(crate) const RELAY_BLOCKED: &str = "The relay answered, but did not carry the call. Tell whoever runs this chat.";
+
+pub(crate) fn is_presenting(name: &str) -> String {
+    format!("{} is sharing their screen", isolated(name))
+}
+
+pub(crate) fn unnamed_device(number: usize) -> String {
+    format!("Device {number}")
+}
 
 pub(crate) fn expired_certificate(day: &str) -> String {
     format!(

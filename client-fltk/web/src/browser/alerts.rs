@@ -6,7 +6,7 @@ use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::time::Duration;
 
 use client_core::app::{self, Cmd, Destination};
-use js_sys::{Array, Reflect};
+use js_sys::{Array, Object, Reflect};
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::{JsFuture, spawn_local};
 use web_sys::{
@@ -208,7 +208,10 @@ fn open(ui: Ui, conversation: u64) {
 async fn notify(ui: Ui, one: &app::Notification) -> Result<(), JsValue> {
     let &app::Notification { conversation, number, ref title, ref body, .. } = one;
     let options = NotificationOptions::new();
-    options.set_data(&(number as f64).into());
+    // `sw.js` compares the number, so that the push for the same message does not alert again.
+    let data = Object::new();
+    Reflect::set(&data, &"number".into(), &(number as f64).into())?;
+    options.set_data(&data);
     options.set_body(body);
     options.set_tag(&conversation.to_string());
     // Silence the system's sound, because the page plays its own, which has a separate setting.

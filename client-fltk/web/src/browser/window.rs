@@ -3,24 +3,29 @@
 use std::time::Duration;
 
 use client_core::app::alarms::{AlarmBanner, Tone};
-use client_core::app::{App, Destination, Msg, Page, Scope, Screen, Theme, composer};
+use client_core::app::{App, Destination, Msg, Page, Scope, Screen, Theme, calls, composer};
+use client_core::call::Source;
 use js_sys::{Function, Reflect};
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::{JsFuture, spawn_local};
-use web_sys::{HtmlElement, HtmlTextAreaElement, KeyboardEvent};
+use web_sys::{HtmlElement, HtmlTextAreaElement, KeyboardEvent, MessageChannel};
 
 use super::{has, listen};
 use crate::leptos::prelude::*;
 use crate::ui::Ui;
 use crate::{strings, widgets};
 
-/// Connects the window with the view model, for the lifetime of the page.
-pub(crate) fn attach(ui: Ui, is_shared: RwSignal<bool>) {
+/// Time that a browser gets to turn the lift of a finger into a click.
+const CLICK_DELAY: Duration = Duration::from_millis(100);
+
+/// Connects the window with the view model, for the lifetime of the page. `is_covered` is true while a call or its test page
+/// hides the conversation.
+pub(crate) fn attach(ui: Ui, is_shared: RwSignal<bool>, is_covered: Memo<bool>) {
     let title = ui.memo(window_title);
     widgets::effect(move || document().set_title(&title.read()));
     let theme = ui.memo(|app| app.device.shown_theme());
     widgets::effect(move || _ = apply_theme(theme.get()));
-    report_focus(ui);
+    report_focus(ui, is_covered);
     // This must be the same breakpoint at which `style.css` shows the panel beside the conversation.
     report_media(ui, "(min-width: 1100px)", Msg::Wide);
     report_media(ui, "(prefers-color-scheme: light)", |is_light| {
@@ -67,10 +72,17 @@ fn report_media(ui: Ui, query: &str, msg: fn(bool) -> Msg) {
     listen(&query.clone(), "change", move |_| ui.post(msg(query.matches())));
 }
 
-/// Tells the view model whether this tab is visible and focused. Only then are messages marked as read.
-fn report_focus(ui: Ui) {
-    let report = move || ui.post(Msg::Focus(!document().hidden() && document().has_focus().unwrap_or(false)));
+/// Tells the view model whether this tab is visible, focused and not covered. Only then are messages marked as read.
+fn report_focus(ui: Ui, is_covered: Memo<bool>) {
+    let report = move || {
+        let has_focus = !document().hidden() && document().has_focus().unwrap_or(false);
+        ui.post(Msg::Focus(has_focus && !is_covered.get_untracked()));
+    };
     report();
+    widgets::effect(move || {
+        is_covered.track();
+        report();
+    });
     listen(&window(), "focus", move |_| report());
     listen(&window(), "blur", move |_| report());
     listen(&document(), "visibilitychange", move |_| {
@@ -83,11 +95,24 @@ fn report_focus(ui: Ui) {
 }
 
 /// After each turn, sets a timer for the next time that the screen changes without any input.
+///
+/// In a hidden tab, Chromium runs a timer that was set by another timer only once a minute, so a call would ring on long
+/// after its caller has gone. Passing the tick through a message breaks that chain.
 fn tick(ui: Ui) {
+    let channel = MessageChannel::new().expect("every browser with workers has message channels");
+    listen(&channel.port1(), "message", move |_| ui.post(Msg::Tick));
+    channel.port1().start();
+    let fire = move || {
+        if document().hidden() {
+            _ = channel.port2().post_message(&JsValue::NULL);
+        } else {
+            ui.post(Msg::Tick);
+        }
+    };
     Effect::new(move |last: Option<Option<TimeoutHandle>>| {
         ui.track();
         last.flatten().inspect(|timer| timer.clear());
-        set_timeout_with_handle(move || ui.post(Msg::Tick), Duration::from_millis(ui.with(App::changes_in_ms))).ok()
+        set_timeout_with_handle(fire.clone(), Duration::from_millis(ui.with(App::changes_in_ms))).ok()
     });
 }
 
@@ -115,9 +140,44 @@ fn key(ui: Ui, event: &KeyboardEvent) {
         }
         "/" if is_command => ui.post(Screen::Help),
         "k" if is_command => ui.go_to_sidebar(Destination::Search),
+        "d" | "D" if is_call_shortcut(ui, event) => toggle_in_call(ui, event, Source::Microphone),
+        "e" | "E" if is_call_shortcut(ui, event) => toggle_in_call(ui, event, Source::Camera),
         _ => return,
     }
     event.prevent_default();
+}
+
+/// Whether a letter is pressed as a shortcut of the current call. On a Mac that takes Command, because Ctrl+D and Ctrl+E edit
+/// text there, and must not turn a camera on.
+fn is_call_shortcut(ui: Ui, event: &KeyboardEvent) -> bool {
+    let is_apple = window().navigator().user_agent().is_ok_and(|agent| agent.contains("Mac OS"));
+    let has_modifier = if is_apple { event.meta_key() } else { event.ctrl_key() };
+    has_modifier && !event.shift_key() && !event.alt_key() && ui.with(App::is_in_call)
+}
+
+fn toggle_in_call(ui: Ui, event: &KeyboardEvent, source: Source) {
+    if !event.repeat() {
+        ui.post(calls::Input::Toggle(source));
+    }
+}
+
+/// Returns a signal that is true from the press of a mouse button or a finger until its click has been delivered.
+pub(crate) fn watch_press() -> ReadSignal<bool> {
+    let (is_pressed, set_pressed) = signal(false);
+    let release = StoredValue::new(None::<TimeoutHandle>);
+    let cancel_release = move || _ = release.get_value().inspect(TimeoutHandle::clear);
+    listen(&window(), "pointerdown", move |_| {
+        cancel_release();
+        set_pressed.set(true);
+    });
+    // A context menu or another window may take the pointer without a `pointerup`.
+    for event in ["pointerup", "pointercancel", "contextmenu", "blur"] {
+        listen(&window(), event, move |_| {
+            cancel_release();
+            release.set_value(set_timeout_with_handle(move || set_pressed.set(false), CLICK_DELAY).ok());
+        });
+    }
+    is_pressed
 }
 
 /// Keeps the page above the on-screen keyboard in Safari, which ignores `interactive-widget=resizes-content`.

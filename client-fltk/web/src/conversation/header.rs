@@ -5,6 +5,7 @@ use client_core::app::chat::Input;
 use client_core::app::describe::Avatar;
 use client_core::app::{App, Destination, List, Msg, Scope, Screen};
 
+use super::calls;
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
 use crate::strings;
@@ -72,7 +73,7 @@ fn conversation(ui: Ui) -> AnyView {
             menu::open(ui, menu::below(&event), items);
         }
     });
-    let tools = vec![raise_alarm(ui), search, block("wide-only", vec![members]), more];
+    let tools = vec![calls::buttons(ui), raise_alarm(ui), search, block("wide-only", vec![members]), more];
     vec![back, unread, identity, block("tools", tools)].into_any()
 }
 

@@ -12,6 +12,7 @@ use wasm_bindgen::closure::Closure;
 use web_sys::{Element, Event, HtmlElement, KeyboardEvent, MouseEvent, ResizeObserver};
 use web_sys::{ScrollIntoViewOptions, ScrollLogicalPosition};
 
+use super::calls::CALL_BACK;
 use super::file_actions::{PRESS_FILE, VIEW_PICTURE};
 use super::list::{Entry, focus_in_place};
 use super::row::{COPY_CODE, OPEN_MENU, PICK_EMOJI, REACT, REPLY, SHOW_MORE, SHOW_QUOTED, SHOW_SENDER, SHOW_THREAD};
@@ -284,6 +285,7 @@ impl Log {
                 event.prevent_default();
                 ui.post(Input::Toggle(number));
             }
+            (Some(CALL_BACK), _) => ui.post_from(|app| app.call_buttons().map(|buttons| buttons.voice)),
             (Some(PICK_EMOJI), _) => self.post_for(|chat| chat.react(id)),
             (Some(REPLY), _) => self.post_for(|chat| chat.reply(id)),
             (Some(SHOW_MORE), _) => self.post_for(|chat| chat.show_more(id)),

@@ -5,6 +5,7 @@
 //! describes and builds one row, [`list`] keeps rows in the DOM, [`scroller`] chooses the rows and the scroll position,
 //! and [`log`] handles the mouse, touch and keys.
 
+mod calls;
 mod composer;
 mod emoji;
 mod file_actions;
@@ -36,6 +37,7 @@ pub(crate) fn view(ui: Ui) -> AnyView {
     let log = Log::new(ui);
     let parts = [
         header::view(ui),
+        calls::room_bar(ui),
         header::pin_bar(ui),
         crate::welcome::card(ui),
         log.view(),

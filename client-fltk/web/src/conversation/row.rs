@@ -13,6 +13,7 @@ use client_core::sanitize;
 use client_core::{emoji, mentions};
 use wire::v2::item::is_mentioned;
 
+use super::calls;
 use crate::browser::files::picture_url;
 use crate::leptos::html;
 use crate::leptos::prelude::*;
@@ -66,6 +67,8 @@ enum Content {
 #[derive(PartialEq)]
 struct Bubble {
     text: String,
+    /// The call that the message stands for, which is shown in place of the text.
+    call: Option<calls::Entry>,
     /// The ids of the mentioned users, and their known names. The names are included so that the row is rebuilt when
     /// one changes.
     mentions: (Vec<u64>, String),
@@ -135,6 +138,7 @@ pub(super) fn describe(app: &App, id: RowId) -> Option<Row> {
             };
             Content::Bubble(Box::new(Bubble {
                 text: body.text.to_owned(),
+                call: open.call_entry(id).map(|call| calls::Entry::new(app, call)),
                 mentions: (mentions, named),
                 label: open.label(id),
                 replies: open.replies(id),
@@ -252,27 +256,13 @@ impl Bubble {
                 [quote.sender.as_ref().map(|name| text("who", name)), Some(text("", sanitize::plain(&quote.text)))];
             action(SHOW_QUOTED, "quoted", lines.into_iter().flatten().collect())
         });
-        let body = html::div()
-            .class(if self.is_shortened {
-                "text shortened"
-            } else if emoji::is_lone(&self.text) {
-                "text large"
-            } else {
-                "text"
-            })
-            .child(formatted(&app.chat().and_then(|chat| chat.formatted(id)).unwrap_or_default(), app.model.me()));
+        let body = self.call.map_or_else(|| self.text_view(app, id), calls::Entry::view);
         let meta = html::span().class("meta").attr("dir", "ltr").attr("title", tooltip).child(meta);
         let cards = self.cards.iter().map(|(card, preview)| super::files::card(card, preview.as_ref()));
         let cards = (!self.cards.is_empty()).then(|| widgets::block("attachments", cards.collect()));
         let more = self.is_shortened.then(|| action(SHOW_MORE, "more", vec![text("", strings::SHOW_MORE)]));
-        let content = [
-            self.label.map(|label| text("label", label)),
-            quote,
-            cards,
-            Some(body.into_any()),
-            more,
-            Some(meta.into_any()),
-        ];
+        let content =
+            [self.label.map(|label| text("label", label)), quote, cards, Some(body), more, Some(meta.into_any())];
         let content = Vec::from_iter(content.into_iter().flatten());
         parts.push(html::div().class("bubble").attr("dir", "auto").child(content).into_any());
         if !self.reactions.is_empty() || self.replies.is_some() {
@@ -289,6 +279,18 @@ impl Bubble {
             parts.push(widgets::block("reactions", self.reactions.iter().map(chip).chain(replies).collect()));
         }
         parts
+    }
+
+    fn text_view(&self, app: &App, id: RowId) -> AnyView {
+        let class = if self.is_shortened {
+            "text shortened"
+        } else if emoji::is_lone(&self.text) {
+            "text large"
+        } else {
+            "text"
+        };
+        let message = app.chat().and_then(|chat| chat.formatted(id)).unwrap_or_default();
+        widgets::block(class, formatted(&message, app.model.me()))
     }
 
     /// The buttons that appear when the mouse is over a message. Tab skips them so that it need not pass every message;

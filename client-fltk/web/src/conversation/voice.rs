@@ -1,7 +1,8 @@
 //! The microphone button, and the bar that covers the composer while it records and while the user listens to the result.
 //!
 //! The microphone must not stay on while the recording bar is hidden, so leaving the conversation ends the recording.
-//! The recording is kept here until the user returns, and is then attached to the draft.
+//! The recording is kept here until the user returns, and is then attached to the draft. A call ends the recording in the
+//! same way.
 
 use std::time::Duration;
 
@@ -55,7 +56,7 @@ fn takes_files(app: &App, conversation: u64) -> bool {
 /// Whether a recording can be made for a conversation, and sent as a message of its own.
 fn may_record(app: &App, conversation: u64) -> bool {
     let is_empty = app.chat().is_some_and(|chat| chat.composer.text().is_empty());
-    takes_files(app, conversation) && is_empty && app.question().is_none()
+    takes_files(app, conversation) && is_empty && app.question().is_none() && !app.is_in_call()
 }
 
 /// Whether the user can still open `conversation` again, which is no longer so after a logout.
@@ -87,6 +88,9 @@ pub(super) fn view(ui: Ui) -> AnyView {
 
 impl Recorder {
     fn start(self) {
+        if self.ui.with(App::is_in_call) {
+            return self.ui.post(Action::Notice(strings::RECORD_AFTER_CALL.to_owned()));
+        }
         let Some(conversation) = self.ui.with(|app| app.conversation().filter(|&id| may_record(app, id))) else {
             return;
         };

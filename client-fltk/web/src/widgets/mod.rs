@@ -151,6 +151,15 @@ pub(crate) fn keyed(keys: Memo<Vec<u64>>, view: impl Fn(u64) -> AnyView + Send +
     erased(keys, Arc::new(view))
 }
 
+/// A view that is built when `is_shown` becomes true, and keeps its elements until that becomes false.
+pub(crate) fn mounted_while(
+    is_shown: impl Fn() -> bool + Send + Sync + 'static,
+    view: impl Fn() -> AnyView + Send + Sync + 'static,
+) -> AnyView {
+    let keys = Memo::new(move |_| if is_shown() { vec![0] } else { Vec::new() });
+    keyed(keys, move |_| view())
+}
+
 /// Combines a row's kind and number into a key for [`keyed`], for lists in which rows of different kinds may have the
 /// same number.
 pub(crate) fn key_of(kind: &str, number: u64) -> u64 {
