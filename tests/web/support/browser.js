@@ -46,10 +46,11 @@ export async function startBrowser(t, { roots = [], proxy = false, args = [], pr
 }
 
 /** Starts an unpatched Firefox, which Playwright drives over WebDriver BiDi. It has no `freeze`, `thaw` or `kill`. */
-export async function startFirefox(t, options = {}) {
+export async function startFirefox(t, { roots = [], ...options } = {}) {
   const executablePath = installed("firefox-esr", "SAMIRA_TEST_FIREFOX");
   const home = await temporaryDirectory(t);
   const browser = new Browser(t, firefox, home, { channel: "moz-firefox", executablePath, ...options });
+  for (const root of roots) await browser.trust(root);
   await browser.start();
   return browser;
 }

@@ -18,6 +18,8 @@ export class Client {
   /** Id of the user, once logged in. */
   id;
   username;
+  /** The signals of calls that it has received, oldest first. */
+  signals = [];
   #socket;
   #pending = new Map();
   #lastRequest = 0;
@@ -37,12 +39,13 @@ export class Client {
     client.#socket.on("close", () => {
       for (const { reject } of client.#pending.values()) reject(new Error(`${node.name} closed the connection`));
     });
-    const welcome = await client.ask("hello", { samira: 2, rooms: true, admin: true });
+    const welcome = await client.ask("hello", { samira: 2, rooms: true, admin: true, calls: true });
     client.#pipeline = welcome.pipeline;
     return client;
   }
 
   #receive({ re, ...reply }) {
+    if (reply.signal) this.signals.push(reply.signal);
     const request = this.#pending.get(re);
     this.#pending.delete(re);
     if (reply.error) request?.reject(Object.assign(new Error(reply.error.text), reply.error));

@@ -11,7 +11,8 @@ import { temporaryDirectory, waitFor } from "./scope.js";
 /** Loopback address of the nodes whose relays have their ports on 127.0.0.1. */
 const BEHIND_RELAY = "127.0.0.2";
 
-const TEST_SETTINGS = {
+/** The environment of a node without rate limits, and with cheap password hashes. */
+export const TEST_SETTINGS = {
   SAMIRA_SIGNUP_RATE: "off",
   SAMIRA_CONVERSATION_RATE: "off",
   SAMIRA_WRITE_RATE: "off",

@@ -33,7 +33,70 @@ export async function enterLan() {
 /** Sets the names that browsers resolve, as pairs of a server and its name. */
 export const setNames = (pairs) => writeFile("/etc/hosts", ["127.0.0.1 localhost\n", ...pairs.map(([{ ip }, name]) => `${ip} ${name}\n`)].join(""));
 
-let machines = 0;
+/** Number of packets so far that machines have sent to addresses outside the network. The router drops them. */
+export async function packetsToOutside() {
+  // Which counter has them depends on whether forwarding is on, and a new namespace inherits that setting.
+  const { kernel } = JSON.parse(await run("nstat", ["--json", "--ignore", "--noupdate", "--zeros"]));
+  return kernel.IpInAddrErrors + kernel.IpExtInNoRoutes;
+}
+
+let addresses = 0;
+
+/** A network namespace with one address, which is connected to the bridge. */
+export class Machine {
+  #name = `m${++addresses}`;
+  ip = `${NETWORK}.${addresses}`;
+
+  static async create() {
+    const machine = new Machine();
+    await machine.connect();
+    return machine;
+  }
+
+  /** Creates the namespace. Chromium aborts its requests when an interface changes, so there is no late IPv6 address. */
+  async connect() {
+    const name = this.#name;
+    await shell(`
+      ip netns add ${name}; ip link add ${name} type veth peer name eth0 netns ${name}
+      ip link set ${name} addrgenmode none; ip link set ${name} master lan up
+      ip -n ${name} link set eth0 addrgenmode none; ip -n ${name} link set eth0 up; ip -n ${name} link set lo up`);
+    await this.#assignAddress();
+    await waitFor("a carrier", async () => (await shell(`ip -n ${name} link show eth0`)).includes("state UP"));
+  }
+
+  /** Drops its address and takes a new one, as a laptop does that moves to another access point. */
+  async changeAddress() {
+    await shell(`ip -n ${this.#name} -4 address flush dev eth0`);
+    this.ip = `${NETWORK}.${++addresses}`;
+    await this.#assignAddress();
+  }
+
+  #assignAddress() {
+    return shell(`ip -n ${this.#name} address add ${this.ip}/24 dev eth0; ip -n ${this.#name} route add default via ${ROUTER}`);
+  }
+
+  /** Drops its traffic with other isolated machines, as Wi-Fi with client isolation does. */
+  isolate() {
+    return shell(`ip link set ${this.#name} type bridge_slave isolated on`);
+  }
+
+  /** Starts a program on this machine, and waits until `isReady(child)`. */
+  async launch(t, path, args, isReady, env) {
+    const child = start(t, "nsenter", [`--net=/run/netns/${this.#name}`, path, ...args], { env });
+    await waitFor(`${path} to be ready`, () => {
+      if (!isRunning(child)) throw new Error(`${path} has ended:\n${child.stderrText}`);
+      return isReady(child);
+    });
+    return child;
+  }
+
+  /** Writes a script that runs a program on this machine, and returns its path. */
+  async wrap(t, path) {
+    const script = join(await temporaryDirectory(t), "run");
+    await writeFile(script, `#!/bin/sh\nexec nsenter --net=/run/netns/${this.#name} '${path}' "$@"\n`, { mode: 0o755 });
+    return script;
+  }
+}
 
 /** Starts a cluster with one machine for each server. All settings are the defaults, except for the TOML from `settings(server)`. */
 export async function startServers(t, count, settings = () => "", env = {}) {
@@ -54,9 +117,9 @@ export async function addServer(t, servers, settings = () => "", env = {}) {
 
 class Server {
   #t;
-  #machine = `m${++machines}`;
+  #machine = new Machine();
   #node;
-  ip = `${NETWORK}.${machines}`;
+  ip = this.#machine.ip;
 
   constructor(t, name, directory) {
     this.#t = t;
@@ -64,12 +127,7 @@ class Server {
   }
 
   async boot(settings, args) {
-    const machine = this.#machine;
-    await shell(`
-      ip netns add ${machine}; ip link add ${machine} type veth peer name eth0 netns ${machine}
-      ip link set ${machine} addrgenmode none; ip link set ${machine} master lan up
-      ip -n ${machine} address add ${this.ip}/24 dev eth0; ip -n ${machine} link set eth0 up; ip -n ${machine} link set lo up
-      ip -n ${machine} route add default via ${ROUTER}`);
+    await this.#machine.connect();
     await writeFile(join(this.directory, "server.toml"), settings);
     await this.start(args);
   }
@@ -100,13 +158,8 @@ class Server {
     this.proxyLog = async () => proxy.stderrText + (await shell(`find ${this.directory} -name '*.log' -exec cat {} +`));
   }
 
-  async #launch(path, args, isReady) {
-    const child = start(this.#t, "nsenter", [`--net=/run/netns/${this.#machine}`, path, ...args], { env: this.env });
-    await waitFor(`${path} to be ready`, () => {
-      if (!isRunning(child)) throw new Error(`${path} has ended:\n${child.stderrText}`);
-      return isReady(child);
-    });
-    return child;
+  #launch(path, args, isReady) {
+    return this.#machine.launch(this.#t, path, args, isReady, this.env);
   }
 
   /** Runs an operator's command, and returns its JSON answer. */

@@ -61,6 +61,7 @@ function splice(client, server, { isSilent = () => false, delayMs = () => 0 } = 
  * - `drop()` lets nothing pass, and new connections hang, so the client notices only by a timeout.
  * - `restore()` lets new connections work again. Those from before a `drop()` stay silent for good, as behind a NAT router
  *   that has forgotten them.
+ * - `webSocketPort()` is the port of the latest WebSocket without TLS, and so identifies the node that the client uses.
  *
  * Bytes that are under way at a `cut()` or a `drop()` are lost.
  */
@@ -69,6 +70,7 @@ export async function startProxy(t) {
   const silent = new WeakSet();
   let state = "open";
   let delayMs = 0;
+  let webSocketPort;
   const { port, sockets } = await listen(t, (client) => {
     if (state === "cut") client.destroy();
     if (state !== "open") return;
@@ -76,7 +78,11 @@ export async function startProxy(t) {
     client.once("data", () => {
       client.write(NO_AUTHENTICATION);
       client.once("data", (request) => {
-        const server = connect({ host: LOOPBACK, port: request.readUInt16BE(request.length - 2), noDelay: true });
+        const serverPort = request.readUInt16BE(request.length - 2);
+        const server = connect({ host: LOOPBACK, port: serverPort, noDelay: true });
+        client.once("data", (head) => {
+          if (head.includes("Upgrade: websocket")) webSocketPort = serverPort;
+        });
         server.once("connect", () => client.write(SUCCEEDED));
         splice(client, server, { isSilent: () => silent.has(client), delayMs: () => delayMs });
       });
@@ -84,6 +90,7 @@ export async function startProxy(t) {
   });
   return {
     port,
+    webSocketPort: () => webSocketPort,
     setDelay(ms) {
       delayMs = ms;
     },

@@ -39,6 +39,16 @@ export function defer(t, cleanup) {
   cleanups.get(t).push(cleanup);
 }
 
+/** Runs a subtest on which the later ones depend. If it fails, it ends `t` too, since each of those would only time out. */
+export async function step(t, name, body) {
+  let hasPassed = false;
+  await t.test(name, async (t) => {
+    await body(t);
+    hasPassed = true;
+  });
+  if (!hasPassed) throw new Error(`stopped after the failure of "${name}"`);
+}
+
 /** Calls `body` with a stand-in for a test's `t`, for benchmarks and scripts. Cleans up, and returns its result. */
 export async function scoped(body) {
   const hooks = [];
