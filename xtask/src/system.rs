@@ -296,14 +296,11 @@ impl Needs {
             packages.join(" ")
         );
         println!("   {} {}", self.who, packages.join(" "));
-        let install = || {
-            apt_get(
-                &[&["install", "--yes", "--quiet=2", "--no-install-recommends"], &WITHOUT_SERVICES[..], &packages]
-                    .concat(),
-            )
-        };
-        // A fresh machine has no package lists, or old ones, so they are updated after a failure.
-        let is_installed = install()? || apt_get(&["update"])? && install()?;
+        // A fresh machine has no package lists, or old ones. Those may offer a Firefox that is too old for Playwright. If the
+        // update fails, the installation may still work.
+        apt_get(&["update", "--quiet=2"])?;
+        let options = ["install", "--yes", "--quiet=2", "--no-install-recommends"];
+        let is_installed = apt_get(&[&options[..], &WITHOUT_SERVICES, &packages].concat())?;
         ensure!(is_installed, "apt-get install {} failed", packages.join(" "));
         match self.missing() {
             None => Ok(()),
