@@ -67,9 +67,10 @@ impl Remote {
         Self { user: signal.sender, device: signal.device, endpoint: signal.from_endpoint }
     }
 
-    /// Whether this endpoint has sent a signal. The device is not compared, because a new login changes it.
+    /// Whether this endpoint has sent a signal. The device counts too, or a second one could keep the connection of a device
+    /// that is logged out.
     pub(super) fn has_sent(self, signal: &OwnedSignal) -> bool {
-        signal.sender == self.user && signal.from_endpoint == self.endpoint
+        self == Self::sender_of(signal)
     }
 
     pub(super) fn listed(self) -> OwnedParticipant {

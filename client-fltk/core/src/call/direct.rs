@@ -68,9 +68,6 @@ impl Direct {
         if self.remote.is_some_and(|remote| !remote.has_sent(signal)) {
             return Ok(());
         }
-        if let Some(remote) = &mut self.remote {
-            remote.device = signal.device;
-        }
         let is_for_this_endpoint = signal.to_endpoint == local.endpoint;
         match kind {
             SignalKind::End => {

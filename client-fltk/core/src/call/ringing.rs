@@ -31,9 +31,9 @@ pub struct Incoming {
     pub call: u64,
     /// Whether the caller has the camera on.
     pub video: bool,
-    /// When it began to ring.
-    pub since: Millis,
     pub(super) caller: Remote,
+    /// When it began to ring.
+    since: Millis,
     last_ring: Millis,
 }
 

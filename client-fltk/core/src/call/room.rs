@@ -258,7 +258,7 @@ impl Room {
         for &Present { remote, .. } in others {
             let has_space = self.peers.len() + 1 < CALL_PARTICIPANTS_MAX;
             match self.peers.get_mut(&remote.user) {
-                Some(peer) if peer.remote.endpoint == remote.endpoint => peer.remote = remote,
+                Some(peer) if peer.remote == remote => {}
                 Some(peer) => {
                     peer.disconnect(out);
                     *peer = Peer { is_excluded: peer.is_excluded, ..Peer::new(remote, peer.retry_due, now) };

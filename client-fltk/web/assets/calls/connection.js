@@ -30,6 +30,9 @@ const LINGER_MS = 500;
 const MESSAGE_LENGTH_MAX = 1024;
 const MESSAGES_PER_SECOND_MAX = 20;
 
+/** Even a message that is dropped costs the page an event. No honest peer sends this many in a second. */
+const FLOOD_MESSAGES_PER_SECOND = 200;
+
 /** Somebody counts as speaking above this audio level, from 0 to 1, and during pauses of up to this length. */
 const SPEECH_LEVEL = 0.03;
 const SPEECH_PAUSE_MS = 700;
@@ -69,7 +72,7 @@ export class Connection {
     this.#peer = new RTCPeerConnection(configurationFor(relay));
     this.#peer.onicecandidate = ({ candidate }) => this.#handleCandidate(candidate);
     this.#peer.onconnectionstatechange = () => this.#handleStateChange();
-    this.#peer.ondatachannel = ({ channel }) => channel.close();
+    this.#peer.ondatachannel = () => this.#disconnectHostilePeer();
 
     this.#channel = this.#peer.createDataChannel("call", { negotiated: true, id: 0 });
     this.#channel.onopen = () => this.#report({ type: "channel_opened" });
@@ -223,10 +226,19 @@ export class Connection {
     if (state === "closed") this.#report({ type: "closed" });
   }
 
+  /** Closes the connection at once. A peer that floods it or opens further channels could otherwise freeze the page. */
+  #disconnectHostilePeer() {
+    this.#channel.onmessage = null;
+    this.#peer.ondatachannel = null;
+    this.#peer.close();
+    this.#report({ type: "failed" });
+  }
+
   #handleMessage(text) {
     const nowMs = performance.now();
     if (nowMs - this.#messages.sinceMs >= 1000) this.#messages = { sinceMs: nowMs, count: 0 };
     this.#messages.count += 1;
+    if (this.#messages.count >= FLOOD_MESSAGES_PER_SECOND) return this.#disconnectHostilePeer();
     if (this.#messages.count > MESSAGES_PER_SECOND_MAX) return;
     if (typeof text === "string" && text.length <= MESSAGE_LENGTH_MAX) this.#report({ type: "message", text });
   }

@@ -30,6 +30,10 @@ const MESSAGE_EXPECTED_MS: u64 = 10_000;
 /// at least once a minute.
 const SLEEP_MS_MIN: u64 = 2 * 60 * 1000;
 
+/// Milliseconds for which an incoming call takes no answer if it has appeared in the place of another. The user may have
+/// decided to answer that one, and needs time to see the change.
+const REPLACED_DELAY_MS: u64 = 1_000;
+
 /// Bits of an endpoint. JSON parsers that read numbers as doubles keep 53.
 const ENDPOINT_BITS: u32 = 52;
 
@@ -82,6 +86,9 @@ pub(in crate::app) struct CallsPart {
     message: Option<CallMessage>,
     /// The incoming call that has a notification.
     notified: Option<Incoming>,
+    card: Option<Card>,
+    /// When the previous card disappeared.
+    card_removed_at: Option<Millis>,
     /// The latest call that the user has answered or declined, on any device.
     handled: Option<Handled>,
 }
@@ -120,6 +127,15 @@ impl Ended {
     }
 }
 
+/// An incoming call on the screen. Other people decide when it appears, so a tap that was aimed at whatever was there
+/// before must not turn the microphone on.
+#[derive(Debug, Clone, Copy)]
+struct Card {
+    conversation: u64,
+    call: u64,
+    takes_answers_from: Millis,
+}
+
 /// A call that the user has reacted to. Its message is no news to them.
 #[derive(Debug)]
 struct Handled {
@@ -151,8 +167,8 @@ impl CallsPart {
     pub(in crate::app) fn update(&mut self, input: Input, cx: Context<'_>, out: &mut Output) {
         let now = self.advance_clock(cx.now_ms);
         if let Input::Answer { conversation, call, .. } | Input::Decline { conversation, call } = input {
-            // A tap that was aimed at whatever the incoming call has covered must not turn the microphone on.
-            if !self.has_rung_long_enough(conversation, call) {
+            let card = self.card.filter(|card| card.conversation == conversation && card.call == call);
+            if card.is_none_or(|card| now < card.takes_answers_from) {
                 return;
             }
             self.handled = Some(Handled { conversation, at: now });
@@ -198,10 +214,22 @@ impl CallsPart {
         incoming.iter().find(|call| rules::may_interrupt(call.conversation, cx)).or(incoming.first())
     }
 
-    fn has_rung_long_enough(&self, conversation: u64, call: u64) -> bool {
-        let is_named = |incoming: &&Incoming| incoming.conversation == conversation && incoming.call == call;
-        let incoming = self.machine.incoming().iter().find(is_named);
-        incoming.is_some_and(|incoming| self.clock.now.since(incoming.since) >= CONFIRM_DELAY_MS)
+    /// Records which incoming call is shown after this input.
+    fn update_card(&mut self, cx: Context<'_>) {
+        let now = self.clock.now;
+        let shown = self.shown_incoming(cx).map(|incoming| (incoming.conversation, incoming.call));
+        if shown == self.card.map(|card| (card.conversation, card.call)) {
+            return;
+        }
+        if self.card.take().is_some() {
+            self.card_removed_at = Some(now);
+        }
+        if let Some((conversation, call)) = shown {
+            let is_replacement =
+                self.card_removed_at.is_some_and(|removed_at| now.since(removed_at) < REPLACED_DELAY_MS);
+            let delay_ms = if is_replacement { REPLACED_DELAY_MS } else { CONFIRM_DELAY_MS };
+            self.card = Some(Card { conversation, call, takes_answers_from: now.after(delay_ms) });
+        }
     }
 
     fn start(&mut self, conversation: u64, video: bool, cx: Context<'_>, out: &mut Output) {
@@ -314,6 +342,7 @@ impl CallsPart {
         self.ended.take_if(|ended| !ended.is_failure() && now.since(ended.at) >= ENDED_SHOWN_MS);
         self.mark_handled_call_as_read(cx.model, out);
         self.handoff.take_if(|handoff| handoff.has_expired(cx.now_ms));
+        self.update_card(cx);
         self.update_notification(cx, out);
     }
 

@@ -102,6 +102,20 @@ fn tap_that_meets_a_new_incoming_call_does_not_answer_it() {
 }
 
 #[test]
+fn tap_that_meets_a_call_which_has_replaced_another_does_not_answer_it() {
+    const OTHER_CHAT: u64 = CHAT + 1;
+    let Delta::Signal(mut waiting) = from_bo(SignalKind::Ring) else { unreachable!() };
+    waiting.conversation = OTHER_CHAT;
+    let mut window = browser();
+    window.receive([super::window::empty(OTHER_CHAT), from_bo(SignalKind::Ring), Delta::Signal(waiting)]).wait(2_000);
+
+    let replacement = window.receive([from_bo(SignalKind::End)]).app.incoming_call().unwrap();
+    assert_eq!(replacement.conversation, OTHER_CHAT);
+    assert!(!captures(window.read_question().input(replacement.answer.clone())));
+    assert!(captures(window.wait(1_000).input(replacement.answer)));
+}
+
+#[test]
 fn answer_to_a_call_that_has_ended_starts_nothing() {
     let mut window = browser();
     let answer = window.receive([from_bo(SignalKind::Ring)]).app.incoming_call().unwrap().answer;

@@ -147,3 +147,24 @@ fn late_signals_cannot_use_up_the_rate_limit_of_their_receiver() {
     }
     assert!(world.devices[0].signals_sent < 30 + 20 * 5, "{}", world.devices[0].signals_sent);
 }
+
+#[test]
+fn second_device_cannot_vouch_for_the_connection_of_the_first() {
+    let world = &mut World::new(&[1, 2], 0);
+    world.devices[0].calls.join(ROOM, 1, 5, false, 7, world.now);
+    world.devices[1].calls.join(ROOM, 2, 6, false, 8, world.now);
+    world.run_until(|world| world.all_hear_each_other(&[0, 1]));
+    let kind = SignalKind::Present.number();
+    let joined_ms = u64::MAX;
+    let present = OwnedSignal {
+        conversation: ROOM,
+        kind,
+        from_endpoint: 6,
+        joined_ms,
+        sender: 2,
+        device: 9,
+        ..Default::default()
+    };
+    world.deliver(0, &present);
+    assert_ne!(world.statuses(0), [(2, crate::call::ParticipantStatus::Connected)]);
+}
