@@ -1,4 +1,4 @@
-// `node bench_calls.js [SECONDS [FPS]]`: what one participant of a room call costs. Prints one JSON object for each call.
+// `node bench_calls.js [SECONDS [FPS]]`: what one participant of a room call costs. Prints a JSON list with one object for each call.
 //
 // The CPU time is that of all processes of one browser, in percent of a core. It includes Chromium's fake devices, and
 // encoding and painting without a GPU. The bandwidth is without IP and UDP headers, and the fake camera's picture needs less
@@ -37,7 +37,7 @@ async function sample(person, devtools) {
   };
 }
 
-/** Measures the first of the people, and prints the result. */
+/** Measures the first of the people, and returns the result. */
 async function measure(call, people) {
   const [person] = people;
   const devtools = await person.browser.context.browser().newBrowserCDPSession();
@@ -52,7 +52,7 @@ async function measure(call, people) {
   const pictures = await person.call.locator(".call-tile[data-user] video.call-camera").evaluateAll((videos) =>
     videos.filter(({ videoWidth }) => videoWidth > 0).map(({ videoWidth, videoHeight }) => `${videoWidth}x${videoHeight}`),
   );
-  const result = {
+  return {
     call,
     people: people.length,
     cpu_percent: Math.round(100 * perSecond("cpuSeconds")),
@@ -62,7 +62,6 @@ async function measure(call, people) {
     pictures,
     machine_busy_percent: Math.round(100 * (1 - perSecond("idleSeconds"))),
   };
-  console.log(JSON.stringify(result));
 }
 
 await scoped(async (t) => {
@@ -80,16 +79,17 @@ await scoped(async (t) => {
   await members[0].createRoom("Lab", members.slice(1));
   for (const { page } of people) await openConversation(page, "Lab");
   const [ann, bob, cat, dan, eve, fay, gus] = people;
-  await measure("none", [ann]);
+  const results = [];
+  results.push(await measure("none", [ann]));
 
   const two = [ann, bob];
   for (const person of two) await person.press("Voice call");
   await hearEachOther(two);
-  await measure("audio", two);
+  results.push(await measure("audio", two));
 
   for (const person of two) await person.press("Turn on camera");
   await ann.seesCamera(bob);
-  await measure("camera", two);
+  results.push(await measure("camera", two));
   await bob.press("Leave call");
 
   const four = [ann, cat, dan, eve];
@@ -97,7 +97,7 @@ await scoped(async (t) => {
     await other.press("Video call");
     await ann.seesCamera(other);
   }
-  await measure("camera", four);
+  results.push(await measure("camera", four));
 
   await fay.press("Voice call");
   const hasCamera = () => observed.tracks.some(({ kind, readyState }) => kind === "video" && readyState === "live");
@@ -109,12 +109,12 @@ await scoped(async (t) => {
   const six = [...four, fay, bob];
   await bob.press("Voice call");
   await hearEachOther(six);
-  await measure("audio", six);
+  results.push(await measure("audio", six));
 
   await gus.press("Voice call");
   await gus.isTold(/This call is full/);
   await gus.hasLeft();
   assert.equal((await gus.usage()).connections, 0);
   await hearEachOther(six);
-  console.error("Cameras went off at five people, and the seventh was told that the call is full.");
+  console.log(JSON.stringify(results));
 });

@@ -30,7 +30,7 @@ pub(crate) fn run(args: &ForwardedArgs) -> Result<()> {
         build_binary("client-fltk", true)?;
         build_binary("chat", true)?;
     }
-    if includes("web") || includes("sign-in") {
+    if includes("web") || includes("calls") || includes("sign-in") {
         BROWSERS.require()?;
         web::build(Profile::Release, &[])?;
         web::install_packages()?;

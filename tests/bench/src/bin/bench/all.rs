@@ -26,7 +26,7 @@ struct Part {
 }
 
 /// `failover` is a part of `cluster`. The longest come last.
-const PARTS: [Part; 19] = [
+const PARTS: [Part; 20] = [
     Part { name: "codec", quick: "", has_plot: true },
     Part { name: "cluster", quick: "--seconds 1 --warm 0 --trials 1", has_plot: false },
     Part { name: "latency", quick: "--seconds 1", has_plot: false },
@@ -41,6 +41,7 @@ const PARTS: [Part; 19] = [
     Part { name: "deliveries", quick: "--members 100 --seconds 1", has_plot: false },
     Part { name: "push", quick: "--subscribers 100 --rounds 1", has_plot: false },
     Part { name: "alarm", quick: "--members 20 --answers 20", has_plot: false },
+    Part { name: "calls", quick: "--seconds 2", has_plot: false },
     Part { name: "sign-in", quick: "", has_plot: false },
     Part { name: "search", quick: "--messages 5000 --accounts 1000 --seconds 1", has_plot: false },
     Part { name: "compare", quick: "--runs 1 --seconds 1", has_plot: true },

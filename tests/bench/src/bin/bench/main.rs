@@ -91,6 +91,12 @@ enum Bench {
         #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u64).range(1..=60))]
         seconds: u64,
     },
+    /// CPU time and bandwidth of one participant in calls of up to six
+    Calls {
+        /// Length of each measurement in seconds
+        #[arg(long, default_value_t = 20)]
+        seconds: u64,
+    },
     /// 300 first logins at once through OpenLDAP
     SignIn,
     /// Push notifications for a busy room, while one push service hangs
@@ -231,6 +237,7 @@ fn main() -> Result<()> {
         Bench::Connections { protocol, idle } => ("connections", connections(protocol, idle as usize)?),
         Bench::Rooms(args) => ("rooms", rooms::run(&args)?),
         Bench::Deliveries { members, seconds } => ("deliveries", deliveries(members.into(), secs(seconds))?),
+        Bench::Calls { seconds } => ("calls", calls(seconds)?),
         Bench::SignIn => {
             ("sign-in", web::run_script("bench_sign_in.js", &[]).inspect(|found| Table::start("people ms").row(found))?)
         }
@@ -301,6 +308,13 @@ fn latency(protocol: Protocol, measure: Duration) -> Result<Value> {
     println!("an idle pair was sent {} bytes", found.idle_bytes);
     cluster.stop();
     Ok(with_protocol(json!(found), protocol))
+}
+
+fn calls(seconds: u64) -> Result<Value> {
+    let found = web::run_script("bench_calls.js", &[seconds.to_string()])?;
+    let table = Table::start("call people cpu_percent up_kbit_s down_kbit_s machine_busy_percent");
+    found.as_array().into_iter().flatten().for_each(|row| table.row(row));
+    Ok(json!({ "calls": found }))
 }
 
 fn deliveries(members: usize, length: Duration) -> Result<Value> {
