@@ -19,7 +19,7 @@ import {
 } from "./support/calls.js";
 import { installed } from "./support/device.js";
 import { step } from "./support/scope.js";
-import { button } from "./support/tour.js";
+import { confirm } from "./support/tour.js";
 
 await enterLanForCalls();
 
@@ -300,7 +300,7 @@ async function testRoom(t, { cluster, ann, bob, cat }) {
     await bob.page.reload();
     await bob.page.locator(".room-call").waitFor();
     assert.deepEqual(await bob.usage(), { requests: [], connections: 0 });
-    await button(bob.page.locator(".room-call"), "Join call").click();
+    await confirm(bob.page.locator(".room-call"), "Join call");
     await areTogether(people);
     for (const found of duplicates) assert.deepEqual(await found.jsonValue(), []);
   });
@@ -341,11 +341,13 @@ async function usageSince(person, before) {
   return { requests: requests.slice(before.requests.length), connections: connections - before.connections };
 }
 
-/** Rings with a new call, and waits for the refusal. By then the other side has handled all earlier signals. */
+/** Rings with a new call until it is refused. By then the other side has handled all earlier signals. */
 async function waitForBusy(caller, conversation) {
-  await caller.ask("signal", { conversation, call: 2, kind: SIGNAL.ring, from_endpoint: 2 });
   const isRefusal = (signal) => signal.conversation === conversation && signal.call === 2 && signal.cause === CAUSE.busy;
-  await waitFor("the refusal", () => caller.signals.some(isRefusal));
+  await waitFor("the refusal", async () => {
+    await caller.ask("signal", { conversation, call: 2, kind: SIGNAL.ring, from_endpoint: 2 });
+    return caller.signals.some(isRefusal);
+  });
 }
 
 /** The `data` of a valid offer that asks for a microphone, a camera and a screen. It is made in a new tab of this person. */

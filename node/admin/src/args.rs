@@ -121,7 +121,7 @@ pub enum PolicyCommand {
     },
     /// Set the link that "Start a meeting" posts, for meetings that are too large for a call
     MeetingUrl {
-        /// The link, such as 'https://meet.example.org/{id}'. Each meeting gets a random name in place of {id}
+        /// The link, such as `https://meet.example.org/{id}`. Each meeting gets a random name in place of {id}
         #[arg(required_unless_present = "remove")]
         url: Option<String>,
         /// Remove the link, and with it the button

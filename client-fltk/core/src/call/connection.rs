@@ -39,6 +39,13 @@ pub struct Participant {
     pub sharing: Sharing,
 }
 
+impl Participant {
+    /// A participant with whom there is no peer connection yet.
+    pub(super) fn connecting(user: u64) -> Self {
+        Self { user, status: ParticipantStatus::Connecting, connection: None, sharing: Sharing::default() }
+    }
+}
+
 /// Whether there is a connection with a [`Participant`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ParticipantStatus {
@@ -147,14 +154,14 @@ pub(super) struct Connection {
     /// The earliest time at which `own` is sent again.
     send_due: Millis,
     /// Whether the peer has shown that it lacks `own`, or `own` has not been sent yet.
-    is_description_owed: bool,
+    needs_send: bool,
     is_connected: bool,
     /// When the connection was first up.
     pub(super) connected_at: Option<Millis>,
     deadline: Deadline,
     is_channel_open: bool,
     /// What the peer was last told over the data channel.
-    told: Option<Sharing>,
+    sent_sharing: Option<Sharing>,
     pub(super) peer_sharing: Sharing,
 }
 
@@ -189,12 +196,12 @@ impl Connection {
             own: None,
             remote_revision: 0,
             send_due: now,
-            is_description_owed: false,
+            needs_send: false,
             is_connected: false,
             connected_at: None,
             deadline: Deadline { at: now.after(CONTACT_TIMEOUT_MS), loss: Loss::NotConnected },
             is_channel_open: false,
-            told: None,
+            sent_sharing: None,
             peer_sharing: Sharing::default(),
         })
     }
@@ -224,7 +231,7 @@ impl Connection {
         if remote.round != self.round {
             return;
         }
-        self.is_description_owed |= self.role == Role::Answerer;
+        self.needs_send |= self.role == Role::Answerer;
         if remote.revision <= self.remote_revision {
             return;
         }
@@ -251,8 +258,9 @@ impl Connection {
     /// better chance to recover on its old path if it is left alone.
     pub(super) fn handle_present(&mut self, now: Millis, out: &mut Outputs) {
         let is_down = self.status() == ParticipantStatus::Reconnecting;
-        let has_round_failed = self.remote_revision != 0 && now.since(self.round_at) >= RESTART_INTERVAL_MS;
-        if self.role == Role::Offerer && is_down && has_round_failed {
+        // The previous round must have been answered, and have had its time.
+        let may_restart = self.remote_revision != 0 && now.since(self.round_at) >= RESTART_INTERVAL_MS;
+        if self.role == Role::Offerer && is_down && may_restart {
             self.begin_round(self.round + 1, now);
             out.media(MediaCommand::Offer { connection: self.id, round: self.round });
         }
@@ -275,7 +283,7 @@ impl Connection {
                 let revision = self.own.as_ref().map_or(1, |own| own.revision + 1);
                 self.own = Some(Description { attempt: self.attempt, round, revision, sdp });
                 self.send_due = now;
-                self.is_description_owed = true;
+                self.needs_send = true;
             }
             MediaEvent::Connected { .. } => {
                 self.is_connected = true;
@@ -319,12 +327,13 @@ impl Connection {
         }
 
         let sharing = local.tracks.sharing();
-        if self.is_channel_open && self.told.replace(sharing) != Some(sharing) {
+        if self.is_channel_open && self.sent_sharing != Some(sharing) {
+            self.sent_sharing = Some(sharing);
             self.send(&ChannelMessage::Sharing(sharing), out);
         }
 
         // The old path may recover during a restart. The offerer still needs its answer, or it could never restart again.
-        let is_needed = !self.is_connected || self.remote_revision == 0 || self.is_description_owed;
+        let is_needed = !self.is_connected || self.remote_revision == 0 || self.needs_send;
         if let Some(own) = self.own.as_ref().filter(|_| is_needed && self.send_due <= now) {
             let kind = if self.role == Role::Offerer { SignalKind::Offer } else { SignalKind::Answer };
             let mut signal = local.signal(kind);
@@ -333,7 +342,7 @@ impl Connection {
             signal.data = serde_json::to_string(own).expect("a description has only numbers and a text");
             out.signal(signal);
             self.send_due = now.after(SIGNAL_REPEAT_MS);
-            self.is_description_owed = false;
+            self.needs_send = false;
         }
         Ok(())
     }

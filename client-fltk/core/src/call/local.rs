@@ -20,8 +20,8 @@ pub(super) struct Local {
     pub(super) endpoint: u64,
     pub(super) tracks: Tracks,
     entered_at: Millis,
-    /// When the microphone first started. No signal is sent before that, because a browser without the permission offers
-    /// only mDNS candidates, which do not cross routers.
+    /// When the microphone first started. Only an `end` is sent before that, because a browser without the permission
+    /// offers only mDNS candidates, which do not cross routers.
     pub(super) ready_at: Option<Millis>,
     /// When the user last began to share the screen.
     pub(super) screen_at: Option<Millis>,

@@ -4,7 +4,7 @@ use wire::limits::CALL_PARTICIPANTS_MAX;
 use wire::time::Millis;
 use wire::v2::call::{EndCause, OwnedRelay, OwnedSignal, SignalKind};
 
-use super::connection::{Connection, Participant, ParticipantStatus, Remote};
+use super::connection::{Connection, Participant, Remote};
 use super::direct::{self, Direct, DirectStage};
 use super::local::Local;
 use super::media::{MediaCommand, MediaEvent, Source};
@@ -12,12 +12,12 @@ use super::output::{EndReason, Output, Outputs};
 use super::presence::{JoinOrder, Presence};
 use super::ringing::{Incoming, Ringing};
 use super::room::Room;
-use super::tracks::{CAMERAS_PARTICIPANTS_MAX, Sharing, TrackNotice, Tracks};
+use super::tracks::{CAMERAS_PARTICIPANTS_MAX, TrackNotice, TrackState, Tracks};
 
 /// Milliseconds by which the cluster's time may differ between two honest devices.
 const CLOCK_SKEW_MS_MAX: u64 = 15_000;
 
-/// Milliseconds after which a shared screen no longer gives way to that of somebody else.
+/// Milliseconds after which a shared screen no longer yields to that of somebody else.
 const SCREEN_CONTESTED_MS: u64 = 5_000;
 
 /// The calls of one browser tab or window: the one that the user is in, those that ring, and those of the rooms in view.
@@ -27,7 +27,7 @@ pub struct Calls {
     ringing: Ringing,
     presence: Presence,
     /// The endpoint of the latest call in a direct conversation that was announced.
-    announced: u64,
+    announced_endpoint: Option<u64>,
     out: Outputs,
 }
 
@@ -89,8 +89,7 @@ impl Call {
                 vec![connection.participant(remote.user)]
             }
             Kind::Direct(Direct { remote: Some(remote), connection: None, .. }) => {
-                let status = ParticipantStatus::Connecting;
-                vec![Participant { user: remote.user, status, connection: None, sharing: Sharing::default() }]
+                vec![Participant::connecting(remote.user)]
             }
             Kind::Room(room) => room.participants(now),
         }
@@ -120,11 +119,17 @@ impl Call {
         }
     }
 
+    /// Whether somebody else has begun to share a screen before the user. If both began at once, the lower endpoint wins.
+    fn must_yield_screen(&self, now: Millis) -> bool {
+        let Some(presenter) = self.presenter() else { return false };
+        let is_still_choosing = self.local.tracks.screen == TrackState::Starting;
+        let has_just_begun = self.local.screen_at.is_some_and(|screen_at| now.since(screen_at) < SCREEN_CONTESTED_MS);
+        is_still_choosing || (has_just_begun && presenter < self.local.endpoint)
+    }
+
     fn handle_timeout(&mut self, presence: &Presence, now: Millis, out: &mut Outputs) -> Result<(), EndReason> {
         self.local.handle_timeout(now, out)?;
-        // If two people begin to share at once, the one with the lower endpoint goes on.
-        let is_contested = self.local.screen_at.is_some_and(|screen_at| now.since(screen_at) < SCREEN_CONTESTED_MS);
-        if is_contested && self.presenter().is_some_and(|presenter| presenter < self.local.endpoint) {
+        if self.must_yield_screen(now) {
             self.local.tracks.force_off(Source::Screen, TrackNotice::ScreenIsTaken, out);
         }
         if let Some(notice) = self.obstacle(Source::Camera) {
@@ -151,6 +156,11 @@ impl Calls {
     /// Ids of the users in the call of a room that is in view, in the order of joining.
     pub fn in_room(&self, room: u64) -> Vec<u64> {
         self.presence.in_room(room).iter().map(|present| present.remote.user).collect()
+    }
+
+    /// When this device learned of the call in a room that is in view; `None` if it has no call.
+    pub fn room_call_seen_at(&self, room: u64) -> Option<Millis> {
+        self.presence.in_room(room).iter().map(|present| present.seen_at).min()
     }
 
     /// Whether no timer is running. Otherwise [`Calls::handle_timeout`] has to be called a few times a second.
@@ -253,7 +263,7 @@ impl Calls {
                 self.ringing.finish_with(end, now, &mut self.out);
             }
             Kind::Room(room) => {
-                self.presence.handle_left(local.conversation, room.own_remote(), now);
+                self.presence.handle_left(local.conversation, room.me, local.endpoint, now);
                 self.out.signal(end);
             }
         }
@@ -285,7 +295,7 @@ impl Calls {
         if kind == SignalKind::Present {
             self.presence.handle_present(signal, now);
         } else if kind == SignalKind::End {
-            self.presence.handle_left(signal.conversation, Remote::sender_of(signal), now);
+            self.presence.handle_left(signal.conversation, signal.sender, signal.from_endpoint, now);
         }
         if let Some(Call { local, kind: Kind::Room(room) }) = &mut self.current
             && local.conversation == signal.conversation
@@ -327,7 +337,7 @@ impl Calls {
                 self.ringing.handle_ring(ring, now);
             }
             Some(call) if call.local.conversation != ring.conversation => {
-                self.ringing.decline(ring.conversation, ring.call, EndCause::Busy, now, &mut self.out);
+                self.ringing.refuse_as_busy(ring, now, &mut self.out);
             }
             // Both are calling each other. The user has already chosen to talk to this person, so the call with the lower id
             // is answered without asking, with the media that the user chose.
@@ -354,14 +364,17 @@ impl Calls {
     pub fn handle_reply(&mut self, sent: &OwnedSignal, reply: Result<Vec<u64>, SignalRefusal>, now: Millis) {
         let Some(kind) = SignalKind::from_number(sent.kind) else { return };
         // This is also done for a call that was cancelled meanwhile, because it may have rung.
-        if kind == SignalKind::Ring && reply.is_ok() && self.announced != sent.from_endpoint {
-            self.announced = sent.from_endpoint;
+        if kind == SignalKind::Ring && reply.is_ok() && self.announced_endpoint != Some(sent.from_endpoint) {
+            self.announced_endpoint = Some(sent.from_endpoint);
             self.out.push(Output::Announce { conversation: sent.conversation, endpoint: sent.from_endpoint });
         }
 
+        let Some(call) = &mut self.current else { return };
         let is_heartbeat = matches!(kind, SignalKind::Ring | SignalKind::Accept | SignalKind::Present);
-        let is_of_call = |call: &&mut Call| call.local.endpoint == sent.from_endpoint && call.local.call == sent.call;
-        let Some(call) = self.current.as_mut().filter(is_of_call).filter(|_| is_heartbeat) else { return };
+        let is_of_call = call.local.endpoint == sent.from_endpoint && call.local.call == sent.call;
+        if !is_heartbeat || !is_of_call {
+            return;
+        }
         match (reply, &mut call.kind) {
             (Ok(excluded), Kind::Room(room)) => room.handle_admitted(&excluded, now, &mut self.out),
             (Ok(excluded), Kind::Direct(direct)) if excluded.is_empty() => direct.has_rung = true,
@@ -398,7 +411,7 @@ impl Calls {
             },
             (Some(_), Kind::Room(room)) => {
                 if let Some(left) = room.handle_event(event, now, &mut self.out) {
-                    self.presence.handle_left(local.conversation, left, now);
+                    self.presence.handle_left(local.conversation, left.user, left.endpoint, now);
                 }
                 Ok(())
             }
@@ -410,8 +423,14 @@ impl Calls {
 
     /// Handles a long step of the wall clock, which means that the device has slept or that the clock was set.
     pub fn handle_wake_up(&mut self, now: Millis) {
-        if let Some(Call { kind: Kind::Room(room), .. }) = &mut self.current {
-            room.handle_wake_up(now);
+        let Some(call) = &mut self.current else { return };
+        let has_started = call.started_at().is_some();
+        match &mut call.kind {
+            Kind::Room(room) => room.handle_wake_up(now),
+            // The user may have forgotten the call hours ago, so it must not ring or connect now.
+            Kind::Direct(_) if !has_started => self.end(EndReason::NotConnected, now),
+            // Its connection times out by itself.
+            Kind::Direct(_) => {}
         }
     }
 

@@ -23,6 +23,8 @@ pub(super) struct JoinOrder {
 pub(super) struct Present {
     pub(super) remote: Remote,
     pub(super) order: JoinOrder,
+    /// When the first `present` of this endpoint arrived.
+    pub(super) seen_at: Millis,
     expires: Millis,
     /// A tombstone, so that a `present` which was overtaken by the `end` does not bring the user back.
     has_left: bool,
@@ -41,15 +43,17 @@ impl Presence {
             Some(known) => order < known.order,
             None => self.entries(signal.conversation).count() >= PER_ROOM_MAX,
         };
-        if !is_ignored {
-            let remote = Remote::sender_of(signal);
-            self.0.insert(key, Present { remote, order, expires: now.after(SIGNAL_TTL_MS), has_left: false });
+        if is_ignored {
+            return;
         }
+        let remote = Remote::sender_of(signal);
+        let seen_at = self.0.get(&key).filter(|known| known.remote == remote).map_or(now, |known| known.seen_at);
+        self.0.insert(key, Present { remote, order, seen_at, expires: now.after(SIGNAL_TTL_MS), has_left: false });
     }
 
-    pub(super) fn handle_left(&mut self, room: u64, remote: Remote, now: Millis) {
-        let known = self.0.get_mut(&(room, remote.user));
-        if let Some(known) = known.filter(|known| known.remote.endpoint == remote.endpoint && !known.has_left) {
+    pub(super) fn handle_left(&mut self, room: u64, user: u64, endpoint: u64, now: Millis) {
+        let known = self.0.get_mut(&(room, user));
+        if let Some(known) = known.filter(|known| known.remote.endpoint == endpoint && !known.has_left) {
             known.has_left = true;
             known.expires = now.after(SIGNAL_TTL_MS);
         }

@@ -15,9 +15,9 @@ const INCOMING_MAX: usize = 8;
 /// Number of finished calls that are remembered.
 const FINISHED_MAX: usize = 32;
 
-/// Shortest time between two repetitions of an `end`, over all calls, in milliseconds. Other people decide when one is
-/// repeated, and must not be able to use up the user's rate limit.
-const REPEAT_INTERVAL_MS_MIN: u64 = 500;
+/// Shortest time between two automatic `end` signals, over all calls, in milliseconds. Other people decide when one is
+/// sent, and must not be able to use up the user's rate limit.
+const AUTOMATIC_END_INTERVAL_MS_MIN: u64 = 500;
 
 /// The endpoint from which a call is declined. The user has not entered that call, and so has no endpoint in it.
 const DECLINING_ENDPOINT: u64 = 1;
@@ -52,8 +52,8 @@ pub(super) struct Ringing {
     incoming: Vec<Incoming>,
     /// The newest first.
     finished: VecDeque<Finished>,
-    /// The earliest time at which an `end` is repeated.
-    repeat_due: Millis,
+    /// The earliest time at which an automatic `end` is sent.
+    automatic_end_due: Millis,
 }
 
 impl Ringing {
@@ -73,9 +73,9 @@ impl Ringing {
             |finished: &&Finished| finished.conversation == signal.conversation && finished.call == signal.call;
         let Some(finished) = self.finished.iter().find(is_same) else { return false };
         let is_still_in_call = !is_own && signal.kind != SignalKind::End.number();
-        if let Some(end) = finished.end.as_ref().filter(|_| is_still_in_call && self.repeat_due <= now) {
+        if let Some(end) = finished.end.as_ref().filter(|_| is_still_in_call && self.automatic_end_due <= now) {
             out.signal(end.clone());
-            self.repeat_due = now.after(REPEAT_INTERVAL_MS_MIN);
+            self.automatic_end_due = now.after(AUTOMATIC_END_INTERVAL_MS_MIN);
         }
         true
     }
@@ -92,9 +92,18 @@ impl Ringing {
         let has_space = self.incoming.len() < INCOMING_MAX;
         match self.incoming.iter_mut().find(|known| known.conversation == ring.conversation) {
             Some(known) if known.call == ring.call => known.last_ring = now,
-            Some(known) => *known = new,
+            // Another call of the same person waits until this one has ended or timed out. If it replaced this one, a caller
+            // could change the call so often that the user could never decline it.
+            Some(_) => {}
             None if has_space => self.incoming.push(new),
             None => {}
+        }
+    }
+
+    /// Answers a ring with "busy", unless an `end` was sent a moment ago. The caller repeats the ring anyway.
+    pub(super) fn refuse_as_busy(&mut self, ring: &OwnedSignal, now: Millis, out: &mut Outputs) {
+        if self.automatic_end_due <= now {
+            self.decline(ring.conversation, ring.call, EndCause::Busy, now, out);
         }
     }
 
@@ -114,14 +123,18 @@ impl Ringing {
     pub(super) fn finish_with(&mut self, end: OwnedSignal, now: Millis, out: &mut Outputs) {
         self.finish(end.conversation, end.call);
         self.finished[0].end = Some(end.clone());
-        self.repeat_due = now.after(REPEAT_INTERVAL_MS_MIN);
+        self.automatic_end_due = now.after(AUTOMATIC_END_INTERVAL_MS_MIN);
         out.signal(end);
     }
 
     /// Remembers a call as finished on this device, without telling anybody.
     pub(super) fn finish(&mut self, conversation: u64, call: u64) {
         self.incoming.retain(|incoming| incoming.conversation != conversation || incoming.call != call);
-        self.finished.truncate(FINISHED_MAX - 1);
+        if self.finished.len() == FINISHED_MAX {
+            // Anybody can add calls without an `end` from here. They must not displace one that the user has declined.
+            let oldest = self.finished.iter().rposition(|finished| finished.end.is_none());
+            self.finished.remove(oldest.unwrap_or(FINISHED_MAX - 1));
+        }
         self.finished.push_front(Finished { conversation, call, end: None });
     }
 

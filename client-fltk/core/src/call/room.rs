@@ -15,13 +15,12 @@ use super::local::Local;
 use super::media::MediaEvent;
 use super::output::{EndReason, Output, Outputs};
 use super::presence::{JoinOrder, Presence, Present};
-use super::tracks::Sharing;
 
-/// Milliseconds after joining in which the user gives way to those who have joined earlier. Later, nobody can displace the
+/// Milliseconds after joining in which the user yields to those who have joined earlier. Later, nobody can displace the
 /// user by claiming an early time.
 const DISPLACEABLE_MS: u64 = 15_000;
 
-/// Milliseconds after which a newcomer has heard from everybody else, and knows whether the call is new.
+/// Milliseconds after which somebody who joins has heard from everybody else, and knows whether the call is new.
 const DISCOVERY_MS: u64 = SIGNAL_REPEAT_MS * 3 / 2;
 
 /// Milliseconds after which a user who is connected to nobody leaves. Otherwise any member could later listen to a
@@ -30,7 +29,7 @@ const ALONE_MS_MAX: u64 = 5 * 60 * 1000;
 
 #[derive(Debug)]
 pub(super) struct Room {
-    me: u64,
+    pub(super) me: u64,
     order: JoinOrder,
     /// The other participants, by user id.
     peers: BTreeMap<u64, Peer>,
@@ -39,7 +38,7 @@ pub(super) struct Room {
     /// False once it is decided who posts the message about the call.
     may_announce: bool,
     /// When the user was last connected to anybody, or else when they joined.
-    accompanied_at: Millis,
+    last_connected_at: Millis,
     /// When the device last woke from sleep.
     woke_at: Option<Millis>,
 }
@@ -74,9 +73,10 @@ impl Peer {
 
     fn participant(&self, now: Millis) -> Participant {
         let user = self.remote.user;
-        let unconnected =
-            Participant { user, status: ParticipantStatus::Connecting, connection: None, sharing: Sharing::default() };
-        let mut participant = self.connection.as_ref().map_or(unconnected, |connection| connection.participant(user));
+        let mut participant = match &self.connection {
+            Some(connection) => connection.participant(user),
+            None => Participant::connecting(user),
+        };
         if self.is_excluded {
             participant.status = ParticipantStatus::Excluded;
         } else if !self.has_been_connected() && now.since(self.reached_at) >= ICE_TIMEOUT_MS {
@@ -94,7 +94,7 @@ impl Room {
             peers: BTreeMap::new(),
             admitted_at: None,
             may_announce: true,
-            accompanied_at: now,
+            last_connected_at: now,
             woke_at: None,
         }
     }
@@ -110,11 +110,6 @@ impl Room {
 
     pub(super) fn admitted_at(&self) -> Option<Millis> {
         self.admitted_at
-    }
-
-    /// The user's own endpoint, as the others know it.
-    pub(super) fn own_remote(&self) -> Remote {
-        Remote { user: self.me, device: 0, endpoint: self.order.endpoint }
     }
 
     pub(super) fn handle_wake_up(&mut self, now: Millis) {
@@ -201,7 +196,7 @@ impl Room {
             return Err(EndReason::Full);
         }
 
-        self.check_company(now)?;
+        self.check_alone_timeout(now)?;
 
         self.may_announce &= ahead == 0;
         if self.may_announce && since_admitted_ms >= DISCOVERY_MS {
@@ -209,7 +204,7 @@ impl Room {
             out.push(Output::Announce { conversation: local.conversation, endpoint: local.endpoint });
         }
 
-        self.follow(&others, now, out);
+        self.sync_peers(&others, now, out);
         // The peers' nodes deliver an offer only to an endpoint that they have had a signal from, so this goes first.
         if local.take_heartbeat(now) {
             let mut present = local.signal(SignalKind::Present);
@@ -224,6 +219,10 @@ impl Room {
                 peer.connection = Connection::offer(local, now, out);
                 peer.retry_due = now.after(SIGNAL_REPEAT_MS);
             }
+            // No peer can connect while the browser is still asking for the microphone, so that time does not count.
+            if self.admitted_at.is_none() {
+                peer.reached_at = now;
+            }
             let Some(connection) = &mut peer.connection else { continue };
             if connection.status() == ParticipantStatus::Connected {
                 peer.reached_at = now;
@@ -235,19 +234,29 @@ impl Room {
         Ok(())
     }
 
-    /// Ends a call in which the user is alone. After sleep, the browser needs a moment to notice that its connections are gone.
-    fn check_company(&mut self, now: Millis) -> Result<(), EndReason> {
-        if self.connections().any(|(_, connection)| connection.status() == ParticipantStatus::Connected) {
-            self.accompanied_at = now;
+    /// Ends a call in which the user has been alone for long, or from which the device has dropped out while it slept.
+    ///
+    /// After sleep, the browser needs a moment to notice that its connections are gone. New ones may be up by then, and do
+    /// not count.
+    fn check_alone_timeout(&mut self, now: Millis) -> Result<(), EndReason> {
+        let recent_wake_up = self.woke_at.filter(|&woke_at| now.since(woke_at) < CONTACT_TIMEOUT_MS);
+        let counts = |connection: &Connection| {
+            let is_new = recent_wake_up.is_some() && connection.connected_at > recent_wake_up;
+            connection.status() == ParticipantStatus::Connected && !is_new
+        };
+        if self.connections().any(|(_, connection)| counts(connection)) {
+            self.last_connected_at = now;
             return Ok(());
         }
-        let has_just_woken = self.woke_at.is_some_and(|woke_at| now.since(woke_at) < CONTACT_TIMEOUT_MS);
-        if has_just_woken || now.since(self.accompanied_at) >= ALONE_MS_MAX { Err(EndReason::Alone) } else { Ok(()) }
+        if recent_wake_up.is_some() || now.since(self.last_connected_at) >= ALONE_MS_MAX {
+            return Err(EndReason::Alone);
+        }
+        Ok(())
     }
 
     /// Adds and removes peers to match the `others` who are present. A peer whose connection has been up stays as long as
     /// that connection does, whatever the nodes say.
-    fn follow(&mut self, others: &[Present], now: Millis, out: &mut Outputs) {
+    fn sync_peers(&mut self, others: &[Present], now: Millis, out: &mut Outputs) {
         self.peers.retain(|&user, peer| {
             let stays = peer.has_been_connected() || others.iter().any(|present| present.remote.user == user);
             if !stays {

@@ -54,14 +54,14 @@ pub struct Tracks {
     pub screen: TrackState,
     /// The latest reason why a source is off. The user's next toggle removes it.
     pub notice: Option<TrackNotice>,
-    is_muted: bool,
+    has_pressed_mute: bool,
 }
 
 impl Tracks {
     /// What the others get.
     pub fn sharing(&self) -> Sharing {
         Sharing {
-            muted: self.is_muted || self.microphone != TrackState::On,
+            muted: self.has_pressed_mute || self.microphone != TrackState::On,
             camera: self.camera == TrackState::On,
             screen: self.screen == TrackState::On,
         }
@@ -69,7 +69,7 @@ impl Tracks {
 
     /// Whether the user has pressed Mute, or has lost the microphone.
     pub fn is_muted(&self) -> bool {
-        self.is_muted || self.microphone == TrackState::Off
+        self.has_pressed_mute || self.microphone == TrackState::Off
     }
 
     fn state_mut(&mut self, source: Source) -> &mut TrackState {
@@ -98,8 +98,8 @@ impl Tracks {
         self.notice = None;
         let is_off = *self.state_mut(source) == TrackState::Off;
         if source == Source::Microphone {
-            self.is_muted = !self.is_muted();
-            out.media(MediaCommand::Mute { is_muted: self.is_muted });
+            self.has_pressed_mute = !self.is_muted();
+            out.media(MediaCommand::Mute { is_muted: self.has_pressed_mute });
         }
         if is_off && obstacle.is_some() {
             self.notice = obstacle;

@@ -34,8 +34,11 @@ const SLEEP_MS_MIN: u64 = 2 * 60 * 1000;
 /// decided to answer that one, and needs time to see the change.
 const REPLACED_DELAY_MS: u64 = 1_000;
 
-/// Bits of an endpoint. JSON parsers that read numbers as doubles keep 53.
-const ENDPOINT_BITS: u32 = 52;
+/// Most calls whose messages are remembered. Without a majority, calls work while their messages wait in the outbox.
+const CALL_MESSAGES_MAX: usize = 32;
+
+/// Random bits of an endpoint. It has one more, and JSON parsers that read numbers as doubles keep 53.
+const ENDPOINT_RANDOM_BITS: u32 = 52;
 
 /// An action of the user, or an event of the browser.
 #[derive(Debug, Clone, PartialEq)]
@@ -47,6 +50,10 @@ pub enum Input {
         /// Whether to turn the camera on.
         video: bool,
     },
+    /// The user presses the button in the bar of the room with this id, which joins without the camera.
+    Join(u64),
+    /// The user presses the button on the card of a call that has failed.
+    Retry,
     /// The user answers. The input names its call, so it cannot hit one that has replaced it.
     Answer {
         /// Id of the conversation.
@@ -82,8 +89,8 @@ pub(in crate::app) struct CallsPart {
     pub(super) ended: Option<Ended>,
     pub(super) handoff: Option<Handoff>,
     requests: Requests<Purpose>,
-    /// The message of the user's latest call in a direct conversation.
-    message: Option<CallMessage>,
+    /// The messages of the user's latest calls, the oldest first.
+    messages: Vec<CallMessage>,
     /// The incoming call that has a notification.
     notified: Option<Incoming>,
     card: Option<Card>,
@@ -127,8 +134,7 @@ impl Ended {
     }
 }
 
-/// An incoming call on the screen. Other people decide when it appears, so a tap that was aimed at whatever was there
-/// before must not turn the microphone on.
+/// An incoming call on the screen.
 #[derive(Debug, Clone, Copy)]
 struct Card {
     conversation: u64,
@@ -166,15 +172,20 @@ struct CallMessage {
 impl CallsPart {
     pub(in crate::app) fn update(&mut self, input: Input, cx: Context<'_>, out: &mut Output) {
         let now = self.advance_clock(cx.now_ms);
-        if let Input::Answer { conversation, call, .. } | Input::Decline { conversation, call } = input {
-            let card = self.card.filter(|card| card.conversation == conversation && card.call == call);
-            if card.is_none_or(|card| now < card.takes_answers_from) {
-                return;
-            }
+        if !self.is_deliberate(&input, cx) {
+            return;
+        }
+        if let Input::Answer { conversation, .. } | Input::Decline { conversation, .. } = input {
             self.handled = Some(Handled { conversation, at: now });
         }
         match input {
             Input::Start { conversation, video } => self.start(conversation, video, cx, out),
+            Input::Join(room) => self.start(room, false, cx, out),
+            Input::Retry => {
+                if let Some(Ended { conversation, .. }) = self.ended {
+                    self.start(conversation, false, cx, out);
+                }
+            }
             Input::Answer { conversation, call, .. } if !cx.device.has_webrtc => {
                 self.machine.silence(conversation, call);
                 self.handoff = Some(Handoff::open(conversation, Goal::Answer, cx, out));
@@ -196,6 +207,32 @@ impl CallsPart {
                 }
             }
             Input::Media(event) => self.machine.handle_media(event, now),
+        }
+    }
+
+    /// Whether the button of an input has been on the screen for long enough that the user can have aimed at it.
+    ///
+    /// Other people decide when some buttons appear. A tap that was meant for whatever was there before must not turn the
+    /// microphone on.
+    fn is_deliberate(&self, input: &Input, cx: Context<'_>) -> bool {
+        let now = self.clock.now;
+        let is_old_enough = |appeared_at| now.since(appeared_at) >= CONFIRM_DELAY_MS;
+        match *input {
+            Input::Answer { conversation, call, .. } | Input::Decline { conversation, call } => {
+                self.card.is_some_and(|card| {
+                    card.conversation == conversation && card.call == call && card.takes_answers_from <= now
+                })
+            }
+            // This only opens the browser.
+            Input::Join(_) if !cx.device.has_webrtc => true,
+            Input::Join(room) => self.machine.room_call_seen_at(room).is_some_and(is_old_enough),
+            Input::Retry => self.ended.as_ref().is_some_and(|ended| is_old_enough(ended.at)),
+            Input::Start { .. }
+            | Input::HangUp
+            | Input::Toggle(_)
+            | Input::Dismiss
+            | Input::NotOpened(_)
+            | Input::Media(_) => true,
         }
     }
 
@@ -307,8 +344,22 @@ impl CallsPart {
     }
 
     fn message_of(&mut self, endpoint: u64) -> &mut CallMessage {
-        self.message.take_if(|message| message.endpoint != endpoint);
-        self.message.get_or_insert_with(|| CallMessage { endpoint, ..CallMessage::default() })
+        if let Some(index) = self.messages.iter().position(|message| message.endpoint == endpoint) {
+            return &mut self.messages[index];
+        }
+        if self.messages.len() == CALL_MESSAGES_MAX {
+            self.messages.remove(0);
+        }
+        self.messages.push_mut(CallMessage { endpoint, ..CallMessage::default() })
+    }
+
+    /// Edits the messages of missed calls as soon as they are stored.
+    fn record_missed_calls(&mut self, out: &mut Output) {
+        self.messages.retain(|message| {
+            let Some((conversation, number)) = message.stored.filter(|_| message.is_missed) else { return true };
+            out.send_quietly(Command::edit(conversation, number, MISSED_CALL_TEXT, Vec::new()));
+            false
+        });
     }
 
     /// Id of the conversation in whose call the user is.
@@ -334,11 +385,7 @@ impl CallsPart {
             self.perform(output, cx, out);
         }
 
-        if let Some(CallMessage { stored: Some((conversation, number)), .. }) =
-            self.message.take_if(|message| message.is_missed && message.stored.is_some())
-        {
-            out.send_quietly(Command::edit(conversation, number, MISSED_CALL_TEXT, Vec::new()));
-        }
+        self.record_missed_calls(out);
         self.ended.take_if(|ended| !ended.is_failure() && now.since(ended.at) >= ENDED_SHOWN_MS);
         self.mark_handled_call_as_read(cx.model, out);
         self.handoff.take_if(|handoff| handoff.has_expired(cx.now_ms));
@@ -442,5 +489,7 @@ fn final_refusal(outcome: &Outcome) -> Option<SignalRefusal> {
 fn new_endpoint(out: &mut Output) -> u64 {
     let digest = out.new_secret().map(|secret| secret.digest()).unwrap_or_default();
     let random = digest.get(..16).and_then(|hex| u64::from_str_radix(hex, 16).ok()).unwrap_or_default();
-    1 << ENDPOINT_BITS | (random ^ out.new_id()) & ((1 << ENDPOINT_BITS) - 1)
+    // The top bit keeps the endpoint above the reserved values 0 and 1.
+    let top_bit = 1 << ENDPOINT_RANDOM_BITS;
+    top_bit | ((random ^ out.new_id()) % top_bit)
 }

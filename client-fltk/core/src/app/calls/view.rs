@@ -168,7 +168,7 @@ impl CallsPart {
         Some(RoomCallBar {
             avatars: shown.iter().map(|&user| Avatar::of_user(model, user).without_presence()).collect(),
             text: if shown == [model.me()] { strings::IN_CALL_ELSEWHERE.to_owned() } else { strings::in_call(&names) },
-            join: (!is_full && rules::may_call(room, cx)).then_some(Input::Start { conversation: room, video: false }),
+            join: (!is_full && rules::may_call(room, cx)).then_some(Input::Join(room)),
             is_full,
         })
     }
@@ -255,7 +255,7 @@ impl CallsPart {
             title,
             avatar: Avatar::of_conversation(cx.model, conversation).without_presence(),
             is_failure: ended.is_failure(),
-            retry: may_retry.then_some(Input::Start { conversation, video: false }),
+            retry: may_retry.then_some(Input::Retry),
             offers_test,
             offers_meeting: ended.reason == EndReason::Full,
         })

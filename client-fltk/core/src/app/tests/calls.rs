@@ -1,9 +1,9 @@
 //! Calls in the view model. The state machine has tests of its own.
 
 use wire::v2::Code;
-use wire::v2::call::{CALL_TEXT, MISSED_CALL_TEXT, OwnedSignal, SignalKind};
+use wire::v2::call::{CALL_TEXT, EndCause, MISSED_CALL_TEXT, OwnedSignal, SignalKind};
 
-use super::window::{Window, disconnected, pushed, refused};
+use super::window::{Window, disconnected, lab, pushed, refused, room};
 use crate::admin::Policy;
 use crate::app::calls::{CallSound, Input};
 use crate::app::chat::RowId;
@@ -11,7 +11,7 @@ use crate::app::{Action, Cmd, Msg, Preferences};
 use crate::call::{MediaCommand, MediaEvent, Source};
 use crate::command::{Answer, Command, Failure};
 use crate::model::tests::{BO, CHAT, ME, message, streamed};
-use crate::model::{Delta, Link, LinkState, Message};
+use crate::model::{Delta, Link, LinkState, Message, Role};
 
 const CALL: u64 = 77;
 
@@ -74,6 +74,19 @@ fn missed_call_is_recorded_whenever_the_replies_come() {
 }
 
 #[test]
+fn two_missed_calls_are_recorded_when_their_messages_are_stored_late() {
+    let mut window = browser();
+    for _ in 0..2 {
+        call(&mut window);
+        window.answer_all(is_signal, &Ok(Answer::Excluded(Vec::new()))).input(Input::HangUp);
+    }
+    for number in [4, 5] {
+        window.answer(is_send, Ok(Answer::Stored { conversation: CHAT, number }));
+        assert!(window.asked().contains(&&Command::edit(CHAT, number, MISSED_CALL_TEXT, Vec::new())));
+    }
+}
+
+#[test]
 fn refused_call_posts_nothing_and_says_why() {
     let mut window = browser();
     call(&mut window);
@@ -113,6 +126,28 @@ fn tap_that_meets_a_call_which_has_replaced_another_does_not_answer_it() {
     assert_eq!(replacement.conversation, OTHER_CHAT);
     assert!(!captures(window.read_question().input(replacement.answer.clone())));
     assert!(captures(window.wait(1_000).input(replacement.answer)));
+}
+
+#[test]
+fn tap_that_meets_the_card_of_a_failed_call_does_not_call_again() {
+    let mut window = browser();
+    call(&mut window);
+    let Delta::Signal(mut busy) = from_bo(SignalKind::End) else { unreachable!() };
+    let Some(Command::Signal(ring)) = window.all_asked().find(|command| is_signal(command)) else { unreachable!() };
+    busy.call = ring.call;
+    busy.cause = EndCause::Busy.number();
+    let retry = window.receive([Delta::Signal(busy)]).app.ended_call().unwrap().retry.unwrap();
+    assert!(!captures(window.input(retry.clone())));
+    assert!(captures(window.read_question().input(retry)));
+}
+
+#[test]
+fn tap_that_meets_the_bar_of_a_new_call_does_not_join_it() {
+    let mut window = browser();
+    window.receive([room(Role::Member, lab())]);
+    let join = window.receive([from_bo(SignalKind::Present)]).app.room_call_bar().unwrap().join.unwrap();
+    assert!(!captures(window.input(join.clone())));
+    assert!(captures(window.read_question().input(join)));
 }
 
 #[test]
@@ -216,11 +251,11 @@ fn logout_and_block_end_the_call() {
 }
 
 #[test]
-fn setting_the_clock_does_not_end_a_call() {
+fn setting_the_clock_back_does_not_keep_a_call_ringing() {
     let mut window = browser();
     call(&mut window);
-    assert!(window.wait(3_600_000).app.is_in_call());
     window.now_ms -= 7_200_000;
+    assert!(window.wait(1_000).app.is_in_call());
     for _ in 0..60 {
         window.wait(1_000);
     }

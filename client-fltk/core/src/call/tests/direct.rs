@@ -4,7 +4,7 @@ use wire::limits::CALL_RINGING_MS;
 use wire::v2::call::EndCause;
 
 use super::world::{DIRECT, OTHER_DIRECT, World, on_bad_networks};
-use crate::call::{CaptureError, EndReason, ParticipantStatus, Sharing, Source, TrackNotice};
+use crate::call::{CaptureError, EndReason, MediaEvent, ParticipantStatus, Sharing, Source, TrackNotice};
 
 const HUNG_UP: EndReason = EndReason::Remote(EndCause::HungUp);
 
@@ -306,4 +306,39 @@ fn both_are_told_that_the_connection_was_lost() {
         world.run_until(|world| !world.is_in_call(0) && !world.is_in_call(1));
         assert!(world.devices.iter().all(|device| device.ended == [EndReason::ConnectionLost]));
     });
+}
+
+#[test]
+fn call_that_was_ringing_when_the_device_fell_asleep_does_not_ring_again() {
+    let world = &mut World::new(&[1, 2], 0);
+    world.start(0, DIRECT, false);
+    world.run_for(5_000);
+    world.devices[0].calls.handle_wake_up(world.now);
+    world.run_for(100);
+    assert_eq!(world.devices[0].ended, [EndReason::NotConnected]);
+}
+
+#[test]
+fn screen_that_is_chosen_after_the_other_side_has_begun_to_share_is_not_sent() {
+    // Who yields must not depend on the endpoints, so each side is the late one once.
+    for (late, early) in [(0, 1), (1, 0)] {
+        let world = &mut World::new(&[1, 2], 0);
+        world.connect();
+        world.devices[late].ignores_prompts = true;
+        world.toggle(late, Source::Screen);
+        world.toggle(early, Source::Screen);
+        world.run_for(10_000);
+        world.devices[late].calls.handle_media(MediaEvent::Captured { source: Source::Screen }, world.now);
+        world.run_for(100);
+        assert!(sharing_of_peer(world, late).screen && !sharing_of_peer(world, early).screen);
+    }
+}
+
+#[test]
+fn setting_the_clock_does_not_end_a_connected_call() {
+    let world = &mut World::new(&[1, 2], 0);
+    world.connect();
+    world.devices[0].calls.handle_wake_up(world.now);
+    world.run_for(60_000);
+    assert!(world.all_hear_each_other(&[0, 1]));
 }

@@ -140,12 +140,13 @@ fn late_signals_cannot_use_up_the_rate_limit_of_their_receiver() {
     world.run_for(100);
     let kind = SignalKind::Ring.number();
     for _ in 0..20 {
-        for call in 2..32 {
+        // These are more calls than a device remembers.
+        for call in 2..100 {
             world.deliver(0, &OwnedSignal { conversation: DIRECT, call, kind, sender: 2, ..Default::default() });
         }
         world.run_for(1_000);
     }
-    assert!(world.devices[0].signals_sent < 30 + 20 * 5, "{}", world.devices[0].signals_sent);
+    assert!(world.devices[0].signals_sent < 20 * 5, "{}", world.devices[0].signals_sent);
 }
 
 #[test]
@@ -167,4 +168,34 @@ fn second_device_cannot_vouch_for_the_connection_of_the_first() {
     };
     world.deliver(0, &present);
     assert_ne!(world.statuses(0), [(2, crate::call::ParticipantStatus::Connected)]);
+}
+
+#[test]
+fn caller_who_alternates_between_calls_cannot_dodge_a_decline() {
+    let world = &mut World::new(&[1], 0);
+    let kind = SignalKind::Ring.number();
+    for call in [5, 6, 7, 5, 6, 7] {
+        world.deliver(0, &OwnedSignal { conversation: DIRECT, call, kind, sender: 2, ..Default::default() });
+        assert_eq!(world.devices[0].calls.incoming()[0].call, 5);
+        world.run_for(200);
+    }
+}
+
+#[test]
+fn declined_call_is_remembered_through_a_flood_of_other_calls() {
+    let world = &mut World::new(&[1], 0);
+    let signal = |kind: SignalKind, call| OwnedSignal {
+        conversation: DIRECT,
+        call,
+        kind: kind.number(),
+        sender: 2,
+        ..Default::default()
+    };
+    world.deliver(0, &signal(SignalKind::Ring, 5));
+    world.decline(0);
+    for call in 6..100 {
+        world.deliver(0, &signal(SignalKind::End, call));
+    }
+    world.deliver(0, &signal(SignalKind::Ring, 5));
+    assert!(!world.is_ringing(0));
 }

@@ -186,3 +186,26 @@ fn member_who_never_connects_does_not_turn_the_cameras_off() {
     world.run_for(20_000);
     assert!(world.devices[0].captured.contains(&Source::Camera));
 }
+
+#[test]
+fn new_connection_does_not_keep_a_device_in_the_call_after_sleep() {
+    let world = &mut World::new(&[1, 2, 3], 0);
+    meet(world, 2);
+    world.devices[0].calls.handle_wake_up(world.now);
+    world.join(2, false);
+    world.run_until(|world| world.all_hear_each_other(&[0, 1, 2]));
+    // Only now does the browser notice that its connection from before the sleep is gone.
+    world.blocked_paths.insert((0, 1));
+    world.run_for(200);
+    assert_eq!(world.devices[0].ended, [EndReason::Alone]);
+}
+
+#[test]
+fn network_is_not_blamed_while_the_browser_asks_for_the_microphone() {
+    let world = &mut World::new(&[1, 2, 3], 0);
+    meet(world, 2);
+    world.devices[2].ignores_prompts = true;
+    world.join(2, false);
+    world.run_for(30_000);
+    assert!(world.statuses(2).iter().all(|&(_, status)| status != Unreachable));
+}

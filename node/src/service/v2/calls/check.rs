@@ -97,6 +97,7 @@ fn decide(
         (CallScope::Direct(other), _) => signal.receiver = other,
         (CallScope::Room, Some(SignalKind::Present | SignalKind::End)) => signal.receiver = 0,
         (CallScope::Room, Some(SignalKind::Offer | SignalKind::Answer)) => {
+            // A receiver who is no member passes this check, but has no endpoint in the call, and so gets nothing.
             if reader.is_excluded_from_call(who.user, signal.conversation, signal.receiver)? {
                 return Ok(Err(Rejection::new(Code::NotAllowed, "you cannot be connected with this person")));
             }
