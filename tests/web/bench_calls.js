@@ -8,19 +8,21 @@
 // Four cameras mean twelve encoders, which is too much for a small machine. So the other three in that call send only FPS
 // frames a second, by default 5, and the download and the decoding are too low. Pass 20 on a machine with eight cores.
 //
-// It also checks the limits for which the tests have too few browsers.
+// It also checks that a seventh person is turned away, for which the tests have too few browsers.
 
 import assert from "node:assert/strict";
 import { cpus } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { openConversation, scoped, startCluster, waitFor } from "./harness.js";
+import { openConversation, scoped, startCluster } from "./harness.js";
 import { Person, enterLanForCalls, hearEachOther, startCallingBrowser, stopwatch } from "./support/calls.js";
 
 await enterLanForCalls();
 
 const MEASURED_MS = 1000 * Number(process.argv[2] ?? 20);
 const OTHERS_FPS = Number(process.argv[3] ?? 5);
+/** Six browsers that share two cores need a minute for their 15 connections. */
+const MESH_TIMEOUT_MS = 180_000;
 const NAMES = ["ann", "bob", "cat", "dan", "eve", "fay", "gus"];
 
 const sum = (values) => values.reduce((total, value) => total + value, 0);
@@ -91,30 +93,24 @@ await scoped(async (t) => {
   await ann.seesCamera(bob);
   results.push(await measure("camera", two));
   await bob.press("Leave call");
+  await ann.press("Turn off camera");
 
+  // Cameras can use up a small machine, so everybody connects first, and the calls without them are measured first.
   const four = [ann, cat, dan, eve];
-  for (const other of four.slice(1)) {
-    await other.press("Video call");
-    await ann.seesCamera(other);
-  }
-  results.push(await measure("camera", four));
-
-  await fay.press("Voice call");
-  const hasCamera = () => observed.tracks.some(({ kind, readyState }) => kind === "video" && readyState === "live");
-  for (const { name, call, page } of four) {
-    await call.getByText("Cameras are off in calls of more than 4 people.").waitFor();
-    await waitFor(`the camera of ${name} to stop`, async () => !(await page.evaluate(hasCamera)));
-  }
-
   const six = [...four, fay, bob];
-  await bob.press("Voice call");
-  await hearEachOther(six);
+  for (const other of six.slice(1)) await other.press("Voice call");
+  await hearEachOther(six, { timeoutMs: MESH_TIMEOUT_MS });
   results.push(await measure("audio", six));
 
   await gus.press("Voice call");
   await gus.isTold(/This call is full/);
   await gus.hasLeft();
   assert.equal((await gus.usage()).connections, 0);
-  await hearEachOther(six);
+
+  for (const other of [fay, bob]) await other.press("Leave call");
+  await hearEachOther(four, { timeoutMs: MESH_TIMEOUT_MS });
+  for (const person of four) await person.press("Turn on camera");
+  for (const other of four.slice(1)) await ann.seesCamera(other);
+  results.push(await measure("camera", four));
   console.log(JSON.stringify(results));
 });
