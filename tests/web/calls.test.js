@@ -30,6 +30,7 @@ const RINGING_MS = 60_000;
 const OUT = 2;
 
 /** Error codes (docs/wire.md, section 16). */
+const BUSY = 1;
 const NO_SUCH_CONVERSATION = 208;
 const NOT_ALLOWED = 221;
 
@@ -197,7 +198,14 @@ async function testDuringCall(t, { cluster, ann, bob }) {
     await openConversation(ann.page, "mallory");
     await message(ann.page, "let me in").click({ trial: true });
     await isUndisturbed();
-    await hangUp(ann, bob);
+  });
+
+  await step(t, "another tab tells of it, and a shortcut hangs up", async () => {
+    const tab = await bob.browser.open(bob.page.url());
+    await tab.getByText("You are in this call in another tab or on another device").waitFor();
+    await tab.close();
+    await ann.page.keyboard.press("Control+Shift+H");
+    await Promise.all([ann.hasLeft(), bob.hasLeft()]);
   });
 }
 
@@ -317,7 +325,7 @@ async function testRoom(t, { cluster, ann, bob, cat }) {
   await step(t, "the others leave", async () => {
     await ann.press("Leave call");
     await ann.hasLeft();
-    await bob.call.getByText("Nobody else is here yet").waitFor();
+    await bob.call.getByRole("status").getByText("Nobody else is here yet").waitFor();
     await bob.press("Leave call");
     await bob.hasLeft();
   });
@@ -345,7 +353,9 @@ async function usageSince(person, before) {
 async function waitForBusy(caller, conversation) {
   const isRefusal = (signal) => signal.conversation === conversation && signal.call === 2 && signal.cause === CAUSE.busy;
   await waitFor("the refusal", async () => {
-    await caller.ask("signal", { conversation, call: 2, kind: SIGNAL.ring, from_endpoint: 2 });
+    // This repeats faster than a client does, and so may reach the rate limit.
+    const ring = { conversation, call: 2, kind: SIGNAL.ring, from_endpoint: 2 };
+    await caller.ask("signal", ring).catch((error) => assert.equal(error.code, BUSY));
     return caller.signals.some(isRefusal);
   });
 }

@@ -148,7 +148,7 @@ pub(crate) fn expired_certificate(day: &str) -> String {
     )
 }
 
-pub(crate) fn title_during_alarm(heading: &str, title: &str) -> String {
+pub(crate) fn urgent_title(heading: &str, title: &str) -> String {
     format!("{heading} – {title}")
 }
 

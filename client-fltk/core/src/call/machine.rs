@@ -153,7 +153,8 @@ impl Calls {
         self.ringing.incoming()
     }
 
-    /// Ids of the users in the call of a room that is in view, in the order of joining.
+    /// Ids of the users in the call of a room that is in view, in the order of joining. In a direct conversation it lists
+    /// only the user, if they are in its call elsewhere.
     pub fn in_room(&self, room: u64) -> Vec<u64> {
         self.presence.in_room(room).iter().map(|present| present.remote.user).collect()
     }
@@ -292,11 +293,7 @@ impl Calls {
     }
 
     fn handle_room_signal(&mut self, kind: SignalKind, signal: &OwnedSignal, is_own: bool, now: Millis) {
-        if kind == SignalKind::Present {
-            self.presence.handle_present(signal, now);
-        } else if kind == SignalKind::End {
-            self.presence.handle_left(signal.conversation, signal.sender, signal.from_endpoint, now);
-        }
+        self.presence.handle_signal(kind, signal, now);
         if let Some(Call { local, kind: Kind::Room(room) }) = &mut self.current
             && local.conversation == signal.conversation
             && !is_own
@@ -317,6 +314,10 @@ impl Calls {
             && local.call == signal.call
         {
             return if is_own { Ok(()) } else { direct.handle_signal(local, kind, signal, now, &mut self.out) };
+        }
+        // This lets the user's other tabs and devices say that the user is in this call.
+        if is_own {
+            self.presence.handle_signal(kind, signal, now);
         }
         if self.ringing.handle_late(signal, is_own, now, &mut self.out) {
             return Ok(());

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use wire::limits::SIGNAL_TTL_MS;
 use wire::time::Millis;
-use wire::v2::call::OwnedSignal;
+use wire::v2::call::{OwnedSignal, SignalKind};
 
 use super::connection::Remote;
 
@@ -35,7 +35,15 @@ pub(super) struct Present {
 pub(super) struct Presence(BTreeMap<(u64, u64), Present>);
 
 impl Presence {
-    pub(super) fn handle_present(&mut self, signal: &OwnedSignal, now: Millis) {
+    pub(super) fn handle_signal(&mut self, kind: SignalKind, signal: &OwnedSignal, now: Millis) {
+        if kind == SignalKind::Present {
+            self.handle_present(signal, now);
+        } else if kind == SignalKind::End {
+            self.handle_left(signal.conversation, signal.sender, signal.from_endpoint, now);
+        }
+    }
+
+    fn handle_present(&mut self, signal: &OwnedSignal, now: Millis) {
         let order = JoinOrder { joined_ms: signal.joined_ms, endpoint: signal.from_endpoint };
         let key = (signal.conversation, signal.sender);
         let is_ignored = match self.0.get(&key) {

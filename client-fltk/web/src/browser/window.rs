@@ -142,6 +142,16 @@ fn key(ui: Ui, event: &KeyboardEvent) {
         "k" if is_command => ui.go_to_sidebar(Destination::Search),
         "d" | "D" if is_call_shortcut(ui, event) => toggle_in_call(ui, event, Source::Microphone),
         "e" | "E" if is_call_shortcut(ui, event) => toggle_in_call(ui, event, Source::Camera),
+        "s" | "S" if is_command && event.shift_key() => {
+            let Some(incoming) = ui.with(App::incoming_call) else { return };
+            ui.post(incoming.answer);
+        }
+        "h" | "H" if is_command && event.shift_key() => match ui.with(App::incoming_call) {
+            Some(incoming) => ui.post(incoming.decline),
+            // A key that is held down must not go on to end the call that the user is in.
+            None if ui.with(App::is_in_call) && !event.repeat() => ui.post(calls::Input::HangUp),
+            None => return,
+        },
         _ => return,
     }
     event.prevent_default();
@@ -219,11 +229,12 @@ fn copy_selection(text: &str) -> Result<(), JsValue> {
     copied.map(drop)
 }
 
-/// The title of the tab, which begins with the first alarm that is open.
+/// The title of the tab, which begins with the first alarm that is open, or else with a call that is ringing.
 fn window_title(app: &App) -> String {
     let is_open = |banner: &AlarmBanner| matches!(banner.tone, Tone::Alarm | Tone::Drill);
-    match app.alarm_banners().into_iter().find(is_open) {
-        Some(banner) => strings::title_during_alarm(&banner.heading, &app.window_title()),
+    let alarm = app.alarm_banners().into_iter().find(is_open).map(|banner| banner.heading);
+    match alarm.or_else(|| app.incoming_call().map(|call| call.text.to_owned())) {
+        Some(heading) => strings::urgent_title(&heading, &app.window_title()),
         None => app.window_title(),
     }
 }

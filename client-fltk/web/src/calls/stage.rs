@@ -27,7 +27,12 @@ pub(super) fn view(call: Memo<Option<CallView>>) -> AnyView {
 
     // Until somebody else is there, the picture of the person or the room takes their place.
     let awaited = Memo::new(move |_| Some(call.read().as_ref().filter(|call| call.others.is_empty())?.avatar.clone()));
-    let awaited = show_some(awaited, |avatar| block("call-waiting", vec![widgets::avatar(&avatar)]));
+    let status = Memo::new(move |_| call.read().as_ref()?.status);
+    let awaited = show_some(awaited, move |avatar| {
+        // Screen readers get the status from the header.
+        let status = html::p().attr("aria-hidden", "true").child(show_some(status, IntoAny::into_any));
+        block("call-waiting", vec![widgets::avatar(&avatar), status.into_any()])
+    });
     let own = own_tile(Memo::new(move |_| call.read().as_ref().map(|call| call.own.clone())));
     let tiles = html::div()
         .class("call-tiles")

@@ -275,7 +275,8 @@ impl CallsPart {
             return;
         }
         if !cx.device.has_webrtc {
-            let goal = if self.machine.in_room(conversation).is_empty() { Goal::Start } else { Goal::Join };
+            let has_room_call = model.room(conversation).is_some() && !self.machine.in_room(conversation).is_empty();
+            let goal = if has_room_call { Goal::Join } else { Goal::Start };
             self.handoff = Some(Handoff::open(conversation, goal, cx, out));
             return;
         }

@@ -24,14 +24,14 @@ pub struct CallButtons {
     pub video: Input,
 }
 
-/// The bar in a room whose call the user is not in.
+/// The bar in a conversation that has a call, unless the user is in that call in this window.
 #[derive(Debug, Clone, PartialEq)]
 pub struct RoomCallBar {
     /// The people in the call, in the order of joining.
     pub avatars: Vec<Avatar>,
     /// Who is in the call: `Ann and Bo are in a call`.
     pub text: String,
-    /// Joins the call; `None` if it is full or the user may not post.
+    /// Joins the call; `None` if it is full, the user may not post, or the conversation is not a room.
     pub join: Option<Input>,
     /// Whether the call has no place left.
     pub is_full: bool,
@@ -165,10 +165,11 @@ impl CallsPart {
         let is_full = users.iter().filter(|&&user| user != model.me()).count() >= CALL_PARTICIPANTS_MAX;
         let shown = &users[..users.len().min(CALL_PARTICIPANTS_MAX)];
         let names: Vec<String> = shown.iter().map(|&user| model.name(user)).collect();
+        let may_join = !is_full && model.room(room).is_some() && rules::may_call(room, cx);
         Some(RoomCallBar {
             avatars: shown.iter().map(|&user| Avatar::of_user(model, user).without_presence()).collect(),
             text: if shown == [model.me()] { strings::IN_CALL_ELSEWHERE.to_owned() } else { strings::in_call(&names) },
-            join: (!is_full && rules::may_call(room, cx)).then_some(Input::Join(room)),
+            join: may_join.then_some(Input::Join(room)),
             is_full,
         })
     }
@@ -282,7 +283,10 @@ fn status(call: &Call, participants: &[Participant], model: &Model) -> Option<&'
         return Some(strings::WAITING_FOR_MICROPHONE);
     }
     match (call.direct_stage(), participants.first().map(|first| first.status)) {
-        (Some(DirectStage::Ringing), _) if is_online => Some(strings::CALL_RINGING),
+        (Some(DirectStage::Ringing), _) if is_online => {
+            let is_callee_online = model.peer(call.conversation()).is_some_and(|callee| model.is_online(callee.user));
+            Some(if is_callee_online { strings::CALL_RINGING } else { strings::CALL_CALLING })
+        }
         (Some(_), Some(ParticipantStatus::Connected)) => None,
         (Some(_), Some(ParticipantStatus::Reconnecting)) => Some(strings::CALL_RECONNECTING),
         (Some(_), _) => Some(strings::CALL_CONNECTING),

@@ -25,6 +25,7 @@ pub const SHARE_SCREEN: &str = "Share screen";
 pub const STOP_SHARING: &str = "Stop sharing";
 
 pub const WAITING_FOR_MICROPHONE: &str = "Waiting for your microphone…";
+pub const CALL_CALLING: &str = "Calling…";
 pub const CALL_RINGING: &str = "Ringing…";
 pub const CALL_CONNECTING: &str = "Connecting…";
 pub const CALL_RECONNECTING: &str = "Reconnecting…";
@@ -76,8 +77,15 @@ pub const MEETING_URL_ABOUT: &str = "“Start a meeting” posts this link in a 
 pub const MEETING_ID_ABOUT: &str = "With {id} in the link, each meeting gets a new name that nobody can guess.";
 
 /// The section of the help that only a device with WebRTC shows.
-pub const CALL_SHORTCUTS: (&str, &[(&str, &str)]) =
-    ("In a call", &[("Mute or unmute", "Ctrl+D"), ("Turn the camera on or off", "Ctrl+E")]);
+pub const CALL_SHORTCUTS: (&str, &[(&str, &str)]) = (
+    "In a call",
+    &[
+        ("Answer", "Ctrl+Shift+S"),
+        ("Decline or hang up", "Ctrl+Shift+H"),
+        ("Mute or unmute", "Ctrl+D"),
+        ("Turn the camera on or off", "Ctrl+E"),
+    ],
+);
 
 const INSECURE_PAGE: &str = "Calls need a secure connection, and this page was opened without one. \
     Open it with https://, or ask whoever runs this chat for that address.";

@@ -151,6 +151,19 @@ fn tap_that_meets_the_bar_of_a_new_call_does_not_join_it() {
 }
 
 #[test]
+fn other_tab_says_that_the_user_is_in_the_call_until_it_ends() {
+    let from_other_tab = |kind| {
+        let Delta::Signal(signal) = from_bo(kind) else { unreachable!() };
+        Delta::Signal(Box::new(OwnedSignal { sender: ME, ..*signal }))
+    };
+    let mut window = browser();
+    let bar = window.receive([from_other_tab(SignalKind::Present)]).app.room_call_bar().unwrap();
+    assert_eq!(bar.text, "You are in this call in another tab or on another device");
+    assert_eq!(bar.join, None);
+    assert_eq!(window.receive([from_other_tab(SignalKind::End)]).app.room_call_bar(), None);
+}
+
+#[test]
 fn answer_to_a_call_that_has_ended_starts_nothing() {
     let mut window = browser();
     let answer = window.receive([from_bo(SignalKind::Ring)]).app.incoming_call().unwrap().answer;
