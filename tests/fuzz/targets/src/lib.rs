@@ -10,6 +10,7 @@
 //! * [`sniffer`]: a whole connection, from the first byte on.
 //! * [`session`]: both sides of a v2 connection, with their codecs.
 //! * [`message`], [`name`]: what a client does with the texts of other people.
+//! * [`catalogue`]: a translation file, which a user may have got from anybody.
 //! * [`device`], [`serial`]: the firmware client, and the serial link under it.
 //! * [`picture`]: removal of metadata, and the decoding of received pictures and previews.
 //! * [`seeds`]: the seed corpus, from goldens and recordings.
@@ -17,6 +18,7 @@
 // cargo-machete cannot read the manifest of this crate.
 #![cfg_attr(not(test), warn(unused_crate_dependencies))]
 
+pub mod catalogue;
 pub mod device;
 pub mod json;
 pub mod json2;
@@ -63,6 +65,7 @@ pub const TARGETS: &[Target] = &[
     target("session", session::run, session::seeds, "both sides of a v2 connection, with any peer input"),
     target("message", message::run, message::seeds, "a client's parsing and layout of a message, at any width"),
     target("name", name::run, name::seeds, "names of people, rooms and files in a client"),
+    target("catalogue", catalogue::run, catalogue::seeds, "no translation file blanks a text or loses a value"),
     target("picture", picture::run, picture::seeds, "removal of metadata, and decoding within limits"),
     target("device", device::run, device::seeds, "the firmware client, with any input from a node"),
     target("serial", serial::run, serial::seeds, "both ends of a serial link, with an attacker between"),
