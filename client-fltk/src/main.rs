@@ -6,20 +6,23 @@
 //!
 //! The modules `instance`, `tray`, `notify`, `sound`, `discovery` and `preferences` integrate the client with the
 //! desktop. Other threads send their results to the event loop through `signal`. `platform` has the code that differs
-//! between operating systems.
+//! between operating systems. `language` and `region` set up the translation, and `strings` has the texts.
 #![windows_subsystem = "windows"]
 
 mod discovery;
 mod frames;
 mod instance;
+mod language;
 mod look;
 mod notification;
 mod notify;
 mod platform;
 mod preferences;
 mod program;
+mod region;
 mod signal;
 mod sound;
+mod strings;
 mod transfers;
 mod tray;
 mod view;
@@ -99,8 +102,9 @@ fn main() -> ExitCode {
         return ExitCode::SUCCESS;
     }
     let preferences = Preferences::load(&profile, cli.scale);
+    let languages = language::install(&profile, preferences.language.as_deref());
     let is_hidden = cli.background && preferences.keeps_running;
-    Program::new(settings, profile, preferences, frames.clone()).run(is_hidden);
+    Program::new(settings, profile, preferences, languages, frames.clone()).run(is_hidden);
     if let (Some(path), Some(report)) = (cli.frames, frames.report())
         && let Err(error) = std::fs::write(&path, report)
     {

@@ -26,6 +26,8 @@ pub(crate) struct Preferences {
     pub(crate) open: Option<(u64, u64)>,
     /// The [index](SkinTone::index) of the skin tone that the emoji picker offers.
     skin_tone: usize,
+    /// The [name](client_core::app::LanguageChoice::name) of the language, once the user has chosen one.
+    pub(crate) language: Option<String>,
     /// Whether closing the window leaves the program in the tray.
     pub(crate) keeps_running: bool,
     /// Whether the program starts at login. This is read from the system's autostart entry, and is not stored in the

@@ -13,8 +13,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use client_core::app::{
-    Action, App, AvatarOwner, BackupJob, Cmd, Destination, Msg, Page, RequestId, Route, Task, Theme, calls, composer,
-    files,
+    Action, App, AvatarOwner, BackupJob, Cmd, Destination, Languages, Msg, Page, RequestId, Route, Task, Theme, calls,
+    composer, files,
 };
 use client_core::command::{Command, Event, Failure, Ticket};
 use client_core::link::Link;
@@ -81,6 +81,8 @@ enum Purpose {
         name: String,
         text: Text,
     },
+    /// The file is a translation that the user wants to try.
+    Translation,
 }
 
 /// Window, state and driver, with the loop that connects them.
@@ -117,13 +119,20 @@ pub(crate) struct Program {
 }
 
 impl Program {
-    pub(crate) fn new(settings: Settings, profile: PathBuf, preferences: Preferences, frames: Frames) -> Self {
+    pub(crate) fn new(
+        settings: Settings,
+        profile: PathBuf,
+        preferences: Preferences,
+        languages: Languages,
+        frames: Frames,
+    ) -> Self {
         fltk::app::App::default();
         platform::init_desktop();
         let mut app = App::new(|| Ok(client_native::env::secret()?));
         let saved = |name| std::fs::read_to_string(profile.join(name)).unwrap_or_default();
         app.device.notifications = client_core::app::Preferences::from_words(&saved(NOTIFICATIONS));
         app.device.theme = Theme::named(&saved(THEME));
+        app.device.languages = languages;
         app.device.skin_tone = preferences.skin_tone();
         if let Some(address) = settings.link.as_ref().and_then(|link| link.addresses.first()) {
             app.server = address.to_string();
@@ -432,6 +441,11 @@ impl Program {
                 // theme.
                 Cmd::SaveTheme(theme) => _ = std::fs::write(self.profile.join(THEME), theme.name()),
                 Cmd::SaveSkinTone(tone) => self.shell.ui.preferences.borrow_mut().set_skin_tone(tone),
+                Cmd::SaveLanguage(choice) => {
+                    self.shell.ui.preferences.borrow_mut().language = Some(choice.name().to_owned());
+                }
+                Cmd::SaveTranslation(tag) => self.save_translation(tag),
+                Cmd::PickTranslation => self.choose(Purpose::Translation),
                 Cmd::SaveNotifications(chosen) => {
                     _ = std::fs::write(self.profile.join(NOTIFICATIONS), chosen.to_words())
                 }

@@ -14,7 +14,7 @@ use std::thread;
 use std::time::Duration;
 
 use client_core::app::files::{Input, PrepareError};
-use client_core::app::{AvatarOwner, BackupJob, Ended, Job, Task, Use, strings};
+use client_core::app::{AvatarOwner, BackupJob, Ended, Job, Task, Use};
 use client_core::files::Location;
 use client_core::model::{Attachment, Prepared, Text};
 use client_native::env::{Clock, random};
@@ -30,6 +30,7 @@ use crate::look::avatars;
 use crate::look::images::Images;
 use crate::platform;
 use crate::signal::{self, Signal};
+use crate::strings;
 
 /// Interval between two reports of progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
@@ -430,7 +431,7 @@ fn downloads() -> PathBuf {
 }
 
 fn not_saved(error: io::Error) -> Ended {
-    Ended::Failed(format!("not saved: {error}"))
+    Ended::Failed(strings::download_not_saved(&error))
 }
 
 /// Makes one attempt at a download.
@@ -476,7 +477,7 @@ fn finish(job: Job, received: Destination, scale: f32) -> Result<Report, Ended> 
     if job.purpose == Use::Open {
         let mut start = [0; 12];
         if File::open(&path).and_then(|mut file| file.read(&mut start)).is_err() || !is_openable(&start) {
-            return Err(Ended::Failed(strings::CANNOT_OPEN.to_owned()));
+            return Err(Ended::Failed(strings::CANNOT_OPEN.to_string()));
         }
         signal::send(Signal::OpenFile(path.clone()));
     }
@@ -504,7 +505,7 @@ fn decode(job: &Job, bytes: &[u8], scale: f32) -> Result<RgbImage, Ended> {
     } else {
         _ = THUMBNAILS.send(Box::new(render))
     }
-    pixels.recv().ok().flatten().ok_or_else(|| Ended::Failed(strings::NOT_A_PICTURE.to_owned()))
+    pixels.recv().ok().flatten().ok_or_else(|| Ended::Failed(strings::NOT_A_PICTURE.to_string()))
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@ use tray_icon::{Icon, MouseButton, MouseButtonState, TrayIcon, TrayIconBuilder, 
 
 use crate::look::logo::{SIDE, logo};
 use crate::signal::{self, Signal};
+use crate::strings;
 
 pub(crate) struct Tray {
     icon: TrayIcon,
@@ -17,8 +18,8 @@ pub(crate) struct Tray {
 impl Tray {
     /// Adds the icon to the tray. Returns `None` if that fails, for example because there is no D-Bus session bus.
     pub(crate) fn new() -> Option<Self> {
-        let [open, quit] =
-            [("open", "Open Samira"), ("quit", "Quit")].map(|(id, label)| MenuItem::with_id(id, label, true, None));
+        let [open, quit] = [("open", strings::OPEN_WINDOW.tr()), ("quit", strings::QUIT_PROGRAM.tr())]
+            .map(|(id, label)| MenuItem::with_id(id, label, true, None));
         let chosen =
             |event: MenuEvent| signal::send(if event.id == "quit" { Signal::Quit } else { Signal::Raise(None) });
         MenuEvent::set_event_handler(Some(Arc::new(chosen)));
@@ -44,7 +45,7 @@ impl Tray {
         }
         if std::mem::replace(&mut self.unread, unread) != unread {
             _ = self.icon.set_tooltip(Some(if unread > 0 {
-                format!("Samira: {unread} unread")
+                strings::tray_unread(unread)
             } else {
                 "Samira".to_owned()
             }));

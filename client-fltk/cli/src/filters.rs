@@ -36,7 +36,7 @@ pub(crate) fn apply(client: &mut Client, arguments: &[String], search: &mut Mess
         }
 
         if words.iter().any(|word| matches!(word, Word::Unfinished(_))) {
-            warn(strings::FILTER_WITHOUT_VALUE);
+            warn(strings::FILTER_WITHOUT_VALUE.tr());
         }
         if !words.iter().any(|word| matches!(word, Word::Filter(_))) {
             let is_phrase = argument.contains(' ') && !argument.contains('"');

@@ -273,7 +273,7 @@ fn search(mut client: Client, wanted: &Search, out: &mut Output) -> Result<(), C
             return Err(unexpected_answer());
         };
         if (indexing > 0 || is_local) && !std::mem::replace(&mut has_warned, true) {
-            warn(if is_local { strings::FOUND_LOCALLY.to_owned() } else { strings::indexing(&indexing) });
+            warn(if is_local { strings::FOUND_LOCALLY.to_string() } else { strings::indexing(&indexing) });
         }
         hits.truncate(left);
         client.fetch_names(&hits.iter().map(|(_, hit)| hit.clone()).collect::<Vec<Message>>());

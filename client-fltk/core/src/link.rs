@@ -281,10 +281,8 @@ impl WebLink {
     /// Warning for whoever passes the link on, if it has a loopback address.
     #[must_use]
     pub fn loopback_warning(&self) -> Option<&'static str> {
-        self.origin.as_ref().is_none_or(|origin| origin.address.is_loopback()).then_some(
-            "This link works only on this computer, because it has a loopback address. Ask whoever runs the server to \
-             set --listen and --advertise to an address that others can reach, then create a new link.",
-        )
+        self.origin.as_ref().is_none_or(|origin| origin.address.is_loopback()).then(|| i18n::text!("This link works only on this computer, because it has a loopback address. Ask whoever runs the server to \
+             set --listen and --advertise to an address that others can reach, then create a new link.").tr())
     }
 }
 
@@ -316,7 +314,7 @@ pub enum LinkError {
     #[error("invalid pin after #: expected 26 letters and digits (a-z, 2-7); copy the whole link")]
     Pin,
     /// The code is not 26 letters and digits of base32.
-    #[error("invalid code after /: {}; copy the whole link", SecretError)]
+    #[error("invalid code after /: {why}; copy the whole link", why = SecretError)]
     Code,
     /// The text names more than [`ADDRESSES_MAX`] addresses.
     #[error("too many addresses: one is enough, the others are discovered (at most {ADDRESSES_MAX})")]

@@ -10,6 +10,7 @@ use client_core::sanitize::{is_rtl, with_ltr_username};
 use fltk::draw;
 use fltk::enums::{Color, Font};
 use fltk::prelude::*;
+use unicode_segmentation::UnicodeSegmentation as _;
 
 use super::palette::{QR_DARK, QR_LIGHT};
 use super::shapes::Shape;
@@ -240,6 +241,41 @@ pub(crate) fn centered(shown: &str, rect: Rect, face: Face, rgb: Rgb) {
     let shown = fitted(shown, f64::from(rect.w.max(0)), |text| face.width(text));
     let x = rect.x + (rect.w - face.width(&shown).round() as i32) / 2;
     text(&shown, x, rect.y + face.baseline(rect.h), face, rgb);
+}
+
+/// Draws the label of a control with a fixed size, at the left of `rect`. See [`fit_label`].
+pub(crate) fn label(shown: &str, rect: Rect, face: Face, rgb: Rgb) {
+    fit_label(shown, rect, face, |text, place, face| _ = line(text, place, face, rgb));
+}
+
+/// Like [`label`], in the middle of `rect`.
+pub(crate) fn centered_label(shown: &str, rect: Rect, face: Face, rgb: Rgb) {
+    fit_label(shown, rect, face, |text, place, face| centered(text, place, face, rgb));
+}
+
+/// Calls `draw_line` for each line of a label. A translation that is too long for one line wraps if `rect` is high enough,
+/// and otherwise gets a smaller font. It is shortened only if neither helps.
+fn fit_label(shown: &str, rect: Rect, face: Face, draw_line: impl Fn(&str, Rect, Face)) {
+    const SIZE_MIN: i32 = 10;
+    let width = f64::from(rect.w.max(1));
+    for size in (SIZE_MIN..=face.size).rev() {
+        let face = Face { size, ..face };
+        if face.width(shown) <= width {
+            return draw_line(shown, rect, face);
+        }
+        let lines = lay_out(shown, width, |text| face.width(text)).lines;
+        let line_height = size + 3;
+        let height = lines.len() as i32 * line_height;
+        let breaks_word = shown.unicode_words().any(|word| face.width(word) > width);
+        if height <= rect.h && !breaks_word {
+            for (line, at) in lines.iter().zip(0..) {
+                let y = rect.y + (rect.h - height) / 2 + at * line_height;
+                draw_line(shown[line.bytes.clone()].trim_end(), Rect { y, h: line_height, ..rect }, face);
+            }
+            return;
+        }
+    }
+    draw_line(shown, rect, Face { size: SIZE_MIN, ..face });
 }
 
 /// Like [`line()`] for the name of a file, whose extension stays visible.

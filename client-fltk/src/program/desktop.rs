@@ -14,6 +14,7 @@ use client_native::net::driver::StartError;
 use super::Program;
 use crate::signal::{self, Signal};
 use crate::sound::{Player, Sound};
+use crate::strings;
 use crate::{discovery, platform};
 
 /// Maximum interval between searches for clusters on the local network, while the page for choosing a server is shown.
@@ -40,7 +41,7 @@ impl Program {
                 self.shell.raise();
             }
             Signal::Alarm => self.shell.raise_for_alarm(),
-            Signal::NotSaved(error) => self.handle(Action::Notice(format!("The file was not saved: {error}"))),
+            Signal::NotSaved(error) => self.handle(Action::Notice(strings::file_not_saved(&error))),
             Signal::OpenFile(path) => _ = platform::open_url(path.as_os_str()),
             Signal::Close if self.shell.ui.preferences.borrow().keeps_running => self.shell.close(),
             Signal::Close | Signal::Quit => {
@@ -64,7 +65,7 @@ impl Program {
     fn open_link(&mut self, link: Link) {
         let own = self.app.borrow().model.link.clone();
         if own.pin.is_some() && link.pin.is_none() {
-            self.handle(Msg::LinkRefused("this link has no pin, so it was ignored. Open it in a browser".to_owned()));
+            self.handle(Msg::LinkRefused(strings::LINK_WITHOUT_PIN.to_string()));
         } else if own.pin.is_some() && link.pin != own.pin {
             self.handle(Msg::LinkRefused(StartError::ForeignLink.to_string()));
         } else if own.state != LinkState::Online {

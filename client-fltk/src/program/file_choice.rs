@@ -1,11 +1,13 @@
 //! Lets the user choose files without blocking the event loop, and uses the result.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use client_core::app::{Destination, FileAction, Msg, Route, strings};
+use client_core::app::{Action, Destination, FileAction, LanguageChoice, Msg, Route};
 use fltk::prelude::*;
 
 use super::{Choice, Program, Purpose};
+use crate::language::{self, FileError};
+use crate::strings;
 use crate::transfers;
 use crate::view::file_dialog::{FileDialog, Wanted};
 
@@ -17,13 +19,16 @@ impl Program {
         }
         let parent = self.shell.window().os_id();
         let dialog = match &purpose {
-            Purpose::Attachments(_) => FileDialog::open(strings::ATTACH, Wanted::Files, parent),
-            Purpose::Avatar(_) => FileDialog::open(strings::CHOOSE_PICTURE_ITEM, Wanted::File, parent),
+            Purpose::Attachments(_) => FileDialog::open(strings::ATTACH.tr(), Wanted::Files, parent),
+            Purpose::Avatar(_) => FileDialog::open(strings::CHOOSE_PICTURE_ITEM.tr(), Wanted::File, parent),
             Purpose::Backup(job) => {
                 self.transfers.expect_backup(job);
-                FileDialog::open(strings::SAVE_BACKUP_TITLE, Wanted::Destination(job.name.clone()), parent)
+                FileDialog::open(strings::SAVE_BACKUP_TITLE.tr(), Wanted::Destination(job.name.clone()), parent)
             }
-            Purpose::Text { name, .. } => FileDialog::open(strings::SAVE, Wanted::Destination(name.clone()), parent),
+            Purpose::Text { name, .. } => {
+                FileDialog::open(strings::SAVE.tr(), Wanted::Destination(name.clone()), parent)
+            }
+            Purpose::Translation => FileDialog::open(strings::TRY_TRANSLATION_ITEM.tr(), Wanted::File, parent),
         };
         self.choice = Some(Choice { dialog, purpose });
     }
@@ -47,6 +52,30 @@ impl Program {
             Purpose::Avatar(owner) => self.transfers.prepare_avatar(owner, paths.remove(0)),
             Purpose::Backup(job) => self.transfers.save_backup(job, paths.remove(0)),
             Purpose::Text { text, .. } => transfers::save_text(text, paths.remove(0)),
+            Purpose::Translation => self.try_translation(&paths[0]),
+        }
+    }
+
+    /// Asks where to save the PO file of the bundled language with this tag.
+    pub(super) fn save_translation(&mut self, tag: &str) {
+        if let Some(source) = catalogues::source(tag) {
+            self.choose(Purpose::Text { name: format!("samira-{tag}.po"), text: source.into() });
+        }
+    }
+
+    /// Makes the PO file at `path` the language of the next start, or says why it cannot be used.
+    fn try_translation(&self, path: &Path) {
+        let ui = &self.shell.ui;
+        match language::keep_file(&self.profile, path) {
+            Ok(()) => {
+                ui.post(Action::SetLanguage(LanguageChoice::File));
+                // If the file replaces another, the choice stays the same, and nothing else would tell the user.
+                if self.app.borrow().device.languages.shown() == LanguageChoice::File {
+                    ui.post(Action::Notice(strings::LANGUAGE_AT_NEXT_START.to_string()));
+                }
+            }
+            Err(FileError::NotSaved(error)) => ui.post(Action::Notice(strings::file_not_saved(&error))),
+            Err(error) => ui.post(Action::Notice(strings::not_a_translation_file(&error))),
         }
     }
 

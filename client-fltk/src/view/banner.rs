@@ -8,8 +8,10 @@ use fltk::widget::Widget;
 use super::accessibility::AccessibleText;
 use super::button::{Button, Style};
 use super::{Ui, canvas, show};
-use crate::look::paint::{self, Rect, SMALL};
+use crate::look::paint::{self, BOLD, Rect, SMALL};
 use crate::look::sizes;
+
+const BUTTON_WIDTH_MIN: i32 = 80;
 
 pub(super) struct Banner {
     text: Widget,
@@ -31,17 +33,23 @@ impl Banner {
         show(&mut self.text, banner.is_some());
         show(&mut *self.button, label.is_some());
         let Some(banner) = banner else { return 0 };
-        let height = paint::height_of_lines(&banner.text, text_width(w), SMALL) + 2 * sizes::BANNER_EDGE;
+        let height = paint::height_of_lines(&banner.text, text_width(w, label), SMALL) + 2 * sizes::BANNER_EDGE;
         self.text.resize(0, y, w, height);
         self.button.set_text(label.unwrap_or_default());
-        self.button.resize(w - 96, y, 80, height);
+        let button_width = button_width(w, label);
+        self.button.resize(w - sizes::PAD - button_width, y, button_width, height);
         height
     }
 }
 
+/// Width of the button with this label, in a banner of width `w`.
+fn button_width(w: i32, label: Option<&str>) -> i32 {
+    (BOLD.width(label.unwrap_or_default()).ceil() as i32).min(w / 3).max(BUTTON_WIDTH_MIN)
+}
+
 /// Width of the banner's text, leaving space for the button.
-fn text_width(w: i32) -> i32 {
-    (w - 130).max(1)
+fn text_width(w: i32, label: Option<&str>) -> i32 {
+    (w - 50 - button_width(w, label)).max(1)
 }
 
 fn draw(banner: &Widget, ui: &Ui) {
@@ -51,6 +59,7 @@ fn draw(banner: &Widget, ui: &Ui) {
     paint::fill(rect, palette.warning);
     if let Some(banner) = app.banner() {
         let at = (rect.x + 20, rect.y + sizes::BANNER_EDGE);
-        paint::lines(&banner.text, at, text_width(rect.w), SMALL, palette.warning_text);
+        let label = banner.button.as_ref().map(|&(label, _)| label);
+        paint::lines(&banner.text, at, text_width(rect.w, label), SMALL, palette.warning_text);
     }
 }

@@ -22,6 +22,9 @@ use super::{Ui, enable, repaint};
 use crate::look::paint::{self, BOLD, Face, PLAIN, Rect, SMALL, SMALL_BOLD};
 use crate::look::{sizes, toolkit};
 
+/// Font of the label of the active tab.
+pub(super) const TAB: Face = Face { bold: true, size: 11 };
+
 /// Style in which a button is drawn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Style {
@@ -248,6 +251,7 @@ fn draw(Button { widget: button, style, badge, leading }: &Button, ui: &Ui) {
     let palette = ui.palette();
     let style = style.get();
     let rect = Rect::of(button);
+    let inside = Rect { x: rect.x + sizes::GAP, w: rect.w - 2 * sizes::GAP, ..rect };
     let hover = app::belowmouse::<button::Button>().is_some_and(|below| below.is_same(button)) && button.active();
     let label = button.label();
     let active = button.active_r();
@@ -268,12 +272,12 @@ fn draw(Button { widget: button, style, badge, leading }: &Button, ui: &Ui) {
                 _ => (palette.accent_fill, palette.on_fill),
             };
             paint::rounded(rect, sizes::FIELD_RADIUS, ground);
-            paint::centered(&label, rect, BOLD, text);
+            paint::centered_label(&label, inside, BOLD, text);
         }
         Style::Plain => {
             paint::rounded(rect, sizes::FIELD_RADIUS, if hover { palette.selected } else { palette.raised });
             paint::rounded_line(rect, sizes::FIELD_RADIUS, 1, palette.line);
-            let mut words = rect;
+            let mut words = inside;
             if let Some(icon) = leading.get() {
                 paint::icon(
                     icon,
@@ -281,9 +285,9 @@ fn draw(Button { widget: button, style, badge, leading }: &Button, ui: &Ui) {
                     sizes::ICON,
                     palette.accent,
                 );
-                words = Rect { x: rect.x + sizes::ICON, w: rect.w - sizes::ICON, ..rect };
+                words = Rect { x: inside.x + sizes::ICON, w: inside.w - sizes::ICON, ..inside };
             }
-            paint::centered(&label, words, PLAIN, if active { palette.text } else { palette.text_dim });
+            paint::centered_label(&label, words, PLAIN, if active { palette.text } else { palette.text_dim });
         }
         Style::Floating => {
             paint::boxed(rect, rect.h / 2, if hover { palette.selected } else { palette.panel }, palette.floating_edge);
@@ -294,7 +298,7 @@ fn draw(Button { widget: button, style, badge, leading }: &Button, ui: &Ui) {
             let line = if chosen { palette.accent } else { palette.line };
             paint::rounded_line(rect, sizes::FIELD_RADIUS, 1, line);
             let (face, rgb) = if chosen { (BOLD, palette.text) } else { (PLAIN, palette.text_dim) };
-            paint::centered(&label, rect, face, rgb);
+            paint::centered_label(&label, inside, face, rgb);
         }
         Style::Icon(icon) => {
             if hover {
@@ -313,7 +317,7 @@ fn draw(Button { widget: button, style, badge, leading }: &Button, ui: &Ui) {
                 paint::icon(icon, Rect { w: sizes::ICON, ..inner }, sizes::ICON, palette.text_dim);
                 inner = Rect { x: inner.x + sizes::ICON_INDENT, w: inner.w - sizes::ICON_INDENT, ..inner };
             }
-            paint::line(&label, Rect { w: inner.w - sizes::SWITCH, ..inner }, PLAIN, palette.text);
+            paint::label(&label, Rect { w: inner.w - sizes::SWITCH, ..inner }, PLAIN, palette.text);
             if style == Style::Switch {
                 paint::switch(inner, chosen, palette);
             } else {
@@ -342,10 +346,10 @@ fn draw(Button { widget: button, style, badge, leading }: &Button, ui: &Ui) {
             paint::line(&label, line.moved(0, line.h), SMALL, palette.text);
         }
         Style::Area => {}
-        Style::Link => paint::centered(&label, rect, if hover { BOLD } else { PLAIN }, palette.accent),
+        Style::Link => paint::centered_label(&label, rect, if hover { BOLD } else { PLAIN }, palette.accent),
         Style::Tab(icon) => {
             paint::icon(icon, Rect { y: rect.y + 8, h: 24, ..rect }, 22, tint);
-            paint::centered(&label, Rect { y: rect.y + 33, h: 16, ..rect }, Face { bold: chosen, size: 11 }, tint);
+            paint::centered_label(&label, Rect { y: rect.y + 33, h: 16, ..rect }, Face { bold: chosen, ..TAB }, tint);
         }
     }
     if let Some(count) = &*badge.borrow() {

@@ -11,7 +11,7 @@ use std::rc::Rc;
 
 use accesskit::Role;
 use client_core::app::chat::{Input, OpenChat};
-use client_core::app::{Action, App, EmojiTarget, FileAction, Msg, Question, composer, strings};
+use client_core::app::{Action, App, EmojiTarget, FileAction, Msg, Question, composer};
 use client_core::icon::Icon;
 use fltk::enums::{Event, FrameType};
 use fltk::group::Group;
@@ -27,10 +27,11 @@ use super::formatting_bar::FormattingBar;
 use super::keys::{self, InComposer};
 use super::timeline::Timeline;
 use super::welcome::WelcomeCard;
-use super::{Ui, canvas, show};
+use super::{Ui, canvas, question, shared_widths, show};
 use crate::frames::Frames;
 use crate::look::paint::{self, PLAIN, Rect, SMALL};
 use crate::look::sizes;
+use crate::strings;
 
 /// Height of the bar at the bottom, with a composer of one line.
 const FOOT: i32 = 72;
@@ -41,8 +42,14 @@ const LINES_MAX: usize = 7;
 /// Height of the line above the composer, which shows who types.
 const TYPING: i32 = 24;
 
-/// Width of the button beside the reason why the user cannot post.
-const INSTEAD: i32 = 104;
+/// Smallest width of the button beside the reason why the user cannot post.
+const INSTEAD_WIDTH_MIN: i32 = 104;
+
+/// Smallest width of the buttons of a question.
+const ANSWER_WIDTH_MIN: i32 = 90;
+
+/// Smallest width of the buttons that float above the messages.
+const PILL_WIDTH_MIN: i32 = 110;
 
 pub(super) struct Chat {
     pub(super) group: Group,
@@ -50,6 +57,7 @@ pub(super) struct Chat {
     is_narrow: bool,
     welcome: WelcomeCard,
     pub(super) timeline: Timeline,
+    timeline_top: i32,
     to_new: Button,
     to_newest: Button,
     to_mention: Button,
@@ -78,8 +86,8 @@ impl Chat {
         let header = Header::new(ui);
         let welcome = WelcomeCard::new(ui);
         let timeline = Timeline::new(ui, frames);
-        let to_new = Button::new(ui, Style::Floating, "↑ First new", || Input::FirstNew);
-        let to_newest = Button::new(ui, Style::Floating, "↓ Newest", || Input::Newest);
+        let to_new = Button::new(ui, Style::Floating, &format!("↑ {}", strings::TO_FIRST_NEW), || Input::FirstNew);
+        let to_newest = Button::new(ui, Style::Floating, "", || Input::Newest);
         let to_mention =
             Button::with_state(ui, Style::Danger, "", |app| app.chat()?.first_mention().map(|(_, action)| action));
         let typing = canvas(ui, draw_typing);
@@ -88,7 +96,9 @@ impl Chat {
         let offer = OfferBar::new(ui);
         let above_composer = above_composer::new(ui);
         let foot = canvas(ui, draw_foot);
-        AccessibleText::add(ui, &foot, Role::Alert, true, |app| question(app).map(|question| question.wording().text));
+        AccessibleText::add(ui, &foot, Role::Alert, true, |app| {
+            question(app).map(|asked| question::spoken(asked.wording()))
+        });
         AccessibleText::add(ui, &foot, Role::Status, true, |app| app.chat()?.why_read_only().map(str::to_owned));
         let mut composer = Composer::new(ui);
         let recipient = Rc::new(Cell::new(0));
@@ -143,18 +153,18 @@ impl Chat {
         }
         let send = {
             let composer = composer.clone();
-            Button::new(ui, Style::Round(Icon::Send), "Send", move || {
+            Button::new(ui, Style::Round(Icon::Send), strings::SEND.tr(), move || {
                 composer.focus();
                 sent()
             })
         };
-        let attach = Button::new(ui, Style::Icon(Icon::Paperclip), strings::ATTACH, || FileAction::Choose);
+        let attach = Button::new(ui, Style::Icon(Icon::Paperclip), strings::ATTACH.tr(), || FileAction::Choose);
         let emoji =
-            Button::new(ui, Style::Icon(Icon::Smile), strings::EMOJI, || Action::PickEmoji(EmojiTarget::Composer));
+            Button::new(ui, Style::Icon(Icon::Smile), strings::EMOJI.tr(), || Action::PickEmoji(EmojiTarget::Composer));
         let action = |app: &App| app.chat()?.read_only_action().map(|(_, action)| action);
         let instead = Button::with_state(ui, Style::Plain, "", action);
         let confirm = Button::new(ui, Style::Danger, "", || Msg::Confirm);
-        let cancel = Button::new(ui, Style::Plain, strings::CANCEL, || Msg::Back);
+        let cancel = Button::new(ui, Style::Plain, strings::CANCEL.tr(), || Msg::Back);
         let formatting_bar = FormattingBar::new(ui, &composer);
         super::end_group(&group);
         Self {
@@ -163,6 +173,7 @@ impl Chat {
             is_narrow: false,
             welcome,
             timeline,
+            timeline_top: 0,
             to_new,
             to_newest,
             to_mention,
@@ -207,19 +218,34 @@ impl Chat {
         // The unread messages of the conversation need not be in the thread.
         let unread = if is_thread { 0 } else { app.model.unread(id) };
         self.to_newest.set_text(&match unread {
-            0 => "↓ Newest".to_owned(),
-            _ => format!("↓ {} new", app.model.unread_label(id)),
+            0 => format!("↓ {}", strings::TO_NEWEST),
+            _ => format!("↓ {}", strings::to_unread(&app.model.unread_label(id))),
         });
         show(&mut *self.to_newest, newest);
         show(&mut self.edge, newest);
         let mention = chat.first_mention().filter(|_| newest && !is_thread);
         mention.iter().for_each(|(badge, _)| self.to_mention.set_text(&format!("↓ {badge}")));
         show(&mut *self.to_mention, mention.is_some());
+        self.place_pills();
         let above = !is_thread && self.timeline.new_is_above(chat);
         // Only one of the two is shown where they would overlap.
         let overlap = self.to_newest.y() < self.to_new.y() + self.to_new.h();
         show(&mut *self.to_new, above && !(newest && overlap));
         msgs
+    }
+
+    /// Places the buttons that float above the messages, which must have their labels.
+    fn place_pills(&mut self) {
+        let Rect { x, w, .. } = Rect::of(&self.group);
+        let lowest = self.typing.y() - 40;
+        let highest = self.timeline_top + 10;
+        for (pill, y) in
+            [(&mut self.to_newest, lowest), (&mut self.to_mention, lowest - 40), (&mut self.to_new, highest)]
+        {
+            let width = (pill.text_width() - sizes::PAD).max(PILL_WIDTH_MIN).min(w);
+            // In the middle they cover the fewest messages, which are at both sides.
+            pill.resize(x + (w - width) / 2, y, width, 32);
+        }
     }
 
     /// Places all parts as the state requires.
@@ -232,10 +258,11 @@ impl Chat {
             self.confirm.set_style(if question.is_destructive() { Style::Danger } else { Style::Primary });
             self.confirm.set_text(question.wording().confirm);
         }
-        // Each button has the width it needs, but at most half of the window.
-        let half = (w - 50) / 2;
-        let confirm = self.confirm.text_width().max(90).min(half);
-        let cancel = 90.min(half);
+        // Each button has the width it needs, as long as both fit.
+        let needed = [&self.confirm, &self.cancel].map(|button| button.text_width().max(ANSWER_WIDTH_MIN));
+        let widths = if needed[0] + needed[1] <= w - 50 { needed.to_vec() } else { shared_widths(&needed, w - 50) };
+        let confirm = widths[0];
+        let cancel = widths[1];
         let field = w - 120;
         let height = self.composer.widget.h();
         // Its height follows from its width.
@@ -243,10 +270,12 @@ impl Chat {
         let is_read_only = chat.why_read_only().is_some();
         let lines = if is_read_only || has_question { 1 } else { self.composer.line_count().min(LINES_MAX) as i32 };
         // The question gets a line of its own if it does not fit beside the buttons.
-        let above = match question.map(|question| question.wording().text) {
-            Some(text) if PLAIN.width(&text) > f64::from(w - 60 - confirm - cancel) => {
-                paint::height_of_lines(&text, w - 40, PLAIN) + 8
+        let beside_buttons = f64::from(w - 60 - confirm - cancel);
+        let above = match (question.map(Question::wording), chat.why_read_only()) {
+            (Some(wording), _) if wording.english.is_some() || PLAIN.width(&wording.text) > beside_buttons => {
+                question::height(&wording, w - 40) + 8
             }
+            (None, Some(why)) => (paint::height_of_lines(why, reason_width(chat, w), PLAIN) + 12 - FOOT).max(0),
             _ => 0,
         };
         let foot = FOOT + (lines - 1) * sizes::LINE + above;
@@ -264,13 +293,8 @@ impl Chat {
         self.typing.resize(x, bottom - typing, w, typing);
         self.edge.resize(x, bottom - typing, w, 1);
         let top = top + self.welcome.place_above(app.welcome(), Rect::new(x, top, w, bottom - typing - top));
+        self.timeline_top = top;
         self.timeline.place(x, top, w, (bottom - typing - top).max(0));
-        let pill = 110;
-        // In the middle they cover the fewest messages, which are at both sides.
-        let middle = x + (w - pill) / 2;
-        self.to_newest.resize(middle, bottom - typing.max(TYPING) - 40, pill, 32);
-        self.to_mention.resize(middle, self.to_newest.y() - 40, pill, 32);
-        self.to_new.resize(middle, top + 10, pill, 32);
         let middle = y + h - FOOT / 2;
         self.attach.resize(x + 12, middle - 18, 36, 36);
         self.composer.place(x + 54, y + h - foot + 13, field, foot - 26);
@@ -290,7 +314,8 @@ impl Chat {
         self.formatting_bar.sync();
         if let Some((label, _)) = &action {
             self.instead.set_text(label);
-            self.instead.resize(x + w - 20 - INSTEAD, y + h - 56, INSTEAD, sizes::FIELD);
+            let width = instead_width(label, w);
+            self.instead.resize(x + w - 20 - width, y + h - (foot + sizes::FIELD) / 2, width, sizes::FIELD);
         } else if self.instead.has_focus() {
             self.focus();
         }
@@ -340,6 +365,16 @@ fn question(app: &App) -> Option<&Question> {
     app.question().filter(|question| question.is_of_chat())
 }
 
+/// Width of the button beside the reason why the user cannot post, in a conversation of this width.
+fn instead_width(label: &str, width: i32) -> i32 {
+    (PLAIN.width(label).ceil() as i32 + 24).min(width * 2 / 5).max(INSTEAD_WIDTH_MIN)
+}
+
+/// Width of that reason.
+fn reason_width(chat: OpenChat<'_>, width: i32) -> i32 {
+    width - 40 - chat.read_only_action().map_or(0, |(label, _)| instead_width(label, width) + 12)
+}
+
 /// The error or warning above the composer.
 fn notice(app: &App) -> Option<String> {
     app.notice().map(str::to_owned).or_else(|| app.chat()?.warning())
@@ -369,14 +404,18 @@ fn draw_foot(foot: &Widget, ui: &Ui) {
     paint::fill(rect, palette.surface);
     let Some(chat) = app.chat() else { return };
     if let Some(question) = question(&app) {
-        let text = question.wording().text;
+        let wording = question.wording();
         if rect.h > FOOT {
-            paint::lines(&text, (rect.x + 20, rect.y + 8), rect.w - 40, PLAIN, palette.text);
+            question::draw(&wording, (rect.x + 20, rect.y + 8), rect.w - 40, palette);
         } else {
-            paint::line(&text, Rect { x: rect.x + 20, w: rect.w - 40, ..rect }, PLAIN, palette.text);
+            paint::line(&wording.text, Rect { x: rect.x + 20, w: rect.w - 40, ..rect }, PLAIN, palette.text);
         }
     } else if let Some(why) = chat.why_read_only() {
-        let button = chat.read_only_action().map_or(0, |_| INSTEAD + 12);
-        paint::paragraph(why, Rect::new(rect.x + 20, rect.y, rect.w - 40 - button, rect.h), PLAIN, palette.text_dim);
+        paint::paragraph(
+            why,
+            Rect::new(rect.x + 20, rect.y, reason_width(chat, rect.w), rect.h),
+            PLAIN,
+            palette.text_dim,
+        );
     }
 }

@@ -1,7 +1,7 @@
 //! The modal dialog for a question that is not shown in the conversation. It is a group that covers the window.
 
 use accesskit::Role;
-use client_core::app::{Msg, Question};
+use client_core::app::{Msg, Question, Wording};
 use fltk::app;
 use fltk::enums::{ColorDepth, Cursor, Event, FrameType, Key};
 use fltk::group::Group;
@@ -11,8 +11,8 @@ use fltk::widget::Widget;
 
 use super::accessibility::AccessibleText;
 use super::button::{Button, Style};
-use super::{Ui, canvas, show};
-use crate::look::paint::{self, PLAIN, Rect};
+use super::{Ui, canvas, question, show};
+use crate::look::paint::{self, Rect};
 use crate::look::sizes;
 
 /// Width of the dialog, if the window has that much.
@@ -52,7 +52,9 @@ impl Dialog {
         });
         let mut card = canvas(ui, draw_card);
         card.set_visible_focus();
-        AccessibleText::add(ui, &card, Role::AlertDialog, true, |app| Some(app.question()?.wording().text));
+        AccessibleText::add(ui, &card, Role::AlertDialog, true, |app| {
+            Some(question::spoken(app.question()?.wording()))
+        });
         let cancel = Button::new(ui, Style::Plain, "", || Msg::Back);
         let confirm = Button::new(ui, Style::Danger, "", || Msg::Confirm);
         let save = Button::new(ui, Style::Primary, "", || Msg::Save);
@@ -82,7 +84,7 @@ impl Dialog {
         show(&mut *self.save, wording.save.is_some());
         self.group.widget_resize(window.x, window.y, window.w, window.h);
         self.scrim.resize(window.x, window.y, window.w, window.h);
-        self.place(&wording.text, window);
+        self.place(&wording, window);
         if !self.group.visible() {
             self.opener = app::focus().map(|focused| focused.as_base_widget());
             self.group.show();
@@ -112,7 +114,7 @@ impl Dialog {
     }
 
     /// Puts the buttons below the text: in one line at the right if they fit, and otherwise one below the other.
-    fn place(&mut self, text: &str, window: Rect) {
+    fn place(&mut self, wording: &Wording, window: Rect) {
         let mut buttons = vec![&mut self.cancel, &mut self.confirm, &mut self.save];
         buttons.retain(|button| button.visible());
         let width_of = |button: &Button| button.text_width().max(BUTTON_WIDTH_MIN);
@@ -122,7 +124,7 @@ impl Dialog {
         let is_stacked = line_width > inner_width;
         let lines = if is_stacked { buttons.len() as i32 } else { 1 };
         let buttons_height = lines * (sizes::FIELD + BUTTON_GAP) - BUTTON_GAP;
-        let height = paint::height_of_lines(text, inner_width, PLAIN) + buttons_height + 3 * MARGIN;
+        let height = question::height(wording, inner_width) + buttons_height + 3 * MARGIN;
         self.card.resize((window.w - width) / 2, window.y + (window.h - height) / 2, width, height);
 
         let inner = Rect::of(&self.card).inset(MARGIN);
@@ -178,5 +180,5 @@ fn draw_card(card: &Widget, ui: &Ui) {
     let palette = ui.palette();
     let inner = Rect::of(card).inset(MARGIN);
     paint::boxed(Rect::of(card), sizes::CARD_RADIUS, palette.surface, palette.avatar_gone);
-    paint::lines(&wording.text, (inner.x, inner.y), inner.w, PLAIN, palette.text);
+    question::draw(&wording, (inner.x, inner.y), inner.w, palette);
 }

@@ -73,8 +73,8 @@ impl Picker {
         }
         let mut group = super::begin_group(FrameType::NoBox);
         let mut frame = Widget::new(0, 0, 0, 0, None);
-        AccessibleText::add(ui, &frame, Role::Heading, false, |_| Some(strings::EMOJI.to_owned()));
-        let mut search = Field::new(ui, FieldKind::Search, strings::SEARCH_EMOJI);
+        AccessibleText::add(ui, &frame, Role::Heading, false, |_| Some(strings::EMOJI.to_string()));
+        let mut search = Field::new(ui, FieldKind::Search, strings::SEARCH_EMOJI.tr());
         let grid = Grid::new(ui, &search, composer);
         let categories = (0..SECTION_COUNT).map(|index| category_button(ui, &grid, index)).collect();
         let tones = emoji_picker::skin_tones().map(|(tone, cell)| (tone, tone_button(ui, tone, &cell.name))).collect();
@@ -221,7 +221,9 @@ fn category_button(ui: &Ui, grid: &Grid, index: usize) -> Button {
 }
 
 fn tone_button(ui: &Ui, tone: SkinTone, name: &str) -> Button {
-    Button::new(ui, Style::Tone(tone), &format!("{}: {name}", strings::SKIN_TONE), move || Action::SetSkinTone(tone))
+    Button::new(ui, Style::Tone(tone), &format!("{}: {name}", strings::SKIN_TONE.tr()), move || {
+        Action::SetSkinTone(tone)
+    })
 }
 
 fn connect_search(search: &mut Field, grid: &Grid, ui: &Ui) {
@@ -279,6 +281,6 @@ fn draw_frame(frame: Rect, grid: &Grid, ui: &Ui) {
     let line = Rect::new(frame.x + MARGIN + 4, foot, frame.w - 2 * MARGIN - tones - 10, FOOT);
     match grid.current_name() {
         Some(name) => paint::line(&name, line, SMALL, palette.text),
-        None => paint::line(strings::SKIN_TONE, line, SMALL, palette.text_dim),
+        None => paint::line(strings::SKIN_TONE.tr(), line, SMALL, palette.text_dim),
     };
 }

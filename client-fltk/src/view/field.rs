@@ -302,7 +302,7 @@ impl Field {
             paint::icon(Icon::Search, Rect { w: 40, ..rect }, 18, palette.text_dim);
         }
         if state.buffer.text.is_empty() {
-            paint::line(&state.hint, area, PLAIN, palette.text_dim);
+            paint::label(&state.hint, area, PLAIN, palette.text_dim);
         }
         let selection = if self.has_focus() || self.ui.has_menu() { state.buffer.selection() } else { 0..0 };
         draw::push_clip(area.x - 2, area.y, area.w + 4, area.h);

@@ -8,7 +8,9 @@ use std::thread;
 use fltk::dialog::{FileChooser, FileChooserType};
 use fltk::prelude::*;
 
+use crate::look::toolkit;
 use crate::platform;
+use crate::strings;
 
 /// What the user is asked for.
 #[derive(Clone)]
@@ -57,7 +59,9 @@ impl FileDialog {
                 Wanted::Files => (home, FileChooserType::Multi),
                 Wanted::Destination(name) => (home.join(name), FileChooserType::Create),
             };
+            translate_chooser();
             let chooser = self.fallback.insert(FileChooser::new(start, "*", kind, self.title));
+            translate_chooser_buttons(chooser);
             // Disable the preview, which would decode untrusted pictures with FLTK's C libraries.
             chooser.set_preview(false);
             chooser.preview_button().iter_mut().for_each(WidgetExt::hide);
@@ -65,5 +69,32 @@ impl FileDialog {
             chooser.show();
         }
         chosen
+    }
+}
+
+/// Sets the labels that FLTK reads when it creates its dialog.
+fn translate_chooser() {
+    FileChooser::set_filename_label(strings::CHOOSER_FILE_NAME.tr());
+    FileChooser::set_show_label(strings::CHOOSER_SHOW.tr());
+    FileChooser::set_all_files_label(strings::CHOOSER_ALL_FILES.tr());
+    FileChooser::set_custom_filter_label(strings::CHOOSER_CUSTOM_FILTER.tr());
+    FileChooser::set_favorites_label(strings::CHOOSER_FAVORITES.tr());
+    FileChooser::set_add_favorites_label(strings::CHOOSER_ADD_FAVORITE.tr());
+    FileChooser::set_manage_favorites_label(strings::CHOOSER_MANAGE_FAVORITES.tr());
+    FileChooser::set_filesystems_label(strings::CHOOSER_FILE_SYSTEMS.tr());
+    FileChooser::set_hidden_label(strings::CHOOSER_HIDDEN_FILES.tr());
+    FileChooser::set_existing_file_label(strings::CHOOSER_NEEDS_FILE.tr());
+}
+
+fn translate_chooser_buttons(chooser: &mut FileChooser) {
+    chooser.set_ok_label(strings::CHOOSER_OK.tr());
+    // The bindings cannot set `fl_cancel`, so the button is found by the label that FLTK has given it.
+    let mut widgets = vec![chooser.window().as_base_widget()];
+    while let Some(mut widget) = widgets.pop() {
+        if let Some(group) = widget.as_group() {
+            widgets.extend(group);
+        } else if widget.label() == strings::CANCEL.0.english {
+            toolkit::label(&mut widget, strings::CANCEL.tr());
+        }
     }
 }

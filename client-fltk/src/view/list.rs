@@ -6,7 +6,7 @@ use std::rc::Rc;
 use accesskit::{Action, Node, NodeId, Role};
 use client_core::app::describe::{Avatar, conversations};
 use client_core::app::sidebar::{Input, Listed};
-use client_core::app::{App, Menu, Tab, strings};
+use client_core::app::{App, Menu, Tab};
 use client_core::icon::Icon;
 use fltk::app;
 use fltk::draw;
@@ -21,6 +21,7 @@ use super::pop_up::Choice;
 use super::ui::{Accessible, NodeIds};
 use crate::look::paint::{self, BOLD, PLAIN, Rect, SMALL};
 use crate::look::{Palette, sizes};
+use crate::strings;
 
 /// Pixels that one turn of the wheel scrolls.
 const WHEEL: i32 = 58;
@@ -165,7 +166,7 @@ impl Accessible for AccessibleList {
         let listed = app.sidebar().listed();
         let state = self.state.borrow();
         let window = Rect::of(&self.widget);
-        let name = if app.tab() == Tab::People { "People" } else { "Conversations" };
+        let name = if app.tab() == Tab::People { strings::PEOPLE.tr() } else { strings::CONVERSATIONS.tr() };
         let own = nodes.len();
         nodes.push((ids.whole(), node_of(&self.widget, Role::ListBox, name)));
         let mut y = window.y - state.offset;
@@ -311,7 +312,7 @@ fn draw(widget: &Widget, ui: &Ui, state: &ListState) {
         match line {
             Listed::Heading(words) => {
                 let rect = Rect::new(rect.x + sizes::PAD, rect.y + 8, rect.w - 2 * sizes::PAD, 20);
-                paint::line(words, rect, SMALL, palette.text_dim);
+                paint::label(words, rect, SMALL, palette.text_dim);
             }
             Listed::More(more) => {
                 paint::centered(&strings::show_more(more), rect, PLAIN, palette.accent);
@@ -323,14 +324,18 @@ fn draw(widget: &Widget, ui: &Ui, state: &ListState) {
             Listed::Conversation(id) => conversation(&app, id, rect, palette),
             Listed::Person(person) => found(
                 &Avatar::of_person(&app.model, person),
-                &app.model.profile(person).shown(),
+                &client_core::model::shown_name(&app.model.profile(person)),
                 &strings::dotted([&*format!("@{}", person.username), app.model.status(person)]),
                 rect,
                 palette,
             ),
-            Listed::Room(room) => {
-                found(&Avatar::of_room(&room.settings, false), &room.settings.name, strings::NOT_JOINED, rect, palette)
-            }
+            Listed::Room(room) => found(
+                &Avatar::of_room(&room.settings, false),
+                &room.settings.name,
+                strings::NOT_JOINED.tr(),
+                rect,
+                palette,
+            ),
         }
         if widget.has_focus() && state.cursor == Some(at) {
             paint::rounded_line(rect.inset(2), sizes::FIELD_RADIUS, 1, palette.accent);

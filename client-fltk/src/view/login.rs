@@ -2,7 +2,7 @@
 
 use accesskit::Role;
 use client_core::app::login::{Input, LoginField};
-use client_core::app::{App, Msg, strings};
+use client_core::app::{App, Msg};
 use fltk::enums::FrameType;
 use fltk::group::Group;
 use fltk::prelude::*;
@@ -12,9 +12,10 @@ use wire::v2::request::Method;
 use super::accessibility::AccessibleText;
 use super::button::{Button, Style};
 use super::field::{Field, FieldKind};
-use super::{Ui, canvas, show};
-use crate::look::paint::{self, Face, PLAIN, Rect, SMALL};
+use super::{Ui, canvas, language, shared_widths, show};
+use crate::look::paint::{self, BOLD, Face, PLAIN, Rect, SMALL};
 use crate::look::sizes;
+use crate::strings;
 
 /// Distance from the top of the form to the text under its title.
 const HEAD: i32 = 36;
@@ -50,6 +51,7 @@ pub(super) struct LoginPage {
     server: Button,
     reveal: Button,
     forgot: Button,
+    language: Button,
     methods: [Button; 2],
     /// What the last field was for at the last sync.
     mode: (bool, &'static str, Method),
@@ -117,6 +119,36 @@ fn is_held(app: &App) -> bool {
     app.model.account.is_some()
 }
 
+fn reveal_label(app: &App) -> &'static str {
+    if app.login().shows_password { strings::HIDE_PASSWORD.tr() } else { strings::SHOW_PASSWORD.tr() }
+}
+
+/// Width of a link with this label, which is bold under the mouse.
+fn link_width(label: &str) -> i32 {
+    BOLD.width(label).ceil() as i32 + 12
+}
+
+/// Width of the link that shows the password, in a form of width `w`.
+fn reveal_width(app: &App, w: i32) -> i32 {
+    link_width(reveal_label(app)).min(w / 2)
+}
+
+/// Width of the link to another server, in a form of width `w`.
+fn server_link_width(w: i32) -> i32 {
+    link_width(strings::OPEN_A_LINK_ITEM.tr()).min(w / 2)
+}
+
+/// The places of the question that leads to the other form, and of the link after it, in the middle of `line`.
+fn switch_places(app: &App, line: Rect) -> (Rect, Rect) {
+    let (question, link) = app.login_view().switch;
+    let mut widths = vec![PLAIN.width(question).ceil() as i32, link.map_or(0, link_width)];
+    if widths[0] + widths[1] > line.w {
+        widths = shared_widths(&widths, line.w);
+    }
+    let x = line.x + (line.w - widths[0] - widths[1]) / 2;
+    (Rect { x, w: widths[0], ..line }, Rect { x: x + widths[0], w: widths[1], ..line })
+}
+
 impl LoginPage {
     pub(super) fn new(ui: &Ui) -> Self {
         let group = super::begin_group(FrameType::NoBox);
@@ -127,9 +159,9 @@ impl LoginPage {
         AccessibleText::add(ui, &page, Role::Status, true, |app| {
             app.login().error.as_ref().map(|error| error.text.clone())
         });
-        let mut username = Field::new(ui, FieldKind::Line, "").named("Username");
-        let mut nickname = Field::new(ui, FieldKind::Line, "Optional").named("Display name");
-        let mut password = Field::new(ui, FieldKind::Secret, "").named("Password");
+        let mut username = Field::new(ui, FieldKind::Line, "").named(strings::USERNAME.tr());
+        let mut nickname = Field::new(ui, FieldKind::Line, strings::OPTIONAL.tr()).named(strings::DISPLAY_NAME.tr());
+        let mut password = Field::new(ui, FieldKind::Secret, "").named(strings::PASSWORD.tr());
         let form = {
             let username = username.clone();
             let nickname = nickname.clone();
@@ -143,18 +175,19 @@ impl LoginPage {
         for field in [&mut username, &mut nickname, &mut password] {
             field.on_enter(ui, form.clone());
         }
-        let send = Button::new(ui, Style::Primary, "Log in", form);
+        let send = Button::new(ui, Style::Primary, strings::LOG_IN.tr(), form);
         let methods = [0, 1].map(|at| {
             Button::with_state(ui, Style::Plain, "", move |app: &App| {
                 app.login_view().methods.get(at).map(|&(method, _)| Input::Choose(method))
             })
         });
-        let switch = Button::new(ui, Style::Link, "Sign up", || Input::SwitchForm);
-        let read = Button::new(ui, Style::Link, "Read offline", || Input::Close);
-        let forget = Button::new(ui, Style::Link, "Delete data…", || Msg::LogOut);
-        let server = Button::new(ui, Style::Link, "Open a link…", || Msg::ChangeServer);
-        let reveal = Button::new(ui, Style::Link, "Show password", || Input::TogglePassword);
-        let forgot = Button::new(ui, Style::Link, strings::FORGOT_PASSWORD, || Input::ForgotPassword);
+        let switch = Button::new(ui, Style::Link, strings::SIGN_UP.tr(), || Input::SwitchForm);
+        let read = Button::new(ui, Style::Link, strings::READ_OFFLINE.tr(), || Input::Close);
+        let forget = Button::new(ui, Style::Link, strings::DELETE_DATA_ITEM.tr(), || Msg::LogOut);
+        let server = Button::new(ui, Style::Link, strings::OPEN_A_LINK_ITEM.tr(), || Msg::ChangeServer);
+        let reveal = Button::new(ui, Style::Link, strings::SHOW_PASSWORD.tr(), || Input::TogglePassword);
+        let forgot = Button::new(ui, Style::Link, strings::FORGOT_PASSWORD.tr(), || Input::ForgotPassword);
+        let language = language::menu_button(ui);
         super::end_group(&group);
         Self {
             group,
@@ -169,6 +202,7 @@ impl LoginPage {
             server,
             reveal,
             forgot,
+            language,
             methods,
             mode: Default::default(),
             is_focused_early: false,
@@ -178,26 +212,32 @@ impl LoginPage {
     pub(super) fn place(&mut self, ui: &Ui, page: Rect) {
         self.group.widget_resize(page.x, page.y, page.w, page.h);
         self.page.resize(page.x, page.y, page.w, page.h);
-        let Form { x, w, username, nickname, password, send, last, .. } = Form::of(&ui.app(), page);
+        let Form { x, w, title, username, nickname, password, send, last, .. } = Form::of(&ui.app(), page);
         self.username.place(x, username + LABEL, w, FIELD);
         self.nickname.place(x, nickname + LABEL, w, FIELD);
         self.password.place(x, password + LABEL, w, FIELD);
-        let reveal = self.reveal.text_width() - 24;
+        self.language.resize(x + w - sizes::ICON_BUTTON, title - 2, sizes::ICON_BUTTON, sizes::ICON_BUTTON);
+        let reveal = reveal_width(&ui.app(), w);
         self.reveal.resize(x + w - reveal, password - 1, reveal, LABEL);
         self.send.resize(x, send + 4, w, FIELD);
         for (button, at) in self.methods.iter_mut().zip(1..) {
             button.resize(x, send + 4 + at * METHOD, w, FIELD);
         }
-        let switch = self.switch.text_width();
-        let question = if ui.app().login_view().switch.0.is_empty() { 0 } else { 110 };
-        self.switch.resize(x + (w + question - switch) / 2, last + 48, switch, 30);
-        let read = self.read.text_width();
-        let forget = self.forget.text_width();
-        self.read.resize(if ui.app().login_view().may_delete() { x } else { x + (w - read) / 2 }, last + 48, read, 30);
+        let (_, switch) = switch_places(&ui.app(), Rect::new(x, last + 48, w, 30));
+        self.switch.resize(switch.x, switch.y, switch.w, switch.h);
+        let may_delete = ui.app().login_view().may_delete();
+        let mut read = self.read.text_width().min(w);
+        let mut forget = self.forget.text_width();
+        if may_delete && read + forget > w {
+            read = shared_widths(&[read, forget], w)[0];
+            forget = w - read;
+        }
+        self.read.resize(if may_delete { x } else { x + (w - read) / 2 }, last + 48, read, 30);
         self.forget.resize(x + w - forget, last + 48, forget, 30);
-        let forgot = self.forgot.text_width();
+        let forgot = self.forgot.text_width().min(w);
         self.forgot.resize(x + (w - forgot) / 2, last + 76, forgot, 26);
-        self.server.resize(x + w - 112, last + 116, 112, 28);
+        let server = server_link_width(w);
+        self.server.resize(x + w - server, last + 116, server, 28);
     }
 
     pub(super) fn sync(&mut self, ui: &Ui) {
@@ -220,7 +260,7 @@ impl LoginPage {
             button.set_text(view.methods.get(at).map_or("", |it| &it.1));
             show(&mut **button, at < view.methods.len());
         }
-        self.reveal.set_text(if login.shows_password { "Hide password" } else { "Show password" });
+        self.reveal.set_text(reveal_label(&app));
         self.username.shown(view.has_username);
         self.nickname.shown(view.has_nickname);
         self.password.set_name(view.password);
@@ -271,7 +311,7 @@ fn draw(page: &Widget, ui: &Ui) {
     let login = app.login();
     let Form { x, w, title, username, nickname, password, last, .. } = Form::of(&app, rect);
     let bold = Face { bold: true, size: sizes::TITLE };
-    paint::line(app.cx().organisation(), Rect::new(x, title, w, 32), bold, palette.text);
+    paint::line(app.cx().organisation(), Rect::new(x, title, w - sizes::ICON_BUTTON, 32), bold, palette.text);
     let view = app.login_view();
     paint::lines(
         &view.head,
@@ -280,17 +320,17 @@ fn draw(page: &Widget, ui: &Ui) {
         PLAIN,
         if view.is_error { palette.danger_text } else { palette.text_dim },
     );
-    let label = |top: i32, text: &str| {
-        paint::line(text, Rect::new(x, top, w, LABEL - 2), SMALL, palette.text_dim);
+    let label = |top: i32, w: i32, text: &str| {
+        paint::label(text, Rect::new(x, top, w, LABEL - 2), SMALL, palette.text_dim);
     };
     if view.has_username {
-        label(username, "Username");
+        label(username, w, strings::USERNAME.tr());
     }
     if view.has_nickname {
-        label(nickname, "Display name");
+        label(nickname, w, strings::DISPLAY_NAME.tr());
     }
     if view.has_password {
-        label(password, view.password);
+        label(password, if view.is_concealed { w - reveal_width(&app, w) } else { w }, view.password);
     }
     if let Some(code) = &view.qr {
         let side = code.0.len() as i32 * QR_SCALE;
@@ -302,16 +342,10 @@ fn draw(page: &Widget, ui: &Ui) {
         paint::lines(&error.text, (x, top + if view.has_password { LABEL + FIELD + 2 } else { 0 }), w, SMALL, colour);
     }
     if !is_held(&app) {
-        let prompt = view.switch.0;
-        let width = PLAIN.width(prompt).ceil() as i32;
-        paint::line(
-            prompt,
-            Rect::new(x + (w - view.switch.1.map_or(0, |_| 70) - width) / 2, last + 48, width + 4, 30),
-            PLAIN,
-            palette.text_dim,
-        );
+        let (question, _) = switch_places(&app, Rect::new(x, last + 48, w, 30));
+        paint::label(view.switch.0, question, PLAIN, palette.text_dim);
     }
     paint::horizontal(x, last + 104, w, palette.line);
-    let server = Rect::new(x, last + 116, w - 120, 28);
-    paint::line(&strings::server(&app.model.link, &app.server), server, SMALL, palette.text_dim);
+    let server = Rect::new(x, last + 116, w - server_link_width(w) - 8, 28);
+    paint::label(&strings::server(&app.model.link, &app.server), server, SMALL, palette.text_dim);
 }

@@ -20,6 +20,7 @@ use super::wheel;
 use crate::look::paint::{self, Face, PLAIN, Rect, SMALL};
 use crate::look::{Palette, sizes};
 use crate::platform;
+use crate::strings;
 
 /// Height of a line, in pixels.
 const LINE: i32 = 32;
@@ -303,7 +304,7 @@ fn draw_entry(entry: &Entry, place: Rect, has_cursor: bool, palette: &Palette) {
     paint::icon(icon, Rect { w: ICONS, ..place }, 18, dim);
     let right = place.x + place.w - END;
     let label = Rect { x: place.x + ICONS, w: place.w - ICONS - entry.shortcut.map_or(END, |_| SHORTCUT), ..place };
-    paint::line(&entry.label, label, PLAIN, text);
+    paint::label(&entry.label, label, PLAIN, text);
     if let Some(letter) = entry.shortcut {
         let keys = format!("{}+{}", platform::COMMAND_KEY, letter.to_ascii_uppercase());
         paint::line(&keys, Rect { x: right - SMALL.width(&keys) as i32, ..place }, SMALL, dim);
@@ -318,7 +319,7 @@ impl Accessible for Menu {
         let state = self.state.borrow();
         let Some(menu) = &*self.ui.menu.borrow() else { return };
         let own = nodes.len();
-        nodes.push((ids.whole(), node_of(&self.widget, Role::Menu, "Menu")));
+        nodes.push((ids.whole(), node_of(&self.widget, Role::Menu, strings::MENU.tr())));
         for (at, (entry, place)) in menu.pages[state.page].iter().zip(&state.places).enumerate() {
             let mut node = node_at(Role::MenuItem, &entry.label, (place.x, place.y, place.w, place.h));
             node.add_action(Action::Click);

@@ -5,7 +5,7 @@
 //! [`panel`] and [`settings`] are its parts, made of [`button`] and [`field`]. [`emoji`], [`notice`], [`toast`],
 //! [`dialog`] and [`menu`] lie above them, and [`pop_up`] has the content of a menu. [`timeline`] and [`list`] draw their
 //! own rows. [`alarms`] has the top of the window during an alarm or an incoming call. [`keys`] says what each key
-//! does, and [`accessibility`] describes everything to screen readers.
+//! does, [`language`] offers the system's language, and [`accessibility`] describes everything to screen readers.
 
 mod accessibility;
 mod alarms;
@@ -19,12 +19,14 @@ mod field;
 pub(crate) mod file_dialog;
 mod formatting_bar;
 mod keys;
+mod language;
 mod list;
 mod login;
 mod menu;
 mod notice;
 mod panel;
 mod pop_up;
+mod question;
 mod server;
 mod settings;
 pub(crate) mod shell;
@@ -101,6 +103,18 @@ fn head_left(head: &Widget) -> i32 {
 /// Whether the window is too narrow to show the list and a conversation side by side.
 fn is_narrow(width: i32) -> bool {
     width < sizes::WIDE
+}
+
+/// Divides `total` pixels among widgets in a line, which need these widths. They get the same width if that is enough for
+/// each of them.
+fn shared_widths(needed: &[i32], total: i32) -> Vec<i32> {
+    let count = needed.len().max(1) as i32;
+    if needed.iter().all(|&width| width <= total / count) {
+        return vec![total / count; needed.len()];
+    }
+    let sum = needed.iter().sum::<i32>().max(1);
+    let share = |&width: &i32| if sum <= total { width + (total - sum) / count } else { width * total / sum };
+    needed.iter().map(share).collect()
 }
 
 /// Turns of the mouse wheel, positive downwards; `None` if it was not turned up or down.

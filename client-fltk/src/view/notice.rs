@@ -30,7 +30,7 @@ impl Notice {
         // A click must not reach a row that the box hides.
         text.handle(|_, event| matches!(event, Event::Push | Event::Enter | Event::Move));
         AccessibleText::add(ui, &text, Role::Alert, true, |app| app.notice().map(str::to_owned));
-        let dismiss = Button::new(ui, Style::Icon(Icon::Close), strings::DISMISS, || Msg::Back);
+        let dismiss = Button::new(ui, Style::Icon(Icon::Close), strings::DISMISS.tr(), || Msg::Back);
         Self { text, dismiss }
     }
 

@@ -22,8 +22,11 @@ use super::button::{Button, Style};
 use super::field::{Field, FieldKind};
 use super::keys::{self, InSearch};
 use super::{Ui, canvas, is_narrow, show};
-use crate::look::paint::{Face, Rect, SMALL, SMALL_BOLD, fill, height_of_lines, horizontal, line, lines, portrait};
+use crate::look::paint::{
+    Face, Rect, SMALL, SMALL_BOLD, fill, height_of_lines, horizontal, label, line, lines, portrait,
+};
 use crate::look::{avatars, sizes};
+use crate::strings;
 use rows::Rows;
 
 const LEAD: Face = Face { bold: true, size: 16 };
@@ -104,8 +107,8 @@ impl Panel {
                 true
             });
         }
-        let back = Button::new(ui, Style::Icon(Icon::Back), "Back", || Input::Back);
-        let close = Button::new(ui, Style::Icon(Icon::Close), "Close", || Input::Close);
+        let back = Button::new(ui, Style::Icon(Icon::Back), strings::BACK.tr(), || Input::Back);
+        let close = Button::new(ui, Style::Icon(Icon::Close), strings::CLOSE_PANEL.tr(), || Input::Close);
         super::end_group(&group);
         Self { group, top, fields, rows, back, close, layout, focused_page: None }
     }
@@ -223,7 +226,7 @@ fn draw(top: &Widget, layout: &Layout, ui: &Ui) {
         title_rect = Rect { y: title_rect.y + 8, h: 24, ..title_rect };
         line(room, Rect { y: title_rect.y + title_rect.h, h: 20, ..title_rect }, SMALL, palette.text_dim);
     }
-    line(&layout.title, title_rect, Face { bold: true, size: 16 }, palette.text);
+    label(&layout.title, title_rect, Face { bold: true, size: 16 }, palette.text);
     if let Some(hero) = &layout.hero {
         hero.draw(palette);
     }
@@ -233,8 +236,8 @@ fn draw(top: &Widget, layout: &Layout, ui: &Ui) {
     if let Some((lead, rect)) = &layout.lead {
         lines(lead, (rect.x, rect.y), rect.w, LEAD, palette.text);
     }
-    for &(_, label, rect) in &layout.fields {
-        line(label, Rect { h: sizes::LINE, ..rect }, SMALL_BOLD, palette.text_dim);
+    for &(_, name, rect) in &layout.fields {
+        label(name, Rect { y: rect.y - 3, h: LABEL, ..rect }, SMALL_BOLD, palette.text_dim);
     }
     if let Some((status, rect)) = &layout.status {
         let rgb = if status.is_error { palette.danger_text } else { palette.text_dim };

@@ -109,13 +109,13 @@ impl PopUp {
         first.extend(menu.other_reaction.map(|item| Entry::of_item(item, Kind::Cell)));
         first.extend(menu.groups.into_iter().flat_map(lines));
         if has_second_page {
-            first.push(Entry::turning_to(SECOND_PAGE, Icon::More, strings::MORE_ITEMS));
+            first.push(Entry::turning_to(SECOND_PAGE, Icon::More, strings::MORE_ITEMS.tr()));
         }
         first.extend(lines(menu.destructive));
 
         let mut pages = vec![first];
         if has_second_page {
-            let mut second = vec![Entry::turning_to(FIRST_PAGE, Icon::Back, strings::BACK)];
+            let mut second = vec![Entry::turning_to(FIRST_PAGE, Icon::Back, strings::BACK.tr())];
             second.extend(menu.more.into_iter().flat_map(lines));
             pages.push(second);
         }

@@ -14,24 +14,21 @@ use fltk::widget::Widget;
 use super::accessibility::AccessibleText;
 use super::button::{Button, Style};
 use super::field::{Field, FieldKind};
-use super::{Ui, canvas, show};
+use super::{Ui, canvas, language, show};
 use crate::discovery::{CLUSTERS_MAX, Cluster};
 use crate::look::paint::{self, Face, PLAIN, Rect, SMALL};
 use crate::look::sizes;
+use crate::strings::{self, Bilingual};
 
-/// Distance from the top of the form to the error of its field.
-const UNDER: i32 = 172;
+/// Distance from the top of the form to the text under its title.
+const HEAD: i32 = 38;
+
+/// Distance from the top of the field to its label above it, and to its error below it.
+const ABOVE: i32 = 22;
+const UNDER: i32 = 46;
 
 /// Distance from the top of the button to the clusters that were found.
 const FOUND: i32 = 84;
-
-const COMPARE: &str =
-    "Anybody can announce a server. Connect only if your administrator's link has this pin after the #:";
-
-/// Texts of the page: the question for the address, and the report of a failed disk.
-const ASK: &str = "Paste your invitation, your password reset link, or the link that the server printed at startup.";
-const BROKEN: &str =
-    "This device's storage has failed. Close the program. Messages that were already sent are safe on the servers.";
 
 pub(super) struct Server {
     pub(super) group: Group,
@@ -39,6 +36,7 @@ pub(super) struct Server {
     link: Field,
     send: Button,
     back: Button,
+    language: Button,
     /// One for each cluster on the local network.
     found: [Button; CLUSTERS_MAX],
     chosen: Rc<Cell<Option<Pin>>>,
@@ -53,13 +51,16 @@ impl Server {
         let typed = chosen.clone();
         let page = canvas(ui, move |page, ui| draw(page, ui, drawn.get()));
         AccessibleText::add(ui, &page, Role::Heading, false, |app| {
-            Some(if app.why_broken().is_some() { BROKEN } else { ASK }.to_owned())
+            Some(
+                if app.why_broken().is_some() { strings::STORAGE_HAS_FAILED } else { strings::ASK_FOR_LINK }
+                    .to_string(),
+            )
         });
         let wrong = move |app: &App| app.why_broken().map(str::to_owned).or_else(|| Some(under(app, spoken.get())));
         AccessibleText::add(ui, &page, Role::Status, true, wrong);
-        let mut link = Field::new(ui, FieldKind::Line, "samira://HOST:PORT#PIN").named("Link");
-        let send = link.with_button(ui, Style::Primary, "Connect", Msg::Connect);
-        let back = Button::new(ui, Style::Link, "Back", || Msg::Back);
+        let mut link = Field::new(ui, FieldKind::Line, "samira://HOST:PORT#PIN").named(strings::LINK.tr());
+        let send = link.with_button(ui, Style::Primary, strings::CONNECT_TO_SERVER.tr(), Msg::Connect);
+        let back = Button::new(ui, Style::Link, strings::BACK.tr(), || Msg::Back);
         let state = ui.clone();
         link.on_change(move |_, _| {
             typed.take();
@@ -74,8 +75,9 @@ impl Server {
                 chosen.set(Some(pin));
             })
         });
+        let language = language::menu_button(ui);
         super::end_group(&group);
-        Self { group, page, link, send, back, found, chosen }
+        Self { group, page, link, send, back, language, found, chosen }
     }
 
     fn form(x: i32, y: i32, w: i32, h: i32) -> Rect {
@@ -90,9 +92,11 @@ impl Server {
         let form = Self::form(x, y, w, h);
         // The button is below the error, however many lines that takes.
         let send = button_top(form, &under(&ui.app(), self.chosen.get()));
-        self.link.place(form.x, form.y + 126, form.w, sizes::FIELD + 2);
+        self.link.place(form.x, field_top(form), form.w, sizes::FIELD + 2);
         self.send.resize(form.x, send, form.w, sizes::FIELD + 2);
-        self.back.resize(form.x + (form.w - 80) / 2, send + 52, 80, 30);
+        let back = self.back.text_width();
+        self.back.resize(form.x + (form.w - back) / 2, send + 52, back, 30);
+        self.language.resize(form.x + form.w - sizes::ICON_BUTTON, form.y - 2, sizes::ICON_BUTTON, sizes::ICON_BUTTON);
         let clusters = ui.clusters.borrow();
         for (at, button) in self.found.iter_mut().enumerate() {
             show(&mut **button, at < clusters.len());
@@ -125,11 +129,21 @@ impl Server {
 /// Text below the field: the pin to compare for a cluster that was `chosen` from the list, or else an error.
 fn under(app: &App, chosen: Option<Pin>) -> String {
     let error = app.server_error().unwrap_or_default().to_owned();
-    chosen.filter(|_| error.is_empty()).map_or(error, |pin| format!("{COMPARE}\n{pin}"))
+    let Some(pin) = chosen.filter(|_| error.is_empty()) else { return error };
+    match Bilingual::from(strings::COMPARE_PIN) {
+        Bilingual { text, english: Some(english) } => format!("{text}\n{english}\n{pin}"),
+        Bilingual { text, english: None } => format!("{text}\n{pin}"),
+    }
+}
+
+/// Top of the field, which moves down if the text above it takes more than three lines.
+fn field_top(form: Rect) -> i32 {
+    let head = paint::height_of_lines(strings::ASK_FOR_LINK.tr(), form.w, PLAIN).max(3 * sizes::LINE);
+    form.y + HEAD + head + 6 + ABOVE
 }
 
 fn button_top(form: Rect, under: &str) -> i32 {
-    form.y + UNDER + paint::height_of_lines(under, form.w, SMALL).max(sizes::LINE) + 8
+    field_top(form) + UNDER + paint::height_of_lines(under, form.w, SMALL).max(sizes::LINE) + 8
 }
 
 fn draw(page: &Widget, ui: &Ui, chosen: Option<Pin>) {
@@ -141,26 +155,25 @@ fn draw(page: &Widget, ui: &Ui, chosen: Option<Pin>) {
     let title = Face { bold: true, size: sizes::TITLE };
     paint::line("Samira", Rect::new(form.x, form.y, form.w, 32), title, palette.text);
     if let Some(why) = app.why_broken() {
-        paint::lines(BROKEN, (form.x, form.y + 48), form.w, PLAIN, palette.text);
-        paint::lines(why, (form.x, form.y + 130), form.w, SMALL, palette.danger_text);
+        paint::lines(strings::STORAGE_HAS_FAILED.tr(), (form.x, form.y + 48), form.w, PLAIN, palette.text);
+        let below = form.y + 48 + paint::height_of_lines(strings::STORAGE_HAS_FAILED.tr(), form.w, PLAIN) + sizes::LINE;
+        paint::lines(why, (form.x, below), form.w, SMALL, palette.danger_text);
         return;
     }
-    paint::lines(ASK, (form.x, form.y + 38), form.w, PLAIN, palette.text_dim);
-    let label = Rect::new(form.x, form.y + 104, form.w, 18);
-    if paint::height_of_lines(ASK, form.w, PLAIN) <= label.y - form.y - 38 {
-        paint::line("Link, or HOST:PORT on this machine", label, SMALL, palette.text_dim);
-    }
+    paint::lines(strings::ASK_FOR_LINK.tr(), (form.x, form.y + HEAD), form.w, PLAIN, palette.text_dim);
+    let label = Rect::new(form.x, field_top(form) - ABOVE, form.w, 18);
+    paint::label(strings::LINK_OR_ADDRESS.tr(), label, SMALL, palette.text_dim);
     let under = under(&app, chosen);
     paint::lines(
         &under,
-        (form.x, form.y + UNDER),
+        (form.x, field_top(form) + UNDER),
         form.w,
         SMALL,
         if chosen.is_some() { palette.warning_text } else { palette.danger_text },
     );
     if !ui.clusters.borrow().is_empty() {
         paint::line(
-            "Found on this network",
+            strings::FOUND_ON_NETWORK.tr(),
             Rect { y: button_top(form, &under) + FOUND, ..label },
             paint::SMALL_BOLD,
             palette.text_dim,

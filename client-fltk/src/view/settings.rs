@@ -8,7 +8,7 @@ use std::rc::Rc;
 use accesskit::Role;
 use client_core::app::describe::Avatar;
 use client_core::app::settings::{self, Input, PasswordForm, Setting};
-use client_core::app::{Action, App, Msg, Screen, Theme, strings};
+use client_core::app::{Action, App, Msg, Screen, Theme};
 use client_core::icon::Icon;
 use client_core::layout::fitted;
 use fltk::enums::{Event, FrameType};
@@ -23,6 +23,7 @@ use super::field::{Field, FieldKind};
 use super::{Ui, canvas, head_left, keys, show};
 use crate::look::paint::{self, Face, PLAIN, Rect, SMALL};
 use crate::look::{Palette, sizes};
+use crate::strings::{self, Bilingual};
 
 /// Maximum width of the page's content, in pixels.
 const WIDTH: i32 = 620;
@@ -61,6 +62,7 @@ pub(super) struct Settings {
     notifications: Button,
     themes: [(Theme, Button); 4],
     zoom: [Button; 2],
+    language: Button,
     keep_running: Button,
     start_at_login: Button,
     log_out: Button,
@@ -74,7 +76,7 @@ impl Settings {
     pub(super) fn new(ui: &Ui) -> Self {
         let group = super::begin_group(FrameType::FlatBox);
         let head = canvas(ui, draw_head);
-        let back = Button::new(ui, Style::Icon(Icon::Back), strings::BACK, || Msg::Back);
+        let back = Button::new(ui, Style::Icon(Icon::Back), strings::BACK.tr(), || Msg::Back);
         let mut scroll = Scroll::new(0, 0, 0, 0, None);
         scroll.set_type(ScrollType::Vertical);
         scroll.set_frame(FrameType::FlatBox);
@@ -84,40 +86,41 @@ impl Settings {
         let drawn = Rc::clone(&column);
         let page = canvas(ui, move |page, _| drawn.borrow().draw(Rect::of(page)));
         AccessibleText::add(ui, &page, Role::Heading, false, |app| {
-            Some(format!("{}. {}", strings::SETTINGS, strings::known_as(&app.model)))
+            Some(format!("{}. {}", strings::SETTINGS.tr(), strings::known_as(&app.model)))
         });
         AccessibleText::add(ui, &page, Role::Status, true, |app| Some(app.settings()?.feedback()?.text.clone()));
-        let profile = row(ui, Icon::Image, strings::PICTURE_AND_STATUS, || Screen::Profile);
-        let mut nickname = Field::new(ui, FieldKind::Line, "").named(strings::DISPLAY_NAME);
-        let save_nickname = nickname.with_button(ui, Style::Plain, strings::SAVE, |_| Input::SaveNickname);
+        let profile = row(ui, Icon::Image, strings::PICTURE_AND_STATUS.tr(), || Screen::Profile);
+        let mut nickname = Field::new(ui, FieldKind::Line, "").named(strings::DISPLAY_NAME.tr());
+        let save_nickname = nickname.with_button(ui, Style::Plain, strings::SAVE.tr(), |_| Input::SaveNickname);
         let posted = ui.clone();
         nickname.on_change(move |text, _| posted.post(Input::TypeNickname(text)));
         let theme = |theme, label| (theme, Button::new(ui, Style::Choice, label, move || Msg::Theme(theme)));
         let themes = [
-            theme(Theme::System, strings::SYSTEM_THEME),
-            theme(Theme::Dark, strings::DARK),
-            theme(Theme::Light, strings::LIGHT),
-            theme(Theme::Contrast, strings::HIGH_CONTRAST_SHORT),
+            theme(Theme::System, strings::SYSTEM_THEME.tr()),
+            theme(Theme::Dark, strings::DARK.tr()),
+            theme(Theme::Light, strings::LIGHT.tr()),
+            theme(Theme::Contrast, strings::HIGH_CONTRAST_SHORT.tr()),
         ];
-        let zoom = [(strings::SMALLER_TEXT, -1), (strings::LARGER_TEXT, 1)].map(|(label, by)| {
+        let zoom = [(strings::SMALLER_TEXT.tr(), -1), (strings::LARGER_TEXT.tr(), 1)].map(|(label, by)| {
             Button::with_action(ui, Style::Plain, label, move |_, ui| ui.preferences.borrow_mut().step_zoom(by))
         });
-        let notifications = row(ui, Icon::Bell, strings::NOTIFICATIONS, || Screen::NotificationSettings);
-        let keep_running = Button::with_action(ui, Style::Switch, strings::KEEP_RUNNING, |_, ui| {
+        let language = row(ui, Icon::Globe, strings::LANGUAGE.tr(), || Screen::Language);
+        let notifications = row(ui, Icon::Bell, strings::NOTIFICATIONS.tr(), || Screen::NotificationSettings);
+        let keep_running = Button::with_action(ui, Style::Switch, strings::KEEP_RUNNING.tr(), |_, ui| {
             ui.preferences.borrow_mut().keeps_running ^= true
         });
-        let start_at_login = Button::with_action(ui, Style::Switch, strings::START_AT_LOGIN, |_, ui| {
+        let start_at_login = Button::with_action(ui, Style::Switch, strings::START_AT_LOGIN.tr(), |_, ui| {
             if let Err(error) = ui.preferences.borrow_mut().toggle_start_at_login() {
-                ui.post(Action::Notice(format!("This could not be changed: {error}")));
+                ui.post(Action::Notice(strings::setting_not_changed(&error)));
             }
         });
         keep_running.set_icon(Icon::Laptop);
         start_at_login.set_icon(Icon::Clock);
         let toggle_change = || Input::Toggle(PasswordForm::Change);
-        let change_password = row(ui, Icon::Key, strings::CHANGE_PASSWORD_ITEM, toggle_change);
-        let mut old = Field::new(ui, FieldKind::Secret, strings::CURRENT_PASSWORD);
-        let mut new = Field::new(ui, FieldKind::Secret, strings::NEW_PASSWORD);
-        let mut again = Field::new(ui, FieldKind::Secret, strings::REPEAT_PASSWORD);
+        let change_password = row(ui, Icon::Key, strings::CHANGE_PASSWORD_ITEM.tr(), toggle_change);
+        let mut old = Field::new(ui, FieldKind::Secret, strings::CURRENT_PASSWORD.tr());
+        let mut new = Field::new(ui, FieldKind::Secret, strings::NEW_PASSWORD.tr());
+        let mut again = Field::new(ui, FieldKind::Secret, strings::REPEAT_PASSWORD.tr());
         let saved = {
             let old = old.clone();
             let new = new.clone();
@@ -131,28 +134,28 @@ impl Settings {
         for field in [&mut old, &mut new, &mut again] {
             field.on_enter(ui, saved.clone());
         }
-        let save_password = Button::new(ui, Style::Primary, strings::CHANGE_PASSWORD, saved);
-        let cancel_password = Button::new(ui, Style::Plain, strings::CANCEL, toggle_change);
-        let two_factor = row(ui, Icon::Shield, strings::TWO_FACTOR, || Screen::TwoFactor);
-        let blocked = row(ui, Icon::Block, strings::BLOCKED_PEOPLE, || Screen::Blocked);
+        let save_password = Button::new(ui, Style::Primary, strings::CHANGE_PASSWORD.tr(), saved);
+        let cancel_password = Button::new(ui, Style::Plain, strings::CANCEL.tr(), toggle_change);
+        let two_factor = row(ui, Icon::Shield, strings::TWO_FACTOR.tr(), || Screen::TwoFactor);
+        let blocked = row(ui, Icon::Block, strings::BLOCKED_PEOPLE.tr(), || Screen::Blocked);
         let revoke = |at: usize| {
             let pressed = move |app: &App| Some(Input::Revoke(app.settings()?.devices().ok()?.get(at)?.device));
-            Button::with_state(ui, Style::Link, strings::LOG_OUT, pressed)
+            Button::with_state(ui, Style::Link, strings::LOG_OUT.tr(), pressed)
         };
         let revoke = (0..DEVICES_MAX).map(revoke).collect();
-        let link_device = row(ui, Icon::Link, strings::LINK_A_DEVICE, || Screen::LinkDevice);
-        let mut limit = Field::new(ui, FieldKind::Line, strings::NO_VIEW_LIMIT).named(strings::VIEW_LIMIT);
-        let save_limit = limit.with_button(ui, Style::Plain, strings::SAVE, |_| Input::SaveViewLimit);
+        let link_device = row(ui, Icon::Link, strings::LINK_A_DEVICE.tr(), || Screen::LinkDevice);
+        let mut limit = Field::new(ui, FieldKind::Line, strings::NO_VIEW_LIMIT.tr()).named(strings::VIEW_LIMIT.tr());
+        let save_limit = limit.with_button(ui, Style::Plain, strings::SAVE.tr(), |_| Input::SaveViewLimit);
         let posted = ui.clone();
         limit.on_change(move |text, _| posted.post(Input::TypeViewLimit(text)));
-        let open_link = row(ui, Icon::Open, strings::OPEN_A_LINK_ITEM, || Msg::ChangeServer);
-        let log_out = row(ui, Icon::Leave, strings::LOG_OUT, || Msg::LogOut);
+        let open_link = row(ui, Icon::Open, strings::OPEN_A_LINK_ITEM.tr(), || Msg::ChangeServer);
+        let log_out = row(ui, Icon::Leave, strings::LOG_OUT.tr(), || Msg::LogOut);
         let toggle_deletion = || Input::Toggle(PasswordForm::DeleteAccount);
-        let delete_account = row(ui, Icon::Trash, strings::DELETE_ACCOUNT_ITEM, toggle_deletion);
-        let mut delete_password = Field::new(ui, FieldKind::Secret, strings::OWN_PASSWORD);
+        let delete_account = row(ui, Icon::Trash, strings::DELETE_ACCOUNT_ITEM.tr(), toggle_deletion);
+        let mut delete_password = Field::new(ui, FieldKind::Secret, strings::OWN_PASSWORD.tr());
         let deleted = |password: String| Input::DeleteAccount(password.into());
-        let delete = delete_password.with_button(ui, Style::Danger, strings::CONTINUE, deleted);
-        let cancel_deletion = Button::new(ui, Style::Plain, strings::CANCEL, toggle_deletion);
+        let delete = delete_password.with_button(ui, Style::Danger, strings::CONTINUE.tr(), deleted);
+        let cancel_deletion = Button::new(ui, Style::Plain, strings::CANCEL.tr(), toggle_deletion);
         scroll.end();
         let state = ui.clone();
         // Tab may have moved the focus to a widget that is out of view, so request an update, which scrolls to it.
@@ -190,6 +193,7 @@ impl Settings {
             notifications,
             themes,
             zoom,
+            language,
             keep_running,
             start_at_login,
             log_out,
@@ -225,21 +229,21 @@ impl Settings {
         let top = y + sizes::HEADER - self.scroll.yposition();
         let width = WIDTH.min(w - 2 * sizes::PAD);
         let mut column = Column::new(Rect::new(x + (w - width) / 2, top, width, 0), palette);
-        column.card(strings::PROFILE, |card| {
+        column.card(strings::PROFILE.tr(), |card| {
             let me = app.model.me();
             card.person(Avatar::of_user(&app.model, me), &app.model.name(me), &strings::known_as(&app.model));
             card.row(&mut self.profile);
-            card.text(strings::DISPLAY_NAME, PLAIN, palette.text);
+            card.text(strings::DISPLAY_NAME.tr(), PLAIN, palette.text);
             card.field(&mut self.nickname, &mut [&mut self.save_nickname], settings.under(Setting::Nickname));
         });
         self.add_this_computer(&mut column, ui);
         self.show_password_form(settings.password_form().filter(|_| app.cx().has_local_account()));
         self.add_security(&mut column, &app, settings);
         self.add_devices(&mut column, &app, settings, palette);
-        column.card(strings::MESSAGES, |card| {
-            card.text(strings::VIEW_LIMIT, PLAIN, palette.text);
+        column.card(strings::MESSAGES.tr(), |card| {
+            card.text(strings::VIEW_LIMIT.tr(), PLAIN, palette.text);
             card.field(&mut self.limit, &mut [&mut self.save_limit], settings.under(Setting::ViewLimit));
-            card.note(strings::VIEW_LIMIT_ABOUT);
+            card.note(strings::VIEW_LIMIT_ABOUT.tr());
         });
         self.add_account(&mut column, &app, settings, palette);
         self.page.resize(x, top, w - 12, column.rest.y - top + 24);
@@ -288,23 +292,17 @@ impl Settings {
 
     fn add_this_computer(&mut self, column: &mut Column, ui: &Ui) {
         let preferences = ui.preferences.borrow();
-        column.card(strings::APPEARANCE, |card| {
-            let line = card.take(sizes::FIELD);
-            for ((theme, button), at) in self.themes.iter_mut().zip(0..) {
-                button.resize(line.x + at * (line.w + 4) / 4, line.y, (line.w + 4) / 4 - 4, line.h);
+        column.card(strings::APPEARANCE.tr(), |card| {
+            for (theme, button) in &mut self.themes {
                 button.set_chosen(ui.app().device.theme == *theme);
             }
-            let rest = card.buttons(&mut self.zoom.each_mut());
-            card.put(
-                &format!("Text {}%", preferences.zoom()),
-                Rect { y: rest.y + 10, ..rest },
-                PLAIN,
-                ui.palette().text,
-            );
+            card.choices(&mut self.themes.each_mut().map(|(_, button)| button));
+            card.labelled_buttons(&strings::text_size(preferences.zoom()), &mut self.zoom.each_mut());
+            card.row(&mut self.language);
         });
         self.keep_running.set_chosen(preferences.keeps_running);
         self.start_at_login.set_chosen(preferences.starts_at_login);
-        column.card(strings::THIS_COMPUTER, |card| {
+        column.card(strings::THIS_COMPUTER.tr(), |card| {
             [&mut self.notifications, &mut self.keep_running, &mut self.start_at_login]
                 .into_iter()
                 .for_each(|button| card.row(button));
@@ -349,11 +347,11 @@ impl Settings {
     fn add_security(&mut self, column: &mut Column, app: &App, settings: &settings::Settings) {
         let is_local = app.cx().has_local_account();
         show(&mut *self.change_password, is_local);
-        column.card(strings::PRIVACY_AND_SECURITY, |card| {
+        column.card(strings::PRIVACY_AND_SECURITY.tr(), |card| {
             if is_local {
                 card.row(&mut self.change_password);
             } else {
-                card.note(strings::MANAGED_ACCOUNT);
+                card.note(strings::MANAGED_ACCOUNT.tr());
             }
             let is_open = self.cancel_password.visible();
             if is_open {
@@ -363,7 +361,7 @@ impl Settings {
             }
             card.result(settings.under(Setting::Password));
             if is_open {
-                card.note(strings::PASSWORD_ABOUT);
+                card.note(strings::PASSWORD_ABOUT.tr());
                 card.buttons(&mut [&mut self.save_password, &mut self.cancel_password]);
             }
             card.row(&mut self.two_factor);
@@ -372,7 +370,7 @@ impl Settings {
     }
 
     fn add_devices(&mut self, column: &mut Column, app: &App, settings: &settings::Settings, palette: &Palette) {
-        column.card(strings::DEVICES, |card| {
+        column.card(strings::DEVICES.tr(), |card| {
             let devices = settings.devices().unwrap_or_else(|placeholder| {
                 card.note(placeholder);
                 &[]
@@ -381,12 +379,12 @@ impl Settings {
                 show(&mut **button, devices.get(at).is_some_and(|device| !device.own));
                 let Some(device) = devices.get(at) else { continue };
                 button.set_text(if settings.is_revoking(device.device) {
-                    strings::LOGGING_OUT
+                    strings::LOGGING_OUT.tr()
                 } else {
-                    strings::LOG_OUT
+                    strings::LOG_OUT.tr()
                 });
                 let (name, seen) = strings::device(device, app.now_ms);
-                let line = card.buttons(&mut [button]);
+                let line = if device.own { card.take(sizes::FIELD) } else { card.buttons(&mut [button]) };
                 let rest = card.icon(Icon::Laptop, line);
                 for (text, y, face, rgb) in
                     [(name, rest.y, PLAIN, palette.text), (seen, rest.y + sizes::LINE, SMALL, palette.text_dim)]
@@ -401,8 +399,12 @@ impl Settings {
     fn add_account(&mut self, column: &mut Column, app: &App, settings: &settings::Settings, palette: &Palette) {
         let is_local = app.cx().has_local_account();
         show(&mut *self.delete_account, is_local);
-        self.delete.set_text(if settings.loss().is_some() { strings::DELETE_FOREVER } else { strings::CONTINUE });
-        column.card(strings::OWN_ACCOUNT, |card| {
+        self.delete.set_text(if settings.loss().is_some() {
+            strings::DELETE_FOREVER.tr()
+        } else {
+            strings::CONTINUE.tr()
+        });
+        column.card(strings::OWN_ACCOUNT.tr(), |card| {
             card.row(&mut self.open_link);
             card.row(&mut self.log_out);
             if is_local {
@@ -410,7 +412,11 @@ impl Settings {
             }
             if self.cancel_deletion.visible() {
                 let rgb = if settings.loss().is_some() { palette.danger_text } else { palette.text_dim };
-                card.text(&strings::account_loss(&app.model, settings.loss()), SMALL, rgb);
+                let loss = Bilingual::of(|| strings::account_loss(&app.model, settings.loss()));
+                card.text(&loss.text, SMALL, rgb);
+                if let Some(english) = &loss.english {
+                    card.note(english);
+                }
                 card.field(&mut self.delete_password, &mut [], settings.under(Setting::Account));
                 card.buttons(&mut [&mut self.delete, &mut self.cancel_deletion]);
             }
@@ -438,5 +444,5 @@ fn draw_head(head: &Widget, ui: &Ui) {
     paint::horizontal(rect.x, rect.y + rect.h - 1, rect.w, palette.line);
     let left = head_left(head);
     let title = Face { bold: true, size: 16 };
-    paint::line(strings::SETTINGS, Rect::new(left, rect.y, rect.x + rect.w - left, rect.h), title, palette.text);
+    paint::label(strings::SETTINGS.tr(), Rect::new(left, rect.y, rect.x + rect.w - left, rect.h), title, palette.text);
 }

@@ -4,7 +4,7 @@ mod shortcuts;
 
 use accesskit::Role;
 use client_core::app::emoji_picker::EmojiPicker;
-use client_core::app::{App, Cmd, Msg, Page, Tab, Theme, Top, composer, strings};
+use client_core::app::{App, Cmd, Msg, Page, Tab, Theme, Top, composer};
 use fltk::app;
 use fltk::enums::{Event, FrameType};
 use fltk::prelude::*;
@@ -19,6 +19,7 @@ use super::chat::Chat;
 use super::dialog::Dialog;
 use super::emoji::Picker;
 use super::keys::{self, InWindow};
+use super::language::LanguageBar;
 use super::login::LoginPage;
 use super::menu::Menu;
 use super::notice::Notice;
@@ -37,6 +38,7 @@ use crate::look::paint::Rect;
 use crate::look::{Rgb, paint, sizes, toolkit};
 use crate::platform;
 use crate::signal::{self, Signal};
+use crate::strings;
 
 /// Pixels around the text that is shown while no conversation is open.
 const BLANK_MARGIN: i32 = 20;
@@ -57,6 +59,7 @@ pub(crate) struct Shell {
     blank: Widget,
     welcome: WelcomeCard,
     banner: Banner,
+    language_bar: LanguageBar,
     viewer: Viewer,
     panel: Panel,
     /// Line at the left edge of the panel.
@@ -97,12 +100,13 @@ impl Shell {
             let palette = ui.palette();
             paint::fill(rect, palette.surface);
             let problem = problem(&ui.app());
-            let words = problem.as_deref().unwrap_or("Select a conversation, or find somebody under People.");
+            let words = problem.as_deref().unwrap_or(strings::SELECT_CONVERSATION.tr());
             paint::paragraph(words, rect.inset(BLANK_MARGIN), paint::PLAIN, palette.text_dim);
         });
         AccessibleText::add(ui, &blank, Role::Status, true, problem);
         let welcome = WelcomeCard::new(ui);
         let banner = Banner::new(ui);
+        let language_bar = LanguageBar::new(ui);
         let viewer = Viewer::new(ui);
         let panel = Panel::new(ui);
         let emoji = Picker::new(ui, &chat.composer);
@@ -189,6 +193,7 @@ impl Shell {
             blank,
             welcome,
             banner,
+            language_bar,
             viewer,
             panel,
             panel_edge,
@@ -214,7 +219,9 @@ impl Shell {
         let banners = self.ui.app().alarm_banners();
         let call = CallBanner::of(&self.ui.app());
         let area = self.alarms.sync(banners, call, Rect::new(0, 0, self.window.w(), self.window.h()));
-        self.arrange(page, area);
+        let was_in_language_bar = self.language_bar.has_focus();
+        let below_language_bar = self.language_bar.sync(&self.ui.app(), area);
+        self.arrange(page, below_language_bar);
         let mut msgs = Vec::new();
         match page {
             Page::Server | Page::Broken => self.server.sync(&self.ui),
@@ -243,6 +250,9 @@ impl Shell {
             }
         }
         self.sync_dialog(area);
+        if was_in_language_bar && !self.language_bar.has_focus() {
+            self.focus();
+        }
         if self.alarms.poll_leave() {
             self.leave_alarms();
         }
@@ -373,6 +383,9 @@ impl Shell {
             | Cmd::OpenUrl(_)
             | Cmd::SaveTheme(_)
             | Cmd::SaveSkinTone(_)
+            | Cmd::SaveLanguage(_)
+            | Cmd::SaveTranslation(_)
+            | Cmd::PickTranslation
             | Cmd::SaveNotifications(_)
             | Cmd::Notify(_)
             | Cmd::NotifyAlarm(_)
@@ -448,7 +461,7 @@ impl Shell {
         platform::set_dark_frame(&self.window, theme != Theme::Light);
     }
 
-    /// Places the parts of a page in `area`, which is what the alarms leave of the window.
+    /// Places the parts of a page in `area`, which is what the alarms and the language bar leave of the window.
     fn arrange(&mut self, page: Page, area: Rect) {
         let w = area.w;
         let is_open = self.ui.app().conversation().is_some();

@@ -3,7 +3,7 @@
 use accesskit::Role;
 use client_core::app::describe::{Avatar, notifications};
 use client_core::app::sidebar::{self, Input};
-use client_core::app::{App, Destination, Menu, MenuItem, Msg, Screen, Tab, login, strings};
+use client_core::app::{App, Destination, Menu, MenuItem, Msg, Screen, Tab, login};
 use client_core::icon::Icon;
 use client_core::model::LinkState;
 use fltk::enums::{Event, FrameType};
@@ -12,20 +12,19 @@ use fltk::prelude::*;
 use fltk::widget::Widget;
 
 use super::accessibility::AccessibleText;
-use super::button::{Button, Style};
+use super::button::{Button, Style, TAB};
 use super::field::{Field, FieldKind};
 use super::keys::{self, InSearch};
 use super::list::List;
 use super::pop_up::Choice;
-use super::{Ui, canvas, show};
+use super::{Ui, canvas, shared_widths, show};
 use crate::look::paint::{self, BOLD, Rect, SMALL};
 use crate::look::sizes;
 use crate::platform;
+use crate::strings;
 
-const END_DO_NOT_DISTURB: &str = "Turn off do not disturb";
-
-/// Width of the button for a user who is logged out.
-const LOG_IN: i32 = 84;
+/// Smallest width of the button for a user who is logged out.
+const LOG_IN_WIDTH_MIN: i32 = 84;
 
 /// Height of the empty list, above the buttons for a new user.
 const EMPTY: i32 = 104;
@@ -52,20 +51,22 @@ impl Sidebar {
             let nickname = &app.model.account.as_ref()?.nickname;
             Some(format!("{nickname}, {}", strings::status(&app.model)))
         });
-        let log_in = Button::new(ui, Style::Primary, "Log in", || login::Input::Open);
+        let log_in = Button::new(ui, Style::Primary, strings::LOG_IN.tr(), || login::Input::Open);
         let panel = |screen: Screen| move || screen.clone();
         let actions = [
-            Button::with_state(ui, Style::Icon(Icon::Muted), END_DO_NOT_DISTURB, |app| {
+            Button::with_state(ui, Style::Icon(Icon::Muted), strings::END_DO_NOT_DISTURB.tr(), |app| {
                 Some(notifications::toggle_do_not_disturb(app.device.notifications))
             }),
             Button::new(
                 ui,
                 Style::Icon(Icon::At),
-                strings::MENTIONS,
+                strings::MENTIONS.tr(),
                 panel(Screen::Messages(client_core::app::List::Mentions)),
             ),
-            Button::with_menu(ui, Icon::Plus, "New conversation", |app| Some(sidebar::start_menu(app.cx()).convert())),
-            Button::with_menu(ui, Icon::More, "Menu", |app| Some(main_menu(app))),
+            Button::with_menu(ui, Icon::Plus, strings::NEW_CONVERSATION.tr(), |app| {
+                Some(sidebar::start_menu(app.cx()).convert())
+            }),
+            Button::with_menu(ui, Icon::More, strings::MENU.tr(), |app| Some(main_menu(app))),
         ];
         let mut search = Field::new(ui, FieldKind::Search, "");
         let list = List::new(ui);
@@ -86,20 +87,20 @@ impl Sidebar {
             });
         }
         let first_steps = [
-            Button::new(ui, Style::Primary, "Find people", || Destination::Tab(Tab::People)),
-            Button::new(ui, Style::Plain, "Browse rooms", panel(Screen::Directory)),
-            Button::new(ui, Style::Plain, "Create a room", panel(Screen::Create)),
+            Button::new(ui, Style::Primary, strings::FIND_PEOPLE.tr(), || Destination::Tab(Tab::People)),
+            Button::new(ui, Style::Plain, strings::BROWSE_ROOMS.tr(), panel(Screen::Directory)),
+            Button::new(ui, Style::Plain, strings::CREATE_A_ROOM.tr(), panel(Screen::Create)),
         ];
         let foot = canvas(ui, |foot, ui| {
             paint::fill(Rect::of(foot), ui.palette().panel);
             paint::horizontal(foot.x(), foot.y(), foot.w(), ui.palette().line);
         });
         let tabs = [
-            Button::new(ui, Style::Tab(Icon::Chat), "Chats", || Destination::Tab(Tab::Chats)),
-            Button::new(ui, Style::Tab(Icon::People), "People", || Destination::Tab(Tab::People)),
-            Button::new(ui, Style::Tab(Icon::Hash), strings::ROOMS, panel(Screen::Directory)),
-            Button::new(ui, Style::Tab(Icon::Shield), strings::ADMIN, panel(Screen::Admin)),
-            Button::new(ui, Style::Tab(Icon::Settings), "Settings", || Destination::Tab(Tab::Settings)),
+            Button::new(ui, Style::Tab(Icon::Chat), strings::CHATS.tr(), || Destination::Tab(Tab::Chats)),
+            Button::new(ui, Style::Tab(Icon::People), strings::PEOPLE.tr(), || Destination::Tab(Tab::People)),
+            Button::new(ui, Style::Tab(Icon::Hash), strings::ROOMS.tr(), panel(Screen::Directory)),
+            Button::new(ui, Style::Tab(Icon::Shield), strings::ADMIN.tr(), panel(Screen::Admin)),
+            Button::new(ui, Style::Tab(Icon::Settings), strings::SETTINGS.tr(), || Destination::Tab(Tab::Settings)),
         ];
         super::end_group(&group);
         Self { group, head, log_in, actions, search, list, first_steps, foot, tabs }
@@ -109,7 +110,7 @@ impl Sidebar {
         let is_new_user = app.sidebar().is_new_user();
         self.group.widget_resize(x, y, w, h);
         self.head.resize(x, y, w, 64);
-        self.log_in.resize(x + w - sizes::PAD - LOG_IN, y + 14, LOG_IN, 36);
+        self.log_in.resize(x + w - sizes::PAD - log_in_width(), y + 14, log_in_width(), 36);
         for (button, at) in self.actions.iter_mut().rev().zip(1..) {
             button.place_in_header(x + w - 8 - at * sizes::ICON_BUTTON, y + 2);
             show(&mut **button, at <= action_count(app));
@@ -126,9 +127,12 @@ impl Sidebar {
         self.foot.resize(x, foot, w, sizes::TABS);
         let [.., admin, _] = &mut self.tabs;
         show(&mut **admin, app.model.is_admin());
-        let each = w / if app.model.is_admin() { 5 } else { 4 };
-        for (tab, at) in self.tabs.iter_mut().filter(|tab| tab.visible()).zip(0..) {
-            tab.resize(x + at * each, foot, each, sizes::TABS);
+        let tabs = Vec::from_iter(self.tabs.iter_mut().filter(|tab| tab.visible()));
+        let needed = Vec::from_iter(tabs.iter().map(|tab| TAB.width(&tab.label()).ceil() as i32 + sizes::GAP));
+        let mut left = x;
+        for (tab, width) in tabs.into_iter().zip(shared_widths(&needed, w)) {
+            tab.resize(left, foot, width, sizes::TABS);
+            left += width;
         }
     }
 
@@ -137,9 +141,9 @@ impl Sidebar {
         self.group.set_color(ui.palette().panel.into());
         self.search.set_value(app.sidebar().search_text());
         self.search.hint(&if app.tab() == Tab::People {
-            "Search people".to_owned()
+            strings::SEARCH_PEOPLE.to_string()
         } else {
-            format!("Search  ·  {}+K", platform::COMMAND_KEY)
+            format!("{}  ·  {}+K", strings::SEARCH_FIELD, platform::COMMAND_KEY)
         });
         self.tabs.iter_mut().for_each(|tab| tab.set_chosen(false));
         let [chats, people, rooms, admin, settings] = &mut self.tabs;
@@ -158,6 +162,10 @@ impl Sidebar {
     }
 }
 
+fn log_in_width() -> i32 {
+    (BOLD.width(strings::LOG_IN.tr()).ceil() as i32 + 24).max(LOG_IN_WIDTH_MIN)
+}
+
 fn action_count(app: &App) -> i32 {
     if app.is_logged_out() { 0 } else { 3 + i32::from(app.device.notifications.do_not_disturb) }
 }
@@ -165,10 +173,13 @@ fn action_count(app: &App) -> i32 {
 /// The main menu, with the items that only the desktop has.
 fn main_menu(app: &App) -> Menu<Choice> {
     let chosen = app.device.notifications;
-    let (icon, label) =
-        if chosen.do_not_disturb { (Icon::Bell, END_DO_NOT_DISTURB) } else { (Icon::Muted, strings::DO_NOT_DISTURB) };
+    let (icon, label) = if chosen.do_not_disturb {
+        (Icon::Bell, strings::END_DO_NOT_DISTURB.tr())
+    } else {
+        (Icon::Muted, strings::DO_NOT_DISTURB.tr())
+    };
     let quiet = MenuItem::new(icon, label, notifications::toggle_do_not_disturb(chosen));
-    let quit = MenuItem { shortcut: Some('q'), ..MenuItem::new(Icon::Leave, "Quit", Msg::Quit) };
+    let quit = MenuItem { shortcut: Some('q'), ..MenuItem::new(Icon::Leave, strings::QUIT_PROGRAM.tr(), Msg::Quit) };
     let mut menu = sidebar::main_menu(app.cx()).convert();
     menu.groups.push(vec![quiet, quit]);
     menu
@@ -182,7 +193,7 @@ fn draw_head(head: &Widget, ui: &Ui) {
     let Some(account) = &app.model.account else { return };
     let at = (rect.x + sizes::PAD, rect.y + 14);
     paint::picture(&Avatar::of_user(&app.model, account.user), at, None, palette);
-    let beside = if app.is_logged_out() { LOG_IN + 8 } else { action_count(&app) * sizes::ICON_BUTTON - 8 };
+    let beside = if app.is_logged_out() { log_in_width() + 8 } else { action_count(&app) * sizes::ICON_BUTTON - 8 };
     let text = Rect::new(rect.x + 62, rect.y + 13, rect.w - 62 - sizes::PAD - beside, 20);
     paint::line(&account.nickname, text, BOLD, palette.text);
     let is_online = app.model.link.state == LinkState::Online;
@@ -196,5 +207,10 @@ fn draw_head(head: &Widget, ui: &Ui) {
             paint::circle(x + 1, y + 1, 7, palette.panel);
         }
     }
-    paint::line(&strings::status(&app.model), Rect::new(x + 14, text.y + 20, text.w - 14, 20), SMALL, palette.text_dim);
+    paint::label(
+        &strings::status(&app.model),
+        Rect::new(x + 14, text.y + 20, text.w - 14, 20),
+        SMALL,
+        palette.text_dim,
+    );
 }

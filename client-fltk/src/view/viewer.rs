@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use accesskit::Role;
 use client_core::app::files::Card;
-use client_core::app::{App, Msg, strings};
+use client_core::app::{App, Msg};
 use client_core::icon::Icon;
 use fltk::enums::{Event, FrameType, Key};
 use fltk::group::Group;
@@ -21,9 +21,10 @@ use super::timeline::cards;
 use super::{Ui, canvas, show};
 use crate::look::paint::{self, BOLD, PLAIN, Rect, SMALL};
 use crate::look::{Palette, images, sizes};
+use crate::strings;
 
 /// Width of a button.
-const BUTTON: i32 = 76;
+const BUTTON_WIDTH_MIN: i32 = 76;
 
 /// Width of the lines of a description at most.
 const CAPTION_WIDTH_MAX: i32 = 720;
@@ -89,19 +90,23 @@ impl Viewer {
         });
         let describe = |app: &App| app.gallery().viewed().map(|card| cards::accessible_label(&card));
         AccessibleText::add(ui, &picture, Role::Image, false, describe);
-        let steps = [("Previous", Icon::Back, false), ("Next", Icon::Forward, true)].map(|(label, icon, is_next)| {
+        let steps = [
+            (strings::PREVIOUS_IN_VIEWER.tr(), Icon::Back, false),
+            (strings::NEXT_IN_VIEWER.tr(), Icon::Forward, true),
+        ]
+        .map(|(label, icon, is_next)| {
             Button::with_state(ui, Style::Round(icon), label, move |app| app.gallery().neighbour(is_next))
         });
         let clipboard = RefCell::new(None);
-        let mut copy = Button::with_action(ui, Style::Plain, strings::COPY_TEXT, move |button, ui| {
+        let mut copy = Button::with_action(ui, Style::Plain, strings::COPY_TEXT.tr(), move |button, ui| {
             // Keep the clipboard handle alive. On X11, the copied picture is lost when its owner is dropped.
             if let Some(owner) = copy_picture(ui) {
                 clipboard.replace(Some(owner));
-                button.set_text(strings::COPIED);
+                button.set_text(strings::COPIED.tr());
             }
         });
         let save = Button::with_state(ui, Style::Plain, "", |app| app.gallery().viewed().map(Card::press));
-        let buttons = [Button::new(ui, Style::Plain, strings::CLOSE_PICTURE, || Msg::Back), save, copy.clone()];
+        let buttons = [Button::new(ui, Style::Plain, strings::CLOSE_PICTURE.tr(), || Msg::Back), save, copy.clone()];
         super::end_group(&group);
         let ui = ui.clone();
         let zoomed = Rc::clone(&zoom);
@@ -132,8 +137,9 @@ impl Viewer {
         let Some(card) = card else { return };
         self.group.widget_resize(0, y, w, h);
         self.picture.resize(0, y, w, h);
+        let width = button_width(card.button, w);
         for (button, at) in self.buttons.iter_mut().zip(1..) {
-            button.resize(w - 8 - at * (BUTTON + 8), y + 14, BUTTON, 32);
+            button.resize(w - 8 - at * (width + 8), y + 14, width, 32);
         }
         for (button, (x, is_next)) in self.steps.iter_mut().zip([(sizes::PAD, false), (w - sizes::PAD - 40, true)]) {
             button.resize(x, y + h / 2, 40, 40);
@@ -145,10 +151,17 @@ impl Viewer {
         self.group.redraw();
         if is_new {
             self.zoom.set(Zoom::NONE);
-            copy.set_text(strings::COPY_TEXT);
+            copy.set_text(strings::COPY_TEXT.tr());
             let _ = close.take_focus();
         }
     }
+}
+
+/// Width of each button at the top, in a window of this width. `save` is the label of the one that saves the picture.
+fn button_width(save: Option<&str>, window_width: i32) -> i32 {
+    let labels = [strings::CLOSE_PICTURE.tr(), strings::COPY_TEXT.tr(), strings::COPIED.tr(), save.unwrap_or_default()];
+    let widest = labels.map(|label| paint::PLAIN.width(label).ceil() as i32).into_iter().max().unwrap_or(0);
+    (widest + sizes::PAD).min(window_width / 5).max(BUTTON_WIDTH_MIN)
 }
 
 /// Copies the viewed picture to the clipboard, and returns the handle that owns it. Returns `None` if the picture has
@@ -187,7 +200,7 @@ fn draw(widget: &Widget, ui: &Ui, zoom: &Cell<Zoom>) {
     let Some((picture, card)) = ui.app().gallery().viewed().and_then(|card| Some((card.picture?, card))) else {
         return;
     };
-    let line = Rect::new(20, rect.y + 10, rect.w - 3 * BUTTON - 60, 20);
+    let line = Rect::new(20, rect.y + 10, rect.w - 3 * button_width(card.button, rect.w) - 60, 20);
     paint::file_name(&card.name, line, BOLD, palette.text);
     paint::line(&card.detail, line.moved(0, line.h), SMALL, palette.text_dim);
     let caption = draw_caption(&card.description, rect, palette);

@@ -74,7 +74,7 @@ impl WelcomeCard {
             let action = move |app: &App| Some(app.welcome()?.buttons.get(index)?.action.clone());
             Button::with_state(ui, Style::Plain, "", action)
         });
-        let close = Button::new(ui, Style::Icon(Icon::Close), strings::DISMISS_WELCOME, || Msg::DismissWelcome);
+        let close = Button::new(ui, Style::Icon(Icon::Close), strings::DISMISS_WELCOME.tr(), || Msg::DismissWelcome);
         Self { ground, buttons, close, shown }
     }
 
@@ -99,7 +99,9 @@ impl WelcomeCard {
     fn lay_out(&mut self, welcome: Welcome, width: i32) -> (Welcome, Layout) {
         let left = MARGIN + sizes::PAD + TILE + sizes::PAD;
         let right = width - MARGIN - sizes::PAD;
-        let title = Rect::new(left, MARGIN + sizes::PAD, right - left - sizes::PAD, sizes::LINE + sizes::GAP);
+        let title_width = right - left - sizes::PAD;
+        let title_height = paint::height_of_lines(&welcome.title, title_width, HEADLINE).min(2 * sizes::LINE);
+        let title = Rect::new(left, MARGIN + sizes::PAD, title_width, title_height + sizes::GAP);
         let text_height = paint::height_of_lines(&welcome.text, right - left, PLAIN);
         let text = Rect::new(left, title.y + title.h, right - left, text_height);
 
@@ -153,7 +155,7 @@ fn draw(welcome: &Welcome, layout: &Layout, space: Rect, palette: &Palette) {
     paint::fill(space, palette.surface);
     paint::boxed(card, sizes::CARD_RADIUS, palette.panel, palette.line);
     draw_tile(welcome.icon, Rect::new(card.x + sizes::PAD, card.y + sizes::PAD, TILE, TILE), palette);
-    paint::line(&welcome.title, placed(layout.title), HEADLINE, palette.text);
+    paint::label(&welcome.title, placed(layout.title), HEADLINE, palette.text);
     paint::lines(&welcome.text, (text.x, text.y), text.w, PLAIN, palette.text_dim);
 }
 

@@ -194,6 +194,8 @@ export const choose = () => pick({ multiple: true }).then(offer);
 /** Resolves to the cropped JPEG, or to nothing if the chosen file is no picture. */
 export const chooseAvatar = () => pick({ accept: "image/*" }).then(([file]) => withPicture(file, false, (picture) => picture.avatar()));
 
+export const chooseText = () => pick({}).then(([file]) => file.text());
+
 function pick(options) {
   // The input must be in the document, or Safari may report nothing. It stays there if the user cancels.
   page.input?.remove();

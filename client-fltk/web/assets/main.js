@@ -21,7 +21,19 @@
 
   function explain(id) {
     whenLoaded(function () {
-      document.getElementById(id).hidden = false;
+      var explanation = document.getElementById(id);
+      try {
+        // The WebAssembly module has left these texts at an earlier start, unless the language is English.
+        var texts = JSON.parse(localStorage.getItem("splash-texts"));
+        if (texts && texts[id]) {
+          explanation.textContent = texts[id];
+          explanation.lang = texts.lang;
+          explanation.dir = "auto";
+        }
+      } catch (unreadable) {
+        // The English text stays.
+      }
+      explanation.hidden = false;
     });
   }
 
@@ -68,6 +80,7 @@
     import("{{base}}/calls/sources.js"),
     import("{{base}}/calls/tones.js"),
     import("{{base}}/files.js"),
+    import("{{base}}/language.js"),
     import("{{base}}/media.js"),
     import("{{base}}/playback.js"),
     import("{{base}}/player.js"),

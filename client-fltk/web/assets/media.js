@@ -85,11 +85,12 @@ function watchViewer() {
   });
   on("lostpointercapture", ({ pointerId }) => {
     pointers.delete(pointerId);
-    if (Math.abs(swiped) > SWIPE_PX) step(swiped < 0 ? "next" : "previous");
+    if (Math.abs(swiped) > SWIPE_PX) step(swiped < 0 === (document.dir !== "rtl") ? "next" : "previous");
     swiped = 0;
     move(1);
   });
   on("keydown", ({ key, altKey }) => {
-    if (!altKey) ({ ArrowLeft: () => step("previous"), ArrowRight: () => step("next"), "+": () => move(1.5), "-": () => move(1 / 1.5) })[key]?.();
+    const [left, right] = document.dir === "rtl" ? ["next", "previous"] : ["previous", "next"];
+    if (!altKey) ({ ArrowLeft: () => step(left), ArrowRight: () => step(right), "+": () => move(1.5), "-": () => move(1 / 1.5) })[key]?.();
   });
 }

@@ -11,10 +11,8 @@ const FORMATS = [["audio/mp4;codecs=mp4a.40.2", "m4a"], ["audio/webm", "weba"], 
 
 const BITS_PER_SECOND = 48_000;
 
-const MICROPHONE_ERRORS = {
-  NotAllowedError: "The microphone is blocked. Allow it in the browser's settings for this site",
-  NotFoundError: "No microphone was found",
-};
+/** The codes that `recording_failure` in `src/strings.rs` words, by the name of the browser's error. */
+const MICROPHONE_ERRORS = { NotAllowedError: "blocked", NotFoundError: "missing" };
 
 /** These must match `WAVEFORM_LEVELS_MAX` in `wire::limits`, and the largest hexadecimal digit. */
 const WAVEFORM_LEVELS_MAX = 64;
@@ -118,12 +116,12 @@ function showLiveLevel(loudness) {
   if (bars.childElementCount > LIVE_BARS_MAX) bars.firstElementChild.remove();
 }
 
-/** Starts a recording. If that fails, the promise is rejected with a message for the user. */
+/** Starts a recording. If that fails, the promise is rejected with an error whose message is a code. */
 export async function record() {
   const [mimeType, extension] = FORMATS.find(([type]) => window.MediaRecorder?.isTypeSupported(type)) ?? [];
-  if (!navigator.mediaDevices || !mimeType) throw new Error("Voice messages need HTTPS and a current browser");
+  if (!navigator.mediaDevices || !mimeType) throw new Error("unsupported");
   const stream = await navigator.mediaDevices.getUserMedia({ audio: true }).catch(({ name }) => {
-    throw new Error(MICROPHONE_ERRORS[name] ?? "The microphone cannot be used. Another program may have it");
+    throw new Error(MICROPHONE_ERRORS[name] ?? "unusable");
   });
   endRecording("");
   try {

@@ -8,10 +8,15 @@ const CACHE = "{{base}}";
 const FILES = new Map(Object.entries({{files}}));
 const PAGE = "/";
 
+/** The entry in which `language.js` stores the page's language. It outlives builds. */
+const LANGUAGE_CACHE = "language";
+const LANGUAGE_ENTRY = "/language.json";
+const isCatalogue = (url) => url.endsWith(".po");
+
 /** These content types and headers must match those that node/src/http sends. A test compares them. */
 const TYPES = {
   "/": "text/html; charset=utf-8", css: "text/css; charset=utf-8", js: "text/javascript; charset=utf-8", wasm: "application/wasm",
-  webmanifest: "application/manifest+json", svg: "image/svg+xml", png: "image/png",
+  webmanifest: "application/manifest+json", svg: "image/svg+xml", png: "image/png", po: "text/plain; charset=utf-8",
 };
 const HEADERS = {
   "content-security-policy":
@@ -31,6 +36,9 @@ const ANSWER_MS = 5000;
 const ALARM_TAG = "alarm-";
 const CALL_TAG = "call-";
 const conversationOf = (tag) => tag.replace(ALARM_TAG, "").replace(CALL_TAG, "");
+
+/** The text of a push that cannot be read. */
+const DEFAULT_BODY = "New message";
 
 /** Milliseconds for which a phone alternately vibrates and pauses for an alarm. */
 const ALARM_VIBRATION_MS = [600, 200, 600, 200, 600, 200, 600];
@@ -54,6 +62,33 @@ async function store(url, response) {
   return Boolean(good);
 }
 
+/** The `tag` of the page's language and its `pushTemplates`. Both are absent for English. */
+async function language() {
+  try {
+    const entry = await caches.match(LANGUAGE_ENTRY, { cacheName: LANGUAGE_CACHE });
+    const { tag, pushTemplates } = await entry.json();
+    return { tag: String(tag), pushTemplates: new Map(pushTemplates) };
+  } catch {
+    return {};
+  }
+}
+
+/** The URLs that the page needs in order to start offline: all but the catalogues of other languages. */
+async function neededFiles() {
+  const { tag } = await language();
+  return [...FILES.keys()].filter((url) => !isCatalogue(url) || url === `${CACHE}/po/${tag}.po`);
+}
+
+/** Caches the catalogue of the page's language if it is missing, and deletes any other. */
+async function followLanguage() {
+  const needed = await neededFiles();
+  const cache = await caches.open(CACHE);
+  for (const url of [...FILES.keys()].filter(isCatalogue)) {
+    if (!needed.includes(url)) await cache.delete(url);
+    else if (!(await cache.match(url))) await store(url, await fetch(url).catch(() => {}));
+  }
+}
+
 function activeBuild() {
   const [{ port1, port2 }, { active }] = [new MessageChannel(), self.registration];
   active?.postMessage(["built"], [port2]);
@@ -63,19 +98,20 @@ function activeBuild() {
   });
 }
 
-// Caches all files of this build. During a rolling upgrade, one host name serves several builds, and each request may
+// Caches the files of this build. During a rolling upgrade, one host name serves several builds, and each request may
 // reach a different node. If this throws, the browser keeps the current service worker and tries again at a later
 // navigation.
 async function install() {
   if ((await activeBuild()) > BUILT) throw new Error("a newer build is installed");
-  const stored = await Promise.all([...FILES.keys()].map(async (url) => store(url, await fetch(url))));
+  const stored = await Promise.all((await neededFiles()).map(async (url) => store(url, await fetch(url))));
   if (stored.includes(false)) throw new Error("a file is of another build");
   await self.skipWaiting();
 }
 
 // Deletes the caches of other builds. Tabs that still run the previous build find its files in the HTTP cache.
 async function activate() {
-  await Promise.all((await caches.keys()).filter((name) => name !== CACHE).map((name) => caches.delete(name)));
+  const outdated = (await caches.keys()).filter((name) => name !== CACHE && name !== LANGUAGE_CACHE);
+  await Promise.all(outdated.map((name) => caches.delete(name)));
   await self.clients.claim();
 }
 
@@ -96,11 +132,24 @@ async function respond(event, url) {
   return response;
 }
 
+/** Translates the title or the body of a push. `wording` is absent for a name or a message, which stays as it is. */
+function translate(english, wording, pushTemplates) {
+  const template = pushTemplates?.get(wording?.template);
+  if (typeof template !== "string") return english;
+  // With a function as the replacement, "$&" in a name has no special meaning.
+  return template.replaceAll("{name}", () => wording.name ?? "");
+}
+
 // Shows the notification for a push. Something is always shown, or Safari would end the subscription. Only the payload
 // is used: the phone may be unable to reach the servers, and using the device's token at the same time as the page
 // would log the device out.
 async function announce(data) {
-  const { conversation, number, title = "Samira", body = "New message", silent, alarm } = await (async () => ({ ...data.json() }))().catch(() => ({}));
+  const push = await (async () => ({ ...data.json() }))().catch(() => ({}));
+  const { conversation, number, silent, alarm } = push;
+  const { pushTemplates } = await language();
+  const title = translate(push.title ?? "Samira", push.title_wording, pushTemplates);
+  const bodyWording = push.body === undefined ? { template: DEFAULT_BODY } : push.body_wording;
+  const body = translate(push.body ?? DEFAULT_BODY, bodyWording, pushTemplates);
   const tag = `${alarm ? ALARM_TAG : ""}${conversation ?? ""}`;
   const shown = await self.registration.getNotifications().catch(() => []);
   const hasEnded = alarm === "ended";
@@ -139,6 +188,7 @@ self.addEventListener("message", (event) => {
   // Ignore the error, because a navigation that ends at the browser's certificate warning is reported as failed.
   const leave = () => next && event.source.navigate(next).catch(() => {});
   if (command === "built") event.ports[0].postMessage(BUILT);
+  if (command === "language") event.waitUntil(followLanguage());
   if (command === "uninstall") event.waitUntil(uninstall().finally(leave));
 });
 

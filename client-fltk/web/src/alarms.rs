@@ -41,7 +41,7 @@ pub(crate) fn view(ui: Ui) -> AnyView {
     html::section()
         .node_ref(section)
         .class("alarms")
-        .attr("aria-label", strings::ALARMS)
+        .attr("aria-label", strings::ALARMS.tr())
         .attr("hidden", move || keys.read().is_empty())
         .child(list)
         .into_any()

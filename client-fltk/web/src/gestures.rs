@@ -1,4 +1,4 @@
-//! A long press and a swipe to the right, for touch screens. iOS has no event for either.
+//! A long press and a swipe in the direction of writing, for touch screens. iOS has no event for either.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -17,7 +17,7 @@ const LONG_PRESS: Duration = Duration::from_millis(500);
 /// Distance that a resting finger may drift, in CSS pixels.
 const SLOP_PX: f64 = 10.0;
 
-/// Width of the strip at the left edge of the screen in which a swipe means Back, in CSS pixels.
+/// Width of the strip at the edge of the screen in which a swipe means Back, in CSS pixels.
 const EDGE_PX: f64 = 24.0;
 
 /// What a finger does on an element.
@@ -25,7 +25,7 @@ const EDGE_PX: f64 = 24.0;
 pub(crate) enum Gesture {
     /// It has rested at this point of the viewport.
     LongPress((f64, f64)),
-    /// It is so many CSS pixels to the right of where it came down.
+    /// It is so many CSS pixels from where it came down, in the direction of writing.
     Swiping(f64),
     /// It was lifted at this distance. The distance is 0 if the browser has taken the touch over, for example to scroll.
     Swiped(f64),
@@ -76,6 +76,21 @@ fn point(event: &PointerEvent) -> (f64, f64) {
     (event.client_x().into(), event.client_y().into())
 }
 
+/// The distance of a point of the viewport from the edge at which lines begin, in CSS pixels.
+fn from_leading_edge((x, _): (f64, f64)) -> f64 {
+    if !i18n::is_rtl() {
+        return x;
+    }
+    document().body().map_or(0.0, |body| f64::from(body.client_width())) - x
+}
+
+impl Touch {
+    /// How far the finger has moved in the direction of writing, in CSS pixels.
+    fn advance(&self, event: &PointerEvent) -> f64 {
+        from_leading_edge(point(event)) - from_leading_edge(self.start)
+    }
+}
+
 impl Recognizer {
     fn begin(self: &Rc<Self>, event: &PointerEvent, selector: &str) {
         // A second finger ends the gesture of the first.
@@ -99,19 +114,18 @@ impl Recognizer {
 
     fn follow(&self, event: &PointerEvent) {
         let Some(mut touch) = self.touch.take() else { return };
-        let (x, y) = point(event);
-        let right = x - touch.start.0;
-        let down = y - touch.start.1;
-        if !touch.is_swiping && right.hypot(down) > SLOP_PX {
+        let forward = touch.advance(event);
+        let down = point(event).1 - touch.start.1;
+        if !touch.is_swiping && forward.hypot(down) > SLOP_PX {
             touch.timer.take().inspect(TimeoutHandle::clear);
-            let is_swipe = right > 2.0 * down.abs() && touch.start.0 > EDGE_PX;
+            let is_swipe = forward > 2.0 * down.abs() && from_leading_edge(touch.start) > EDGE_PX;
             if !is_swipe {
                 return;
             }
             touch.is_swiping = true;
         }
         if touch.is_swiping {
-            (self.handle)(&touch.target, Gesture::Swiping(right.max(0.0)));
+            (self.handle)(&touch.target, Gesture::Swiping(forward.max(0.0)));
         }
         self.touch.replace(Some(touch));
     }
@@ -122,7 +136,7 @@ impl Recognizer {
         touch.timer.inspect(TimeoutHandle::clear);
         if touch.is_swiping {
             self.is_consumed.set(true);
-            (self.handle)(&touch.target, Gesture::Swiped(lifted.map_or(0.0, |event| point(event).0 - touch.start.0)));
+            (self.handle)(&touch.target, Gesture::Swiped(lifted.map_or(0.0, |event| touch.advance(event))));
         }
     }
 }

@@ -12,6 +12,7 @@
 //! * [`calls`]: the call, its small window and its test page.
 //! * [`alarms`]: the banners of alarms, above all of those.
 //! * [`welcome`]: what greets a new user, and the parts of the first administrator's checklist.
+//! * [`language`]: the offer of a language, and its choice on the login page.
 //! * [`question`], [`focus`]: the modal dialog above those views, and the rules for the keyboard focus.
 //! * [`widgets`], [`gestures`], [`strings`], [`leptos`]: the building blocks of the views.
 //! * [`browser`]: history, notifications, files, the service worker and the window.
@@ -25,6 +26,7 @@ mod calls;
 mod conversation;
 mod focus;
 mod gestures;
+mod language;
 mod leptos;
 mod login;
 mod media;
@@ -51,10 +53,11 @@ use crate::leptos::prelude::*;
 pub async fn start_page(worker_url: String, worker: Option<web_sys::SharedWorker>) {
     // Log the message of a panic, which the browser would otherwise report only as "unreachable".
     std::panic::set_hook(Box::new(|panic| web_sys::console::error_1(&panic.to_string().into())));
+    let languages = browser::language::install().await;
     let certificate = browser::certificate::at_start().await;
     document().get_element_by_id("splash").inspect(|splash| splash.remove());
     let page = leptos::mount(move || {
-        let (ui, session) = session::start(&worker_url, worker, certificate);
+        let (ui, session) = session::start(&worker_url, worker, certificate, languages);
         let layout = calls::layout::Layout::new(ui);
         browser::window::attach(ui, session.is_shared, Memo::new(move |_| layout.overlay.read().is_some()));
         focus::attach(ui);

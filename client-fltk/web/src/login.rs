@@ -8,14 +8,13 @@ use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
 use crate::media::is_touch;
 use crate::session::Session;
-use crate::strings;
 use crate::ui::Ui;
-use crate::widgets::field::{self, Feedback, Field, Kind};
+use crate::widgets::field::{self, Caption, Feedback, Field, Kind};
 use crate::widgets::{self, Style, block, button, show, text};
+use crate::{language, strings};
 
 const USERNAME: Field = Field::new("username", strings::USERNAME, Kind::Username);
-const NICKNAME: Field =
-    Field { hint: strings::NICKNAME_HINT, ..Field::new("nickname", strings::DISPLAY_NAME, Kind::Text) };
+const NICKNAME: Field = Field::new("nickname", strings::DISPLAY_NAME, Kind::Text).with_hint(strings::NICKNAME_HINT);
 const PASSWORD: Field = Field::new("password", strings::PASSWORD, Kind::Password);
 
 /// Page with the product's name above `content`.
@@ -60,7 +59,7 @@ pub(crate) fn view(ui: Ui, session: Session) -> AnyView {
         vec![
             field::result("purpose".to_owned(), head),
             widgets::show_some(ui.memo(|app| app.login_view().qr), |code| {
-                widgets::qr_code(&code, strings::AUTHENTICATOR_QR.into())
+                widgets::qr_code(&code, strings::AUTHENTICATOR_QR.tr().into())
             }),
             field::form("stack", enter, form),
             show(move || {
@@ -78,6 +77,7 @@ pub(crate) fn view(ui: Ui, session: Session) -> AnyView {
             }),
             alternatives(ui),
             show(move || text("server", server.get())),
+            language::selector(ui),
         ],
     )
 }
@@ -107,7 +107,7 @@ fn fields(ui: Ui) -> AnyView {
     let password = show(move || {
         let Some((label, kind, _)) = purpose.get() else { return ().into_any() };
         PASSWORD.set("");
-        Field { label, kind, ..PASSWORD }.view(wrong_password)
+        Field { label: Caption::Translated(label), kind, ..PASSWORD }.view(wrong_password)
     });
     let username = optional(ui.memo(|app| app.login_view().has_username), USERNAME, error(ui, LoginField::Username));
     let nickname = optional(ui.memo(|app| app.login_view().has_nickname), NICKNAME, Memo::new(|_| None));
@@ -133,8 +133,10 @@ fn shared_computer(ui: Ui, session: Session) -> AnyView {
             session.set_shared(is_shared);
         },
     );
-    let label =
-        block("lines", vec![text("", strings::SHARED_COMPUTER), text("detail", strings::SHARED_COMPUTER_ABOUT)]);
+    let label = block(
+        "lines",
+        vec![text("", strings::SHARED_COMPUTER.tr()), text("detail", strings::SHARED_COMPUTER_ABOUT.tr())],
+    );
     html::label().class("check").attr("hidden", move || !is_offered.get()).child(checkbox).child(label).into_any()
 }
 
@@ -153,7 +155,7 @@ fn alternatives(ui: Ui) -> AnyView {
                 .chain(switch.map(|label| link(label, || Input::SwitchForm.into())))
                 .collect(),
             true => {
-                let delete = may_delete.then(|| link(strings::DELETE_DATA_ITEM, || Msg::LogOut));
+                let delete = may_delete.then(|| link(strings::DELETE_DATA_ITEM.tr(), || Msg::LogOut));
                 leave.map(|label| link(label, || Input::Close.into())).into_iter().chain(delete).collect()
             }
         };

@@ -14,7 +14,7 @@ use crate::media::is_touch;
 use crate::strings;
 use crate::ui::Ui;
 use crate::welcome;
-use crate::widgets::field::{self, Field, Kind};
+use crate::widgets::field::{self, Caption, Field, Kind};
 use crate::widgets::{self, Icon, Style, avatar, block, icon, icon_button, menu, paragraph, show_some, text};
 
 /// A copy of [`panel::Form`] without the inputs that its rows post, so that it can be compared with the previous copy.
@@ -180,9 +180,9 @@ fn header(ui: Ui, shown: Memo<Form>) -> AnyView {
     let is_nested = Memo::new(move |_| shown.read().is_nested);
     html::div()
         .class(move || if is_nested.get() { "header nested" } else { "header" })
-        .child(icon_button(Icon::Back, strings::BACK, move |_| ui.post(Input::Back)))
+        .child(icon_button(Icon::Back, strings::BACK.tr(), move |_| ui.post(Input::Back)))
         .child(block("titles", vec![title.into_any(), room]))
-        .child(block("wide-only", vec![icon_button(Icon::Close, strings::CLOSE, move |_| ui.post(Input::Close))]))
+        .child(block("wide-only", vec![icon_button(Icon::Close, strings::CLOSE.tr(), move |_| ui.post(Input::Close))]))
         .into_any()
 }
 
@@ -213,7 +213,8 @@ fn text_field(ui: Ui, page: u64, shown: Memo<Form>, key: u64) -> AnyView {
         let (id, kind) = input_of(field);
         let value = Memo::new(move |_| shown.read().field(key).map(|shown| shown.value.clone()).unwrap_or_default());
         let error = Memo::new(move |_| shown.read().status.as_ref().filter(|it| it.field == Some(field)).map(feedback));
-        let input = Field { id, label: if label.is_empty() { hint } else { label }, hint, kind };
+        let label = Caption::Translated(if label.is_empty() { hint } else { label });
+        let input = Field { id, label, hint: Caption::Translated(hint), kind };
         input.bound(value, error, move |text| ui.post(Input::Type { page, field, text: text.into() }))
     })
 }

@@ -3,6 +3,7 @@
 use client_core::app::{App, Msg, Question, Wording};
 use web_sys::KeyboardEvent;
 
+use crate::language;
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
 use crate::ui::Ui;
@@ -48,7 +49,7 @@ pub(crate) fn view(ui: Ui) -> AnyView {
         .into_any()
 }
 
-fn content(ui: Ui, Wording { text, confirm, cancel, save }: Wording) -> AnyView {
+fn content(ui: Ui, Wording { text, english, confirm, cancel, save }: Wording) -> AnyView {
     let mut buttons = vec![
         button(Style::Plain, cancel, move || ui.post(Msg::Back)),
         button(Style::Danger, confirm, move || ui.post(Msg::Confirm)),
@@ -56,7 +57,7 @@ fn content(ui: Ui, Wording { text, confirm, cancel, save }: Wording) -> AnyView 
     if let Some(save) = save {
         buttons.push(button(Style::Primary, save, move || ui.post(Msg::Save)));
     }
-    vec![paragraph("statement", text), block("buttons", buttons)].into_any()
+    vec![paragraph("statement", text), language::original(english), block("buttons", buttons)].into_any()
 }
 
 /// Focuses Cancel in the dialog, or else the button that confirms the question in place of the composer.

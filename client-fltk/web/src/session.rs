@@ -2,7 +2,9 @@
 
 use std::collections::HashMap;
 
-use client_core::app::{Action, App, Cmd, Msg, Outcome, Page, Preferences, RandomnessError, RequestId, Theme, login};
+use client_core::app::{
+    Action, App, Cmd, Languages, Msg, Outcome, Page, Preferences, RandomnessError, RequestId, Theme, login,
+};
 use client_core::command::{Command, Event, Ticket};
 use client_core::emoji::SkinTone;
 use client_core::link::Link;
@@ -30,6 +32,8 @@ pub(crate) struct Session {
     pub(crate) is_persistent: RwSignal<bool>,
     /// True if the login is for a shared computer, and stores nothing.
     pub(crate) is_shared: RwSignal<bool>,
+    /// True from the choice of a language until the drafts are stored.
+    wants_reload: RwSignal<bool>,
     connection: StoredValue<Option<Connection>, LocalStorage>,
     /// The commands that the connection has yet to answer.
     requests: StoredValue<HashMap<Ticket, Requester>, LocalStorage>,
@@ -42,16 +46,23 @@ enum Requester {
 }
 
 /// Creates the view model, and connects to the worker.
-pub(crate) fn start(worker_url: &str, worker: Option<SharedWorker>, certificate: Certificate) -> (Ui, Session) {
+pub(crate) fn start(
+    worker_url: &str,
+    worker: Option<SharedWorker>,
+    certificate: Certificate,
+    languages: Languages,
+) -> (Ui, Session) {
     let session = Session {
         certificate: RwSignal::new(certificate),
         stop: RwSignal::new(None),
         is_persistent: RwSignal::new(false),
         is_shared: RwSignal::new(false),
+        wants_reload: RwSignal::new(false),
         connection: StoredValue::new_local(None),
         requests: StoredValue::new_local(HashMap::new()),
     };
     let mut app = App::new(secret);
+    app.device.languages = languages;
     app.device.theme = saved_theme();
     app.device.notifications = saved_notifications();
     let skin_tone = preferences::get(preferences::SKIN_TONE).and_then(|index| index.parse().ok());
@@ -70,6 +81,7 @@ pub(crate) fn start(worker_url: &str, worker: Option<SharedWorker>, certificate:
     preferences::on_change(preferences::NOTIFICATION_STYLE, move || {
         ui.post(Action::SetNotifications(saved_notifications()))
     });
+    browser::language::reload_on_request(ui, session.wants_reload, session.is_shared);
     open_links(ui, session);
     (ui, session)
 }
@@ -151,6 +163,13 @@ impl Session {
                 _ = window().location().assign(&url);
             }
             Cmd::SaveTheme(theme) => preferences::set(preferences::THEME, theme.name()),
+            Cmd::SaveLanguage(choice) => {
+                if browser::language::save(ui, choice) {
+                    browser::language::request_reload(ui, self.wants_reload);
+                }
+            }
+            Cmd::SaveTranslation(tag) => browser::language::save_translation(ui, tag),
+            Cmd::PickTranslation => browser::language::pick_translation(ui),
             Cmd::SaveSkinTone(tone) => preferences::set(preferences::SKIN_TONE, &tone.index().to_string()),
             Cmd::SaveNotifications(chosen) => preferences::set(preferences::NOTIFICATION_STYLE, &chosen.to_words()),
             // These commands are for the desktop. In a browser, the page's URL determines the cluster, notifications
@@ -237,6 +256,6 @@ fn link() -> Option<Msg> {
     location.hash().ok().filter(|hash| !hash.is_empty())?;
     match location.href().ok()?.parse::<Link>() {
         Ok(link) => link.code.map(Msg::Code),
-        Err(_) => Some(Msg::LinkRefused(strings::DAMAGED_LINK.to_owned())),
+        Err(_) => Some(Msg::LinkRefused(strings::DAMAGED_LINK.to_string())),
     }
 }

@@ -8,14 +8,14 @@ use client_core::model::Model;
 use crate::browser::alerts::{Alerts, Permission};
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
-use crate::strings;
+use crate::strings::Bilingual;
 use crate::ui::Ui;
 use crate::widgets::field::{self, Feedback, Field, Kind};
 use crate::widgets::{self, Icon, Style, block, button, icon, icon_button, leading, paragraph, show, text};
+use crate::{language, strings};
 
 const NICKNAME: Field = Field::new("own-nickname", strings::DISPLAY_NAME, Kind::Text);
-const VIEW_LIMIT: Field =
-    Field { hint: strings::NO_VIEW_LIMIT, ..Field::new("view-limit", strings::VIEW_LIMIT, Kind::Number) };
+const VIEW_LIMIT: Field = Field::new("view-limit", strings::VIEW_LIMIT, Kind::Number).with_hint(strings::NO_VIEW_LIMIT);
 const OLD_PASSWORD: Field = Field::new("old-password", strings::CURRENT_PASSWORD, Kind::Password);
 const NEW_PASSWORD: Field = Field::new("new-password", strings::NEW_PASSWORD, Kind::NewPassword);
 const REPEATED_PASSWORD: Field = Field::new("repeated-password", strings::REPEAT_PASSWORD, Kind::NewPassword);
@@ -32,23 +32,25 @@ pub(crate) fn view(ui: Ui, alerts: Alerts, open_test_page: impl Fn() + 'static) 
             }
         }
     });
-    let profile = html::div().class("rows").attr("role", "group").attr("aria-label", strings::PROFILE);
-    let link_device = opener(ui, Icon::Link, strings::LINK_A_DEVICE, |_| String::new(), Screen::LinkDevice);
+    let profile = html::div().class("rows").attr("role", "group").attr("aria-label", strings::PROFILE.tr());
+    let link_device = opener(ui, Icon::Link, strings::LINK_A_DEVICE.tr(), |_| String::new(), Screen::LinkDevice);
+    let language =
+        opener(ui, Icon::Globe, strings::LANGUAGE.tr(), |app| app.device.languages.summary(), Screen::Language);
     let sections = vec![
         profile.child(vec![portrait(ui), nickname(ui)]).into_any(),
-        section(strings::APPEARANCE, vec![themes(ui)]),
-        section(strings::NOTIFICATIONS, vec![notifications(ui, alerts)]),
-        section(strings::CALLS_SECTION, vec![call_test(open_test_page)]),
-        section(strings::PRIVACY_AND_SECURITY, security(ui)),
-        section(strings::DEVICES, vec![devices(ui), link_device]),
-        section(strings::MESSAGES, vec![view_limit(ui)]),
-        section(strings::OWN_ACCOUNT, account(ui)),
+        section(strings::APPEARANCE.tr(), vec![themes(ui), language]),
+        section(strings::NOTIFICATIONS.tr(), vec![notifications(ui, alerts)]),
+        section(strings::CALLS_SECTION.tr(), vec![call_test(open_test_page)]),
+        section(strings::PRIVACY_AND_SECURITY.tr(), security(ui)),
+        section(strings::DEVICES.tr(), vec![devices(ui), link_device]),
+        section(strings::MESSAGES.tr(), vec![view_limit(ui)]),
+        section(strings::OWN_ACCOUNT.tr(), account(ui)),
     ];
-    let title = html::h2().attr("tabindex", "-1").child(strings::SETTINGS).into_any();
-    let back = icon_button(Icon::Back, strings::BACK, move |_| ui.post(Msg::Back));
+    let title = html::h2().attr("tabindex", "-1").child(strings::SETTINGS.tr()).into_any();
+    let back = icon_button(Icon::Back, strings::BACK.tr(), move |_| ui.post(Msg::Back));
     html::section()
         .class("settings")
-        .attr("aria-label", strings::SETTINGS)
+        .attr("aria-label", strings::SETTINGS.tr())
         .child(block("header", vec![back, block("titles", vec![title])]))
         .child(block("scroll", vec![block("page", sections)]))
         .into_any()
@@ -76,7 +78,7 @@ fn feedback(ui: Ui, setting: Setting) -> Memo<Feedback> {
 }
 
 fn save(ui: Ui, setting: Setting) -> AnyView {
-    field::submit(Style::Plain, ui.memo(move |app| (strings::SAVE, !is_saving(app, setting))))
+    field::submit(Style::Plain, ui.memo(move |app| (strings::SAVE.tr(), !is_saving(app, setting))))
 }
 
 fn is_saving(app: &App, setting: Setting) -> bool {
@@ -110,7 +112,7 @@ impl TextSetting {
 fn portrait(ui: Ui) -> AnyView {
     let own = ui.memo(|app| Some((Avatar::of_user(&app.model, app.model.me()), app.model.name(app.model.me()))));
     let content = widgets::show_some(own, |(avatar, name)| {
-        let lines = block("lines", vec![widgets::name(&name, false), text("detail", strings::PICTURE_AND_STATUS)]);
+        let lines = block("lines", vec![widgets::name(&name, false), text("detail", strings::PICTURE_AND_STATUS.tr())]);
         vec![widgets::avatar(&avatar.without_presence()), lines, icon(Icon::Forward)].into_any()
     });
     html::button().class("row own-profile").on(ev::click, move |_| ui.post(Screen::Profile)).child(content).into_any()
@@ -135,7 +137,7 @@ fn view_limit(ui: Ui) -> AnyView {
         typed: Input::TypeViewLimit,
         save: Input::SaveViewLimit,
     };
-    setting.view(ui, paragraph("about", strings::VIEW_LIMIT_ABOUT))
+    setting.view(ui, paragraph("about", strings::VIEW_LIMIT_ABOUT.tr()))
 }
 
 fn themes(ui: Ui) -> AnyView {
@@ -151,10 +153,10 @@ fn themes(ui: Ui) -> AnyView {
         html::label().child(radio).child(sample).child(label).into_any()
     };
     let all = [
-        (Theme::System, strings::SYSTEM_THEME),
-        (Theme::Dark, strings::DARK),
-        (Theme::Light, strings::LIGHT),
-        (Theme::Contrast, strings::HIGH_CONTRAST),
+        (Theme::System, strings::SYSTEM_THEME.tr()),
+        (Theme::Dark, strings::DARK.tr()),
+        (Theme::Light, strings::LIGHT.tr()),
+        (Theme::Contrast, strings::HIGH_CONTRAST.tr()),
     ];
     block("row themes", all.into_iter().map(choice).collect())
 }
@@ -180,11 +182,11 @@ fn switch(
 fn notifications(ui: Ui, alerts: Alerts) -> AnyView {
     let notify = show(move || {
         let detail = match alerts.permission() {
-            Permission::Unavailable => strings::NOTIFICATIONS_UNAVAILABLE,
-            Permission::Denied => strings::NOTIFICATIONS_DENIED,
-            Permission::Undecided | Permission::Granted => strings::SHOW_NOTIFICATIONS_ABOUT,
+            Permission::Unavailable => strings::NOTIFICATIONS_UNAVAILABLE.tr(),
+            Permission::Denied => strings::NOTIFICATIONS_DENIED.tr(),
+            Permission::Undecided | Permission::Granted => strings::SHOW_NOTIFICATIONS_ABOUT.tr(),
         };
-        switch(Icon::Bell, strings::SHOW_NOTIFICATIONS, detail, alerts.notifies(), move |is_on| {
+        switch(Icon::Bell, strings::SHOW_NOTIFICATIONS.tr(), detail, alerts.notifies(), move |is_on| {
             alerts.set_notifies(is_on)
         })
     });
@@ -199,12 +201,12 @@ fn notifications(ui: Ui, alerts: Alerts) -> AnyView {
     let push = opener(
         ui,
         Icon::Smartphone,
-        strings::LOCKED_PHONE,
+        strings::LOCKED_PHONE.tr(),
         |app| app.cx().cache.push.summary().to_owned(),
         Screen::Push,
     );
     let quiet =
-        opener(ui, Icon::Clock, strings::QUIET_HOURS, |app| quiet_hours::summary(&app.model), Screen::QuietHours);
+        opener(ui, Icon::Clock, strings::QUIET_HOURS.tr(), |app| quiet_hours::summary(&app.model), Screen::QuietHours);
     [notify, push].into_iter().chain(others).chain([quiet]).collect::<Vec<_>>().into_any()
 }
 
@@ -222,7 +224,8 @@ fn opener(ui: Ui, symbol: Icon, label: &'static str, detail: fn(&App) -> String,
 
 /// Row that opens the test page for calls.
 fn call_test(open: impl Fn() + 'static) -> AnyView {
-    let lines = block("lines", vec![text("", strings::TEST_DEVICES), text("detail", strings::TEST_DEVICES_ABOUT)]);
+    let lines =
+        block("lines", vec![text("", strings::TEST_DEVICES.tr()), text("detail", strings::TEST_DEVICES_ABOUT.tr())]);
     let content = vec![leading(Icon::Video), lines, icon(Icon::Forward)];
     html::button().class("row").on(ev::click, move |_| open()).child(content).into_any()
 }
@@ -233,17 +236,17 @@ fn security(ui: Ui) -> Vec<AnyView> {
         if is_local.get() {
             disclosure(ui, PasswordForm::Change)
         } else {
-            block("row", vec![leading(Icon::Key), block("lines", vec![text("detail", strings::MANAGED_ACCOUNT)])])
+            block("row", vec![leading(Icon::Key), block("lines", vec![text("detail", strings::MANAGED_ACCOUNT.tr())])])
         }
     });
     let two_factor = |app: &App| {
         let is_on = app.cx().cache.security().is_some_and(|security| security.second_factor);
-        if is_on { strings::ON.to_owned() } else { String::new() }
+        if is_on { strings::ON.to_string() } else { String::new() }
     };
     vec![
         password,
-        opener(ui, Icon::Shield, strings::TWO_FACTOR, two_factor, Screen::TwoFactor),
-        opener(ui, Icon::Block, strings::BLOCKED_PEOPLE, |app| strings::blocked(&app.model), Screen::Blocked),
+        opener(ui, Icon::Shield, strings::TWO_FACTOR.tr(), two_factor, Screen::TwoFactor),
+        opener(ui, Icon::Block, strings::BLOCKED_PEOPLE.tr(), |app| strings::blocked(&app.model), Screen::Blocked),
     ]
 }
 
@@ -252,7 +255,7 @@ fn account(ui: Ui) -> Vec<AnyView> {
         .class("row")
         .on(ev::click, move |_| ui.post(Msg::LogOut))
         .child(leading(Icon::Leave))
-        .child(block("lines", vec![text("", strings::LOG_OUT)]));
+        .child(block("lines", vec![text("", strings::LOG_OUT.tr())]));
     let is_local = ui.memo(|app| app.cx().has_local_account());
     vec![log_out.into_any(), show(move || is_local.get().then(|| disclosure(ui, PasswordForm::DeleteAccount)))]
 }
@@ -260,8 +263,10 @@ fn account(ui: Ui) -> Vec<AnyView> {
 /// Row that opens a form with password fields below itself.
 fn disclosure(ui: Ui, form: PasswordForm) -> AnyView {
     let (id, class, symbol, label) = match form {
-        PasswordForm::Change => ("change-password", "row", Icon::Key, strings::CHANGE_PASSWORD_ITEM),
-        PasswordForm::DeleteAccount => ("delete-account", "row destructive", Icon::Trash, strings::DELETE_ACCOUNT_ITEM),
+        PasswordForm::Change => ("change-password", "row", Icon::Key, strings::CHANGE_PASSWORD_ITEM.tr()),
+        PasswordForm::DeleteAccount => {
+            ("delete-account", "row destructive", Icon::Trash, strings::DELETE_ACCOUNT_ITEM.tr())
+        }
     };
     let is_open = ui.memo(move |app| app.settings().and_then(Settings::password_form) == Some(form));
     // The form closes when the password has been changed, so its row reports that.
@@ -294,7 +299,10 @@ fn disclosure(ui: Ui, form: PasswordForm) -> AnyView {
 }
 
 fn form_buttons(ui: Ui, form: PasswordForm, submit: AnyView) -> AnyView {
-    block("form-buttons", vec![submit, button(Style::Plain, strings::CANCEL, move || ui.post(Input::Toggle(form)))])
+    block(
+        "form-buttons",
+        vec![submit, button(Style::Plain, strings::CANCEL.tr(), move || ui.post(Input::Toggle(form)))],
+    )
 }
 
 fn password(ui: Ui) -> AnyView {
@@ -308,8 +316,8 @@ fn password(ui: Ui) -> AnyView {
     let none = Memo::new(|_| None);
     let mut content = Vec::from([OLD_PASSWORD, NEW_PASSWORD, REPEATED_PASSWORD].map(|field| field.view(none)));
     content.push(field::result("password-result".to_owned(), feedback(ui, Setting::Password)));
-    content.push(paragraph("about", strings::PASSWORD_ABOUT));
-    let state = ui.memo(|app| (strings::CHANGE_PASSWORD, !is_saving(app, Setting::Password)));
+    content.push(paragraph("about", strings::PASSWORD_ABOUT.tr()));
+    let state = ui.memo(|app| (strings::CHANGE_PASSWORD.tr(), !is_saving(app, Setting::Password)));
     content.push(form_buttons(ui, PasswordForm::Change, field::submit(Style::Primary, state)));
     field::form("row stack password-form", change, content)
 }
@@ -329,7 +337,7 @@ fn device(ui: Ui, id: u64) -> AnyView {
     let state = ui.memo(move |app| {
         let settings = app.settings()?;
         let listed = settings.devices().ok()?.iter().find(|listed| listed.device == id)?;
-        let label = if settings.is_revoking(id) { strings::LOGGING_OUT } else { strings::LOG_OUT };
+        let label = if settings.is_revoking(id) { strings::LOGGING_OUT.tr() } else { strings::LOG_OUT.tr() };
         Some((strings::device(listed, app.now_ms), (!listed.own).then_some(label)))
     });
     widgets::show_some(state, move |((name, seen), revoke_label)| {
@@ -344,12 +352,18 @@ fn device(ui: Ui, id: u64) -> AnyView {
 fn delete_account(ui: Ui) -> AnyView {
     let state = ui.memo(|app| {
         let is_counted = app.settings().and_then(Settings::loss).is_some();
-        let label = if is_counted { strings::DELETE_FOREVER } else { strings::CONTINUE };
+        let label = if is_counted { strings::DELETE_FOREVER.tr() } else { strings::CONTINUE.tr() };
         (label, !is_saving(app, Setting::Account))
+    });
+    let loss =
+        ui.memo(|app| Bilingual::of(|| strings::account_loss(&app.model, app.settings().and_then(Settings::loss))));
+    let explanation = show(move || {
+        let Bilingual { text, english } = loss.get();
+        vec![text.into_any(), language::original(english)]
     });
     let content = vec![
         LAST_PASSWORD.view(feedback(ui, Setting::Account)),
-        about(ui, |app| strings::account_loss(&app.model, app.settings().and_then(Settings::loss))),
+        html::p().class("about").attr("aria-live", "polite").child(explanation).into_any(),
         form_buttons(ui, PasswordForm::DeleteAccount, field::submit(Style::Danger, state)),
     ];
     field::form("row stack password-form", move || ui.post(Input::DeleteAccount(LAST_PASSWORD.value().into())), content)

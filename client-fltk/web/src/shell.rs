@@ -15,9 +15,10 @@ use crate::calls::layout::Layout;
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
 use crate::session::Session;
+use crate::strings::Bilingual;
 use crate::ui::Ui;
 use crate::widgets::{self, Icon, Style, block, button, icon, icon_button, paragraph, show, show_some};
-use crate::{alarms, calls, conversation, login, panel, question, settings, sidebar, strings, welcome};
+use crate::{alarms, calls, conversation, language, login, panel, question, settings, sidebar, strings, welcome};
 
 /// CSS selector of the buttons that lead to a conversation or a tab, and that a large call leaves in sight.
 const NAVIGATION_BUTTONS: &str = ".side .listed, .tabs button, .alarm:not(.ended) .alarm-links button";
@@ -38,8 +39,10 @@ pub(crate) fn view(ui: Ui, session: Session, installation: Installation, alerts:
     ];
     // `pages.css` shows only the first of these banners that is present. The certificate's banner comes first, because
     // it explains the outage that the next one would report.
-    let banners = vec![certificate(ui, session), connection(ui, session), update(ui, installation)];
-    let banners = html::aside().attr("aria-label", strings::NOTICES).attr("aria-live", "polite").child(banners);
+    // The offer of a language is shown in addition, because the user may be unable to read the others.
+    let banners =
+        vec![certificate(ui, session), connection(ui, session), update(ui, installation), language::offer(ui)];
+    let banners = html::aside().attr("aria-label", strings::NOTICES.tr()).attr("aria-live", "polite").child(banners);
     // Choosing what is already open is no navigation, but the user wants to see it.
     let close_overlay_on_navigation = move |click: MouseEvent| {
         if widgets::closest(&event_target::<Element>(&click), NAVIGATION_BUTTONS).is_some() {
@@ -61,17 +64,17 @@ fn reload() {
 fn stopped(session: Session, stop: Stop) -> AnyView {
     let restart = |label| button(Style::Primary, label, move || session.restart());
     let action = match stop {
-        Stop::OpenElsewhere => restart(strings::USE_HERE),
-        Stop::StorageFull => restart(strings::TRY_AGAIN),
+        Stop::OpenElsewhere => restart(strings::USE_HERE.tr()),
+        Stop::StorageFull => restart(strings::TRY_AGAIN.tr()),
         Stop::StorageDenied | Stop::StorageDamaged | Stop::PreRelease => {
-            button(Style::Primary, strings::CONTINUE_WITHOUT_SAVING, move || {
+            button(Style::Primary, strings::CONTINUE_WITHOUT_SAVING.tr(), move || {
                 session.set_shared(true);
                 session.restart();
             })
         }
-        Stop::Outdated | Stop::NoWorker => button(Style::Primary, strings::RELOAD, reload),
+        Stop::Outdated | Stop::NoWorker => button(Style::Primary, strings::RELOAD.tr(), reload),
     };
-    let why = html::p().class("statement").attr("role", "alert").child(stop.to_string());
+    let why = html::p().class("statement").attr("role", "alert").child(stop.explanation().tr());
     login::card(vec![block("stack", vec![why.into_any(), action])])
 }
 
@@ -126,7 +129,7 @@ fn columns(ui: Ui, session: Session, alerts: Alerts, layout: Layout, is_hidden: 
     let has_settings = Memo::new(move |_| Vec::from_iter((pane.get() == Pane::Settings).then_some(0)));
     let open_test_page = move || {
         if ui.with(App::is_in_call) {
-            ui.post(Action::Notice(strings::TEST_AFTER_CALL.to_owned()));
+            ui.post(Action::Notice(strings::TEST_AFTER_CALL.to_string()));
         } else {
             layout.open_test_page();
         }
@@ -147,7 +150,7 @@ fn columns(ui: Ui, session: Session, alerts: Alerts, layout: Layout, is_hidden: 
     let toast = show_some(notice, move |notice| {
         block(
             "toast",
-            vec![paragraph("", notice), icon_button(Icon::Close, strings::DISMISS, move |_| ui.post(Msg::Back))],
+            vec![paragraph("", notice), icon_button(Icon::Close, strings::DISMISS.tr(), move |_| ui.post(Msg::Back))],
         )
     });
     let confirmation =
@@ -182,7 +185,7 @@ fn connection(ui: Ui, session: Session) -> AnyView {
         let banner = app.banner().filter(|_| app.page() == Page::Main)?;
         let mut sentences = vec![banner.text];
         if app.call().is_some_and(|call| call.status.is_none()) {
-            sentences.push(strings::CALL_CONTINUES.to_owned());
+            sentences.push(strings::CALL_CONTINUES.to_string());
         }
         let suspects_certificate = is_cut_off(app) && session.certificate.get() == Certificate::Unknown;
         let expired_on = suspects_certificate.then(certificate::expired_on).flatten();
@@ -198,7 +201,7 @@ fn connection(ui: Ui, session: Session) -> AnyView {
     });
     let act = move || ui.post_from(|app| app.banner()?.button.map(|(_, msg)| msg));
     show_some(state, move |(text, action, suspects_certificate)| {
-        let check = suspects_certificate.then(|| trust_link(strings::CHECK));
+        let check = suspects_certificate.then(|| trust_link(strings::CHECK.tr()));
         banner("banner", text, action.map(|label| button(Style::Link, label, act)).into_iter().chain(check).collect())
     })
 }
@@ -208,9 +211,9 @@ fn eviction(app: &App, session: Session) -> Option<&'static str> {
     strings::connection_warning(&app.model.link, app.now_ms)?;
     app.model.outbox.values().find(|outgoing| outgoing.write.is_send())?;
     if session.is_shared.get() {
-        Some(strings::QUEUED_IN_MEMORY)
+        Some(strings::QUEUED_IN_MEMORY.tr())
     } else {
-        (!session.is_persistent.get()).then_some(strings::MAY_BE_EVICTED)
+        (!session.is_persistent.get()).then_some(strings::MAY_BE_EVICTED.tr())
     }
 }
 
@@ -234,8 +237,12 @@ fn update(ui: Ui, Installation { has_update, .. }: Installation) -> AnyView {
     when(
         move || has_update.get() && !is_in_call.get(),
         move || {
-            let later = icon_button(Icon::Close, strings::DISMISS, move |_| has_update.set(false));
-            banner("banner info", strings::NEW_BUILD, vec![button(Style::Link, strings::RELOAD, reload), later])
+            let later = icon_button(Icon::Close, strings::DISMISS.tr(), move |_| has_update.set(false));
+            banner(
+                "banner info",
+                strings::NEW_BUILD.tr(),
+                vec![button(Style::Link, strings::RELOAD.tr(), reload), later],
+            )
         },
     )
 }
@@ -262,7 +269,7 @@ fn certificate(ui: Ui, Session { certificate, is_shared, .. }: Session) -> AnyVi
             let check = html::a()
                 .class("button link")
                 .attr("href", TRUST_PATH)
-                .child(strings::CHECK)
+                .child(strings::CHECK.tr())
                 .attr("target", target)
                 .on(ev::click, move |click| {
                     let next = target.is_none().then_some(TRUST_PATH);
@@ -270,15 +277,18 @@ fn certificate(ui: Ui, Session { certificate, is_shared, .. }: Session) -> AnyVi
                         click.prevent_default();
                     }
                 });
-            banner("banner info", cause(strings::REFUSED_CERTIFICATE), vec![check.into_any()])
+            banner("banner info", cause(strings::REFUSED_CERTIFICATE.tr()), vec![check.into_any()])
         }
         _ if !is_alone.get() => ().into_any(),
         (Certificate::Unknown, true, _) => {
-            banner("banner info", cause(strings::SUSPECT_CERTIFICATE), vec![trust_link(strings::CHECK)])
+            banner("banner info", cause(strings::SUSPECT_CERTIFICATE.tr()), vec![trust_link(strings::CHECK.tr())])
         }
         (Certificate::Accepted, _, true) => {
-            let actions = vec![trust_link(strings::SET_UP), icon_button(Icon::Close, strings::DISMISS, dismiss)];
-            banner("banner info", strings::UNTRUSTED_CERTIFICATE, actions)
+            let actions =
+                vec![trust_link(strings::SET_UP.tr()), icon_button(Icon::Close, strings::DISMISS.tr(), dismiss)];
+            let Bilingual { text, english } = strings::UNTRUSTED_CERTIFICATE.into();
+            let warning = html::p().child(text).child(language::original(english)).into_any();
+            block("banner info", [warning].into_iter().chain(actions).collect())
         }
         _ => ().into_any(),
     })
@@ -291,11 +301,11 @@ fn notification_offer(ui: Ui, alerts: Alerts) -> AnyView {
     when(
         move || has_conversations.get() && alerts.is_worth_asking(),
         move || {
-            let accept = button(Style::Link, strings::TURN_ON, move || alerts.set_notifies(true));
-            let decline = icon_button(Icon::Close, strings::NOT_NOW, move |_| alerts.set_notifies(false));
+            let accept = button(Style::Link, strings::TURN_ON.tr(), move || alerts.set_notifies(true));
+            let decline = icon_button(Icon::Close, strings::NOT_NOW.tr(), move |_| alerts.set_notifies(false));
             match install::needs_installation() {
-                true => banner("banner offer", strings::PUSH_INSTALL, vec![decline]),
-                false => banner("banner offer", strings::NOTIFICATIONS_OFFER, vec![accept, decline]),
+                true => banner("banner offer", strings::PUSH_INSTALL.tr(), vec![decline]),
+                false => banner("banner offer", strings::NOTIFICATIONS_OFFER.tr(), vec![accept, decline]),
             }
         },
     )

@@ -17,12 +17,12 @@ use crate::widgets::{
     self, Icon, Style, avatar, block, button, icon, icon_button, key_of, menu, paragraph, show, show_some, text,
 };
 
-const SEARCH: Field = Field { hint: strings::SEARCH, ..Field::new("search", strings::SEARCH, Kind::Search) };
+const SEARCH: Field = Field::new("search", strings::SEARCH, Kind::Search).with_hint(strings::SEARCH);
 
 pub(crate) fn view(ui: Ui) -> AnyView {
     let search_text = ui.memo(|app| app.sidebar().search_text().to_owned());
     let search = SEARCH.bound(search_text, Memo::new(|_| None), move |text| ui.post(Input::Search(text)));
-    let name = ui.memo(|app| if app.tab() == Tab::People { strings::PEOPLE } else { strings::CONVERSATIONS });
+    let name = ui.memo(|app| if app.tab() == Tab::People { strings::PEOPLE.tr() } else { strings::CONVERSATIONS.tr() });
     html::nav()
         .class("sidebar")
         .attr("aria-label", move || name.get())
@@ -63,14 +63,15 @@ fn head(ui: Ui) -> AnyView {
     let with_menu = |symbol, label, items: fn(Context<'_>) -> Menu<Action>| {
         icon_button(symbol, label, move |event| menu::open(ui, menu::below(&event), ui.with(|app| items(app.cx()))))
     };
-    let mentions = icon_button(Icon::At, strings::MENTIONS, move |_| show_screen(ui, Screen::Messages(List::Mentions)));
+    let mentions =
+        icon_button(Icon::At, strings::MENTIONS.tr(), move |_| show_screen(ui, Screen::Messages(List::Mentions)));
     block(
         "header",
         vec![
             account,
             mentions,
-            with_menu(Icon::Plus, strings::NEW_CONVERSATION, start_menu),
-            with_menu(Icon::More, strings::MENU, main_menu),
+            with_menu(Icon::Plus, strings::NEW_CONVERSATION.tr(), start_menu),
+            with_menu(Icon::More, strings::MENU.tr(), main_menu),
         ],
     )
 }
@@ -107,7 +108,7 @@ fn conversations(ui: Ui) -> AnyView {
 fn summary(entry: ListEntry) -> AnyView {
     let mut top = vec![widgets::name(&entry.title, entry.avatar.is_bot())];
     if matches!(entry.avatar, Avatar::Room { .. }) {
-        top.push(text("sr-only", strings::ROOM_LOWER));
+        top.push(text("sr-only", strings::ROOM_TAG.tr()));
     }
     top.extend(entry.time.map(|time| text("time", time)));
     let mut bottom = Vec::from_iter(entry.delivery.map(|delivery| match delivery {
@@ -122,7 +123,7 @@ fn summary(entry: ListEntry) -> AnyView {
         (None, false) => "lines",
     };
     if entry.is_pinned {
-        bottom.extend([icon(Icon::Pin), text("sr-only", strings::PINNED_LOWER)]);
+        bottom.extend([icon(Icon::Pin), text("sr-only", strings::PINNED_TAG.tr())]);
     }
     if let Some(mentions) = entry.mentions {
         let spoken = text("sr-only", strings::mention_count(&&mentions[1..]));
@@ -132,7 +133,7 @@ fn summary(entry: ListEntry) -> AnyView {
         ]);
     }
     if entry.is_muted {
-        bottom.extend([icon(Icon::Muted), text("sr-only", strings::MUTED_LOWER)]);
+        bottom.extend([icon(Icon::Muted), text("sr-only", strings::MUTED_TAG.tr())]);
     }
     if let Some(unread) = entry.unread {
         let spoken = text("sr-only", strings::unread_count(&unread));
@@ -186,13 +187,16 @@ impl FoundRow {
                 let detail = format!("@{}", person.username);
                 (
                     key_of("person", person.user),
-                    Found::Entry { picture, name: app.model.profile(person).shown(), detail },
+                    Found::Entry { picture, name: client_core::model::shown_name(&app.model.profile(person)), detail },
                 )
             }
             Listed::Room(room) => {
                 let picture = Avatar::of_room(&room.settings, false);
                 let name = room.settings.name.clone();
-                (key_of("room", room.conversation), Found::Entry { picture, name, detail: strings::NOT_JOINED.into() })
+                (
+                    key_of("room", room.conversation),
+                    Found::Entry { picture, name, detail: strings::NOT_JOINED.tr().into() },
+                )
             }
             Listed::More(count) => (key_of("more", 0), Found::More(count)),
             Listed::Messages(typed) => (key_of("messages", 0), Found::Messages(typed.to_owned())),
@@ -236,10 +240,12 @@ fn empty(ui: Ui) -> AnyView {
         let mut content = vec![crate::welcome::greeting(ui), paragraph("", why)];
         if is_new_user {
             let step = |label, screen: Screen| button(Style::Plain, label, move || show_screen(ui, screen.clone()));
-            content.push(button(Style::Primary, strings::FIND_PEOPLE, move || ui.post(Destination::Tab(Tab::People))));
-            content.push(step(strings::BROWSE_ROOMS, Screen::Directory));
+            content.push(button(Style::Primary, strings::FIND_PEOPLE.tr(), move || {
+                ui.post(Destination::Tab(Tab::People))
+            }));
+            content.push(step(strings::BROWSE_ROOMS.tr(), Screen::Directory));
             if may_create {
-                content.push(step(strings::CREATE_A_ROOM, Screen::Create));
+                content.push(step(strings::CREATE_A_ROOM.tr(), Screen::Create));
             }
         }
         block("empty", content)
@@ -297,15 +303,15 @@ pub(crate) fn tabs(ui: Ui) -> AnyView {
     };
     let is_admin = ui.memo(|app| app.model.is_admin());
     let admin = show(move || match is_admin.get() {
-        true => tab(Place::Admin, Icon::Shield, strings::ADMIN, |app| app.cx().cache.report_badge()),
+        true => tab(Place::Admin, Icon::Shield, strings::ADMIN.tr(), |app| app.cx().cache.report_badge()),
         false => ().into_any(),
     });
     let tabs = vec![
-        tab(Place::Chats, Icon::Chat, strings::CHATS, App::unread_badge),
-        tab(Place::People, Icon::People, strings::PEOPLE, |_| None),
-        tab(Place::Rooms, Icon::Hash, strings::ROOMS, |_| None),
+        tab(Place::Chats, Icon::Chat, strings::CHATS.tr(), App::unread_badge),
+        tab(Place::People, Icon::People, strings::PEOPLE.tr(), |_| None),
+        tab(Place::Rooms, Icon::Hash, strings::ROOMS.tr(), |_| None),
         admin,
-        tab(Place::Settings, Icon::Settings, strings::SETTINGS, |_| None),
+        tab(Place::Settings, Icon::Settings, strings::SETTINGS.tr(), |_| None),
     ];
-    html::nav().class("tabs").attr("aria-label", strings::SECTIONS).child(tabs).into_any()
+    html::nav().class("tabs").attr("aria-label", strings::SECTIONS.tr()).child(tabs).into_any()
 }

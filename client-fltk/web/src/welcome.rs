@@ -22,7 +22,7 @@ pub(crate) fn blank(ui: Ui) -> AnyView {
     let welcome = ui.memo(without_conversation);
     show(move || match welcome.get() {
         Some(welcome) => block("blank", vec![view(ui, welcome)]),
-        None => block("blank", vec![icon(Icon::Chat), paragraph("", strings::CHOOSE_CONVERSATION)]),
+        None => block("blank", vec![icon(Icon::Chat), paragraph("", strings::CHOOSE_CONVERSATION.tr())]),
     })
 }
 
@@ -42,9 +42,9 @@ fn view(ui: Ui, welcome: Welcome) -> AnyView {
         symbol(welcome.icon),
         block("words", vec![headline(welcome.title), paragraph("", welcome.text)]),
         block("next-steps", buttons),
-        icon_button(Icon::Close, strings::DISMISS_WELCOME, move |_| ui.post(Msg::DismissWelcome)),
+        icon_button(Icon::Close, strings::DISMISS_WELCOME.tr(), move |_| ui.post(Msg::DismissWelcome)),
     ];
-    html::section().class("welcome").attr("aria-label", strings::WELCOME).child(content).into_any()
+    html::section().class("welcome").attr("aria-label", strings::WELCOME.tr()).child(content).into_any()
 }
 
 fn welcome_button(ui: Ui, WelcomeButton { icon: picture, label, action }: WelcomeButton) -> AnyView {
@@ -92,6 +92,6 @@ pub(crate) fn step_mark(picture: Icon, is_done: bool) -> AnyView {
     if !is_done {
         return block("step-mark", vec![icon(picture)]);
     }
-    let tick = html::div().class("step-mark ticked").attr("role", "img").attr("aria-label", strings::STEP_DONE);
+    let tick = html::div().class("step-mark ticked").attr("role", "img").attr("aria-label", strings::STEP_DONE.tr());
     tick.child(icon(Icon::Check)).into_any()
 }

@@ -13,6 +13,9 @@ pub const CALL_TEXT: &str = "📞 Call";
 /// Text to which the caller edits that message if nobody has answered or declined.
 pub const MISSED_CALL_TEXT: &str = "📞 Missed call";
 
+/// The start of the message that invites to a meeting. Its link follows.
+pub const MEETING_PREFIX: &str = "📹 Join the meeting: ";
+
 numbered! {
     /// The purpose of a [`Signal`].
     SignalKind {

@@ -44,6 +44,7 @@
 
 pub mod admin;
 pub mod alarm;
+pub mod audit;
 pub mod call;
 pub mod code;
 mod content;

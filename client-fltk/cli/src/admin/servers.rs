@@ -39,10 +39,10 @@ pub(super) fn health(client: &mut Client, out: &mut Output) -> Result<(), CliErr
         client.wait_within(POLL_INTERVAL, |_| Ok(false))?;
     };
     if !results.is_complete() {
-        warn(strings::CHECKS_UNFINISHED);
+        warn(strings::CHECKS_UNFINISHED.tr());
     }
     if servers::needs_upgrade(&health) {
-        warn(strings::CHECKS_NEED_UPGRADE);
+        warn(strings::CHECKS_NEED_UPGRADE.tr());
     }
     let lines = health_lines(&health, &results, Clock::start().unix_ms());
     out.either(&health_json(&health, &results), &lines.join("\n"));
@@ -61,7 +61,7 @@ pub(super) fn confirm_date(client: &mut Client, yes: bool, out: &mut Output) -> 
     } else {
         let consequences = jump.consequences(Some(&policy(client)?));
         let question =
-            format!("{} {} {consequences}", strings::servers_say(&jump.day()), strings::CONFIRM_ONLY_IF_RIGHT);
+            format!("{} {} {consequences}", strings::servers_say(&jump.day()), strings::CONFIRM_ONLY_IF_RIGHT.tr());
         let lines = Vec::from_iter([question].into_iter().chain(disagreement));
         confirm::by_yes(&lines.join("\n"), "confirm the date")?;
     }
@@ -89,11 +89,11 @@ pub(super) fn download(client: &mut Client, path: &Path, out: &mut Output) -> Re
         return Err(CliError::Refused(format!("{} exists already: name a new file", path.display())));
     }
     if servers::needs_upgrade(&read(client, Command::health())?) {
-        return Err(CliError::Refused(strings::BACKUPS_NEED_UPGRADE.to_owned()));
+        return Err(CliError::Refused(strings::BACKUPS_NEED_UPGRADE.to_string()));
     }
     let Answer::Location(from) = client.ask(Command::locate_backup())? else { return Err(unexpected_answer()) };
     if !out.json {
-        warn(strings::PREPARING_BACKUP);
+        warn(strings::PREPARING_BACKUP.tr());
     }
 
     let mut bar = ProgressBar::new();
@@ -126,7 +126,7 @@ fn policy(client: &mut Client) -> Result<Policy, CliError> {
 
 fn health_lines(health: &Health, results: &Results, now_ms: u64) -> Vec<String> {
     let checks = servers::checks(health, results.findings());
-    let incomplete = (!results.is_complete()).then_some(strings::CHECKS_UNFINISHED);
+    let incomplete = (!results.is_complete()).then_some(strings::CHECKS_UNFINISHED.tr());
     let mut lines = vec![servers::summary(health, &checks, incomplete), String::new()];
     lines.extend(servers::by_name(health).into_iter().map(|node| server_line(node, now_ms)));
 

@@ -73,7 +73,7 @@ fn shortened(text: &str) -> &str {
 ///
 /// The warning has its own thread, so that it is also on time while `send` waits for the profile or a connection.
 fn warning_unless_sent<T>(is_drill: bool, send: impl FnOnce() -> Result<T, CliError>) -> Result<T, CliError> {
-    let warning = if is_drill { strings::DRILL_NOT_SENT } else { strings::ALARM_NOT_SENT };
+    let warning = if is_drill { strings::DRILL_NOT_SENT.tr() } else { strings::ALARM_NOT_SENT.tr() };
     let (confirm, confirmation) = mpsc::channel();
     thread::scope(|scope| {
         scope.spawn(move || match confirmation.recv_timeout(WARN_AFTER) {

@@ -60,7 +60,7 @@ fn line(model: &Model, alarm: &Alarm, entry: &RollCallEntry) -> String {
     // The details precede the name, so that no name can pretend to have any.
     let detail = match answer {
         Some(_) => strings::answered_after(entry.delay_s),
-        None if entry.unreachable && alarm.is_open() => strings::UNREACHABLE.to_lowercase(),
+        None if entry.unreachable && alarm.is_open() => strings::UNREACHABLE.tr().to_lowercase(),
         None => String::new(),
     };
     let mut line = format!("{:<10}  {detail:<16}  {}", show::answer(answer), listed(&model.profile(&entry.person)));

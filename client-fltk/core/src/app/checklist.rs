@@ -65,8 +65,8 @@ fn name_step(cx: Context<'_>) -> Step {
     let name = cx.organisation_name();
     Step {
         icon: Icon::Building,
-        label: strings::NAME_STEP,
-        detail: name.unwrap_or(strings::NAME_STEP_ABOUT).to_owned(),
+        label: strings::NAME_STEP.tr(),
+        detail: name.unwrap_or(strings::NAME_STEP_ABOUT.tr()).to_owned(),
         is_done: name.is_some(),
         screen: Screen::Organisation,
     }
@@ -78,15 +78,15 @@ fn invite_step(cx: Context<'_>) -> Step {
     let shares_a_room = model.conversations.keys().filter_map(|&id| model.room(id)).any(|room| room.settings.size > 1);
     let is_done = knows_somebody || shares_a_room;
     let detail = if is_done {
-        strings::INVITE_STEP_DONE
+        strings::INVITE_STEP_DONE.tr()
     } else if cx.cache.has_created_link() {
-        strings::INVITE_STEP_WAITING
+        strings::INVITE_STEP_WAITING.tr()
     } else {
-        strings::INVITE_STEP_ABOUT
+        strings::INVITE_STEP_ABOUT.tr()
     };
     Step {
         icon: Icon::AddPerson,
-        label: strings::INVITE_PEOPLE,
+        label: strings::INVITE_PEOPLE.tr(),
         detail: detail.to_owned(),
         is_done,
         screen: Screen::NewInvitation,
@@ -101,15 +101,15 @@ pub(super) fn is_fault_tolerant(model: &Model) -> bool {
 fn servers_step(model: &Model) -> Step {
     let is_declined = model.has_setup_flag(SetupFlag::EnoughServers);
     let detail = if is_fault_tolerant(model) {
-        strings::servers_tolerate_a_failure(model.nodes.len())
+        strings::servers_tolerate_a_failure(model.nodes.len() as u64)
     } else if is_declined {
-        strings::SERVERS_STEP_DECLINED.to_owned()
+        strings::SERVERS_STEP_DECLINED.to_string()
     } else {
-        strings::SERVERS_STEP_ABOUT.to_owned()
+        strings::SERVERS_STEP_ABOUT.to_string()
     };
     Step {
         icon: Icon::Servers,
-        label: strings::SERVERS_STEP,
+        label: strings::SERVERS_STEP.tr(),
         detail,
         is_done: is_declined || is_fault_tolerant(model),
         screen: Screen::AddServers,
@@ -119,10 +119,10 @@ fn servers_step(model: &Model) -> Step {
 /// No client ever sees the passphrase or knows where it is kept, so the user ticks this step.
 fn passphrase_step(model: &Model) -> Step {
     let is_done = model.has_setup_flag(SetupFlag::PassphraseKept);
-    let detail = if is_done { strings::PASSPHRASE_STEP_DONE } else { strings::PASSPHRASE_STEP_ABOUT };
+    let detail = if is_done { strings::PASSPHRASE_STEP_DONE.tr() } else { strings::PASSPHRASE_STEP_ABOUT.tr() };
     Step {
         icon: Icon::Key,
-        label: strings::PASSPHRASE_STEP,
+        label: strings::PASSPHRASE_STEP.tr(),
         detail: detail.to_owned(),
         is_done,
         screen: Screen::Passphrase,

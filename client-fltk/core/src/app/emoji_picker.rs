@@ -64,7 +64,7 @@ impl Cell {
 
 /// The buttons that choose a skin tone: each tone, with a hand in it and its name.
 pub fn skin_tones() -> impl Iterator<Item = (SkinTone, Cell)> {
-    SkinTone::ALL.into_iter().map(|tone| (tone, Cell::new("✋", strings::SKIN_TONES[tone.index()], tone)))
+    SkinTone::ALL.into_iter().map(|tone| (tone, Cell::new("✋", strings::SKIN_TONES[tone.index()].tr(), tone)))
 }
 
 impl EmojiPicker {
@@ -95,7 +95,7 @@ impl EmojiPicker {
         if self.is_searching() {
             let found = emoji::search(&self.filter).into_iter().take(FOUND_MAX);
             return vec![Section {
-                title: strings::FOUND_EMOJI,
+                title: strings::FOUND_EMOJI.tr(),
                 icon: Icon::Search,
                 cells: found.map(named).collect(),
             }];
@@ -106,10 +106,10 @@ impl EmojiPicker {
                 recent.push(cell);
             }
         }
-        let mut sections = vec![Section { title: strings::RECENT_EMOJI, icon: Icon::Clock, cells: recent }];
+        let mut sections = vec![Section { title: strings::RECENT_EMOJI.tr(), icon: Icon::Clock, cells: recent }];
         for ((title, icon), group) in strings::EMOJI_GROUPS.into_iter().zip(GROUP_ICONS).zip(emoji::groups()) {
             let cells = group.map(|(emoji, name)| Cell::new(emoji, name, tone)).collect();
-            sections.push(Section { title, icon, cells });
+            sections.push(Section { title: title.tr(), icon, cells });
         }
         sections
     }

@@ -39,13 +39,13 @@ pub enum Word<'a> {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FilterError {
     /// Its value is not a date.
-    #[error("{}", strings::DATE_FORMAT)]
+    #[error("{}", strings::DATE_FORMAT.tr())]
     Date,
     /// The search already names another sender.
-    #[error("{}", strings::ONE_SENDER)]
+    #[error("{}", strings::ONE_SENDER.tr())]
     SecondSender,
     /// The search already names another conversation.
-    #[error("{}", strings::ONE_CONVERSATION)]
+    #[error("{}", strings::ONE_CONVERSATION.tr())]
     SecondConversation,
 }
 

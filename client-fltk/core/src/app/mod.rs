@@ -63,9 +63,10 @@ mod tests;
 
 pub use base::{
     Action, AlarmNotification, AvatarOwner, BackupJob, CacheUpdate, CallNotification, Cmd, Compose, Confirmation,
-    Destination, Device, EmojiTarget, Ended, FileAction, Intent, Job, List, Menu, MenuItem, NewAlarm, Notification,
-    Outcome, Place, Position, Preferences, PushSubscription, Question, QuitLoss, RandomnessError, Reportable,
-    RequestId, Route, Scope, Screen, SecretSource, Tab, Task, Theme, TypeAhead, Use, Wording,
+    Destination, Device, EmojiTarget, Ended, FileAction, Intent, Job, LanguageChoice, LanguageOffer, LanguageOption,
+    Languages, List, Menu, MenuItem, NewAlarm, Notification, Outcome, Place, Position, Preferences, PushSubscription,
+    Question, QuitLoss, RandomnessError, Reportable, RequestId, Route, Scope, Screen, SecretSource, Tab, Task, Theme,
+    TypeAhead, Use, Wording,
 };
 pub use context::Context;
 pub use root::{App, Banner, Gallery, Msg, Page, Top, Welcome, WelcomeButton};

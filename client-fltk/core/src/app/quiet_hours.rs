@@ -68,14 +68,17 @@ pub fn parse(text: &str) -> Option<u64> {
     Some(hour * 60 + minute.parse::<u64>().ok().filter(|&number| number < 60 && minute.len() == 2)?)
 }
 
-/// A minute of the day, as `22:00`.
+/// A minute of the day as `22:00`, which [`parse`] reads in every language.
 pub fn clock(minute: u64) -> String {
     format!("{:02}:{:02}", minute / 60, minute % 60)
 }
 
 /// `22:00 to 07:00`, or `Off`.
 pub fn summary(model: &Model) -> String {
-    of(model).map_or_else(|| strings::OFF.to_owned(), |hours| format!("{} to {}", clock(hours.start), clock(hours.end)))
+    of(model).map_or_else(
+        || strings::OFF.to_string(),
+        |hours| strings::time_range(&strings::time_of_day(hours.start), &strings::time_of_day(hours.end)),
+    )
 }
 
 #[cfg(test)]

@@ -200,7 +200,7 @@ impl Settings {
 
     fn save_nickname(&mut self, model: &Model, out: &mut Output) {
         match self.nickname(model).trim() {
-            "" => self.refuse(Setting::Nickname, strings::ENTER_A_NICKNAME),
+            "" => self.refuse(Setting::Nickname, strings::ENTER_A_NICKNAME.tr()),
             nickname => {
                 self.nickname.is_submitted = true;
                 self.write(Setting::Nickname, Command::nickname(nickname), out);
@@ -222,13 +222,13 @@ impl Settings {
 
     fn change_password(&mut self, old: &str, new: &str, again: &str, cx: Context<'_>, out: &mut Output) {
         if old.is_empty() {
-            return self.refuse(Setting::Password, strings::ENTER_YOUR_CURRENT_PASSWORD);
+            return self.refuse(Setting::Password, strings::ENTER_YOUR_CURRENT_PASSWORD.tr());
         }
         if new.is_empty() {
-            return self.refuse(Setting::Password, strings::ENTER_A_NEW_PASSWORD);
+            return self.refuse(Setting::Password, strings::ENTER_A_NEW_PASSWORD.tr());
         }
         if new != again {
-            return self.refuse(Setting::Password, strings::PASSWORDS_DIFFER);
+            return self.refuse(Setting::Password, strings::PASSWORDS_DIFFER.tr());
         }
         if let Some(error) = password_too_short(new, cx.password_length()) {
             return self.refuse(Setting::Password, error);
@@ -238,7 +238,7 @@ impl Settings {
 
     fn delete_account(&mut self, password: &str, now_ms: u64, out: &mut Output) {
         if password.is_empty() {
-            return self.refuse(Setting::Account, strings::ENTER_YOUR_PASSWORD);
+            return self.refuse(Setting::Account, strings::ENTER_YOUR_PASSWORD.tr());
         }
         let confirm = self.loss.is_some();
         let is_too_soon = confirm && now_ms < self.loss_shown_ms + CONFIRM_DELAY_MS;
@@ -282,9 +282,9 @@ impl Settings {
                 }
                 self.refuse(setting, strings::password_failure(&failure));
             }
-            (Setting::Nickname | Setting::ViewLimit, Ok(_)) => self.feedback = success(strings::SAVED),
+            (Setting::Nickname | Setting::ViewLimit, Ok(_)) => self.feedback = success(strings::SAVED.tr()),
             (Setting::Password, Ok(_)) => {
-                self.feedback = success(strings::PASSWORD_CHANGED);
+                self.feedback = success(strings::PASSWORD_CHANGED.tr());
                 self.password_form = None;
                 self.devices.ask(Command::devices(), out);
                 out.push(Cmd::ClearPasswords);

@@ -1,8 +1,10 @@
-//! The catalogue of UI strings, and the formatting of times, dates, banners and errors.
+//! The texts of the graphical clients, and the formatting of times, dates, banners and errors.
 //!
-//! A fixed text is a constant, and a text with values is a function. `_ITEM` is a menu item that leads to a question,
-//! `_TITLE` and `_QUESTION` belong to a confirmation, `_ABOUT` explains, `_LOWER` goes inside a line, and `_NOUN` is for
-//! [`count`].
+//! A fixed text is an [`i18n::Text`], and a text with values is a function. Each is a whole sentence or a whole label, because
+//! other languages order and inflect their words differently (docs/translating.md).
+//!
+//! Translators see the name and the doc comment of each. `_ITEM` is a menu item that leads to a question, `_TITLE` and
+//! `_QUESTION` belong to a confirmation, `_ABOUT` explains, and `_TAG` is one of several short facts on a line.
 
 mod admin;
 mod alarms;
@@ -10,6 +12,7 @@ mod calls;
 mod common;
 mod conversations;
 mod files;
+mod language;
 mod login;
 mod messaging;
 mod people;
@@ -19,21 +22,24 @@ mod rooms;
 mod servers;
 mod settings;
 mod sign_in;
+mod time;
 mod timeline;
 mod welcome;
 
-use chrono::{DateTime, Datelike, Days, Local, NaiveDate, TimeZone};
+use i18n::{Text, text, tr, tr_plural};
 use wire::v2::Code;
 
 use crate::command::{Failure, ListedDevice};
 use crate::model::{Delivery, Link, LinkState, Model};
 
+pub use crate::model::NOTES_TO_SELF;
 pub use admin::*;
 pub use alarms::*;
 pub use calls::*;
 pub use common::*;
 pub use conversations::*;
 pub use files::*;
+pub use language::*;
 pub use login::*;
 pub use messaging::*;
 pub use people::*;
@@ -42,155 +48,112 @@ pub use rooms::*;
 pub use servers::*;
 pub use settings::*;
 pub use sign_in::*;
+pub use time::*;
 pub use timeline::*;
 pub use welcome::*;
 
-/// Converts Unix milliseconds to local time. A value that is out of range becomes the Unix epoch.
-fn local(ms: u64) -> DateTime<Local> {
-    let ms = i64::try_from(ms).unwrap_or(i64::MAX);
-    Local.timestamp_millis_opt(ms).single().unwrap_or_else(|| DateTime::UNIX_EPOCH.with_timezone(&Local))
+/// A question before something that is hard to undo.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Bilingual {
+    /// The question in the user's language.
+    pub text: String,
+    /// The question in English, to be shown below it while no fluent speaker has checked its translation.
+    pub english: Option<String>,
 }
 
-fn date(ms: u64) -> NaiveDate {
-    local(ms).date_naive()
-}
-
-/// Formats a time as `14:02`.
-pub fn clock(ms: u64) -> String {
-    local(ms).format("%H:%M").to_string()
-}
-
-/// Formats a time for a list, as short as possible: `14:02`, `Mon`, `3 Nov`, `3 Nov 2024`.
-pub fn short(ms: u64, now_ms: u64) -> String {
-    if date(ms) == date(now_ms) { clock(ms) } else { other_day(ms, now_ms, "%a", "%-d %b") }
-}
-
-/// Formats a day for the line above its first message: `Today`, `Monday`, `3 November`, `3 November 2024`.
-pub fn day(ms: u64, now_ms: u64) -> String {
-    let then = date(ms);
-    let today = date(now_ms);
-    if then == today {
-        "Today".to_owned()
-    } else if then + Days::new(1) == today {
-        "Yesterday".to_owned()
-    } else {
-        other_day(ms, now_ms, "%A", "%-d %B")
+impl Bilingual {
+    /// Words a question with `make_text`, which may be called several times.
+    pub fn of(make_text: impl Fn() -> String) -> Self {
+        Self { text: make_text(), english: i18n::original(make_text) }
     }
 }
 
-/// Formats a day of the last week as `weekday`, and any other as `day`, with the year if that is not the present one.
-fn other_day(ms: u64, now_ms: u64, weekday: &str, day: &str) -> String {
-    let then = date(ms);
-    let today = date(now_ms);
-    if then > today - Days::new(6) && then < today {
-        local(ms).format(weekday).to_string()
-    } else if then.year() == today.year() {
-        local(ms).format(day).to_string()
-    } else {
-        local(ms).format(&format!("{day} %Y")).to_string()
+impl From<Text> for Bilingual {
+    fn from(text: Text) -> Self {
+        Self::of(|| text.to_string())
     }
-}
-
-/// Whether the two times are on different days.
-pub fn is_other_day(earlier_ms: u64, later_ms: u64) -> bool {
-    date(earlier_ms) != date(later_ms)
-}
-
-/// Formats a full date and time: `Monday, 3 November 2025, 14:02:11`.
-pub fn exact(ms: u64) -> String {
-    local(ms).format("%A, %-d %B %Y, %H:%M:%S").to_string()
-}
-
-/// Formats a day for the middle of a sentence: `3 November 2025`.
-pub fn calendar_day(ms: u64) -> String {
-    local(ms).format("%-d %B %Y").to_string()
-}
-
-/// Formats a time within a few months of now: `3 November, 14:02`.
-pub fn day_and_time(ms: u64) -> String {
-    local(ms).format("%-d %B, %H:%M").to_string()
-}
-
-/// Milliseconds until local midnight, when the output of [`short`] changes. The result is at least one minute.
-pub fn until_midnight(now_ms: u64) -> u64 {
-    let next = date(now_ms).succ_opt().and_then(|day| day.and_hms_opt(0, 0, 0));
-    let next = next.and_then(|time| Local.from_local_datetime(&time).earliest());
-    let next = next.and_then(|time| u64::try_from(time.timestamp_millis()).ok());
-    next.unwrap_or(0).saturating_sub(now_ms).max(60_000)
 }
 
 /// Tooltip for the delivery status of a sent message.
 pub fn delivery(delivery: Delivery) -> &'static str {
     match delivery {
-        Delivery::Queued => "waiting to be sent",
-        Delivery::Stored => "sent",
-        Delivery::Delivered => "delivered",
-        Delivery::Read => "read",
+        Delivery::Queued => text!("waiting to be sent").tr(),
+        Delivery::Stored => text!("sent").tr(),
+        Delivery::Delivered => text!("delivered").tr(),
+        Delivery::Read => text!("read").tr(),
     }
 }
 
 /// Text of the banner at the top of the window, if something is wrong or logins have failed.
 pub fn banner(model: &Model, now_ms: u64) -> Option<String> {
-    let failed = (model.failed_logins > 0).then(|| count(model.failed_logins, "failed login"));
-    let failed = failed.map(|failed| {
-        format!("{failed} since your last visit. If that was not you, change your password in Settings.")
-    });
-    connection_warning(&model.link, now_ms).or(failed).or_else(|| {
-        let waiting = model.unconfirmed_conversations().count() as u64;
-        (waiting > 0).then(|| unconfirmed_messages(&count(waiting, MESSAGE_NOUN)))
-    })
+    if let Some(warning) = connection_warning(&model.link, now_ms) {
+        return Some(warning);
+    }
+    if model.failed_logins > 0 {
+        return Some(tr_plural!(
+            model.failed_logins,
+            "{count} failed login since your last visit. If that was not you, change your password in Settings.",
+            "{count} failed logins since your last visit. If that was not you, change your password in Settings."
+        ));
+    }
+    let waiting = model.unconfirmed_conversations().count() as u64;
+    (waiting > 0).then(|| unconfirmed_messages(waiting))
 }
 
 /// Connection warning, once the problem has lasted long enough to matter.
 pub fn connection_warning(link: &Link, now_ms: u64) -> Option<String> {
     match &link.state {
-        LinkState::Online if link.stale => Some(
+        LinkState::Online if link.stale => Some(tr!(
             "Nobody can send right now: too many servers are down. Your messages are sent when they are back."
-                .to_owned(),
-        ),
-        LinkState::Stopped { why } => Some(format!("Not connected: {why}")),
+        )),
+        LinkState::Stopped { why } => Some(tr!("Not connected: {why}", why = error(why))),
         LinkState::LogInNeeded { why } => {
-            Some(format!("{} You can read and write; messages are sent after you log in.", sentence(why)))
+            Some(tr!("{why} You can read and write; messages are sent after you log in.", why = error(why)))
         }
         LinkState::Online | LinkState::Idle => None,
         LinkState::Connecting { .. } | LinkState::Offline { .. } => {
             // Short interruptions are not shown.
             let outage = link.outage.as_ref().filter(|outage| now_ms.saturating_sub(outage.since_ms) >= GRACE_MS)?;
             let since = short(outage.since_ms, now_ms);
-            Some(format!("No connection since {since}. Messages will be sent later."))
+            Some(tr!("No connection since {since}. Messages will be sent later.", since))
         }
     }
 }
 
 /// Notice shown when the local history is orphaned.
-pub const HISTORY_ORPHANED: &str = "The servers were restored or have split, and may lack messages. Your local history stays readable, marked “kept here”.";
+pub const HISTORY_ORPHANED: Text = text!(
+    "The servers were restored or have split, and may lack messages. Your local history stays readable, marked “kept here”."
+);
 
 /// Milliseconds that a connection may be gone before the banner appears. An election takes a fraction of that.
 pub const GRACE_MS: u64 = 1_500;
 
 /// Banner for administrators, with the most urgent problem and the number of the others.
 pub fn server_problems(first: &str, others: u64) -> String {
-    if others == 0 { first.to_owned() } else { format!("{first} And {}.", count(others, "other problem")) }
+    if others == 0 {
+        return first.to_owned();
+    }
+    format!("{first} {}", tr_plural!(others, "And {count} other problem.", "And {count} other problems."))
 }
 
 /// Button beside that banner.
-pub const PROBLEM_DETAILS: &str = "Details";
+pub const PROBLEM_DETAILS: Text = text!("Details");
 
 /// Text under the user's own name: their status, or what is wrong with the connection.
 pub fn status(model: &Model) -> String {
     let link = &model.link;
     match &link.state {
-        LinkState::Online if link.stale => "cannot send".to_owned(),
+        LinkState::Online if link.stale => tr!("cannot send"),
         LinkState::Online => model
             .people
             .get(&model.me())
             .map(|own| &*own.status)
             .filter(|status| !status.is_empty())
-            .unwrap_or(ONLINE_LOWER)
+            .unwrap_or(ONLINE_TAG.tr())
             .to_owned(),
-        LinkState::Connecting { .. } => "connecting…".to_owned(),
-        LinkState::Offline { .. } | LinkState::Stopped { .. } => "no connection".to_owned(),
-        LinkState::Idle | LinkState::LogInNeeded { .. } => "not logged in".to_owned(),
+        LinkState::Connecting { .. } => tr!("connecting…"),
+        LinkState::Offline { .. } | LinkState::Stopped { .. } => tr!("no connection"),
+        LinkState::Idle | LinkState::LogInNeeded { .. } => tr!("not logged in"),
     }
 }
 
@@ -199,68 +162,71 @@ pub fn status(model: &Model) -> String {
 pub fn server(link: &Link, wanted: &str) -> String {
     let address = if link.address.is_empty() { wanted } else { link.address.as_str() };
     match &link.state {
-        LinkState::Connecting { address } => format!("connecting to {address}…"),
+        LinkState::Connecting { address } => tr!("connecting to {address}…", address),
         LinkState::Idle | LinkState::Offline { .. } | LinkState::Stopped { .. } => address.to_owned(),
         // Whether the connection is encrypted is not known until there is a session.
         _ if link.address.is_empty() => address.to_owned(),
-        _ if link.encrypted => format!("{address} · encrypted"),
-        _ => format!("{address} · not encrypted"),
+        _ if link.encrypted => tr!("{address} · encrypted", address),
+        _ => tr!("{address} · not encrypted", address),
     }
 }
 
 /// Says how many people the user has blocked.
 pub fn blocked(model: &Model) -> String {
     match model.blocked().len() {
-        0 => "You have not blocked anybody.".to_owned(),
-        1 => "You have blocked one person.".to_owned(),
-        count => format!("You have blocked {count} people."),
+        0 => tr!("You have not blocked anybody."),
+        count => tr_plural!(count as u64, "You have blocked one person.", "You have blocked {count} people."),
     }
 }
 
 /// Explanation of the nickname, with the user name, which never changes.
 pub fn known_as(model: &Model) -> String {
     let username = model.account.as_ref().map_or("", |account| account.username.as_str());
-    format!("Your username is @{username}.")
+    tr!("Your username is @{username}.", username)
 }
 
 /// Explanation of what is lost with the account. `unread` is `None` until the servers have counted those messages.
 pub fn account_loss(model: &Model, lost: Option<&crate::command::Lost>) -> String {
-    let webhooks =
-        lost.filter(|lost| !lost.webhooks.is_empty()).map(|lost| webhooks_stop(&lost.webhooks.join(", ")) + " ");
-    let messages = match (lost.map(|lost| lost.count), model.orphaned().count() as u64) {
-        (None, _) => "Recipients keep the messages that you sent.".to_owned(),
-        (Some(0), 0) => "No unread messages would be lost. This cannot be undone.".to_owned(),
-        (Some(unread), 0) => {
-            format!("{} would be lost with it. This cannot be undone.", count(unread, "unread message"))
-        }
-        (Some(unread), kept) => format!(
-            "{} and {} only on this device would be lost with it.",
-            count(unread, "unread message"),
-            count(kept, "conversation")
+    let Some(lost) = lost else { return tr!("Recipients keep the messages that you sent.") };
+    let mut sentences = Vec::new();
+    if !lost.webhooks.is_empty() {
+        sentences.push(webhooks_stop(&lost.webhooks.join(", ")));
+    }
+    sentences.push(match lost.count {
+        0 => tr!("No unread messages would be lost."),
+        unread => tr_plural!(
+            unread,
+            "{count} unread message would be lost with it.",
+            "{count} unread messages would be lost with it."
         ),
-    };
-    webhooks.unwrap_or_default() + &messages
+    });
+    let local_only = model.orphaned().count() as u64;
+    if local_only > 0 {
+        sentences.push(local_conversations_lost(local_only));
+    }
+    sentences.push(tr!("This cannot be undone."));
+    sentences.join(" ")
 }
 
 /// Name of a device in the settings, and the line below it.
 pub fn device(device: &ListedDevice, now_ms: u64) -> (String, String) {
-    let name = if device.device_name.is_empty() { "Unnamed device" } else { &device.device_name };
-    let name = if device.own { format!("{name} (this device)") } else { name.to_owned() };
-    (name, format!("last seen {}", short(device.seen_ms, now_ms)))
+    let name = if device.device_name.is_empty() { text!("Unnamed device").tr() } else { &device.device_name };
+    let name = if device.own { tr!("{name} (this device)", name) } else { name.to_owned() };
+    (name, tr!("last seen {time}", time = short(device.seen_ms, now_ms)))
 }
 
 /// Formats a failure as a sentence.
 pub fn failure(failure: &Failure) -> String {
     match failure {
-        Failure::Offline(_) => "This needs a connection.".to_owned(),
-        failure => sentence(&failure.to_string()),
+        Failure::Offline(_) => tr!("This needs a connection."),
+        failure => error(&failure.to_string()),
     }
 }
 
 /// Text of a failure that belongs to no field.
 pub fn notice(error: &Failure) -> String {
     match error {
-        Failure::Refused(refusal) if refusal.code == Code::PeerGone => PEER_GONE.to_owned(),
+        Failure::Refused(refusal) if refusal.code == Code::PeerGone => PEER_GONE.to_string(),
         other => failure(other),
     }
 }
@@ -268,7 +234,7 @@ pub fn notice(error: &Failure) -> String {
 /// Text of a failure under a field for the user's own password.
 pub fn password_failure(error: &Failure) -> String {
     match error {
-        Failure::Refused(refusal) if refusal.code == Code::WrongPassword => INCORRECT_PASSWORD.to_owned(),
+        Failure::Refused(refusal) if refusal.code == Code::WrongPassword => INCORRECT_PASSWORD.to_string(),
         other => failure(other),
     }
 }
@@ -276,9 +242,26 @@ pub fn password_failure(error: &Failure) -> String {
 /// Why a user who was logged in has to log in again.
 pub fn why_logged_out(model: &Model) -> Option<String> {
     match &model.link.state {
-        LinkState::LogInNeeded { why } if model.account.is_some() => Some(sentence(why)),
+        LinkState::LogInNeeded { why } if model.account.is_some() => Some(error(why)),
         _ => None,
     }
+}
+
+/// Translates an error of a server or of the engine, and makes it a sentence. One that the catalogue lacks stays in English.
+///
+/// Such errors begin in lower case and have no full stop, because `chat` prints them after `error: `.
+pub fn error(english: &str) -> String {
+    // An error of a connection follows the address that was tried.
+    let after_address = || {
+        let (address, why) = english.split_once(": ").filter(|(address, _)| !address.contains(' '))?;
+        Some(format!("{address}: {}", i18n::translate_error(why)?))
+    };
+    let mut sentence =
+        capitalized(&i18n::translate_error(english).or_else(after_address).unwrap_or_else(|| english.to_owned()));
+    if !sentence.is_empty() && !sentence.ends_with(['.', '!', '?', '…', '。', '！', '？', '؟']) {
+        sentence.push('.');
+    }
+    sentence
 }
 
 /// Trims a text, and makes its first letter a capital.
@@ -286,20 +269,6 @@ pub fn capitalized(text: &str) -> String {
     let mut chars = text.trim().chars();
     let Some(first) = chars.next() else { return String::new() };
     first.to_uppercase().chain(chars).collect()
-}
-
-/// Adds a capital letter and a full stop to a text.
-pub fn sentence(text: &str) -> String {
-    let mut sentence = capitalized(text);
-    if !sentence.is_empty() && !sentence.ends_with(['.', '!', '?', '…']) {
-        sentence.push('.');
-    }
-    sentence
-}
-
-/// Formats a number of things: `1 message`, `2 messages`.
-pub fn count(count: u64, thing: &str) -> String {
-    if count == 1 { format!("1 {thing}") } else { format!("{count} {thing}s") }
 }
 
 /// Joins the parts that are not empty: `3 members · Sensors`.
@@ -318,7 +287,9 @@ pub fn pattern(typed: &str) -> String {
 
 /// Splits the name of a bot into the name itself and the tag that a view draws after it. Other names have no tag.
 pub fn name_and_tag(name: &str, is_bot: bool) -> (&str, Option<&'static str>) {
-    name.strip_suffix(" (bot)").filter(|_| is_bot).map_or((name, None), |name| (name, Some("BOT")))
+    name.strip_suffix(" (bot)")
+        .filter(|_| is_bot)
+        .map_or((name, None), |name| (name, Some(text!(context: "tag", "BOT").tr())))
 }
 
 /// Initial for an avatar.
@@ -338,51 +309,16 @@ pub fn one_line(text: &str) -> String {
 /// Text of the button for more people. Servers count only a limited number of them.
 pub fn show_more(more: u64) -> String {
     let counted_max = wire::limits::PEOPLE_COUNTED_MAX as u64;
-    if more < counted_max { format!("Show more ({more})") } else { format!("Show more ({counted_max}+)") }
-}
-
-/// Parses a date such as `2026-01-31`, adds `later_days`, and returns the start of that local day in Unix milliseconds.
-pub fn parse_day(text: &str, later_days: u64) -> Option<u64> {
-    let mut numbers = text.trim().split('-').map(|number| number.parse::<u16>().ok());
-    let year = numbers.next()??;
-    let month = numbers.next()??;
-    let day = numbers.next()??;
-    let date = chrono::NaiveDate::from_ymd_opt(year.into(), month.into(), day.into())?;
-    let date = date.checked_add_days(chrono::Days::new(later_days)).filter(|_| numbers.next().is_none())?;
-    // Daylight saving time skips midnight in some countries.
-    let start = (0..2).find_map(|hour| date.and_hms_opt(hour, 0, 0)?.and_local_timezone(chrono::Local).earliest())?;
-    start.timestamp_millis().try_into().ok()
+    if more < counted_max {
+        tr!("Show more ({more})", more)
+    } else {
+        tr!("Show more ({more})", more = format!("{counted_max}+"))
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn at(text: &str) -> u64 {
-        let time = chrono::NaiveDateTime::parse_from_str(text, "%Y-%m-%d %H:%M:%S").unwrap();
-        u64::try_from(Local.from_local_datetime(&time).unwrap().timestamp_millis()).unwrap()
-    }
-
-    #[test]
-    fn formats_relative_times() {
-        let now = at("2026-11-27 14:05:00");
-        let cases = [
-            ("2026-11-27 14:02:11", "14:02", "Today"),
-            ("2026-11-26 23:59:00", "Thu", "Yesterday"),
-            ("2026-11-23 08:00:00", "Mon", "Monday"),
-            ("2026-11-03 08:00:00", "3 Nov", "3 November"),
-            ("2025-11-03 08:00:00", "3 Nov 2025", "3 November 2025"),
-            // The clock of another device may be ahead.
-            ("2026-11-28 08:00:00", "28 Nov", "28 November"),
-        ];
-        for (time, in_list, above) in cases {
-            assert_eq!((short(at(time), now), day(at(time), now)), (in_list.to_owned(), above.to_owned()), "{time}");
-        }
-        assert_eq!(exact(at("2026-11-27 14:02:11")), "Friday, 27 November 2026, 14:02:11");
-        assert!(is_other_day(at("2026-11-26 23:59:59"), at("2026-11-27 00:00:00")));
-        assert_eq!(until_midnight(now), (9 * 60 + 55) * 60_000);
-        assert_eq!(short(u64::MAX, now), "1 Jan 1970");
-    }
 
     #[test]
     fn connection_warning_appears_after_the_grace_period_and_says_what_works() {
@@ -415,10 +351,9 @@ mod tests {
     }
 
     #[test]
-    fn formats_sentences_counts_and_initials() {
-        assert_eq!(sentence("the name is taken"), "The name is taken.");
-        assert_eq!((sentence(""), sentence("Why?")), (String::new(), "Why?".to_owned()));
-        assert_eq!((count(1, "message"), count(0, "message")), ("1 message".to_owned(), "0 messages".to_owned()));
+    fn formats_errors_and_initials() {
+        assert_eq!(error("the name is taken"), "The name is taken.");
+        assert_eq!((error(""), error("Why?")), (String::new(), "Why?".to_owned()));
         assert_eq!(["sam", "@élan", "", "🎉"].map(initial), ["S", "É", "", "🎉"]);
         assert_eq!(one_line(" a\n\nb  c "), "a b c");
         assert_eq!(one_line(&"x".repeat(500)).len(), 160);

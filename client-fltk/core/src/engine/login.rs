@@ -332,7 +332,7 @@ pub(super) fn login_prompt(model: &Model, identity: &Identity) -> String {
     match &model.account {
         None => NOT_LOGGED_IN.to_owned(),
         Some(_) if !identity.logout_reason.is_empty() => identity.logout_reason.clone(),
-        Some(account) => format!("this device is no longer logged in: log in again as {}", account.username),
+        Some(account) => format!("this device is no longer logged in: log in again as {name}", name = account.username),
     }
 }
 

@@ -569,8 +569,10 @@ impl Outbox {
             // which repeats its uploads.
             (_, Some(error)) if error.code == Code::NoSuchFile => self.requeue(local, key, seq),
             (_, Some(error)) => {
-                let kept = if is_disk_full { ". The message stays in the outbox" } else { "" };
-                let refusal = Refusal { code: error.code, text: format!("{}{kept}", error.text) };
+                let why = error.text;
+                let text =
+                    if is_disk_full { format!("{why}. The message stays in the outbox") } else { why.to_owned() };
+                let refusal = Refusal { code: error.code, text };
                 let seq_left = if uses_number(error.code) { 0 } else { seq };
                 if seq_left == 0 {
                     self.numbers.remove(&seq);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use i18n::{text, tr};
 use wire::limits::LINK_ADDRESSES_MAX;
 use wire::v2::request::Block;
 
@@ -10,12 +11,12 @@ use crate::link::{Address, Origin, WebLink};
 use crate::secret::Secret;
 
 /// Text to show in place of a message that [`Model::is_collapsed`].
-pub const BLOCKED_MESSAGE: &str = "Message from a blocked user";
+pub const BLOCKED_MESSAGE: i18n::Text = text!("Message from a blocked user");
 
 /// Warning for [`Model::reset_ms`], which the program has formatted as `date`.
 #[must_use]
 pub fn reset_warning(date: &str) -> String {
-    format!("Your password was reset with a link on {date}. If that was not you, tell an administrator.")
+    tr!("Your password was reset with a link on {date}. If that was not you, tell an administrator.", date)
 }
 
 impl Model {

@@ -62,6 +62,7 @@ pub use delta::{Delta, MessageSource, Summary};
 pub use file::{Attachment, Blob, Playback, UploadProgress};
 pub use item::{Account, Details, Message, Node, Notice, Person, Reaction, Receipts, Record, References, Text};
 pub use link::{Link, LinkState, Outage};
+pub use name_collisions::NOTES_TO_SELF;
 pub use orphaned::is_orphaned;
 pub use outgoing::{EncodedRequest, Outgoing, Refusal, Target, Write, WriteState};
 pub use provisional::{Contact, Renumbered, is_provisional};
@@ -74,9 +75,10 @@ pub use setup::SetupFlag;
 pub use spans::Spans;
 pub use wire::v2::room::{Act, Role};
 
+use i18n::{text, tr};
 use serde::{Deserialize, Serialize};
 
-use name_collisions::{NOTES, NameCollisions};
+use name_collisions::NameCollisions;
 use wire::names::{Pattern, collide, found_by};
 
 /// Everything this device knows.
@@ -269,11 +271,11 @@ impl Model {
         let (username, nickname) = match (&self.account, self.people.get(&user)) {
             (Some(account), _) if account.user == user => (&account.username, &account.nickname),
             // An orphaned person usually also exists under the normal id, and would count as a name collision.
-            (_, Some(person)) if is_orphaned(user) => return person.shown(),
+            (_, Some(person)) if is_orphaned(user) => return shown_name(person),
             // A nickname would be a way around the block.
             (_, Some(person)) if !self.may_reach(user, Exposure::Profile) => (&person.username, &person.username),
             (_, Some(person)) => (&person.username, &person.nickname),
-            (_, None) => return format!("user {user}"),
+            (_, None) => return tr!("user {id}", id = user),
         };
         // Only the program puts brackets into a name, so a nickname that has some is shown with the user name.
         let is_ambiguous = nickname.contains(['(', ')']) || self.collisions.is_shared(user);
@@ -281,7 +283,15 @@ impl Model {
             true => format!("{nickname} (@{username})"),
             false => nickname.clone(),
         };
-        name + self.people.get(&user).filter(|_| user != self.me()).map_or("", Person::suffix)
+        name + &self.people.get(&user).filter(|_| user != self.me()).map(name_suffix).unwrap_or_default()
+    }
+
+    /// Whether a conversation is the user's notebook, which has no other member.
+    #[must_use]
+    pub fn is_notes(&self, conversation: u64) -> bool {
+        let is_alone =
+            |found: &Conversation| found.room.is_none() && found.members.keys().all(|&user| user == self.me());
+        self.unconfirmed_name(conversation).is_none() && self.conversations.get(&conversation).is_some_and(is_alone)
     }
 
     /// Title of a conversation, which is the name of a room, or the names of the other members.
@@ -293,10 +303,10 @@ impl Model {
         let title = match &found.room {
             Some(room) => room.settings.name.clone(),
             None if let Some(name) = self.unconfirmed_name(conversation) => name.to_owned(),
-            None if others.is_empty() => NOTES.to_owned(),
+            None if others.is_empty() => NOTES_TO_SELF.to_string(),
             None => others.join(", "),
         };
-        if is_orphaned(conversation) { format!("{title} (kept here)") } else { title }
+        if is_orphaned(conversation) { tr!("{title} (kept here)", title) } else { title }
     }
 
     /// Whether a user is connected, as far as the node has reported.
@@ -539,4 +549,19 @@ impl Model {
 /// The item of an iterator that has exactly one.
 pub(crate) fn only<T>(mut items: impl Iterator<Item = T>) -> Option<T> {
     items.next().filter(|_| items.next().is_none())
+}
+
+/// Like [`Person::shown`], in the user's language.
+#[must_use]
+pub fn shown_name(person: &Person) -> String {
+    format!("{}{}", person.nickname, name_suffix(person))
+}
+
+/// The suffix of a bot stays as it is, because views replace it with a tag.
+fn name_suffix(person: &Person) -> String {
+    if person.gone {
+        format!(" ({})", text!(context: "after the name of an account", "deleted"))
+    } else {
+        person.suffix().to_owned()
+    }
 }

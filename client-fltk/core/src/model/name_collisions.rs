@@ -10,7 +10,7 @@ use wire::names::{found_by, looks_like};
 use super::item::Person;
 
 /// Title of the notebook, the user's conversation without other members.
-pub(super) const NOTES: &str = "Notes to self";
+pub const NOTES_TO_SELF: i18n::Text = i18n::text!("Notes to self");
 
 /// Search keys of all names. [`super::Model`] keeps them up to date, so that drawing computes none.
 #[derive(Debug, Clone, PartialEq)]
@@ -27,7 +27,8 @@ const PROGRAM: u64 = 0;
 impl Default for NameCollisions {
     fn default() -> Self {
         let mut collisions = Self { users: BTreeMap::new(), keys: BTreeMap::new() };
-        collisions.set_names(PROGRAM, NOTES, NOTES);
+        // Nobody may pass for the notebook, in English or in the user's language.
+        collisions.set_names(PROGRAM, NOTES_TO_SELF.0.english, NOTES_TO_SELF.tr());
         collisions
     }
 }

@@ -1,5 +1,6 @@
 //! What has happened to the account's second factor, and which of that this device still has to warn of.
 
+use i18n::tr;
 use wire::v2::request::SecurityEvent;
 
 use super::{Model, Record};
@@ -30,10 +31,10 @@ impl SecurityWarning {
     #[must_use]
     pub fn describe(self, date: &str) -> String {
         match self.event {
-            SecurityEvent::WrongCode => format!("Somebody entered your password, but a wrong code, on {date}."),
-            SecurityEvent::FactorEnrolled => format!("On {date}, two-factor authentication was turned on."),
+            SecurityEvent::WrongCode => tr!("Somebody entered your password, but a wrong code, on {date}.", date),
+            SecurityEvent::FactorEnrolled => tr!("On {date}, two-factor authentication was turned on.", date),
             SecurityEvent::FactorRemoved | SecurityEvent::FactorReset => {
-                format!("Two-factor authentication was turned off on {date}.")
+                tr!("Two-factor authentication was turned off on {date}.", date)
             }
         }
     }

@@ -22,6 +22,8 @@ use std::panic::catch_unwind;
 use std::thread;
 
 use fastrand::Rng;
+use i18n::pseudo::Pseudo;
+use i18n::{Catalogue, Locale};
 
 use invariants::Violation;
 use typist::Typist;
@@ -43,9 +45,14 @@ fn seeds() -> Range<u64> {
 }
 
 fn run(seed: u64, is_traced: bool) -> World {
-    let mut rng = Rng::with_seed(seed);
-    let world = World::new(rng.fork(), is_traced);
-    Typist::new(world, rng).run()
+    // Some seeds run in another language, which shows that nothing depends on the English wording.
+    let is_translated = seed % 8 == 7;
+    let catalogue = is_translated.then(|| Catalogue::parse(&catalogues::pseudo(Pseudo::Accented)).unwrap());
+    i18n::scoped(Locale { catalogue, ..Locale::default() }, || {
+        let mut rng = Rng::with_seed(seed);
+        let world = World::new(rng.fork(), is_traced);
+        Typist::new(world, rng).run()
+    })
 }
 
 /// Runs the seeds on all cores, and returns the violations by seed.

@@ -433,7 +433,7 @@ impl Window {
         });
         let staged = chat.composer.staged(&self.app.model).into_iter();
         layout.files =
-            staged.filter(|file| !file.detail.starts_with(strings::SENDING_FILE)).map(|it| it.name).collect();
+            staged.filter(|file| !file.detail.starts_with(strings::SENDING_FILE.tr())).map(|it| it.name).collect();
         layout.has_completion = chat.composer.completion().is_some();
         layout.is_completing = chat.composer.completion().is_some_and(|list| list.selected.is_some());
     }
@@ -536,7 +536,7 @@ impl Window {
         let mut controls = vec![Control::text(self.app.window_title()), Control::text(self.app.login_view().head)];
         controls.extend(self.app.notice().map(Control::text));
         if self.app.model.account.is_some() {
-            controls.push(Control::button((strings::LOG_OUT, Msg::LogOut)));
+            controls.push(Control::button((strings::LOG_OUT.tr(), Msg::LogOut)));
         }
         controls
     }
@@ -548,7 +548,7 @@ impl Window {
             Control::button(("Settings", Destination::Tab(Tab::Settings))),
         ];
         if self.app.model.is_admin() {
-            controls.push(Control::button((strings::ADMIN, Screen::Admin)));
+            controls.push(Control::button((strings::ADMIN.tr(), Screen::Admin)));
         }
         controls.extend(sidebar::start_menu(self.app.cx()).into_items().map(Control::of_menu));
         controls.extend(sidebar::main_menu(self.app.cx()).into_items().map(Control::of_menu));
@@ -607,16 +607,16 @@ impl Window {
     fn settings(&self) -> Vec<Control> {
         let Some(settings) = self.app.settings() else { return Vec::new() };
         let screens = [
-            (strings::PICTURE_AND_STATUS, Screen::Profile),
-            (strings::NOTIFICATIONS, Screen::NotificationSettings),
-            (strings::TWO_FACTOR, Screen::TwoFactor),
-            (strings::LINK_A_DEVICE, Screen::LinkDevice),
+            (strings::PICTURE_AND_STATUS.tr(), Screen::Profile),
+            (strings::NOTIFICATIONS.tr(), Screen::NotificationSettings),
+            (strings::TWO_FACTOR.tr(), Screen::TwoFactor),
+            (strings::LINK_A_DEVICE.tr(), Screen::LinkDevice),
             ("Blocked people", Screen::Blocked),
         ];
         let mut controls = Vec::from_iter(screens.map(Control::button));
-        controls.push(Control::button((strings::LOG_OUT, Msg::LogOut)));
+        controls.push(Control::button((strings::LOG_OUT.tr(), Msg::LogOut)));
         let change_password = settings::Input::Toggle(settings::PasswordForm::Change);
-        controls.push(Control::button((strings::CHANGE_PASSWORD_ITEM, change_password)));
+        controls.push(Control::button((strings::CHANGE_PASSWORD_ITEM.tr(), change_password)));
         match settings.devices() {
             Ok(devices) => {
                 for listed in devices.iter().filter(|listed| !listed.own) {
@@ -633,20 +633,20 @@ impl Window {
 /// Whether a page waits for a room that is being created or joined. Only its title tells.
 fn is_stand_in(form: &Form) -> bool {
     let first_word = |title: &str| title.split(' ').next().unwrap_or_default().to_owned();
-    [first_word(&strings::creating(&"")), first_word(strings::JOINING)].contains(&first_word(&form.title))
+    [first_word(&strings::creating(&"")), first_word(strings::JOINING.tr())].contains(&first_word(&form.title))
 }
 
 fn header(chat: OpenChat<'_>) -> Vec<Control> {
     let mut controls = Vec::from_iter(chat.menu().into_items().map(Control::of_menu));
-    controls.push(Control::button((strings::EMOJI, app::Action::PickEmoji(EmojiTarget::Composer))));
+    controls.push(Control::button((strings::EMOJI.tr(), app::Action::PickEmoji(EmojiTarget::Composer))));
     controls.push(Control::text(chat.subtitle()));
     controls.extend(chat.about().map(|screen| Control::button((chat.title(), screen))));
     controls.extend(chat.pin_bar().map(|bar| Control::new(Kind::Entry, bar.text, Some(bar.jump))));
     controls.extend(chat.read_only_action().map(Control::button));
     if chat.chat.selecting {
-        controls.push(Control::button((strings::FORWARD_ITEM, chat::Input::ForwardSelected)));
-        controls.push(Control::button((strings::COPY_TEXT, chat::Input::CopySelected)));
-        controls.push(Control::button((strings::DELETE_FOR_EVERYBODY_ITEM, chat::Input::DeleteSelected)));
+        controls.push(Control::button((strings::FORWARD_ITEM.tr(), chat::Input::ForwardSelected)));
+        controls.push(Control::button((strings::COPY_TEXT.tr(), chat::Input::CopySelected)));
+        controls.push(Control::button((strings::DELETE_FOR_EVERYBODY_ITEM.tr(), chat::Input::DeleteSelected)));
     }
     controls
 }
@@ -682,8 +682,9 @@ fn above_composer(chat: OpenChat<'_>) -> Vec<Control> {
         controls.extend(offer.button.map(Control::button));
     }
     for file in chat.composer.staged(chat.cx.model) {
-        controls
-            .extend(file.describe.map(|screen| Control::button((strings::DESCRIBE, screen)).with_detail(&file.name)));
+        controls.extend(
+            file.describe.map(|screen| Control::button((strings::DESCRIBE.tr(), screen)).with_detail(&file.name)),
+        );
         controls.push(Control::new(Kind::File, file.name, Some(FileAction::Remove(file.source))));
     }
     controls

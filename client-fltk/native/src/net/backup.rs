@@ -75,7 +75,7 @@ fn reason(response: Response<impl Read>) -> String {
     {
         return text.trim().to_owned();
     }
-    format!("the server answered with HTTP status {}", response.status)
+    format!("the server answered with HTTP status {status}", status = response.status)
 }
 
 /// A stream that is read again after each timeout of its socket, so that a long wait can still be cancelled.

@@ -153,7 +153,7 @@ impl<W: Write> Download<W> {
             if status != 206 {
                 return Err(DownloadError::Interrupted(match status {
                     503 => "no reachable server has this file now".to_owned(),
-                    status => format!("{} answered with HTTP status {status}", from.address),
+                    status => format!("{address} answered with HTTP status {status}", address = from.address),
                 }));
             }
             self.0.append(body.take(left), progress).map_err(|error| match error {

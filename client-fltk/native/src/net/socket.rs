@@ -21,7 +21,7 @@ pub(super) enum SocketError {
     #[error("{}", explain(.0).map_or_else(|| .0.to_string(), str::to_owned))]
     Io(#[from] io::Error),
     /// TLS has failed, for example because of the certificate.
-    #[error("{}", tls::explain(.0).map_or_else(|| format!("TLS failed ({})", .0), str::to_owned))]
+    #[error("{}", tls::explain(.0).map_or_else(|| format!("TLS failed ({error})", error = .0), str::to_owned))]
     Tls(#[from] rustls::Error),
 }
 

@@ -21,9 +21,10 @@ use notify_rust::{Hint, NotificationHandle, Timeout, Urgency};
 pub(crate) use self::portal::{choose_destination, choose_files, watch_theme};
 pub(crate) use self::x11::{activate, beep, is_active, latin_letter, request_attention, set_dark_frame};
 use crate::notification::{Content, Kind};
+use crate::strings;
 
 /// Name of the modifier key for shortcuts, as it is shown in menus.
-pub(crate) const COMMAND_KEY: &str = "Ctrl";
+pub(crate) const COMMAND_KEY: i18n::Text = strings::CONTROL_KEY;
 /// The modifier key that makes the arrow keys move by words.
 pub(crate) const WORD_MODIFIER: Shortcut = Shortcut::Ctrl;
 
@@ -74,7 +75,11 @@ impl Notification {
         // to.
         let body = content.body.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
         let mut notification = notify_rust::Notification::new();
-        notification.appname("Samira").summary(&content.title).body(&body).action("default", "Open");
+        notification
+            .appname("Samira")
+            .summary(&content.title)
+            .body(&body)
+            .action("default", strings::OPEN_NOTIFICATION.tr());
         let sound = match kind {
             Kind::Message => {
                 notification.hint(Hint::Category("im.received".into()));

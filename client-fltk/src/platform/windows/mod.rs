@@ -32,8 +32,9 @@ use windows_sys::Win32::UI::WindowsAndMessaging::{
 
 pub(crate) use self::text::{draw_text, text_width};
 use crate::notification::{Content, Kind};
+use crate::strings;
 
-pub(crate) const COMMAND_KEY: &str = "Ctrl";
+pub(crate) const COMMAND_KEY: i18n::Text = strings::CONTROL_KEY;
 pub(crate) const WORD_MODIFIER: Shortcut = Shortcut::Ctrl;
 
 /// AppUserModelID, under which notifications appear.

@@ -9,20 +9,9 @@ use fltk::prelude::*;
 use super::Alarms;
 use super::layout::{Button, Target};
 use crate::look::paint::Rect;
+use crate::strings;
 use crate::view::accessibility::{node_at, node_of};
 use crate::view::ui::{Accessible, NodeIds, Ui};
-
-/// Tells a screen reader's user how to get to the buttons, which Tab does not reach.
-const HOW_TO_ANSWER: &str = "Press F6 to answer.";
-
-/// Name of the group, which has the focus while it absorbs typing.
-const HOW_TO_LEAVE: &str = "Alarms. Press F6 for the buttons, or Escape to go on.";
-
-/// The same as [`HOW_TO_ANSWER`], for the instructions that follow a call.
-const HOW_TO_REACH: &str = "Press F6 for the buttons.";
-
-/// Name of the group while it has only the banner of a call.
-const CALL: &str = "Call";
 
 /// Number for a node. It stays the same while other banners come and go, so that nothing is announced twice.
 fn number_of(key: impl Hash) -> u64 {
@@ -56,7 +45,7 @@ impl Accessible for Alarms {
         for banner in &state.banners {
             let placed = state.layout.banners.iter().find(|placed| placed.id == banner.id);
             let rect = placed.map(|placed| placed.rect).unwrap_or_default();
-            let hint = if banner.answers.is_empty() { "" } else { HOW_TO_ANSWER };
+            let hint = if banner.answers.is_empty() { "" } else { strings::HOW_TO_ANSWER.tr() };
             let parts = [&*banner.heading, &banner.text, hint].into_iter().filter(|part| !part.is_empty());
             let mut alert = node_in(rect, Role::Alert, &Vec::from_iter(parts).join("\n"));
             alert.set_live(Live::Assertive);
@@ -77,7 +66,8 @@ impl Accessible for Alarms {
         }
         children.extend(state.layout.button(Target::More).map(button_node));
         if let Some((call, placed)) = state.call.as_ref().zip(state.layout.call.as_ref()) {
-            let hint = if call.id().is_some() { HOW_TO_ANSWER } else { HOW_TO_REACH };
+            let hint =
+                if call.id().is_some() { strings::HOW_TO_ANSWER.tr() } else { strings::HOW_TO_REACH_BUTTONS.tr() };
             let mut alert = node_in(placed.rect, Role::Alert, &[call.title(), call.text(), hint].join("\n"));
             alert.set_live(Live::Assertive);
             children.push((number_of((call.id(), "call")), alert));
@@ -85,7 +75,7 @@ impl Accessible for Alarms {
             children.extend(state.layout.buttons.iter().filter(is_own).map(button_node));
         }
 
-        let name = if state.banners.is_empty() { CALL } else { HOW_TO_LEAVE };
+        let name = if state.banners.is_empty() { strings::CALL_GROUP.tr() } else { strings::HOW_TO_LEAVE_ALARMS.tr() };
         let mut group = node_of(&self.widget, Role::Group, name);
         group.set_children(Vec::from_iter(children.iter().map(|&(number, _)| ids.line(number))));
         nodes.push((ids.whole(), group));

@@ -71,18 +71,18 @@ impl CallBanner {
                 let answer = Effect::Call(incoming.answer.clone());
                 let decline = Effect::Call(incoming.decline.clone());
                 vec![
-                    self.button(strings::ANSWER_IN_BROWSER, Some(Icon::Phone), Style::Accept, answer),
-                    self.button(strings::DECLINE_CALL, Some(Icon::PhoneDown), Style::Decline, decline),
+                    self.button(strings::ANSWER_IN_BROWSER.tr(), Some(Icon::Phone), Style::Accept, answer),
+                    self.button(strings::DECLINE_CALL.tr(), Some(Icon::PhoneDown), Style::Decline, decline),
                 ]
             }
             Self::Handoff(handoff) => {
                 let plain = |label, effect| self.button(label, None, Style::Plain, effect);
                 let mut buttons = Vec::new();
                 if let Some(set_up) = &handoff.set_up_browser {
-                    buttons.push(plain(strings::SET_UP_BROWSER, Effect::Act(set_up.clone())));
+                    buttons.push(plain(strings::SET_UP_BROWSER.tr(), Effect::Act(set_up.clone())));
                 }
-                buttons.push(plain(strings::COPY_LINK, Effect::Act(handoff.copy_link.clone())));
-                buttons.push(plain(strings::DISMISS, Effect::Call(Input::Dismiss)));
+                buttons.push(plain(strings::COPY_LINK.tr(), Effect::Act(handoff.copy_link.clone())));
+                buttons.push(plain(strings::DISMISS.tr(), Effect::Call(Input::Dismiss)));
                 buttons
             }
         }

@@ -10,6 +10,7 @@ use client_core::layout::lay_out;
 
 use crate::look::paint::{BOLD, Face, PLAIN, Rect};
 use crate::look::sizes;
+use crate::view::shared_widths;
 
 /// Font of the main text, and the distance between the tops of two of its lines.
 const TEXT: Face = Face { bold: true, size: 18 };
@@ -33,7 +34,7 @@ pub(super) const SPACING: i32 = 10;
 pub(super) const ICON: i32 = 28;
 const ICON_INDENT: i32 = 44;
 
-const ANSWER_WIDTH: i32 = 156;
+const ANSWER_WIDTH_MIN: i32 = 156;
 const ANSWER_HEIGHT: i32 = 48;
 const LINK_HEIGHT: i32 = 32;
 
@@ -187,6 +188,7 @@ fn place(banner: &AlarmBanner, text_lines_max: usize, top: i32, width: i32) -> (
             for answer in &mut answers {
                 answer.rect.w = share - SPACING;
             }
+            shrink_to(&mut links, content.w);
         }
         let mut buttons = Vec::from_iter(answers.iter_mut().chain(&mut links));
         let first_row = if is_one_row { buttons.len() } else { banner.answers.len() };
@@ -242,10 +244,13 @@ fn wrap(text: &str, face: Face, width: i32, lines_max: usize) -> Vec<String> {
 
 fn answer_buttons(banner: &AlarmBanner) -> Vec<Button> {
     let has_answered = banner.answers.iter().any(|answer| answer.is_chosen);
+    // All answers have the same width, which leaves space for the check mark of the chosen one.
+    let widths = banner.answers.iter().map(|answer| ANSWER.width(answer.label).ceil() as i32 + sizes::ICON + SPACING);
+    let width = widths.fold(ANSWER_WIDTH_MIN, i32::max);
     let buttons = banner.answers.iter().map(|answer| Button {
         target: Target::Answer(banner.id, answer.label),
         label: answer.label.to_owned(),
-        rect: Rect::new(0, 0, ANSWER_WIDTH, ANSWER_HEIGHT),
+        rect: Rect::new(0, 0, width, ANSWER_HEIGHT),
         style: Style::Alarm(banner.tone),
         icon: answer.is_chosen.then_some(Icon::Check),
         is_filled: answer.is_chosen || (answer.is_enabled && !has_answered),
@@ -274,6 +279,18 @@ fn link_buttons(banner: &AlarmBanner) -> Vec<Button> {
 /// Width of a row of buttons, with a space for each.
 pub(super) fn width_of(buttons: &[Button]) -> i32 {
     buttons.iter().map(|button| button.rect.w + SPACING).sum()
+}
+
+/// Narrows a row of buttons that is wider than `width`.
+pub(super) fn shrink_to(buttons: &mut [Button], width: i32) {
+    if width_of(buttons) - SPACING <= width {
+        return;
+    }
+    let needed = Vec::from_iter(buttons.iter().map(|button| button.rect.w));
+    let widths = shared_widths(&needed, width - SPACING * (buttons.len() as i32 - 1));
+    for (button, width) in buttons.iter_mut().zip(widths) {
+        button.rect.w = width;
+    }
 }
 
 /// Puts buttons side by side from `left` on, centred vertically on `middle`.

@@ -79,9 +79,14 @@ fn draw_button(button: &Button, is_hovered: bool, has_cursor: bool, palette: &Pa
     let mut label = rect;
     if let Some(icon) = button.icon {
         let mark_width = sizes::ICON + sizes::GAP;
-        let left = rect.x + (rect.w - mark_width - face.width(&button.label).ceil() as i32) / 2;
+        let left = rect.x + ((rect.w - mark_width - face.width(&button.label).ceil() as i32) / 2).max(sizes::GAP);
         paint::icon(icon, Rect { x: left, w: sizes::ICON, ..rect }, sizes::ICON, ink);
         label = Rect { x: rect.x + mark_width, w: rect.w - mark_width, ..rect };
     }
-    paint::centered(&button.label, label, face, ink);
+    paint::centered_label(
+        &button.label,
+        Rect { x: label.x + sizes::GAP, w: label.w - 2 * sizes::GAP, ..label },
+        face,
+        ink,
+    );
 }

@@ -4,7 +4,7 @@ use accesskit::Role;
 use client_core::app::chat::OpenChat;
 use client_core::app::composer::Input;
 use client_core::app::files::StagedFile;
-use client_core::app::{FileAction, Msg, strings};
+use client_core::app::{FileAction, Msg};
 use client_core::icon::Icon;
 use fltk::app;
 use fltk::enums::Event;
@@ -14,6 +14,7 @@ use fltk::widget::Widget;
 use crate::look::images::{self, Images};
 use crate::look::paint::{self, BADGE, BOLD, PLAIN, Rect, SMALL, SMALL_BOLD};
 use crate::look::{Palette, sizes};
+use crate::strings;
 use crate::view::accessibility::AccessibleText;
 use crate::view::{Ui, canvas};
 
@@ -60,7 +61,7 @@ fn describe(chat: OpenChat<'_>) -> Option<String> {
     }
     let context = chat.composer_context().map(|(title, text)| format!("{title}: {text}"));
     let files =
-        chat.composer.staged(chat.cx.model).into_iter().map(|file| format!("Attached: {}, {}", file.name, file.detail));
+        chat.composer.staged(chat.cx.model).into_iter().map(|file| strings::attached_file(&file.name, &file.detail));
     context.into_iter().chain(files).reduce(|all, next| format!("{all}. {next}"))
 }
 
@@ -115,12 +116,12 @@ fn draw_file(file: &StagedFile, place: Rect, palette: &Palette, all: &mut Images
     paint::icon(Icon::Close, Rect { x: name.x + name.w, w: REMOVE, ..place }, 16, palette.text_dim);
     let mut detail = name.moved(0, name.h);
     if file.describe.is_some() {
-        let w = BADGE.width(strings::DESCRIPTION_BADGE).ceil() as i32 + 10;
+        let w = BADGE.width(strings::DESCRIPTION_BADGE.tr()).ceil() as i32 + 10;
         let badge = Rect::new(detail.x, detail.y + 1, w, detail.h - 2);
         let (ground, text) =
             if file.is_described { (palette.accent_fill, palette.on_fill) } else { (palette.raised, palette.accent) };
         paint::boxed(badge, 4, ground, if file.is_described { ground } else { text });
-        paint::centered(strings::DESCRIPTION_BADGE, badge, BADGE, text);
+        paint::centered(strings::DESCRIPTION_BADGE.tr(), badge, BADGE, text);
         detail = Rect { x: detail.x + w + 6, w: detail.w - w - 6, ..detail };
     }
     paint::line(&file.detail, detail, SMALL, palette.text_dim);
@@ -137,9 +138,9 @@ fn draw_files(chat: OpenChat<'_>, rect: Rect, palette: &Palette, all: &mut Image
     if is_on {
         paint::rounded(check.inset(3), 2, palette.accent);
     }
-    let used = paint::line(strings::SEND_AS_FILES, line, SMALL, palette.text) + 12;
+    let used = paint::line(strings::SEND_AS_FILES.tr(), line, SMALL, palette.text) + 12;
     let rgb = if is_on { palette.warning_text } else { palette.text_dim };
-    paint::line(about, Rect { x: line.x + used, w: line.w - used, ..line }, SMALL, rgb);
+    paint::label(about, Rect { x: line.x + used, w: line.w - used, ..line }, SMALL, rgb);
 }
 
 fn list_height(chat: OpenChat<'_>) -> i32 {

@@ -32,7 +32,7 @@ impl CallBar {
     pub(super) fn new(ui: &Ui) -> Self {
         let mut bar = Widget::new(0, 0, 0, 0, None);
         AccessibleText::add(ui, &bar, Role::Status, true, text);
-        let join = Button::with_state(ui, Style::Primary, strings::JOIN_IN_BROWSER, |app| {
+        let join = Button::with_state(ui, Style::Primary, strings::JOIN_IN_BROWSER.tr(), |app| {
             app.room_call_bar()?.join.map(Msg::Calls)
         });
         {
@@ -51,7 +51,7 @@ impl CallBar {
         if call.is_none() {
             return top;
         }
-        let join_width = self.join.text_width() - SPACING;
+        let join_width = (self.join.text_width() - SPACING).min(w * 2 / 5);
         self.bar.resize(x, top, w, HEIGHT);
         self.join.resize(
             x + w - sizes::PAD - join_width,
@@ -65,7 +65,7 @@ impl CallBar {
 
 fn text(app: &App) -> Option<String> {
     let call = app.room_call_bar()?;
-    Some(strings::dotted([call.text.as_str(), if call.is_full { strings::CALL_IS_FULL } else { "" }]))
+    Some(strings::dotted([call.text.as_str(), if call.is_full { strings::CALL_IS_FULL.tr() } else { "" }]))
 }
 
 /// Draws the bar. `button_left` is the left edge of the button, if that is shown.
@@ -79,7 +79,8 @@ fn draw(bar: Rect, button_left: Option<i32>, ui: &Ui) {
 
     let left = bar.x + MARGIN + sizes::AVATAR + SPACING;
     let right = button_left.unwrap_or(bar.x + bar.w) - SPACING;
-    let text_width = paint::line(&text, Rect { x: left, w: right - left, ..bar }, PLAIN, palette.text);
+    paint::label(&text, Rect { x: left, w: right - left, ..bar }, PLAIN, palette.text);
+    let text_width = PLAIN.width(&text).ceil() as i32;
     let avatars_left = left + text_width + SPACING;
     if avatars_left + call.avatars.len() as i32 * AVATAR_STEP <= right {
         for (avatar, index) in call.avatars.iter().zip(0..) {

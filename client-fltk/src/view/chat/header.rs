@@ -3,7 +3,7 @@
 use accesskit::Role;
 use client_core::app::chat::{Input, OpenChat};
 use client_core::app::describe::{Avatar, conversations};
-use client_core::app::{App, Destination, List, Msg, Scope, Screen, strings};
+use client_core::app::{App, Destination, List, Msg, Scope, Screen};
 use client_core::icon::Icon;
 use fltk::prelude::*;
 use fltk::widget::Widget;
@@ -11,6 +11,7 @@ use fltk::widget::Widget;
 use super::call_bar::CallBar;
 use crate::look::paint::{self, BOLD, Rect, SMALL};
 use crate::look::sizes;
+use crate::strings;
 use crate::view::accessibility::AccessibleText;
 use crate::view::button::{Button, Style};
 use crate::view::{Ui, show};
@@ -66,8 +67,8 @@ impl Header {
         let panel = |icon, label, screen: Screen| {
             Button::with_state(ui, Style::Icon(icon), label, move |app| Some(app.toggle_panel(screen.clone())))
         };
-        let back = Button::new(ui, Style::Icon(Icon::Back), strings::BACK, || Msg::Back);
-        let close_thread = Button::with_state(ui, Style::Icon(Icon::Back), strings::CLOSE_THREAD, |app| {
+        let back = Button::new(ui, Style::Icon(Icon::Back), strings::BACK.tr(), || Msg::Back);
+        let close_thread = Button::with_state(ui, Style::Icon(Icon::Back), strings::CLOSE_THREAD.tr(), |app| {
             app.conversation().map(Destination::Conversation)
         });
         let about = Button::with_state(ui, Style::Area, "", |app| Some(app.toggle_panel(app.chat()?.about()?)));
@@ -81,20 +82,22 @@ impl Header {
             back,
             close_thread,
             about,
-            raise_alarm: Button::new(ui, Style::Danger, strings::RAISE_ALARM, || Screen::RaiseAlarm),
-            call: Button::with_state(ui, Style::Icon(Icon::Phone), strings::CALL_IN_BROWSER, |app| {
+            raise_alarm: Button::new(ui, Style::Danger, strings::RAISE_ALARM.tr(), || Screen::RaiseAlarm),
+            call: Button::with_state(ui, Style::Icon(Icon::Phone), strings::CALL_IN_BROWSER.tr(), |app| {
                 Some(Msg::Calls(app.call_buttons()?.voice))
             }),
-            pinned: panel(Icon::Pin, strings::PINNED_MESSAGES, Screen::Messages(List::Pinned)),
-            members: panel(Icon::People, strings::MEMBERS, Screen::Members),
-            search: panel(Icon::Search, strings::SEARCH_HERE_TITLE, Screen::Search(Scope::Here)),
-            copy: Button::new(ui, Style::Icon(Icon::Copy), "Copy", || Input::CopySelected),
-            forward: Button::new(ui, Style::Icon(Icon::Share), strings::FORWARD_ITEM, || Input::ForwardSelected),
-            delete: Button::new(ui, Style::Icon(Icon::Trash), "Delete…", || Input::DeleteSelected),
-            cancel_selection: Button::new(ui, Style::Icon(Icon::Close), strings::CANCEL, || Msg::Back),
-            more: Button::with_menu(ui, Icon::More, strings::MORE_ITEMS, |app| Some(app.chat()?.menu().convert())),
+            pinned: panel(Icon::Pin, strings::PINNED_MESSAGES.tr(), Screen::Messages(List::Pinned)),
+            members: panel(Icon::People, strings::MEMBERS.tr(), Screen::Members),
+            search: panel(Icon::Search, strings::SEARCH_HERE_TITLE.tr(), Screen::Search(Scope::Here)),
+            copy: Button::new(ui, Style::Icon(Icon::Copy), strings::COPY_TEXT.tr(), || Input::CopySelected),
+            forward: Button::new(ui, Style::Icon(Icon::Share), strings::FORWARD_ITEM.tr(), || Input::ForwardSelected),
+            delete: Button::new(ui, Style::Icon(Icon::Trash), strings::DELETE_SELECTED_ITEM.tr(), || {
+                Input::DeleteSelected
+            }),
+            cancel_selection: Button::new(ui, Style::Icon(Icon::Close), strings::CANCEL.tr(), || Msg::Back),
+            more: Button::with_menu(ui, Icon::More, strings::MORE_ITEMS.tr(), |app| Some(app.chat()?.menu().convert())),
             call_bar: CallBar::new(ui),
-            pin_bar: Button::with_state(ui, Style::Bar(Icon::Pin, strings::PINNED_MESSAGE), "", |app| {
+            pin_bar: Button::with_state(ui, Style::Bar(Icon::Pin, strings::PINNED_MESSAGE.tr()), "", |app| {
                 Some(app.chat()?.pin_bar()?.jump)
             }),
         }
@@ -137,7 +140,9 @@ impl Header {
         let is_plain = !is_selecting && chat.chat.thread().is_none();
         let is_on_cluster = conversations::is_on_cluster(chat.id());
         let has_alarm_button = !is_selecting && chat.may_raise_alarm();
-        let alarm_width = if has_alarm_button { self.raise_alarm.text_width() - sizes::GAP } else { 0 };
+        // In a narrow window a long label wraps, so that the title keeps its space.
+        let alarm_width = (self.raise_alarm.text_width() - sizes::GAP).min((right - left) * 2 / 5);
+        let alarm_width = if has_alarm_button { alarm_width } else { 0 };
         let has_call_button = is_plain && app.call_buttons().is_some();
         let call_width = if has_call_button { sizes::ICON_BUTTON + sizes::GAP } else { 0 };
         let title_end = left + alarm_width + call_width + if is_selecting { 0 } else { TITLE };
@@ -169,7 +174,9 @@ impl Header {
         show(&mut *self.raise_alarm, has_alarm_button);
         if has_alarm_button {
             right -= alarm_width + sizes::GAP;
-            self.raise_alarm.resize(right, top + (sizes::HEADER - ALARM_BUTTON) / 2, alarm_width, ALARM_BUTTON);
+            let is_wrapped = BOLD.width(strings::RAISE_ALARM.tr()) > f64::from(alarm_width - 2 * sizes::GAP);
+            let height = if is_wrapped { sizes::FIELD } else { ALARM_BUTTON };
+            self.raise_alarm.resize(right, top + (sizes::HEADER - height) / 2, alarm_width, height);
         }
         right
     }
@@ -187,9 +194,9 @@ fn heading(chat: OpenChat<'_>) -> String {
 /// Label of the button that opens the screen of [`OpenChat::about`].
 fn label_of(about: &Screen) -> &'static str {
     match about {
-        Screen::Topic => strings::SHOW_TOPIC,
-        Screen::Members => strings::MEMBERS,
-        _ => strings::VIEW_PROFILE,
+        Screen::Topic => strings::SHOW_TOPIC.tr(),
+        Screen::Members => strings::MEMBERS.tr(),
+        _ => strings::VIEW_PROFILE.tr(),
     }
 }
 
@@ -202,7 +209,7 @@ fn draw(header: Rect, mut title: Rect, ui: &Ui) {
     let Some(chat) = app.chat() else { return };
     if chat.chat.selecting {
         if title.w >= TITLE_MIN {
-            paint::line(&chat.selection_title(), title, BOLD, palette.text);
+            paint::label(&chat.selection_title(), title, BOLD, palette.text);
         }
         return;
     }

@@ -285,7 +285,7 @@ impl Grid {
         let palette = self.ui.palette();
         let window = Rect::of(&self.widget);
         if state.cells.is_empty() {
-            return paint::paragraph(strings::NO_SUCH_EMOJI, window, PLAIN, palette.text_dim);
+            return paint::paragraph(strings::NO_SUCH_EMOJI.tr(), window, PLAIN, palette.text_dim);
         }
 
         draw::push_clip(window.x, window.y, window.w, window.h);
@@ -321,7 +321,7 @@ impl Accessible for Grid {
         let state = self.state.borrow();
         let label = match state.headings.get(self.section_in_view()) {
             Some(&(title, _)) if !state.cells.is_empty() => title,
-            Some(_) | None => strings::NO_SUCH_EMOJI,
+            Some(_) | None => strings::NO_SUCH_EMOJI.tr(),
         };
         let own = nodes.len();
         nodes.push((ids.whole(), node_of(&self.widget, Role::Group, label)));

@@ -11,6 +11,7 @@ use fltk::prelude::*;
 use super::buffer::Buffer;
 use super::{Field, FieldKind};
 use crate::look::{sizes, toolkit};
+use crate::strings;
 use crate::view::keys::{self, InField};
 use crate::view::pop_up::Choice;
 use crate::view::{repaint, wheel};
@@ -83,13 +84,13 @@ impl Field {
         };
         let mut clipboard = Vec::new();
         if self.selected().is_some() {
-            clipboard.push(item(Icon::Cut, "Cut", 'x', InField::Cut));
-            clipboard.push(item(Icon::Copy, "Copy", 'c', InField::Copy));
+            clipboard.push(item(Icon::Cut, strings::CUT.tr(), 'x', InField::Cut));
+            clipboard.push(item(Icon::Copy, strings::COPY_TEXT.tr(), 'c', InField::Copy));
         }
-        clipboard.push(item(Icon::Paste, "Paste", 'v', InField::Paste));
+        clipboard.push(item(Icon::Paste, strings::PASTE.tr(), 'v', InField::Paste));
         let editing = vec![
-            item(Icon::Select, "Select all", 'a', InField::SelectAll),
-            item(Icon::Reply, "Undo", 'z', InField::Undo),
+            item(Icon::Select, strings::SELECT_ALL_TEXT.tr(), 'a', InField::SelectAll),
+            item(Icon::Reply, strings::UNDO_TYPING.tr(), 'z', InField::Undo),
         ];
         self.ui.pop_up(at, Menu::of_groups([clipboard, editing]));
     }

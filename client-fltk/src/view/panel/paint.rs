@@ -48,7 +48,10 @@ fn draw_icon(row: &Row, area: Rect, rgb: Rgb) -> Rect {
 /// Widths of an item's texts and of its tag, in a row of this width.
 fn item_layout(row: &Row, tag: &str, width: i32) -> (i32, i32) {
     let inner = width - 2 * MARGIN - indent(row) - if row.press.is_some() { ARROW } else { 0 };
-    let tag = if tag.is_empty() { 0 } else { (SMALL_BOLD.width(tag).ceil() as i32 + 2).min(inner / 3) };
+    // A tag gets a third of the row, or all that the texts leave. Beyond that it wraps.
+    let texts_width = PLAIN.width(&row.label).max(SMALL.width(&row.detail)).ceil() as i32;
+    let tag_width_max = (inner / 3).max(inner - texts_width - 12);
+    let tag = if tag.is_empty() { 0 } else { (SMALL_BOLD.width(tag).ceil() as i32 + 2).min(tag_width_max) };
     (inner - tag - 12, tag)
 }
 
@@ -76,13 +79,14 @@ pub(super) fn height(row: &Row, width: i32) -> i32 {
         RowKind::Heading => 32,
         RowKind::Link { .. } => 44,
         RowKind::Text { .. } => paint::height_of_lines(&row.label, width - 2 * MARGIN, PLAIN) + 16,
-        RowKind::Switch(_) => sizes::LINE + paint::height_of_lines(&row.detail, beside_switch(width), SMALL) + 16,
+        RowKind::Switch(_) => height_of_texts(row, PLAIN, beside_switch(width)) + 16,
         RowKind::Button { .. } | RowKind::Cancel => sizes::FIELD + 16,
         RowKind::Step { .. } => super::guide::step_height(row, width),
         RowKind::Entry { .. } => 52,
-        RowKind::Item { tag, .. } => {
-            let (width, _) = item_layout(row, tag, width);
-            height_of_texts(row, PLAIN, width) + 16
+        RowKind::Item { tag, is_alert } => {
+            let (width, tag_width) = item_layout(row, tag, width);
+            let tag_face = if *is_alert { SMALL_BOLD } else { SMALL };
+            height_of_texts(row, PLAIN, width).max(paint::height_of_lines(tag, tag_width, tag_face)) + 16
         }
         RowKind::Choice(_) => height_of_texts(row, PLAIN, width - 2 * MARGIN - RADIO.1) + 16,
         RowKind::Portrait(_) => avatars::SIDE + height_of_texts(row, BOLD, width - 2 * MARGIN) + 28,
@@ -143,22 +147,25 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
         paint::rounded_line(outline.inset(1), sizes::FIELD_RADIUS, 1, palette.accent);
     }
     match &row.kind {
-        RowKind::Heading => _ = paint::line(&row.label, Rect { y: inner.y + 4, ..inner }, SMALL_BOLD, palette.text_dim),
+        RowKind::Heading => paint::label(&row.label, Rect { y: inner.y + 4, ..inner }, SMALL_BOLD, palette.text_dim),
         &RowKind::Text { is_dim } => {
             let rgb = if is_dim { palette.text_dim } else { palette.text };
             paint::lines(&row.label, (inner.x, inner.y), inner.w, PLAIN, rgb);
         }
         &RowKind::Switch(on) => {
-            let width = beside_switch(rect.w);
-            paint::line(&row.label, Rect { w: width, h: sizes::LINE, ..inner }, PLAIN, palette.text);
-            paint::lines(&row.detail, (inner.x, inner.y + sizes::LINE), width, SMALL, palette.text_dim);
+            texts(row, PLAIN, (inner.x, inner.y), beside_switch(rect.w), palette);
             paint::switch(inner, on, palette);
         }
         &RowKind::Link { is_danger } => {
             // Without an icon, only its colour shows that a row can be pressed.
             let ordinary = if row.icon.is_some() { palette.text } else { palette.accent };
             let beside = draw_icon(row, inner, if is_danger { palette.danger_text } else { palette.text_dim });
-            paint::line(&row.label, beside, PLAIN, if is_danger { palette.danger_text } else { ordinary });
+            paint::label(
+                &row.label,
+                Rect { y: rect.y, h: rect.h, ..beside },
+                PLAIN,
+                if is_danger { palette.danger_text } else { ordinary },
+            );
         }
         &RowKind::Button { is_danger } => {
             let fill = if row.press.is_none() {
@@ -171,7 +178,7 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
                 palette.accent_fill
             };
             paint::rounded(inner, sizes::FIELD_RADIUS, fill);
-            paint::centered(&row.label, inner, BOLD, palette.on_fill);
+            paint::centered_label(&row.label, inner.inset(sizes::GAP), BOLD, palette.on_fill);
             if has_cursor {
                 paint::rounded_line(inner.inset(2), sizes::FIELD_RADIUS, 1, palette.on_fill);
             }
@@ -179,7 +186,7 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
         RowKind::Cancel => {
             paint::rounded(inner, sizes::FIELD_RADIUS, if is_hovered { palette.selected } else { palette.raised });
             paint::rounded_line(inner, sizes::FIELD_RADIUS, 1, if has_cursor { palette.accent } else { palette.line });
-            paint::centered(&row.label, inner, PLAIN, palette.text);
+            paint::centered_label(&row.label, inner.inset(sizes::GAP), PLAIN, palette.text);
         }
         RowKind::Entry { avatar, tag, is_tag_action, is_alert } => {
             paint::picture(avatar, (inner.x, inner.y), Some(ground), palette);
@@ -203,7 +210,8 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
             let (face, rgb) = if *is_alert { (SMALL_BOLD, palette.danger_text) } else { (SMALL, palette.text_dim) };
             let right = inner.x + width + 12 + tag_width;
             let tag_width = tag_width.min(face.width(tag).ceil() as i32 + 1);
-            paint::line(tag, Rect { x: right - tag_width, w: tag_width, ..place }, face, rgb);
+            let tag_height = place.h.max(paint::height_of_lines(tag, tag_width, face));
+            paint::label(tag, Rect::new(right - tag_width, place.y, tag_width, tag_height), face, rgb);
             if row.press.is_some() {
                 paint::icon(
                     Icon::Forward,

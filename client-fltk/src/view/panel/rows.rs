@@ -284,7 +284,7 @@ impl Accessible for Rows {
                 RowKind::Choice(_) => (Role::RadioButton, row.label.clone()),
                 RowKind::Item { tag, .. } if tag.is_empty() => (item, row.label.clone()),
                 RowKind::Item { tag, .. } => (item, format!("{}, {tag}", row.label)),
-                RowKind::Step { is_done: true, .. } => (item, format!("{}, {}", row.label, strings::STEP_DONE)),
+                RowKind::Step { is_done: true, .. } => (item, format!("{}, {}", row.label, strings::STEP_DONE.tr())),
                 RowKind::Step { is_done: false, .. } => (item, row.label.clone()),
                 RowKind::Switch(_) => (Role::Switch, row.label.clone()),
                 RowKind::Link { .. } | RowKind::Button { .. } | RowKind::Cancel => (Role::Button, row.label.clone()),

@@ -5,10 +5,11 @@ use client_core::icon::Icon;
 use client_core::layout::fitted;
 use fltk::prelude::*;
 
-use crate::look::paint::{self, BOLD, Face, Rect, SMALL};
+use crate::look::paint::{self, BOLD, Face, PLAIN, Rect, SMALL};
 use crate::look::{Palette, Rgb, avatars, sizes};
 use crate::view::button::Button;
 use crate::view::field::Field;
+use crate::view::shared_widths;
 use crate::view::welcome::HEADLINE;
 
 /// Space around the parts of a card.
@@ -95,12 +96,42 @@ impl Column {
     /// Adds a line with right-aligned buttons, and returns the free rectangle to their left.
     pub(super) fn buttons(&mut self, buttons: &mut [&mut Button]) -> Rect {
         let mut line = self.take(sizes::FIELD);
-        for button in buttons.iter_mut().rev() {
-            let w = button.text_width();
+        let mut widths = Vec::from_iter(buttons.iter().map(|button| button.text_width()));
+        if width_of(buttons) > line.w {
+            widths = shared_widths(&widths, line.w - 2 * EDGE * (buttons.len() as i32 - 1));
+        }
+        for (button, w) in buttons.iter_mut().zip(widths).rev() {
             line.w -= w + 2 * EDGE;
             button.resize(line.x + line.w + 2 * EDGE, line.y, w, line.h);
         }
         line
+    }
+
+    /// Adds buttons with a text before them, or above them if one line is too short.
+    pub(super) fn labelled_buttons(&mut self, text: &str, buttons: &mut [&mut Button]) {
+        if PLAIN.width(text).ceil() as i32 + width_of(buttons) > self.rest.w - 2 * sizes::PAD {
+            self.text(text, PLAIN, self.palette.text);
+            self.buttons(buttons);
+        } else {
+            let rest = self.buttons(buttons);
+            self.put(text, Rect { y: rest.y + 10, ..rest }, PLAIN, self.palette.text);
+        }
+    }
+
+    /// Adds options that fill a line, or two lines if their labels need that.
+    pub(super) fn choices(&mut self, buttons: &mut [&mut Button]) {
+        let needed = |button: &&mut Button| BOLD.width(&button.label()).ceil() as i32 + 3 * EDGE;
+        let total = self.rest.w - 2 * sizes::PAD + EDGE;
+        let fits = buttons.iter().map(needed).sum::<i32>() <= total;
+        let per_line = if fits { buttons.len() } else { buttons.len().div_ceil(2) };
+        for buttons in buttons.chunks_mut(per_line) {
+            let mut line = self.take(sizes::FIELD);
+            let widths = shared_widths(&Vec::from_iter(buttons.iter().map(needed)), total);
+            for (button, w) in buttons.iter_mut().zip(widths) {
+                button.resize(line.x, line.y, w - EDGE, line.h);
+                line.x += w;
+            }
+        }
     }
 
     pub(super) fn field(&mut self, field: &mut Field, buttons: &mut [&mut Button], result: Option<(bool, &str)>) {
@@ -127,4 +158,9 @@ impl Column {
             paint::lines(text, (place.x, place.y + by), place.w, *face, *rgb);
         }
     }
+}
+
+/// Width that buttons need in one line, each with its distance to what is before it.
+fn width_of(buttons: &[&mut Button]) -> i32 {
+    buttons.iter().map(|button| button.text_width() + 2 * EDGE).sum()
 }

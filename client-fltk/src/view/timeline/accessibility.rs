@@ -5,13 +5,14 @@ use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
 use client_core::app::chat::{Input, OpenChat, RowContent, RowId};
-use client_core::app::{App, Msg, strings};
+use client_core::app::{App, Msg};
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
 use super::super::Ui;
 use super::super::ui::{Accessible, NodeIds};
 use super::{TimelineState, cards};
+use crate::strings;
 use crate::view::accessibility::{node_at, node_of};
 
 /// The visible rows and the focused one.
@@ -37,20 +38,23 @@ fn accessible_label(chat: OpenChat<'_>, row_id: RowId, shown: &str) -> Option<St
         return Some(match found {
             RowContent::Notice(_, text) => return (!text.is_empty()).then_some(text),
             RowContent::Backlog => chat.backlog_label(),
-            _ => "Some messages are not loaded yet".to_owned(),
+            _ => strings::MESSAGES_NOT_LOADED.to_string(),
         });
     };
 
-    let who = body.by.map_or_else(|| "You".to_owned(), |user| chat.cx.model.sender_name(chat.id(), user));
+    let who =
+        body.by.map_or_else(|| strings::OWN_SENDER.to_string(), |user| chat.cx.model.sender_name(chat.id(), user));
     let how_far = match body.delivery {
-        _ if found.is_refused() => ", not sent",
+        _ if found.is_refused() => &format!(", {}", strings::NOT_SENT_TAG),
         Some(delivery) => &format!(", {}", strings::delivery(delivery)),
         None => "",
     };
     let edited = chat.edit_label(row_id).map(|word| format!(", {word}")).unwrap_or_default();
     let mut label = format!("{who}, {}{how_far}{edited}: {shown}", strings::clock(body.time_ms));
-    label.extend(chat.cards(row_id).iter().map(|card| format!(". File {}", cards::accessible_label(card))));
-    label.extend(chat.quote(row_id).map(|quote| format!(". In reply to: {}", quote.text)));
+    label.extend(
+        chat.cards(row_id).iter().map(|card| format!(". {}", strings::file_in_message(&cards::accessible_label(card)))),
+    );
+    label.extend(chat.quote(row_id).map(|quote| format!(". {}", strings::in_reply_to_text(&quote.text))));
     label.extend(chat.reactions(row_id).iter().map(|one| format!(". {} {}", one.emoji, one.count)));
     label.extend(chat.replies(row_id).map(|replies| format!(". {}", replies.label)));
     Some(label)
@@ -63,7 +67,7 @@ impl Accessible for AccessibleTimeline {
         let x = self.widget.x();
         let y = self.widget.y();
         let own = nodes.len();
-        nodes.push((ids.whole(), node_of(&self.widget, Role::List, "Messages")));
+        nodes.push((ids.whole(), node_of(&self.widget, Role::List, strings::MESSAGES.tr())));
         let mut children = Vec::new();
         let in_sight = |top: i32, h: i32| top + h > 0 && top < self.widget.h();
         for row in state.rows.iter().filter(|row| in_sight(row.top, row.h) || state.cursor == Some(row.id)) {

@@ -27,7 +27,7 @@ const TEXT_LINE: i32 = 18;
 const STATUS: i32 = 28;
 
 /// Width of the area at the right end of a card or status bar in which a click presses its button, in pixels.
-const BUTTON: i32 = 60;
+const BUTTON_WIDTH_MIN: i32 = 60;
 
 /// Diameter of the play symbol on a video.
 const VIDEO_BUTTON: i32 = 52;
@@ -105,8 +105,10 @@ fn status_bar(place: Rect) -> Rect {
 }
 
 /// The place of the button at the right end of a file's card or of a status bar.
-fn button_of(bar: Rect) -> Rect {
-    Rect { x: bar.x + bar.w - BUTTON, w: BUTTON, ..bar }
+fn button_of(card: &Card, bar: Rect) -> Rect {
+    let label_width = SMALL_BOLD.width(card.button.unwrap_or_default()).ceil() as i32;
+    let w = (label_width + 2 * PADDING).min(bar.w / 2).max(BUTTON_WIDTH_MIN);
+    Rect { x: bar.x + bar.w - w, w, ..bar }
 }
 
 /// The place of the icon or the play button at the left of a card.
@@ -118,9 +120,9 @@ fn symbol_of(place: Rect) -> Rect {
 pub(super) fn click(chat: OpenChat<'_>, row_id: RowId, text: Rect, x: i32, y: i32) -> Option<Action> {
     let (card, place) = placed(chat, row_id, text).into_iter().find(|(_, place)| place.contains(x, y))?;
     let is_on_button = match kind(&card) {
-        Kind::Visual(_) => card.has_status && button_of(status_bar(place)).contains(x, y),
+        Kind::Visual(_) => card.has_status && button_of(&card, status_bar(place)).contains(x, y),
         Kind::Audio { .. } => symbol_of(place).contains(x, y),
-        Kind::File => button_of(place).contains(x, y),
+        Kind::File => button_of(&card, place).contains(x, y),
     };
     if is_on_button || card.is_playable() { card.button.map(|_| card.press()) } else { card.view() }
 }
@@ -188,16 +190,20 @@ fn draw_visual(card: &Card, place: Rect, grounds: Grounds, palette: &Palette, im
     }
 
     let duration = card.media.as_ref().and_then(|media| media.duration_ms).map(strings::duration);
-    let badge = duration.as_deref().or((!card.description.is_empty()).then_some(strings::DESCRIPTION_BADGE));
+    let badge = duration.as_deref().or((!card.description.is_empty()).then_some(strings::DESCRIPTION_BADGE.tr()));
     if card.has_status {
         let bar = status_bar(place);
         paint::fill(bar, grounds.card);
         draw_detail(
             card,
-            Rect { x: bar.x + PADDING, w: bar.w - PADDING - card.button.map_or(PADDING, |_| BUTTON), ..bar },
+            Rect {
+                x: bar.x + PADDING,
+                w: bar.w - PADDING - card.button.map_or(PADDING, |_| button_of(card, bar).w),
+                ..bar
+            },
             palette,
         );
-        card.button.inspect(|label| paint::centered(label, button_of(bar), SMALL_BOLD, palette.accent));
+        card.button.inspect(|label| paint::centered_label(label, button_of(card, bar), SMALL_BOLD, palette.accent));
     } else if let Some(badge) = badge {
         let w = BADGE.width(badge).ceil() as i32 + 12;
         let frame = Rect::new(place.x + PADDING, place.y + place.h - PADDING - TEXT_LINE, w, TEXT_LINE);
@@ -249,15 +255,15 @@ fn draw_file(card: &Card, place: Rect, palette: &Palette) {
 
     let left = symbol.x + symbol.w + 10;
     let name = Rect::new(left, place.y + place.h / 2 - TEXT_LINE, place.x + place.w - PADDING - left, TEXT_LINE);
-    let beside_button = Rect { w: name.w - card.button.map_or(0, |_| BUTTON - PADDING), ..name };
-    let mut button = button_of(place);
+    let mut button = button_of(card, place);
+    let beside_button = Rect { w: name.w - card.button.map_or(0, |_| button.w - PADDING), ..name };
     // A long name gets the whole first line, and the button moves down beside the detail.
     if BOLD.width(&card.name) > f64::from(beside_button.w) {
         button = Rect { y: name.y + TEXT_LINE, h: TEXT_LINE, ..button };
     }
     paint::file_name(&card.name, name, BOLD, palette.text);
     draw_detail(card, beside_button.moved(0, TEXT_LINE), palette);
-    card.button.inspect(|label| paint::centered(label, button, SMALL_BOLD, palette.accent));
+    card.button.inspect(|label| paint::centered_label(label, button, SMALL_BOLD, palette.accent));
 }
 
 fn draw_detail(card: &Card, line: Rect, palette: &Palette) {

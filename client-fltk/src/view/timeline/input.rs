@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use client_core::app::chat::{Input, OpenChat, RowId};
-use client_core::app::{Action, MenuItem, Msg, Screen, strings};
+use client_core::app::{Action, MenuItem, Msg, Screen};
 use client_core::icon::Icon;
 use client_core::layout::word_at;
 use fltk::app;
@@ -19,6 +19,7 @@ use super::layout::Cache;
 use super::layout::Row;
 use super::{ARROW, Anchor, BAR_REACH, Point, TextSelection, TimelineState, WHEEL};
 use crate::look::toolkit;
+use crate::strings;
 
 /// Pixels scrolled per mouse movement beyond the edge while selecting text.
 const DRAG: i32 = 20;
@@ -230,7 +231,7 @@ fn show_menu(state: &RefCell<TimelineState>, ui: &Ui, chat: OpenChat<'_>, row_id
     let selection = state.borrow().text_selection.filter(|selection| !selection.range(row_id).is_empty());
     let mut menu = chat.row_menu(row_id);
     if let Some(text) = selection.and_then(|selection| selection.text(chat)) {
-        menu.groups.insert(0, vec![MenuItem::new(Icon::Copy, "Copy selection", Action::Copy(text.into()))]);
+        menu.groups.insert(0, vec![MenuItem::new(Icon::Copy, strings::COPY_SELECTION.tr(), Action::Copy(text.into()))]);
     }
     ui.pop_up(at, menu.convert());
 }

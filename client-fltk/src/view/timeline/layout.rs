@@ -353,7 +353,7 @@ impl Cache {
         let widest = (block.width.ceil() as i32).max((quoted.ceil() as i32).min(QUOTE_WIDTH_MAX).min(inner));
         let attached = cards::size(&chat.cards(row_id), inner);
         let label = chat.label(row_id);
-        let more = if is_shortened { SMALL_BOLD.width(strings::SHOW_MORE) as i32 + META_GAP + meta } else { 0 };
+        let more = if is_shortened { SMALL_BOLD.width(strings::SHOW_MORE.tr()) as i32 + META_GAP + meta } else { 0 };
         let widest = widest.max(attached.0).max(more).max(SMALL.width(label.unwrap_or_default()).ceil() as i32);
         row.quote_top += label.map_or(0, |_| sizes::LINE);
         row.text_top = row.quote_top + quote.map_or(0, |_| QUOTE) + attached.1;
@@ -440,7 +440,7 @@ fn meta_width(chat: OpenChat<'_>, row_id: RowId, content: &RowContent<'_>) -> i3
     }
     let may_be_read = chat.cx.model.room(chat.id()).is_none();
     let label = match status_label(chat, content) {
-        "" if may_be_read => strings::RECEIPT_READ,
+        "" if may_be_read => strings::RECEIPT_READ.tr(),
         label => label,
     };
     let before = if label.is_empty() { 0 } else { SMALL.width(label).ceil() as i32 + META_SPACE };

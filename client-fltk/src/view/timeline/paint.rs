@@ -64,7 +64,7 @@ impl TimelineState {
         if has_cursor {
             paint::rounded_line(button, button.h / 2, 2, palette.accent);
         }
-        paint::centered(label, button, BOLD, palette.accent);
+        paint::centered_label(label, button, BOLD, palette.accent);
     }
 
     fn row(&self, row: &Row, app: &App, window: Rect, palette: &Palette, has_focus: bool) {
@@ -135,7 +135,7 @@ impl TimelineState {
         let line_at = |y| Rect { y: bubble.y + y, h: sizes::LINE, ..inner };
         chat.label(row.id).inspect(|label| _ = paint::line(label, line_at(BUBBLE_Y), SMALL, dim));
         chat.show_more(row.id)
-            .inspect(|_| _ = paint::line(strings::SHOW_MORE, line_at(row.meta_top), SMALL_BOLD, link));
+            .inspect(|_| _ = paint::line(strings::SHOW_MORE.tr(), line_at(row.meta_top), SMALL_BOLD, link));
         beside(
             row,
             chat,

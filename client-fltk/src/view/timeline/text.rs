@@ -86,7 +86,7 @@ impl Text {
             (formatted.text, layout)
         };
         let (shown, mut layout) = catch_unwind(AssertUnwindSafe(|| with_layout(parse())))
-            .unwrap_or_else(|_| with_layout(Formatted::plain(strings::CANNOT_BE_SHOWN)));
+            .unwrap_or_else(|_| with_layout(Formatted::plain(strings::CANNOT_BE_SHOWN.tr())));
         layout.lines.truncate(lines_max);
 
         let mut tops = Vec::new();
@@ -155,7 +155,7 @@ impl Text {
                 let is_last = self.layout.lines.last().is_some_and(|last| last.block.range == line.block.range);
                 let shown = &self.shown[line.block.range.clone()];
                 let is_copied = look.copied.is_some_and(|code| code == shown || (is_last && code.starts_with(shown)));
-                let label = if is_copied { strings::COPIED } else { strings::COPY_CODE };
+                let label = if is_copied { strings::COPIED.tr() } else { strings::COPY_CODE.tr() };
                 let w = SMALL.width(label).ceil() as i32 + 10;
                 paint::line(
                     label,
@@ -216,7 +216,7 @@ mod tests {
     fn message_whose_layout_panics_becomes_a_placeholder() {
         let measure = |_, text: &str| if text == "fatal" { panic!("a bug") } else { 1.0 };
         let text = Text::new(|| Formatted::parse("fatal"), 100, usize::MAX, measure);
-        assert_eq!((&*text.shown, text.layout.lines.len()), (strings::CANNOT_BE_SHOWN, 1));
+        assert_eq!((&*text.shown, text.layout.lines.len()), (strings::CANNOT_BE_SHOWN.tr(), 1));
     }
 
     #[test]

@@ -2,6 +2,8 @@
 //!
 //! The files in [`ENTRY_POINTS`] have fixed URLs. All others go below `/v/HASH`, where the hash covers the whole build, so
 //! browsers may cache them for good. With the feature `compress`, text and WebAssembly get a `.br` and a `.gz` sibling.
+//! The PO files of `client-fltk/po` go to `/v/HASH/po/TAG.po`. They lose their comments.
+//!
 //! In text these placeholders are replaced:
 //!
 //! | placeholder | value |
@@ -17,6 +19,7 @@ use std::process::Command;
 use std::{env, fs};
 
 use anyhow::{Context, Result, bail};
+use i18n::Catalogue;
 use sha2::{Digest as _, Sha256};
 use wasm_bindgen_cli_support::Bindgen;
 
@@ -24,7 +27,10 @@ use wasm_bindgen_cli_support::Bindgen;
 /// written last, in this order.
 const ENTRY_POINTS: [&str; 3] = ["manifest.webmanifest", "index.html", "sw.js"];
 
-const TEXT_EXTENSIONS: [&str; 5] = [".css", ".html", ".js", ".svg", ".webmanifest"];
+const TEXT_EXTENSIONS: [&str; 6] = [".css", ".html", ".js", ".po", ".svg", ".webmanifest"];
+
+/// The directory of the PO files, relative to the assets.
+const CATALOGUES: &str = "../../po";
 
 /// File contents, keyed by relative path.
 type Files = BTreeMap<String, Vec<u8>>;
@@ -35,6 +41,7 @@ fn main() -> Result<()> {
     let mut files = Files::new();
     read_tree(&generate_bindings(wasm)?, "", &mut files)?;
     read_tree(assets, "", &mut files)?;
+    read_catalogues(&assets.join(CATALOGUES), &mut files)?;
 
     let built = build_time(assets)?;
     let mut hasher = DefaultHasher::new();
@@ -42,7 +49,11 @@ fn main() -> Result<()> {
     let version = format!("v/{:016x}", hasher.finish());
     let mut download_bytes = 0;
     for (path, content) in lay_out(files, &version, built)? {
-        download_bytes += write_with_siblings(out, &path, &content).with_context(|| format!("cannot write {path}"))?;
+        let bytes = write_with_siblings(out, &path, &content).with_context(|| format!("cannot write {path}"))?;
+        // A browser downloads at most one catalogue, and none for English.
+        if !path.ends_with(".po") {
+            download_bytes += bytes;
+        }
     }
     for entry in fs::read_dir(out.join("v"))? {
         let path = entry?.path();
@@ -82,6 +93,19 @@ fn read_tree(directory: &Path, prefix: &str, files: &mut Files) -> Result<()> {
             read_tree(&path, &format!("{name}/"), files)?;
         } else {
             files.insert(name, fs::read(path)?);
+        }
+    }
+    Ok(())
+}
+
+/// Adds each PO file in `directory`, named after the tag by which the page knows its language.
+fn read_catalogues(directory: &Path, files: &mut Files) -> Result<()> {
+    for entry in fs::read_dir(directory).with_context(|| format!("cannot read {}", directory.display()))? {
+        let path = entry?.path();
+        if path.extension().is_some_and(|extension| extension == "po") {
+            let source = i18n::po::without_comments(&fs::read_to_string(&path)?);
+            let catalogue = Catalogue::parse(&source).with_context(|| format!("{} is damaged", path.display()))?;
+            files.insert(format!("po/{}.po", catalogue.language()), source.into());
         }
     }
     Ok(())

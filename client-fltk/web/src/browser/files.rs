@@ -28,6 +28,9 @@ extern "C" {
     fn keep(source: f64, text: &str);
     #[wasm_bindgen(js_name = chooseAvatar)]
     fn choose_avatar() -> Promise;
+    /// Asks for a file. The promise resolves to its text.
+    #[wasm_bindgen(js_name = chooseText)]
+    pub(crate) fn choose_text() -> Promise;
     fn download(serial: f64, url: &str, size: f64, digest: &str) -> Promise;
     #[wasm_bindgen(js_name = readLocal)]
     fn read_local(id: f64, cache_key: Option<String>) -> Promise;
@@ -67,7 +70,7 @@ extern "C" {
 
 #[wasm_bindgen(raw_module = "./recorder.js")]
 extern "C" {
-    /// Starts recording a voice message. If that fails, the promise is rejected with a message for the user.
+    /// Starts recording a voice message. If that fails, the promise is rejected with a code for [`strings::recording_failure`].
     pub(crate) fn record() -> Promise;
     /// Length of the recording so far.
     #[wasm_bindgen(js_name = recordedMs)]
@@ -186,7 +189,7 @@ pub(crate) fn perform(ui: Ui, task: Task, port: Option<MessagePort>) {
         Task::Decode(job, bytes) => run(ui, job, Source::Bytes(bytes), port.is_none()),
         Task::SaveBackup(job) => {
             let has_begun = save_from(&url(&job.from), &job.name);
-            let ended = if has_begun { Ended::Done(None) } else { Ended::Failed(strings::POP_UP_BLOCKED.to_owned()) };
+            let ended = if has_begun { Ended::Done(None) } else { Ended::Failed(strings::POP_UP_BLOCKED.to_string()) };
             ui.post(Input::Ended(job.serial, ended));
         }
         Task::Cancel(serial) => {
@@ -212,7 +215,7 @@ enum Source {
 fn run(ui: Ui, job: Job, from: Source, may_cache: bool) {
     spawn_local(async move {
         let serial = job.serial;
-        let ended = attempt(job, from, may_cache).await.unwrap_or_else(|error| Ended::Failed(error.to_string()));
+        let ended = attempt(job, from, may_cache).await.unwrap_or_else(|error| Ended::Failed(error.translated()));
         ui.post(Input::Ended(serial, ended));
     });
 }
@@ -231,7 +234,7 @@ async fn attempt(job: Job, from: Source, may_cache: bool) -> Result<Ended, Rejec
             Some(kind) => settled(play(job.serial as f64, id, kind.starts_with("video"), &url(&from))).await?,
             // Open the node's URL and not a blob URL, which would give the untrusted file this page's origin.
             None if open_tab(&url(&from)) => JsValue::NULL,
-            None => return Ok(Ended::Failed(strings::TAB_BLOCKED.to_owned())),
+            None => return Ok(Ended::Failed(strings::TAB_BLOCKED.to_string())),
         },
     };
     match job.purpose {
@@ -259,6 +262,12 @@ impl fmt::Display for Rejected {
 
 impl std::error::Error for Rejected {}
 
+impl Rejected {
+    fn translated(&self) -> String {
+        strings::script_error(&self.to_string()).to_owned()
+    }
+}
+
 /// Waits for a promise of the page's scripts or of the browser, and returns its value.
 pub(crate) async fn settled(promise: Promise) -> Result<JsValue, Rejected> {
     JsFuture::from(promise).await.map_err(|error| Rejected(error.unchecked_into()))
@@ -270,5 +279,5 @@ fn prepared(source: u64, outcome: Result<JsValue, Rejected>) -> Input {
             |index| serde_json::from_slice(forms.unchecked_ref::<Array>().get(index).as_string()?.as_bytes()).ok();
         Box::new(Prepared { file: form(0).expect("`files.js` makes an attachment"), picture: form(1) })
     };
-    Input::Prepared(source, outcome.map(parse).map_err(|error| PrepareError::Script { message: error.to_string() }))
+    Input::Prepared(source, outcome.map(parse).map_err(|error| PrepareError::Script { message: error.translated() }))
 }

@@ -7,6 +7,11 @@ use crate::leptos::prelude::window;
 
 /// The key of the colour theme. `main.js` reads it too, before the WebAssembly module has loaded.
 pub(crate) const THEME: &str = "theme";
+pub(crate) const LANGUAGE: &str = "language";
+/// The key of the PO file that a translator is trying.
+pub(crate) const TRANSLATION_FILE: &str = "translation-file";
+/// The key of the translated texts that `main.js` shows if the WebAssembly module cannot run.
+pub(crate) const SPLASH_TEXTS: &str = "splash-texts";
 pub(crate) const SKIN_TONE: &str = "skin-tone";
 pub(crate) const NOTIFICATIONS: &str = "notifications";
 pub(crate) const NOTIFICATION_STYLE: &str = "notification-style";
@@ -22,8 +27,17 @@ pub(crate) fn get(key: &str) -> Option<String> {
 }
 
 pub(crate) fn set(key: &str, value: &str) {
+    try_set(key, value);
+}
+
+/// Like [`set`], but returns false if storage is denied or full.
+pub(crate) fn try_set(key: &str, value: &str) -> bool {
+    window().local_storage().ok().flatten().is_some_and(|storage| storage.set_item(key, value).is_ok())
+}
+
+pub(crate) fn remove(key: &str) {
     if let Ok(Some(storage)) = window().local_storage() {
-        _ = storage.set_item(key, value);
+        _ = storage.remove_item(key);
     }
 }
 

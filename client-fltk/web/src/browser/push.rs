@@ -43,16 +43,16 @@ pub(crate) fn start(ui: Ui, alerts: Alerts, is_shared: RwSignal<bool>, certifica
         attempts.set_value(attempt);
         if is_shared.get() {
             // Do not unsubscribe on a shared computer, because any existing subscription belongs to another login.
-            report(PushSubscription::Off(strings::PUSH_SHARED));
+            report(PushSubscription::Off(strings::PUSH_SHARED.tr()));
         } else if needs_installation() {
-            report(PushSubscription::Off(strings::PUSH_INSTALL));
+            report(PushSubscription::Off(strings::PUSH_INSTALL.tr()));
         } else if !has(&window(), "PushManager") || certificate.get_untracked() == Certificate::Accepted {
-            report(PushSubscription::Off(strings::PUSH_UNAVAILABLE));
+            report(PushSubscription::Off(strings::PUSH_UNAVAILABLE.tr()));
         } else if is_logged_out || !notifies.get() {
             unsubscribe();
-            report(PushSubscription::Off(strings::PUSH_TURN_ON));
+            report(PushSubscription::Off(strings::PUSH_TURN_ON.tr()));
         } else {
-            report(PushSubscription::Unknown(strings::PUSH_CHECKING));
+            report(PushSubscription::Unknown(strings::PUSH_CHECKING.tr()));
             let Some(key) = key else { return };
             spawn_local(async move {
                 let subscription = |found: JsValue| {
@@ -61,7 +61,7 @@ pub(crate) fn start(ui: Ui, alerts: Alerts, is_shared: RwSignal<bool>, certifica
                 };
                 let found = subscribe(&key).await.map(subscription);
                 if attempts.get_value() == attempt {
-                    report(found.unwrap_or(PushSubscription::Unknown(strings::PUSH_FAILED)));
+                    report(found.unwrap_or(PushSubscription::Unknown(strings::PUSH_FAILED.tr())));
                 }
             });
         }

@@ -56,15 +56,15 @@ fn incoming(ui: Ui, call: IncomingView) -> AnyView {
             .into_any()
     };
     let mut choices = vec![
-        choice("decline", Icon::PhoneDown, strings::DECLINE_CALL, call.decline),
-        choice("answer", Icon::Phone, strings::ANSWER_CALL, call.answer),
+        choice("decline", Icon::PhoneDown, strings::DECLINE_CALL.tr(), call.decline),
+        choice("answer", Icon::Phone, strings::ANSWER_CALL.tr(), call.answer),
     ];
     if let Some(input) = call.answer_with_video {
-        choices.push(choice("answer", Icon::Video, strings::ANSWER_WITH_VIDEO, input));
+        choices.push(choice("answer", Icon::Video, strings::ANSWER_WITH_VIDEO.tr(), input));
     }
     html::section()
         .class("incoming-call")
-        .attr("aria-label", strings::INCOMING_CALL)
+        .attr("aria-label", strings::INCOMING_CALL.tr())
         .child(vec![summary(&call.avatar, &call.name, call.text), block("call-choices", choices)])
         .into_any()
 }
@@ -72,12 +72,12 @@ fn incoming(ui: Ui, call: IncomingView) -> AnyView {
 fn ended(ui: Ui, layout: Layout, call: EndedView) -> AnyView {
     let mut content = vec![summary(&call.avatar, &call.title, call.text)];
     if call.is_failure {
-        content.push(icon_button(Icon::Close, strings::CLOSE, move |_| post_and_leave(ui, Input::Dismiss)));
+        content.push(icon_button(Icon::Close, strings::CLOSE.tr(), move |_| post_and_leave(ui, Input::Dismiss)));
     }
 
     let mut actions = Vec::new();
     if call.offers_test {
-        actions.push(button(Style::Plain, strings::TEST_DEVICES, move || {
+        actions.push(button(Style::Plain, strings::TEST_DEVICES.tr(), move || {
             ui.post(Input::Dismiss);
             layout.open_test_page();
         }));
@@ -89,17 +89,17 @@ fn ended(ui: Ui, layout: Layout, call: EndedView) -> AnyView {
             ui.post_from(App::meeting_button);
             post_and_leave(ui, Input::Dismiss);
         };
-        actions.push(show(move || is_offered.get().then(|| button(Style::Plain, strings::START_MEETING, start))));
+        actions.push(show(move || is_offered.get().then(|| button(Style::Plain, strings::START_MEETING.tr(), start))));
     }
     if let Some(retry) = call.retry {
-        actions.push(button(Style::Primary, strings::CALL_AGAIN, move || post_and_leave(ui, retry.clone())));
+        actions.push(button(Style::Primary, strings::CALL_AGAIN.tr(), move || post_and_leave(ui, retry.clone())));
     }
     if !actions.is_empty() {
         content.push(block("buttons", actions));
     }
     html::section()
         .class(if call.is_failure { "call-ended" } else { "call-ended fading" })
-        .attr("aria-label", strings::ENDED_CALL)
+        .attr("aria-label", strings::ENDED_CALL.tr())
         .child(content)
         .into_any()
 }

@@ -56,9 +56,9 @@ impl Role {
 
     pub(super) fn label(self) -> &'static str {
         match self {
-            Self::Microphone => strings::MICROPHONE,
-            Self::Camera => strings::CAMERA,
-            Self::Speaker => strings::SPEAKER,
+            Self::Microphone => strings::MICROPHONE.tr(),
+            Self::Camera => strings::CAMERA.tr(),
+            Self::Speaker => strings::SPEAKER.tr(),
         }
     }
 }
@@ -117,7 +117,7 @@ pub(super) fn camera_switch(is_camera_on: Memo<bool>) -> AnyView {
     html::button()
         .attr("type", "button")
         .class("switch-camera")
-        .attr("aria-label", strings::SWITCH_CAMERA)
+        .attr("aria-label", strings::SWITCH_CAMERA.tr())
         .attr("hidden", move || !is_camera_on.get() || cameras.read().len() < 2)
         .on(ev::click, move |_| switch_camera())
         .child(icon(Icon::SwitchCamera))

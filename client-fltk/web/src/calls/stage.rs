@@ -62,7 +62,10 @@ fn presentation(connection: ConnectionId, name: &str) -> AnyView {
     };
     let full_screen = document().fullscreen_enabled().then(|| {
         let button = html::button().attr("type", "button").class("icon-button").on(ev::click, toggle_full_screen);
-        button.attr("aria-label", strings::FULL_SCREEN).attr("title", strings::FULL_SCREEN).child(icon(Icon::Maximize))
+        button
+            .attr("aria-label", strings::FULL_SCREEN.tr())
+            .attr("title", strings::FULL_SCREEN.tr())
+            .child(icon(Icon::Maximize))
     });
     html::div()
         .node_ref(frame)
@@ -112,7 +115,7 @@ fn portrait(person: Person) -> AnyView {
 fn label(person: Person) -> AnyView {
     let state = Memo::new(move |_| person.read().as_ref().map(|tile| (tile.name.clone(), tile.sharing.muted)));
     show_some(state, |(name, is_muted)| {
-        let mark = html::span().class("call-muted").attr("role", "img").attr("aria-label", strings::IS_MUTED);
+        let mark = html::span().class("call-muted").attr("role", "img").attr("aria-label", strings::IS_MUTED.tr());
         let mark = is_muted.then(|| mark.child(icon(Icon::MicrophoneOff)));
         block("call-label", vec![mark.into_any(), widgets::name(&name, false)])
     })

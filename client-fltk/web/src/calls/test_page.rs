@@ -124,8 +124,8 @@ impl TestPage {
     }
 
     fn view(self, layout: Layout) -> AnyView {
-        let title = html::h2().attr("tabindex", "-1").child(strings::TEST_DEVICES).into_any();
-        let back = icon_button(Icon::Back, strings::BACK, move |_| layout.close_overlay());
+        let title = html::h2().attr("tabindex", "-1").child(strings::TEST_DEVICES.tr()).into_any();
+        let back = icon_button(Icon::Back, strings::BACK.tr(), move |_| layout.close_overlay());
         let cards = vec![self.microphone_card(), self.camera_card(), speaker_card(), self.connection_card()];
         let handle_key = move |event: KeyboardEvent| {
             if event.key() == "Escape" {
@@ -135,7 +135,7 @@ impl TestPage {
         };
         html::section()
             .class("call-test")
-            .attr("aria-label", strings::TEST_DEVICES)
+            .attr("aria-label", strings::TEST_DEVICES.tr())
             .attr("tabindex", "-1")
             .on(ev::keydown, handle_key)
             .child(block("header nested", vec![back, block("titles", vec![title])]))
@@ -146,11 +146,11 @@ impl TestPage {
     fn microphone_card(self) -> AnyView {
         let is_on = Memo::new(move |_| self.microphone.get().state == TrackState::On);
         let meter = show(move || is_on.get().then(|| self.level_meter()));
-        let labels = [strings::TEST_MICROPHONE, strings::STOP_MICROPHONE_TEST];
+        let labels = [strings::TEST_MICROPHONE.tr(), strings::STOP_MICROPHONE_TEST.tr()];
         let button = self.capture_button(Source::Microphone, self.microphone, labels);
         let content =
             vec![meter, capture_error(Source::Microphone, self.microphone), devices::picker(Role::Microphone)];
-        card(Icon::Microphone, strings::MICROPHONE, strings::MICROPHONE_TEST_ABOUT, button, content)
+        card(Icon::Microphone, strings::MICROPHONE.tr(), strings::MICROPHONE_TEST_ABOUT.tr(), button, content)
     }
 
     fn level_meter(self) -> AnyView {
@@ -161,7 +161,7 @@ impl TestPage {
         html::div()
             .class("level-meter")
             .attr("role", "meter")
-            .attr("aria-label", strings::MICROPHONE_LEVEL)
+            .attr("aria-label", strings::MICROPHONE_LEVEL.tr())
             .attr("aria-valuenow", move || percent.get().to_string())
             .style(("--level", move || format!("{}%", percent.get())))
             .into_any()
@@ -171,10 +171,13 @@ impl TestPage {
         let is_on = Memo::new(move |_| self.camera.get().state == TrackState::On);
         let attach = move |video: &Element| _ = self.checks().inspect(|checks| checks.preview(video));
         let preview = show(move || is_on.get().then(|| video("call-preview", attach)));
-        let button =
-            self.capture_button(Source::Camera, self.camera, [strings::TEST_CAMERA, strings::STOP_CAMERA_TEST]);
+        let button = self.capture_button(
+            Source::Camera,
+            self.camera,
+            [strings::TEST_CAMERA.tr(), strings::STOP_CAMERA_TEST.tr()],
+        );
         let content = vec![preview, capture_error(Source::Camera, self.camera), devices::picker(Role::Camera)];
-        card(Icon::Video, strings::CAMERA, strings::CAMERA_TEST_ABOUT, button, content)
+        card(Icon::Video, strings::CAMERA.tr(), strings::CAMERA_TEST_ABOUT.tr(), button, content)
     }
 
     fn capture_button(self, source: Source, capture: RwSignal<Capture>, [start, stop]: [&'static str; 2]) -> AnyView {
@@ -207,18 +210,24 @@ impl TestPage {
             .class("button")
             .attr("aria-disabled", move || widgets::aria(is_running.get()))
             .on(ev::click, start)
-            .child(strings::TEST_CONNECTION);
+            .child(strings::TEST_CONNECTION.tr());
         let content = vec![finding(move || self.direct.get()), finding(move || self.relay.get())];
-        card(Icon::Servers, strings::CALL_CONNECTION, strings::CONNECTION_TEST_ABOUT, button.into_any(), content)
+        card(
+            Icon::Servers,
+            strings::CALL_CONNECTION.tr(),
+            strings::CONNECTION_TEST_ABOUT.tr(),
+            button.into_any(),
+            content,
+        )
     }
 
     fn test_direct_connection(self) {
-        self.direct.set(Some(Finding::Pending(strings::TESTING_BROWSER)));
+        self.direct.set(Some(Finding::Pending(strings::TESTING_BROWSER.tr())));
         spawn_local(async move {
             self.direct.try_set(Some(match self.loop_back(&OwnedRelay::default()).await {
-                Loopback::Connected => Finding::Good(strings::BROWSER_CONNECTS),
+                Loopback::Connected => Finding::Good(strings::BROWSER_CONNECTS.tr()),
                 Loopback::Refused | Loopback::Unreachable | Loopback::Blocked => {
-                    Finding::Bad(strings::BROWSER_CANNOT_CONNECT)
+                    Finding::Bad(strings::BROWSER_CANNOT_CONNECT.tr())
                 }
             }));
         });
@@ -226,24 +235,24 @@ impl TestPage {
 
     fn test_relay(self) {
         if self.ui.with(|app| app.model.link.why().is_some()) {
-            return self.relay.set(Some(Finding::Neutral(strings::RELAY_UNKNOWN)));
+            return self.relay.set(Some(Finding::Neutral(strings::RELAY_UNKNOWN.tr())));
         }
-        self.relay.set(Some(Finding::Pending(strings::TESTING_RELAY)));
+        self.relay.set(Some(Finding::Pending(strings::TESTING_RELAY.tr())));
         self.session.ask(Command::read(Request::Relay(Default::default())), move |outcome| {
             spawn_local(async move { _ = self.relay.try_set(Some(self.judge_relay(outcome).await)) });
         });
     }
 
     async fn judge_relay(self, outcome: Outcome) -> Finding {
-        let Ok(Answer::Relay(relay)) = outcome else { return Finding::Neutral(strings::RELAY_UNKNOWN) };
+        let Ok(Answer::Relay(relay)) = outcome else { return Finding::Neutral(strings::RELAY_UNKNOWN.tr()) };
         if relay.urls.is_empty() {
-            return Finding::Neutral(strings::NO_RELAY);
+            return Finding::Neutral(strings::NO_RELAY.tr());
         }
         match self.loop_back(&relay).await {
-            Loopback::Connected => Finding::Good(strings::RELAY_WORKS),
-            Loopback::Refused => Finding::Bad(strings::RELAY_REFUSED),
-            Loopback::Unreachable => Finding::Bad(strings::RELAY_UNREACHABLE),
-            Loopback::Blocked => Finding::Bad(strings::RELAY_BLOCKED),
+            Loopback::Connected => Finding::Good(strings::RELAY_WORKS.tr()),
+            Loopback::Refused => Finding::Bad(strings::RELAY_REFUSED.tr()),
+            Loopback::Unreachable => Finding::Bad(strings::RELAY_UNREACHABLE.tr()),
+            Loopback::Blocked => Finding::Bad(strings::RELAY_BLOCKED.tr()),
         }
     }
 
@@ -261,8 +270,14 @@ impl TestPage {
 }
 
 fn speaker_card() -> AnyView {
-    let button = widgets::button(widgets::Style::Plain, strings::TEST_SPEAKER, play_test_sound);
-    card(Icon::Speaker, strings::SPEAKER, strings::SPEAKER_TEST_ABOUT, button, vec![devices::picker(Role::Speaker)])
+    let button = widgets::button(widgets::Style::Plain, strings::TEST_SPEAKER.tr(), play_test_sound);
+    card(
+        Icon::Speaker,
+        strings::SPEAKER.tr(),
+        strings::SPEAKER_TEST_ABOUT.tr(),
+        button,
+        vec![devices::picker(Role::Speaker)],
+    )
 }
 
 fn card(symbol: Icon, title: &'static str, about: &'static str, button: AnyView, content: Vec<AnyView>) -> AnyView {

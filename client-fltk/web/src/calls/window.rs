@@ -53,7 +53,9 @@ fn frame(ui: Ui, layout: Layout, call: Call, size: Size) -> AnyView {
     let device_choice = show(move || {
         (is_large.get() && is_choosing_devices.get()).then(|| {
             let group = html::div().class("call-devices").attr("role", "group");
-            group.attr("aria-label", strings::CALL_DEVICES).child(Vec::from(devices::Role::ALL.map(devices::picker)))
+            group
+                .attr("aria-label", strings::CALL_DEVICES.tr())
+                .child(Vec::from(devices::Role::ALL.map(devices::picker)))
         })
     });
     let handle_stage_click = move |_| {
@@ -65,7 +67,7 @@ fn frame(ui: Ui, layout: Layout, call: Call, size: Size) -> AnyView {
     let stage = html::div().class("call-stage").on(ev::click, handle_stage_click).child(stage::view(call));
     html::section()
         .class(move || if is_large.get() { "call large" } else { "call small" })
-        .attr("aria-label", strings::CURRENT_CALL)
+        .attr("aria-label", strings::CURRENT_CALL.tr())
         .attr("tabindex", "-1")
         .attr("data-theme", move || theme.get().name())
         .on(ev::keydown, handle_key)
@@ -74,7 +76,7 @@ fn frame(ui: Ui, layout: Layout, call: Call, size: Size) -> AnyView {
 }
 
 fn resize_button(layout: Layout, is_large: Memo<bool>) -> AnyView {
-    let label = move || if is_large.get() { strings::MINIMIZE_CALL } else { strings::EXPAND_CALL };
+    let label = move || if is_large.get() { strings::MINIMIZE_CALL.tr() } else { strings::EXPAND_CALL.tr() };
     html::button()
         .attr("type", "button")
         .class("icon-button resize")
@@ -89,8 +91,8 @@ fn devices_button(is_open: RwSignal<bool>) -> AnyView {
     html::button()
         .attr("type", "button")
         .class("icon-button choose-devices")
-        .attr("aria-label", strings::CALL_DEVICES)
-        .attr("title", strings::CALL_DEVICES)
+        .attr("aria-label", strings::CALL_DEVICES.tr())
+        .attr("title", strings::CALL_DEVICES.tr())
         .attr("aria-expanded", move || widgets::aria(is_open.get()))
         .on(ev::click, move |_| is_open.update(|is_open| *is_open = !*is_open))
         .child(icon(Icon::Settings))
@@ -112,7 +114,8 @@ fn titles(call: Call) -> AnyView {
 fn notices(call: Call) -> AnyView {
     let notices = Memo::new(move |_| call.read().as_ref().map(|call| call.notices.clone()).unwrap_or_default());
     let is_presenting = Memo::new(move |_| call.read().as_ref().is_some_and(|call| call.own.sharing.screen));
-    let presenting = show(move || is_presenting.get().then(|| paragraph("presenting", strings::YOU_ARE_PRESENTING)));
+    let presenting =
+        show(move || is_presenting.get().then(|| paragraph("presenting", strings::YOU_ARE_PRESENTING.tr())));
     let notices = show(move || Vec::from_iter(notices.get().into_iter().map(|notice| paragraph("", notice))));
     html::div().class("call-notices").attr("role", "status").child(vec![presenting, notices]).into_any()
 }
@@ -128,7 +131,7 @@ fn controls(ui: Ui, call: Call) -> AnyView {
     }
 
     let is_room = Memo::new(move |_| call.read().as_ref().is_some_and(|call| call.is_room));
-    let label = move || if is_room.get() { strings::LEAVE_CALL } else { strings::HANG_UP };
+    let label = move || if is_room.get() { strings::LEAVE_CALL.tr() } else { strings::HANG_UP.tr() };
     let hang_up = html::button()
         .attr("type", "button")
         .class("hang-up")

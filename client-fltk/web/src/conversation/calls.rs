@@ -15,8 +15,8 @@ pub(super) const CALL_BACK: &str = "call-back";
 pub(super) fn buttons(ui: Ui) -> AnyView {
     show_some(ui.memo(App::call_buttons), move |CallButtons { voice, video }| {
         let start = |symbol, label, input: Input| icon_button(symbol, label, move |_| ui.post(input.clone()));
-        let video = start(Icon::Video, strings::VIDEO_CALL, video);
-        let voice = start(Icon::Phone, strings::VOICE_CALL, voice);
+        let video = start(Icon::Video, strings::VIDEO_CALL.tr(), video);
+        let voice = start(Icon::Phone, strings::VOICE_CALL.tr(), voice);
         block("call-buttons", vec![video, voice])
     })
 }
@@ -28,17 +28,18 @@ pub(super) fn room_bar(ui: Ui) -> AnyView {
     widgets::mounted_while(has_call, move || {
         let people = show_some(bar, |bar| {
             let avatars = block("faces", bar.avatars.iter().map(widgets::avatar).collect());
-            let full = bar.is_full.then(|| text("detail", strings::CALL_IS_FULL));
+            let full = bar.is_full.then(|| text("detail", strings::CALL_IS_FULL.tr()));
             vec![avatars, block("lines", vec![text("", bar.text), full.into_any()])].into_any()
         });
         let join = show_some(Memo::new(move |_| bar.read().as_ref()?.join.clone()), move |input| {
-            button(Style::Primary, strings::JOIN_CALL, move || ui.post(input.clone()))
+            button(Style::Primary, strings::JOIN_CALL.tr(), move || ui.post(input.clone()))
         });
         let offers_meeting =
             ui.memo(move |app| bar.read().as_ref().is_some_and(|bar| bar.is_full) && app.meeting_button().is_some());
         let start_meeting = move || ui.post_from(App::meeting_button);
-        let meeting =
-            show(move || offers_meeting.get().then(|| button(Style::Plain, strings::START_MEETING, start_meeting)));
+        let meeting = show(move || {
+            offers_meeting.get().then(|| button(Style::Plain, strings::START_MEETING.tr(), start_meeting))
+        });
         block("room-call", vec![people, join, meeting])
     })
 }
@@ -59,7 +60,8 @@ impl Entry {
     pub(super) fn view(self) -> AnyView {
         let (class, symbol) =
             if self.call.is_missed { ("call-entry missed", Icon::PhoneMissed) } else { ("call-entry", Icon::Phone) };
-        let call_back = self.may_call_back.then(|| action(CALL_BACK, "call-back", vec![text("", strings::CALL_BACK)]));
+        let call_back =
+            self.may_call_back.then(|| action(CALL_BACK, "call-back", vec![text("", strings::CALL_BACK.tr())]));
         block(class, vec![icon(symbol), text("", self.call.text), call_back.into_any()])
     }
 }

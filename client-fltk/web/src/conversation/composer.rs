@@ -78,7 +78,7 @@ impl Composer {
             .node_ref(self.field)
             .attr("rows", "1")
             .attr("dir", "auto")
-            .attr("aria-label", strings::COMPOSER)
+            .attr("aria-label", strings::COMPOSER.tr())
             .attr("placeholder", move || placeholder.get())
             .attr("disabled", move || is_disabled.get())
             .on(ev::input, move |_| self.handle_input())
@@ -87,13 +87,13 @@ impl Composer {
         let send = html::button()
             .attr("type", "button")
             .class("send")
-            .attr("aria-label", strings::SEND_MESSAGE)
+            .attr("aria-label", strings::SEND_MESSAGE.tr())
             .attr("disabled", move || is_disabled.get())
             // Keep the focus in the field, so that a phone's keyboard stays open.
             .on(ev::mousedown, |event| event.prevent_default())
             .on(ev::click, move |_| self.send())
             .child(icon(Icon::Send));
-        let emoji = widgets::icon_button(Icon::Smile, strings::EMOJI, move |_| {
+        let emoji = widgets::icon_button(Icon::Smile, strings::EMOJI.tr(), move |_| {
             ui.post(Action::PickEmoji(EmojiTarget::Composer))
         });
         let field = html::div()
@@ -105,7 +105,7 @@ impl Composer {
         let attach =
             move |_| ui.post_from(|app| app.chat()?.composer.may_attach(&app.model).then_some(FileAction::Choose));
         let parts = vec![
-            widgets::icon_button(Icon::Paperclip, strings::ATTACH, attach),
+            widgets::icon_button(Icon::Paperclip, strings::ATTACH.tr(), attach),
             field.into_any(),
             send.into_any(),
             super::voice::view(ui),

@@ -14,8 +14,7 @@ use crate::ui::Ui;
 use crate::widgets::field::{self, Field, Kind};
 use crate::widgets::{self, block, closest, icon, paragraph, show, show_some, text};
 
-const SEARCH: Field =
-    Field { hint: strings::SEARCH_EMOJI, ..Field::new("emoji-search", strings::SEARCH_EMOJI, Kind::Search) };
+const SEARCH: Field = Field::new("emoji-search", strings::SEARCH_EMOJI, Kind::Search).with_hint(strings::SEARCH_EMOJI);
 
 /// Cells in a line of the grid. `emoji.css` has the same number.
 const COLUMNS: usize = 8;
@@ -97,7 +96,7 @@ impl Picker {
         let picker = html::div()
             .class(if is_reaction { "emoji-picker reaction" } else { "emoji-picker" })
             .attr("role", "dialog")
-            .attr("aria-label", if is_reaction { strings::REACT } else { strings::EMOJI })
+            .attr("aria-label", if is_reaction { strings::REACT.tr() } else { strings::EMOJI.tr() })
             .attr("tabindex", "-1")
             .on(ev::keydown, move |event| self.handle_key(&event))
             .child(block("top", vec![field::form("", move || ui.post(Input::Submit), vec![search]), self.skin_tones()]))
@@ -117,7 +116,7 @@ impl Picker {
                 is_expanded.update(|is_expanded| *is_expanded = !*is_expanded);
                 ui.post(Action::SetSkinTone(tone));
             };
-            let label = format!("{}: {name}", strings::SKIN_TONE);
+            let label = strings::skin_tone(&name);
             html::button()
                 .attr("type", "button")
                 .attr("aria-label", label.clone())
@@ -151,7 +150,7 @@ impl Picker {
             html::div()
                 .class("categories")
                 .attr("role", "group")
-                .attr("aria-label", strings::EMOJI_CATEGORIES)
+                .attr("aria-label", strings::EMOJI_CATEGORIES.tr())
                 .attr("hidden", categories.read().len() < 2)
                 .child(Vec::from_iter(buttons))
         })
@@ -165,7 +164,8 @@ impl Picker {
             }
         });
         let is_empty = Memo::new(move |_| self.sections.read().iter().all(|section| section.cells.is_empty()));
-        let nothing_found = show(move || is_empty.get().then(|| paragraph("nothing-found", strings::NO_SUCH_EMOJI)));
+        let nothing_found =
+            show(move || is_empty.get().then(|| paragraph("nothing-found", strings::NO_SUCH_EMOJI.tr())));
         let preview = move |event: &Event| self.previewed.set(cell_of(event).map(|(_, cell)| cell));
         let grid = html::div()
             .node_ref(self.grid)
@@ -224,7 +224,7 @@ impl Picker {
             .enumerate()
             .find_map(|(line, cells)| Some((line, cells.iter().position(|cell| Some(cell) == focused.as_ref())?)));
         let cell_at = |line: usize, column: usize| lines.get(line).and_then(|cells| cells.get(column).or(cells.last()));
-        match (event.key().as_str(), position) {
+        match (widgets::mirrored_key(event).as_str(), position) {
             ("ArrowDown", None) => focus_cell(cell_at(0, 0)),
             ("ArrowDown", Some((line, column))) => focus_cell(cell_at(line + 1, column)),
             ("ArrowUp", Some((0, _))) => SEARCH.focus(),

@@ -40,7 +40,7 @@ fn picture_card(card: &Card, shown: files::Picture, preview: Option<&String>) ->
     let mut content = vec![preview.map_or_else(|| file_name(&card.name), |url| picture(url, alt(card)))];
     if !card.description.is_empty() {
         let badge = html::span().class("pill alt").attr("aria-hidden", "true").attr("title", card.description.clone());
-        content.push(badge.child(strings::DESCRIPTION_BADGE).into_any());
+        content.push(badge.child(strings::DESCRIPTION_BADGE.tr()).into_any());
     }
     let mut parts = vec![action(VIEW_PICTURE, "thumbnail", content)];
     if card.has_status {
@@ -62,7 +62,7 @@ fn video_card(card: &Card, media: &Media, size: (u32, u32), poster: Option<&Stri
     parts.push(match media.duration_ms {
         _ if shows_status(card) => text("pill detail", &card.detail),
         Some(duration_ms) => text("pill", strings::duration(duration_ms)),
-        None => text("pill", strings::VIDEO),
+        None => text("pill", strings::VIDEO.tr()),
     });
     parts.extend(media_button(card, source));
     parts.extend(progress(card));
@@ -184,10 +184,10 @@ pub(super) fn staged(ui: Ui) -> AnyView {
         if let Some((is_on, _)) = ui.with(picture_choice).filter(|_| has_picture) {
             let check = html::input().attr("type", "checkbox").attr("checked", is_on);
             let check = check.on(ev::change, move |_| ui.post(FileAction::ToggleAsFiles)).into_any();
-            let about = [text("if-off", strings::AS_PICTURES_ABOUT), text("if-on", strings::AS_FILES_ABOUT)];
+            let about = [text("if-off", strings::AS_PICTURES_ABOUT.tr()), text("if-on", strings::AS_FILES_ABOUT.tr())];
             parts.push(
                 html::label()
-                    .child(Vec::from_iter([check, text("", strings::SEND_AS_FILES)].into_iter().chain(about)))
+                    .child(Vec::from_iter([check, text("", strings::SEND_AS_FILES.tr())].into_iter().chain(about)))
                     .into_any(),
             );
         }
@@ -201,17 +201,17 @@ fn staged_file(ui: Ui, file: StagedFile) -> AnyView {
     let class = if file.describe.is_some() { "staged-file picture" } else { "staged-file" };
     let mut parts = vec![preview_or_tile(ui, file.preview, file.icon), label(&file.name, &file.detail)];
     if let Some(screen) = file.describe {
-        let purpose = if file.is_described { strings::EDIT_DESCRIPTION } else { strings::DESCRIBE };
+        let purpose = if file.is_described { strings::EDIT_DESCRIPTION.tr() } else { strings::DESCRIBE.tr() };
         let symbol = if file.is_described { Icon::Check } else { Icon::Plus };
         let describe = html::button()
             .attr("type", "button")
             .class(if file.is_described { "pill alt described" } else { "pill alt" })
             .attr("title", purpose)
             .on(ev::click, move |_| ui.post(screen.clone()))
-            .child(vec![icon(symbol), text("", strings::DESCRIPTION_BADGE), text("sr-only", purpose)]);
+            .child(vec![icon(symbol), text("", strings::DESCRIPTION_BADGE.tr()), text("sr-only", purpose)]);
         parts.push(describe.into_any());
     }
-    parts.push(icon_button(Icon::Close, strings::REMOVE, move |_| ui.post(FileAction::Remove(source))));
+    parts.push(icon_button(Icon::Close, strings::REMOVE.tr(), move |_| ui.post(FileAction::Remove(source))));
     html::div().class(class).attr("title", strings::dotted([&*file.name, &file.detail])).child(parts).into_any()
 }
 
@@ -245,16 +245,16 @@ pub(crate) fn viewer(ui: Ui) -> AnyView {
     let copy = move |_| {
         let written = copy_picture();
         spawn_local(async move {
-            copied.set(if settled(written).await.is_ok() { strings::COPIED } else { strings::NOT_COPIED });
+            copied.set(if settled(written).await.is_ok() { strings::COPIED.tr() } else { strings::NOT_COPIED.tr() });
         });
     };
     let bar = block(
         "bar",
         vec![
-            icon_button(Icon::Close, strings::CLOSE, move |_| close()),
+            icon_button(Icon::Close, strings::CLOSE.tr(), move |_| close()),
             about,
             widgets::show(move || text("detail", copied.get())),
-            icon_button(Icon::Copy, strings::COPY_PICTURE, copy),
+            icon_button(Icon::Copy, strings::COPY_PICTURE.tr(), copy),
         ],
     );
     let step = |class, label, is_next| {
@@ -269,7 +269,7 @@ pub(crate) fn viewer(ui: Ui) -> AnyView {
         // A long one scrolls, for which the keyboard must reach it.
         html::p().class("description").attr("dir", "auto").attr("tabindex", "0").child(description).into_any()
     });
-    let dialog = html::dialog().node_ref(dialog).class("viewer").attr("aria-label", strings::VIEWER);
+    let dialog = html::dialog().node_ref(dialog).class("viewer").attr("aria-label", strings::VIEWER.tr());
     dialog
         // Pictures look best on black, in every theme.
         .attr("data-theme", "dark")
@@ -278,8 +278,8 @@ pub(crate) fn viewer(ui: Ui) -> AnyView {
             bar,
             block("stage", vec![shown]),
             caption,
-            step("previous", strings::PREVIOUS_PICTURE, false),
-            step("next", strings::NEXT_PICTURE, true),
+            step("previous", strings::PREVIOUS_PICTURE.tr(), false),
+            step("next", strings::NEXT_PICTURE.tr(), true),
         ])
         .into_any()
 }

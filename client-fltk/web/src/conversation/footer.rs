@@ -8,9 +8,9 @@ use wasm_bindgen_futures::spawn_local;
 use super::composer::Composer;
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
-use crate::strings;
 use crate::ui::Ui;
 use crate::widgets::{self, Icon, Style, block, button, icon_button, show_some, text};
+use crate::{language, strings};
 
 pub(super) fn view(ui: Ui, field: Composer) -> AnyView {
     let notice = ui.memo(|app| {
@@ -89,7 +89,11 @@ fn people(ui: Ui) -> AnyView {
             .attr("role", "group")
             .attr(
                 "aria-label",
-                if list.candidates.iter().any(Candidate::is_emoji) { strings::EMOJI } else { strings::MENTION_LIST },
+                if list.candidates.iter().any(Candidate::is_emoji) {
+                    strings::EMOJI.tr()
+                } else {
+                    strings::MENTION_LIST.tr()
+                },
             )
             .child(rows)
             .into_any()
@@ -111,18 +115,19 @@ fn candidate(ui: Ui, candidate: &Candidate) -> Vec<AnyView> {
 /// The bar above the composer that shows the message being replied to or edited.
 fn context(ui: Ui) -> AnyView {
     show_some(ui.memo(|app| app.chat()?.composer_context()), move |(title, quoted)| {
-        let close = icon_button(Icon::Close, strings::CANCEL, move |_| ui.post(Input::Cancel));
+        let close = icon_button(Icon::Close, strings::CANCEL.tr(), move |_| ui.post(Input::Cancel));
         block("composing", vec![block("quoted", vec![text("who", title), text("", quoted)]), close])
     })
 }
 
 fn confirmation(ui: Ui, prompt: &Question) -> AnyView {
-    let Wording { text: question, confirm, cancel, .. } = prompt.wording();
+    let Wording { text: question, english, confirm, cancel, .. } = prompt.wording();
     let style = if prompt.is_destructive() { Style::Danger } else { Style::Primary };
     let confirm = button(style, confirm, move || ui.post(Msg::Confirm));
     let cancel = button(Style::Plain, cancel, move || ui.post(Msg::Back));
     let bar = html::div().class("footer-bar").attr("role", "alertdialog").attr("aria-label", question.clone());
-    bar.child([widgets::text("question", question), cancel, confirm]).into_any()
+    let question = html::span().class("question").child(question).child(language::original(english));
+    bar.child([question.into_any(), cancel, confirm]).into_any()
 }
 
 fn reason(ui: Ui, why: &'static str, action: Option<&'static str>) -> AnyView {

@@ -43,7 +43,7 @@ pub(super) fn view(field: NodeRef<html::Textarea>) -> AnyView {
     html::div()
         .class("formatting-bar")
         .attr("role", "toolbar")
-        .attr("aria-label", strings::FORMATTING)
+        .attr("aria-label", strings::FORMATTING.tr())
         .attr("hidden", move || !has_selection.get())
         // Keep the focus and the selection in the field.
         .on(ev::mousedown, |event| event.prevent_default())

@@ -47,7 +47,7 @@ fn titles(title: &str, is_bot: bool, subtitle: String) -> AnyView {
 }
 
 fn conversation(ui: Ui) -> AnyView {
-    let back = icon_button(Icon::Back, strings::BACK, move |_| ui.post(Destination::List));
+    let back = icon_button(Icon::Back, strings::BACK.tr(), move |_| ui.post(Destination::List));
     let unread = show_some(ui.memo(App::unread_badge), |count| text("badge", count));
 
     let identity = ui.memo(|app| {
@@ -65,10 +65,10 @@ fn conversation(ui: Ui) -> AnyView {
         show_some(screen, move |screen| icon_button(symbol, label, move |_| toggle(ui, screen.clone())))
     };
     let is_live = |app: &App| app.chat().is_some_and(|chat| chat.is_live());
-    let search = panel_button(Icon::Search, strings::SEARCH_HERE, Screen::Search(Scope::Here), is_live);
+    let search = panel_button(Icon::Search, strings::SEARCH_HERE.tr(), Screen::Search(Scope::Here), is_live);
     let is_member = |app: &App| app.chat().is_some_and(|chat| chat.room().is_some());
-    let members = panel_button(Icon::People, strings::MEMBERS, Screen::Members, is_member);
-    let more = icon_button(Icon::More, strings::CONVERSATION_MENU, move |event| {
+    let members = panel_button(Icon::People, strings::MEMBERS.tr(), Screen::Members, is_member);
+    let more = icon_button(Icon::More, strings::CONVERSATION_MENU.tr(), move |event| {
         if let Some(items) = ui.with_chat(|chat| Some(chat.menu())) {
             menu::open(ui, menu::below(&event), items);
         }
@@ -86,7 +86,7 @@ fn raise_alarm(ui: Ui) -> AnyView {
                 .attr("type", "button")
                 .class("button danger raise-alarm")
                 .on(ev::click, move |_| ui.post(Screen::RaiseAlarm))
-                .child(vec![icon(Icon::Warning), text("", strings::RAISE_ALARM)])
+                .child(vec![icon(Icon::Warning), text("", strings::RAISE_ALARM.tr())])
         })
     })
 }
@@ -95,7 +95,7 @@ fn thread(ui: Ui) -> AnyView {
     let close = move |_| ui.post_from(|app| app.conversation().map(Destination::Conversation));
     let lines = ui.memo(|app| app.chat().map(|chat| (chat.title(), chat.subtitle())));
     let lines = show_some(lines, |(title, subtitle)| titles(&title, false, subtitle));
-    [icon_button(Icon::Back, strings::CLOSE_THREAD, close), lines].into_any()
+    [icon_button(Icon::Back, strings::CLOSE_THREAD.tr(), close), lines].into_any()
 }
 
 fn selection(ui: Ui) -> AnyView {
@@ -104,13 +104,13 @@ fn selection(ui: Ui) -> AnyView {
     let button = move |symbol, label, input: Input| icon_button(symbol, label, move |_| ui.post(input.clone()));
     let actions = move || {
         has_some.get().then(|| {
-            let forward = button(Icon::Share, strings::FORWARD_ITEM, Input::ForwardSelected);
-            let copy = button(Icon::Copy, strings::COPY_TEXT, Input::CopySelected);
-            let delete = button(Icon::Trash, strings::DELETE_SELECTED_ITEM, Input::DeleteSelected);
+            let forward = button(Icon::Share, strings::FORWARD_ITEM.tr(), Input::ForwardSelected);
+            let copy = button(Icon::Copy, strings::COPY_TEXT.tr(), Input::CopySelected);
+            let delete = button(Icon::Trash, strings::DELETE_SELECTED_ITEM.tr(), Input::DeleteSelected);
             block("tools", vec![forward, copy, delete])
         })
     };
-    let end = icon_button(Icon::Close, strings::END_SELECTION, move |_| ui.post(Msg::Back));
+    let end = icon_button(Icon::Close, strings::END_SELECTION.tr(), move |_| ui.post(Msg::Back));
     let titles = html::div().class("titles").child(html::h2().child(show(move || title.get())));
     [end, titles.into_any(), show(actions)].into_any()
 }
@@ -118,10 +118,11 @@ fn selection(ui: Ui) -> AnyView {
 /// The bar with the newest pinned message, which jumps to it.
 pub(super) fn pin_bar(ui: Ui) -> AnyView {
     show_some(ui.memo(|app| app.chat()?.pin_bar()), move |pin| {
-        let lines = block("quoted", vec![text("who", strings::PINNED_MESSAGE), text("", pin.text)]);
+        let lines = block("quoted", vec![text("who", strings::PINNED_MESSAGE.tr()), text("", pin.text)]);
         let jump =
             html::button().attr("type", "button").class("newest-pin").on(ev::click, move |_| ui.post(pin.jump.clone()));
-        let all = icon_button(Icon::Pin, strings::PINNED_MESSAGES, move |_| toggle(ui, Screen::Messages(List::Pinned)));
+        let all =
+            icon_button(Icon::Pin, strings::PINNED_MESSAGES.tr(), move |_| toggle(ui, Screen::Messages(List::Pinned)));
         block("pin-bar", vec![jump.child(lines).into_any(), all])
     })
 }

@@ -112,7 +112,7 @@ impl Log {
             .attr("data-is-thread", move || is_thread.get())
             .attr("role", "log")
             .attr("aria-live", "off")
-            .attr("aria-label", strings::MESSAGE_LOG)
+            .attr("aria-label", strings::MESSAGE_LOG.tr())
             .attr("tabindex", "0")
             .on(ev::scroll, move |_| self.request_sync())
             .on(ev::mousedown, move |_| self.is_clicked.set_value(true))
@@ -138,16 +138,16 @@ impl Log {
         };
         let newest = move || {
             let badge = move || unread.get().map(|count| widgets::text("badge", count));
-            offers.get().newest.then(|| jump("jump", strings::JUMP_TO_NEWEST, Input::Newest).child(show(badge)))
+            offers.get().newest.then(|| jump("jump", strings::JUMP_TO_NEWEST.tr(), Input::Newest).child(show(badge)))
         };
         let first_new =
-            move || offers.get().first_new.then(|| jump("jump up", strings::JUMP_TO_FIRST_NEW, Input::FirstNew));
+            move || offers.get().first_new.then(|| jump("jump up", strings::JUMP_TO_FIRST_NEW.tr(), Input::FirstNew));
         let badge = ui.memo(|app| app.chat()?.first_mention().map(|(badge, _)| badge));
         let mention = move || {
             let jump = move |_| ui.post_from(|app| app.chat()?.first_mention().map(|(_, action)| action));
             let button = html::button()
                 .class("jump to-mention")
-                .attr("aria-label", strings::JUMP_TO_MENTION)
+                .attr("aria-label", strings::JUMP_TO_MENTION.tr())
                 .on(ev::click, jump);
             badge.get().filter(|_| offers.get().newest).map(|badge| button.child(badge))
         };
@@ -280,7 +280,7 @@ impl Log {
         let is_refused = ui.with_chat(|chat| Some(chat.shown(id)?.is_refused())).unwrap_or(false);
         let card = |chat: OpenChat<'_>| chat.cards(id).into_iter().nth(attachment_at(&target));
         match (button.as_ref().and_then(|button| button.get_attribute("data-action")).as_deref(), id) {
-            (Some(OPEN_MENU), _) => self.open_menu(id, bottom_left(&button.unwrap_or(target))),
+            (Some(OPEN_MENU), _) => self.open_menu(id, menu::below_element(&button.unwrap_or(target))),
             (_, RowId::Message(number)) if ui.with(is_selecting) => {
                 event.prevent_default();
                 ui.post(Input::Toggle(number));
@@ -310,7 +310,7 @@ impl Log {
             (Some(COPY_CODE), _) => {
                 // Look the block up first, because the new label removes the target from the page.
                 let start = closest(&target, ".codeblock").and_then(|block| block.get_attribute("data-start"));
-                button.iter().for_each(|button| button.set_text_content(Some(strings::COPIED)));
+                button.iter().for_each(|button| button.set_text_content(Some(strings::COPIED.tr())));
                 self.post_for(|chat| chat.copy_code_block(id, start?.parse().ok()?));
             }
             (Some(REACT), RowId::Message(number)) if let Some(emoji) = emoji_at(&target) => {
@@ -366,7 +366,7 @@ impl Log {
             (" ", Some((_, RowId::Message(number)))) => ui.post(Input::Toggle(number)),
             ("Enter" | " ", Some((_, RowId::Backlog))) => ui.post(Input::ShowBacklog),
             ("Enter" | "ContextMenu", Some((row, id))) => {
-                self.open_menu(id, bottom_left(&row.query_selector(".bubble").ok().flatten().unwrap_or(row)));
+                self.open_menu(id, menu::below_element(&row.query_selector(".bubble").ok().flatten().unwrap_or(row)));
             }
             ("r", Some((_, id))) if !is_command => self.post_for(|chat| chat.reply(id)),
             ("t", Some((_, id))) if !is_command => self.post_for(|chat| chat.show_thread(id)),
@@ -419,11 +419,6 @@ fn emoji_at(element: &Element) -> Option<String> {
 fn attachment_at(element: &Element) -> usize {
     let before = std::iter::successors(closest(element, ".attachment"), Element::previous_element_sibling).skip(1);
     before.filter(|sibling| sibling.class_list().contains("attachment")).count()
-}
-
-fn bottom_left(element: &Element) -> (f64, f64) {
-    let rect = element.get_bounding_client_rect();
-    (rect.left(), rect.bottom())
 }
 
 fn pointer(event: &MouseEvent) -> (f64, f64) {

@@ -44,7 +44,7 @@ pub(crate) fn view(ui: Ui) -> AnyView {
         footer::view(ui, Composer::new(ui, log)),
         announcer(ui),
     ];
-    html::section().class("conversation").attr("aria-label", strings::OPEN_CONVERSATION).child(parts).into_any()
+    html::section().class("conversation").attr("aria-label", strings::OPEN_CONVERSATION.tr()).child(parts).into_any()
 }
 
 /// Whether notices are shown above the composer. That is so if a conversation is open, and neither the panel nor the

@@ -44,9 +44,9 @@ pub(super) fn toggle(source: Source<'_>) -> AnyView {
         .attr("type", "button")
         .attr("tabindex", tab_index(source))
         .attr("data-action", PRESS_FILE)
-        .attr("aria-label", strings::PLAY)
-        .attr("data-play", strings::PLAY)
-        .attr("data-pause", strings::PAUSE)
+        .attr("aria-label", strings::PLAY.tr())
+        .attr("data-play", strings::PLAY.tr())
+        .attr("data-pause", strings::PAUSE.tr())
         .child(vec![icon(Icon::Play), icon(Icon::Pause)])
         .into_any()
 }
@@ -69,7 +69,7 @@ pub(super) fn waveform(source: Source<'_>, levels: &[u8]) -> AnyView {
         .class(if is_flat { "waveform flat" } else { "waveform" })
         .attr("role", "slider")
         .attr("tabindex", tab_index(source))
-        .attr("aria-label", strings::POSITION)
+        .attr("aria-label", strings::POSITION.tr())
         .attr("aria-valuenow", "0")
         .child(vec![layer("ahead"), layer("played")])
         .into_any()
@@ -86,8 +86,8 @@ pub(super) fn speed() -> AnyView {
         .class("speed")
         .attr("type", "button")
         .attr("tabindex", "-1")
-        .attr("title", strings::SPEED)
-        .child(vec![text("sr-only", strings::SPEED), text("rate", "")])
+        .attr("title", strings::SPEED.tr())
+        .child(vec![text("sr-only", strings::SPEED.tr()), text("rate", "")])
         .into_any()
 }
 

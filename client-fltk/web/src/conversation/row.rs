@@ -232,7 +232,7 @@ impl Bubble {
         let mut tooltip = strings::exact(self.time_ms);
         match &self.author {
             &Author::Own { delivery, label, is_refused } => {
-                parts.push(text("sr-only", strings::OWN_SENDER));
+                parts.push(text("sr-only", strings::OWN_SENDER.tr()));
                 let status = if is_refused { label } else { strings::delivery(delivery) };
                 meta.push(icon(if is_refused { Icon::Warning } else { Icon::of_delivery(delivery) }));
                 meta.push(if label.is_empty() { text("sr-only", status) } else { text("receipt", label) });
@@ -260,7 +260,7 @@ impl Bubble {
         let meta = html::span().class("meta").attr("dir", "ltr").attr("title", tooltip).child(meta);
         let cards = self.cards.iter().map(|(card, preview)| super::files::card(card, preview.as_ref()));
         let cards = (!self.cards.is_empty()).then(|| widgets::block("attachments", cards.collect()));
-        let more = self.is_shortened.then(|| action(SHOW_MORE, "more", vec![text("", strings::SHOW_MORE)]));
+        let more = self.is_shortened.then(|| action(SHOW_MORE, "more", vec![text("", strings::SHOW_MORE.tr())]));
         let content =
             [self.label.map(|label| text("label", label)), quote, cards, Some(body), more, Some(meta.into_any())];
         let content = Vec::from_iter(content.into_iter().flatten());
@@ -297,9 +297,9 @@ impl Bubble {
     /// keyboard users open the row's menu instead.
     fn buttons(&self) -> AnyView {
         let all = [
-            (self.may_react, PICK_EMOJI, Icon::Smile, strings::REACT),
-            (self.may_reply, REPLY, Icon::Reply, strings::REPLY),
-            (true, OPEN_MENU, Icon::More, strings::MESSAGE_MENU),
+            (self.may_react, PICK_EMOJI, Icon::Smile, strings::REACT.tr()),
+            (self.may_reply, REPLY, Icon::Reply, strings::REPLY.tr()),
+            (true, OPEN_MENU, Icon::More, strings::MESSAGE_MENU.tr()),
         ];
         let buttons = all.into_iter().filter(|(is_offered, ..)| *is_offered).map(|(_, name, symbol, label)| {
             html::button()
@@ -327,7 +327,7 @@ fn replies(Replies { label, avatars }: &Replies) -> AnyView {
 fn checkbox(is_checked: bool) -> AnyView {
     let checkbox = html::span().class("entry-check").attr("role", "checkbox").attr("tabindex", "-1");
     let checkbox = checkbox.attr("aria-checked", if is_checked { "true" } else { "false" });
-    checkbox.attr("aria-label", strings::SELECT_MESSAGE).child(icon(Icon::Check)).into_any()
+    checkbox.attr("aria-label", strings::SELECT_MESSAGE.tr()).child(icon(Icon::Check)).into_any()
 }
 
 /// Turns a message into elements. `me` is the user's own id.
@@ -354,7 +354,7 @@ fn formatted(message: &Formatted, me: u64) -> Vec<AnyView> {
             }
             BlockKind::Quote => html::div().class("blockquote").attr("dir", "auto").child(parts(start..end)).into_any(),
             BlockKind::Code => {
-                let copy = action(COPY_CODE, "copy", vec![text("", strings::COPY_CODE)]);
+                let copy = action(COPY_CODE, "copy", vec![text("", strings::COPY_CODE.tr())]);
                 let code = html::div().class("code").attr("tabindex", "0").child(parts(start..end)).into_any();
                 html::div().class("codeblock").attr("data-start", start.to_string()).child(vec![code, copy]).into_any()
             }

@@ -15,7 +15,7 @@ pub(super) fn arrow() -> AnyView {
     html::div().class("swipe-arrow").child(icon(Icon::Reply)).into_any()
 }
 
-/// Moves the row that contains `target` to the right by `distance` CSS pixels. At 0 it slides back.
+/// Moves the row that contains `target` in the direction of writing by `distance` CSS pixels. At 0 it slides back.
 pub(super) fn move_row(target: &Element, distance: f64) -> Option<()> {
     let line: HtmlElement = closest(target, ".line")?.unchecked_into();
     let timeline = closest(&line, ".timeline")?;
@@ -23,7 +23,8 @@ pub(super) fn move_row(target: &Element, distance: f64) -> Option<()> {
     let progress = (distance / REPLY_PX).min(1.0);
 
     line.toggle_attribute_with_force("data-is-swiped", distance > 0.0).ok()?;
-    HtmlElement::style(&line).set_property("translate", &format!("{}px", progress * REPLY_PX)).ok()?;
+    let offset = progress * if i18n::is_rtl() { -REPLY_PX } else { REPLY_PX };
+    HtmlElement::style(&line).set_property("translate", &format!("{offset}px")).ok()?;
 
     let rect = line.get_bounding_client_rect();
     let middle = rect.top() + rect.height() / 2.0 - timeline.get_bounding_client_rect().top();

@@ -82,14 +82,16 @@ pub(super) fn view(ui: Ui) -> AnyView {
     });
     widgets::show(move || match recorder.recording_for.get() {
         Some(_) => recorder.bar(),
-        None => block("microphone", vec![icon_button(Icon::Microphone, strings::RECORD, move |_| recorder.start())]),
+        None => {
+            block("microphone", vec![icon_button(Icon::Microphone, strings::RECORD.tr(), move |_| recorder.start())])
+        }
     })
 }
 
 impl Recorder {
     fn start(self) {
         if self.ui.with(App::is_in_call) {
-            return self.ui.post(Action::Notice(strings::RECORD_AFTER_CALL.to_owned()));
+            return self.ui.post(Action::Notice(strings::RECORD_AFTER_CALL.to_string()));
         }
         let Some(conversation) = self.ui.with(|app| app.conversation().filter(|&id| may_record(app, id))) else {
             return;
@@ -103,7 +105,7 @@ impl Recorder {
                 // The user has left the conversation or started typing while the browser asked for permission to use
                 // the microphone.
                 Ok(_) => self.cancel(),
-                Err(error) => self.ui.post(Action::Notice(strings::sentence(&error.to_string()))),
+                Err(error) => self.ui.post(Action::Notice(strings::recording_failure(&error.to_string()))),
             }
         });
     }
@@ -135,7 +137,7 @@ impl Recorder {
         self.recording_for.set(None);
         let user = self.ui.with(|app| app.model.me());
         let seconds = (recorded_ms().saturating_add(500) / 1000).max(1);
-        let ended = end_recording(&format!("{} ({seconds} s)", strings::VOICE_MESSAGE));
+        let ended = end_recording(&format!("{} ({seconds} s)", strings::VOICE_FILE_STEM));
         spawn_local(async move {
             let Ok(file) = settled(ended).await else { return };
             self.waiting.write_value().push(Recorded { user, conversation, file });
@@ -177,7 +179,7 @@ impl Recorder {
     }
 
     fn bar(self) -> AnyView {
-        let discard = icon_button(Icon::Trash, strings::DISCARD_RECORDING, move |_| self.discard());
+        let discard = icon_button(Icon::Trash, strings::DISCARD_RECORDING.tr(), move |_| self.discard());
         let middle = widgets::show(move || match self.stopped_url.get() {
             Some(url) => listening(&url),
             None => self.running(),
@@ -185,7 +187,7 @@ impl Recorder {
         let send = html::button()
             .attr("type", "button")
             .class("send")
-            .attr("aria-label", strings::SEND_MESSAGE)
+            .attr("aria-label", strings::SEND_MESSAGE.tr())
             .on(ev::click, move |_| self.finish(true))
             .child(icon(Icon::Send));
         block("recording", vec![discard, middle, send.into_any()])
@@ -199,10 +201,10 @@ impl Recorder {
         spawn_local(async { _ = widgets::focus(".recording .send") });
         let time = widgets::show(move || {
             let whole_seconds_ms = u64::from(elapsed_ms.get() / 1000 * 1000);
-            let label = text("sr-only", format!("{} ", strings::RECORDING));
+            let label = text("sr-only", format!("{} ", strings::RECORDING.tr()));
             block("time", vec![label, text("", strings::duration(whole_seconds_ms))])
         });
-        let stop = icon_button(Icon::Stop, strings::STOP_RECORDING, move |_| self.stop());
+        let stop = icon_button(Icon::Stop, strings::STOP_RECORDING.tr(), move |_| self.stop());
         block("running", vec![time, block("level", Vec::new()), stop])
     }
 }

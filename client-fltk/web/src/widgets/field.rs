@@ -1,5 +1,6 @@
 //! Single-line text field with its label and the result of its last submission.
 
+use i18n::Text;
 use wasm_bindgen::JsCast;
 use web_sys::HtmlInputElement;
 
@@ -25,6 +26,24 @@ pub(crate) enum Kind {
 /// The result of a field's last submission, if any: whether it succeeded, and the text to show below the field.
 pub(crate) type Feedback = Option<(bool, String)>;
 
+/// The label or the hint of a field.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Caption {
+    /// A text that is translated when the field is shown, so that the field can be a constant.
+    Fixed(Text),
+    /// A text that the view model has translated.
+    Translated(&'static str),
+}
+
+impl Caption {
+    fn text(self) -> &'static str {
+        match self {
+            Self::Fixed(text) => text.tr(),
+            Self::Translated(text) => text,
+        }
+    }
+}
+
 /// The description of a text field. Its text is stored only in the DOM, so a password is gone once its field is
 /// removed.
 #[derive(Debug, Clone, Copy)]
@@ -32,14 +51,18 @@ pub(crate) struct Field {
     /// The element's id, which must be unique in the document.
     pub(crate) id: &'static str,
     /// The field's label. For a search field it is hidden, and only screen readers read it.
-    pub(crate) label: &'static str,
-    pub(crate) hint: &'static str,
+    pub(crate) label: Caption,
+    pub(crate) hint: Caption,
     pub(crate) kind: Kind,
 }
 
 impl Field {
-    pub(crate) const fn new(id: &'static str, label: &'static str, kind: Kind) -> Self {
-        Self { id, label, hint: "", kind }
+    pub(crate) const fn new(id: &'static str, label: Text, kind: Kind) -> Self {
+        Self { id, label: Caption::Fixed(label), hint: Caption::Translated(""), kind }
+    }
+
+    pub(crate) const fn with_hint(self, hint: Text) -> Self {
+        Self { hint: Caption::Fixed(hint), ..self }
     }
 
     fn element(self) -> Option<HtmlInputElement> {
@@ -97,7 +120,7 @@ impl Field {
         let input = html::input()
             .attr("id", self.id)
             .attr("type", move || if is_revealed.get() { "text" } else { kind })
-            .attr("placeholder", self.hint)
+            .attr("placeholder", self.hint.text())
             .prop("value", text)
             .attr("dir", "auto")
             .attr("autocomplete", autocomplete)
@@ -110,14 +133,19 @@ impl Field {
         let reveal = || {
             let toggle = move |_| is_revealed.update(|is_revealed| *is_revealed = !*is_revealed);
             show(move || match is_revealed.get() {
-                true => icon_button(Icon::EyeOff, strings::HIDE_PASSWORD, toggle),
-                false => icon_button(Icon::Eye, strings::SHOW_PASSWORD, toggle),
+                true => icon_button(Icon::EyeOff, strings::HIDE_PASSWORD.tr(), toggle),
+                false => icon_button(Icon::Eye, strings::SHOW_PASSWORD.tr(), toggle),
             })
         };
         let control = html::div().class("control").child(is_search.then(|| icon(Icon::Search))).child(input);
         html::div()
             .class(if is_search { "field search" } else { "field" })
-            .child(html::label().attr("for", self.id).class(if is_search { "sr-only" } else { "" }).child(self.label))
+            .child(
+                html::label()
+                    .attr("for", self.id)
+                    .class(if is_search { "sr-only" } else { "" })
+                    .child(self.label.text()),
+            )
             .child(control.child((kind == "password").then(reveal)))
             .child(result(feedback_id, feedback))
             .into_any()

@@ -27,8 +27,13 @@ thread_local! {
 
 /// Point below the element whose listener handles `event`, for a menu that a button opens.
 pub(crate) fn below(event: &MouseEvent) -> (f64, f64) {
-    let rect = event.current_target().map(|target| target.unchecked_into::<Element>().get_bounding_client_rect());
-    rect.map_or((0.0, 0.0), |rect| (rect.left(), rect.bottom()))
+    event.current_target().map_or((0.0, 0.0), |target| below_element(target.unchecked_ref()))
+}
+
+/// The lower corner of an element on the side where lines begin.
+pub(crate) fn below_element(element: &Element) -> (f64, f64) {
+    let rect = element.get_bounding_client_rect();
+    (if i18n::is_rtl() { rect.right() } else { rect.left() }, rect.bottom())
 }
 
 /// Opens a menu at a point of the viewport, or as near to it as fits. An empty menu is not opened.
@@ -61,6 +66,8 @@ fn dialog() -> Option<HtmlDialogElement> {
 fn place(dialog: &HtmlElement, (x, y): (f64, f64)) {
     let Some(body) = document().body() else { return };
     let fit = |at: f64, size: i32, space: i32| format!("{}px", at.min(f64::from(space - size) - MARGIN).max(MARGIN));
+    // A menu extends from its point in the direction of writing.
+    let x = if i18n::is_rtl() { x - f64::from(dialog.offset_width()) } else { x };
     let style = HtmlElement::style(dialog);
     _ = style.set_property("--x", &fit(x, dialog.offset_width(), body.client_width()));
     _ = style.set_property("--y", &fit(y, dialog.offset_height(), body.client_height()));
@@ -86,9 +93,9 @@ fn view(ui: Ui, at: (f64, f64), menu: Menu<Msg>) -> AnyView {
     let mut first_page = Vec::from_iter(groups.into_iter().map(group));
     let mut second_page = Vec::from_iter(more.into_iter().map(group));
     if !second_page.is_empty() {
-        let to_second = vec![icon(Icon::More), text("", strings::MORE_ITEMS), icon(Icon::Forward)];
+        let to_second = vec![icon(Icon::More), text("", strings::MORE_ITEMS.tr()), icon(Icon::Forward)];
         first_page.push(block("items", vec![page_button("more", at, to_second)]));
-        let to_first = vec![icon(Icon::Back), text("", strings::BACK)];
+        let to_first = vec![icon(Icon::Back), text("", strings::BACK.tr())];
         second_page.insert(0, block("items", vec![page_button("back", at, to_first)]));
     }
     if !destructive.is_empty() {
@@ -103,7 +110,7 @@ fn view(ui: Ui, at: (f64, f64), menu: Menu<Msg>) -> AnyView {
     let page = |is_hidden: bool, content| html::div().class("menu-page").attr("hidden", is_hidden).child(content);
     html::dialog()
         .class("menu")
-        .attr("aria-label", strings::MENU)
+        .attr("aria-label", strings::MENU.tr())
         // Close the dialog in the capture phase, so that the browser has restored the focus before the chosen item's
         // input moves it.
         .on(ev::capture(ev::click), close_unless_turning_page)
@@ -131,7 +138,7 @@ fn close_unless_turning_page(event: MouseEvent) {
 }
 
 fn handle_key(event: &KeyboardEvent, at: (f64, f64)) {
-    match event.key().as_str() {
+    match super::mirrored_key(event).as_str() {
         "ArrowRight" if super::is_focus_on(".more") => turn_page(at),
         "ArrowLeft" if super::is_focus_on(".menu-page + .menu-page *") => turn_page(at),
         _ => step_focus(event, SHOWN_ITEMS),

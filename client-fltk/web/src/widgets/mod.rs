@@ -13,7 +13,7 @@ use client_core::app::strings as shared;
 use client_core::qr::QrCode;
 use tachys::reactive_graph::OwnedView;
 use wasm_bindgen::JsCast;
-use web_sys::{Element, HtmlElement, MouseEvent};
+use web_sys::{Element, HtmlElement, KeyboardEvent, MouseEvent};
 
 use crate::leptos::prelude::*;
 use crate::leptos::svg;
@@ -197,4 +197,14 @@ pub(crate) fn qr_code(QrCode(rows): &QrCode, label: String) -> AnyView {
     }
     let picture = svg::svg().attr("class", "qr").attr("viewBox", format!("0 0 {0} {0}", rows.len()));
     picture.attr("role", "img").attr("aria-label", label).child(svg::path().attr("d", path)).into_any()
+}
+
+/// The key of an event, with the left and right arrows swapped in a language that is written from right to left.
+pub(crate) fn mirrored_key(event: &KeyboardEvent) -> String {
+    let key = event.key();
+    match key.as_str() {
+        "ArrowLeft" if i18n::is_rtl() => "ArrowRight".to_owned(),
+        "ArrowRight" if i18n::is_rtl() => "ArrowLeft".to_owned(),
+        _ => key,
+    }
 }

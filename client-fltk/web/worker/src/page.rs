@@ -326,7 +326,7 @@ impl Connection {
         // If the engine has stopped, the command was not stored. If the worker was lost instead, its outcome is
         // unknown.
         let unknown = || "that was interrupted: check whether it went through before you try again".to_owned();
-        let why = stop.map_or_else(unknown, |stop| stop.to_string());
+        let why = stop.map_or_else(unknown, |stop| stop.explanation().to_string());
         self.emit(Update::Event(Event::Answer { ticket, outcome: Err(Failure::Busy(why)) }));
     }
 

@@ -4,6 +4,7 @@
 //! another build.
 
 use client_core::command::{Command, Event, Ticket};
+use i18n::{Text, text};
 use js_sys::Uint8Array;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -14,36 +15,46 @@ use web_sys::{MessageEvent, MessagePort};
 pub(crate) const IN_MEMORY: &str = "memory";
 
 /// Why the engine has stopped. Nothing is stored or sent until [`Connection::restart`](crate::Connection::restart).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Stop {
     /// Another engine has taken over the profile. A restart takes it back.
-    #[error("Samira is open in another tab.")]
     OpenElsewhere,
     /// A newer build has upgraded the profile. Only a reload helps.
-    #[error("A newer version of Samira is open in another tab. Reload this page.")]
     Outdated,
     /// A pre-release build has written the profile.
-    #[error(
-        "The data in this browser is from a test version of Samira. Clear the site data for this address, and log in again."
-    )]
     PreRelease,
     /// The profile cannot be opened. A login for a shared computer still works.
-    #[error(
-        "This browser does not let Samira store data. Allow site data for this address, or continue without saving."
-    )]
     StorageDenied,
     /// A transaction has failed, and nothing of it was stored or sent.
-    #[error(
-        "This browser's storage is full or has failed, so your last change was not saved or sent. Free some space and \
-         try again."
-    )]
     StorageFull,
     /// The profile holds a row that cannot be decoded.
-    #[error("The data in this browser is damaged. Clear the site data for this address, and log in again.")]
     StorageDamaged,
     /// The worker cannot be started.
-    #[error("Samira could not start. Reload this page, or update your browser.")]
     NoWorker,
+}
+
+impl Stop {
+    /// What has happened, and what the user can do.
+    pub fn explanation(self) -> Text {
+        match self {
+            Self::OpenElsewhere => text!("Samira is open in another tab."),
+            Self::Outdated => text!("A newer version of Samira is open in another tab. Reload this page."),
+            Self::PreRelease => text!(
+                "The data in this browser is from a test version of Samira. Clear the site data for this address, and log in again."
+            ),
+            Self::StorageDenied => text!(
+                "This browser does not let Samira store data. Allow site data for this address, or continue without saving."
+            ),
+            Self::StorageFull => text!(
+                "This browser's storage is full or has failed, so your last change was not saved or sent. Free some space and \
+         try again."
+            ),
+            Self::StorageDamaged => {
+                text!("The data in this browser is damaged. Clear the site data for this address, and log in again.")
+            }
+            Self::NoWorker => text!("Samira could not start. Reload this page, or update your browser."),
+        }
+    }
 }
 
 /// Message from a tab.

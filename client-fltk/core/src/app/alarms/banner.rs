@@ -93,7 +93,7 @@ impl BannerLink {
     pub fn label(&self) -> &'static str {
         match self {
             Self::Go(label, _) => label,
-            Self::Dismiss(_) => strings::DISMISS,
+            Self::Dismiss(_) => strings::DISMISS.tr(),
         }
     }
 }
@@ -158,15 +158,15 @@ fn open_banner(room: u64, alarm: &Alarm, seen: &Seen, is_in_view: bool, cx: Cont
     let mut links = Vec::new();
     if model.may_manage_alarm(room) {
         links.push(match mode {
-            Some(AlarmMode::RollCall) => BannerLink::to_screen(strings::ROLL_CALL, Screen::RollCall(room)),
+            Some(AlarmMode::RollCall) => BannerLink::to_screen(strings::ROLL_CALL.tr(), Screen::RollCall(room)),
             Some(AlarmMode::FirstAnswer) | None => {
-                let label = if alarm.drill { strings::END_DRILL_ITEM } else { strings::END_ALARM_ITEM };
+                let label = if alarm.drill { strings::END_DRILL_ITEM.tr() } else { strings::END_ALARM_ITEM.tr() };
                 BannerLink::to_screen(label, Screen::EndAlarm { room, number })
             }
         });
     }
     if !is_in_view {
-        links.push(BannerLink::Go(strings::OPEN_ROOM, Box::new(Destination::Conversation(room))));
+        links.push(BannerLink::Go(strings::OPEN_ROOM.tr(), Box::new(Destination::Conversation(room))));
     }
 
     let tone = if alarm.drill { Tone::Drill } else { Tone::Alarm };
@@ -184,14 +184,14 @@ fn open_banner(room: u64, alarm: &Alarm, seen: &Seen, is_in_view: bool, cx: Cont
 fn answer_status(own: OwnAnswer, seen: &Seen, cx: Context<'_>) -> String {
     if !own.is_stored {
         let is_late = seen.answer_pending_ms.is_some_and(|since_ms| cx.now_ms.abs_diff(since_ms) >= ALARM_WARNING_MS);
-        return (if is_late { strings::ANSWER_NOT_SENT } else { strings::SENDING_ANSWER }).to_owned();
+        return (if is_late { strings::ANSWER_NOT_SENT.tr() } else { strings::SENDING_ANSWER.tr() }).to_owned();
     }
     match (own.answer, own.by) {
         (AlarmAnswer::Safe, Some(moderator)) => strings::marked_safe_by(&cx.model.name(moderator)),
         (AlarmAnswer::NeedsHelp, Some(moderator)) => strings::marked_needs_help_by(&cx.model.name(moderator)),
-        (AlarmAnswer::Safe, None) => strings::ANSWERED_SAFE.to_owned(),
-        (AlarmAnswer::NeedsHelp, None) => strings::ANSWERED_NEEDS_HELP.to_owned(),
-        (AlarmAnswer::OnIt, _) => strings::ANSWERED_ON_IT.to_owned(),
+        (AlarmAnswer::Safe, None) => strings::ANSWERED_SAFE.to_string(),
+        (AlarmAnswer::NeedsHelp, None) => strings::ANSWERED_NEEDS_HELP.to_string(),
+        (AlarmAnswer::OnIt, _) => strings::ANSWERED_ON_IT.to_string(),
     }
 }
 
@@ -215,11 +215,11 @@ fn unsent_banner(UnsentAlarm { room, is_drill, created_ms }: UnsentAlarm, cx: Co
     let heading = alarms::heading(&cx.model.title(room), is_drill, false);
     let banner = AlarmBanner::new(BannerId::Unsent(created_ms), Tone::Warning, heading);
     if cx.now_ms.abs_diff(created_ms) < ALARM_WARNING_MS {
-        return AlarmBanner { text: strings::SENDING_ALARM.into(), ..banner };
+        return AlarmBanner { text: strings::SENDING_ALARM.tr().into(), ..banner };
     }
     AlarmBanner {
         text: not_sent(AttemptKind::of_alarm(is_drill)).into(),
-        status: strings::KEEPS_TRYING.to_owned(),
+        status: strings::KEEPS_TRYING.to_string(),
         ..banner
     }
 }
@@ -236,9 +236,9 @@ fn failure_banner(Failed { attempt, reason }: &Failed, cx: Context<'_>) -> Alarm
 
 fn not_sent(kind: AttemptKind) -> &'static str {
     match kind {
-        AttemptKind::Alarm => strings::ALARM_NOT_SENT,
-        AttemptKind::Drill => strings::DRILL_NOT_SENT,
-        AttemptKind::CallForHelp => strings::HELP_NOT_SENT,
+        AttemptKind::Alarm => strings::ALARM_NOT_SENT.tr(),
+        AttemptKind::Drill => strings::DRILL_NOT_SENT.tr(),
+        AttemptKind::CallForHelp => strings::HELP_NOT_SENT.tr(),
     }
 }
 

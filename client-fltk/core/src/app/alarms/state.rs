@@ -186,7 +186,7 @@ impl Alarms {
                 && let Some(outgoing) = model.outbox.get(key).filter(|outgoing| outgoing.is_unanswered())
                 && let Some(attempt) = outgoing.write.request(0).and_then(|request| Attempt::of(&request, model))
             {
-                self.failures.insert(attempt.room, Failed { attempt, reason: strings::sentence(&refusal.text) });
+                self.failures.insert(attempt.room, Failed { attempt, reason: strings::error(&refusal.text) });
             }
         }
     }
@@ -287,7 +287,7 @@ impl Seen {
                 let text = strings::one_line(without_prefix(text, alarm.drill));
                 messages::preview(cx.model, room, alarm.sender, text)
             }
-            Some(_) | None => strings::OPEN_TO_ANSWER.to_owned(),
+            Some(_) | None => strings::OPEN_TO_ANSWER.to_string(),
         };
         out.push(Cmd::NotifyAlarm(AlarmNotification {
             room,

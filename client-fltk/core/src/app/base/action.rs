@@ -1,6 +1,7 @@
 //! What parts and views ask of the root.
 
 use super::device::Preferences;
+use super::language::LanguageChoice;
 use super::question::Question;
 use super::route::{Destination, Screen};
 use super::transfer::AvatarOwner;
@@ -57,6 +58,12 @@ pub enum Action {
     CloseEmoji,
     /// Stores the skin tone of this device.
     SetSkinTone(SkinTone),
+    /// Stores the language of this device.
+    SetLanguage(LanguageChoice),
+    /// Saves the PO file of the language with this tag, so that the user can correct it.
+    SaveTranslation(&'static str),
+    /// Asks for a PO file to try on this device.
+    TryTranslation,
     /// Hides a conversation until it has something new, and closes it.
     Hide(u64),
     /// Changes the composer of the open conversation.

@@ -1,6 +1,7 @@
 //! What the view model asks of the program that runs it.
 
 use super::device::{Preferences, Theme};
+use super::language::LanguageChoice;
 use super::route::Position;
 use super::transfer::Task;
 use crate::call::MediaCommand;
@@ -58,6 +59,12 @@ pub enum Cmd {
     SaveTheme(Theme),
     /// Stores the skin tone of emoji.
     SaveSkinTone(SkinTone),
+    /// Stores the language of this device. It takes effect at the program's next start.
+    SaveLanguage(LanguageChoice),
+    /// Saves the PO file of the bundled language with this tag where the user finds it.
+    SaveTranslation(&'static str),
+    /// Asks for a PO file. If it is valid, the program keeps a copy, and posts the choice of [`LanguageChoice::File`].
+    PickTranslation,
     /// Stores the notification preferences of this device.
     SaveNotifications(Preferences),
 

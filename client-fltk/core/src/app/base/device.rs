@@ -1,5 +1,6 @@
 //! What belongs to the device and its window, and so outlasts a login.
 
+use super::language::Languages;
 use crate::emoji::SkinTone;
 use crate::model::Text;
 
@@ -10,6 +11,8 @@ pub struct Device {
     pub theme: Theme,
     /// Theme of the system, which is dark or light.
     pub system_theme: Theme,
+    /// The language that is shown, and those that can be chosen.
+    pub languages: Languages,
     /// Skin tone of the emoji that the picker offers.
     pub skin_tone: SkinTone,
     /// How this device notifies.

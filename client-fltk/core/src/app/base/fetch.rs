@@ -71,7 +71,7 @@ impl<T: FromAnswer> Fetch<T> {
 
     /// Text that stands in for a missing value.
     pub(in crate::app) fn placeholder(&self) -> &str {
-        self.failure().unwrap_or(if self.is_loading() { strings::LOADING } else { strings::LIST_OFFLINE })
+        self.failure().unwrap_or(if self.is_loading() { strings::LOADING.tr() } else { strings::LIST_OFFLINE.tr() })
     }
 }
 
@@ -88,8 +88,8 @@ impl LoadFailure {
     pub(in crate::app) fn new(failure: &Failure) -> Self {
         let needs_enrolment = matches!(failure, Failure::Refused(refusal) if refusal.code == Code::EnrolmentNeeded);
         let text = match failure {
-            _ if needs_enrolment => strings::ENROLMENT_NEEDED.to_owned(),
-            Failure::Offline(_) | Failure::Unknown => strings::LIST_OFFLINE.to_owned(),
+            _ if needs_enrolment => strings::ENROLMENT_NEEDED.to_string(),
+            Failure::Offline(_) | Failure::Unknown => strings::LIST_OFFLINE.to_string(),
             other => strings::failure(other),
         };
         Self { text, needs_enrolment }

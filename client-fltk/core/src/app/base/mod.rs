@@ -7,6 +7,7 @@ mod action;
 mod cmd;
 mod device;
 mod fetch;
+mod language;
 mod menu;
 mod output;
 mod question;
@@ -18,6 +19,7 @@ pub use action::{Action, CacheUpdate, Compose, Confirmation, EmojiTarget, FileAc
 pub use cmd::{AlarmNotification, CallNotification, Cmd, Notification, RequestId};
 pub use device::{Device, Preferences, PushSubscription, Theme};
 pub(super) use fetch::{Fetch, LoadFailure};
+pub use language::{LanguageChoice, LanguageOffer, LanguageOption, Languages};
 pub use menu::{Menu, MenuItem};
 pub(super) use output::Output;
 pub use output::{RandomnessError, SecretSource};

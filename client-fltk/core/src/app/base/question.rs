@@ -1,7 +1,9 @@
 //! The questions that the user must answer before anything else happens.
 
+use i18n::Text;
+
 use super::route::Destination;
-use crate::app::strings;
+use crate::app::strings::{self, Bilingual};
 use crate::model::Composing;
 
 /// Delay before something destructive can be confirmed. Its button may appear under the second click of a double click,
@@ -60,7 +62,7 @@ pub enum QuitLoss {
 }
 
 impl QuitLoss {
-    fn sentence(self) -> &'static str {
+    fn question(self) -> Text {
         match self {
             Self::Drafts => strings::QUIT_LOSES_DRAFTS,
             Self::Files => strings::QUIT_LOSES_FILES,
@@ -75,6 +77,8 @@ impl QuitLoss {
 pub struct Wording {
     /// The question itself.
     pub text: String,
+    /// The question in English, to be shown below it while no fluent speaker has checked its translation.
+    pub english: Option<String>,
     /// Label of the button that confirms.
     pub confirm: &'static str,
     /// Label of the button that cancels.
@@ -101,40 +105,46 @@ impl Question {
 
     /// The question, and the labels of its buttons.
     pub fn wording(&self) -> Wording {
-        let plain =
-            |text: &str, confirm| Wording { text: text.to_owned(), confirm, cancel: strings::CANCEL, save: None };
-        let discard = |text| Wording { cancel: strings::KEEP_EDITING, ..plain(text, strings::DISCARD_CHANGES) };
+        let plain = |Bilingual { text, english }, confirm: Text| Wording {
+            text,
+            english,
+            confirm: confirm.tr(),
+            cancel: strings::CANCEL.tr(),
+            save: None,
+        };
+        let harmless = |text, confirm| plain(Bilingual { text, english: None }, confirm);
+        let discard = |question: Text| Wording {
+            cancel: strings::KEEP_EDITING.tr(),
+            ..plain(question.into(), strings::DISCARD_CHANGES)
+        };
         match *self {
             Self::Delete(ref numbers) => {
-                let messages = strings::count(numbers.len() as u64, strings::MESSAGE_NOUN);
-                plain(&strings::delete_messages_prompt(&messages), strings::DELETE)
+                plain(Bilingual::of(|| strings::delete_messages_prompt(numbers.len() as u64)), strings::DELETE)
             }
-            Self::Clear(_) => plain(strings::CLEAR_PROMPT, strings::CLEAR),
-            Self::RemoveRoom { has_unsent: false } => plain(strings::REMOVE_ROOM_PROMPT, strings::REMOVE),
-            Self::RemoveRoom { has_unsent: true } => plain(strings::REMOVE_ROOM_AND_TEXT_PROMPT, strings::REMOVE),
-            Self::SendInParts(count) => plain(&strings::send_in_parts_prompt(&count), strings::SEND_IN_PARTS),
-            Self::SendAsFile => plain(strings::SEND_AS_FILE_PROMPT, strings::SEND_AS_FILE),
+            Self::Clear(_) => plain(strings::CLEAR_PROMPT.into(), strings::CLEAR),
+            Self::RemoveRoom { has_unsent: false } => plain(strings::REMOVE_ROOM_PROMPT.into(), strings::REMOVE),
+            Self::RemoveRoom { has_unsent: true } => {
+                plain(strings::REMOVE_ROOM_AND_TEXT_PROMPT.into(), strings::REMOVE)
+            }
+            Self::SendInParts(count) => harmless(strings::send_in_parts_prompt(count as u64), strings::SEND_IN_PARTS),
+            Self::SendAsFile => harmless(strings::SEND_AS_FILE_PROMPT.to_string(), strings::SEND_AS_FILE),
             Self::DiscardEdit(_) => discard(strings::DISCARD_EDIT_PROMPT),
             Self::DiscardInput { may_save: false, .. } => discard(strings::DISCARD_INPUT_PROMPT),
             Self::DiscardInput { may_save: true, .. } => {
-                Wording { save: Some(strings::SAVE), ..discard(strings::SAVE_CHANGES_PROMPT) }
+                Wording { save: Some(strings::SAVE.tr()), ..discard(strings::SAVE_CHANGES_PROMPT) }
             }
             Self::LogOut { unsent, local_only, is_offline } => {
-                plain(&log_out_text(unsent, local_only, is_offline), strings::LOG_OUT)
+                plain(Bilingual::of(|| log_out_text(unsent, local_only, is_offline)), strings::LOG_OUT)
             }
-            Self::Quit(loss) => plain(&strings::quit_prompt(&loss.sentence()), strings::QUIT_ANYWAY),
+            Self::Quit(loss) => plain(loss.question().into(), strings::QUIT_ANYWAY),
         }
     }
 }
 
 fn log_out_text(unsent: usize, local_only: usize, is_offline: bool) -> String {
-    let messages = strings::not_sent_yet(&strings::count(unsent as u64, strings::MESSAGE_NOUN));
-    let conversations = strings::only_on_this_device(&strings::count(local_only as u64, strings::CONVERSATION_NOUN));
     match (unsent, local_only) {
-        (0, 0) if is_offline => strings::LOG_OUT_OFFLINE_PROMPT.to_owned(),
-        (0, 0) => strings::LOG_OUT_PROMPT.to_owned(),
-        (0, _) => strings::log_out_loss_prompt(&conversations),
-        (_, 0) => strings::log_out_loss_prompt(&messages),
-        _ => strings::log_out_loss_prompt(&strings::unsent_and_local(&messages, &conversations)),
+        (0, 0) if is_offline => strings::LOG_OUT_OFFLINE_PROMPT.to_string(),
+        (0, 0) => strings::LOG_OUT_PROMPT.to_string(),
+        _ => strings::log_out_loss_prompt(unsent as u64, local_only as u64),
     }
 }

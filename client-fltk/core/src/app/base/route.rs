@@ -183,6 +183,8 @@ pub enum Screen {
     PasswordReset(u64),
     /// Asks for the password, or whatever else the cluster has demanded before it accepts a request.
     ConfirmIdentity,
+    /// The choice of a language.
+    Language,
     /// Formatting and keyboard shortcuts.
     Help,
 
@@ -296,6 +298,7 @@ impl Screen {
                 | Self::NotificationSettings
                 | Self::Push
                 | Self::QuietHours
+                | Self::Language
                 | Self::TwoFactor
                 | Self::RecoveryCodes(_)
                 | Self::LinkDevice

@@ -64,7 +64,7 @@ impl Administration {
         if are_all_read && now_ms < self.read_ms + SNOOZE_MS {
             return None;
         }
-        Some(strings::server_problems(&strings::sentence(title(first)), others.len() as u64))
+        Some(strings::server_problems(&strings::error(title(first)), others.len() as u64))
     }
 
     /// Whether the user is an administrator who lacks a second factor that the policy requires.

@@ -42,23 +42,23 @@ impl Push {
     pub fn summary(&self) -> &'static str {
         match self.cluster {
             None => "",
-            Some(_) if self.is_on() => strings::ON,
-            Some(_) => strings::OFF,
+            Some(_) if self.is_on() => strings::ON.tr(),
+            Some(_) => strings::OFF.tr(),
         }
     }
 
     /// What to show in place of the subscription until the cluster has answered.
     pub(in crate::app) fn placeholder(&self, is_online: bool) -> String {
         if self.requests.is_waiting() {
-            return strings::LOADING.to_owned();
+            return strings::LOADING.to_string();
         }
         if !is_online {
-            return strings::LIST_OFFLINE.to_owned();
+            return strings::LIST_OFFLINE.to_string();
         }
         match &self.note {
             Some(Err(failure)) => strings::failure(failure),
             // The request follows as soon as the device is in sync.
-            Some(Ok(_)) | None => strings::LOADING.to_owned(),
+            Some(Ok(_)) | None => strings::LOADING.to_string(),
         }
     }
 
@@ -73,7 +73,7 @@ impl Push {
     }
 
     pub(super) fn test(&mut self, out: &mut Output) {
-        self.note = Some(Ok(strings::PUSH_TESTING));
+        self.note = Some(Ok(strings::PUSH_TESTING.tr()));
         self.requests.add(Command::read(Request::Push(request::Push { test: true })), Step::Test, out);
     }
 
@@ -87,7 +87,7 @@ impl Push {
                 return;
             }
         };
-        self.note = (step == Step::Test).then_some(Ok(strings::PUSH_TESTED));
+        self.note = (step == Step::Test).then_some(Ok(strings::PUSH_TESTED.tr()));
         if let Step::Compare(ntfy) = step
             && let Some(repair) = repair(cluster, device, ntfy)
         {

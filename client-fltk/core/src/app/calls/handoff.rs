@@ -78,19 +78,19 @@ impl Handoff {
         let model = cx.model;
         let has_opened = self.opened_ms.is_some();
         let next_step = match self.goal {
-            _ if !has_opened => strings::PASTE_LINK_INTO_BROWSER,
-            Goal::Answer => strings::ANSWER_THERE,
-            Goal::Start => strings::CALL_THERE,
-            Goal::Join => strings::JOIN_THERE,
+            _ if !has_opened => strings::PASTE_LINK_INTO_BROWSER.tr(),
+            Goal::Answer => strings::ANSWER_THERE.tr(),
+            Goal::Start => strings::CALL_THERE.tr(),
+            Goal::Join => strings::JOIN_THERE.tr(),
         };
         // The trust page is not opened unasked. It has no TLS, so an attacker could replace it at each call.
         let conversation = Some(self.conversation).filter(|&id| !is_provisional(id));
         let trust_url = model.trust_url(conversation).filter(|_| has_opened);
         HandoffView {
             avatar: Avatar::of_conversation(model, self.conversation).without_presence(),
-            title: if has_opened { strings::CONTINUE_IN_BROWSER } else { strings::NO_BROWSER_OPENED },
+            title: if has_opened { strings::CONTINUE_IN_BROWSER.tr() } else { strings::NO_BROWSER_OPENED.tr() },
             text: match trust_url {
-                Some(_) => format!("{next_step} {}", strings::BROWSER_MAY_WARN),
+                Some(_) => format!("{next_step} {}", strings::BROWSER_MAY_WARN.tr()),
                 None => next_step.to_owned(),
             },
             copy_link: Action::CopyLink(self.url.clone()),

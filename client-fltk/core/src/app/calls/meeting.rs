@@ -36,7 +36,7 @@ impl Meetings {
         }
 
         // At Jitsi, the name is all that keeps strangers out of a meeting.
-        let Ok(name) = out.new_secret() else { return out.notice(strings::MEETING_NOT_STARTED) };
+        let Ok(name) = out.new_secret() else { return out.notice(strings::MEETING_NOT_STARTED.tr()) };
         let url = template.replace(ID_PLACEHOLDER, name.as_str());
 
         self.latest = Some(Started { conversation, time_ms: cx.now_ms });

@@ -203,7 +203,7 @@ impl CallsPart {
             }
             Input::NotOpened(url) => {
                 if !self.handoff.as_mut().is_some_and(|handoff| handoff.handle_failure(&url)) {
-                    out.notice(strings::LINK_NOT_OPENED);
+                    out.notice(strings::LINK_NOT_OPENED.tr());
                 }
             }
             Input::Media(event) => self.machine.handle_media(event, now),
@@ -282,8 +282,8 @@ impl CallsPart {
         }
         match self.machine.current() {
             Some(call) if call.conversation() == conversation => return,
-            Some(_) => return out.notice(strings::ALREADY_IN_CALL),
-            None if model.link.why().is_some() => return out.notice(strings::CALL_NEEDS_CONNECTION),
+            Some(_) => return out.notice(strings::ALREADY_IN_CALL.tr()),
+            None if model.link.why().is_some() => return out.notice(strings::CALL_NEEDS_CONNECTION.tr()),
             None => {}
         }
 

@@ -168,7 +168,7 @@ impl CallsPart {
         let may_join = !is_full && model.room(room).is_some() && rules::may_call(room, cx);
         Some(RoomCallBar {
             avatars: shown.iter().map(|&user| Avatar::of_user(model, user).without_presence()).collect(),
-            text: if shown == [model.me()] { strings::IN_CALL_ELSEWHERE.to_owned() } else { strings::in_call(&names) },
+            text: if shown == [model.me()] { strings::IN_CALL_ELSEWHERE.to_string() } else { strings::in_call(&names) },
             join: may_join.then_some(Input::Join(room)),
             is_full,
         })
@@ -218,7 +218,7 @@ impl CallsPart {
             notices: own_notice.into_iter().chain(unheard).collect(),
             own: Tile {
                 user: me,
-                name: strings::YOU_IN_CALL.to_owned(),
+                name: strings::YOU_IN_CALL.to_string(),
                 avatar: Avatar::of_user(model, me).without_presence(),
                 connection: None,
                 sharing: Sharing { muted: tracks.is_muted(), ..tracks.sharing() },
@@ -228,13 +228,17 @@ impl CallsPart {
             microphone: toggle(
                 Source::Microphone,
                 !tracks.is_muted(),
-                [strings::UNMUTE_MICROPHONE, strings::MUTE_MICROPHONE],
+                [strings::UNMUTE_MICROPHONE.tr(), strings::MUTE_MICROPHONE.tr()],
             ),
-            camera: toggle(Source::Camera, tracks.camera != TrackState::Off, [strings::CAMERA_ON, strings::CAMERA_OFF]),
+            camera: toggle(
+                Source::Camera,
+                tracks.camera != TrackState::Off,
+                [strings::CAMERA_ON.tr(), strings::CAMERA_OFF.tr()],
+            ),
             screen: toggle(
                 Source::Screen,
                 tracks.screen != TrackState::Off,
-                [strings::SHARE_SCREEN, strings::STOP_SHARING],
+                [strings::SHARE_SCREEN.tr(), strings::STOP_SHARING.tr()],
             ),
         })
     }
@@ -280,18 +284,18 @@ impl CallsPart {
 fn status(call: &Call, participants: &[Participant], model: &Model) -> Option<&'static str> {
     let is_online = model.link.state == LinkState::Online;
     if call.is_waiting_for_microphone() {
-        return Some(strings::WAITING_FOR_MICROPHONE);
+        return Some(strings::WAITING_FOR_MICROPHONE.tr());
     }
     match (call.direct_stage(), participants.first().map(|first| first.status)) {
         (Some(DirectStage::Ringing), _) if is_online => {
             let is_callee_online = model.peer(call.conversation()).is_some_and(|callee| model.is_online(callee.user));
-            Some(if is_callee_online { strings::CALL_RINGING } else { strings::CALL_CALLING })
+            Some(if is_callee_online { strings::CALL_RINGING.tr() } else { strings::CALL_CALLING.tr() })
         }
         (Some(_), Some(ParticipantStatus::Connected)) => None,
-        (Some(_), Some(ParticipantStatus::Reconnecting)) => Some(strings::CALL_RECONNECTING),
-        (Some(_), _) => Some(strings::CALL_CONNECTING),
-        (None, _) if call.started_at().is_none() => Some(strings::CALL_CONNECTING),
-        (None, None) => Some(strings::ALONE_IN_CALL),
+        (Some(_), Some(ParticipantStatus::Reconnecting)) => Some(strings::CALL_RECONNECTING.tr()),
+        (Some(_), _) => Some(strings::CALL_CONNECTING.tr()),
+        (None, _) if call.started_at().is_none() => Some(strings::CALL_CONNECTING.tr()),
+        (None, None) => Some(strings::ALONE_IN_CALL.tr()),
         (None, Some(_)) => None,
     }
 }
@@ -300,9 +304,9 @@ fn tile(participant: &Participant, model: &Model) -> Tile {
     let Participant { user, status, connection, sharing } = *participant;
     let problem = match status {
         ParticipantStatus::Connected => None,
-        ParticipantStatus::Connecting => Some(strings::CALL_CONNECTING),
-        ParticipantStatus::Reconnecting => Some(strings::CALL_RECONNECTING),
-        ParticipantStatus::Unreachable | ParticipantStatus::Excluded => Some(strings::NOT_CONNECTED_IN_CALL),
+        ParticipantStatus::Connecting => Some(strings::CALL_CONNECTING.tr()),
+        ParticipantStatus::Reconnecting => Some(strings::CALL_RECONNECTING.tr()),
+        ParticipantStatus::Unreachable | ParticipantStatus::Excluded => Some(strings::NOT_CONNECTED_IN_CALL.tr()),
     };
     let avatar = Avatar::of_user(model, user).without_presence();
     Tile { user, name: model.name(user), avatar, connection, sharing, problem }

@@ -46,7 +46,7 @@ impl OpenChat<'_> {
             avatar: Avatar::of_conversation(model, self.id()).without_presence(),
             name: model.title(self.id()),
             topic: room.map(|room| room.settings.topic.clone()).unwrap_or_default(),
-            text: if may_begin { strings::WRITE_THE_FIRST_MESSAGE.to_owned() } else { self.why_empty() },
+            text: if may_begin { strings::WRITE_THE_FIRST_MESSAGE.to_string() } else { self.why_empty() },
             has_notices: !rows.is_empty(),
         })
     }

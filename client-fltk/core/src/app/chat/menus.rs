@@ -36,7 +36,7 @@ impl OpenChat<'_> {
     pub fn shortcuts(self) -> Vec<Item> {
         let mut all = Vec::from_iter(self.menu().into_items());
         if self.composer.may_attach(self.cx.model) {
-            all.push(Item::new(Icon::Paperclip, strings::ATTACH_ITEM, FileAction::Choose).with_shortcut('o'));
+            all.push(Item::new(Icon::Paperclip, strings::ATTACH_ITEM.tr(), FileAction::Choose).with_shortcut('o'));
         }
         all
     }
@@ -54,10 +54,10 @@ impl OpenChat<'_> {
     fn alarm_items(self) -> Vec<Item> {
         let mut items = Vec::new();
         if self.may_raise_alarm() {
-            items.push(Item::new(Icon::Warning, strings::RAISE_ALARM_ITEM, Screen::RaiseAlarm));
+            items.push(Item::new(Icon::Warning, strings::RAISE_ALARM_ITEM.tr(), Screen::RaiseAlarm));
         }
         if self.cx.model.may_manage_alarm(self.id()) {
-            items.push(Item::new(Icon::People, strings::ROLL_CALL, Screen::RollCall(self.id())));
+            items.push(Item::new(Icon::People, strings::ROLL_CALL.tr(), Screen::RollCall(self.id())));
         }
         items
     }
@@ -66,12 +66,12 @@ impl OpenChat<'_> {
     fn staged_file_items(self) -> Vec<Item> {
         let mut items = Vec::new();
         if let Some((as_files, _)) = self.composer.picture_choice(self.cx.model) {
-            let label = if as_files { strings::SEND_AS_PICTURES } else { strings::SEND_AS_FILES };
+            let label = if as_files { strings::SEND_AS_PICTURES.tr() } else { strings::SEND_AS_FILES.tr() };
             items.push(Item::new(Icon::Image, label, FileAction::ToggleAsFiles));
         }
         if let Some(last) = self.composer.staged(self.cx.model).pop() {
-            items.extend(optional(Icon::Edit, strings::DESCRIBE_LAST_PICTURE, last.describe));
-            items.push(Item::new(Icon::Close, strings::REMOVE_LAST_FILE, FileAction::Remove(last.source)));
+            items.extend(optional(Icon::Edit, strings::DESCRIBE_LAST_PICTURE.tr(), last.describe));
+            items.push(Item::new(Icon::Close, strings::REMOVE_LAST_FILE.tr(), FileAction::Remove(last.source)));
         }
         if let Some((label, change)) = self.composer.offer(self.cx).and_then(|offer| offer.button) {
             items.push(Item::new(Icon::Send, label, change));
@@ -84,9 +84,9 @@ impl OpenChat<'_> {
             return Vec::new();
         }
         vec![
-            Item::new(Icon::Search, strings::SEARCH_HERE, Screen::Search(Scope::Here)).with_shortcut('f'),
-            Item::new(Icon::Pin, strings::PINNED_MESSAGES, Screen::Messages(List::Pinned)),
-            Item::new(Icon::Image, strings::FILES, Screen::Messages(List::Files)),
+            Item::new(Icon::Search, strings::SEARCH_HERE.tr(), Screen::Search(Scope::Here)).with_shortcut('f'),
+            Item::new(Icon::Pin, strings::PINNED_MESSAGES.tr(), Screen::Messages(List::Pinned)),
+            Item::new(Icon::Image, strings::FILES.tr(), Screen::Messages(List::Files)),
         ]
     }
 
@@ -97,14 +97,14 @@ impl OpenChat<'_> {
 
     fn people_items(self) -> Vec<Item> {
         let mut items = Vec::new();
-        items.extend(optional(Icon::Video, strings::START_MEETING, self.start_meeting()));
+        items.extend(optional(Icon::Video, strings::START_MEETING.tr(), self.start_meeting()));
         if self.is_live() {
-            items.push(Item::new(Icon::Bell, strings::NOTIFICATIONS_ITEM, Screen::Notify).with_shortcut('m'));
+            items.push(Item::new(Icon::Bell, strings::NOTIFICATIONS_ITEM.tr(), Screen::Notify).with_shortcut('m'));
         }
         let Some(room) = self.room() else { return items };
-        items.push(Item::new(Icon::People, strings::MEMBERS, Screen::Members).with_shortcut('u'));
+        items.push(Item::new(Icon::People, strings::MEMBERS.tr(), Screen::Members).with_shortcut('u'));
         if rooms::may_add(room) {
-            items.push(Item::new(Icon::AddPerson, strings::ADD_PEOPLE, Screen::Add).with_shortcut('d'));
+            items.push(Item::new(Icon::AddPerson, strings::ADD_PEOPLE.tr(), Screen::Add).with_shortcut('d'));
         }
         items
     }
@@ -112,11 +112,11 @@ impl OpenChat<'_> {
     fn rare_items(self) -> Vec<Item> {
         let mut items = Vec::new();
         if self.is_live() {
-            items.push(Item::new(Icon::Calendar, strings::JUMP_TO_DATE_ITEM, Screen::Date).with_shortcut('g'));
+            items.push(Item::new(Icon::Calendar, strings::JUMP_TO_DATE_ITEM.tr(), Screen::Date).with_shortcut('g'));
         }
-        items.push(Item::new(Icon::Select, strings::SELECT_MESSAGES, Input::StartSelection(None)));
+        items.push(Item::new(Icon::Select, strings::SELECT_MESSAGES.tr(), Input::StartSelection(None)));
         if self.room().is_some_and(|room| room.role >= Role::Moderator) {
-            items.push(Item::new(Icon::Settings, strings::ROOM_SETTINGS, Screen::RoomSettings).with_shortcut('e'));
+            items.push(Item::new(Icon::Settings, strings::ROOM_SETTINGS.tr(), Screen::RoomSettings).with_shortcut('e'));
         }
         items
     }
@@ -132,7 +132,11 @@ impl OpenChat<'_> {
         let mut items = Vec::new();
         if !is_provisional(self.id()) && model.room(self.id()).is_none_or(|room| room.role.is_member()) {
             let upto = self.conversation().map_or(0, |found| found.last_number);
-            items.push(Item::new(Icon::Trash, strings::CLEAR_CONVERSATION_ITEM, Action::Ask(Question::Clear(upto))));
+            items.push(Item::new(
+                Icon::Trash,
+                strings::CLEAR_CONVERSATION_ITEM.tr(),
+                Action::Ask(Question::Clear(upto)),
+            ));
         }
         if !is_orphaned(self.id()) {
             items.extend(self.report_items());
@@ -145,20 +149,28 @@ impl OpenChat<'_> {
         let Some(peer) = model.peer(self.id()) else {
             let is_room = model.room(self.id()).is_some_and(|room| !room.is_deleted());
             let report = is_room.then_some(Screen::Report(Reportable::Room));
-            return group([optional(Icon::Flag, strings::REPORT_ROOM_ITEM, report)]);
+            return group([optional(Icon::Flag, strings::REPORT_ROOM_ITEM.tr(), report)]);
         };
         group([
             people::toggle_block(model, peer.user).map(|(label, action)| Item::new(Icon::Block, label, action)),
-            optional(Icon::Flag, strings::REPORT_LAST_MESSAGE_ITEM, people::report_newest(model, self.id(), peer.user)),
-            Some(Item::new(Icon::Flag, strings::REPORT_PERSON_ITEM, Screen::Report(Reportable::Person(peer.user)))),
+            optional(
+                Icon::Flag,
+                strings::REPORT_LAST_MESSAGE_ITEM.tr(),
+                people::report_newest(model, self.id(), peer.user),
+            ),
+            Some(Item::new(
+                Icon::Flag,
+                strings::REPORT_PERSON_ITEM.tr(),
+                Screen::Report(Reportable::Person(peer.user)),
+            )),
         ])
     }
 
     fn leave_items(self) -> Vec<Item> {
         let remove = self.cx.model.is_removable(self.id()).then(|| self.remove_room());
         group([
-            optional(Icon::Trash, strings::REMOVE_FROM_LIST_ITEM, remove),
-            optional(Icon::Leave, strings::LEAVE_ROOM_ITEM, self.room().map(|_| Screen::Leave)),
+            optional(Icon::Trash, strings::REMOVE_FROM_LIST_ITEM.tr(), remove),
+            optional(Icon::Leave, strings::LEAVE_ROOM_ITEM.tr(), self.room().map(|_| Screen::Leave)),
         ])
     }
 }
@@ -172,7 +184,7 @@ impl OpenChat<'_> {
             Some(RowContent::Outgoing(outgoing, _)) => self.unsent_menu(outgoing),
             Some(RowContent::Gap | RowContent::Backlog) | None => Menu::of_groups([]),
         };
-        let other_reaction = optional(Icon::Plus, strings::REACT_ITEM, self.react(row_id));
+        let other_reaction = optional(Icon::Plus, strings::REACT_ITEM.tr(), self.react(row_id));
         let subject = self.message(row_id).map(messages::excerpt_of);
         Menu { subject, reactions: self.quick_reactions(row_id), other_reaction, ..menu }
     }
@@ -182,11 +194,11 @@ impl OpenChat<'_> {
         let for_files = files::menu_items(self.cards(row_id), self.attachments(row_id), true);
         let forward = self.stored(row_id).map(|_| Screen::Forward(vec![message.number]));
         let answering = group([
-            optional(Icon::Eye, strings::SHOW_MESSAGE, self.expand(row_id)),
-            optional(Icon::Reply, strings::REPLY, self.reply(row_id)),
-            optional(Icon::Thread, strings::VIEW_THREAD, self.show_thread(row_id)),
-            optional(Icon::Edit, strings::EDIT_MESSAGE, self.edit(row_id)),
-            optional(Icon::Share, strings::FORWARD_ITEM, forward),
+            optional(Icon::Eye, strings::SHOW_MESSAGE.tr(), self.expand(row_id)),
+            optional(Icon::Reply, strings::REPLY.tr(), self.reply(row_id)),
+            optional(Icon::Thread, strings::VIEW_THREAD.tr(), self.show_thread(row_id)),
+            optional(Icon::Edit, strings::EDIT_MESSAGE.tr(), self.edit(row_id)),
+            optional(Icon::Share, strings::FORWARD_ITEM.tr(), forward),
         ]);
         let copying_and_files =
             self.copy_text(row_id).into_iter().chain(for_files.common.into_iter().map(|item| item.convert()));
@@ -195,13 +207,13 @@ impl OpenChat<'_> {
 
         let may_delete = rooms::may_delete(self.cx.model, self.id(), message);
         let delete = may_delete.then_some(Input::DeleteOne(message.number));
-        let destructive = group([optional(Icon::Trash, strings::DELETE_FOR_EVERYBODY_ITEM, delete)]);
+        let destructive = group([optional(Icon::Trash, strings::DELETE_FOR_EVERYBODY_ITEM.tr(), delete)]);
         Menu::new([answering, copying_and_files.collect()], more, destructive)
     }
 
     fn copy_text(self, row_id: RowId) -> Option<Item> {
         let text = self.shown(row_id)?.text()?;
-        Some(Item::new(Icon::Copy, strings::COPY_TEXT, Action::Copy(text.into())))
+        Some(Item::new(Icon::Copy, strings::COPY_TEXT.tr(), Action::Copy(text.into())))
     }
 
     fn marking_items(self, row_id: RowId) -> Vec<Item> {
@@ -211,10 +223,10 @@ impl OpenChat<'_> {
         let mark_unread = stored.map(|number| Action::MarkUnreadFrom { conversation, number });
         group([
             self.toggle_pin(row_id).map(|(label, input)| Item::new(Icon::Pin, label, input)),
-            optional(Icon::Link, strings::COPY_LINK, link),
-            optional(Icon::Code, strings::COPY_CODE_ITEM, self.copy_code(row_id)),
-            optional(Icon::Unread, strings::MARK_UNREAD_FROM_HERE, mark_unread),
-            Some(Item::new(Icon::Select, strings::SELECT_MESSAGE, Input::StartSelection(row_id.number()))),
+            optional(Icon::Link, strings::COPY_LINK.tr(), link),
+            optional(Icon::Code, strings::COPY_CODE_ITEM.tr(), self.copy_code(row_id)),
+            optional(Icon::Unread, strings::MARK_UNREAD_FROM_HERE.tr(), mark_unread),
+            Some(Item::new(Icon::Select, strings::SELECT_MESSAGE.tr(), Input::StartSelection(row_id.number()))),
         ])
     }
 
@@ -222,10 +234,10 @@ impl OpenChat<'_> {
         let first_reaction = self.reactions(row_id).into_iter().next().zip(row_id.number());
         let reactors = first_reaction.map(|(reaction, number)| Screen::Reactors(number, reaction.emoji));
         group([
-            optional(Icon::Down, strings::SHOW_MORE, self.show_more(row_id)),
-            optional(Icon::Smile, strings::WHO_REACTED, reactors),
-            optional(Icon::DoubleCheck, strings::READ_BY, self.show_readers(row_id)),
-            optional(Icon::Person, strings::VIEW_PROFILE, self.show_sender(row_id)),
+            optional(Icon::Down, strings::SHOW_MORE.tr(), self.show_more(row_id)),
+            optional(Icon::Smile, strings::WHO_REACTED.tr(), reactors),
+            optional(Icon::DoubleCheck, strings::READ_BY.tr(), self.show_readers(row_id)),
+            optional(Icon::Person, strings::VIEW_PROFILE.tr(), self.show_sender(row_id)),
         ])
     }
 
@@ -238,9 +250,10 @@ impl OpenChat<'_> {
     fn sender_items(self, message: &Message) -> Vec<Item> {
         let model = self.cx.model;
         let block = people::toggle_block(model, message.sender);
+        let label = if model.is_blocked(message.sender) { strings::UNBLOCK_SENDER } else { strings::BLOCK_SENDER };
         let items = group([
-            optional(Icon::Flag, strings::REPORT_ITEM, people::report(model, self.id(), message)),
-            block.map(|(verb, action)| Item::new(Icon::Block, strings::sender_action(&verb), action)),
+            optional(Icon::Flag, strings::REPORT_ITEM.tr(), people::report(model, self.id(), message)),
+            block.map(|(_, action)| Item::new(Icon::Block, label.tr(), action)),
         ]);
         items.into_iter().map(Item::destructive).collect()
     }
@@ -254,15 +267,15 @@ impl OpenChat<'_> {
         let may_rewrite = is_local && self.why_read_only().is_none();
         let is_text = self.attachments(row_id).is_empty() && self.call_entry(row_id).is_none();
         let mut items = group([
-            optional(Icon::Retry, strings::RESEND, (may_rewrite && is_refused).then_some(Compose::Resend(key))),
-            optional(Icon::Edit, strings::EDIT_UNSENT, (may_rewrite && is_text).then_some(Compose::Rewrite(key))),
+            optional(Icon::Retry, strings::RESEND.tr(), (may_rewrite && is_refused).then_some(Compose::Resend(key))),
+            optional(Icon::Edit, strings::EDIT_UNSENT.tr(), (may_rewrite && is_text).then_some(Compose::Rewrite(key))),
             self.copy_text(row_id),
-            optional(Icon::Code, strings::COPY_CODE_ITEM, self.copy_code(row_id)),
+            optional(Icon::Code, strings::COPY_CODE_ITEM.tr(), self.copy_code(row_id)),
         ]);
         let for_files = files::menu_items(self.cards(row_id), self.attachments(row_id), false);
         items.extend(for_files.common.into_iter().chain(for_files.rare).map(base::MenuItem::convert));
 
         let discard = is_local.then_some(Action::Send(Command::Discard { key }));
-        Menu::new([items], [], group([optional(Icon::Trash, strings::DISCARD_UNSENT, discard)]))
+        Menu::new([items], [], group([optional(Icon::Trash, strings::DISCARD_UNSENT.tr(), discard)]))
     }
 }

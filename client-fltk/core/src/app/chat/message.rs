@@ -87,11 +87,11 @@ impl<'a> OpenChat<'a> {
     /// Label after the delivery icon of a sent message; empty if the icon says enough.
     pub fn delivery_label(self, content: &RowContent<'_>) -> &'static str {
         match content.body().and_then(|body| body.delivery) {
-            _ if content.is_refused() => strings::RECEIPT_REFUSED,
-            Some(Delivery::Queued) => strings::RECEIPT_QUEUED,
+            _ if content.is_refused() => strings::RECEIPT_REFUSED.tr(),
+            Some(Delivery::Queued) => strings::RECEIPT_QUEUED.tr(),
             // In a room this is the final status, which need not be spelled out on every message.
-            Some(Delivery::Stored) if self.cx.model.room(self.id()).is_none() => strings::RECEIPT_STORED,
-            Some(Delivery::Read) => strings::RECEIPT_READ,
+            Some(Delivery::Stored) if self.cx.model.room(self.id()).is_none() => strings::RECEIPT_STORED.tr(),
+            Some(Delivery::Read) => strings::RECEIPT_READ.tr(),
             Some(Delivery::Stored | Delivery::Delivered) | None => "",
         }
     }
@@ -171,18 +171,18 @@ impl<'a> OpenChat<'a> {
     pub fn edit_label(self, row_id: RowId) -> Option<&'static str> {
         let number = row_id.number().filter(|_| self.call_entry(row_id).is_none())?;
         if self.cx.model.pending_edit(self.id(), number).is_some() {
-            return Some(strings::EDIT_QUEUED);
+            return Some(strings::EDIT_QUEUED.tr());
         }
-        (messages::find(self.cx.model, self.id(), number)?.details().edited_ms != 0).then_some(strings::EDITED)
+        (messages::find(self.cx.model, self.id(), number)?.details().edited_ms != 0).then_some(strings::EDITED.tr())
     }
 
     /// Line at the top of a message that is forwarded or pinned.
     pub fn label(self, row_id: RowId) -> Option<&'static str> {
         let details = messages::find(self.cx.model, self.id(), row_id.number()?)?.details();
         match (details.references.forwarded, details.pinned) {
-            (true, true) => Some(strings::FORWARDED_AND_PINNED),
-            (true, false) => Some(strings::FORWARDED),
-            (false, true) => Some(strings::PINNED),
+            (true, true) => Some(strings::FORWARDED_AND_PINNED.tr()),
+            (true, false) => Some(strings::FORWARDED.tr()),
+            (false, true) => Some(strings::PINNED.tr()),
             (false, false) => None,
         }
     }
@@ -292,7 +292,7 @@ impl<'a> OpenChat<'a> {
         let may_pin = rooms::may_write(self.cx.model, self.id()) && self.room().is_none_or(|it| it.may_address_all());
         let message = self.stored(row_id).filter(|_| may_pin)?;
         let is_pinned = message.details().pinned;
-        let label = if is_pinned { strings::UNPIN_MESSAGE } else { strings::PIN_MESSAGE };
+        let label = if is_pinned { strings::UNPIN_MESSAGE.tr() } else { strings::PIN_MESSAGE.tr() };
         Some((label, Action::Send(Command::pin_message(self.id(), message.number, !is_pinned)).into()))
     }
 }

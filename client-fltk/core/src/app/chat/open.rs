@@ -51,7 +51,7 @@ impl<'a> OpenChat<'a> {
 
     /// Text of the header.
     pub fn title(self) -> String {
-        if self.chat.thread.is_some() { strings::THREAD.to_owned() } else { self.cx.model.title(self.id()) }
+        if self.chat.thread.is_some() { strings::THREAD.to_string() } else { self.cx.model.title(self.id()) }
     }
 
     /// The screen that a press on the header opens: the card of the other person, or the topic or the members of a room.
@@ -73,9 +73,9 @@ impl<'a> OpenChat<'a> {
         if let Some(thread) = &self.chat.thread {
             let progress = match thread.progress() {
                 Progress::Complete => "",
-                Progress::Loading => strings::LOADING,
-                Progress::Offline => strings::REPLIES_MISSING,
-                Progress::TooLong => strings::REPLIES_OMITTED,
+                Progress::Loading => strings::LOADING.tr(),
+                Progress::Offline => strings::REPLIES_MISSING.tr(),
+                Progress::TooLong => strings::REPLIES_OMITTED.tr(),
             };
             return strings::dotted([&*isolated(&model.title(self.id())), progress]);
         }
@@ -84,8 +84,8 @@ impl<'a> OpenChat<'a> {
         let username = username.map(|person| format!("@{}", person.username)).unwrap_or_default();
         let level = match notifications::level(model, self.id(), self.cx.now_ms) {
             NotifyLevel::All => "",
-            NotifyLevel::Mentions => strings::MENTIONS_ONLY_LOWER,
-            NotifyLevel::Nothing => strings::MUTED_LOWER,
+            NotifyLevel::Mentions => strings::MENTIONS_ONLY_TAG.tr(),
+            NotifyLevel::Nothing => strings::MUTED_TAG.tr(),
         };
         let status = peer.map_or("", |person| model.status(person));
         strings::dotted([&*username, &conversations::presence(model, self.id()), status, level])
@@ -99,24 +99,24 @@ impl<'a> OpenChat<'a> {
     /// Title in selection mode.
     pub fn selection_title(self) -> String {
         match self.chat.selected.len() {
-            0 => strings::SELECT_MESSAGES.to_owned(),
-            selected => strings::messages_selected(&strings::count(selected as u64, strings::MESSAGE_NOUN)),
+            0 => strings::SELECT_MESSAGES.to_string(),
+            selected => strings::messages_selected(selected as u64),
         }
     }
 
     /// Explanation in place of the rows, if there are none.
     pub fn why_empty(self) -> String {
         let model = self.cx.model;
-        let Some(found) = self.conversation() else { return strings::LOADING.to_owned() };
+        let Some(found) = self.conversation() else { return strings::LOADING.to_string() };
         if let Some(name) = model.unconfirmed_name(self.id()) {
             let is_in_doubt = self.composer.offer(self.cx).is_some();
-            return if is_in_doubt { strings::NO_MESSAGES_YET.to_owned() } else { strings::first_message_to(&name) };
+            return if is_in_doubt { strings::NO_MESSAGES_YET.to_string() } else { strings::first_message_to(&name) };
         }
         match model.peer(self.id()) {
-            _ if found.room.is_some() => strings::NO_MESSAGES_YET.to_owned(),
-            _ if found.cleared > 0 && found.last_number <= found.cleared => strings::CONVERSATION_CLEARED.to_owned(),
+            _ if found.room.is_some() => strings::NO_MESSAGES_YET.to_string(),
+            _ if found.cleared > 0 && found.last_number <= found.cleared => strings::CONVERSATION_CLEARED.to_string(),
             Some(person) => strings::no_messages_with(&model.name(person.user)),
-            None => strings::NO_NOTES_YET.to_owned(),
+            None => strings::NO_NOTES_YET.to_string(),
         }
     }
 
@@ -137,9 +137,9 @@ impl<'a> OpenChat<'a> {
     pub fn gap_text(self) -> &'static str {
         let has_left = self.cx.model.room(self.id()).is_some() && self.room().is_none();
         match self.chat.history_unavailable {
-            true if has_left => strings::GAP_STAYS,
-            true => strings::GAP_OFFLINE,
-            false => strings::LOADING,
+            true if has_left => strings::GAP_STAYS.tr(),
+            true => strings::GAP_OFFLINE.tr(),
+            false => strings::LOADING.tr(),
         }
     }
 
@@ -174,10 +174,10 @@ impl<'a> OpenChat<'a> {
     pub(super) fn quote_of(self, number: u64) -> Quote {
         Quote::of(self.cx.model, self.id(), number).unwrap_or_else(|| {
             let why = match self.chat.missing_quotes.get(&number) {
-                Some(MissingQuote::Deleted) => strings::QUOTE_DELETED,
-                _ if self.chat.loaded.covers(number, number) => strings::QUOTE_DELETED,
-                Some(MissingQuote::Offline) => strings::QUOTE_OFFLINE,
-                None => strings::LOADING,
+                Some(MissingQuote::Deleted) => strings::QUOTE_DELETED.tr(),
+                _ if self.chat.loaded.covers(number, number) => strings::QUOTE_DELETED.tr(),
+                Some(MissingQuote::Offline) => strings::QUOTE_OFFLINE.tr(),
+                None => strings::LOADING.tr(),
             };
             Quote::unavailable(number, why)
         })
@@ -189,9 +189,9 @@ impl<'a> OpenChat<'a> {
             Composing::New => None,
             Composing::Reply(number) => {
                 let Quote { sender, text, .. } = self.quote_of(number);
-                Some((sender.map_or_else(|| strings::REPLY.to_owned(), |name| strings::replying_to(&name)), text))
+                Some((sender.map_or_else(|| strings::REPLY.to_string(), |name| strings::replying_to(&name)), text))
             }
-            Composing::Edit(number, _) => Some((strings::EDITING.to_owned(), self.quote_of(number).text)),
+            Composing::Edit(number, _) => Some((strings::EDITING.to_string(), self.quote_of(number).text)),
         }
     }
 
@@ -205,7 +205,7 @@ impl<'a> OpenChat<'a> {
     /// Why the last message that the user wrote here was refused.
     pub fn refusal(self) -> Option<String> {
         let WriteState::Refused(refusal) = &self.cx.model.outgoing(self.id()).last()?.state else { return None };
-        Some(strings::sentence(&strings::not_sent(&refusal.text)))
+        Some(strings::not_sent(&strings::error(&refusal.text)))
     }
 
     /// Why the composer is disabled.
@@ -229,15 +229,15 @@ impl<'a> OpenChat<'a> {
         let draft = self.composer.draft_text();
         match reason {
             // The composer is hidden, and the text in it must not be lost.
-            _ if !draft.is_empty() => Some((strings::COPY_DRAFT, Action::Copy(draft.into()))),
+            _ if !draft.is_empty() => Some((strings::COPY_DRAFT.tr(), Action::Copy(draft.into()))),
             ReadOnly::NotMember if room.settings.public => {
-                Some((strings::JOIN, Action::Send(Command::set_role(self.id(), Vec::new(), Role::Member))))
+                Some((strings::JOIN.tr(), Action::Send(Command::set_role(self.id(), Vec::new(), Role::Member))))
             }
             ReadOnly::Archived if room.role == Role::Owner => {
                 let settings = RoomSettings { archived: false, ..room.settings.clone() };
-                Some((strings::UNARCHIVE, Action::Send(Command::configure_room(self.id(), &settings))))
+                Some((strings::UNARCHIVE.tr(), Action::Send(Command::configure_room(self.id(), &settings))))
             }
-            _ => model.is_removable(self.id()).then(|| (strings::REMOVE_ITEM, self.remove_room())),
+            _ => model.is_removable(self.id()).then(|| (strings::REMOVE_ITEM.tr(), self.remove_room())),
         }
     }
 

@@ -7,7 +7,7 @@ use super::state::{Chat, PAGE};
 use super::thread::Thread;
 use crate::app::describe::messages;
 use crate::app::strings;
-use crate::model::{BLOCKED_MESSAGE, Conversation, Model};
+use crate::model::{Conversation, Model};
 
 impl Chat {
     /// Content of a row; `None` if the row does not exist any more.
@@ -28,7 +28,7 @@ impl Chat {
             return Some(RowContent::Notice(message, model.notice_text(message).unwrap_or_default()));
         }
         if self.is_collapsed(model, number) {
-            return Some(RowContent::Notice(message, strings::collapsed_message(&BLOCKED_MESSAGE)));
+            return Some(RowContent::Notice(message, strings::COLLAPSED_MESSAGE.to_string()));
         }
         if message.sender != model.me() {
             return Some(RowContent::Message(message, None, None));

@@ -302,12 +302,12 @@ impl Chat {
         let is_message = |&number: &u64| matches!(self.message_content(model, number), Some(RowContent::Message(..)));
         let numbers = Vec::from_iter(self.selected.iter().copied().filter(|number| is_stored && is_message(number)));
         match numbers.len() {
-            0 => out.notice(strings::NOTHING_TO_FORWARD),
+            0 => out.notice(strings::NOTHING_TO_FORWARD.tr()),
             1..=FORWARDED_MAX => {
                 self.end_selection();
                 out.act(Screen::Forward(numbers));
             }
-            _ => out.notice(strings::too_many_to_forward(&FORWARDED_MAX)),
+            _ => out.notice(strings::too_many_to_forward(FORWARDED_MAX as u64)),
         }
     }
 
@@ -318,10 +318,10 @@ impl Chat {
         let allowed = Vec::from_iter(numbers.filter(is_allowed));
         let has_left = model.room(self.id).is_some() && rooms::joined(model, self.id).is_none();
         match allowed.len() {
-            0 if has_left => out.notice(strings::ONLY_MEMBERS_DELETE),
-            0 => out.notice(strings::ONLY_OWN_MESSAGES),
+            0 if has_left => out.notice(strings::ONLY_MEMBERS_DELETE.tr()),
+            0 => out.notice(strings::ONLY_OWN_MESSAGES.tr()),
             1..=ITEMS_PER_REQUEST_MAX => out.act(Action::Ask(Question::Delete(allowed))),
-            _ => out.notice(strings::too_many_to_delete(&ITEMS_PER_REQUEST_MAX)),
+            _ => out.notice(strings::too_many_to_delete(ITEMS_PER_REQUEST_MAX as u64)),
         }
     }
 
@@ -469,7 +469,7 @@ impl Chat {
         let (Some(number), Some(found)) = (self.target, model.conversations.get(&self.id)) else { return };
         if found.messages.get(&number).map_or(self.loaded.covers(number, number), |message| message.deleted) {
             self.target = None;
-            out.notice(strings::TARGET_DELETED);
+            out.notice(strings::TARGET_DELETED.tr());
         }
     }
 

@@ -153,7 +153,7 @@ impl Composers {
                     composer.ask_about_long_text(cx, out);
                 }
             }
-            Input::TooLong => out.notice(strings::PASTE_TOO_LONG),
+            Input::TooLong => out.notice(strings::PASTE_TOO_LONG.tr()),
             Input::Left => {
                 self.by_conversation.values_mut().for_each(Composer::blur);
                 self.save(cx.model, out);
@@ -332,7 +332,7 @@ impl Composers {
             if effect == Effect::SaveFailed {
                 self.retry_at_ms = Some(cx.now_ms + retry_delay_ms(composer.failed_saves));
                 if composer.failed_saves == FAILED_SAVES_BEFORE_WARNING && !was_failing {
-                    out.notice(strings::DRAFT_NOT_SAVED);
+                    out.notice(strings::DRAFT_NOT_SAVED.tr());
                 }
             } else {
                 self.save_at_ms.get_or_insert(cx.now_ms + SAVE_AFTER_MS);

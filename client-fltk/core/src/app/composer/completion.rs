@@ -126,7 +126,7 @@ impl Candidate {
         } else {
             return None;
         };
-        Some(Self { mention: format!("@{ALL}"), detail: strings::EVERYBODY.to_owned(), user: Some(MENTION_ALL), rank })
+        Some(Self { mention: format!("@{ALL}"), detail: strings::EVERYBODY.to_string(), user: Some(MENTION_ALL), rank })
     }
 
     fn of_emoji(emoji: &str, name: &str, typed: &str) -> Self {

@@ -78,11 +78,11 @@ impl Format {
     /// The tooltip of its button, which also names the key.
     pub fn label(self) -> &'static str {
         match self {
-            Self::Bold => strings::FORMAT_BOLD,
-            Self::Italic => strings::FORMAT_ITALIC,
-            Self::Strikethrough => strings::FORMAT_STRIKETHROUGH,
-            Self::Code => strings::FORMAT_CODE,
-            Self::Quote => strings::FORMAT_QUOTE,
+            Self::Bold => strings::FORMAT_BOLD.tr(),
+            Self::Italic => strings::FORMAT_ITALIC.tr(),
+            Self::Strikethrough => strings::FORMAT_STRIKETHROUGH.tr(),
+            Self::Code => strings::FORMAT_CODE.tr(),
+            Self::Quote => strings::FORMAT_QUOTE.tr(),
         }
     }
 

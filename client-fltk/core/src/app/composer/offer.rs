@@ -29,7 +29,7 @@ impl Composer {
     }
 
     fn offer_about_edit(&self) -> Option<Offer> {
-        self.awaits_edit.then(|| Offer { text: strings::EDIT_AFTER_SENDING.to_owned(), button: None })
+        self.awaits_edit.then(|| Offer { text: strings::EDIT_AFTER_SENDING.to_string(), button: None })
     }
 
     fn offer_about_recipient(&self, model: &Model) -> Option<Offer> {
@@ -50,7 +50,10 @@ impl Composer {
             Check::NoBetterMatch => strings::somebody_else_is_called(&name, &isolated(&model.title(self.conversation))),
         };
         let button = doubt.suggestion.as_ref().map(|person| {
-            let label = strings::write_to(&isolated(&model.profile(person).shown()), &isolated(&person.username));
+            let label = strings::write_to(
+                &isolated(&crate::model::shown_name(&model.profile(person))),
+                &isolated(&person.username),
+            );
             (label, Compose::WriteTo(Box::new(person.clone())))
         });
         Some(Offer { text, button })
@@ -59,10 +62,10 @@ impl Composer {
     fn offer_about_files(&self, cx: Context<'_>) -> Option<Offer> {
         let text = match self.waiting.iter().rfind(|message| message.files.is_empty()) {
             Some(behind_reading) => strings::waits_for_file(&isolated(&excerpt(&behind_reading.text))),
-            None if self.held_up_offer_ms(cx.model)? <= cx.now_ms => strings::WAITS_FOR_UPLOAD.to_owned(),
+            None if self.held_up_offer_ms(cx.model)? <= cx.now_ms => strings::WAITS_FOR_UPLOAD.to_string(),
             None => return None,
         };
-        Some(Offer { text, button: Some((strings::SEND_TEXT_FIRST.to_owned(), Compose::SendTextsFirst)) })
+        Some(Offer { text, button: Some((strings::SEND_TEXT_FIRST.to_string(), Compose::SendTextsFirst)) })
     }
 
     /// When to offer sending a text ahead of the upload that blocks it, in Unix milliseconds. `None` if no text is

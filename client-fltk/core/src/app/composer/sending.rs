@@ -181,7 +181,7 @@ impl Composer {
     /// several messages instead.
     pub(super) fn ask_about_long_text(&self, cx: Context<'_>, out: &mut Output) {
         if self.is_editing() {
-            return out.notice(strings::EDIT_TOO_LONG);
+            return out.notice(strings::EDIT_TOO_LONG.tr());
         }
         let are_files_allowed = cx.policy().is_some_and(|policy| policy.value(Setting::FileMaxMb) > 0);
         let question = if are_files_allowed {
@@ -237,7 +237,7 @@ impl Composer {
         // The user pressed Enter before the file was read, and so has not seen the warning about its location data.
         let keeps_location = files.is_uncleaned_photo(source);
         if keeps_location {
-            out.notice(strings::LOCATION_NOT_REMOVED);
+            out.notice(strings::LOCATION_NOT_REMOVED.tr());
         }
         if !is_read || keeps_location {
             let message = self.waiting.remove(index);
@@ -290,7 +290,7 @@ impl Composer {
         if !self.text.contains(&format!("{text}\n")) {
             self.take_back_text(text, out);
         }
-        out.notice(strings::sentence(why));
+        out.notice(strings::error(why));
     }
 
     /// Claims a reply if it answers one of this composer's requests. Returns `None` if the draft needs no attention.
@@ -344,7 +344,7 @@ impl Composer {
             // With these failures, the message never entered the outbox.
             (Pending::Message(message), Err(Failure::Busy(why) | Failure::LogInNeeded(why) | Failure::NotNow(why))) => {
                 self.take_back(message, out);
-                out.notice(strings::sentence(&why));
+                out.notice(strings::error(&why));
                 return Effect::MessageReturned;
             }
             // No notice is needed: the bar above the field already says that nobody has this user name.

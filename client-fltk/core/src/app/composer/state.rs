@@ -167,7 +167,7 @@ impl Composer {
             return Vec::new();
         }
         let submitted = self.waiting.iter().flat_map(|message| {
-            let detail = strings::dotted([strings::SENDING_FILE, &strings::one_line(&message.text)]);
+            let detail = strings::dotted([strings::SENDING_FILE.tr(), &strings::one_line(&message.text)]);
             message.files.shown().map(move |file| StagedFile { detail: detail.clone(), describe: None, ..file })
         });
         submitted.chain(self.files.shown()).collect()
@@ -178,7 +178,7 @@ impl Composer {
     pub fn picture_choice(&self, model: &Model) -> Option<(bool, &'static str)> {
         self.files.pictures().next().filter(|_| self.may_attach(model))?;
         let as_files = self.files.as_files();
-        Some((as_files, if as_files { strings::AS_FILES_ABOUT } else { strings::AS_PICTURES_ABOUT }))
+        Some((as_files, if as_files { strings::AS_FILES_ABOUT.tr() } else { strings::AS_PICTURES_ABOUT.tr() }))
     }
 
     /// The hint that the field shows while it is empty.
@@ -186,10 +186,12 @@ impl Composer {
         if let Some(why) = rooms::why_disabled(model, self.conversation) {
             return why.to_owned();
         }
-        match model.title(self.conversation).as_str() {
-            _ if self.thread.is_some() => strings::REPLY_IN_THREAD.to_owned(),
-            strings::NOTES_TO_SELF => strings::PLACEHOLDER_NOTES.to_owned(),
-            title => strings::placeholder_for(&title),
+        if self.thread.is_some() {
+            strings::REPLY_IN_THREAD.to_string()
+        } else if model.is_notes(self.conversation) {
+            strings::PLACEHOLDER_NOTES.to_string()
+        } else {
+            strings::placeholder_for(&model.title(self.conversation))
         }
     }
 
@@ -203,7 +205,7 @@ impl Composer {
         {
             return Some(strings::notifies_nobody(&isolated(word)));
         }
-        (!fits_one_message(&self.text)).then(|| strings::EDIT_TOO_LONG.to_owned())
+        (!fits_one_message(&self.text)).then(|| strings::EDIT_TOO_LONG.to_string())
     }
 
     /// The attached pictures and videos, for which a view has to load previews.

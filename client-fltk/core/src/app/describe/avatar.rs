@@ -96,7 +96,7 @@ impl Avatar {
         let person = model.profile(person);
         Self::Person {
             username: person.username.clone(),
-            name: person.shown(),
+            name: crate::model::shown_name(&person),
             is_gone: person.gone,
             is_online: model.is_online(person.user),
             is_bot: person.bot,

@@ -22,12 +22,12 @@ pub fn entry(model: &Model, conversation: u64, sender: u64, text: &str) -> Optio
     let is_own = sender == model.me();
     let is_room = model.room(conversation).is_some();
     let description = match text {
-        CALL_TEXT if is_room => strings::STARTED_A_CALL,
-        CALL_TEXT if is_own => strings::OUTGOING_CALL,
-        CALL_TEXT => strings::INCOMING_CALL,
+        CALL_TEXT if is_room => strings::STARTED_A_CALL.tr(),
+        CALL_TEXT if is_own => strings::OUTGOING_CALL.tr(),
+        CALL_TEXT => strings::INCOMING_CALL.tr(),
         MISSED_CALL_TEXT if is_room => return None,
-        MISSED_CALL_TEXT if is_own => strings::UNANSWERED_CALL,
-        MISSED_CALL_TEXT => strings::MISSED_CALL,
+        MISSED_CALL_TEXT if is_own => strings::UNANSWERED_CALL.tr(),
+        MISSED_CALL_TEXT => strings::MISSED_CALL.tr(),
         _ => return None,
     };
     Some(CallEntry { text: description, is_missed: text == MISSED_CALL_TEXT && !is_own })

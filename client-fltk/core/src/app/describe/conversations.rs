@@ -109,25 +109,25 @@ pub fn unread_badge(model: &Model, conversation: u64) -> Option<String> {
 /// Text under the name of a conversation, with the presence of the other member, or the size and topic of a room.
 pub fn presence(model: &Model, conversation: u64) -> String {
     if is_orphaned(conversation) {
-        return strings::ORPHANED.to_owned();
+        return strings::ORPHANED.to_string();
     }
     if let Some(room) = model.room(conversation) {
         return match room.role.is_member() {
             true => rooms::summary(&room.settings),
-            false if room.is_deleted() => strings::DELETED_LOWER.to_owned(),
-            false => strings::NOT_A_MEMBER_LOWER.to_owned(),
+            false if room.is_deleted() => strings::DELETED_TAG.to_string(),
+            false => strings::NOT_A_MEMBER_TAG.to_string(),
         };
     }
     match model.peer(conversation) {
-        Some(person) if person.gone => strings::DELETED_THEIR_ACCOUNT_LOWER.to_owned(),
-        Some(person) if model.is_blocked(person.user) => strings::BLOCKED_LOWER.to_owned(),
-        Some(person) if model.is_online(person.user) => strings::ONLINE_LOWER.to_owned(),
+        Some(person) if person.gone => strings::DELETED_THEIR_ACCOUNT_TAG.to_string(),
+        Some(person) if model.is_blocked(person.user) => strings::BLOCKED_TAG.to_string(),
+        Some(person) if model.is_online(person.user) => strings::ONLINE_TAG.to_string(),
         _ if model.link.state != LinkState::Online || is_provisional(conversation) => String::new(),
         Some(_) if model.presence_grace_until_ms.is_some() => String::new(),
-        Some(_) => strings::OFFLINE_LOWER.to_owned(),
+        Some(_) => strings::OFFLINE_TAG.to_string(),
         None => match model.conversations.get(&conversation).map_or(0, |found| found.members.len()) {
-            0 | 1 => strings::ONLY_YOU_LOWER.to_owned(),
-            members => strings::people_count(&members),
+            0 | 1 => strings::ONLY_YOU_TAG.to_string(),
+            members => strings::people_count(members as u64),
         },
     }
 }
@@ -138,15 +138,15 @@ pub fn typing(model: &Model, conversation: u64, now_ms: u64) -> Option<String> {
     match names.as_slice() {
         [] => None,
         [one] => Some(strings::one_typing(one)),
-        [_, _] => Some(strings::two_typing(&names.join(strings::AND))),
-        [first, others @ ..] => Some(strings::many_typing(first, &others.len())),
+        [one, other] => Some(strings::two_typing(one, other)),
+        [first, others @ ..] => Some(strings::many_typing(others.len() as u64, first)),
     }
 }
 
 /// Label and action that pin or unpin a conversation; `None` if the cluster cannot store a pin for it.
 pub fn toggle_pin(model: &Model, conversation: u64) -> Option<(&'static str, Action)> {
     let pinned = is_pinned(model, conversation);
-    let label = if pinned { strings::UNPIN_CONVERSATION } else { strings::PIN_CONVERSATION };
+    let label = if pinned { strings::UNPIN_CONVERSATION.tr() } else { strings::PIN_CONVERSATION.tr() };
     is_on_cluster(conversation).then(|| (label, Action::Send(pin(conversation, !pinned))))
 }
 
@@ -154,14 +154,14 @@ pub fn toggle_pin(model: &Model, conversation: u64) -> Option<(&'static str, Act
 pub fn list_menu(model: &Model, conversation: u64) -> Menu<Action> {
     let Some((pin_label, pin)) = toggle_pin(model, conversation) else { return Menu::of_groups([]) };
     let mark = if has_unread(model, conversation) {
-        MenuItem::new(Icon::DoubleCheck, strings::MARK_READ, Action::MarkRead(vec![conversation]))
+        MenuItem::new(Icon::DoubleCheck, strings::MARK_READ.tr(), Action::MarkRead(vec![conversation]))
     } else {
-        MenuItem::new(Icon::Unread, strings::MARK_UNREAD, Action::MarkUnread(conversation))
+        MenuItem::new(Icon::Unread, strings::MARK_UNREAD.tr(), Action::MarkUnread(conversation))
     };
     Menu::of_groups([vec![
         MenuItem::new(Icon::Pin, pin_label, pin),
         mark,
-        MenuItem::new(Icon::Link, strings::COPY_LINK, Action::CopyLink(model.url(conversation, None))),
-        MenuItem::new(Icon::EyeOff, strings::HIDE_CONVERSATION, Action::Hide(conversation)),
+        MenuItem::new(Icon::Link, strings::COPY_LINK.tr(), Action::CopyLink(model.url(conversation, None))),
+        MenuItem::new(Icon::EyeOff, strings::HIDE_CONVERSATION.tr(), Action::Hide(conversation)),
     ]])
 }

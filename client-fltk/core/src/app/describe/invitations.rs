@@ -21,12 +21,12 @@ pub(in crate::app) enum Unusable {
 pub(in crate::app) fn usable(lookup: Outcome, model: &Model) -> Result<Box<Invitation>, Unusable> {
     let invitation = match lookup {
         Ok(Answer::Invitation(invitation)) => invitation,
-        Ok(_) => return Err(Unusable::Invalid(strings::INVALID_LINK.to_owned())),
+        Ok(_) => return Err(Unusable::Invalid(strings::INVALID_LINK.to_string())),
         Err(Failure::Refused(refusal)) if refusal.code == Code::BadInvitation => {
-            return Err(Unusable::Invalid(strings::INVALID_LINK.to_owned()));
+            return Err(Unusable::Invalid(strings::INVALID_LINK.to_string()));
         }
         Err(failure) => {
-            return Err(Unusable::Unchecked(strings::link_unchecked(&strings::sentence(&failure.to_string()))));
+            return Err(Unusable::Unchecked(strings::link_unchecked(&strings::error(&failure.to_string()))));
         }
     };
     let Some(own) = &model.account else { return Ok(invitation) };

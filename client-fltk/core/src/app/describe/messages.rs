@@ -28,14 +28,14 @@ impl Quote {
     pub fn of(model: &Model, conversation: u64, number: u64) -> Option<Self> {
         let found = model.conversations.get(&conversation)?;
         if number <= found.cleared {
-            return Some(Self::unavailable(number, strings::QUOTE_HIDDEN));
+            return Some(Self::unavailable(number, strings::QUOTE_HIDDEN.tr()));
         }
         let message = found.messages.get(&number)?;
         if message.deleted {
-            return Some(Self::unavailable(number, strings::QUOTE_DELETED));
+            return Some(Self::unavailable(number, strings::QUOTE_DELETED.tr()));
         }
         if model.is_collapsed(conversation, message) {
-            return Some(Self::unavailable(number, BLOCKED_MESSAGE));
+            return Some(Self::unavailable(number, BLOCKED_MESSAGE.tr()));
         }
         Some(match model.notice_text(message).filter(|_| message.notice.is_some()) {
             Some(text) => Self { number, sender: None, text },
@@ -76,7 +76,7 @@ pub fn excerpt_of(message: &Message) -> String {
 
 /// Marks what is shown of a message as forwarded, if it was. It would otherwise read as the sender's own words.
 pub fn with_origin(message: &Message, shown: String) -> String {
-    if message.details().references.forwarded { markup::forwarded(&shown) } else { shown }
+    if message.details().references.forwarded { strings::forwarded_excerpt(&shown) } else { shown }
 }
 
 /// The `excerpt` of a message as the list shows it. In a room it begins with the name of the `sender`.
@@ -87,7 +87,7 @@ pub fn preview(model: &Model, conversation: u64, sender: u64, excerpt: String) -
     } else if model.may_reach(sender, Exposure::Message(conversation)) {
         format!("{}: {excerpt}", isolated(&model.name(sender)))
     } else {
-        BLOCKED_MESSAGE.to_owned()
+        BLOCKED_MESSAGE.to_string()
     }
 }
 

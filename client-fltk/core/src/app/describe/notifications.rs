@@ -54,20 +54,20 @@ pub fn toggle_do_not_disturb(chosen: Preferences) -> Action {
 pub fn switches(chosen: Preferences) -> [Switch; 3] {
     [
         Switch {
-            label: strings::DO_NOT_DISTURB,
-            detail: strings::DO_NOT_DISTURB_ABOUT,
+            label: strings::DO_NOT_DISTURB.tr(),
+            detail: strings::DO_NOT_DISTURB_ABOUT.tr(),
             is_on: chosen.do_not_disturb,
             toggle: toggle_do_not_disturb(chosen),
         },
         Switch {
-            label: strings::PLAY_SOUND,
-            detail: strings::SOUND_ABOUT,
+            label: strings::PLAY_SOUND.tr(),
+            detail: strings::SOUND_ABOUT.tr(),
             is_on: !chosen.is_silent,
             toggle: Action::SetNotifications(Preferences { is_silent: !chosen.is_silent, ..chosen }),
         },
         Switch {
-            label: strings::SHOW_TEXT,
-            detail: strings::SHOW_TEXT_ABOUT,
+            label: strings::SHOW_TEXT.tr(),
+            detail: strings::SHOW_TEXT_ABOUT.tr(),
             is_on: !chosen.hides_text,
             toggle: Action::SetNotifications(Preferences { hides_text: !chosen.hides_text, ..chosen }),
         },

@@ -74,9 +74,9 @@ pub fn toggle_block(model: &Model, user: u64) -> Option<(&'static str, Action)> 
         return None;
     }
     if model.is_blocked(user) {
-        return Some((strings::UNBLOCK, Action::Send(Command::block(user, false))));
+        return Some((strings::UNBLOCK.tr(), Action::Send(Command::block(user, false))));
     }
-    (has_account && user != model.me()).then(|| (strings::BLOCK, Screen::Block(user).into()))
+    (has_account && user != model.me()).then(|| (strings::BLOCK.tr(), Screen::Block(user).into()))
 }
 
 /// The screen that reports a message of the open conversation; `None` if it cannot be reported.

@@ -11,12 +11,12 @@ use crate::model::{Model, Role};
 pub(in crate::app) fn of(command: &Command, model: &Model) -> Option<String> {
     let request = match command {
         Command::Write(write) if !write.is_send() => write.request(0)?,
-        Command::Fetch { .. } => return Some(purpose::OPEN_REPORTED_FILE.to_owned()),
+        Command::Fetch { .. } => return Some(purpose::OPEN_REPORTED_FILE.to_string()),
         _ => command.as_read()?,
     };
     Some(match request {
-        Request::Reports(_) => purpose::READ_REPORTS.to_owned(),
-        Request::Backup(_) => purpose::DOWNLOAD_BACKUP.to_owned(),
+        Request::Reports(_) => purpose::READ_REPORTS.to_string(),
+        Request::Backup(_) => purpose::DOWNLOAD_BACKUP.to_string(),
         Request::SetRole(change) if change.users.is_empty() && change.role == Role::Member.number() => {
             purpose::join(&model.title(change.conversation))
         }
@@ -35,15 +35,15 @@ pub(in crate::app) fn of(command: &Command, model: &Model) -> Option<String> {
                 changes.push(purpose::set_public(&old.name, new.public));
             }
             if old.history != new.history {
-                changes.push(purpose::in_room(&purpose::switch(strings::SHARE_HISTORY, new.history), &old.name));
+                changes.push(purpose::switch_in_room(strings::SHARE_HISTORY.tr(), new.history, &old.name));
             }
             if old.announce != new.announce {
-                changes.push(purpose::in_room(&purpose::switch(strings::ANNOUNCEMENTS_ONLY, new.announce), &old.name));
+                changes.push(purpose::switch_in_room(strings::ANNOUNCEMENTS_ONLY.tr(), new.announce, &old.name));
             }
             if old.archived != new.archived {
                 changes.push(purpose::set_archived(&old.name, new.archived));
             }
-            if changes.is_empty() { purpose::configure(&old.name) } else { changes.join(", and ") }
+            if changes.is_empty() { purpose::configure(&old.name) } else { changes.join(" ") }
         }
         Request::SetPicture(change) if change.conversation != 0 => {
             purpose::change_picture(&model.title(change.conversation))

@@ -37,20 +37,20 @@ pub fn may_edit(model: &Model, conversation: u64, message: &Message) -> bool {
 
 /// Size and topic of a room: `12 members · Sensors and boards`.
 pub fn summary(settings: &RoomSettings) -> String {
-    let size = strings::count(settings.size, strings::MEMBER_NOUN);
-    let stage = if settings.archived { strings::ARCHIVED_LOWER } else { "" };
-    let alarms = if settings.alarm_mode != 0 { strings::ALARM_ROOM_LOWER } else { "" };
+    let size = strings::member_count(settings.size);
+    let stage = if settings.archived { strings::ARCHIVED_TAG.tr() } else { "" };
+    let alarms = if settings.alarm_mode != 0 { strings::ALARM_ROOM_TAG.tr() } else { "" };
     strings::dotted([stage, &size, alarms, &settings.topic])
 }
 
 /// Name of a role, for a list of members.
 pub fn role_name(role: Role) -> &'static str {
     match role {
-        Role::Banned => strings::BANNED,
-        Role::Out => strings::NOT_A_MEMBER,
-        Role::Member => strings::MEMBER,
-        Role::Moderator => strings::MODERATOR,
-        Role::Owner => strings::OWNER,
+        Role::Banned => strings::BANNED.tr(),
+        Role::Out => strings::NOT_A_MEMBER.tr(),
+        Role::Member => strings::MEMBER.tr(),
+        Role::Moderator => strings::MODERATOR.tr(),
+        Role::Owner => strings::OWNER.tr(),
     }
 }
 
@@ -58,21 +58,21 @@ pub fn role_name(role: Role) -> &'static str {
 /// hides it.
 pub fn why_disabled(model: &Model, conversation: u64) -> Option<&'static str> {
     if is_orphaned(conversation) {
-        return Some(strings::PLACEHOLDER_ORPHANED);
+        return Some(strings::PLACEHOLDER_ORPHANED.tr());
     }
-    model.peer(conversation).filter(|person| person.gone).map(|_| strings::PLACEHOLDER_GONE)
+    model.peer(conversation).filter(|person| person.gone).map(|_| strings::PLACEHOLDER_GONE.tr())
 }
 
 /// Why the user cannot post in a room, or to a blocked person. It is shown in place of the composer.
 pub fn why_read_only(model: &Model, conversation: u64) -> Option<&'static str> {
     Some(match model.may_post(conversation).err()? {
-        ReadOnly::Blocked => strings::READ_ONLY_BLOCKED,
+        ReadOnly::Blocked => strings::READ_ONLY_BLOCKED.tr(),
         _ if model.room(conversation).is_none() => return None,
-        ReadOnly::Orphaned => strings::READ_ONLY_ORPHANED,
-        ReadOnly::Deleted => strings::READ_ONLY_DELETED,
-        ReadOnly::NotMember => strings::READ_ONLY_NOT_MEMBER,
-        ReadOnly::Banned => strings::READ_ONLY_BANNED,
-        ReadOnly::Archived => strings::READ_ONLY_ARCHIVED,
-        ReadOnly::AnnouncementsOnly => strings::READ_ONLY_ANNOUNCEMENTS,
+        ReadOnly::Orphaned => strings::READ_ONLY_ORPHANED.tr(),
+        ReadOnly::Deleted => strings::READ_ONLY_DELETED.tr(),
+        ReadOnly::NotMember => strings::READ_ONLY_NOT_MEMBER.tr(),
+        ReadOnly::Banned => strings::READ_ONLY_BANNED.tr(),
+        ReadOnly::Archived => strings::READ_ONLY_ARCHIVED.tr(),
+        ReadOnly::AnnouncementsOnly => strings::READ_ONLY_ANNOUNCEMENTS.tr(),
     })
 }

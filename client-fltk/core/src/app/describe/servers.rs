@@ -1,7 +1,6 @@
 //! The state of the servers, in words for an administrator who does not run them.
 
 use wire::v2::admin::DATE_JUMP_TITLE;
-use wire::v2::file::Size;
 
 use crate::admin::{BackupState, Finding, Health, NodeHealth, Policy, Severity};
 use crate::app::strings;
@@ -78,12 +77,12 @@ fn repeats_a_problem(finding: &Finding, health: &Health) -> bool {
 pub fn checks(health: &Health, findings: &[Finding]) -> Vec<Check> {
     let mut checks = Vec::new();
     for problem in health.problems.iter().filter(|problem| !problem.starts_with(DATE_JUMP_TITLE)) {
-        checks.push(Check { title: None, text: strings::sentence(problem), severity: Severity::Problem });
+        checks.push(Check { title: None, text: strings::error(problem), severity: Severity::Problem });
     }
     for finding in findings {
         if !finding.text.starts_with(DATE_JUMP_TITLE) && !repeats_a_problem(finding, health) {
             let title = Some(title(finding, &health.nodes));
-            checks.push(Check { title, text: strings::sentence(&finding.text), severity: severity(finding) });
+            checks.push(Check { title, text: strings::error(&finding.text), severity: severity(finding) });
         }
     }
     checks.sort_by_key(|check| std::cmp::Reverse(check.severity));
@@ -118,21 +117,21 @@ pub fn summary(health: &Health, checks: &[Check], incomplete: Option<&str>) -> S
     let failed = checks.iter().filter(|check| check.severity == Severity::Problem).count();
     let problems = failed + usize::from(health.time_ms != 0);
     if health.stale {
-        strings::HEALTH_NO_MAJORITY.to_owned()
+        strings::HEALTH_NO_MAJORITY.to_string()
     } else if unreachable > 0 {
         strings::health_unreachable(&unreachable, &servers)
     } else if health.nodes.iter().any(|node| !node.voter) {
-        strings::HEALTH_JOINING.to_owned()
+        strings::HEALTH_JOINING.to_string()
     } else if problems > 0 {
-        strings::health_problems(problems)
+        strings::health_problems(problems as u64)
     } else if let Some(why) = incomplete {
         why.to_owned()
     } else if needs_upgrade(health) {
-        strings::HEALTH_NEEDS_UPGRADE.to_owned()
+        strings::HEALTH_NEEDS_UPGRADE.to_string()
     } else if servers == 1 {
-        strings::HEALTH_SINGLE_NODE.to_owned()
+        strings::HEALTH_SINGLE_NODE.to_string()
     } else {
-        strings::health_all_working(&servers)
+        strings::health_all_working(servers as u64)
     }
 }
 
@@ -146,9 +145,9 @@ pub fn by_name(health: &Health) -> Vec<&NodeHealth> {
 /// The state of a server in one word.
 pub fn state(node: &NodeHealth) -> &'static str {
     match (node.online, node.voter) {
-        (false, _) => strings::SERVER_UNREACHABLE,
-        (true, false) => strings::SERVER_JOINING,
-        (true, true) => strings::SERVER_WORKING,
+        (false, _) => strings::SERVER_UNREACHABLE.tr(),
+        (true, false) => strings::SERVER_JOINING.tr(),
+        (true, true) => strings::SERVER_WORKING.tr(),
     }
 }
 
@@ -164,7 +163,11 @@ pub fn disk(node: &NodeHealth) -> Option<String> {
 
 fn disk_size(bytes: u64) -> String {
     const GB: u64 = 1_000_000_000;
-    if (10 * GB..999 * GB).contains(&bytes) { format!("{} GB", (bytes + GB / 2) / GB) } else { Size(bytes).to_string() }
+    if (10 * GB..999 * GB).contains(&bytes) {
+        strings::gigabytes(&((bytes + GB / 2) / GB))
+    } else {
+        strings::size(bytes)
+    }
 }
 
 /// What the backups of a server are doing; `None` if it is unreachable, or runs release 0.1.0.
@@ -176,17 +179,17 @@ pub fn backup_state(node: &NodeHealth) -> Option<BackupState> {
 pub fn backups(node: &NodeHealth, now_ms: u64) -> Option<String> {
     let newest = newest_backup(node.backup_ms, now_ms);
     Some(match backup_state(node)? {
-        BackupState::Off => strings::SERVER_WITHOUT_BACKUPS.to_owned(),
+        BackupState::Off => strings::SERVER_WITHOUT_BACKUPS.to_string(),
         BackupState::Idle => newest,
-        BackupState::Running => strings::BACKING_UP.to_owned(),
-        BackupState::Failing => format!("{}. {newest}", strings::BACKUPS_FAILING),
+        BackupState::Running => strings::BACKING_UP.to_string(),
+        BackupState::Failing => format!("{}. {newest}", strings::BACKUPS_FAILING.tr()),
     })
 }
 
 /// Describes the time of the newest backup, which is 0 if there is none.
 pub fn newest_backup(time_ms: u64, now_ms: u64) -> String {
     if time_ms == 0 {
-        return strings::NO_BACKUP_YET.to_owned();
+        return strings::NO_BACKUP_YET.to_string();
     }
     strings::last_backup(&strings::day(time_ms, now_ms), &strings::clock(time_ms))
 }
@@ -195,13 +198,17 @@ pub fn newest_backup(time_ms: u64, now_ms: u64) -> String {
 /// answered. Returns `None` if neither is the case.
 pub fn why_no_backups(health: &Health) -> Option<&'static str> {
     if needs_upgrade(health) {
-        return Some(strings::BACKUPS_NEED_UPGRADE);
+        return Some(strings::BACKUPS_NEED_UPGRADE.tr());
     }
     let states = Vec::from_iter(health.nodes.iter().filter_map(backup_state));
     if states.is_empty() || states.iter().any(|&state| state != BackupState::Off) {
         return None;
     }
-    Some(if states.len() == health.nodes.len() { strings::BACKUPS_OFF } else { strings::BACKUPS_OFF_WHERE_KNOWN })
+    Some(if states.len() == health.nodes.len() {
+        strings::BACKUPS_OFF.tr()
+    } else {
+        strings::BACKUPS_OFF_WHERE_KNOWN.tr()
+    })
 }
 
 /// Whether any server is making a backup.
@@ -234,10 +241,10 @@ impl DateJump {
 
     /// What confirming the date does, as sentences.
     pub fn consequences(self, policy: Option<&Policy>) -> String {
-        let Some(policy) = policy else { return strings::EXPIRY_BY_UNKNOWN_POLICY.to_owned() };
+        let Some(policy) = policy else { return strings::EXPIRY_BY_UNKNOWN_POLICY.to_string() };
         let days_before = |days: u64| strings::calendar_day(self.time_ms.saturating_sub(days.saturating_mul(DAY_MS)));
         let messages = match policy.days {
-            0 => strings::EXPIRY_IN_ROOMS_ONLY.to_owned(),
+            0 => strings::EXPIRY_IN_ROOMS_ONLY.to_string(),
             days => strings::messages_expire_before(&days_before(days)),
         };
         match policy.device_days {

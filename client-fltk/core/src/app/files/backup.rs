@@ -50,7 +50,7 @@ impl BackupDownload {
                 out.push(Cmd::Files(Task::SaveBackup(job)));
                 *self = Self::Running { serial, bytes: 0 };
             }
-            Some(Ok(_)) => self.fail(strings::UNEXPECTED_REPLY, out),
+            Some(Ok(_)) => self.fail(strings::UNEXPECTED_REPLY.tr(), out),
             Some(Err(failure)) => self.fail(&strings::failure(&failure), out),
             None => {}
         }
@@ -66,8 +66,8 @@ impl BackupDownload {
         match ended {
             Ended::Done(Some(path)) => self.end(Self::Saved(path), out),
             Ended::Done(None) => self.end(Self::InBrowser, out),
-            Ended::Failed(why) | Ended::Interrupted(why) => self.fail(&strings::sentence(&why), out),
-            Ended::NotCached => self.fail(strings::UNEXPECTED_REPLY, out),
+            Ended::Failed(why) | Ended::Interrupted(why) => self.fail(&strings::error(&why), out),
+            Ended::NotCached => self.fail(strings::UNEXPECTED_REPLY.tr(), out),
         }
     }
 

@@ -1,7 +1,7 @@
 //! What a message shows of its attachments.
 
 use wire::limits::{FILE_PREVIEW_BYTES_MAX, WAVEFORM_LEVELS_MAX};
-use wire::v2::file::{PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX, Size};
+use wire::v2::file::{PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX};
 
 use super::downloads::{Download, Downloads, State, id_of};
 use crate::app::base::{Action, Compose, FileAction, MenuItem, Use};
@@ -173,6 +173,17 @@ impl Card {
         }
     }
 
+    /// What its button does, for a menu, in which the file has this name.
+    fn menu_label(&self, name: &str) -> String {
+        match self.press {
+            Action::File(FileAction::Save(_)) => strings::save_file(&name),
+            Action::File(FileAction::Open(_)) if self.media.is_some() => strings::play_file(&name),
+            Action::File(FileAction::Open(_)) => strings::open_file(&name),
+            Action::File(FileAction::ShowFolder(_)) => strings::show_file(&name),
+            _ => strings::cancel_file(&name),
+        }
+    }
+
     /// Whether the detail ends with the name under which the file was saved.
     pub fn is_saved(&self) -> bool {
         matches!(self.press, Action::File(FileAction::ShowFolder(_)))
@@ -189,15 +200,15 @@ impl Card {
         let media = Media::of(attachment);
         let file = Box::new(attachment.clone());
         let (button, press) = match (&media, openable_type(attachment)) {
-            (Some(_), _) if may_play => (strings::PLAY, FileAction::Open(file)),
-            (None, Some(_)) => (strings::OPEN_FILE, FileAction::Open(file)),
-            (Some(_), _) | (None, None) => (strings::SAVE, FileAction::Save(file)),
+            (Some(_), _) if may_play => (strings::PLAY.tr(), FileAction::Open(file)),
+            (None, Some(_)) => (strings::OPEN_FILE.tr(), FileAction::Open(file)),
+            (Some(_), _) | (None, None) => (strings::SAVE.tr(), FileAction::Save(file)),
         };
-        let size = Size(attachment.content.size).to_string();
+        let size = strings::size(attachment.content.size);
         let duration = media.as_ref().and_then(|media| media.duration_ms).map(strings::duration).unwrap_or_default();
         let is_voice = matches!(media, Some(Media { shape: Shape::Audio { is_voice: true, .. }, .. }));
         Self {
-            name: if is_voice { strings::VOICE_MESSAGE } else { &attachment.name }.to_owned(),
+            name: if is_voice { strings::VOICE_MESSAGE.tr() } else { &attachment.name }.to_owned(),
             icon: if is_voice { Icon::Microphone } else { icon_of(&attachment.name) },
             description: shown_description(&attachment.description),
             detail: if is_voice { duration } else { strings::dotted([&*duration, &size]) },
@@ -217,7 +228,14 @@ impl Card {
 
     fn with_progress(self, done: u64, total: u64, cancel: Action) -> Self {
         let percent = Some((done.saturating_mul(100) / total.max(1)).min(100) as u8);
-        Self { percent, ..self.with_status(strings::part_of(&Size(done), &Size(total)), strings::CANCEL, cancel) }
+        Self {
+            percent,
+            ..self.with_status(
+                strings::part_of(&strings::size(done), &strings::size(total)),
+                strings::CANCEL.tr(),
+                cancel,
+            )
+        }
     }
 
     fn with_download(self, download: &Download, attachment: &Attachment) -> Self {
@@ -227,16 +245,16 @@ impl Card {
                 let is_opening = download.job.purpose == Use::Open;
                 Self { is_opening, ..self.with_progress(download.bytes, download.job.size, cancel) }
             }
-            State::Offline => self.with_status(strings::FILE_OFFLINE.to_owned(), strings::CANCEL, cancel),
+            State::Offline => self.with_status(strings::FILE_OFFLINE.to_string(), strings::CANCEL.tr(), cancel),
             State::Failed(why) => self.with_status(
                 why.clone(),
-                strings::SAVE,
+                strings::SAVE.tr(),
                 Action::File(FileAction::Save(Box::new(attachment.clone()))),
             ),
             State::Saved(path) => {
                 let name = path.rsplit('/').next().unwrap_or(path);
                 let show = Action::File(FileAction::ShowFolder(path.clone()));
-                self.with_status(strings::saved_as(&name), strings::SHOW_FOLDER, show)
+                self.with_status(strings::saved_as(&name), strings::SHOW_FOLDER.tr(), show)
             }
         }
     }
@@ -297,8 +315,8 @@ impl Cards<'_> {
         match self.model.upload.filter(|upload| upload.key == key) {
             _ if !is_queued => Card { button: None, ..card },
             Some(upload) if upload.sent < upload.total => card.with_progress(upload.sent, upload.total, cancel),
-            Some(_) => card.with_status(strings::FILE_REPLICATING.to_owned(), strings::CANCEL, cancel),
-            None => card.with_status(strings::FILE_WAITING.to_owned(), strings::CANCEL, cancel),
+            Some(_) => card.with_status(strings::FILE_REPLICATING.to_string(), strings::CANCEL.tr(), cancel),
+            None => card.with_status(strings::FILE_WAITING.to_string(), strings::CANCEL.tr(), cancel),
         }
     }
 
@@ -316,7 +334,7 @@ impl Cards<'_> {
         let preview = card.picture.and_then(|picture| self.downloads.find(Use::Preview, picture.preview));
         match preview {
             Some(preview) if preview.state != State::Running => {
-                Card { detail: strings::dotted([&*card.detail, strings::NO_PREVIEW]), has_status: true, ..card }
+                Card { detail: strings::dotted([&*card.detail, strings::NO_PREVIEW.tr()]), has_status: true, ..card }
             }
             Some(_) | None => card,
         }
@@ -387,8 +405,8 @@ pub(in crate::app) fn menu_items(cards: Vec<Card>, attachments: &[Attachment], i
         if let Some(view) = card.view().filter(|_| is_stored && index == 0) {
             items.push(MenuItem::new(Icon::Image, strings::view_file(&name), view));
         }
-        if let Some(verb) = card.button {
-            items.push(MenuItem::new(card.button_icon(), format!("{verb} {name}"), card.press.clone()));
+        if card.button.is_some() {
+            items.push(MenuItem::new(card.button_icon(), card.menu_label(&name), card.press.clone()));
         }
         // The button of these files does not save them.
         let opened = match (&card.press, &card.media) {
@@ -398,7 +416,7 @@ pub(in crate::app) fn menu_items(cards: Vec<Card>, attachments: &[Attachment], i
         };
         if let Some(attachment) = opened.filter(|_| is_stored) {
             let save = FileAction::Save(Box::new(attachment.clone()));
-            items.push(MenuItem::new(Icon::Download, format!("{} {name}", strings::SAVE), save));
+            items.push(MenuItem::new(Icon::Download, strings::save_file(&name), save));
         }
     }
     if attachments.len() < 2 || !is_stored {
@@ -406,7 +424,7 @@ pub(in crate::app) fn menu_items(cards: Vec<Card>, attachments: &[Attachment], i
     }
     let save_all = FileAction::SaveAll(attachments.to_vec());
     FileItems {
-        common: vec![MenuItem::new(Icon::Download, strings::save_all(&attachments.len()), save_all)],
+        common: vec![MenuItem::new(Icon::Download, strings::save_all(attachments.len() as u64), save_all)],
         rare: items,
     }
 }

@@ -61,7 +61,7 @@ impl Download {
         if self.attempts < ATTEMPTS_MAX {
             self.ask_location(out);
         } else {
-            self.end(State::Failed(strings::sentence(why)), out);
+            self.end(State::Failed(strings::error(why)), out);
         }
     }
 
@@ -78,8 +78,8 @@ impl Download {
                 out.push(Cmd::Files(Task::Download(self.job.clone(), Some(from))));
             }
             Ok(Answer::Image(bytes)) => out.push(Cmd::Files(Task::Decode(self.job.clone(), bytes))),
-            Ok(_) => self.end(State::Failed(strings::sentence(strings::NO_PREVIEW)), out),
-            Err(Failure::Refused(refusal)) => self.end(State::Failed(strings::sentence(&refusal.text)), out),
+            Ok(_) => self.end(State::Failed(strings::NO_PREVIEW.to_string()), out),
+            Err(Failure::Refused(refusal)) => self.end(State::Failed(strings::error(&refusal.text)), out),
             Err(failure) if model.link.state == LinkState::Online => self.handle_interrupted(&failure.to_string(), out),
             Err(_) => self.state = State::Offline,
         }
@@ -188,7 +188,7 @@ impl Downloads {
         match ended {
             Ended::NotCached => download.ask_location(out),
             Ended::Interrupted(why) => download.handle_interrupted(&why, out),
-            Ended::Failed(why) => download.end(State::Failed(strings::sentence(&why)), out),
+            Ended::Failed(why) => download.end(State::Failed(strings::error(&why)), out),
             Ended::Done(Some(path)) => download.end(State::Saved(path), out),
             Ended::Done(None) => _ = self.all.remove(index),
         }

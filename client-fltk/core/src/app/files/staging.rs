@@ -3,7 +3,6 @@
 use std::io;
 
 use wire::limits::ATTACHMENTS_MAX;
-use wire::v2::file::Size;
 
 use super::cards::thumbnail_of;
 use crate::admin::{Policy, Setting};
@@ -13,7 +12,7 @@ use crate::files::{icon_of, is_camera_video, is_photo, media_type, name_to_send}
 use crate::icon::Icon;
 use crate::model::{Attachment, Prepared, Text};
 
-/// Why the program could not read an attached file. The text completes the sentence "Cannot attach NAME: …".
+/// Why the program could not read an attached file.
 #[derive(Debug, thiserror::Error)]
 pub enum PrepareError {
     /// The path names a directory, a pipe or a device.
@@ -93,10 +92,10 @@ impl Staged {
     fn detail(&self) -> String {
         // Videos are never cleaned, so their warning need not wait until they are read.
         let keeps_location = is_camera_video(&self.name) || self.is_uncleaned_photo();
-        let warning = if keeps_location { strings::KEEPS_LOCATION } else { "" };
+        let warning = if keeps_location { strings::KEEPS_LOCATION.tr() } else { "" };
         match self.attachment() {
-            Some(attachment) => strings::dotted([warning, &Size(attachment.content.size).to_string()]),
-            None => strings::dotted([warning, strings::READING_FILE]),
+            Some(attachment) => strings::dotted([warning, &strings::size(attachment.content.size)]),
+            None => strings::dotted([warning, strings::READING_FILE.tr()]),
         }
     }
 }
@@ -218,10 +217,10 @@ impl Staging {
 
     fn refusal(&self, name: &str, size: u64, policy: Option<&Policy>) -> Option<String> {
         if self.files.len() >= ATTACHMENTS_MAX {
-            return Some(strings::too_many_files(&ATTACHMENTS_MAX));
+            return Some(strings::too_many_files(ATTACHMENTS_MAX as u64));
         }
         match policy?.value(Setting::FileMaxMb) {
-            0 => Some(strings::FILES_OFF.to_owned()),
+            0 => Some(strings::FILES_OFF.to_string()),
             limit if size.div_ceil(1 << 20) > limit => Some(strings::file_too_large(&name, &strings::mebibytes(limit))),
             _ => None,
         }
@@ -243,7 +242,7 @@ impl Staging {
                 true
             }
             Err(why) => {
-                out.notice(strings::cannot_attach(&&*staged.name, &why));
+                out.notice(strings::cannot_attach(&&*staged.name, &strings::error(&why.to_string())));
                 self.remove(source, out);
                 false
             }

@@ -11,7 +11,7 @@ const ACCOUNT_BYTES_MAX: usize = 120;
 pub fn authenticator_uri(organisation: &str, username: &str, secret: &str) -> String {
     let mut issuer = label(organisation, ISSUER_BYTES_MAX);
     if issuer.is_empty() {
-        issuer = strings::PRODUCT_NAME.to_owned();
+        issuer = strings::PRODUCT_NAME.to_string();
     }
     let mut account = label(username, ACCOUNT_BYTES_MAX);
     if account.is_empty() {

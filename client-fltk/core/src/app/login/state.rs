@@ -229,8 +229,8 @@ impl Login {
             Input::Choose(method) => self.choose(method, cx, out),
             Input::ForgotPassword => {
                 let help = match self.method(cx) {
-                    Method::Directory => strings::FORGOT_DIRECTORY_PASSWORD,
-                    _ => strings::FORGOT_PASSWORD_HELP,
+                    Method::Directory => strings::FORGOT_DIRECTORY_PASSWORD.tr(),
+                    _ => strings::FORGOT_PASSWORD_HELP.tr(),
                 };
                 self.error = Some(LoginError::advice(help));
             }
@@ -289,13 +289,16 @@ impl Login {
     fn check(&self, username: &str, password: &str, length_min: u64) -> Option<LoginError> {
         let chars = username.chars().count();
         if username.is_empty() {
-            return Some(LoginError::fault(LoginField::Username, strings::ENTER_A_USERNAME));
+            return Some(LoginError::fault(LoginField::Username, strings::ENTER_A_USERNAME.tr()));
         }
         if self.is_signup && chars > NAME_CHARS_MAX {
-            return Some(LoginError::fault(LoginField::Username, strings::name_too_long(&chars, &NAME_CHARS_MAX)));
+            return Some(LoginError::fault(
+                LoginField::Username,
+                strings::name_too_long(chars as u64, &NAME_CHARS_MAX),
+            ));
         }
         if password.is_empty() {
-            return Some(LoginError::fault(LoginField::Password, strings::ENTER_A_PASSWORD));
+            return Some(LoginError::fault(LoginField::Password, strings::ENTER_A_PASSWORD.tr()));
         }
         let is_new = self.is_signup || self.link_owner().is_some();
         let too_short = password_too_short(password, length_min).filter(|_| is_new)?;
@@ -377,22 +380,24 @@ impl Login {
 
     /// Shows a refusal at the field that it belongs to.
     fn show_refusal(&mut self, failure: &Failure, method: Method) {
-        let own_words = strings::sentence(&failure.to_string());
+        let own_words = strings::error(&failure.to_string());
         let code = if let Failure::Refused(refusal) = failure { Some(refusal.code) } else { None };
         let (field, text) = match code {
-            Some(Code::NameTaken) => (LoginField::Username, strings::USERNAME_TAKEN),
+            Some(Code::NameTaken) => (LoginField::Username, strings::USERNAME_TAKEN.tr()),
             Some(Code::NameRefused | Code::NoSuchUser) => (LoginField::Username, &*own_words),
             // A directory does not check the password of a locked account, and the server's words allow for that.
             Some(Code::BadCredentials) if method == Method::Directory => (LoginField::Password, &*own_words),
-            Some(Code::BadCredentials) if self.intent.is_some() => (LoginField::Password, strings::INCORRECT_PASSWORD),
-            Some(Code::BadCredentials | Code::WrongPassword) => {
-                (LoginField::Password, strings::WRONG_USERNAME_OR_PASSWORD)
+            Some(Code::BadCredentials) if self.intent.is_some() => {
+                (LoginField::Password, strings::INCORRECT_PASSWORD.tr())
             }
-            Some(Code::SignupClosed) if self.invitation().is_some() => (LoginField::Form, strings::SIGNUP_CLOSED),
-            Some(Code::SignupClosed) => (LoginField::Form, strings::SIGNUP_NEEDS_INVITATION),
+            Some(Code::BadCredentials | Code::WrongPassword) => {
+                (LoginField::Password, strings::WRONG_USERNAME_OR_PASSWORD.tr())
+            }
+            Some(Code::SignupClosed) if self.invitation().is_some() => (LoginField::Form, strings::SIGNUP_CLOSED.tr()),
+            Some(Code::SignupClosed) => (LoginField::Form, strings::SIGNUP_NEEDS_INVITATION.tr()),
             Some(Code::WeakPassword) => (LoginField::Password, &*own_words),
-            Some(Code::Suspended) => (LoginField::Form, strings::ACCOUNT_SUSPENDED),
-            Some(Code::BadInvitation) => (LoginField::Form, strings::INVALID_LINK),
+            Some(Code::Suspended) => (LoginField::Form, strings::ACCOUNT_SUSPENDED.tr()),
+            Some(Code::BadInvitation) => (LoginField::Form, strings::INVALID_LINK.tr()),
             _ => (LoginField::Form, &*own_words),
         };
         // A later step has only the last field.

@@ -106,7 +106,7 @@ impl Login {
             // again.
             (Method::Provider, Some(url)) => self.ask_challenge(url.clone(), out),
             (Method::Provider, None) => {
-                self.error = Some(LoginError::advice(strings::LOG_IN_BY_BROWSER));
+                self.error = Some(LoginError::advice(strings::LOG_IN_BY_BROWSER.tr()));
                 if let Some(origin) = &cx.model.link.origin {
                     out.push(Cmd::OpenUrl(origin.to_string()));
                 }
@@ -160,9 +160,9 @@ impl Login {
             ..Self::default()
         };
         if visit.state.is_empty() || visit.state != state {
-            self.error = Some(LoginError::fault(LoginField::Form, strings::PROVIDER_STATE_WRONG));
+            self.error = Some(LoginError::fault(LoginField::Form, strings::PROVIDER_STATE_WRONG.tr()));
         } else if code.is_empty() {
-            self.error = Some(LoginError::fault(LoginField::Form, strings::PROVIDER_REFUSED));
+            self.error = Some(LoginError::fault(LoginField::Form, strings::PROVIDER_REFUSED.tr()));
         } else {
             self.login_request.ask(Command::SignIn(self.entered.clone()), out);
         }

@@ -52,7 +52,7 @@ pub struct LoginView {
 impl LoginView {
     /// Whether the page offers to delete the data of the account that was logged out.
     pub fn may_delete(&self) -> bool {
-        self.leave != Some(strings::CANCEL)
+        self.leave != Some(strings::CANCEL.tr())
     }
 }
 
@@ -84,18 +84,18 @@ impl Login {
             is_concealed: is_first,
             is_new_password: is_local && (is_reset || self.is_signup),
             password: match self.step {
-                Step::First if is_local && is_reset => strings::NEW_PASSWORD,
-                Step::First => strings::PASSWORD,
-                Step::Name => strings::NEW_USERNAME,
-                Step::Code | Step::Enrol(..) => strings::ONE_TIME_CODE,
+                Step::First if is_local && is_reset => strings::NEW_PASSWORD.tr(),
+                Step::First => strings::PASSWORD.tr(),
+                Step::Name => strings::NEW_USERNAME.tr(),
+                Step::Code | Step::Enrol(..) => strings::ONE_TIME_CODE.tr(),
             },
             submit: self.submit_label(method, cx),
             can_submit: !self.is_waiting() && !matches!(self.link, Link::Pending(..)),
             switch: self.switch_labels(method, cx),
-            forgot: (has_username && !is_reset && !self.is_signup).then_some(strings::FORGOT_PASSWORD),
+            forgot: (has_username && !is_reset && !self.is_signup).then_some(strings::FORGOT_PASSWORD.tr()),
             leave: match is_cancellable {
-                true => Some(strings::CANCEL),
-                false => (!cx.model.is_revoked()).then_some(strings::READ_OFFLINE),
+                true => Some(strings::CANCEL.tr()),
+                false => (!cx.model.is_revoked()).then_some(strings::READ_OFFLINE.tr()),
             },
         }
     }
@@ -111,7 +111,7 @@ impl Login {
 
     /// Why nobody can log in at the moment.
     fn why_unavailable(&self, cx: Context<'_>) -> Option<String> {
-        let why = strings::sentence(cx.model.link.why().filter(|_| self.intent.is_none())?);
+        let why = strings::error(cx.model.link.why().filter(|_| self.intent.is_none())?);
         let has_given_up = matches!(cx.model.link.state, LinkState::Stopped { .. });
         Some(if has_given_up { why } else { strings::retrying(&why) })
     }
@@ -120,12 +120,12 @@ impl Login {
     fn purpose(&self, method: Method, cx: Context<'_>) -> String {
         let why_logged_out = strings::why_logged_out(cx.model);
         match (&self.step, method, self.link_owner(), cx.about) {
-            (Step::Name, ..) => strings::CHOOSE_ANOTHER_NAME.into(),
-            (Step::Code, ..) => strings::ENTER_THE_CODE.into(),
+            (Step::Name, ..) => strings::CHOOSE_ANOTHER_NAME.tr().into(),
+            (Step::Code, ..) => strings::ENTER_THE_CODE.tr().into(),
             (Step::Enrol(challenge, _), ..) => strings::scan_or_enter_key(&in_groups(&challenge.secret)),
             (_, Method::Link, Some(owner), _) => strings::log_in_as(&owner.username),
             (_, Method::Directory | Method::Provider, Some(owner), _) => strings::link_account(&owner.username),
-            _ if self.intent.is_some() => strings::CONFIRM_IT_IS_YOU.into(),
+            _ if self.intent.is_some() => strings::CONFIRM_IT_IS_YOU.tr().into(),
             (_, Method::Directory, _, Some(about)) => {
                 let sentences = why_logged_out.into_iter().chain([strings::with_directory(&about.directory)]);
                 Vec::from_iter(sentences).join(" ")
@@ -137,8 +137,8 @@ impl Login {
                 Some(link) if link.person.is_some() || self.is_signup || invitations::has_rooms(link) => {
                     link_purpose(link)
                 }
-                _ if self.is_signup => strings::CREATE_ACCOUNT.to_owned(),
-                _ => why_logged_out.unwrap_or_else(|| strings::LOG_IN.to_owned()),
+                _ if self.is_signup => strings::CREATE_ACCOUNT.to_string(),
+                _ => why_logged_out.unwrap_or_else(|| strings::LOG_IN.to_string()),
             },
         }
     }
@@ -146,29 +146,31 @@ impl Login {
     fn submit_label(&self, method: Method, cx: Context<'_>) -> &'static str {
         let is_reset = self.link_owner().is_some();
         match (&self.link, self.is_waiting()) {
-            _ if !self.is_first_step() => strings::CONTINUE,
-            (Link::Pending(..), _) => strings::CHECKING_THE_LINK,
-            (Link::Failed(..), _) => strings::TRY_AGAIN,
-            (_, true) if method != Method::Password => strings::LOGGING_IN,
-            (_, false) if method != Method::Password => strings::LOG_IN,
-            (_, true) if self.why_unavailable(cx).is_some() => strings::WAITING_FOR_A_SERVER,
-            (_, true) if is_reset => strings::SETTING_THE_PASSWORD,
-            (_, false) if is_reset => strings::SET_PASSWORD,
-            (_, true) if self.is_signup => strings::SIGNING_UP,
-            (_, false) if self.is_signup => strings::SIGN_UP,
-            (_, true) => strings::LOGGING_IN,
-            (_, false) => strings::LOG_IN,
+            _ if !self.is_first_step() => strings::CONTINUE.tr(),
+            (Link::Pending(..), _) => strings::CHECKING_THE_LINK.tr(),
+            (Link::Failed(..), _) => strings::TRY_AGAIN.tr(),
+            (_, true) if method != Method::Password => strings::LOGGING_IN.tr(),
+            (_, false) if method != Method::Password => strings::LOG_IN.tr(),
+            (_, true) if self.why_unavailable(cx).is_some() => strings::WAITING_FOR_A_SERVER.tr(),
+            (_, true) if is_reset => strings::SETTING_THE_PASSWORD.tr(),
+            (_, false) if is_reset => strings::SET_PASSWORD.tr(),
+            (_, true) if self.is_signup => strings::SIGNING_UP.tr(),
+            (_, false) if self.is_signup => strings::SIGN_UP.tr(),
+            (_, true) => strings::LOGGING_IN.tr(),
+            (_, false) => strings::LOG_IN.tr(),
         }
     }
 
     fn switch_labels(&self, method: Method, cx: Context<'_>) -> (&'static str, Option<&'static str>) {
         match method {
-            _ if !self.is_first_step() => ("", Some(strings::CANCEL)),
-            Method::Link => ("", Some(strings::CANCEL)),
-            Method::Password if self.link_owner().is_some() => (strings::REMEMBERED_IT, Some(strings::LOG_IN)),
-            Method::Password if self.is_signup => (strings::HAVE_AN_ACCOUNT, Some(strings::LOG_IN)),
-            Method::Password if self.may_sign_up(cx) => (strings::NO_ACCOUNT_YET, Some(strings::SIGN_UP)),
-            Method::Password => (strings::ASK_FOR_AN_INVITATION, None),
+            _ if !self.is_first_step() => ("", Some(strings::CANCEL.tr())),
+            Method::Link => ("", Some(strings::CANCEL.tr())),
+            Method::Password if self.link_owner().is_some() => {
+                (strings::REMEMBERED_IT.tr(), Some(strings::LOG_IN.tr()))
+            }
+            Method::Password if self.is_signup => (strings::HAVE_AN_ACCOUNT.tr(), Some(strings::LOG_IN.tr())),
+            Method::Password if self.may_sign_up(cx) => (strings::NO_ACCOUNT_YET.tr(), Some(strings::SIGN_UP.tr())),
+            Method::Password => (strings::ASK_FOR_AN_INVITATION.tr(), None),
             _ => ("", None),
         }
     }
@@ -186,7 +188,7 @@ impl Login {
         if let Some(about) = cx.about.filter(|about| !about.provider.is_empty()) {
             methods.push((Method::Provider, strings::with_provider(&about.provider)));
         }
-        methods.push((Method::Password, strings::USE_LOCAL_ACCOUNT.into()));
+        methods.push((Method::Password, strings::USE_LOCAL_ACCOUNT.tr().into()));
         methods.retain(|(method, _)| *method != current);
         methods
     }
@@ -196,10 +198,10 @@ impl Login {
 fn link_purpose(invitation: &Invitation) -> String {
     match (&invitation.person, &invitation.by) {
         (Some(person), _) => strings::choose_password_for(&person.username),
-        _ if invitation.admin => strings::CREATE_THE_ADMINISTRATOR_ACCOUNT.to_owned(),
+        _ if invitation.admin => strings::CREATE_THE_ADMINISTRATOR_ACCOUNT.to_string(),
         (None, _) if invitations::has_rooms(invitation) => strings::invited_to(&invitation.room_names.join(", ")),
         (None, Some(by)) => strings::invited_by(&by.nickname),
-        (None, None) => strings::YOU_ARE_INVITED.to_owned(),
+        (None, None) => strings::YOU_ARE_INVITED.to_string(),
     }
 }
 

@@ -375,9 +375,9 @@ impl Row {
     /// Says why something could not be loaded, and offers the remedy.
     pub(super) fn failure(failure: &LoadFailure) -> [Self; 2] {
         let remedy = if failure.needs_enrolment {
-            Self::button(strings::SET_UP, Action::Reauthenticate(Intent::TwoFactor(true)))
+            Self::button(strings::SET_UP.tr(), Action::Reauthenticate(Intent::TwoFactor(true)))
         } else {
-            Self::link(strings::TRY_AGAIN, Event::Reload)
+            Self::link(strings::TRY_AGAIN.tr(), Event::Reload)
         };
         [Self::text(&failure.text), remedy]
     }
@@ -415,9 +415,9 @@ impl Row {
         let is_me = person.user == model.me();
         let is_online = model.is_online(person.user) || (is_me && model.link.state == LinkState::Online);
         let presence = if is_me {
-            strings::YOU_LOWER
+            strings::YOU_TAG.tr()
         } else if is_online {
-            strings::ONLINE_LOWER
+            strings::ONLINE_TAG.tr()
         } else {
             ""
         };
@@ -426,7 +426,7 @@ impl Row {
             *shown = is_online;
         }
         let detail = strings::dotted([&format!("@{}", person.username), presence, model.status(person)]);
-        Self::entry(avatar, model.profile(person).shown(), tag).with_detail(detail)
+        Self::entry(avatar, crate::model::shown_name(&model.profile(person)), tag).with_detail(detail)
     }
 
     /// A person or a room, with a word at the right end.

@@ -129,7 +129,7 @@ impl Entry {
             return None;
         }
         if self.writer.is_closing() {
-            self.status = Some(Status::info(strings::STILL_SAVING));
+            self.status = Some(Status::info(strings::STILL_SAVING.tr()));
             return None;
         }
         self.status = None;
@@ -230,7 +230,7 @@ impl Panel {
         if entry.writer.is_busy() {
             // Leaving the page does not take the write out of the outbox.
             for row in rows.iter_mut().filter(|row| row.kind == RowKind::Cancel) {
-                *row = Row::text(strings::CANNOT_CANCEL);
+                *row = Row::text(strings::CANNOT_CANCEL.tr());
             }
         }
         let bind = |form::Row { kind, icon, label, detail, press }: Row| {
@@ -261,9 +261,9 @@ impl Panel {
 
     fn progress(&self, entry: &Entry, model: &Model) -> Option<Status> {
         let text = match (entry.is_writing(), model.link.has_majority()) {
-            (true, true) => strings::ONE_MOMENT,
-            (true, false) => strings::WRITE_QUEUED,
-            (false, false) if self.is_administration() => strings::MAY_BE_OUTDATED,
+            (true, true) => strings::ONE_MOMENT.tr(),
+            (true, false) => strings::WRITE_QUEUED.tr(),
+            (false, false) if self.is_administration() => strings::MAY_BE_OUTDATED.tr(),
             (false, _) => return None,
         };
         Some(Status::info(text))
@@ -422,7 +422,7 @@ impl Panel {
         if is_idle && matches!(self.screen(), Some(Screen::Profile | Screen::RoomSettings)) {
             self.handle_event(
                 self.depth() - 1,
-                Write::new(command).reporting(strings::PICTURE_CHANGED).into(),
+                Write::new(command).reporting(strings::PICTURE_CHANGED.tr()).into(),
                 cx,
                 out,
             );
@@ -635,7 +635,7 @@ impl Panel {
             None => {
                 let is_overtaken = has_later_input && write.closes > 0;
                 self.entries[index].status =
-                    if is_overtaken { Some(Status::info(strings::SAVED_IN_PART)) } else { status };
+                    if is_overtaken { Some(Status::info(strings::SAVED_IN_PART.tr())) } else { status };
                 self.handle_event(index, Event::Reload, cx, out);
             }
         }

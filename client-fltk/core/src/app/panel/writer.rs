@@ -37,10 +37,10 @@ impl Writer {
             return Ok(());
         }
         if self.is_closing() {
-            return Err(Status::info(strings::STILL_SAVING));
+            return Err(Status::info(strings::STILL_SAVING.tr()));
         }
         if write.needs_majority && !cx.model.link.has_majority() {
-            return Err(Status::error(strings::NO_MAJORITY));
+            return Err(Status::error(strings::NO_MAJORITY.tr()));
         }
         let purpose = write.purpose.clone();
         let id = self.writes.add(write.command.clone(), write, out);

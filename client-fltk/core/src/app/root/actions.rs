@@ -26,8 +26,8 @@ impl App {
             Action::Notice(text) => workspace.show_notice(text),
             Action::AppendNotice(sentence) => workspace.append_notice(sentence),
             Action::Send(command) => _ = out.send(command),
-            Action::Copy(text) => workspace.copy(text, strings::COPIED, cx.now_ms, out),
-            Action::CopyLink(url) => workspace.copy(url.into(), strings::LINK_COPIED_TOAST, cx.now_ms, out),
+            Action::Copy(text) => workspace.copy(text, strings::COPIED.tr(), cx.now_ms, out),
+            Action::CopyLink(url) => workspace.copy(url.into(), strings::LINK_COPIED_TOAST.tr(), cx.now_ms, out),
             Action::OpenUrl(url) => match self.linked_place(&url) {
                 Some(place) => self.go(Destination::Link(place)),
                 None => self.out.push(Cmd::OpenUrl(url)),
@@ -53,6 +53,12 @@ impl App {
                 self.device.skin_tone = tone;
                 self.out.push(Cmd::SaveSkinTone(tone));
             }
+            Action::SetLanguage(choice) => {
+                self.device.languages.choose(choice);
+                self.out.push(Cmd::SaveLanguage(choice));
+            }
+            Action::SaveTranslation(tag) => self.out.push(Cmd::SaveTranslation(tag)),
+            Action::TryTranslation => self.out.push(Cmd::PickTranslation),
             Action::Hide(conversation) => {
                 workspace.leave_if_open(conversation, cx, out);
                 mark_read(conversation, cx.model, out);
@@ -129,7 +135,7 @@ impl App {
             FileAction::SaveAll(files) => files.into_iter().for_each(|file| out.act(FileAction::Save(Box::new(file)))),
             FileAction::Describe(source, description) => {
                 if !workspace.composers.describe(source, &description, cx.now_ms) {
-                    out.notice(strings::DESCRIPTION_TOO_LATE);
+                    out.notice(strings::DESCRIPTION_TOO_LATE.tr());
                 }
             }
             FileAction::DownloadBackup => self.session.downloads.start_backup(&mut self.out),
@@ -154,7 +160,7 @@ impl App {
             files::Input::AvatarChosen(owner, Some(jpeg)) => {
                 workspace.panel.set_picture(Command::set_picture(owner.room(), &jpeg), cx, out);
             }
-            files::Input::AvatarChosen(_, None) => out.notice(strings::CHOOSE_A_PICTURE),
+            files::Input::AvatarChosen(_, None) => out.notice(strings::CHOOSE_A_PICTURE.tr()),
             files::Input::NeedPreview(blob, key) => {
                 self.session.downloads.start(Use::Preview, &blob, "", key, &mut self.out)
             }

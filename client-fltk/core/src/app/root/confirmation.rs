@@ -50,7 +50,7 @@ impl App {
             Code::EnrolmentNeeded if sent.is_write() => {
                 // The refusal of that request shows the banner that leads to the enrolment.
                 self.out.act(CacheUpdate::RefreshHealth);
-                Some(Err(Failure::NotNow(strings::not_saved(&sent.purpose, strings::ENROLMENT_NEEDED))))
+                Some(Err(Failure::NotNow(strings::not_saved(&sent.purpose, strings::ENROLMENT_NEEDED.tr()))))
             }
             _ => Some(outcome),
         }
@@ -65,7 +65,7 @@ impl App {
             return Some(unconfirmed(&sent));
         }
         if self.cx().method() == Method::Provider && held.is_just_confirmed(self.now_ms) {
-            return Some(Failure::NotNow(strings::PROVIDER_DID_NOT_CONFIRM.to_owned()));
+            return Some(Failure::NotNow(strings::PROVIDER_DID_NOT_CONFIRM.to_string()));
         }
         // The user must not take a prompt that somebody has left open beside the conversation for the one of this write.
         if held.request().is_some() {
@@ -136,7 +136,7 @@ impl App {
         }
         self.go(Destination::Route(Box::new(route)));
         if let Some(purpose) = resumption.unsaved {
-            self.out.notice(strings::not_saved(&purpose, strings::REPEAT_AFTER_LOGIN));
+            self.out.notice(strings::not_saved(&purpose, strings::REPEAT_AFTER_LOGIN.tr()));
         }
     }
 
@@ -174,8 +174,8 @@ impl App {
 /// The failure of a request for which no password was entered.
 fn unconfirmed(sent: &Sent) -> Failure {
     Failure::NotNow(if sent.is_write() {
-        strings::not_saved(&sent.purpose, strings::WRITE_NEEDS_PASSWORD)
+        strings::not_saved(&sent.purpose, strings::WRITE_NEEDS_PASSWORD.tr())
     } else {
-        strings::READ_NEEDS_PASSWORD.to_owned()
+        strings::READ_NEEDS_PASSWORD.to_string()
     })
 }

@@ -189,6 +189,11 @@ impl App {
         self.session.workspace.loss_on_quit(self.cx()).is_some()
     }
 
+    /// Whether a draft is on its way to the profile. A page that reloads itself waits for that.
+    pub fn is_saving_drafts(&self) -> bool {
+        self.session.workspace.composers.is_saving()
+    }
+
     /// Whether there are drafts or unsent messages. Closing the page loses them if the profile is kept only in memory.
     pub fn has_unsent(&self) -> bool {
         let has_queued = self.model.outbox.values().any(|outgoing| outgoing.write.is_send());
@@ -211,7 +216,7 @@ impl App {
         self.session.calls.buttons(self.conversation()?, self.cx())
     }
 
-    /// The input of the button [`strings::START_MEETING`], which posts the meeting URL in the open conversation and opens
+    /// The input of the button [`strings::START_MEETING.tr()`], which posts the meeting URL in the open conversation and opens
     /// it; `None` if no such URL is set, or if the user cannot post there.
     pub fn meeting_button(&self) -> Option<Msg> {
         self.chat()?.start_meeting().map(Msg::from)
@@ -266,42 +271,42 @@ impl App {
         if cache.administration.needs_enrolment() {
             let enrol = Action::Reauthenticate(Intent::TwoFactor(true));
             return Some(Banner {
-                text: strings::ENROLMENT_NEEDED.to_owned(),
-                button: Some((strings::SET_UP, enrol.into())),
+                text: strings::ENROLMENT_NEEDED.to_string(),
+                button: Some((strings::SET_UP.tr(), enrol.into())),
             });
         }
         if let Some(text) = cache.administration.banner(self.now_ms) {
-            return Some(Banner { text, button: Some((strings::PROBLEM_DETAILS, Screen::Health.into())) });
+            return Some(Banner { text, button: Some((strings::PROBLEM_DETAILS.tr(), Screen::Health.into())) });
         }
         cache.expires_soon(self.now_ms).then(|| Banner {
-            text: strings::LOGIN_EXPIRES.to_owned(),
-            button: Some((strings::LOG_IN, Action::Reauthenticate(Intent::Confirm).into())),
+            text: strings::LOGIN_EXPIRES.to_string(),
+            button: Some((strings::LOG_IN.tr(), Action::Reauthenticate(Intent::Confirm).into())),
         })
     }
 
     fn security_banner(&self) -> Option<Banner> {
         let warning = self.model.security_warnings(self.now_ms).next()?;
         let text = strings::security_warning(warning, self.cx().method());
-        Some(Banner { text, button: Some((strings::DISMISS, Action::Send(Command::dismiss(warning)).into())) })
+        Some(Banner { text, button: Some((strings::DISMISS.tr(), Action::Send(Command::dismiss(warning)).into())) })
     }
 
     /// Label and input of the button beside the text of [`strings::banner`]; `None` if the user can do nothing about
     /// it.
     fn remedy(&self) -> Option<(&'static str, Msg)> {
         if self.is_logged_out() {
-            return Some((strings::LOG_IN, login::Input::Open.into()));
+            return Some((strings::LOG_IN.tr(), login::Input::Open.into()));
         }
         if self.model.link.outage.is_some() {
-            return Some((strings::RETRY, Action::Send(Command::ConnectNow).into()));
+            return Some((strings::RETRY.tr(), Action::Send(Command::ConnectNow).into()));
         }
         if strings::connection_warning(&self.model.link, self.now_ms).is_some() {
             return None;
         }
         if self.model.failed_logins > 0 {
-            return Some((strings::DISMISS, Msg::FailedLoginsSeen));
+            return Some((strings::DISMISS.tr(), Msg::FailedLoginsSeen));
         }
         let conversation = self.model.unconfirmed_conversations().next()?;
-        Some((strings::REVIEW_UNSENT, Destination::Conversation(conversation).into()))
+        Some((strings::REVIEW_UNSENT.tr(), Destination::Conversation(conversation).into()))
     }
 
     /// Number of unread messages that may notify, for the title of the window and the icon of the app.

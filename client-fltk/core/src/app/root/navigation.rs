@@ -78,11 +78,11 @@ impl Workspace {
             Destination::Thread(number) => {
                 return self.conversation().is_some_and(|id| messages::find(cx.model, id, number).is_some());
             }
-            Destination::Conversation(id) if find(id).is_none() => strings::CONVERSATION_HIDDEN,
+            Destination::Conversation(id) if find(id).is_none() => strings::CONVERSATION_HIDDEN.tr(),
             Destination::Message { conversation, number }
                 if find(conversation).is_none_or(|it| number <= it.cleared) =>
             {
-                strings::MESSAGE_HIDDEN
+                strings::MESSAGE_HIDDEN.tr()
             }
             _ => return true,
         };
@@ -270,7 +270,7 @@ impl Workspace {
             Some(number) if conversations::has_message(cx.model, id, number) => self.open_message(id, number, cx, out),
             Some(_) => {
                 self.open_conversation(id, cx, out);
-                out.notice(strings::MESSAGE_HIDDEN);
+                out.notice(strings::MESSAGE_HIDDEN.tr());
             }
             None => {
                 self.close_thread(out);

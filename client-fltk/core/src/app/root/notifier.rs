@@ -215,8 +215,8 @@ fn notification(found: &Conversation, due: Due, deltas: &[Delta], cx: Context<'_
         .or_else(|| edit.map(|(_, edit)| (edit.sender, messages::excerpt(&edit.text))));
     let body = match content {
         Some((sender, excerpt)) if !preferences.hides_text => messages::preview(cx.model, found.id, sender, excerpt),
-        _ if due.is_mention => strings::NEW_MENTION.to_owned(),
-        _ => strings::NEW_MESSAGE.to_owned(),
+        _ if due.is_mention => strings::NEW_MENTION.to_string(),
+        _ => strings::NEW_MESSAGE.to_string(),
     };
     // Any message in a room with silent alarms may turn out to be one a moment later.
     let must_be_silent = cx.model.has_silent_alarm() || found.room.as_ref().is_some_and(|room| room.settings.silent);

@@ -43,12 +43,12 @@ impl App {
             Msg::Started(model) => self.handle_started(*model),
             Msg::NotStarted(why) => {
                 self.driver = DriverState::NotStarted;
-                self.server_page = Some(strings::sentence(&why));
+                self.server_page = Some(strings::error(&why));
                 self.out.push(Cmd::FocusTop);
             }
             Msg::Changed(deltas) => self.handle_changes(&deltas),
             Msg::Answered(id, outcome) => self.handle_answer(id, outcome),
-            Msg::Broken(why) => self.driver = DriverState::Broken(strings::sentence(&why)),
+            Msg::Broken(why) => self.driver = DriverState::Broken(strings::error(&why)),
 
             Msg::Tick => {}
             Msg::Focus(has_focus) => self.device.has_focus = has_focus,
@@ -73,7 +73,7 @@ impl App {
             Msg::Connect(link) => self.connect(link),
             Msg::Code(code) if page == Page::Main => out.act(Screen::Code(code)),
             Msg::Code(code) => login.look_up(code, out),
-            Msg::LinkRefused(why) => self.refuse_link(strings::sentence(&why)),
+            Msg::LinkRefused(why) => self.refuse_link(strings::error(&why)),
 
             Msg::Back => self.back(),
             Msg::Escape if workspace.layers().first() == Some(&Top::Chat) && page != Page::Server => {}

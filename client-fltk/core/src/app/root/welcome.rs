@@ -47,19 +47,20 @@ impl Welcome {
         let organisation = cx.organisation_name();
         let (place, advice) = match room {
             Some(room) => {
-                let advice = if rooms::may_write(model, room) { strings::SAY_HELLO } else { strings::LOOK_AROUND };
+                let advice =
+                    if rooms::may_write(model, room) { strings::SAY_HELLO.tr() } else { strings::LOOK_AROUND.tr() };
                 (strings::first_room(&isolated(&model.title(room)), organisation), advice)
             }
-            None => (strings::account_is_ready(organisation), strings::WAYS_TO_BEGIN),
+            None => (strings::account_is_ready(organisation), strings::WAYS_TO_BEGIN.tr()),
         };
         Self {
             icon: Icon::Smile,
             title: strings::welcome_user(&isolated(&model.name(model.me()))),
             text: format!("{place} {advice}"),
             buttons: vec![
-                WelcomeButton::new(Icon::People, strings::FIND_PEOPLE, Destination::Tab(Tab::People)),
-                WelcomeButton::new(Icon::Hash, strings::BROWSE_ROOMS, Screen::Directory),
-                WelcomeButton::new(Icon::Image, strings::ADD_YOUR_PICTURE, Screen::Profile),
+                WelcomeButton::new(Icon::People, strings::FIND_PEOPLE.tr(), Destination::Tab(Tab::People)),
+                WelcomeButton::new(Icon::Hash, strings::BROWSE_ROOMS.tr(), Screen::Directory),
+                WelcomeButton::new(Icon::Image, strings::ADD_YOUR_PICTURE.tr(), Screen::Profile),
             ],
         }
     }
@@ -67,9 +68,9 @@ impl Welcome {
     fn of_checklist(checklist: &Checklist) -> Option<Self> {
         Some(Self {
             icon: Icon::Flag,
-            title: strings::FINISH_SETUP.to_owned(),
+            title: strings::FINISH_SETUP.to_string(),
             text: strings::next_step(&checklist.summary(), checklist.next()?.label),
-            buttons: vec![WelcomeButton::new(Icon::Select, strings::OPEN_CHECKLIST, Screen::Checklist)],
+            buttons: vec![WelcomeButton::new(Icon::Select, strings::OPEN_CHECKLIST.tr(), Screen::Checklist)],
         })
     }
 }

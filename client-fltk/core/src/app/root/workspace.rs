@@ -324,7 +324,7 @@ impl Workspace {
             out.push(Cmd::FocusComposer);
         } else {
             out.push(Cmd::Files(Task::Release(source)));
-            out.notice(strings::cannot_attach(&name, &strings::NO_COMPOSER_LOWER));
+            out.notice(strings::cannot_attach_here(&name));
         }
     }
 
@@ -447,7 +447,7 @@ impl Workspace {
         if let Some(conversation) = self.conversation() {
             self.reset_chat(conversation, cx, out);
         }
-        out.notice(strings::HISTORY_ORPHANED);
+        out.notice(strings::HISTORY_ORPHANED.tr());
     }
 
     /// Drops the composer of a conversation that no longer exists, and closes the conversation if it is open.

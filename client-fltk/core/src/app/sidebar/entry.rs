@@ -95,7 +95,7 @@ impl SidebarView<'_> {
 
     fn typing(self, found: &Conversation) -> Option<String> {
         let who = conversations::typing(self.cx.model, found.id, self.cx.now_ms)?;
-        Some(if found.room.is_some() { who } else { strings::TYPING_LOWER.to_owned() })
+        Some(if found.room.is_some() { who } else { strings::TYPING_TAG.to_string() })
     }
 
     fn draft(self, found: &Conversation) -> Option<String> {
@@ -114,11 +114,18 @@ impl SidebarView<'_> {
             Listed::Conversation(id) => self.conversation_label(id),
             Listed::Heading(words) => words.to_owned(),
             Listed::Person(person) if self.cx.model.is_online(person.user) => {
-                format!("{}, @{}, {}", self.cx.model.profile(person).shown(), person.username, strings::ONLINE_LOWER)
+                format!(
+                    "{}, @{}, {}",
+                    crate::model::shown_name(&self.cx.model.profile(person)),
+                    person.username,
+                    strings::ONLINE_TAG.tr()
+                )
             }
-            Listed::Person(person) => format!("{}, @{}", self.cx.model.profile(person).shown(), person.username),
+            Listed::Person(person) => {
+                format!("{}, @{}", crate::model::shown_name(&self.cx.model.profile(person)), person.username)
+            }
             Listed::More(more) => strings::show_more(more),
-            Listed::Room(room) => format!("{}, {}", room.settings.name, strings::NOT_JOINED),
+            Listed::Room(room) => format!("{}, {}", room.settings.name, strings::NOT_JOINED.tr()),
             Listed::Messages(text) => strings::search_messages_for(&text),
         }
     }
@@ -129,13 +136,13 @@ impl SidebarView<'_> {
         let has_draft = self.composers.get(id).is_some_and(|composer| !composer.draft_text().is_empty());
         let parts = [
             Some(model.title(id)),
-            model.room(id).map(|_| strings::ROOM_LOWER.to_owned()),
-            is_pinned(model, id).then(|| strings::PINNED_LOWER.to_owned()),
+            model.room(id).map(|_| strings::ROOM_TAG.to_string()),
+            is_pinned(model, id).then(|| strings::PINNED_TAG.to_string()),
             (model.unread(id) > 0).then(|| strings::unread_count(&model.unread_label(id))),
             model.just_added_by(id).map(|user| strings::added_you(&model.name(user))),
             (model.mention_count(id) > 0).then(|| strings::mention_count(&model.mention_count(id))),
-            self.is_muted(id).then(|| strings::MUTED_LOWER.to_owned()),
-            has_draft.then(|| strings::DRAFT_LOWER.to_owned()),
+            self.is_muted(id).then(|| strings::MUTED_TAG.to_string()),
+            has_draft.then(|| strings::DRAFT_TAG.to_string()),
             last.map(|last| messages::preview(model, id, last.sender, messages::excerpt_of(last))),
         ];
         Vec::from_iter(parts.into_iter().flatten().filter(|part| !part.is_empty())).join(", ")

@@ -189,7 +189,7 @@ impl Sidebar {
                 search.found.extend(people);
                 search.total = Some(total);
             }
-            Some(Err(Failure::Offline(_))) => search.failure = Some(strings::SEARCH_OFFLINE.to_owned()),
+            Some(Err(Failure::Offline(_))) => search.failure = Some(strings::SEARCH_OFFLINE.to_string()),
             Some(Err(failure)) => search.failure = Some(strings::failure(&failure)),
             Some(Ok(_)) | None => {}
         }
@@ -262,7 +262,7 @@ impl<'a> SidebarView<'a> {
         let mut listed = Vec::from_iter(conversations.iter().copied().map(Listed::Conversation));
         let people = self.people(&conversations);
         if !people.is_empty() {
-            listed.push(Listed::Heading(strings::PEOPLE));
+            listed.push(Listed::Heading(strings::PEOPLE.tr()));
             listed.extend(people);
         }
         // Rooms are listed below people. They appear only once the people have arrived, so that no row moves under the
@@ -273,7 +273,7 @@ impl<'a> SidebarView<'a> {
         let is_new = |room: &&ListedRoom| !self.cx.model.conversations.contains_key(&room.conversation);
         let rooms = Vec::from_iter(search.rooms.iter().filter(is_new).map(Listed::Room));
         if !rooms.is_empty() {
-            listed.push(Listed::Heading(strings::ROOMS));
+            listed.push(Listed::Heading(strings::ROOMS.tr()));
             listed.extend(rooms);
         }
         if !search.rooms_request.is_waiting() {
@@ -357,11 +357,11 @@ impl<'a> SidebarView<'a> {
             return failure.clone();
         }
         let why = match (self.sidebar.shows_people, search.text.is_empty()) {
-            _ if search.people_request.is_waiting() || search.rooms_request.is_waiting() => strings::SEARCHING,
-            (_, false) => strings::NO_MATCHES,
-            (true, true) => strings::NOBODY_ELSE,
-            (false, true) if !self.is_loaded() => strings::LOADING,
-            (false, true) => strings::NO_CONVERSATIONS_YET,
+            _ if search.people_request.is_waiting() || search.rooms_request.is_waiting() => strings::SEARCHING.tr(),
+            (_, false) => strings::NO_MATCHES.tr(),
+            (true, true) => strings::NOBODY_ELSE.tr(),
+            (false, true) if !self.is_loaded() => strings::LOADING.tr(),
+            (false, true) => strings::NO_CONVERSATIONS_YET.tr(),
         };
         why.to_owned()
     }

@@ -1,88 +1,120 @@
 //! Strings of attachments.
 #![expect(missing_docs, reason = "each text describes itself")]
 
-use crate::files::{media_type, split_extension};
-
 use std::fmt::Display;
 
-pub const ATTACH: &str = "Attach files";
-pub const ATTACH_ITEM: &str = "Attach files…";
-pub const READING_FILE: &str = "Reading…";
-pub const SENDING_FILE: &str = "Sending";
-pub const SEND_AS_FILES: &str = "Send original files";
-pub const SEND_AS_PICTURES: &str = "Send as pictures";
-pub const REMOVE_LAST_FILE: &str = "Remove last file";
-pub const AS_PICTURES_ABOUT: &str = "Photos are made smaller, and sent without their location.";
-pub const AS_FILES_ABOUT: &str = "Originals may show where a photo was taken.";
-pub const LOCATION_NOT_REMOVED: &str =
-    "Not sent yet: this photo may show where it was taken. Send it anyway, or remove it.";
-pub const KEEPS_LOCATION: &str = "Keeps location";
-pub const FILES_OFF: &str = "An administrator has turned files off.";
-pub const FILE_WAITING: &str = "Waiting…";
-pub const FILE_REPLICATING: &str = "Finishing…";
-pub const FILE_OFFLINE: &str = "Waiting for a connection…";
-pub const NO_PREVIEW: &str = "No preview";
-pub const SHOW_FOLDER: &str = "Show";
-pub const CLOSE_PICTURE: &str = "Close";
-pub const NOT_A_PICTURE: &str = "This picture cannot be shown";
-pub const FILES_HEADING: &str = "Largest file";
-pub const QUOTA_HEADING: &str = "Files of each account";
-pub const FILES_OFF_CHOICE: &str = "Files are turned off";
-pub const NO_QUOTA: &str = "No limit";
-pub const PLAY: &str = "Play";
-pub const OPEN_FILE: &str = "Open";
-pub const FILES: &str = "Files";
-pub const NO_FILES: &str = "Photos and files that are sent here appear in this list.";
-pub const TEXT_FILE_NAME: &str = "message.txt";
-pub const VOICE_MESSAGE: &str = "Voice message";
-pub const VIDEO: &str = "Video";
-pub const DESCRIBE: &str = "Add a description";
-pub const DESCRIBE_LAST_PICTURE: &str = "Describe last picture…";
-pub const DESCRIBE_TITLE: &str = "Describe picture";
-pub const DESCRIPTION: &str = "Description";
-/// The label that Signal, Slack and Mastodon put on a picture with a description.
-pub const DESCRIPTION_BADGE: &str = "ALT";
-pub const DESCRIPTION_ABOUT: &str = "Screen readers read it out, and it is shown when the picture is opened.";
-pub const DESCRIPTION_TOO_LONG: &str = "This description is too long. Keep it to a few sentences.";
-pub const DESCRIPTION_TOO_LATE: &str = "The description was not added, because the picture has been sent or removed.";
-pub const NEXT_PICTURE: &str = "Next picture";
-pub const PREVIOUS_PICTURE: &str = "Previous picture";
-pub const COPY_PICTURE: &str = "Copy picture";
-pub const CANNOT_OPEN: &str = "This file cannot be opened";
-pub const WAITS_FOR_UPLOAD: &str = "Your text is sent after the file above it.";
-pub const SEND_TEXT_FIRST: &str = "Send text first";
-pub const NO_COMPOSER_LOWER: &str = "no message is being written";
+use i18n::{Text, text, tr, tr_plural};
+use wire::v2::file::Size;
 
-pub fn too_many_files(count: &dyn Display) -> String {
-    format!("A message can have at most {count} files.")
+use crate::files::{media_type, split_extension};
+
+pub const ATTACH: Text = text!("Attach files");
+pub const ATTACH_ITEM: Text = text!("Attach files…");
+pub const READING_FILE: Text = text!("Reading…");
+pub const SENDING_FILE: Text = text!("Sending");
+pub const SEND_AS_FILES: Text = text!("Send original files");
+pub const SEND_AS_PICTURES: Text = text!("Send as pictures");
+pub const REMOVE_LAST_FILE: Text = text!("Remove last file");
+pub const AS_PICTURES_ABOUT: Text = text!("Photos are made smaller, and sent without their location.");
+pub const AS_FILES_ABOUT: Text = text!("Originals may show where a photo was taken.");
+pub const LOCATION_NOT_REMOVED: Text =
+    text!("Not sent yet: this photo may show where it was taken. Send it anyway, or remove it.");
+pub const KEEPS_LOCATION: Text = text!("Keeps location");
+pub const FILES_OFF: Text = text!("An administrator has turned files off.");
+pub const FILE_WAITING: Text = text!("Waiting…");
+pub const FILE_REPLICATING: Text = text!("Finishing…");
+pub const FILE_OFFLINE: Text = text!("Waiting for a connection…");
+pub const NO_PREVIEW: Text = text!("No preview");
+pub const SHOW_FOLDER: Text = text!(context: "folder", "Show");
+pub const CLOSE_PICTURE: Text = text!("Close");
+pub const NOT_A_PICTURE: Text = text!("This picture cannot be shown");
+pub const FILES_HEADING: Text = text!("Largest file");
+pub const QUOTA_HEADING: Text = text!("Files of each account");
+pub const FILES_OFF_CHOICE: Text = text!("Files are turned off");
+pub const NO_QUOTA: Text = text!("No limit");
+pub const PLAY: Text = text!("Play");
+pub const OPEN_FILE: Text = text!(context: "file", "Open");
+pub const FILES: Text = text!("Files");
+pub const NO_FILES: Text = text!("Photos and files that are sent here appear in this list.");
+pub const TEXT_FILE_NAME: &str = "message.txt";
+/// The start of a voice message's file name, by which every client recognizes one, whatever its language.
+pub const VOICE_FILE_STEM: &str = "Voice message";
+pub const VOICE_MESSAGE: Text = text!("Voice message");
+pub const VIDEO: Text = text!("Video");
+pub const DESCRIBE: Text = text!("Add a description");
+pub const DESCRIBE_LAST_PICTURE: Text = text!("Describe last picture…");
+pub const DESCRIBE_TITLE: Text = text!("Describe picture");
+pub const DESCRIPTION: Text = text!("Description");
+/// The label that Signal, Slack and Mastodon put on a picture with a description.
+pub const DESCRIPTION_BADGE: Text = text!("ALT");
+pub const DESCRIPTION_ABOUT: Text = text!("Screen readers read it out, and it is shown when the picture is opened.");
+pub const DESCRIPTION_TOO_LONG: Text = text!("This description is too long. Keep it to a few sentences.");
+pub const DESCRIPTION_TOO_LATE: Text =
+    text!("The description was not added, because the picture has been sent or removed.");
+pub const NEXT_PICTURE: Text = text!("Next picture");
+pub const PREVIOUS_PICTURE: Text = text!("Previous picture");
+pub const COPY_PICTURE: Text = text!("Copy picture");
+pub const CANNOT_OPEN: Text = text!("This file cannot be opened");
+pub const WAITS_FOR_UPLOAD: Text = text!("Your text is sent after the file above it.");
+pub const SEND_TEXT_FIRST: Text = text!("Send text first");
+
+pub fn too_many_files(count: u64) -> String {
+    tr_plural!(count, "A message can have at most {count} file.", "A message can have at most {count} files.")
 }
 
 pub fn file_too_large(name: &dyn Display, limit: &dyn Display) -> String {
-    format!("{name} is too large. The limit is {limit}.")
+    tr!("{name} is too large. The limit is {limit}.", name, limit)
 }
 
+/// `why` is a sentence.
 pub fn cannot_attach(name: &dyn Display, why: &dyn Display) -> String {
-    format!("Cannot attach {name}: {why}.")
+    tr!("Cannot attach {name}: {why}", name, why)
+}
+
+pub fn cannot_attach_here(name: &dyn Display) -> String {
+    tr!("Cannot attach {name}: no message is being written.", name)
 }
 
 pub fn remove_file(name: &dyn Display) -> String {
-    format!("Remove {name}")
+    tr!("Remove {name}", name)
 }
 
 pub fn part_of(done: &dyn Display, total: &dyn Display) -> String {
-    format!("{done} of {total}")
+    tr!("{done} of {total}", done, total)
 }
 
 pub fn saved_as(path: &dyn Display) -> String {
-    format!("Saved as {path}")
+    tr!("Saved as {path}", path)
 }
 
 pub fn view_file(name: &dyn Display) -> String {
-    format!("View {name}")
+    tr!("View {name}", name)
 }
 
-pub fn save_all(count: &dyn Display) -> String {
-    format!("Save all {count} files")
+pub fn play_file(name: &dyn Display) -> String {
+    tr!("Play {name}", name)
+}
+
+pub fn open_file(name: &dyn Display) -> String {
+    tr!("Open {name}", name)
+}
+
+pub fn save_file(name: &dyn Display) -> String {
+    tr!("Save {name}", name)
+}
+
+/// Opens the folder in which a file was saved.
+pub fn show_file(name: &dyn Display) -> String {
+    tr!("Show {name}", name)
+}
+
+/// Stops the transfer of a file.
+pub fn cancel_file(name: &dyn Display) -> String {
+    tr!("Cancel {name}", name)
+}
+
+pub fn save_all(count: u64) -> String {
+    tr_plural!(count, "Save {count} file", "Save all {count} files")
 }
 
 /// The length of a recording, such as `1:05` or `1:02:03`.
@@ -95,7 +127,25 @@ pub fn duration(duration_ms: u64) -> String {
 }
 
 pub fn mebibytes(count: u64) -> String {
-    if count.is_multiple_of(1024) { format!("{} GiB", count / 1024) } else { format!("{count} MiB") }
+    if count.is_multiple_of(1024) { tr!("{size} GiB", size = count / 1024) } else { tr!("{size} MiB", size = count) }
+}
+
+/// A number of bytes in decimal units, such as `999 B` or `2.1 MB`.
+pub fn size(bytes: u64) -> String {
+    let english = Size(bytes).to_string();
+    let (size, unit) = english.split_once(' ').unwrap_or_default();
+    let size = size.replace('.', &i18n::region().decimal_separator.to_string());
+    match unit {
+        "B" => tr!(context: "bytes", "{size} B", size),
+        "kB" => tr!(context: "bytes", "{size} kB", size),
+        "MB" => tr!(context: "bytes", "{size} MB", size),
+        "GB" => gigabytes(&size),
+        _ => tr!(context: "bytes", "{size} TB", size),
+    }
+}
+
+pub fn gigabytes(size: &dyn Display) -> String {
+    tr!(context: "bytes", "{size} GB", size)
 }
 
 /// Replaces the `[file: …]` lines at the start of a message with a summary: `5 photos · Look at these`.
@@ -115,12 +165,13 @@ pub fn with_files_described(text: &str) -> String {
     let are_photos = names.iter().all(|name| ["JPG", "JPEG", "PNG", "GIF", "WEBP"].contains(&&*kind(name)));
     let files = match names[..] {
         [] => return text.to_owned(),
-        [_] if are_photos => "Photo".to_owned(),
-        [name] if voice_duration_ms(name).and(media_type(name)).is_some() => VOICE_MESSAGE.to_owned(),
-        [name] if media_type(name).is_some_and(|kind| kind.starts_with("video/")) => VIDEO.to_owned(),
+        [_] if are_photos => tr!("Photo"),
+        [name] if voice_duration_ms(name).and(media_type(name)).is_some() => VOICE_MESSAGE.to_string(),
+        [name] if media_type(name).is_some_and(|kind| kind.starts_with("video/")) => VIDEO.to_string(),
         // The line may be cut anywhere, so the kind comes first.
-        [name] => format!("{} file: {name}", kind(name)),
-        _ => format!("{} {}", names.len(), if are_photos { "photos" } else { "files" }),
+        [name] => tr!("{extension} file: {name}", extension = kind(name), name),
+        _ if are_photos => tr_plural!(names.len() as u64, "{count} photo", "{count} photos"),
+        _ => tr_plural!(names.len() as u64, "{count} file", "{count} files"),
     };
     // A truncated preview may end in the middle of a `[file: …]` line, which must not be shown as the caption.
     match text.splitn(names.len() + 1, '\n').nth(names.len()).filter(|caption| !caption.starts_with("[file")) {
@@ -132,10 +183,10 @@ pub fn with_files_described(text: &str) -> String {
 /// The duration in the name of a voice message, such as `Voice message (65 s).m4a`. `None` for any other name.
 pub fn voice_duration_ms(name: &str) -> Option<u64> {
     let seconds: u32 =
-        split_extension(name).0.strip_prefix(VOICE_MESSAGE)?.strip_prefix(" (")?.strip_suffix(" s)")?.parse().ok()?;
+        split_extension(name).0.strip_prefix(VOICE_FILE_STEM)?.strip_prefix(" (")?.strip_suffix(" s)")?.parse().ok()?;
     Some(u64::from(seconds) * 1000)
 }
 
 pub fn waits_for_file(text: &dyn Display) -> String {
-    format!("“{text}” is sent after the file before it.")
+    tr!("“{text}” is sent after the file before it.", text)
 }

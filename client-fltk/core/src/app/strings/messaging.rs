@@ -3,218 +3,242 @@
 
 use std::fmt::Display;
 
-pub const REPLY: &str = "Reply";
-pub const EDIT_MESSAGE: &str = "Edit";
-pub const REACT_ITEM: &str = "React…";
-pub const REACT: &str = "Add a reaction";
-pub const WHO_REACTED: &str = "Who reacted";
-pub const NO_REACTIONS: &str = "Nobody has this reaction.";
-pub const EDITED: &str = "edited";
-pub const EDIT_QUEUED: &str = "edit queued";
-pub const EDITING: &str = "Editing your message";
-pub const EDIT_TOO_LONG: &str = "This is too long for one message.";
-pub const QUOTE_DELETED: &str = "This message was deleted.";
-pub const QUOTE_HIDDEN: &str = "An earlier message that you cannot see.";
-pub const QUOTE_OFFLINE: &str = "This message is not on this device.";
-pub const COPY_CODE: &str = "Copy";
-pub const COPIED: &str = "Copied";
-pub const COPY_CODE_ITEM: &str = "Copy code";
-pub const EVERYBODY: &str = "Everybody in this room";
-pub const MENTION_LIST: &str = "People to mention";
-pub const JUMP_TO_MENTION: &str = "Jump to the first mention";
-pub const SEARCH_EMOJI: &str = "Search emoji";
-pub const RECENT_EMOJI: &str = "Recently used";
-pub const FOUND_EMOJI: &str = "Search results";
-pub const EMOJI_CATEGORIES: &str = "Categories";
-pub const SKIN_TONE: &str = "Skin tone";
-pub const SKIN_TONES: [&str; 6] = ["Default", "Light", "Medium-light", "Medium", "Medium-dark", "Dark"];
-pub const NO_SUCH_EMOJI: &str = "No emoji found.";
-pub const SEARCH_MESSAGES: &str = "Search messages";
-pub const SEARCH_HERE: &str = "Search this conversation";
-pub const SEARCH_HERE_TITLE: &str = "Search here";
-pub const SEARCH_EVERYWHERE: &str = "Search all conversations";
-pub const SEARCH_HINT: &str = "Words to find";
-pub const SEARCH_ABOUT: &str = "Finds words, parts of words and \"exact phrases\". Narrow it down with on:2026-01-31, before:, after:, from:name, in:room, has:file or is:pinned.";
-pub const NO_MESSAGES_FOUND: &str = "No messages found.";
-pub const JUMP_TO_DATE: &str = "Jump to date";
-pub const JUMP_TO_DATE_ITEM: &str = "Jump to date…";
-pub const DATE: &str = "Date";
-pub const DATE_FORMAT: &str = "Write the date as year-month-day, such as 2026-01-31.";
-pub const ONE_SENDER: &str = "A search can name only one sender.";
-pub const ONE_CONVERSATION: &str = "A search can name only one conversation.";
-pub const FILTER_WITHOUT_VALUE: &str = "To filter, leave out the space after the colon, as in from:ann.";
-pub const JUMP: &str = "Jump";
-pub const JUMP_TO_TODAY: &str = "Today";
-pub const JUMP_TO_YESTERDAY: &str = "Yesterday";
-pub const A_WEEK_AGO: &str = "A week ago";
-pub const A_MONTH_AGO: &str = "A month ago";
-pub const THE_BEGINNING: &str = "The beginning";
-pub const NOTIFICATIONS: &str = "Notifications";
-pub const NOTIFICATIONS_ITEM: &str = "Notifications…";
-pub const NOTIFY_ABOUT: &str = "Notify me about";
-pub const NOTIFY_ALL: &str = "All messages";
-pub const NOTIFY_MENTIONS: &str = "Mentions only";
-pub const NOTIFY_NOTHING: &str = "Nothing";
-pub const MUTE: &str = "Mute";
-pub const UNMUTE: &str = "Unmute";
-pub const MUTED_LOWER: &str = "muted";
-pub const MENTIONS_ONLY_LOWER: &str = "mentions only";
-pub const NOTIFY_IS_SYNCED: &str = "These choices apply to all your devices.";
-pub const FOR_AN_HOUR: &str = "For 1 hour";
-pub const FOR_EIGHT_HOURS: &str = "For 8 hours";
-pub const FOR_A_DAY: &str = "For 1 day";
-pub const FOR_A_WEEK: &str = "For 1 week";
-pub const DO_NOT_DISTURB: &str = "Do not disturb";
-pub const DO_NOT_DISTURB_ABOUT: &str = "No notifications or sounds on this device.";
-pub const PLAY_SOUND: &str = "Play a sound";
-pub const SOUND_ABOUT: &str = "With each notification.";
-pub const SHOW_TEXT: &str = "Show the text";
-pub const SHOW_TEXT_ABOUT: &str = "Otherwise a notification names only the conversation.";
-pub const NOTIFICATIONS_ABOUT: &str = "Each conversation has its own choices, in its menu.";
-pub const NEW_MESSAGE: &str = "New message";
-pub const NEW_MENTION: &str = "You were mentioned";
-pub const EMOJI_GROUPS: [&str; 9] = [
-    "Smileys",
-    "People",
-    "Animals and nature",
-    "Food and drink",
-    "Travel and places",
-    "Activities",
-    "Objects",
-    "Symbols",
-    "Flags",
+use i18n::{Text, text, tr, tr_plural};
+
+pub const REPLY: Text = text!(context: "verb", "Reply");
+pub const EDIT_MESSAGE: Text = text!("Edit");
+pub const REACT_ITEM: Text = text!("React…");
+pub const REACT: Text = text!("Add a reaction");
+pub const WHO_REACTED: Text = text!("Who reacted");
+pub const NO_REACTIONS: Text = text!("Nobody has this reaction.");
+pub const EDITED: Text = text!("edited");
+pub const EDIT_QUEUED: Text = text!("edit queued");
+pub const EDITING: Text = text!("Editing your message");
+pub const EDIT_TOO_LONG: Text = text!("This is too long for one message.");
+pub const QUOTE_DELETED: Text = text!("This message was deleted.");
+pub const QUOTE_HIDDEN: Text = text!("An earlier message that you cannot see.");
+pub const QUOTE_OFFLINE: Text = text!("This message is not on this device.");
+pub const COPY_CODE: Text = text!("Copy");
+pub const COPIED: Text = text!("Copied");
+pub const COPY_CODE_ITEM: Text = text!("Copy code");
+pub const EVERYBODY: Text = text!("Everybody in this room");
+pub const MENTION_LIST: Text = text!("People to mention");
+pub const JUMP_TO_MENTION: Text = text!("Jump to the first mention");
+pub const SEARCH_EMOJI: Text = text!("Search emoji");
+pub const RECENT_EMOJI: Text = text!("Recently used");
+pub const FOUND_EMOJI: Text = text!("Search results");
+pub const EMOJI_CATEGORIES: Text = text!("Categories");
+pub const SKIN_TONE: Text = text!("Skin tone");
+pub const SKIN_TONES: [Text; 6] = [
+    text!(context: "skin tone", "Default"),
+    text!(context: "skin tone", "Light"),
+    text!(context: "skin tone", "Medium-light"),
+    text!(context: "skin tone", "Medium"),
+    text!(context: "skin tone", "Medium-dark"),
+    text!(context: "skin tone", "Dark"),
 ];
-pub const FORWARD_ITEM: &str = "Forward…";
-pub const NOTHING_TO_FORWARD: &str = "None of the selected messages can be forwarded.";
-pub const FORWARD_TITLE: &str = "Forward to";
-pub const FORWARD_HINT: &str = "Search people and rooms";
-pub const SEND: &str = "Send";
-pub const SENT: &str = "Sent";
-pub const FORWARDED: &str = "Forwarded";
-pub const PINNED: &str = "Pinned";
-pub const FORWARDED_AND_PINNED: &str = "Forwarded · Pinned";
-pub const PIN_MESSAGE: &str = "Pin";
-pub const UNPIN_MESSAGE: &str = "Unpin";
-pub const PINNED_MESSAGES: &str = "Pinned messages";
-pub const NO_PINNED_MESSAGES: &str = "Nothing is pinned yet. Choose Pin in the menu of a message.";
-pub const PINNED_MESSAGE: &str = "Pinned message";
-pub const VIEW_THREAD: &str = "View thread";
-pub const THREAD: &str = "Thread";
-pub const CLOSE_THREAD: &str = "Close thread";
-pub const REPLY_IN_THREAD: &str = "Reply in thread";
-pub const REPLIES_MISSING: &str = "Some replies need a connection";
-pub const REPLIES_OMITTED: &str = "Too long to show every reply";
-pub const MARK_UNREAD_FROM_HERE: &str = "Mark unread from here";
-pub const MORE_ITEMS: &str = "More";
-pub const LINK_COPIED_TOAST: &str = "Link copied";
-pub const MENTIONS: &str = "Mentions";
-pub const NO_MENTIONS: &str = "Messages that mention you or reply to you appear here.";
-pub const LATEST_MESSAGES: &str = "Latest messages";
-pub const HISTORY_NOT_SHARED: &str = "New members see only what is written after they join.";
-pub const EMOJI: &str = "Emoji";
-pub const HELP: &str = "Formatting and shortcuts";
-pub const FOUND_LOCALLY: &str = "You are offline. This shows only messages on this device.";
+pub const NO_SUCH_EMOJI: Text = text!("No emoji found.");
+pub const SEARCH_MESSAGES: Text = text!("Search messages");
+pub const SEARCH_HERE: Text = text!("Search this conversation");
+pub const SEARCH_HERE_TITLE: Text = text!("Search here");
+pub const SEARCH_EVERYWHERE: Text = text!("Search all conversations");
+pub const SEARCH_HINT: Text = text!("Words to find");
+/// The filters, such as "from:" and "has:file", must stay in English.
+pub const SEARCH_ABOUT: Text = text!(
+    "Finds words, parts of words and \"exact phrases\". Narrow it down with on:2026-01-31, before:, after:, from:name, in:room, has:file or is:pinned."
+);
+pub const NO_MESSAGES_FOUND: Text = text!("No messages found.");
+pub const JUMP_TO_DATE: Text = text!("Jump to date");
+pub const JUMP_TO_DATE_ITEM: Text = text!("Jump to date…");
+pub const DATE: Text = text!("Date");
+pub const DATE_FORMAT: Text = text!("Write the date as year-month-day, such as 2026-01-31.");
+pub const ONE_SENDER: Text = text!("A search can name only one sender.");
+pub const ONE_CONVERSATION: Text = text!("A search can name only one conversation.");
+pub const FILTER_WITHOUT_VALUE: Text = text!("To filter, leave out the space after the colon, as in from:ann.");
+pub const JUMP: Text = text!("Jump");
+pub const JUMP_TO_TODAY: Text = text!("Today");
+pub const JUMP_TO_YESTERDAY: Text = text!("Yesterday");
+pub const A_WEEK_AGO: Text = text!("A week ago");
+pub const A_MONTH_AGO: Text = text!("A month ago");
+pub const THE_BEGINNING: Text = text!("The beginning");
+pub const NOTIFICATIONS: Text = text!("Notifications");
+pub const NOTIFICATIONS_ITEM: Text = text!("Notifications…");
+pub const NOTIFY_ABOUT: Text = text!("Notify me about");
+pub const NOTIFY_ALL: Text = text!("All messages");
+pub const NOTIFY_MENTIONS: Text = text!("Mentions only");
+pub const NOTIFY_NOTHING: Text = text!("Nothing");
+pub const MUTE: Text = text!(context: "conversation", "Mute");
+pub const UNMUTE: Text = text!(context: "conversation", "Unmute");
+pub const MUTED_TAG: Text = text!("muted");
+pub const MENTIONS_ONLY_TAG: Text = text!("mentions only");
+pub const NOTIFY_IS_SYNCED: Text = text!("These choices apply to all your devices.");
+pub const FOR_AN_HOUR: Text = text!("For 1 hour");
+pub const FOR_EIGHT_HOURS: Text = text!("For 8 hours");
+pub const FOR_A_DAY: Text = text!("For 1 day");
+pub const FOR_A_WEEK: Text = text!("For 1 week");
+pub const DO_NOT_DISTURB: Text = text!("Do not disturb");
+pub const DO_NOT_DISTURB_ABOUT: Text = text!("No notifications or sounds on this device.");
+pub const PLAY_SOUND: Text = text!("Play a sound");
+pub const SOUND_ABOUT: Text = text!("With each notification.");
+pub const SHOW_TEXT: Text = text!("Show the text");
+pub const SHOW_TEXT_ABOUT: Text = text!("Otherwise a notification names only the conversation.");
+pub const NOTIFICATIONS_ABOUT: Text = text!("Each conversation has its own choices, in its menu.");
+pub const NEW_MESSAGE: Text = text!("New message");
+pub const NEW_MENTION: Text = text!("You were mentioned");
+pub const EMOJI_GROUPS: [Text; 9] = [
+    text!(context: "emoji", "Smileys"),
+    text!(context: "emoji", "People"),
+    text!(context: "emoji", "Animals and nature"),
+    text!(context: "emoji", "Food and drink"),
+    text!(context: "emoji", "Travel and places"),
+    text!(context: "emoji", "Activities"),
+    text!(context: "emoji", "Objects"),
+    text!(context: "emoji", "Symbols"),
+    text!(context: "emoji", "Flags"),
+];
+pub const FORWARD_ITEM: Text = text!("Forward…");
+pub const NOTHING_TO_FORWARD: Text = text!("None of the selected messages can be forwarded.");
+pub const FORWARD_TITLE: Text = text!("Forward to");
+pub const FORWARD_HINT: Text = text!("Search people and rooms");
+pub const SEND: Text = text!("Send");
+pub const SENT: Text = text!("Sent");
+pub const FORWARDED: Text = text!("Forwarded");
+pub const PINNED: Text = text!("Pinned");
+pub const FORWARDED_AND_PINNED: Text = text!("Forwarded · Pinned");
+pub const PIN_MESSAGE: Text = text!(context: "verb", "Pin");
+pub const UNPIN_MESSAGE: Text = text!("Unpin");
+pub const PINNED_MESSAGES: Text = text!("Pinned messages");
+pub const NO_PINNED_MESSAGES: Text = text!("Nothing is pinned yet. Choose Pin in the menu of a message.");
+pub const PINNED_MESSAGE: Text = text!("Pinned message");
+pub const VIEW_THREAD: Text = text!("View thread");
+pub const THREAD: Text = text!("Thread");
+pub const CLOSE_THREAD: Text = text!("Close thread");
+pub const REPLY_IN_THREAD: Text = text!("Reply in thread");
+pub const REPLIES_MISSING: Text = text!("Some replies need a connection");
+pub const REPLIES_OMITTED: Text = text!("Too long to show every reply");
+pub const MARK_UNREAD_FROM_HERE: Text = text!("Mark unread from here");
+pub const MORE_ITEMS: Text = text!("More");
+pub const LINK_COPIED_TOAST: Text = text!("Link copied");
+pub const MENTIONS: Text = text!("Mentions");
+pub const NO_MENTIONS: Text = text!("Messages that mention you or reply to you appear here.");
+pub const LATEST_MESSAGES: Text = text!("Latest messages");
+pub const HISTORY_NOT_SHARED: Text = text!("New members see only what is written after they join.");
+pub const EMOJI: Text = text!("Emoji");
+pub const HELP: Text = text!("Formatting and shortcuts");
+pub const FOUND_LOCALLY: Text = text!("You are offline. This shows only messages on this device.");
 
 pub fn replying_to(name: &dyn Display) -> String {
-    format!("Replying to {name}")
+    tr!("Replying to {name}", name)
 }
 
 pub fn reacted_with(emoji: &dyn Display) -> String {
-    format!("Reacted with {emoji}")
+    tr!("Reacted with {emoji}", emoji)
 }
 
 pub fn mention_count(count: &dyn Display) -> String {
-    format!("mentions: {count}")
+    tr!("mentions: {count}", count)
 }
 
 pub fn search_messages_for(text: &dyn Display) -> String {
-    format!("Search messages for “{text}”")
+    tr!("Search messages for “{text}”", text)
 }
 
 pub fn unknown_sender(name: &dyn Display) -> String {
-    format!("Nobody has the username {name}.")
+    tr!("Nobody has the username {name}.", name)
 }
 
 pub fn unknown_conversation(name: &dyn Display) -> String {
-    format!("You have no conversation called {name}.")
+    tr!("You have no conversation called {name}.", name)
 }
 
 pub fn indexing(percent: &dyn Display) -> String {
-    format!("Search is still being set up ({percent}% left), so this takes longer.")
+    tr!("Search is still being set up ({percent}% left), so this takes longer.", percent)
 }
 
 pub fn muted_until(time: &dyn Display) -> String {
-    format!("Muted until {time}.")
+    tr!("Muted until {time}.", time)
 }
 
 pub fn not_in_room(name: &dyn Display) -> String {
-    format!("{name} is not in this room, and will not be notified.")
+    tr!("{name} is not in this room, and will not be notified.", name)
 }
 
 pub fn notifies_nobody(word: &dyn Display) -> String {
-    format!("{word} will not notify anybody here.")
+    tr!("{word} will not notify anybody here.", word)
 }
 
-pub fn too_many_to_forward(count: &dyn Display) -> String {
-    format!("You can forward up to {count} messages at a time.")
+pub fn too_many_to_forward(count: u64) -> String {
+    tr_plural!(
+        count,
+        "You can forward up to {count} message at a time.",
+        "You can forward up to {count} messages at a time."
+    )
 }
 
 pub fn reply_count(count: u64) -> String {
-    if count == 1 { "1 reply".to_owned() } else { format!("{count} replies") }
+    tr_plural!(count, "{count} reply", "{count} replies")
+}
+
+/// A heading of the help, with its items.
+#[derive(Debug, Clone, Copy)]
+pub struct HelpSection {
+    pub title: Text,
+    /// Each action, with what the user types for it.
+    pub items: &'static [(Text, Text)],
 }
 
 /// Help that applies to both graphical clients. The desktop client shows its additional shortcuts in its menus.
-pub const HELP_SECTIONS: [(&str, &[(&str, &str)]); 4] = [
-    (
-        "Formatting",
-        &[
-            ("Bold", "**text** or Ctrl+B"),
-            ("Italic", "*text* or Ctrl+I"),
-            ("Strikethrough", "~~text~~ or Ctrl+Shift+X"),
-            ("Code", "`text` or Ctrl+Shift+M"),
-            ("Code block", "``` on its own line"),
-            ("Quote", "> text"),
-            ("List", "- text"),
-            ("Mention", "@name"),
-            ("Emoji", ":smile:"),
+pub const HELP_SECTIONS: [HelpSection; 4] = [
+    HelpSection {
+        title: text!("Formatting"),
+        items: &[
+            (text!("Bold"), text!("**text** or Ctrl+B")),
+            (text!("Italic"), text!("*text* or Ctrl+I")),
+            (text!("Strikethrough"), text!("~~text~~ or Ctrl+Shift+X")),
+            (text!(context: "formatting", "Code"), text!("`text` or Ctrl+Shift+M")),
+            (text!("Code block"), text!("``` on its own line")),
+            (text!(context: "formatting", "Quote"), text!("> text")),
+            (text!(context: "formatting", "List"), text!("- text")),
+            (text!(context: "formatting", "Mention"), text!("@name")),
+            (text!("Emoji"), text!(context: "keep the English word", ":smile:")),
         ],
-    ),
-    (
-        "Writing",
-        &[
-            ("New line", "Shift+Enter"),
-            ("Paste as plain text", "Ctrl+Shift+V"),
-            ("Edit your last message", "↑"),
-            ("Go to the messages", "Shift+Tab"),
+    },
+    HelpSection {
+        title: text!("Writing"),
+        items: &[
+            (text!("New line"), text!("Shift+Enter")),
+            (text!("Paste as plain text"), text!("Ctrl+Shift+V")),
+            (text!("Edit your last message"), text!("↑")),
+            (text!("Go to the messages"), text!("Shift+Tab")),
         ],
-    ),
-    (
-        "Moving around",
-        &[
-            ("Find a person or room", "Ctrl+K"),
-            ("Previous or next conversation", "Alt+↑ or ↓"),
-            ("Search this conversation", "Ctrl+F"),
-            ("Search everywhere", "Ctrl+Shift+F"),
-            ("Close or cancel", "Esc"),
-            ("This list", "Ctrl+/"),
+    },
+    HelpSection {
+        title: text!("Moving around"),
+        items: &[
+            (text!("Find a person or room"), text!("Ctrl+K")),
+            (text!("Previous or next conversation"), text!("Alt+↑ or ↓")),
+            (text!("Search this conversation"), text!("Ctrl+F")),
+            (text!("Search everywhere"), text!("Ctrl+Shift+F")),
+            (text!("Close or cancel"), text!("Esc")),
+            (text!("This list"), text!("Ctrl+/")),
         ],
-    ),
-    (
-        "On a message",
-        &[
-            ("Reply", "R"),
-            ("View thread", "T"),
-            ("React", "A"),
-            ("Edit", "E"),
-            ("Select", "Space"),
-            ("Delete", "Delete"),
+    },
+    HelpSection {
+        title: text!("On a message"),
+        items: &[
+            (REPLY, text!("R")),
+            (text!("View thread"), text!("T")),
+            (text!("React"), text!("A")),
+            (text!("Edit"), text!("E")),
+            (text!("Select"), text!(context: "key", "Space")),
+            (text!("Delete"), text!(context: "key", "Delete")),
         ],
-    ),
+    },
 ];
-pub const FORMATTING: &str = "Formatting";
-pub const FORMAT_BOLD: &str = "Bold (Ctrl+B)";
-pub const FORMAT_ITALIC: &str = "Italic (Ctrl+I)";
-pub const FORMAT_STRIKETHROUGH: &str = "Strikethrough (Ctrl+Shift+X)";
-pub const FORMAT_CODE: &str = "Code (Ctrl+Shift+M)";
-pub const FORMAT_QUOTE: &str = "Quote";
-pub const DATE_HINT: &str = "year-month-day";
+pub const FORMATTING: Text = text!("Formatting");
+pub const FORMAT_BOLD: Text = text!("Bold (Ctrl+B)");
+pub const FORMAT_ITALIC: Text = text!("Italic (Ctrl+I)");
+pub const FORMAT_STRIKETHROUGH: Text = text!("Strikethrough (Ctrl+Shift+X)");
+pub const FORMAT_CODE: Text = text!("Code (Ctrl+Shift+M)");
+pub const FORMAT_QUOTE: Text = text!(context: "formatting", "Quote");
+pub const DATE_HINT: Text = text!("year-month-day");

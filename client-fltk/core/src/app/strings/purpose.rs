@@ -1,167 +1,182 @@
-//! What a request does that needs the user's password. Each text is an imperative that begins in lower case.
+//! What a request does that needs the user's password. Each text is a sentence that names the action, like a menu item.
 #![expect(missing_docs, reason = "each text describes itself")]
 
-use super::{DAY_NOUN, count};
+use i18n::{Text, text, tr, tr_plural};
+
 use crate::admin::AdminAct;
 use crate::model::Role;
 
-pub const READ_REPORTS: &str = "read the reports";
-pub const OPEN_REPORTED_FILE: &str = "open the files of a report";
-pub const RESUME_ALL_LOGINS: &str = "resume logins for everybody";
-pub const START_BACKUP: &str = "start a backup";
-pub const DOWNLOAD_BACKUP: &str = "download a backup of everybody's messages";
+pub const READ_REPORTS: Text = text!("Read the reports.");
+pub const OPEN_REPORTED_FILE: Text = text!("Open the files of a report.");
+pub const RESUME_ALL_LOGINS: Text = text!("Resume logins for everybody.");
+pub const START_BACKUP: Text = text!("Start a backup.");
+pub const DOWNLOAD_BACKUP: Text = text!("Download a backup of everybody's messages.");
 
 pub fn confirm_date(day: &str) -> String {
-    format!("confirm that it is {day}, and resume automatic deletion")
+    tr!("Confirm that it is {day}, and resume automatic deletion.", day)
 }
 
 /// An act on the account with this user name.
 pub fn administer(act: AdminAct, username: &str) -> String {
     match act {
-        AdminAct::Promote => format!("make @{username} an administrator"),
-        AdminAct::Demote => format!("remove @{username} as administrator"),
-        AdminAct::Suspend => format!("suspend @{username}"),
-        AdminAct::Unsuspend => format!("end the suspension of @{username}"),
-        AdminAct::DeleteAccount => format!("delete the account @{username}"),
-        AdminAct::EraseAccount => format!("delete the account @{username} and its messages"),
-        AdminAct::DismissReport => format!("dismiss the report about @{username}"),
-        AdminAct::DeleteReported => format!("delete the reported message of @{username}"),
-        AdminAct::ResetSecondFactor => format!("reset two-factor authentication for @{username}"),
-        AdminAct::ResumeLogins => format!("resume logins for @{username}"),
+        AdminAct::Promote => tr!("Make @{username} an administrator.", username),
+        AdminAct::Demote => tr!("Remove @{username} as administrator.", username),
+        AdminAct::Suspend => tr!("Suspend @{username}.", username),
+        AdminAct::Unsuspend => tr!("End the suspension of @{username}.", username),
+        AdminAct::DeleteAccount => tr!("Delete the account @{username}.", username),
+        AdminAct::EraseAccount => tr!("Delete the account @{username} and its messages.", username),
+        AdminAct::DismissReport => tr!("Dismiss the report about @{username}.", username),
+        AdminAct::DeleteReported => tr!("Delete the reported message of @{username}.", username),
+        AdminAct::ResetSecondFactor => tr!("Reset two-factor authentication for @{username}.", username),
+        AdminAct::ResumeLogins => tr!("Resume logins for @{username}.", username),
         // The other acts appear only in the audit log.
-        _ => format!("change the account @{username}"),
+        _ => tr!("Change the account @{username}.", username),
     }
 }
 
 pub fn dismiss_room_report(room: &str) -> String {
-    format!("dismiss the report about “{room}”")
+    tr!("Dismiss the report about “{room}”.", room)
 }
 
 pub fn rename(old_username: &str, username: &str, nickname: &str) -> String {
-    format!("rename @{old_username} to {nickname} (@{username})")
+    tr!("Rename @{old_username} to {nickname} (@{username}).", old_username, nickname, username)
 }
 
 pub fn remove_profile(username: &str) -> String {
-    format!("remove the picture and status of @{username}")
+    tr!("Remove the picture and status of @{username}.", username)
 }
 
 pub fn reset_password(username: &str) -> String {
-    format!("create a password reset link for @{username}")
+    tr!("Create a password reset link for @{username}.", username)
 }
 
 pub fn add_bot(username: &str) -> String {
-    format!("add the bot @{username}")
+    tr!("Add the bot @{username}.", username)
 }
 
 pub fn add_board(username: &str) -> String {
-    format!("add the board @{username}")
+    tr!("Add the board @{username}.", username)
 }
 
 pub fn replace_key(username: &str) -> String {
-    format!("replace the key of @{username}")
+    tr!("Replace the key of @{username}.", username)
 }
 
 pub fn revoke_key(username: &str) -> String {
-    format!("revoke the key of @{username}")
+    tr!("Revoke the key of @{username}.", username)
 }
 
 pub fn replace_token(username: &str) -> String {
-    format!("replace the token of @{username}")
+    tr!("Replace the token of @{username}.", username)
 }
 
 pub fn revoke_token(username: &str) -> String {
-    format!("revoke the token of @{username}")
+    tr!("Revoke the token of @{username}.", username)
 }
 
 pub fn invite(uses: u64, days: u64, rooms: &[String]) -> String {
-    let people = if uses == 1 { "one person".to_owned() } else { format!("{uses} people") };
-    let rooms = if rooms.is_empty() { String::new() } else { format!(" to join “{}”", rooms.join("”, “")) };
-    format!("create an invitation link for {people}{rooms}, valid for {}", count(days, DAY_NOUN))
+    let mut sentences = vec![
+        tr_plural!(uses, "Create an invitation link for one person.", "Create an invitation link for {count} people."),
+        tr_plural!(days, "It is valid for {count} day.", "It is valid for {count} days."),
+    ];
+    if !rooms.is_empty() {
+        let rooms = Vec::from_iter(rooms.iter().map(|room| super::quoted(room))).join(", ");
+        sentences.push(tr!("Whoever uses it joins {rooms}.", rooms));
+    }
+    sentences.join(" ")
 }
 
 pub fn revoke_link(label: &str) -> String {
-    format!("revoke the link “{label}”")
+    tr!("Revoke the link “{label}”.", label)
 }
 
 /// A setting and its new value, both as the page labels them.
 pub fn set(setting: &str, value: &str) -> String {
-    format!("set “{setting}” to “{value}”")
+    tr!("Set “{setting}” to “{value}”.", setting, value)
 }
 
 pub fn switch(setting: &str, is_on: bool) -> String {
-    format!("turn {} “{setting}”", if is_on { "on" } else { "off" })
+    if is_on { tr!("Turn on “{setting}”.", setting) } else { tr!("Turn off “{setting}”.", setting) }
 }
 
-pub fn in_room(purpose: &str, room: &str) -> String {
-    format!("{purpose} in “{room}”")
+pub fn set_in_room(setting: &str, value: &str, room: &str) -> String {
+    tr!("Set “{setting}” to “{value}” in “{room}”.", setting, value, room)
+}
+
+pub fn switch_in_room(setting: &str, is_on: bool, room: &str) -> String {
+    if is_on {
+        tr!("Turn on “{setting}” in “{room}”.", setting, room)
+    } else {
+        tr!("Turn off “{setting}” in “{room}”.", setting, room)
+    }
 }
 
 pub fn take_ownership(room: &str) -> String {
-    format!("take ownership of “{room}”")
+    tr!("Take ownership of “{room}”.", room)
 }
 
 pub fn join(room: &str) -> String {
-    format!("join “{room}”")
+    tr!("Join “{room}”.", room)
 }
 
 pub fn add_member(username: &str, room: &str) -> String {
-    format!("add @{username} to “{room}”")
+    tr!("Add @{username} to “{room}”.", username, room)
 }
 
 pub fn set_role(username: &str, role: Role, room: &str) -> String {
     match role {
-        Role::Banned => format!("ban @{username} from “{room}”"),
-        Role::Out => format!("remove @{username} from “{room}”"),
-        Role::Member => format!("make @{username} an ordinary member of “{room}”"),
-        Role::Moderator => format!("make @{username} a moderator of “{room}”"),
-        Role::Owner => format!("make @{username} an owner of “{room}”"),
+        Role::Banned => tr!("Ban @{username} from “{room}”.", username, room),
+        Role::Out => tr!("Remove @{username} from “{room}”.", username, room),
+        Role::Member => tr!("Make @{username} an ordinary member of “{room}”.", username, room),
+        Role::Moderator => tr!("Make @{username} a moderator of “{room}”.", username, room),
+        Role::Owner => tr!("Make @{username} an owner of “{room}”.", username, room),
     }
 }
 
 pub fn lift_ban(username: &str, room: &str) -> String {
-    format!("lift the ban of @{username} from “{room}”")
+    tr!("Lift the ban of @{username} from “{room}”.", username, room)
 }
 
 pub fn add_webhook(name: &str, room: &str) -> String {
-    format!("add the webhook “{name}” to “{room}”")
+    tr!("Add the webhook “{name}” to “{room}”.", name, room)
 }
 
 pub fn delete_room(room: &str) -> String {
-    format!("delete “{room}” and all its messages")
+    tr!("Delete “{room}” and all its messages.", room)
 }
 
 pub fn rename_room(room: &str, name: &str) -> String {
-    format!("rename “{room}” to “{name}”")
+    tr!("Rename “{room}” to “{name}”.", room, name)
 }
 
 pub fn set_topic(room: &str, topic: &str) -> String {
-    format!("set the topic of “{room}” to “{topic}”")
+    tr!("Set the topic of “{room}” to “{topic}”.", room, topic)
 }
 
 pub fn set_public(room: &str, is_public: bool) -> String {
-    format!("make “{room}” {}", if is_public { "public" } else { "private" })
+    if is_public { tr!("Make “{room}” public.", room) } else { tr!("Make “{room}” private.", room) }
 }
 
 pub fn set_archived(room: &str, is_archived: bool) -> String {
-    format!("{} “{room}”", if is_archived { "archive" } else { "unarchive" })
+    if is_archived { tr!("Archive “{room}”.", room) } else { tr!("Unarchive “{room}”.", room) }
 }
 
 pub fn configure(room: &str) -> String {
-    format!("change the settings of “{room}”")
+    tr!("Change the settings of “{room}”.", room)
 }
 
 pub fn change_picture(room: &str) -> String {
-    format!("change the picture of “{room}”")
+    tr!("Change the picture of “{room}”.", room)
 }
 
 pub fn change_pins(room: &str) -> String {
-    format!("change the pinned messages of “{room}”")
+    tr!("Change the pinned messages of “{room}”.", room)
 }
 
 pub fn delete_messages(room: &str) -> String {
-    format!("delete the chosen messages in “{room}”")
+    tr!("Delete the chosen messages in “{room}”.", room)
 }
 
 pub fn set_alarms(room: &str) -> String {
-    format!("change the alarms of “{room}”")
+    tr!("Change the alarms of “{room}”.", room)
 }

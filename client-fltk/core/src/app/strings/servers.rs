@@ -3,135 +3,142 @@
 
 use std::fmt::Display;
 
-pub const SERVERS: &str = "Servers";
-pub const SERVERS_ABOUT: &str = "Their state, problems and backups";
-pub const HEALTH_NO_MAJORITY: &str = "Too many servers are down. Nobody can send.";
-pub const HEALTH_SINGLE_NODE: &str = "The server is working. It is the only one, so chat stops if it fails.";
-pub const HEALTH_JOINING: &str = "A server is still joining. Keep the others running.";
-pub const HEALTH_NEEDS_UPGRADE: &str = "Chat is working, but a server must be upgraded before it can be checked.";
-pub const SERVER_WORKING: &str = "Working";
-pub const SERVER_JOINING: &str = "Joining";
-pub const SERVER_UNREACHABLE: &str = "Unreachable";
+use i18n::{Text, text, tr, tr_plural};
 
-pub const PROBLEMS_HEADING: &str = "Problems";
-pub const ADVICE_HEADING: &str = "Advice";
-pub const CHECKS_HEADING: &str = "Checks";
-pub const CHECKING_SERVERS: &str = "Checking the servers…";
-pub const CHECKS_UNFINISHED: &str = "A server has not finished its checks, so some results are missing.";
-pub const CHECKS_NEED_UPGRADE: &str = "Servers with an older version are not checked. They must be upgraded first.";
-pub const CHECK_AGAIN: &str = "Check again";
-pub const HIDE_PASSED_CHECKS: &str = "Hide passed checks";
+pub const SERVERS: Text = text!("Servers");
+pub const SERVERS_ABOUT: Text = text!("Their state, problems and backups");
+pub const HEALTH_NO_MAJORITY: Text = text!("Too many servers are down. Nobody can send.");
+pub const HEALTH_SINGLE_NODE: Text = text!("The server is working. It is the only one, so chat stops if it fails.");
+pub const HEALTH_JOINING: Text = text!("A server is still joining. Keep the others running.");
+pub const HEALTH_NEEDS_UPGRADE: Text =
+    text!("Chat is working, but a server must be upgraded before it can be checked.");
+pub const SERVER_WORKING: Text = text!("Working");
+pub const SERVER_JOINING: Text = text!(context: "server", "Joining");
+pub const SERVER_UNREACHABLE: Text = text!("Unreachable");
 
-pub const DATE_IS_RIGHT: &str = "If this date is right, confirm it";
-pub const DATE_IS_WRONG: &str = "If it is wrong, do not confirm it";
-pub const DATE_IS_WRONG_ABOUT: &str =
-    "Ask whoever runs the servers to correct their clocks. Automatic deletion then resumes by itself.";
-pub const CONFIRM_DATE: &str = "Confirm the date";
-pub const CONFIRM_DATE_ITEM: &str = "Confirm the date…";
-pub const CONFIRM_DATE_TITLE: &str = "Confirm the date?";
-pub const CONFIRM_ONLY_IF_RIGHT: &str = "Confirm this date only if it is right.";
-pub const DATE_CONFIRMED: &str = "The date is confirmed, and automatic deletion has resumed.";
-pub const EXPIRY_BY_UNKNOWN_POLICY: &str = "Messages that are too old by this date are then deleted for good, and devices that have been unused for too long are logged out.";
-pub const EXPIRY_IN_ROOMS_ONLY: &str =
-    "Rooms that keep messages for a limited time then delete the older ones for good.";
+pub const PROBLEMS_HEADING: Text = text!("Problems");
+pub const ADVICE_HEADING: Text = text!("Advice");
+pub const CHECKS_HEADING: Text = text!("Checks");
+pub const CHECKING_SERVERS: Text = text!("Checking the servers…");
+pub const CHECKS_UNFINISHED: Text = text!("A server has not finished its checks, so some results are missing.");
+pub const CHECKS_NEED_UPGRADE: Text =
+    text!("Servers with an older version are not checked. They must be upgraded first.");
+pub const CHECK_AGAIN: Text = text!("Check again");
+pub const HIDE_PASSED_CHECKS: Text = text!("Hide passed checks");
 
-pub const BACKUPS_HEADING: &str = "Backups";
-pub const BACKUPS_OFF: &str = "No backups are made. Whoever runs the servers has to choose a place for them.";
-pub const BACKUPS_OFF_WHERE_KNOWN: &str =
-    "No server that has answered makes backups. Whoever runs the servers has to choose a place for them.";
-pub const BACKUPS_NEED_UPGRADE: &str = "All servers must be upgraded before you can start or download a backup here.";
-pub const SERVER_WITHOUT_BACKUPS: &str = "Makes no backups";
-pub const NO_BACKUP_YET: &str = "No backup yet";
-pub const BACKUPS_FAILING: &str = "Backups are failing";
-pub const BACKING_UP: &str = "Backing up…";
-pub const BACK_UP_NOW: &str = "Back up now";
-pub const DOWNLOAD_BACKUP: &str = "Download a backup";
-pub const DOWNLOAD_BACKUP_ABOUT: &str =
-    "A download holds all messages and files, encrypted. Restoring it needs the recovery passphrase.";
-pub const DOWNLOAD_NOT_ALLOWED: &str = "Whoever runs the servers can allow administrators to download a backup.";
-pub const PREPARING_BACKUP: &str = "The server is making the backup. That can take some minutes.";
-pub const BACKUP_IN_BROWSER: &str =
-    "Your browser saves the backup once the server has made it. That can take some minutes.";
-pub const CANCEL_DOWNLOAD: &str = "Cancel the download";
-pub const SHOW_BACKUP_FOLDER: &str = "Show its folder";
-pub const UNEXPECTED_REPLY: &str = "The server has sent an unexpected reply.";
-pub const POP_UP_BLOCKED: &str = "Your browser has blocked it. Allow pop-ups for this page, and try again.";
-pub const SAVE_BACKUP_TITLE: &str = "Save the backup";
+pub const DATE_IS_RIGHT: Text = text!("If this date is right, confirm it");
+pub const DATE_IS_WRONG: Text = text!("If it is wrong, do not confirm it");
+pub const DATE_IS_WRONG_ABOUT: Text =
+    text!("Ask whoever runs the servers to correct their clocks. Automatic deletion then resumes by itself.");
+pub const CONFIRM_DATE: Text = text!("Confirm the date");
+pub const CONFIRM_DATE_ITEM: Text = text!("Confirm the date…");
+pub const CONFIRM_DATE_TITLE: Text = text!("Confirm the date?");
+pub const CONFIRM_ONLY_IF_RIGHT: Text = text!("Confirm this date only if it is right.");
+pub const DATE_CONFIRMED: Text = text!("The date is confirmed, and automatic deletion has resumed.");
+pub const EXPIRY_BY_UNKNOWN_POLICY: Text = text!(
+    "Messages that are too old by this date are then deleted for good, and devices that have been unused for too long are logged out."
+);
+pub const EXPIRY_IN_ROOMS_ONLY: Text =
+    text!("Rooms that keep messages for a limited time then delete the older ones for good.");
+
+pub const BACKUPS_HEADING: Text = text!("Backups");
+pub const BACKUPS_OFF: Text = text!("No backups are made. Whoever runs the servers has to choose a place for them.");
+pub const BACKUPS_OFF_WHERE_KNOWN: Text =
+    text!("No server that has answered makes backups. Whoever runs the servers has to choose a place for them.");
+pub const BACKUPS_NEED_UPGRADE: Text =
+    text!("All servers must be upgraded before you can start or download a backup here.");
+pub const SERVER_WITHOUT_BACKUPS: Text = text!("Makes no backups");
+pub const NO_BACKUP_YET: Text = text!("No backup yet");
+pub const BACKUPS_FAILING: Text = text!("Backups are failing");
+pub const BACKING_UP: Text = text!("Backing up…");
+pub const BACK_UP_NOW: Text = text!("Back up now");
+pub const DOWNLOAD_BACKUP: Text = text!("Download a backup");
+pub const DOWNLOAD_BACKUP_ABOUT: Text =
+    text!("A download holds all messages and files, encrypted. Restoring it needs the recovery passphrase.");
+pub const DOWNLOAD_NOT_ALLOWED: Text = text!("Whoever runs the servers can allow administrators to download a backup.");
+pub const PREPARING_BACKUP: Text = text!("The server is making the backup. That can take some minutes.");
+pub const BACKUP_IN_BROWSER: Text =
+    text!("Your browser saves the backup once the server has made it. That can take some minutes.");
+pub const CANCEL_DOWNLOAD: Text = text!("Cancel the download");
+pub const SHOW_BACKUP_FOLDER: Text = text!("Show its folder");
+pub const UNEXPECTED_REPLY: Text = text!("The server has sent an unexpected reply.");
+pub const POP_UP_BLOCKED: Text = text!("Your browser has blocked it. Allow pop-ups for this page, and try again.");
+pub const SAVE_BACKUP_TITLE: Text = text!("Save the backup");
 
 pub fn health_unreachable(down: &dyn Display, all: &dyn Display) -> String {
-    format!("{down} of {all} servers cannot be reached. Tell whoever runs them.")
+    tr!("{down} of {all} servers cannot be reached. Tell whoever runs them.", down, all)
 }
 
-pub fn health_all_working(all: &dyn Display) -> String {
-    format!("All {all} servers are working.")
+pub fn health_all_working(count: u64) -> String {
+    tr_plural!(count, "{count} server is working.", "All {count} servers are working.")
 }
 
-pub fn health_problems(count: usize) -> String {
-    if count == 1 { "One problem needs attention.".to_owned() } else { format!("{count} problems need attention.") }
+pub fn health_problems(count: u64) -> String {
+    tr_plural!(count, "One problem needs attention.", "{count} problems need attention.")
 }
 
 pub fn server_version(release: &dyn Display) -> String {
-    format!("Version {release}")
+    tr!("Version {release}", release)
 }
 
 pub fn disk_free(free: &dyn Display, size: &dyn Display) -> String {
-    format!("{free} of {size} free")
+    tr!("{free} of {size} free", free, size)
 }
 
 pub fn last_backup(day: &dyn Display, time: &dyn Display) -> String {
-    format!("Last backup: {day}, {time}")
+    tr!("Last backup: {day}, {time}", day, time)
 }
 
 pub fn check_on_server(check: &dyn Display, server: &dyn Display) -> String {
-    format!("{check} on {server}")
+    tr!("{check} on {server}", check, server)
 }
 
 /// Title of the check of another server, whose `label` begins with its name.
 pub fn check_of_server(label: &dyn Display) -> String {
-    format!("Server {label}")
+    tr!("Server {label}", label)
 }
 
 pub fn check_seen_from(check: &dyn Display, server: &dyn Display) -> String {
-    format!("{check}, seen from {server}")
+    tr!("{check}, seen from {server}", check, server)
 }
 
 pub fn checked_at(time: &dyn Display) -> String {
-    format!("Checked at {time}.")
+    tr!("Checked at {time}.", time)
 }
 
-pub fn show_passed_checks(count: usize) -> String {
-    format!("Show {}", super::count(count as u64, "passed check"))
+pub fn show_passed_checks(count: u64) -> String {
+    tr_plural!(count, "Show {count} passed check", "Show {count} passed checks")
 }
 
 pub fn date_jumped(day: &dyn Display) -> String {
-    format!("The servers say it is {day}. Their date has jumped, so automatic deletion is paused.")
+    tr!("The servers say it is {day}. Their date has jumped, so automatic deletion is paused.", day)
 }
 
 pub fn servers_say(day: &dyn Display) -> String {
-    format!("The servers say it is {day}.")
+    tr!("The servers say it is {day}.", day)
 }
 
 pub fn device_disagrees(day: &dyn Display) -> String {
-    format!("This device says it is {day}, so the servers' date is probably wrong.")
+    tr!("This device says it is {day}, so the servers' date is probably wrong.", day)
 }
 
 pub fn messages_expire_before(day: &dyn Display) -> String {
-    format!("All messages from before {day} are then deleted for good, and newer ones in rooms with a shorter period.")
+    tr!("All messages from before {day} are then deleted for good, and newer ones in rooms with a shorter period.", day)
 }
 
 pub fn devices_expire_before(day: &dyn Display) -> String {
-    format!("Devices that have not been used since {day} are logged out.")
+    tr!("Devices that have not been used since {day} are logged out.", day)
 }
 
 pub fn backup_not_downloaded(why: &dyn Display) -> String {
-    format!("The backup was not downloaded. {why}")
+    tr!("The backup was not downloaded. {why}", why)
 }
 
 pub fn backup_received(size: &dyn Display) -> String {
-    format!("Downloading the backup: {size} so far.")
+    tr!("Downloading the backup: {size} so far.", size)
 }
 
 /// Suggested name for a backup that is downloaded at this time.
 pub fn backup_file_name(now_ms: u64) -> String {
-    super::local(now_ms).format("samira-backup-%Y-%m-%d.zip").to_string()
+    super::time::local(now_ms).format("samira-backup-%Y-%m-%d.zip").to_string()
 }

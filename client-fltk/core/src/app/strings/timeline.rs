@@ -3,38 +3,42 @@
 
 use std::fmt::Display;
 
-pub const NO_MESSAGES_YET: &str = "No messages yet.";
-pub const NO_NOTES_YET: &str = "No messages yet. Only you can see these notes.";
-pub const CONVERSATION_CLEARED: &str = "Conversation cleared. New messages appear here.";
-pub const GAP_STAYS: &str = "Some messages are not on this device.";
-pub const GAP_OFFLINE: &str = "Some messages are not on this device. They load when the connection is back.";
-pub const CANNOT_BE_SHOWN: &str = "This message cannot be shown. You can still copy it from its menu.";
-pub const RECEIPT_REFUSED: &str = "not sent";
-pub const RECEIPT_QUEUED: &str = "queued";
-pub const RECEIPT_STORED: &str = "sent";
-pub const RECEIPT_READ: &str = "read";
-pub const COPY_TEXT: &str = "Copy";
-pub const SELECT_MESSAGE: &str = "Select";
-pub const DELETE_FOR_EVERYBODY_ITEM: &str = "Delete for everybody…";
-pub const RESEND: &str = "Try again";
-pub const EDIT_UNSENT: &str = "Edit";
-pub const DISCARD_UNSENT: &str = "Discard";
-pub const PLACEHOLDER_ORPHANED: &str = "Read-only copy on this device";
-pub const PLACEHOLDER_GONE: &str = "This account was deleted";
-pub const PLACEHOLDER_NOTES: &str = "Write a note";
+use i18n::{Text, text, tr, tr_plural};
 
+pub const NO_MESSAGES_YET: Text = text!("No messages yet.");
+pub const NO_NOTES_YET: Text = text!("No messages yet. Only you can see these notes.");
+pub const CONVERSATION_CLEARED: Text = text!("Conversation cleared. New messages appear here.");
+pub const GAP_STAYS: Text = text!("Some messages are not on this device.");
+pub const GAP_OFFLINE: Text = text!("Some messages are not on this device. They load when the connection is back.");
+pub const CANNOT_BE_SHOWN: Text = text!("This message cannot be shown. You can still copy it from its menu.");
+pub const RECEIPT_REFUSED: Text = text!("not sent");
+pub const RECEIPT_QUEUED: Text = text!("queued");
+pub const RECEIPT_STORED: Text = text!("sent");
+pub const RECEIPT_READ: Text = text!("read");
+pub const COPY_TEXT: Text = text!("Copy");
+pub const SELECT_MESSAGE: Text = text!("Select");
+pub const DELETE_FOR_EVERYBODY_ITEM: Text = text!("Delete for everybody…");
+pub const RESEND: Text = text!("Try again");
+pub const EDIT_UNSENT: Text = text!("Edit");
+pub const DISCARD_UNSENT: Text = text!("Discard");
+pub const PLACEHOLDER_ORPHANED: Text = text!("Read-only copy on this device");
+pub const PLACEHOLDER_GONE: Text = text!("This account was deleted");
+pub const PLACEHOLDER_NOTES: Text = text!("Write a note");
+
+/// The hint in the field for a message to a person or a room.
 pub fn placeholder_for(title: &dyn Display) -> String {
-    format!("Message {title}")
+    tr!("Message {title}", title)
 }
 
 pub fn no_messages_with(name: &dyn Display) -> String {
-    format!("No messages yet. Say hello to {name}.")
+    tr!("No messages yet. Say hello to {name}.", name)
 }
 
-pub fn messages_selected(messages: &dyn Display) -> String {
-    format!("{messages} selected")
+pub fn messages_selected(count: u64) -> String {
+    tr_plural!(count, "{count} message selected", "{count} messages selected")
 }
 
+/// Above the unread messages. `count` may be "99+".
 pub fn new_messages(count: &dyn Display) -> String {
-    format!("{count} new")
+    tr!("{count} new", count)
 }

@@ -249,7 +249,7 @@ fn board_without_a_key_is_listed_and_gets_a_new_one() {
     let board = AccountInfo { board: true, ..bot() };
     let name = board.person.shown();
     let mut window = at_item("Boards", Answer::Accounts(page(vec![board], false)), &name);
-    assert!(window.labels().iter().any(|label| label.ends_with("\nHas not connected yet.")));
+    assert!(window.labels().iter().any(|label| label.ends_with("\nThe board has not connected yet.")));
     window.choose("Replace key…").read_question().choose("Replace key");
     assert_eq!(window.asked(), [&Command::replace_board_key(BO, &BoardKey::from_secret(&secret()))]);
 }

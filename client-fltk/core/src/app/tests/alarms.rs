@@ -106,8 +106,8 @@ fn alarm_rings_through_do_not_disturb_muting_and_a_block_until_it_is_answered() 
     assert_eq!(window.writes(), [&Command::answer_alarm(CHAT, NUMBER, AlarmAnswer::Safe)]);
     window.queue_write();
     assert!(window.cmds.contains(&Cmd::WithdrawAlarm(CHAT)) && !window.app.is_alarm_sounding());
-    assert_eq!(window.banner().status, strings::SENDING_ANSWER);
-    assert_eq!(window.wait(5_000).banner().status, strings::ANSWER_NOT_SENT);
+    assert_eq!(window.banner().status, strings::SENDING_ANSWER.tr());
+    assert_eq!(window.wait(5_000).banner().status, strings::ANSWER_NOT_SENT.tr());
 }
 
 #[test]
@@ -194,7 +194,7 @@ fn muted_first_answer_room_shows_its_alarm_only_while_it_is_open() {
         changed(OwnedAlarm { mode: AlarmMode::FirstAnswer.number(), ..alarm() }),
     ]);
     assert!(!window.app.is_alarm_sounding() && window.app.alarm_banners().is_empty());
-    assert_eq!(window.input(Destination::Conversation(CHAT)).banner().answers[0].label, strings::I_AM_ON_IT);
+    assert_eq!(window.input(Destination::Conversation(CHAT)).banner().answers[0].label, strings::I_AM_ON_IT.tr());
 }
 
 #[test]
@@ -208,16 +208,16 @@ fn silent_alarm_is_shown_to_somebody_off_duty_because_it_silences_their_device()
 #[test]
 fn raiser_is_asked_once_and_warned_after_five_seconds() {
     let mut window = alarm_room(Role::Member);
-    window.open(CHAT).choose_in_menu(strings::RAISE_ALARM_ITEM).wait(CONFIRM_DELAY_MS);
+    window.open(CHAT).choose_in_menu(strings::RAISE_ALARM_ITEM.tr()).wait(CONFIRM_DELAY_MS);
     assert!(window.submit(Field::Reason).writes().is_empty(), "Enter alone raises nothing");
-    window.choose(strings::RAISE_ALARM);
+    window.choose(strings::RAISE_ALARM.tr());
     assert_eq!(window.writes(), [&Command::raise_alarm(CHAT, "", false)]);
-    assert_eq!(&*window.queue_write().banner().text, strings::SENDING_ALARM);
+    assert_eq!(&*window.queue_write().banner().text, strings::SENDING_ALARM.tr());
     assert_eq!(window.app.changes_in_ms(), 5_000);
-    assert_eq!(&*window.wait(5_000).banner().text, strings::ALARM_NOT_SENT);
+    assert_eq!(&*window.wait(5_000).banner().text, strings::ALARM_NOT_SENT.tr());
 
     window.receive([Delta::Dropped { key: 1 }]).answer_write(refused(Code::AlarmTooLate, "too late"));
-    assert_eq!((&*window.banner().text, &*window.banner().status), (strings::ALARM_NOT_SENT, "Too late."));
+    assert_eq!((&*window.banner().text, &*window.banner().status), (strings::ALARM_NOT_SENT.tr(), "Too late."));
     window.receive([changed(OwnedAlarm { sender: ME, ..alarm() })]);
     assert_eq!(window.banner().tone, Tone::Alarm, "it was stored after all");
     assert!(!window.app.is_alarm_sounding(), "the raiser's own devices stay quiet");
@@ -230,14 +230,14 @@ fn roll_call_joins_its_pages_polls_and_says_when_it_is_stale() {
     window.answer(is_roll_call, page_of(&[(3, 1), (4, 0)], true)).answer(is_roll_call, page_of(&[(5, 2)], false));
     assert_eq!(window.labels()[1..7], ["Needs help (1)", "U5", "No answer (1)", "U4", "Safe (1)", "U3"]);
 
-    window.choose(strings::SAVE_CSV);
+    window.choose(strings::SAVE_CSV.tr());
     let Some(Cmd::SaveText { text, .. }) = window.cmds.first() else { panic!("nothing was saved") };
     assert!(text.lines().nth(1).unwrap().ends_with(",U5,u5,needs_help,0,,"));
 
     assert!(window.wait(2_000).asked().into_iter().any(is_roll_call));
     assert!(window.wait(6_000).labels()[0].starts_with("No connection."));
 
-    window.choose("U4").choose(strings::MARK_SAFE);
+    window.choose("U4").choose(strings::MARK_SAFE.tr());
     assert_eq!(window.writes(), [&Command::answer_alarm_for(CHAT, NUMBER, 4, AlarmAnswer::Safe)]);
 }
 
@@ -246,7 +246,7 @@ fn roll_call_of_an_earlier_alarm_is_not_shown_for_a_newer_one() {
     let mut window = raised(Role::Moderator, alarm());
     window.input(Screen::RollCall(CHAT)).answer(is_roll_call, page_of(&[(3, 1)], false));
     window.receive([changed(OwnedAlarm { number: NUMBER + 1, ..alarm() })]);
-    assert_eq!(window.labels(), [strings::LOADING]);
+    assert_eq!(window.labels(), [strings::LOADING.tr()]);
 }
 
 #[test]
@@ -283,22 +283,22 @@ fn alarm_from_before_a_restart_says_when_it_is_given_up() {
     })]);
     let state = WriteState::Refused(Refusal { code: Code::AlarmTooLate, text: "too late".to_owned() });
     window.receive([Delta::WriteState { key: 1, seq: 0, state }, Delta::Dropped { key: 1 }]);
-    assert_eq!((&*window.banner().text, &*window.banner().status), (strings::ALARM_NOT_SENT, "Too late."));
+    assert_eq!((&*window.banner().text, &*window.banner().status), (strings::ALARM_NOT_SENT.tr(), "Too late."));
 }
 
 #[test]
 fn member_is_not_offered_to_replace_a_ringing_alarm() {
     let mut window = raised(Role::Member, alarm());
-    window.open(CHAT).choose_in_menu(strings::RAISE_ALARM_ITEM);
-    assert_eq!(window.labels(), [strings::ALREADY_RINGING]);
+    window.open(CHAT).choose_in_menu(strings::RAISE_ALARM_ITEM.tr());
+    assert_eq!(window.labels(), [strings::ALREADY_RINGING.tr()]);
 }
 
 #[test]
 fn moderator_is_reminded_of_a_call_for_help_before_marking_somebody_as_safe() {
     let mut window = raised(Role::Moderator, alarm());
     window.input(Screen::RollCall(CHAT)).answer(is_roll_call, page_of(&[(5, 2)], false)).choose("U5");
-    assert_eq!(window.labels()[1], strings::HAS_ASKED_FOR_HELP);
-    assert_eq!(window.choose(strings::MARK_SAFE).writes(), [&Command::mark_as_helped(CHAT, NUMBER, 5)]);
+    assert_eq!(window.labels()[1], strings::HAS_ASKED_FOR_HELP.tr());
+    assert_eq!(window.choose(strings::MARK_SAFE.tr()).writes(), [&Command::mark_as_helped(CHAT, NUMBER, 5)]);
 }
 
 #[test]
@@ -308,5 +308,5 @@ fn call_for_help_that_arrives_after_the_end_says_so() {
     window.input(needs_help).queue_write();
     let state = WriteState::Refused(Refusal { code: Code::Outdated, text: "this alarm has ended".to_owned() });
     window.receive([Delta::WriteState { key: 1, seq: 0, state }, Delta::Dropped { key: 1 }]);
-    assert_eq!(&*window.app.alarm_banners()[0].text, strings::HELP_NOT_SENT);
+    assert_eq!(&*window.app.alarm_banners()[0].text, strings::HELP_NOT_SENT.tr());
 }

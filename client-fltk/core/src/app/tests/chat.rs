@@ -202,7 +202,7 @@ fn blocked_users_messages_in_a_room_are_hidden_until_they_are_expanded() {
     let is_shown = |window: &Window, number| window.chat().shown(RowId::Message(number)).unwrap().body().is_some();
     let mut window = Window::in_room(Role::Member);
     window.receive([streamed(1, BO), streamed(2, BO), block_bo(true)]);
-    assert_eq!(preview(&window.app.model, CHAT, BO, excerpt("text 2")), BLOCKED_MESSAGE);
+    assert_eq!(preview(&window.app.model, CHAT, BO, excerpt("text 2")), BLOCKED_MESSAGE.tr());
     assert_eq!(window.chat().newest_message(), None);
     window.input(window.chat().expand(RowId::Message(1)).unwrap());
     assert!(is_shown(&window, 1) && !is_shown(&window, 2));

@@ -138,7 +138,7 @@ fn failing_draft_save_backs_off_and_warns_once() {
     let mut warnings = 0;
     for _ in 0..9 {
         window.answer(saves_draft, Err(Failure::NotNow("the disk is full".into())));
-        if window.app.notice() == Some(strings::DRAFT_NOT_SAVED) {
+        if window.app.notice() == Some(strings::DRAFT_NOT_SAVED.tr()) {
             warnings += 1;
             window.input(Msg::Escape);
         }
@@ -224,7 +224,7 @@ fn oversized_text_is_sent_in_parts_after_confirmation() {
 #[test]
 fn enter_does_not_send_while_a_question_is_open() {
     let mut window = Window::opened(1);
-    window.type_text("not yet").choose_in_menu(strings::CLEAR_CONVERSATION_ITEM).send("not yet");
+    window.type_text("not yet").choose_in_menu(strings::CLEAR_CONVERSATION_ITEM.tr()).send("not yet");
     assert!(window.sent().is_empty());
     assert_eq!(window.written(), Some("not yet"));
 }
@@ -236,7 +236,7 @@ fn refused_message_can_be_edited_or_sent_again() {
     assert_eq!(window.chat().chat.last(&window.app.model), Some(RowId::Outgoing(3)));
     let write = Write::send(Target::Conversation(CHAT), "no".into());
     assert_eq!(
-        window.choose_in_row_menu(RowId::Outgoing(3), strings::RESEND).asked(),
+        window.choose_in_row_menu(RowId::Outgoing(3), strings::RESEND.tr()).asked(),
         [&Command::Resend { key: 3, write }]
     );
 
@@ -359,7 +359,7 @@ fn store_second_message(window: &mut Window) -> &mut Window {
 fn up_arrow_right_after_sending_edits_that_message_once_it_is_stored() {
     let mut window = awaiting_edit();
     assert_eq!(*window.chat().composer.mode(), Composing::New, "the older message is not meant");
-    assert_eq!(window.chat().composer.offer(window.app.cx()).unwrap().text, strings::EDIT_AFTER_SENDING);
+    assert_eq!(window.chat().composer.offer(window.app.cx()).unwrap().text, strings::EDIT_AFTER_SENDING.tr());
 
     assert_eq!(store_second_message(&mut window).written(), Some("text 2"));
     assert_eq!(*window.chat().composer.mode(), Composing::Edit(2, "text 2".into()));

@@ -23,7 +23,7 @@ fn join_room() -> Command {
     Command::set_role(CHAT, Vec::new(), Role::Member)
 }
 
-const NOT_PROMOTED: &str = "Not saved: make @u2 an administrator. It needs your password, so try again.";
+const NOT_PROMOTED: &str = "Not saved: Make @u2 an administrator. It needs your password, so try again.";
 
 fn lead(window: &Window) -> String {
     window.form().lead.unwrap_or_default()
@@ -155,7 +155,7 @@ fn late_refusal_takes_no_keys_and_keeps_the_form() {
     let mut window = at("Invite people");
     window.choose("Create link").fill(Field::Name, "7b").answer_write(refused(Code::PasswordNeeded, ""));
     assert!(!is_prompting(&window) && !window.cmds.contains(&Cmd::FocusTop));
-    assert!(window.status().starts_with("Not saved: create an invitation link"));
+    assert!(window.status().starts_with("Not saved: Create an invitation link"));
     assert_eq!(window.form().fields[2].value.to_string(), "7b");
 }
 
@@ -184,7 +184,7 @@ fn requiring_a_factor_without_one_warns_and_shows_the_banner_at_once() {
     set_method(&mut window, Method::Password);
     window.answer_all(asks_health, &Ok(Answer::Health(Health::default())));
     window.answer_all(|command| *command == ask_policy(), &Ok(Answer::Policy(Policy::default())));
-    assert!(window.has(strings::OWN_TWO_FACTOR_MISSING));
+    assert!(window.has(strings::OWN_TWO_FACTOR_MISSING.tr()));
 
     window.choose("Required of administrators").answer_write(refused(Code::PasswordNeeded, ""));
     assert_eq!(lead(&window), "Set “Two-factor authentication” to “Required of administrators”.");
@@ -192,7 +192,7 @@ fn requiring_a_factor_without_one_warns_and_shows_the_banner_at_once() {
     let policy = Policy { two_factor: 1, ..Policy::default() };
     window.answer_all(|command| *command == ask_policy(), &Ok(Answer::Policy(policy)));
     window.answer(asks_health, refused(Code::EnrolmentNeeded, ""));
-    assert_eq!(window.app.banner().unwrap().text, strings::ENROLMENT_NEEDED);
+    assert_eq!(window.app.banner().unwrap().text, strings::ENROLMENT_NEEDED.tr());
 }
 
 #[test]
@@ -208,7 +208,7 @@ fn reports_are_listed_after_the_password_and_a_cancel_does_not_ask_again() {
     let mut window = at("Reports");
     window.answer_last(refused(Code::PasswordNeeded, "enter your password again"));
     window.input(Input::Back).answer_last(refused(Code::PasswordNeeded, "enter your password again"));
-    assert_eq!(window.labels(), [strings::READ_NEEDS_PASSWORD, "Try again"]);
+    assert_eq!(window.labels(), [strings::READ_NEEDS_PASSWORD.tr(), "Try again"]);
 
     window.choose("Try again").answer_last(refused(Code::PasswordNeeded, ""));
     assert!(matches!(enter_password(&mut window).reads()[..], [Request::Reports(_)]));
@@ -240,7 +240,7 @@ fn browser_returns_from_the_provider_to_its_page_and_sends_no_write() {
     let window = visit_provider(&mut window);
     assert!(window.writes().is_empty());
     assert_eq!(window.app.panel().screen(), Some(&Screen::Admin));
-    assert!(window.app.notice().unwrap().starts_with("Not saved: make @u2 an administrator."));
+    assert!(window.app.notice().unwrap().starts_with("Not saved: Make @u2 an administrator."));
 }
 
 #[test]
@@ -260,7 +260,7 @@ fn provider_that_does_not_confirm_the_password_is_not_visited_again() {
     let mut window = visit_provider(&mut window);
     set_method(&mut window, Method::Provider);
     window.answer_last(refused(Code::PasswordNeeded, ""));
-    assert!(window.has(strings::PROVIDER_DID_NOT_CONFIRM), "{:?}", window.labels());
+    assert!(window.has(strings::PROVIDER_DID_NOT_CONFIRM.tr()), "{:?}", window.labels());
 }
 
 #[test]
@@ -268,11 +268,11 @@ fn administrator_without_a_required_factor_enrols_and_carries_on() {
     let asks_health = |command: &Command| *command == Command::health();
     let mut window = Window::logged_in();
     set_admin(&mut window, true).answer(asks_health, refused(Code::EnrolmentNeeded, ""));
-    assert_eq!(window.app.banner().unwrap().text, strings::ENROLMENT_NEEDED);
+    assert_eq!(window.app.banner().unwrap().text, strings::ENROLMENT_NEEDED.tr());
     assert!(!is_prompting(&window));
 
     window.input(Screen::Admin).choose("People").answer_last(refused(Code::EnrolmentNeeded, ""));
-    assert!(window.has(strings::ENROLMENT_NEEDED) && !window.has("Try again"));
+    assert!(window.has(strings::ENROLMENT_NEEDED.tr()) && !window.has("Try again"));
     assert_eq!(window.choose("Set up").app.page(), Page::Login);
     submit_login(&mut window, "right");
     window.answer_last(refused(Code::EnrolmentNeeded, "")).answer_last(Ok(Answer::Challenge(Box::default())));

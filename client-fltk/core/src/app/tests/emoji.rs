@@ -35,7 +35,7 @@ fn picker_stays_open_while_composing_and_closes_on_send() {
 #[test]
 fn choice_for_a_message_reacts_once_and_closes_the_picker() {
     let mut window = Window::opened(1);
-    assert!(window.choose_in_row_menu(RowId::Message(1), strings::REACT_ITEM).app.is_marked(RowId::Message(1)));
+    assert!(window.choose_in_row_menu(RowId::Message(1), strings::REACT_ITEM.tr()).app.is_marked(RowId::Message(1)));
     assert_eq!(window.input(Input::Choose("🎉".into())).writes(), [&Command::react(CHAT, 1, "🎉", true)]);
     assert!(window.app.emoji_picker().is_none() && window.cmds.contains(&Cmd::FocusComposer));
     assert!(window.input(Input::Choose("🎉".into())).writes().is_empty(), "the second half of a double click");

@@ -78,7 +78,7 @@ fn refusal_is_shown_on_the_page_or_as_a_notice_once_that_is_closed() {
 fn selection_is_forwarded_in_order_without_its_notices() {
     let mut window = Window::opened(3);
     window.receive([notice(4, Act::Created)]).input(Input::Toggle(4)).input(Input::ForwardSelected);
-    assert_eq!(window.app.notice(), Some(strings::NOTHING_TO_FORWARD));
+    assert_eq!(window.app.notice(), Some(strings::NOTHING_TO_FORWARD.tr()));
 
     window.input(Input::Toggle(3)).input(Input::Toggle(1)).input(Input::ForwardSelected).find_people(&[BO]);
     assert_eq!([1, 2, 3].map(|number| window.app.is_marked(RowId::Message(number))), [true, false, true]);

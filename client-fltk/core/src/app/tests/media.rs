@@ -20,7 +20,7 @@ fn describing(text: &str) -> Window {
     let mut window = Window::opened(1);
     window.input(Input::Add { source: PHOTO, name: "a.jpg".into(), size: 5 });
     window.input(Input::Prepared(PHOTO, Ok(Box::new(photo()))));
-    window.choose_in_menu(strings::DESCRIBE_LAST_PICTURE).fill(Field::Description, text);
+    window.choose_in_menu(strings::DESCRIBE_LAST_PICTURE.tr()).fill(Field::Description, text);
     window
 }
 
@@ -81,14 +81,14 @@ fn description_is_saved_on_the_way_to_another_conversation() {
 fn description_that_is_too_long_stays_in_its_field() {
     let mut window = describing(&"x".repeat(FILE_DESCRIPTION_BYTES_MAX + 1));
     window.input(Msg::Back).read_question().input(Msg::Save);
-    assert_eq!(window.status(), strings::DESCRIPTION_TOO_LONG);
+    assert_eq!(window.status(), strings::DESCRIPTION_TOO_LONG.tr());
 }
 
 #[test]
 fn description_of_a_removed_picture_gets_a_notice() {
     let mut window = describing("a red buoy");
     window.input(FileAction::Remove(PHOTO)).submit(Field::Description);
-    assert_eq!(window.app.notice(), Some(strings::DESCRIPTION_TOO_LATE));
+    assert_eq!(window.app.notice(), Some(strings::DESCRIPTION_TOO_LATE.tr()));
 }
 
 #[test]

@@ -36,7 +36,7 @@ fn at_policy(policy: Policy) -> Window {
 #[test]
 fn meeting_is_posted_and_opened_under_a_random_name_and_the_draft_stays() {
     let mut window = Window::opened(1);
-    window.set_policy(with_url(URL)).type_text("unfinished").choose_in_menu(strings::START_MEETING);
+    window.set_policy(with_url(URL)).type_text("unfinished").choose_in_menu(strings::START_MEETING.tr());
 
     let url = format!("https://meet.example.org/{}", secret().as_str());
     assert_eq!(window.sent(), [(window.app.model.target(CHAT), &*format!("📹 Join the meeting: {url}"))]);
@@ -88,38 +88,38 @@ fn policy_is_fetched_again_each_minute_while_the_window_is_in_use() {
 #[test]
 fn administrator_sets_and_removes_the_meeting_url() {
     let mut window = at_policy(Policy::default());
-    window.choose(strings::MEETING_URL).fill(Field::Url, "meet.example.org").submit(Field::Url);
+    window.choose(strings::MEETING_URL.tr()).fill(Field::Url, "meet.example.org").submit(Field::Url);
     assert_eq!(window.status(), "The link must begin with https:// or http://.");
     assert!(window.writes().is_empty());
 
     window.fill(Field::Url, &format!(" {URL} ")).submit(Field::Url);
     assert_eq!(window.writes(), [&Command::set_meeting_url(URL)]);
-    assert_eq!(window.answer_write(Ok(Answer::Done)).status(), strings::SAVED);
+    assert_eq!(window.answer_write(Ok(Answer::Done)).status(), strings::SAVED.tr());
 
     let mut window = at_policy(with_url(URL));
-    window.choose(strings::MEETING_URL).fill(Field::Url, "").submit(Field::Url);
+    window.choose(strings::MEETING_URL.tr()).fill(Field::Url, "").submit(Field::Url);
     assert_eq!(window.writes(), [&Command::set_meeting_url("")]);
 }
 
 #[test]
 fn administrator_is_told_that_limiting_direct_messages_turns_calls_off() {
     let mut window = at_policy(Policy { calls: 1, ..Policy::default() });
-    assert!(!window.has(strings::CALLS_OFF_WITH_DIRECT_MESSAGES));
-    assert_eq!(window.choose(strings::ALLOW_CALLS).writes(), [&Command::set_policy(Setting::Calls, 0)]);
-    assert_eq!(window.answer_write(Ok(Answer::Done)).status(), strings::SAVED);
+    assert!(!window.has(strings::CALLS_OFF_WITH_DIRECT_MESSAGES.tr()));
+    assert_eq!(window.choose(strings::ALLOW_CALLS.tr()).writes(), [&Command::set_policy(Setting::Calls, 0)]);
+    assert_eq!(window.answer_write(Ok(Answer::Done)).status(), strings::SAVED.tr());
 
-    window.choose(strings::LIMIT_DIRECT_MESSAGES).answer_write(Ok(Answer::Done));
-    assert_eq!(window.status(), strings::DIRECT_MESSAGES_LIMITED);
+    window.choose(strings::LIMIT_DIRECT_MESSAGES.tr()).answer_write(Ok(Answer::Done));
+    assert_eq!(window.status(), strings::DIRECT_MESSAGES_LIMITED.tr());
 
     let mut window = at_policy(Policy { calls: 0, direct_messages: 1, ..Policy::default() });
-    assert!(window.has(strings::CALLS_OFF_WITH_DIRECT_MESSAGES));
-    window.choose(strings::ALLOW_CALLS).answer_write(Ok(Answer::Done));
-    assert_eq!(window.status(), strings::CALLS_STILL_OFF);
+    assert!(window.has(strings::CALLS_OFF_WITH_DIRECT_MESSAGES.tr()));
+    window.choose(strings::ALLOW_CALLS.tr()).answer_write(Ok(Answer::Done));
+    assert_eq!(window.status(), strings::CALLS_STILL_OFF.tr());
 }
 
 #[test]
 fn server_of_release_0_1_0_offers_no_settings_for_calls() {
     let mut window = at_policy(Policy::default());
     window.app.model.link.has_calls = false;
-    assert!(window.has(strings::CALLS_NEED_UPGRADE) && !window.has(strings::ALLOW_CALLS));
+    assert!(window.has(strings::CALLS_NEED_UPGRADE.tr()) && !window.has(strings::ALLOW_CALLS.tr()));
 }

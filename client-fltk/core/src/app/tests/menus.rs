@@ -77,7 +77,7 @@ fn every_file_of_a_message_can_be_saved_from_its_menu() {
 fn copying_a_link_shows_a_toast_for_a_moment() {
     let mut window = Window::opened(1);
     let link = window.app.model.url(CHAT, Some(1));
-    assert!(window.choose_in_row_menu(FIRST, strings::COPY_LINK).cmds.contains(&Cmd::Copy(link.into())));
+    assert!(window.choose_in_row_menu(FIRST, strings::COPY_LINK.tr()).cmds.contains(&Cmd::Copy(link.into())));
     assert_eq!(window.app.on_top(), Some(Top::Chat), "Back ignores the toast");
     assert_eq!(window.wait(1_000).app.toast(), Some("Link copied"));
     assert!(window.app.changes_in_ms() <= 1_000);
@@ -94,7 +94,7 @@ fn toast_disappears_when_the_clock_is_set_back() {
 #[test]
 fn conversation_that_is_marked_unread_from_a_message_opens_there() {
     let mut window = Window::opened(5);
-    window.receive([read(ME, 5)]).choose_in_row_menu(RowId::Message(3), strings::MARK_UNREAD_FROM_HERE);
+    window.receive([read(ME, 5)]).choose_in_row_menu(RowId::Message(3), strings::MARK_UNREAD_FROM_HERE.tr());
     assert_eq!(window.writes(), [&Command::mark_unread(CHAT, true, ME), &Command::mark_unread_from(CHAT, 3)]);
     assert!(window.app.chat().is_none());
 

@@ -24,7 +24,7 @@ fn search_shortcut_works_on_every_tab() {
 #[test]
 fn back_closes_the_question_then_the_selection_then_the_conversation() {
     let mut window = Window::opened(2);
-    window.input(chat::Input::Toggle(1)).choose_in_menu(strings::CLEAR_CONVERSATION_ITEM);
+    window.input(chat::Input::Toggle(1)).choose_in_menu(strings::CLEAR_CONVERSATION_ITEM.tr());
     assert!(window.app.question().is_some());
     assert!(window.input(Msg::Back).app.question().is_none() && window.chat().chat.selecting);
     assert!(!window.input(Msg::Back).chat().chat.selecting);
@@ -105,7 +105,7 @@ fn search_for_the_room_of_a_link_is_bounded() {
         window.answer(finds_rooms, Ok(Answer::Rooms(page(others.clone(), true))));
     }
     assert!(window.reads().is_empty());
-    assert_eq!(window.app.notice(), Some(strings::CONVERSATION_HIDDEN));
+    assert_eq!(window.app.notice(), Some(strings::CONVERSATION_HIDDEN.tr()));
 }
 
 #[test]

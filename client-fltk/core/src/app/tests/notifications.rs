@@ -78,7 +78,7 @@ fn quote_follows_an_edit_and_a_deletion() {
     let mut window = Window::opened(0);
     window.receive([posted(1, "code 471", 0, &[]), posted(2, "thanks", 1, &[])]);
     assert_eq!(quoted(window.receive([edited(200, "code **4711**", &[], &[])])), "code 4711");
-    assert_eq!(quoted(window.receive([Delta::Deleted { conversation: CHAT, number: 1 }])), strings::QUOTE_DELETED);
+    assert_eq!(quoted(window.receive([Delta::Deleted { conversation: CHAT, number: 1 }])), strings::QUOTE_DELETED.tr());
 }
 
 #[test]
@@ -113,7 +113,7 @@ fn level_mute_and_preferences_decide_what_notifies() {
         (level(NotifyLevel::Mentions, 0), Preferences::default(), &["@al"]),
         (level(NotifyLevel::Nothing, 0), Preferences::default(), &[]),
         (level(NotifyLevel::All, 0), quiet, &[]),
-        (level(NotifyLevel::All, 0), private, &[strings::NEW_MESSAGE, strings::NEW_MENTION]),
+        (level(NotifyLevel::All, 0), private, &[strings::NEW_MESSAGE.tr(), strings::NEW_MENTION.tr()]),
     ] {
         let mut window = Window::with_messages(0);
         window.receive([choice]).input(Action::SetNotifications(preferences));

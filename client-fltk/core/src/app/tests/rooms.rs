@@ -196,7 +196,7 @@ fn removed_user_sees_the_reason_and_keeps_the_draft_and_the_refused_message() {
     let chat = window.chat();
     assert_eq!(chat.why_read_only(), Some("You are no longer a member of this room."));
     assert_eq!(chat.read_only_action().unwrap().1, Action::Copy("half".into()));
-    assert_eq!(chat.refusal().unwrap(), "Not sent: you were removed.");
+    assert_eq!(chat.refusal().unwrap(), "Not sent: You were removed.");
     assert_eq!(chat.shown(RowId::Outgoing(1)).unwrap().text().unwrap(), "late");
     let menu = Vec::from_iter(chat.menu().into_items().map(|item| item.label));
     assert_eq!(menu, ["Select messages", "Pin conversation", "Report room…", "Remove from list…"]);
@@ -223,7 +223,7 @@ fn deleted_room_is_closed_with_a_notice() {
 /// Opens Notes to self, and returns the text in its composer.
 fn draft_in_notes(window: &mut Window) -> &str {
     let mut items = sidebar::start_menu(window.app.cx()).into_items();
-    let open_notes = items.find(|item| item.label == strings::NOTES_TO_SELF).unwrap();
+    let open_notes = items.find(|item| item.label == strings::NOTES_TO_SELF.tr()).unwrap();
     window.input(open_notes.input).chat().composer.text()
 }
 

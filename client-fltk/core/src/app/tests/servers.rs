@@ -141,7 +141,7 @@ fn servers_are_checked_again_when_one_returns_or_a_problem_ends() {
 #[test]
 fn summary_does_not_call_all_servers_working_while_one_is_joining_or_unchecked() {
     let mut health = cluster(BackupState::Idle);
-    assert_eq!(summary(&showing(&examining(health.clone()))), strings::CHECKING_SERVERS);
+    assert_eq!(summary(&showing(&examining(health.clone()))), strings::CHECKING_SERVERS.tr());
     health.nodes[0].voter = false;
     assert_eq!(summary(&showing(&health)), "A server is still joining. Keep the others running.");
 }
@@ -150,7 +150,7 @@ fn summary_does_not_call_all_servers_working_while_one_is_joining_or_unchecked()
 fn old_server_is_reported_as_needing_an_upgrade() {
     for first in [old_node("n1"), node("n1", BackupState::Idle)] {
         let window = showing(&Health { nodes: vec![first, old_node("n2")], download: true, ..Health::default() });
-        assert!(!window.has(strings::CHECKS_UNFINISHED) && !window.has(strings::CHECKING_SERVERS));
+        assert!(!window.has(strings::CHECKS_UNFINISHED.tr()) && !window.has(strings::CHECKING_SERVERS.tr()));
         assert!(summary(&window).contains("upgraded"));
         assert!(!window.has("Back up now") && !window.has("Download a backup"));
     }
@@ -173,10 +173,10 @@ fn old_and_unreachable_servers_show_only_what_is_known() {
     assert_eq!(summary(&window), "1 of 2 servers cannot be reached. Tell whoever runs them.");
     assert_eq!(detail(&window, "n1"), "n1:1");
     assert_eq!(window.form().rows[1].kind, RowKind::Item { tag: "Unreachable".into(), is_alert: true });
-    assert!(!window.has("Back up now") && !window.has(strings::DOWNLOAD_NOT_ALLOWED));
+    assert!(!window.has("Back up now") && !window.has(strings::DOWNLOAD_NOT_ALLOWED.tr()));
 
     let window = showing(&Health { nodes: vec![node("n1", BackupState::Off), down], ..Health::default() });
-    assert!(window.has(strings::BACKUPS_OFF_WHERE_KNOWN) && window.has(strings::DOWNLOAD_NOT_ALLOWED));
+    assert!(window.has(strings::BACKUPS_OFF_WHERE_KNOWN.tr()) && window.has(strings::DOWNLOAD_NOT_ALLOWED.tr()));
     assert!(!window.has("Back up now") && !window.has("Download a backup"));
 }
 
@@ -185,13 +185,13 @@ fn page_polls_only_until_the_checks_are_done() {
     let mut health = cluster(BackupState::Idle);
     health.findings = vec![finding("", "fsync", Severity::Problem, "slow")];
     let mut window = showing(&examining(cluster(BackupState::Idle)));
-    assert!(window.has(strings::CHECKING_SERVERS) && warnings(&window).is_empty());
+    assert!(window.has(strings::CHECKING_SERVERS.tr()) && warnings(&window).is_empty());
     assert_eq!(window.app.changes_in_ms(), 2_000);
     assert_eq!(polls(window.wait(2_000)), [Command::examine()]);
     assert!(polls(window.wait(5_000)).is_empty(), "a late reply is awaited");
 
     assert_eq!(warnings(reply(&mut window, &health)), ["Fsync: Slow."]);
-    assert!(!window.has(strings::CHECKING_SERVERS));
+    assert!(!window.has(strings::CHECKING_SERVERS.tr()));
     assert!(polls(window.wait(20_000)).is_empty());
 }
 
@@ -200,7 +200,7 @@ fn check_again_waits_until_the_servers_would_check_and_ignores_a_superseded_repl
     let health = cluster(BackupState::Idle);
     let mut window = showing(&health);
     assert_eq!(polls(window.choose("Check again")), [Command::health()]);
-    assert!(reply(&mut window, &health).has(strings::CHECKING_SERVERS));
+    assert!(reply(&mut window, &health).has(strings::CHECKING_SERVERS.tr()));
     assert_eq!(polls(window.wait(10_000)), [Command::examine()]);
 
     let superseded = window.hold(asks_health);
@@ -215,14 +215,14 @@ fn polling_ends_with_a_hung_check_or_a_closed_page_and_resumes_after_a_reconnect
     let hung = examining(cluster(BackupState::Idle));
     let mut window = showing(&hung);
     window.wait(2 * 60_000).answer(|command| *command == Command::examine(), Ok(Answer::Health(hung.clone())));
-    assert!(window.has(strings::CHECKS_UNFINISHED) && polls(window.wait(2_000)).is_empty());
+    assert!(window.has(strings::CHECKS_UNFINISHED.tr()) && polls(window.wait(2_000)).is_empty());
 
     let mut window = showing(&hung);
     window.receive([disconnected()]).wait(2_000).answer(asks_health, offline());
     assert!(polls(window.wait(5 * 60_000)).is_empty());
     window.receive([link(LinkState::Online)]);
     window.answer(|command| *command == Command::examine(), Ok(Answer::Health(hung)));
-    assert!(window.has(strings::CHECKING_SERVERS));
+    assert!(window.has(strings::CHECKING_SERVERS.tr()));
     assert!(polls(window.input(Input::Close).wait(2_000)).is_empty());
 }
 
@@ -232,13 +232,13 @@ fn date_that_this_device_agrees_with_is_confirmed_with_one_click() {
     let mut window = showing(&Health { time_ms, problems: vec![JUMP_REPORT.into()], ..cluster(BackupState::Idle) });
     window.set_policy(Policy { days: 365, ..Policy::default() });
     assert_eq!(warnings(&window), [strings::date_jumped(&strings::calendar_day(time_ms))]);
-    assert!(detail(&window, strings::DATE_IS_RIGHT).contains(&strings::calendar_day(time_ms - 365 * DAY_MS)));
+    assert!(detail(&window, strings::DATE_IS_RIGHT.tr()).contains(&strings::calendar_day(time_ms - 365 * DAY_MS)));
 
     assert_eq!(window.choose("Confirm the date").writes(), [&Command::confirm_date(time_ms)]);
     assert!(enter_password(&mut window).starts_with("Confirm that it is"));
     window.answer_write(Ok(Answer::Done));
     assert!(warnings(reply(&mut window, &cluster(BackupState::Idle))).is_empty());
-    assert_eq!(window.status(), strings::DATE_CONFIRMED);
+    assert_eq!(window.status(), strings::DATE_CONFIRMED.tr());
 }
 
 #[test]
@@ -276,7 +276,7 @@ fn backup_is_followed_until_it_is_done_and_then_checked() {
 fn refused_backup_is_reported_after_the_page_was_closed() {
     let mut window = showing(&cluster(BackupState::Idle));
     window.choose("Back up now").input(Input::Close).answer_write(refused(Code::PasswordNeeded, ""));
-    assert!(window.app.notice().unwrap().starts_with("Not saved: start a backup."));
+    assert!(window.app.notice().unwrap().starts_with("Not saved: Start a backup."));
 }
 
 /// Answers the request for the URL of a backup, and returns the serial of the job that the program gets.
@@ -299,7 +299,7 @@ fn backup_is_downloaded_after_the_password() {
     let mut window = showing(&cluster(BackupState::Off));
     assert_eq!(enter_password(window.choose("Download a backup")), "Download a backup of everybody's messages.");
     let serial = locate(&mut window);
-    assert!(window.has(strings::PREPARING_BACKUP) && !window.has("Download a backup"));
+    assert!(window.has(strings::PREPARING_BACKUP.tr()) && !window.has("Download a backup"));
     assert!(window.input(files::Input::Progress(serial, 2_500_000)).has("Downloading the backup: 2.5 MB so far."));
     assert!(window.input(files::Input::Ended(serial, Ended::Done(Some("/b.zip".into())))).has("Saved as /b.zip"));
 }

@@ -92,9 +92,9 @@ fn account_deletion_shows_the_loss_before_confirming() {
 #[test]
 fn device_list_says_that_it_is_loading_and_only_then_that_it_has_failed() {
     let mut window = in_settings();
-    assert_eq!(settings(&window).devices(), Err(strings::LOADING));
+    assert_eq!(settings(&window).devices(), Err(strings::LOADING.tr()));
     window.answer(lists_devices, offline());
-    assert_eq!(settings(&window).devices(), Err(strings::LIST_OFFLINE));
+    assert_eq!(settings(&window).devices(), Err(strings::LIST_OFFLINE.tr()));
 }
 
 #[test]
@@ -130,10 +130,10 @@ fn push_page_does_not_report_an_old_failure_after_a_reconnect() {
     let reads_push = |command: &Command| matches!(command.as_read(), Some(Request::Push(_)));
     let mut window = in_settings();
     window.input(Screen::Push).receive([disconnected()]).answer_all(reads_push, &offline());
-    assert!(window.has(strings::LIST_OFFLINE));
+    assert!(window.has(strings::LIST_OFFLINE.tr()));
 
     // The subscription is read again only after the device has caught up.
     window.receive([Delta::Cursor { cursor: 1, synced: false }, link(LinkState::Online)]);
     assert!(!window.all_asked().any(reads_push));
-    assert_eq!(window.labels(), [strings::LOADING]);
+    assert_eq!(window.labels(), [strings::LOADING.tr()]);
 }

@@ -133,7 +133,7 @@ fn replies_in_memory_are_shown_without_a_request() {
     assert_eq!(window.chat().replies(RowId::Message(1)).unwrap().label, "2 replies");
     assert_eq!(window.chat().show_thread(RowId::Message(3)), None);
 
-    window.choose_in_row_menu(RowId::Message(2), strings::VIEW_THREAD);
+    window.choose_in_row_menu(RowId::Message(2), strings::VIEW_THREAD.tr());
     assert!(window.asked().is_empty());
     assert_eq!(numbers(&window), [1, 2, 4, 5]);
     assert_eq!(window.chat().divider(), "3 replies");
@@ -160,7 +160,7 @@ fn thread_shows_only_its_own_new_and_unsent_messages() {
 fn missing_replies_are_found_by_search_and_loaded_in_pages() {
     let history = History::new(2_000, [(5, 1), (9, 1), (700, 1), (1_200, 700)]);
     let mut window = history.thread_on_servers();
-    assert!(window.chat().subtitle().ends_with(strings::LOADING));
+    assert!(window.chat().subtitle().ends_with(strings::LOADING.tr()));
     assert_eq!(history.serve(&mut window), 5, "two searches, and one page for the replies that are close together");
     assert_eq!(numbers(&window), [1, 5, 9, 700, 1_200]);
     assert!(!window.chat().subtitle().contains('·'));
@@ -194,7 +194,7 @@ fn replies_that_need_a_connection_are_loaded_once_it_is_back() {
             window.answer(loads_replies, Ok(history.search(1, 0)));
         }
         window.receive([disconnected()]).answer(loads_replies, outcome);
-        assert!(window.chat().subtitle().ends_with(strings::REPLIES_MISSING));
+        assert!(window.chat().subtitle().ends_with(strings::REPLIES_MISSING.tr()));
         assert_eq!(history.serve(&mut window), 0);
 
         history.serve(window.receive([link(LinkState::Online)]));
@@ -209,7 +209,7 @@ fn very_long_thread_is_bounded_and_says_so() {
     let mut window = flat.thread_on_servers();
     assert_eq!(flat.serve(&mut window), 40);
     assert_eq!(numbers(&window)[1..], Vec::from_iter(2_001..=3_000));
-    assert!(window.chat().subtitle().ends_with(strings::REPLIES_OMITTED));
+    assert!(window.chat().subtitle().ends_with(strings::REPLIES_OMITTED.tr()));
 }
 
 #[test]

@@ -115,7 +115,7 @@ fn late_sync_leaves_a_user_who_has_moved_on_where_they_are() {
 #[test]
 fn user_without_a_room_is_welcomed_and_not_moved_to_a_later_one() {
     let mut window = signed_up(None);
-    assert!(window.receive([SYNCED]).app.welcome().unwrap().text.ends_with(strings::WAYS_TO_BEGIN));
+    assert!(window.receive([SYNCED]).app.welcome().unwrap().text.ends_with(strings::WAYS_TO_BEGIN.tr()));
     assert_eq!(window.receive([room(Role::Member, lab())]).app.conversation(), None);
 }
 
@@ -132,7 +132,7 @@ fn empty_room_shows_its_name_and_topic() {
 fn first_administrator_names_the_organisation_and_gets_the_checklist() {
     let mut window = first_administrator();
     assert_eq!(window.app.panel().screen(), Some(&Screen::FirstRun));
-    assert_eq!(window.submit(Field::Name).status(), strings::ENTER_AN_ORGANISATION);
+    assert_eq!(window.submit(Field::Name).status(), strings::ENTER_AN_ORGANISATION.tr());
     window.fill(Field::Name, " Fjord School ").submit(Field::Name).answer_write(offline());
     assert_eq!(window.form().fields[0].value, " Fjord School ");
 
@@ -155,14 +155,14 @@ fn late_replies_do_not_pull_the_administrator_into_the_setup() {
 #[test]
 fn steps_tick_themselves_and_the_reminder_ends_with_the_last() {
     let mut window = first_administrator();
-    assert_eq!(ticks(window.choose(strings::SKIP_FOR_NOW)), [false; 4]);
+    assert_eq!(ticks(window.choose(strings::SKIP_FOR_NOW.tr())), [false; 4]);
     answer_about(&mut window, "Fjord School");
     window.receive([room(Role::Owner, RoomSettings { size: 2, changed: 6, ..lab() })]);
     assert_eq!(ticks(window.receive([Delta::Nodes(vec![Node::default(); 2])])), [true, true, false, false]);
     assert_eq!(ticks(window.receive([Delta::Nodes(vec![Node::default(); 3])])), [true, true, true, false]);
     assert!(window.app.welcome().is_some());
 
-    window.choose(strings::PASSPHRASE_STEP).choose(strings::PASSPHRASE_CONFIRMATION);
+    window.choose(strings::PASSPHRASE_STEP.tr()).choose(strings::PASSPHRASE_CONFIRMATION.tr());
     assert_eq!(window.asked(), [&Command::SetSetupFlag(SetupFlag::PassphraseKept, true)]);
     assert_eq!(ticks(window.receive([Delta::Record(SetupFlag::PassphraseKept.record(true))])), [true; 4]);
     assert!(window.app.welcome().is_none());
@@ -171,9 +171,9 @@ fn steps_tick_themselves_and_the_reminder_ends_with_the_last() {
 #[test]
 fn dismissed_checklist_is_found_under_administration() {
     let mut window = first_administrator();
-    window.choose(strings::SKIP_FOR_NOW).choose(strings::HIDE_CHECKLIST);
+    window.choose(strings::SKIP_FOR_NOW.tr()).choose(strings::HIDE_CHECKLIST.tr());
     assert!(window.asked().contains(&&Command::SetSetupFlag(SetupFlag::Reminder, false)));
     window.receive([Delta::Record(SetupFlag::Reminder.record(false))]);
     assert!(window.app.conversation() == Some(CHAT) && window.app.welcome().is_none());
-    assert_eq!(ticks(window.input(Screen::Admin).choose(strings::SETUP_CHECKLIST)).len(), 4);
+    assert_eq!(ticks(window.input(Screen::Admin).choose(strings::SETUP_CHECKLIST.tr())).len(), 4);
 }

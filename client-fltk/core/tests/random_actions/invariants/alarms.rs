@@ -31,12 +31,14 @@ pub(crate) enum AlarmDeed {
 
 /// The answer that a reader expects from a button with this label.
 pub(crate) fn answer_called(label: &str) -> Option<AlarmAnswer> {
-    match label {
-        strings::I_AM_SAFE | strings::MARK_SAFE => Some(AlarmAnswer::Safe),
-        strings::I_NEED_HELP | strings::MARK_NEEDS_HELP => Some(AlarmAnswer::NeedsHelp),
-        strings::I_AM_ON_IT => Some(AlarmAnswer::OnIt),
-        _ => None,
-    }
+    let answers = [
+        (strings::I_AM_SAFE, AlarmAnswer::Safe),
+        (strings::MARK_SAFE, AlarmAnswer::Safe),
+        (strings::I_NEED_HELP, AlarmAnswer::NeedsHelp),
+        (strings::MARK_NEEDS_HELP, AlarmAnswer::NeedsHelp),
+        (strings::I_AM_ON_IT, AlarmAnswer::OnIt),
+    ];
+    answers.into_iter().find(|(text, _)| text.tr() == label).map(|(_, answer)| answer)
 }
 
 /// Checks a command against what is `meant`, which permits only one.

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use client_core::app::strings;
 use client_core::command::{Command, Event, Ticket};
 use client_core::model::{Delta, LinkState};
+use i18n::Text;
 use wire::names::Pattern;
 use wire::search::Query;
 use wire::v2::Request;
@@ -14,7 +15,7 @@ use crate::screen::{Area, Content, FieldId, Item, Kind, Layout};
 use crate::window::Window;
 
 /// Texts that say that a list is empty, each with the name of the request that would know.
-const EMPTY: [(&str, &str); 21] = [
+const EMPTY: [(Text, &str); 21] = [
     (strings::NO_MATCHES, "users"),
     (strings::NO_MATCHES, "rooms"),
     (strings::NOBODY_ELSE, "users"),
@@ -39,7 +40,7 @@ const EMPTY: [(&str, &str); 21] = [
 ];
 
 /// Texts that say that a list lacks a connection.
-const OFFLINE: [&str; 2] = [strings::LIST_OFFLINE, strings::SEARCH_OFFLINE];
+const OFFLINE: [Text; 2] = [strings::LIST_OFFLINE, strings::SEARCH_OFFLINE];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Progress {
@@ -145,9 +146,9 @@ impl Lists {
                 && named.next_back().is_some_and(|read| read.progress == Progress::InFlight)
         };
         for label in items.iter().map(|item| &*item.label) {
-            let is_false = EMPTY.iter().any(|&(claim, name)| label == claim && is_unknown(name))
-                || (label == strings::NO_CONVERSATIONS_YET && !self.has_synced)
-                || (OFFLINE.contains(&label)
+            let is_false = EMPTY.iter().any(|&(claim, name)| label == claim.tr() && is_unknown(name))
+                || (label == strings::NO_CONVERSATIONS_YET.tr() && !self.has_synced)
+                || (OFFLINE.map(Text::tr).contains(&label)
                     && self.is_online
                     && !reads.is_empty()
                     && reads.iter().all(|read| read.progress == Progress::InFlight));

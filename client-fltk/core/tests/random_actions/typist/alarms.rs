@@ -12,7 +12,7 @@ impl Typist {
     /// Raises an alarm, and goes on to its roll call.
     pub(super) fn raise_an_alarm(&mut self) -> Outcome {
         self.open_listed(OWN_ROOM)?;
-        self.click(Area::Header, strings::RAISE_ALARM_ITEM)?;
+        self.click(Area::Header, strings::RAISE_ALARM_ITEM.tr())?;
         // The user has meant nothing by a key that repeats, however late.
         if self.rng.bool() {
             self.pause()?;
@@ -22,7 +22,7 @@ impl Typist {
         self.pause()?;
         self.insist(self.deed_of_enter(), &Action::Enter)?;
         self.settle()?;
-        self.click(Area::Alarms, strings::ROLL_CALL)?;
+        self.click(Area::Alarms, strings::ROLL_CALL.tr())?;
         self.settle()?;
         self.play_the_monkey()
     }
@@ -54,22 +54,23 @@ impl Typist {
 
     /// What somebody who reads the screen means by pressing an item, if that concerns an alarm.
     pub(super) fn deed_of(&self, item: &Item) -> Option<AlarmDeed> {
+        let is_one_of = |labels: [i18n::Text; 2]| labels.iter().any(|label| label.tr() == item.label);
         match (item.kind, &*item.label) {
             (Kind::Answer { room, number, is_noticed: true, .. }, label) => {
                 Some(AlarmDeed::Answer { room, number, answer: answer_called(label)? })
             }
-            (Kind::Button, strings::RAISE_ALARM | strings::START_DRILL) => Some(AlarmDeed::Raise {
+            (Kind::Button, _) if is_one_of([strings::RAISE_ALARM, strings::START_DRILL]) => Some(AlarmDeed::Raise {
                 room: self.layout().conversation_id?,
                 text: self.layout().text(FieldId::Panel(0))?.trim().to_owned(),
-                is_drill: item.label == strings::START_DRILL,
+                is_drill: item.label == strings::START_DRILL.tr(),
             }),
-            (Kind::Button, strings::MARK_SAFE | strings::MARK_NEEDS_HELP) => {
+            (Kind::Button, _) if is_one_of([strings::MARK_SAFE, strings::MARK_NEEDS_HELP]) => {
                 let items = self.world.window.items(Area::Panel);
                 let username = items.iter().find_map(|item| item.detail.strip_prefix('@'))?;
                 let user = self.world.driver.cluster.user_named(username)?;
                 Some(AlarmDeed::AnswerFor { user, answer: answer_called(&item.label)? })
             }
-            (Kind::Button, strings::END_ALARM | strings::END_DRILL) => Some(AlarmDeed::End),
+            (Kind::Button, _) if is_one_of([strings::END_ALARM, strings::END_DRILL]) => Some(AlarmDeed::End),
             _ => None,
         }
     }

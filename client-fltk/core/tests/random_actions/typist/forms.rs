@@ -83,19 +83,19 @@ impl Typist {
     /// Creates an invitation, which needs the password, and either enters that or turns to something else.
     pub(super) fn invite_people(&mut self) -> Outcome {
         self.open_form(Form::Invitation)?;
-        self.click(Area::Panel, strings::CREATE_LINK)?;
+        self.click(Area::Panel, strings::CREATE_LINK.tr())?;
         if self.rng.bool() {
             self.go_elsewhere()?;
         }
         self.settle()?;
         if !self.is_asked_for_password() {
-            self.click(Area::Frame, strings::CONTINUE)?;
+            self.click(Area::Frame, strings::CONTINUE.tr())?;
         }
         self.enter_password()
     }
 
     pub(super) fn is_asked_for_password(&self) -> bool {
-        self.world.window.items(Area::Panel).iter().any(|item| item.label == strings::PASSWORD_NEEDED)
+        self.world.window.items(Area::Panel).iter().any(|item| item.label == strings::PASSWORD_NEEDED.tr())
     }
 
     pub(super) fn enter_password(&mut self) -> Outcome {
@@ -114,7 +114,7 @@ impl Typist {
     pub(super) fn go_elsewhere(&mut self) -> Outcome {
         match self.rng.u8(..6) {
             0 => self.click(Area::Frame, "Chats"),
-            1 => self.click(Area::Frame, strings::BROWSE_ROOMS),
+            1 => self.click(Area::Frame, strings::BROWSE_ROOMS.tr()),
             2 => self.act(Action::Shortcut(Shortcut::Help)),
             3 => self.act(Action::Shortcut(Shortcut::Step(1))),
             _ => {
@@ -134,14 +134,14 @@ impl Typist {
             Form::NewRoom => self.act(Action::Shortcut(Shortcut::NewRoom))?,
             Form::RoomSettings => {
                 self.open_listed(OWN_ROOM)?;
-                self.click(Area::Header, strings::ROOM_SETTINGS)?;
+                self.click(Area::Header, strings::ROOM_SETTINGS.tr())?;
             }
             Form::Report => {
                 self.open_listed(OWN_ROOM)?;
-                self.click(Area::Header, strings::REPORT_ROOM_ITEM)?;
+                self.click(Area::Header, strings::REPORT_ROOM_ITEM.tr())?;
             }
-            Form::Profile => self.click(Area::Frame, strings::PICTURE_AND_STATUS)?,
-            Form::Invitation => self.click(Area::Frame, strings::INVITE_PEOPLE)?,
+            Form::Profile => self.click(Area::Frame, strings::PICTURE_AND_STATUS.tr())?,
+            Form::Invitation => self.click(Area::Frame, strings::INVITE_PEOPLE.tr())?,
             Form::Settings => self.click(Area::Frame, "Settings")?,
         }
         let field = if matches!(form, Form::Settings) { FieldId::Nickname } else { FieldId::Panel(0) };

@@ -97,7 +97,7 @@ impl Typist {
 
     pub(super) fn reply(&mut self) -> Outcome {
         let party = self.open_listed("")?;
-        let number = self.choose_for_message(strings::REPLY)?;
+        let number = self.choose_for_message(strings::REPLY.tr())?;
         let mut aim = self.aim_at_composer(Addressee::Party(party));
         self.type_word(&mut aim)?;
         self.send(&mut aim, Mode::Reply(number))
@@ -106,7 +106,7 @@ impl Typist {
     /// Writes a word in a thread, and sends it there, or after closing the thread, or after a restart.
     pub(super) fn write_in_a_thread(&mut self) -> Outcome {
         let party = self.open_listed("")?;
-        self.choose_for_message(strings::VIEW_THREAD)?;
+        self.choose_for_message(strings::VIEW_THREAD.tr())?;
         let mode = self.layout().mode.ok_or(Abandoned)?;
         let mut aim = self.aim_at_composer(Addressee::Party(party));
         self.type_word(&mut aim)?;
@@ -126,9 +126,9 @@ impl Typist {
     pub(super) fn pick_an_emoji(&mut self) -> Outcome {
         let to = self.open_composer()?.to.ok_or(Abandoned)?;
         if self.rng.bool() {
-            self.click(Area::Header, strings::EMOJI)?;
+            self.click(Area::Header, strings::EMOJI.tr())?;
         } else {
-            self.choose_for_message(strings::REACT_ITEM)?;
+            self.choose_for_message(strings::REACT_ITEM.tr())?;
         }
         self.type_text(&mut self.aim_at(FieldId::Emoji), "fox")?;
         self.act(Action::Enter)?;
@@ -163,18 +163,18 @@ impl Typist {
 
     fn open_description(&mut self, name: &str) -> Outcome {
         let (index, _) =
-            self.find(Area::AboveComposer, |item| item.label == strings::DESCRIBE && item.detail == name)?;
+            self.find(Area::AboveComposer, |item| item.label == strings::DESCRIBE.tr() && item.detail == name)?;
         self.act(Action::Click(Area::AboveComposer, index))
     }
 
     /// Edits a message, and either sends the edit or turns to something else.
     pub(super) fn edit(&mut self) -> Outcome {
         let party = self.open_listed("")?;
-        let number = self.choose_for_message(strings::EDIT_MESSAGE)?;
+        let number = self.choose_for_message(strings::EDIT_MESSAGE.tr())?;
         let mut aim = self.aim_at_composer(Addressee::Party(party));
         self.type_word(&mut aim)?;
         match self.rng.u8(..5) {
-            0 => self.choose_for_message(strings::REPLY).map(drop),
+            0 => self.choose_for_message(strings::REPLY.tr()).map(drop),
             1 => self.act(Action::Escape),
             2 => self.go_elsewhere(),
             _ => self.send(&mut aim, Mode::Edit(number)),

@@ -182,14 +182,14 @@ impl Typist {
     fn accept_loss(&mut self) {
         let layout = self.layout().clone();
         let question = layout.place.question.as_deref().unwrap_or_default();
-        if question == strings::DISCARD_EDIT_PROMPT {
+        if question == strings::DISCARD_EDIT_PROMPT.tr() {
             self.world.intents.give_up(layout.text(FieldId::Composer).unwrap_or_default());
         }
         if layout.is_stand_in {
             self.world.intents.give_up_awaited();
             self.world.intents.give_up(layout.text(FieldId::Panel(0)).unwrap_or_default());
         }
-        if question == strings::REMOVE_ROOM_AND_TEXT_PROMPT {
+        if question == strings::REMOVE_ROOM_AND_TEXT_PROMPT.tr() {
             self.world.intents.forgive();
         }
     }

@@ -110,11 +110,11 @@ impl Typist {
         match area {
             Area::Panel => self.name_item(&item),
             _ if item.kind == Kind::File => self.world.intents.withdraw_file(&item.label),
-            _ if item.label == strings::REMOVE_LAST_FILE => {
+            _ if item.label == strings::REMOVE_LAST_FILE.tr() => {
                 let last = self.world.window.items(Area::AboveComposer).pop().ok_or(Abandoned)?;
                 self.world.intents.withdraw_file(&last.label);
             }
-            _ if item.label == strings::SEND_TEXT_FIRST => {
+            _ if item.label == strings::SEND_TEXT_FIRST.tr() => {
                 let party = self.world.open_party().ok_or(Abandoned)?;
                 self.world.intents.put_texts_first(party);
             }
@@ -194,7 +194,7 @@ impl Typist {
     fn name_item(&mut self, item: &Item) {
         let cluster = &self.world.driver.cluster;
         let mut parties = cluster.parties_called(&item.label);
-        if item.label == strings::NOTES_TO_SELF {
+        if item.label == strings::NOTES_TO_SELF.tr() {
             parties.push(Party::User(cluster.me()));
         }
         parties.into_iter().for_each(|party| self.name_for_anything(party));

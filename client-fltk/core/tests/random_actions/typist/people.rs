@@ -18,13 +18,13 @@ impl Typist {
         self.open_listed("")?;
         let source = self.layout().conversation_id.ok_or(Abandoned)?;
         if self.rng.u8(..3) == 0 {
-            self.choose_for_message(strings::SELECT_MESSAGE)?;
-            self.choose_for_message(strings::SELECT_MESSAGE)?;
-            self.click(Area::Header, strings::FORWARD_ITEM)?;
+            self.choose_for_message(strings::SELECT_MESSAGE.tr())?;
+            self.choose_for_message(strings::SELECT_MESSAGE.tr())?;
+            self.click(Area::Header, strings::FORWARD_ITEM.tr())?;
             // A selection of notices cannot be forwarded.
             self.layout().place.panel.ok_or(Abandoned)?;
         } else {
-            self.choose_for_message(strings::FORWARD_ITEM)?;
+            self.choose_for_message(strings::FORWARD_ITEM.tr())?;
         }
         if self.rng.bool() {
             self.pause()?;
@@ -41,7 +41,7 @@ impl Typist {
     pub(super) fn add_people(&mut self) -> Outcome {
         self.open_listed(OWN_ROOM)?;
         let room = self.layout().conversation_id.ok_or(Abandoned)?;
-        self.click(Area::Header, strings::ADD_PEOPLE)?;
+        self.click(Area::Header, strings::ADD_PEOPLE.tr())?;
         for _ in 0..self.rng.usize(1..=2) {
             self.enter_a_name(Deed::Add(room))?;
         }
@@ -51,28 +51,28 @@ impl Typist {
     pub(super) fn remove_a_member(&mut self) -> Outcome {
         self.open_listed(OWN_ROOM)?;
         let room = self.layout().conversation_id.ok_or(Abandoned)?;
-        self.click(Area::Header, strings::MEMBERS)?;
+        self.click(Area::Header, strings::MEMBERS.tr())?;
         self.settle()?;
         let (index, member) = self.find(Area::Panel, |item| item.kind == Kind::Entry)?;
         for party in self.world.driver.cluster.parties_called(&member.label) {
             self.world.intents.name(Deed::ChangeRole(room), party);
         }
         self.act(Action::Click(Area::Panel, index))?;
-        self.click(Area::Panel, strings::REMOVE_FROM_ROOM_ITEM)?;
+        self.click(Area::Panel, strings::REMOVE_FROM_ROOM_ITEM.tr())?;
         self.pause()?;
-        self.click(Area::Panel, strings::REMOVE)
+        self.click(Area::Panel, strings::REMOVE.tr())
     }
 
     /// Names two people, starts the group, and writes to it at once.
     pub(super) fn start_a_group(&mut self) -> Outcome {
-        self.click(Area::Frame, strings::NEW_GROUP)?;
+        self.click(Area::Frame, strings::NEW_GROUP.tr())?;
         for _ in 0..2 {
             self.enter_a_name(Deed::Include)?;
         }
         // The button is disabled while a name is being looked up.
         self.settle()?;
         let after = self.world.driver.cluster.last_id;
-        self.click(Area::Panel, strings::START_GROUP)?;
+        self.click(Area::Panel, strings::START_GROUP.tr())?;
         self.write_blindly(Addressee::NewRoom { after })
     }
 

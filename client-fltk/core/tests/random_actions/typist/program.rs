@@ -45,7 +45,7 @@ impl Typist {
 
     pub(super) fn log_out(&mut self) -> Outcome {
         self.click(Area::Frame, "Settings")?;
-        self.click(Area::Settings, strings::LOG_OUT)?;
+        self.click(Area::Settings, strings::LOG_OUT.tr())?;
         self.answer(Kind::Confirm)?;
         Err(Abandoned)
     }
@@ -57,7 +57,7 @@ impl Typist {
                 return;
             }
             let must_delete = !self.world.driver.model.is_empty() || self.rng.bool();
-            if must_delete && let Ok((index, _)) = self.find(Area::Login, |item| item.label == strings::LOG_OUT) {
+            if must_delete && let Ok((index, _)) = self.find(Area::Login, |item| item.label == strings::LOG_OUT.tr()) {
                 self.world.perform(&Action::Click(Area::Login, index));
                 self.confirm_until(|typist| typist.layout().place.question.is_none());
             }

@@ -4,7 +4,7 @@ use crate::app::base::{CONFIRM_DELAY_MS, Output};
 use crate::app::context::Context;
 use crate::app::panel::form::{Field, RowKind};
 use crate::app::panel::page::{Content, Event, Page, Press, Row};
-use crate::app::strings;
+use crate::app::strings::{self, Bilingual};
 use crate::icon::Icon;
 
 /// Makes the write once the user has confirmed it, from the state at that time.
@@ -12,7 +12,7 @@ type Change = Box<dyn Fn(Context<'_>, &mut Output) -> Option<Event>>;
 
 pub(in crate::app::panel) struct Confirm {
     title: String,
-    text: String,
+    question: Bilingual,
     warning: Option<String>,
     button: &'static str,
     is_danger: bool,
@@ -24,12 +24,20 @@ pub(in crate::app::panel) struct Confirm {
 impl Confirm {
     pub(in crate::app::panel) fn new(
         title: impl Into<String>,
-        text: impl Into<String>,
+        question: impl Into<Bilingual>,
         button: &'static str,
         change: impl Fn(Context<'_>, &mut Output) -> Option<Event> + 'static,
     ) -> Self {
         let change = Box::new(change);
-        Self { title: title.into(), text: text.into(), warning: None, button, is_danger: false, change, shown_ms: None }
+        Self {
+            title: title.into(),
+            question: question.into(),
+            warning: None,
+            button,
+            is_danger: false,
+            change,
+            shown_ms: None,
+        }
     }
 
     /// Marks the change as one that deletes or takes something away.
@@ -53,7 +61,7 @@ impl Page for Confirm {
     }
 
     fn describe(&self, _: Context<'_>) -> Content {
-        let mut rows = vec![Row::statement(&self.text)];
+        let mut rows = question_rows(&self.question);
         rows.extend(self.warning.as_ref().map(Row::warning));
         rows.extend(confirmation_rows(self.button, self.is_danger));
         Content::rows(rows)
@@ -72,7 +80,14 @@ impl Page for Confirm {
     }
 }
 
+/// A question, and its English text below it if there is one.
+pub(in crate::app::panel) fn question_rows(question: &Bilingual) -> Vec<Row> {
+    let mut rows = vec![Row::statement(&question.text)];
+    rows.extend(question.english.as_ref().map(Row::text));
+    rows
+}
+
 /// The buttons of a confirmation. Cancel comes first and so has focus; otherwise holding Enter would delete a room.
 pub(in crate::app::panel) fn confirmation_rows(button: impl Into<String>, is_danger: bool) -> [Row; 2] {
-    [Row::back(strings::CANCEL), Row::new(RowKind::Button { is_danger }, button).on(Press::Submit)]
+    [Row::back(strings::CANCEL.tr()), Row::new(RowKind::Button { is_danger }, button).on(Press::Submit)]
 }

@@ -91,8 +91,8 @@ pub(in crate::app::panel) fn list_rows(
     let mut rows = Vec::from_iter(entries);
     match (failure, more) {
         (Some(failure), _) => rows.extend(Row::failure(failure)),
-        (None, _) if rows.is_empty() && is_loading => rows.push(Row::text(strings::LOADING)),
-        (None, Some(more)) => rows.push(Row::link(strings::SHOW_MORE, more)),
+        (None, _) if rows.is_empty() && is_loading => rows.push(Row::text(strings::LOADING.tr())),
+        (None, Some(more)) => rows.push(Row::link(strings::SHOW_MORE.tr(), more)),
         (None, None) if rows.is_empty() => rows.push(Row::text(if_empty)),
         (None, None) => {}
     }

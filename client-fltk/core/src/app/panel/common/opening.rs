@@ -100,11 +100,13 @@ impl Page for Opening {
 
     fn describe(&self, _: Context<'_>) -> Content {
         let field = match self.arrival {
-            Arrival::EmptyRoom => FormField::search(strings::ADD_PEOPLE_HINT, &self.typed.rest),
-            Arrival::Group | Arrival::Joined(_) => FormField::new(Field::Message, strings::MESSAGE, &*self.typed.rest),
+            Arrival::EmptyRoom => FormField::search(strings::ADD_PEOPLE_HINT.tr(), &self.typed.rest),
+            Arrival::Group | Arrival::Joined(_) => {
+                FormField::new(Field::Message, strings::MESSAGE.tr(), &*self.typed.rest)
+            }
         };
         let mut rows = Vec::from_iter(self.typed.entered.iter().map(|text| Row::quote(text, "")));
-        rows.extend(self.has_failed().then(|| Row::link(strings::DISCARD_AND_GO_BACK, Self::press(GoBack))));
+        rows.extend(self.has_failed().then(|| Row::link(strings::DISCARD_AND_GO_BACK.tr(), Self::press(GoBack))));
         Content::form(vec![field], rows)
     }
 
@@ -142,7 +144,7 @@ impl Page for Opening {
         Some(match room.filter(|id| cx.model.conversations.contains_key(id)) {
             Some(room) => self.enter(room),
             None if self.typed.is_empty() => Event::Leave(Vec::new()),
-            None => Status::error(strings::CONVERSATION_HIDDEN).into(),
+            None => Status::error(strings::CONVERSATION_HIDDEN.tr()).into(),
         })
     }
 

@@ -118,5 +118,5 @@ impl Picker {
 
 fn unclear(name: &str, has_matches: bool) -> Status {
     let nobody = strings::nobody_has_username(&name);
-    Status::error(if has_matches { format!("{nobody} {}", strings::CHOOSE_FROM_LIST) } else { nobody })
+    Status::error(if has_matches { format!("{nobody} {}", strings::CHOOSE_FROM_LIST.tr()) } else { nobody })
 }

@@ -41,7 +41,7 @@ impl Grant {
     ) -> Event {
         let secret = match out.new_secret() {
             Ok(secret) => secret,
-            Err(why) => return Status::error(strings::random_code_failed(&why)).into(),
+            Err(why) => return Status::error(strings::random_code_failed(&strings::error(&why.to_string()))).into(),
         };
         // A link can be shown again from the list of invitations, and a token cannot.
         let if_abandoned = match self {
@@ -49,9 +49,9 @@ impl Grant {
                 out.act(Action::Cache(CacheUpdate::LinkCode(secret.clone())));
                 None
             }
-            Self::Token { .. } => Some(strings::TOKEN_NOT_SHOWN),
-            Self::Board { .. } => Some(strings::BOARD_KEY_NOT_SHOWN),
-            Self::Webhook => Some(strings::WEBHOOK_NOT_SHOWN),
+            Self::Token { .. } => Some(strings::TOKEN_NOT_SHOWN.tr()),
+            Self::Board { .. } => Some(strings::BOARD_KEY_NOT_SHOWN.tr()),
+            Self::Webhook => Some(strings::WEBHOOK_NOT_SHOWN.tr()),
         };
         let write =
             Write::admin(command(&secret), purpose).closing(closes).showing(SecretPage::new(self, &secret, cx.model));
@@ -92,15 +92,14 @@ impl SecretPage {
     fn about(&self) -> String {
         match &self.grant {
             &Grant::Invitation { uses, expires_ms } => {
-                let people = if uses == 1 { strings::ONE_PERSON.to_owned() } else { strings::up_to_people(&uses) };
-                strings::invitation_link_about(&people, &strings::day_and_time(expires_ms))
+                strings::invitation_link_about(uses, &strings::day_and_time(expires_ms))
             }
             Grant::Reset { username, expires_ms } => {
                 strings::reset_link_about(username, &strings::day_and_time(*expires_ms))
             }
             Grant::Token { username } => strings::token_about(username),
             Grant::Board { username } => strings::board_key_about(username),
-            Grant::Webhook => strings::WEBHOOK_URL_ABOUT.to_owned(),
+            Grant::Webhook => strings::WEBHOOK_URL_ABOUT.to_string(),
         }
     }
 }
@@ -108,38 +107,38 @@ impl SecretPage {
 impl Page for SecretPage {
     fn title(&self, _: Context<'_>) -> String {
         let title = match self.grant {
-            Grant::Invitation { .. } => strings::INVITATION_LINK,
-            Grant::Reset { .. } => strings::PASSWORD_RESET_LINK,
-            Grant::Token { .. } => strings::BOT_TOKEN,
-            Grant::Board { .. } => strings::BOARD_KEY,
-            Grant::Webhook => strings::WEBHOOK_URL,
+            Grant::Invitation { .. } => strings::INVITATION_LINK.tr(),
+            Grant::Reset { .. } => strings::PASSWORD_RESET_LINK.tr(),
+            Grant::Token { .. } => strings::BOT_TOKEN.tr(),
+            Grant::Board { .. } => strings::BOARD_KEY.tr(),
+            Grant::Webhook => strings::WEBHOOK_URL.tr(),
         };
         title.to_owned()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let (name, copy) = match self.grant {
-            Grant::Invitation { .. } | Grant::Reset { .. } => (strings::LINK, strings::COPY_LINK),
-            Grant::Token { .. } => (strings::TOKEN, strings::COPY_TOKEN),
-            Grant::Board { .. } => (strings::BOARD_KEY, strings::COPY_KEY),
-            Grant::Webhook => (strings::URL, strings::COPY_URL),
+            Grant::Invitation { .. } | Grant::Reset { .. } => (strings::LINK.tr(), strings::COPY_LINK.tr()),
+            Grant::Token { .. } => (strings::TOKEN.tr(), strings::COPY_TOKEN.tr()),
+            Grant::Board { .. } => (strings::BOARD_KEY.tr(), strings::COPY_KEY.tr()),
+            Grant::Webhook => (strings::URL.tr(), strings::COPY_URL.tr()),
         };
         let mut rows = vec![
             Row::statement(self.about()),
             Row::quote(&self.text, name),
-            Row::button(if self.is_copied { strings::COPIED } else { copy }, Self::press(CopySecret)),
+            Row::button(if self.is_copied { strings::COPIED.tr() } else { copy }, Self::press(CopySecret)),
         ];
         rows.extend(self.warning.map(Row::warning));
         if matches!(self.grant, Grant::Board { .. }) {
             let servers = Vec::from_iter(cx.model.addresses().iter().map(ToString::to_string)).join(" ");
-            rows.push(Row::text(strings::BOARD_SERVERS_ABOUT));
-            rows.push(Row::quote(&servers, strings::SERVERS));
+            rows.push(Row::text(strings::BOARD_SERVERS_ABOUT.tr()));
+            rows.push(Row::quote(&servers, strings::SERVERS.tr()));
         }
         if matches!(self.grant, Grant::Invitation { .. }) && cx.policy().and_then(invitation_warning).is_some() {
             rows.extend(signup_switch(cx));
         }
-        rows.extend(self.qr.clone().map(|code| Row::new(RowKind::Qr(code), strings::QR_CODE)));
-        rows.push(Row::back(strings::DONE));
+        rows.extend(self.qr.clone().map(|code| Row::new(RowKind::Qr(code), strings::QR_CODE.tr())));
+        rows.push(Row::back(strings::DONE.tr()));
         Content::rows(rows)
     }
 }
@@ -158,14 +157,14 @@ impl Update for SecretPage {
 pub(in crate::app::panel) fn signup_switch(cx: Context<'_>) -> Vec<Row> {
     let Some(policy) = cx.policy() else { return Vec::new() };
     let (text, label) = match invitation_warning(policy) {
-        Some(warning) => (warning, strings::ALLOW_SIGN_UP_BY_INVITATION),
+        Some(warning) => (warning, strings::ALLOW_SIGN_UP_BY_INVITATION.tr()),
         None if policy.value(Setting::Signup) == SignupMode::Open.number() => {
-            (strings::SIGNUP_IS_OPEN, strings::REQUIRE_AN_INVITATION)
+            (strings::SIGNUP_IS_OPEN.tr(), strings::REQUIRE_AN_INVITATION.tr())
         }
         None => return Vec::new(),
     };
     let restrict = Command::set_policy(Setting::Signup, SignupMode::Invitation.number());
-    let purpose = strings::purpose::set(strings::SIGNUP_HEADING, strings::BY_INVITATION);
-    let write = Write::admin(restrict, purpose).reporting(strings::SIGNUP_RESTRICTED);
+    let purpose = strings::purpose::set(strings::SIGNUP_HEADING.tr(), strings::BY_INVITATION.tr());
+    let write = Write::admin(restrict, purpose).reporting(strings::SIGNUP_RESTRICTED.tr());
     vec![Row::warning(text), Row::link(label, write).with_icon(Icon::Lock)]
 }

@@ -8,7 +8,7 @@ use crate::app::describe::invitations::{self, Unusable};
 use crate::app::describe::{conversations, rooms};
 use crate::app::panel::form::Status;
 use crate::app::panel::page::{Content, Event, Page, Row};
-use crate::app::strings;
+use crate::app::strings::{self, Bilingual};
 use crate::command::{Answer, Command};
 use crate::model::{Delta, LinkState, Model};
 use crate::sanitize::isolated;
@@ -18,7 +18,7 @@ use crate::secret::Secret;
 const LINKED_ROOMS_MAX: u64 = 10_000;
 
 fn waiting() -> Content {
-    Content::rows(vec![Row::text(strings::LOADING)])
+    Content::rows(vec![Row::text(strings::LOADING.tr())])
 }
 
 fn give_up(why: impl Into<String>) -> Option<Event> {
@@ -44,7 +44,7 @@ impl ConversationLink {
 
 impl Page for ConversationLink {
     fn title(&self, _: Context<'_>) -> String {
-        strings::OPENING_LINK.to_owned()
+        strings::OPENING_LINK.to_string()
     }
 
     fn describe(&self, _: Context<'_>) -> Content {
@@ -56,7 +56,7 @@ impl Page for ConversationLink {
             return Some(Event::leave_to(Destination::Link(self.place)));
         }
         if matches!(cx.model.link.state, LinkState::Offline { .. } | LinkState::Stopped { .. }) {
-            return give_up(strings::QUOTE_OFFLINE);
+            return give_up(strings::QUOTE_OFFLINE.tr());
         }
         if cx.model.synced && !self.rooms.is_waiting() {
             self.ask_rooms(0, out);
@@ -71,14 +71,14 @@ impl Page for ConversationLink {
     fn handle_reply(&mut self, reply: &mut Reply, _: Context<'_>, out: &mut Output) -> Option<Event> {
         let (skip, rooms) = match self.rooms.claim(reply)? {
             (skip, Ok(Answer::Rooms(rooms))) => (skip, rooms),
-            (_, Ok(_)) => return give_up(strings::CONVERSATION_HIDDEN),
+            (_, Ok(_)) => return give_up(strings::CONVERSATION_HIDDEN.tr()),
             (_, Err(failure)) => return give_up(strings::failure(&failure)),
         };
         if let Some(room) = rooms.items.iter().find(|room| room.conversation == self.place.conversation) {
             return Some(Event::leave_to(Destination::Screen(Screen::preview(room))));
         }
         if !rooms.more || rooms.items.is_empty() || skip >= LINKED_ROOMS_MAX {
-            return give_up(strings::CONVERSATION_HIDDEN);
+            return give_up(strings::CONVERSATION_HIDDEN.tr());
         }
         self.ask_rooms(skip + rooms.items.len() as u64, out);
         None
@@ -105,7 +105,7 @@ impl CodeLink {
 
 impl Page for CodeLink {
     fn title(&self, _: Context<'_>) -> String {
-        strings::OPENING_LINK.to_owned()
+        strings::OPENING_LINK.to_string()
     }
 
     fn describe(&self, _: Context<'_>) -> Content {
@@ -147,10 +147,11 @@ impl Page for CodeLink {
 
 /// The question whether to join the rooms of an invitation.
 fn accept(code: Secret, invitation: &Invitation, model: &Model) -> Confirm {
-    let names = invitation.room_names.iter().filter(|name| !name.is_empty()).map(|name| isolated(name));
-    let question = strings::accept_question(&Vec::from_iter(names).join(", "), &model.name(model.me()));
+    let names = Vec::from_iter(invitation.room_names.iter().filter(|name| !name.is_empty()).map(|name| isolated(name)))
+        .join(", ");
+    let question = Bilingual::of(|| strings::accept_question(&names, &model.name(model.me())));
     let rooms = invitation.conversations.clone();
-    Confirm::new(strings::YOU_ARE_INVITED, question, strings::JOIN, move |_, _| {
-        Some(Event::push(Opening::new(strings::JOINING, Command::accept(&code), Arrival::Joined(rooms.clone()))))
+    Confirm::new(strings::YOU_ARE_INVITED.tr(), question, strings::JOIN.tr(), move |_, _| {
+        Some(Event::push(Opening::new(strings::JOINING.tr(), Command::accept(&code), Arrival::Joined(rooms.clone()))))
     })
 }

@@ -55,6 +55,7 @@ pub(super) fn page_of(screen: &Screen, open: Option<u64>, cx: Context<'_>) -> Op
         Screen::LinkDevice => Box::new(account::LinkDevice::default()),
         Screen::PasswordReset(time_ms) => Box::new(account::ResetWarning { time_ms }),
         Screen::ConfirmIdentity => Box::new(account::ConfirmIdentity::default()),
+        Screen::Language => Box::new(account::Language),
         Screen::Help => Box::new(account::Help),
 
         Screen::Admin => Box::new(admin::Home),

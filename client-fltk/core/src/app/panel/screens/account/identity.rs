@@ -23,27 +23,30 @@ pub(in crate::app::panel) struct ConfirmIdentity {
 
 impl Page for ConfirmIdentity {
     fn title(&self, _: Context<'_>) -> String {
-        strings::CONFIRM_IDENTITY_TITLE.to_owned()
+        strings::CONFIRM_IDENTITY_TITLE.to_string()
     }
 
     fn lead(&self, cx: Context<'_>) -> Option<String> {
-        cx.held.request().map(|request| strings::sentence(&request.purpose))
+        cx.held.request().map(|request| request.purpose.clone())
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let mut fields = Vec::new();
         let (instruction, button) = if cx.method() == Method::Provider {
-            (strings::PROVIDER_LOGIN_NEEDED, Row::button(strings::LOG_IN_AGAIN, Action::Confirm(Confirmation::LogIn)))
+            (
+                strings::PROVIDER_LOGIN_NEEDED.tr(),
+                Row::button(strings::LOG_IN_AGAIN.tr(), Action::Confirm(Confirmation::LogIn)),
+            )
         } else {
-            fields.push(FormField::new(Field::Password, strings::OWN_PASSWORD, &*self.password));
-            (strings::PASSWORD_NEEDED, Row::button(strings::CONTINUE, Press::Submit))
+            fields.push(FormField::new(Field::Password, strings::OWN_PASSWORD.tr(), &*self.password));
+            (strings::PASSWORD_NEEDED.tr(), Row::button(strings::CONTINUE.tr(), Press::Submit))
         };
-        let rows = vec![Row::text(instruction), Row::back(strings::CANCEL), button];
+        let rows = vec![Row::text(instruction), Row::back(strings::CANCEL.tr()), button];
 
         let status = if self.is_accepted {
-            Some(Status::info(strings::PASSWORD_ACCEPTED))
+            Some(Status::info(strings::PASSWORD_ACCEPTED.tr()))
         } else {
-            self.request.is_waiting().then(|| Status::info(strings::ONE_MOMENT))
+            self.request.is_waiting().then(|| Status::info(strings::ONE_MOMENT.tr()))
         };
         Content { status, ..Content::form(fields, rows) }
     }

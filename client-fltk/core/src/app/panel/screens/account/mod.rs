@@ -2,12 +2,14 @@
 
 mod help;
 mod identity;
+mod language;
 mod notifications;
 mod profile;
 mod security;
 
 pub(super) use help::Help;
 pub(super) use identity::ConfirmIdentity;
+pub(super) use language::Language;
 pub(super) use notifications::{LockedPhone, Notifications, QuietHours};
 pub(super) use profile::Profile;
 pub(super) use security::{LinkDevice, RecoveryCodes, ResetWarning, TwoFactor};

@@ -19,7 +19,7 @@ pub(in crate::app::panel) struct Notifications;
 
 impl Page for Notifications {
     fn title(&self, _: Context<'_>) -> String {
-        strings::NOTIFICATIONS.to_owned()
+        strings::NOTIFICATIONS.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
@@ -27,9 +27,9 @@ impl Page for Notifications {
         let mut rows =
             Vec::from(switches.map(|switch| Row::switch(switch.label, switch.detail, switch.is_on, switch.toggle)));
         rows.extend([
-            Row::item(strings::QUIET_HOURS, "", Screen::QuietHours).tagged(quiet_hours::summary(cx.model), false),
-            Row::item(strings::LOCKED_PHONE, "", Screen::Push).tagged(cx.cache.push.summary(), false),
-            Row::text(strings::NOTIFICATIONS_ABOUT),
+            Row::item(strings::QUIET_HOURS.tr(), "", Screen::QuietHours).tagged(quiet_hours::summary(cx.model), false),
+            Row::item(strings::LOCKED_PHONE.tr(), "", Screen::Push).tagged(cx.cache.push.summary(), false),
+            Row::text(strings::NOTIFICATIONS_ABOUT.tr()),
         ]);
         Content::rows(rows)
     }
@@ -56,23 +56,23 @@ impl QuietHours {
 
 impl Page for QuietHours {
     fn title(&self, _: Context<'_>) -> String {
-        strings::QUIET_HOURS.to_owned()
+        strings::QUIET_HOURS.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let is_on = quiet_hours::of(cx.model).is_some();
         let fields = vec![
-            FormField::new(Field::Start, strings::QUIET_FROM, self.start(cx.model)),
-            FormField::new(Field::End, strings::QUIET_UNTIL, self.end(cx.model)),
+            FormField::new(Field::Start, strings::QUIET_FROM.tr(), self.start(cx.model)),
+            FormField::new(Field::End, strings::QUIET_UNTIL.tr(), self.end(cx.model)),
         ];
         let mut rows = vec![
-            Row::button(if is_on { strings::SAVE } else { strings::TURN_ON }, Press::Submit),
-            Row::text(strings::QUIET_HOURS_ABOUT),
+            Row::button(if is_on { strings::SAVE.tr() } else { strings::TURN_ON.tr() }, Press::Submit),
+            Row::text(strings::QUIET_HOURS_ABOUT.tr()),
         ];
         if is_on {
             rows.push(Row::link(
-                strings::TURN_OFF,
-                Write::new(quiet_hours::set(0, 0, cx.now_ms)).reporting(strings::SAVED),
+                strings::TURN_OFF.tr(),
+                Write::new(quiet_hours::set(0, 0, cx.now_ms)).reporting(strings::SAVED.tr()),
             ));
         }
         Content::form(fields, rows)
@@ -92,10 +92,10 @@ impl Page for QuietHours {
         let end = quiet_hours::parse(&self.end(cx.model));
         Some(match (start, end) {
             (Some(start), Some(end)) if start != end => {
-                Write::new(quiet_hours::set(start, end, cx.now_ms)).reporting(strings::SAVED).into()
+                Write::new(quiet_hours::set(start, end, cx.now_ms)).reporting(strings::SAVED.tr()).into()
             }
-            (None, _) => Status::error_in(Field::Start, strings::ENTER_TWO_TIMES).into(),
-            (Some(_), _) => Status::error_in(Field::End, strings::ENTER_TWO_TIMES).into(),
+            (None, _) => Status::error_in(Field::Start, strings::ENTER_TWO_TIMES.tr()).into(),
+            (Some(_), _) => Status::error_in(Field::End, strings::ENTER_TWO_TIMES.tr()).into(),
         })
     }
 
@@ -112,7 +112,7 @@ pub(in crate::app::panel) struct LockedPhone;
 
 impl Page for LockedPhone {
     fn title(&self, _: Context<'_>) -> String {
-        strings::LOCKED_PHONE.to_owned()
+        strings::LOCKED_PHONE.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
@@ -124,13 +124,13 @@ impl Page for LockedPhone {
         let mut rows = vec![Row::statement(push_state(cluster, cx))];
         if cluster.ntfy {
             let toggle = Action::Cache(CacheUpdate::UseNtfy(!has_topic));
-            rows.push(Row::switch(strings::USE_NTFY, strings::USE_NTFY_ABOUT, has_topic, toggle));
+            rows.push(Row::switch(strings::USE_NTFY.tr(), strings::USE_NTFY_ABOUT.tr(), has_topic, toggle));
         }
         if push.is_on() {
             if cx.are_notifications_paused() {
-                rows.push(Row::warning(strings::PUSH_PAUSED));
+                rows.push(Row::warning(strings::PUSH_PAUSED.tr()));
             }
-            rows.push(Row::button(strings::SEND_TEST, Action::Cache(CacheUpdate::TestPush)));
+            rows.push(Row::button(strings::SEND_TEST.tr(), Action::Cache(CacheUpdate::TestPush)));
         }
         rows.extend(ntfy_rows(&cluster.topic, cx).unwrap_or_default());
         let status = push.note.as_ref().map(|note| match note {
@@ -148,13 +148,13 @@ impl Page for LockedPhone {
 
 fn push_state(cluster: &OwnedPush, cx: Context<'_>) -> &'static str {
     match cx.device.push {
-        _ if !cluster.topic.is_empty() => strings::PUSH_BY_NTFY,
-        _ if cluster.vapid.is_empty() && cluster.ntfy => strings::PUSH_ONLY_NTFY,
-        _ if cluster.vapid.is_empty() => strings::PUSH_NOT_SET_UP,
-        PushSubscription::Absent => strings::PUSH_ON_THE_PHONE,
+        _ if !cluster.topic.is_empty() => strings::PUSH_BY_NTFY.tr(),
+        _ if cluster.vapid.is_empty() && cluster.ntfy => strings::PUSH_ONLY_NTFY.tr(),
+        _ if cluster.vapid.is_empty() => strings::PUSH_NOT_SET_UP.tr(),
+        PushSubscription::Absent => strings::PUSH_ON_THE_PHONE.tr(),
         PushSubscription::Unknown(reason) | PushSubscription::Off(reason) => reason,
-        PushSubscription::On { .. } if cx.cache.push.is_on() => strings::PUSH_ON,
-        PushSubscription::On { .. } => strings::PUSH_NOT_YET,
+        PushSubscription::On { .. } if cx.cache.push.is_on() => strings::PUSH_ON.tr(),
+        PushSubscription::On { .. } => strings::PUSH_NOT_YET.tr(),
     }
 }
 
@@ -163,15 +163,15 @@ fn ntfy_rows(url: &str, cx: Context<'_>) -> Option<Vec<Row>> {
     let (scheme, address) = url.split_once("://")?;
     let (server, topic) = url.rsplit_once('/')?;
     let link = format!("ntfy://{address}?display=Samira{}", if scheme == "http" { "&secure=false" } else { "" });
-    let mut rows = vec![Row::text(strings::NTFY_STEPS)];
+    let mut rows = vec![Row::text(strings::NTFY_STEPS.tr())];
     if cx.device.push != PushSubscription::Absent {
-        rows.push(Row::link(strings::OPEN_IN_NTFY, Action::OpenUrl(link.clone())));
+        rows.push(Row::link(strings::OPEN_IN_NTFY.tr(), Action::OpenUrl(link.clone())));
     }
-    rows.extend(QrCode::of(&link).map(|code| Row::new(RowKind::Qr(code), strings::NTFY_CODE)));
+    rows.extend(QrCode::of(&link).map(|code| Row::new(RowKind::Qr(code), strings::NTFY_CODE.tr())));
     rows.extend([
         Row::text(strings::ntfy_by_hand(&server)),
-        Row::quote(topic, strings::TOPIC),
-        Row::link(strings::COPY_TOPIC, Action::Copy(topic.into())),
+        Row::quote(topic, strings::TOPIC.tr()),
+        Row::link(strings::COPY_TOPIC.tr(), Action::Copy(topic.into())),
     ]);
     Some(rows)
 }

@@ -25,7 +25,7 @@ fn saved_status(model: &Model) -> &str {
 
 impl Page for Profile {
     fn title(&self, _: Context<'_>) -> String {
-        strings::PICTURE_AND_STATUS.to_owned()
+        strings::PICTURE_AND_STATUS.to_string()
     }
 
     fn portrait(&self, cx: Context<'_>) -> Option<Avatar> {
@@ -35,10 +35,10 @@ impl Page for Profile {
     fn describe(&self, cx: Context<'_>) -> Content {
         let me = cx.model.me();
         let status = self.status.as_deref().unwrap_or(saved_status(cx.model));
-        let mut rows = vec![Row::button(strings::SAVE, Press::Submit)];
+        let mut rows = vec![Row::button(strings::SAVE.tr(), Press::Submit)];
         rows.extend(picture_rows(&Avatar::of_user(cx.model, me), AvatarOwner::User(me)));
         Content::form(
-            vec![FormField::new(Field::Status, strings::STATUS, status).with_hint(strings::STATUS_HINT)],
+            vec![FormField::new(Field::Status, strings::STATUS.tr(), status).with_hint(strings::STATUS_HINT.tr())],
             rows,
         )
     }
@@ -51,9 +51,9 @@ impl Page for Profile {
     fn submit(&mut self, _: Option<Field>, _: Context<'_>, _: &mut Output) -> Option<Event> {
         Some(match emoji::replace_short_names(self.status.as_ref()?).trim() {
             status if status.len() > STATUS_BYTES_MAX => {
-                Status::error_in(Field::Status, strings::STATUS_TOO_LONG).into()
+                Status::error_in(Field::Status, strings::STATUS_TOO_LONG.tr()).into()
             }
-            status => Write::new(Command::set_status(status)).reporting(strings::SAVED).into(),
+            status => Write::new(Command::set_status(status)).reporting(strings::SAVED.tr()).into(),
         })
     }
 

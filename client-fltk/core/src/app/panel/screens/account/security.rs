@@ -17,18 +17,18 @@ pub(in crate::app::panel) struct TwoFactor;
 
 impl Page for TwoFactor {
     fn title(&self, _: Context<'_>) -> String {
-        strings::TWO_FACTOR.to_owned()
+        strings::TWO_FACTOR.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let turn = |label, is_on| Row::button(label, Action::Reauthenticate(Intent::TwoFactor(is_on)));
         let mut rows = match cx.cache.security() {
             None => vec![Row::text(cx.cache.security.placeholder())],
-            Some(_) if cx.method() == Method::Provider => vec![Row::text(strings::TWO_FACTOR_AT_PROVIDER)],
+            Some(_) if cx.method() == Method::Provider => vec![Row::text(strings::TWO_FACTOR_AT_PROVIDER.tr())],
             Some(own) if own.second_factor => {
-                vec![Row::text(strings::two_factor_is_on(&own.count)), turn(strings::TURN_OFF, false)]
+                vec![Row::text(strings::two_factor_is_on(&own.count)), turn(strings::TURN_OFF.tr(), false)]
             }
-            Some(_) => vec![Row::text(strings::TWO_FACTOR_ABOUT), turn(strings::TURN_ON, true)],
+            Some(_) => vec![Row::text(strings::TWO_FACTOR_ABOUT.tr()), turn(strings::TURN_ON.tr(), true)],
         };
         rows.extend(event_rows(cx.model));
         Content::rows(rows)
@@ -38,10 +38,10 @@ impl Page for TwoFactor {
 /// Lists when each [`SecurityEvent`] last happened, the latest first.
 fn event_rows(model: &Model) -> Vec<Row> {
     let labels = [
-        (SecurityEvent::WrongCode, strings::EVENT_WRONG_CODE),
-        (SecurityEvent::FactorEnrolled, strings::EVENT_ENROLLED),
-        (SecurityEvent::FactorRemoved, strings::EVENT_REMOVED),
-        (SecurityEvent::FactorReset, strings::EVENT_RESET),
+        (SecurityEvent::WrongCode, strings::EVENT_WRONG_CODE.tr()),
+        (SecurityEvent::FactorEnrolled, strings::EVENT_ENROLLED.tr()),
+        (SecurityEvent::FactorRemoved, strings::EVENT_REMOVED.tr()),
+        (SecurityEvent::FactorReset, strings::EVENT_RESET.tr()),
     ];
     let happened = labels.into_iter().filter_map(|(event, label)| Some((model.security_event_ms(event)?, label)));
     let mut events = Vec::from_iter(happened);
@@ -50,7 +50,7 @@ fn event_rows(model: &Model) -> Vec<Row> {
     }
     events.sort_unstable();
 
-    let mut rows = vec![Row::heading(strings::RECENT_ACTIVITY)];
+    let mut rows = vec![Row::heading(strings::RECENT_ACTIVITY.tr())];
     for (time_ms, label) in events.into_iter().rev() {
         rows.push(Row::text(label).with_detail(strings::day_and_time(time_ms)).tagged("", false));
     }
@@ -62,14 +62,14 @@ pub(in crate::app::panel) struct RecoveryCodes(pub(in crate::app::panel) Text);
 
 impl Page for RecoveryCodes {
     fn title(&self, _: Context<'_>) -> String {
-        strings::RECOVERY_CODES.to_owned()
+        strings::RECOVERY_CODES.to_string()
     }
 
     fn describe(&self, _: Context<'_>) -> Content {
         Content::rows(vec![
-            Row::text(strings::RECOVERY_CODES_ABOUT),
-            Row::quote(&self.0, strings::RECOVERY_CODES),
-            Row::button(strings::COPY_CODES, Action::Copy(self.0.clone())),
+            Row::text(strings::RECOVERY_CODES_ABOUT.tr()),
+            Row::quote(&self.0, strings::RECOVERY_CODES.tr()),
+            Row::button(strings::COPY_CODES.tr(), Action::Copy(self.0.clone())),
         ])
     }
 }
@@ -89,24 +89,24 @@ struct LoginLink {
 
 impl Page for LinkDevice {
     fn title(&self, _: Context<'_>) -> String {
-        strings::LINK_A_DEVICE.to_owned()
+        strings::LINK_A_DEVICE.to_string()
     }
 
     fn describe(&self, _: Context<'_>) -> Content {
         let link = match &self.link {
-            None => return Content::rows(vec![Row::text(strings::LOADING)]),
+            None => return Content::rows(vec![Row::text(strings::LOADING.tr())]),
             Some(Err(failure)) => {
                 return Content::rows(vec![
                     Row::warning(strings::failure(failure)),
-                    Row::link(strings::TRY_AGAIN, Event::Reload),
+                    Row::link(strings::TRY_AGAIN.tr(), Event::Reload),
                 ]);
             }
             Some(Ok(link)) => link,
         };
-        let mut rows = vec![Row::text(strings::LINK_A_DEVICE_ABOUT)];
-        rows.extend(link.qr.clone().map(|code| Row::new(RowKind::Qr(code), strings::LOGIN_LINK_QR)));
-        rows.push(Row::quote(&link.text, strings::LOGIN_LINK));
-        rows.push(Row::button(strings::COPY_LINK, Action::Copy(link.text.clone())));
+        let mut rows = vec![Row::text(strings::LINK_A_DEVICE_ABOUT.tr())];
+        rows.extend(link.qr.clone().map(|code| Row::new(RowKind::Qr(code), strings::LOGIN_LINK_QR.tr())));
+        rows.push(Row::quote(&link.text, strings::LOGIN_LINK.tr()));
+        rows.push(Row::button(strings::COPY_LINK.tr(), Action::Copy(link.text.clone())));
         Content::rows(rows)
     }
 
@@ -142,15 +142,15 @@ pub(in crate::app::panel) struct ResetWarning {
 
 impl Page for ResetWarning {
     fn title(&self, _: Context<'_>) -> String {
-        strings::YOUR_PASSWORD_WAS_RESET.to_owned()
+        strings::YOUR_PASSWORD_WAS_RESET.to_string()
     }
 
     fn describe(&self, _: Context<'_>) -> Content {
         Content::rows(vec![
             Row::warning(model::reset_warning(&strings::day_and_time(self.time_ms))),
-            Row::text(strings::RESET_WARNING_ABOUT),
-            Row::link(strings::CHANGE_PASSWORD_IN_SETTINGS, Action::Go(Destination::Tab(Tab::Settings))),
-            Row::back(strings::THAT_WAS_ME),
+            Row::text(strings::RESET_WARNING_ABOUT.tr()),
+            Row::link(strings::CHANGE_PASSWORD_IN_SETTINGS.tr(), Action::Go(Destination::Tab(Tab::Settings))),
+            Row::back(strings::THAT_WAS_ME.tr()),
         ])
     }
 }

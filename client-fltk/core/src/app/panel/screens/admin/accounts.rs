@@ -1,5 +1,7 @@
 //! The pages about accounts and bots.
 
+use std::fmt::Display;
+
 use wire::v2::request::Method;
 use wire::v2::{Request, request};
 
@@ -10,7 +12,7 @@ use crate::app::context::Context;
 use crate::app::panel::common::{Confirm, Grant, Listing, PAGE};
 use crate::app::panel::form::{Field, FormField, Status};
 use crate::app::panel::page::{Content, Event, List, Page, Press, Row, Unsaved, Write};
-use crate::app::strings::{self, purpose};
+use crate::app::strings::{self, Bilingual, purpose};
 use crate::board::BoardKey;
 use crate::command::Command;
 use crate::icon::Icon;
@@ -22,11 +24,11 @@ const CONFIRMATION_AND_ACCOUNT: usize = 2;
 
 fn entry(account: &AccountInfo, model: &Model) -> Row {
     let tag = if account.suspended {
-        strings::SUSPENDED
+        strings::SUSPENDED.tr()
     } else if account.paused {
-        strings::LOGINS_PAUSED
+        strings::LOGINS_PAUSED.tr()
     } else if account.admin {
-        strings::ADMINISTRATOR
+        strings::ADMINISTRATOR.tr()
     } else {
         ""
     };
@@ -36,13 +38,13 @@ fn entry(account: &AccountInfo, model: &Model) -> Row {
 /// The entry of an account in the list, which also says how it logs in unless that is with a local password alone.
 fn list_entry(account: &AccountInfo, model: &Model) -> Row {
     let source = match (Method::from_number(account.method), account.has_other_name_at_source()) {
-        (Some(Method::Directory), true) => strings::name_in_directory_lower(&account.source_name),
-        (Some(Method::Directory), false) => strings::DIRECTORY_LOWER.to_owned(),
-        (Some(Method::Provider), true) => strings::name_at_provider_lower(&account.source_name),
-        (Some(Method::Provider), false) => strings::PROVIDER_LOWER.to_owned(),
+        (Some(Method::Directory), true) => strings::name_in_directory(&account.source_name),
+        (Some(Method::Directory), false) => strings::DIRECTORY_TAG.to_string(),
+        (Some(Method::Provider), true) => strings::name_at_provider(&account.source_name),
+        (Some(Method::Provider), false) => strings::PROVIDER_TAG.to_string(),
         (Some(Method::Password | Method::Link) | None, _) => String::new(),
     };
-    let second_factor = if account.second_factor { strings::TWO_FACTOR_LOWER } else { "" };
+    let second_factor = if account.second_factor { strings::TWO_FACTOR_TAG.tr() } else { "" };
     let row = entry(account, model);
     let detail = strings::dotted([&*row.detail, &source, second_factor]);
     row.with_detail(detail)
@@ -64,20 +66,22 @@ impl Accounts {
 
 impl Page for Accounts {
     fn title(&self, _: Context<'_>) -> String {
-        strings::PEOPLE.to_owned()
+        strings::PEOPLE.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let mut rows = Vec::new();
         if self.accounts.filter().is_empty() {
-            rows.push(Row::link(strings::INVITE_PEOPLE, Screen::NewInvitation).with_icon(Icon::AddPerson));
-            rows.push(Row::link(strings::ADD_A_BOT, Press::push(NewBot::new(Credential::Token))).with_icon(Icon::Plus));
-            rows.push(Row::heading(strings::ACCOUNTS));
+            rows.push(Row::link(strings::INVITE_PEOPLE.tr(), Screen::NewInvitation).with_icon(Icon::AddPerson));
+            rows.push(
+                Row::link(strings::ADD_A_BOT.tr(), Press::push(NewBot::new(Credential::Token))).with_icon(Icon::Plus),
+            );
+            rows.push(Row::heading(strings::ACCOUNTS.tr()));
         }
         let entries =
             self.accounts.items().iter().map(|it| list_entry(it, cx.model).on(Press::push(Account(it.clone()))));
-        rows.extend(self.accounts.rows(entries, strings::NO_SUCH_PERSON));
-        Content::searchable(self.accounts.search_field(strings::SEARCH_ACCOUNTS), rows)
+        rows.extend(self.accounts.rows(entries, strings::NO_SUCH_PERSON.tr()));
+        Content::searchable(self.accounts.search_field(strings::SEARCH_ACCOUNTS.tr()), rows)
     }
 
     fn list(&mut self) -> Option<&mut dyn List> {
@@ -88,7 +92,7 @@ impl Page for Accounts {
 /// When the account's board was last heard.
 pub(super) fn last_heard(account: &AccountInfo) -> String {
     match account.heard_ms {
-        0 => strings::NEVER_HEARD.to_owned(),
+        0 => strings::NEVER_HEARD.to_string(),
         heard_ms => strings::last_heard(&strings::day_and_time(heard_ms)),
     }
 }
@@ -98,20 +102,22 @@ pub(super) struct Account(pub(super) AccountInfo);
 
 impl Account {
     fn facts(&self) -> String {
-        let devices = match self.0.devices {
-            0 => strings::NO_DEVICES.to_owned(),
-            count => strings::logged_in_on(
-                &strings::count(count, strings::DEVICE_NOUN),
-                &strings::calendar_day(self.0.seen_ms),
-            ),
-        };
-        let activity = match (self.0.board, self.0.person.bot) {
-            (false, _) => devices,
-            // A key counts as a device that is logged in, even if no board has ever used it.
-            (true, true) => last_heard(&self.0) + ".",
-            (true, false) => strings::devices_and_board(&devices, &last_heard(&self.0)),
-        };
-        strings::account_facts(&strings::calendar_day(self.0.created_ms), &activity)
+        let account = &self.0;
+        let mut lines = vec![strings::created_on(&strings::calendar_day(account.created_ms))];
+        // A key counts as a device that is logged in, even if no board has ever used it.
+        if !(account.board && account.person.bot) {
+            lines.push(match account.devices {
+                0 => strings::NO_DEVICES.to_string(),
+                count => strings::logged_in_on(count, &strings::calendar_day(account.seen_ms)),
+            });
+        }
+        if account.board {
+            lines.push(match account.heard_ms {
+                0 => strings::BOARD_NEVER_HEARD.to_string(),
+                heard_ms => strings::board_last_heard(&strings::day_and_time(heard_ms)),
+            });
+        }
+        lines.join("\n")
     }
 
     /// How the account logs in, and what an administrator can do about that.
@@ -127,12 +133,12 @@ impl Account {
         }
         if account.paused {
             let resume = Command::administer(AdminAct::ResumeLogins, account.person.user);
-            rows.push(Row::warning(strings::LOGINS_PAUSED_ABOUT));
+            rows.push(Row::warning(strings::LOGINS_PAUSED_ABOUT.tr()));
             rows.push(Row::link(
-                strings::RESUME_LOGINS,
+                strings::RESUME_LOGINS.tr(),
                 Write::admin(resume, purpose::administer(AdminAct::ResumeLogins, &account.person.username))
                     .closing(1)
-                    .reporting(strings::LOGINS_RESUMED),
+                    .reporting(strings::LOGINS_RESUMED.tr()),
             ));
         }
         // An administrator who could reset the factor of another one would only need that one's password.
@@ -145,54 +151,61 @@ impl Account {
     fn reset_two_factor_link(&self) -> Row {
         let person = &self.0.person;
         let change =
-            administer(AdminAct::ResetSecondFactor, person, strings::DONE_TWO_FACTOR_RESET, CONFIRMATION_AND_ACCOUNT);
-        let question = strings::reset_two_factor_question(&handle(person));
-        Confirm::new(strings::RESET_TWO_FACTOR_TITLE, question, strings::RESET_TWO_FACTOR, change)
+            administer(AdminAct::ResetSecondFactor, person, strings::two_factor_reset, CONFIRMATION_AND_ACCOUNT);
+        let question = Bilingual::of(|| strings::reset_two_factor_question(&handle(person)));
+        Confirm::new(strings::RESET_TWO_FACTOR_TITLE.tr(), question, strings::RESET_TWO_FACTOR.tr(), change)
             .dangerous()
-            .link(Icon::Smartphone, strings::RESET_TWO_FACTOR_ITEM)
+            .link(Icon::Smartphone, strings::RESET_TWO_FACTOR_ITEM.tr())
     }
 
     fn suspension_link(&self) -> Row {
         let person = &self.0.person;
         if !self.0.suspended {
-            return suspend(person, CONFIRMATION_AND_ACCOUNT).link(Icon::Block, strings::SUSPEND_ITEM);
+            return suspend(person, CONFIRMATION_AND_ACCOUNT).link(Icon::Block, strings::SUSPEND_ITEM.tr());
         }
-        let question = strings::unsuspend_question(&handle(person));
-        let change = administer(AdminAct::Unsuspend, person, strings::DONE_UNSUSPENDED, CONFIRMATION_AND_ACCOUNT);
-        Confirm::new(strings::END_SUSPENSION_TITLE, question, strings::END_SUSPENSION, change)
-            .link(Icon::Check, strings::END_SUSPENSION_ITEM)
+        let question = Bilingual::of(|| strings::unsuspend_question(&handle(person)));
+        let change = administer(AdminAct::Unsuspend, person, strings::account_unsuspended, CONFIRMATION_AND_ACCOUNT);
+        Confirm::new(strings::END_SUSPENSION_TITLE.tr(), question, strings::END_SUSPENSION.tr(), change)
+            .link(Icon::Check, strings::END_SUSPENSION_ITEM.tr())
     }
 
     fn step_down_link(&self) -> Row {
-        let change = administer(AdminAct::Demote, &self.0.person, strings::DONE_STEPPED_DOWN, CONFIRMATION_AND_ACCOUNT);
-        let confirm =
-            Confirm::new(strings::STEP_DOWN_TITLE, strings::ADMIN_STEP_DOWN_QUESTION, strings::STEP_DOWN, change);
-        confirm.dangerous().link(Icon::Shield, strings::STEP_DOWN_AS_ADMINISTRATOR_ITEM)
+        let change = administer(AdminAct::Demote, &self.0.person, strings::account_demoted, CONFIRMATION_AND_ACCOUNT);
+        let confirm = Confirm::new(
+            strings::STEP_DOWN_TITLE.tr(),
+            strings::ADMIN_STEP_DOWN_QUESTION,
+            strings::STEP_DOWN.tr(),
+            change,
+        );
+        confirm.dangerous().link(Icon::Shield, strings::STEP_DOWN_AS_ADMINISTRATOR_ITEM.tr())
     }
 
     fn demote_link(&self) -> Row {
         let person = &self.0.person;
-        let change = administer(AdminAct::Demote, person, strings::DONE_STEPPED_DOWN, CONFIRMATION_AND_ACCOUNT);
-        let question = strings::demote_question(&handle(person));
-        Confirm::new(format!("{}?", strings::DEMOTE), question, strings::DEMOTE, change)
+        let change = administer(AdminAct::Demote, person, strings::account_demoted, CONFIRMATION_AND_ACCOUNT);
+        let question = Bilingual::of(|| strings::demote_question(&handle(person)));
+        Confirm::new(strings::DEMOTE_TITLE.tr(), question, strings::DEMOTE.tr(), change)
             .dangerous()
-            .link(Icon::Shield, strings::DEMOTE_ITEM)
+            .link(Icon::Shield, strings::DEMOTE_ITEM.tr())
     }
 
     fn promote_link(&self) -> Row {
         let person = &self.0.person;
-        let change = administer(AdminAct::Promote, person, strings::DONE_PROMOTED, CONFIRMATION_AND_ACCOUNT);
-        let question = strings::promote_question(&handle(person));
+        let change = administer(AdminAct::Promote, person, strings::account_promoted, CONFIRMATION_AND_ACCOUNT);
+        let question = Bilingual::of(|| strings::promote_question(&handle(person)));
         let confirm =
-            Confirm::new(strings::promote_title(&person.nickname), question, strings::MAKE_ADMINISTRATOR, change);
-        confirm.link(Icon::Shield, strings::MAKE_ADMINISTRATOR_ITEM)
+            Confirm::new(strings::promote_title(&person.nickname), question, strings::MAKE_ADMINISTRATOR.tr(), change);
+        confirm.link(Icon::Shield, strings::MAKE_ADMINISTRATOR_ITEM.tr())
     }
 
     fn reset_link(&self) -> Row {
         let person = self.0.person.clone();
-        let question = strings::reset_password_question(&handle(&person));
-        let confirm =
-            Confirm::new(strings::RESET_PASSWORD_TITLE, question, strings::CREATE_RESET_LINK, move |cx, out| {
+        let question = Bilingual::of(|| strings::reset_password_question(&handle(&person)));
+        let confirm = Confirm::new(
+            strings::RESET_PASSWORD_TITLE.tr(),
+            question,
+            strings::CREATE_RESET_LINK.tr(),
+            move |cx, out| {
                 let grant = Grant::reset(&person.username, cx.now_ms);
                 Some(grant.create(
                     |code| Command::reset_link(code, person.user),
@@ -201,24 +214,26 @@ impl Account {
                     cx,
                     out,
                 ))
-            });
-        confirm.link(Icon::Key, strings::RESET_PASSWORD_ITEM)
+            },
+        );
+        confirm.link(Icon::Key, strings::RESET_PASSWORD_ITEM.tr())
     }
 
     fn replace_token_link(&self) -> Row {
         let bot = self.0.person.clone();
-        let question = strings::replace_token_question(&handle(&bot));
-        let confirm = Confirm::new(strings::REPLACE_TOKEN_TITLE, question, strings::REPLACE_TOKEN, move |cx, out| {
-            let grant = Grant::Token { username: bot.username.clone() };
-            Some(grant.create(
-                |token| Command::set_bot_token(bot.user, Some(token)),
-                purpose::replace_token(&bot.username),
-                CONFIRMATION_AND_ACCOUNT,
-                cx,
-                out,
-            ))
-        });
-        confirm.link(Icon::Retry, strings::REPLACE_TOKEN_ITEM)
+        let question = Bilingual::of(|| strings::replace_token_question(&handle(&bot)));
+        let confirm =
+            Confirm::new(strings::REPLACE_TOKEN_TITLE.tr(), question, strings::REPLACE_TOKEN.tr(), move |cx, out| {
+                let grant = Grant::Token { username: bot.username.clone() };
+                Some(grant.create(
+                    |token| Command::set_bot_token(bot.user, Some(token)),
+                    purpose::replace_token(&bot.username),
+                    CONFIRMATION_AND_ACCOUNT,
+                    cx,
+                    out,
+                ))
+            });
+        confirm.link(Icon::Retry, strings::REPLACE_TOKEN_ITEM.tr())
     }
 
     fn revoke_token_link(&self) -> Row {
@@ -227,53 +242,64 @@ impl Account {
             Command::set_bot_token(bot.user, None),
             purpose::revoke_token(&bot.username),
             bot,
-            strings::DONE_NO_TOKEN,
+            strings::token_revoked,
             CONFIRMATION_AND_ACCOUNT,
         );
-        let question = strings::revoke_token_question(&handle(bot));
-        Confirm::new(strings::REVOKE_TOKEN_TITLE, question, strings::REVOKE_TOKEN, change)
+        let question = Bilingual::of(|| strings::revoke_token_question(&handle(bot)));
+        Confirm::new(strings::REVOKE_TOKEN_TITLE.tr(), question, strings::REVOKE_TOKEN.tr(), change)
             .dangerous()
-            .link(Icon::Key, strings::REVOKE_TOKEN_ITEM)
+            .link(Icon::Key, strings::REVOKE_TOKEN_ITEM.tr())
     }
 
     fn replace_key_link(&self) -> Row {
         let bot = self.0.person.clone();
-        let question = strings::replace_key_question(&handle(&bot));
-        let confirm = Confirm::new(strings::REPLACE_KEY_TITLE, question, strings::REPLACE_KEY, move |cx, out| {
-            let grant = Grant::Board { username: bot.username.clone() };
-            let replace = |secret: &_| Command::replace_board_key(bot.user, &BoardKey::from_secret(secret));
-            Some(grant.create(replace, purpose::replace_key(&bot.username), CONFIRMATION_AND_ACCOUNT, cx, out))
-        });
-        confirm.link(Icon::Retry, strings::REPLACE_KEY_ITEM)
+        let question = Bilingual::of(|| strings::replace_key_question(&handle(&bot)));
+        let confirm =
+            Confirm::new(strings::REPLACE_KEY_TITLE.tr(), question, strings::REPLACE_KEY.tr(), move |cx, out| {
+                let grant = Grant::Board { username: bot.username.clone() };
+                let replace = |secret: &_| Command::replace_board_key(bot.user, &BoardKey::from_secret(secret));
+                Some(grant.create(replace, purpose::replace_key(&bot.username), CONFIRMATION_AND_ACCOUNT, cx, out))
+            });
+        confirm.link(Icon::Retry, strings::REPLACE_KEY_ITEM.tr())
     }
 
     fn revoke_key_link(&self) -> Row {
         let bot = &self.0.person;
         let revoke = Command::set_bot_token(bot.user, None);
         let purpose = purpose::revoke_key(&bot.username);
-        let change = change(revoke, purpose, bot, strings::DONE_NO_KEY, CONFIRMATION_AND_ACCOUNT);
-        Confirm::new(strings::REVOKE_KEY_TITLE, strings::revoke_key_question(&handle(bot)), strings::REVOKE_KEY, change)
-            .dangerous()
-            .link(Icon::Key, strings::REVOKE_KEY_ITEM)
+        let change = change(revoke, purpose, bot, strings::key_revoked, CONFIRMATION_AND_ACCOUNT);
+        Confirm::new(
+            strings::REVOKE_KEY_TITLE.tr(),
+            Bilingual::of(|| strings::revoke_key_question(&handle(bot))),
+            strings::REVOKE_KEY.tr(),
+            change,
+        )
+        .dangerous()
+        .link(Icon::Key, strings::REVOKE_KEY_ITEM.tr())
     }
 
     fn deletion_links(&self) -> [Row; 2] {
         let person = &self.0.person;
         let webhooks = &self.0.webhooks;
-        let confirm = |act, question, button, done| {
+        let confirm = |act, question: Bilingual, button, done: SuccessText| {
             let change = administer(act, person, done, CONFIRMATION_AND_ACCOUNT);
             let lost_webhooks = (!webhooks.is_empty()).then(|| strings::webhooks_stop(&webhooks.join(", ")));
             Confirm::new(strings::delete_account_title(&person.nickname), question, button, change)
                 .dangerous()
                 .with_warning(lost_webhooks)
         };
-        let keeping_messages = strings::delete_account_question(&handle(person));
-        let with_messages = strings::erase_account_question(&handle(person));
+        let keeping_messages = Bilingual::of(|| strings::delete_account_question(&handle(person)));
+        let with_messages = Bilingual::of(|| strings::erase_account_question(&handle(person)));
         [
-            confirm(AdminAct::DeleteAccount, keeping_messages, strings::DELETE_ACCOUNT, strings::DONE_DELETED)
-                .link(Icon::Trash, strings::DELETE_ACCOUNT_ITEM),
-            confirm(AdminAct::EraseAccount, with_messages, strings::DELETE_ACCOUNT_AND_MESSAGES, strings::DONE_ERASED)
-                .link(Icon::Trash, strings::DELETE_ACCOUNT_AND_MESSAGES_ITEM),
+            confirm(AdminAct::DeleteAccount, keeping_messages, strings::DELETE_ACCOUNT.tr(), strings::account_deleted)
+                .link(Icon::Trash, strings::DELETE_ACCOUNT_ITEM.tr()),
+            confirm(
+                AdminAct::EraseAccount,
+                with_messages,
+                strings::DELETE_ACCOUNT_AND_MESSAGES.tr(),
+                strings::account_erased,
+            )
+            .link(Icon::Trash, strings::DELETE_ACCOUNT_AND_MESSAGES_ITEM.tr()),
         ]
     }
 }
@@ -288,11 +314,17 @@ impl Page for Account {
         let mut rows = vec![entry(account, cx.model), Row::text(self.facts())];
         rows.extend(self.login_rows());
         rows.extend(remove_profile_link(&account.person, cx.model));
-        let rename = Row::link(strings::RENAME_ITEM, Press::push(Rename::of(&account.person))).with_icon(Icon::Edit);
+        let rename =
+            Row::link(strings::RENAME_ITEM.tr(), Press::push(Rename::of(&account.person))).with_icon(Icon::Edit);
         if account.person.user == cx.model.me() {
             rows.extend([self.step_down_link(), rename]);
         } else if account.admin {
-            rows.extend([Row::text(strings::OTHER_ADMINISTRATOR), self.demote_link(), self.suspension_link(), rename]);
+            rows.extend([
+                Row::text(strings::OTHER_ADMINISTRATOR.tr()),
+                self.demote_link(),
+                self.suspension_link(),
+                rename,
+            ]);
         } else {
             if account.suspended {
                 rows.extend([self.suspension_link(), rename]);
@@ -318,23 +350,25 @@ fn handle(person: &Person) -> String {
     format!("@{}", person.username)
 }
 
-/// Returns the callback of a [`Confirm`] that sends a command about an account. The success message is the person's
-/// name followed by `done`.
+/// Words the success of a change, given the name of the account.
+type SuccessText = fn(&dyn Display) -> String;
+
+/// Returns the callback of a [`Confirm`] that sends a command about an account.
 fn change(
     command: Command,
     purpose: String,
     person: &Person,
-    done: &str,
+    done: SuccessText,
     closes: usize,
 ) -> impl Fn(Context<'_>, &mut Output) -> Option<Event> + use<> {
-    let success = format!("{} {done}.", person.nickname);
+    let success = done(&person.nickname);
     move |_, _| Some(Write::admin(command.clone(), &purpose).closing(closes).reporting(&success).into())
 }
 
 fn administer(
     act: AdminAct,
     person: &Person,
-    done: &str,
+    done: SuccessText,
     closes: usize,
 ) -> impl Fn(Context<'_>, &mut Output) -> Option<Event> + use<> {
     change(Command::administer(act, person.user), purpose::administer(act, &person.username), person, done, closes)
@@ -342,9 +376,9 @@ fn administer(
 
 /// Asks whether to suspend an account. Suspending it closes `closes` pages.
 pub(super) fn suspend(person: &Person, closes: usize) -> Confirm {
-    let change = administer(AdminAct::Suspend, person, strings::DONE_SUSPENDED, closes);
-    let question = strings::suspend_question(&handle(person));
-    Confirm::new(strings::suspend_title(&person.nickname), question, strings::SUSPEND, change).dangerous()
+    let change = administer(AdminAct::Suspend, person, strings::account_suspended, closes);
+    let question = Bilingual::of(|| strings::suspend_question(&handle(person)));
+    Confirm::new(strings::suspend_title(&person.nickname), question, strings::SUSPEND.tr(), change).dangerous()
 }
 
 /// The form for the names of an account.
@@ -362,15 +396,15 @@ impl Rename {
 
 impl Page for Rename {
     fn title(&self, _: Context<'_>) -> String {
-        strings::RENAME.to_owned()
+        strings::RENAME.to_string()
     }
 
     fn describe(&self, _: Context<'_>) -> Content {
         let fields = vec![
-            FormField::new(Field::Name, strings::DISPLAY_NAME, &self.nickname),
-            FormField::new(Field::Username, strings::USERNAME, &self.username),
+            FormField::new(Field::Name, strings::DISPLAY_NAME.tr(), &self.nickname),
+            FormField::new(Field::Username, strings::USERNAME.tr(), &self.username),
         ];
-        Content::form(fields, vec![Row::button(strings::SAVE, Press::Submit)])
+        Content::form(fields, vec![Row::button(strings::SAVE.tr(), Press::Submit)])
     }
 
     fn type_text(&mut self, field: Field, text: String, _: Context<'_>, _: &mut Output) -> Option<Event> {
@@ -389,9 +423,9 @@ impl Page for Rename {
         let renamed = Person { nickname: nickname.to_owned(), username, ..self.old.clone() };
         let command = Command::rename(renamed.user, &renamed.username, &renamed.nickname);
         let purpose = purpose::rename(&self.old.username, &renamed.username, &renamed.nickname);
-        let change = change(command, purpose, &renamed, strings::DONE_RENAMED, CONFIRMATION_AND_ACCOUNT + 1);
-        let question = strings::rename_question(&renamed.nickname, &handle(&renamed));
-        Some(Event::push(Confirm::new(format!("{}?", strings::RENAME), question, strings::RENAME, change)))
+        let change = change(command, purpose, &renamed, strings::account_renamed, CONFIRMATION_AND_ACCOUNT + 1);
+        let question = Bilingual::of(|| strings::rename_question(&renamed.nickname, &handle(&renamed)));
+        Some(Event::push(Confirm::new(strings::RENAME_TITLE.tr(), question, strings::RENAME.tr(), change)))
     }
 
     fn unsaved(&self, _: Context<'_>) -> Option<Unsaved> {
@@ -421,19 +455,19 @@ impl NewBot {
 impl Page for NewBot {
     fn title(&self, _: Context<'_>) -> String {
         let title = match self.credential {
-            Credential::Token => strings::NEW_BOT,
-            Credential::BoardKey => strings::NEW_BOARD,
+            Credential::Token => strings::NEW_BOT.tr(),
+            Credential::BoardKey => strings::NEW_BOARD.tr(),
         };
         title.to_owned()
     }
 
     fn describe(&self, _: Context<'_>) -> Content {
         let (about, add) = match self.credential {
-            Credential::Token => (strings::BOT_ABOUT, strings::ADD_BOT),
-            Credential::BoardKey => (strings::BOARD_ABOUT, strings::ADD_BOARD),
+            Credential::Token => (strings::BOT_ABOUT.tr(), strings::ADD_BOT.tr()),
+            Credential::BoardKey => (strings::BOARD_ABOUT.tr(), strings::ADD_BOARD.tr()),
         };
         let rows = vec![Row::text(about), Row::button(add, Press::Submit)];
-        Content::form(vec![FormField::new(Field::Name, strings::USERNAME, &self.username)], rows)
+        Content::form(vec![FormField::new(Field::Name, strings::USERNAME.tr(), &self.username)], rows)
     }
 
     fn type_text(&mut self, _: Field, text: String, _: Context<'_>, _: &mut Output) -> Option<Event> {
@@ -444,7 +478,7 @@ impl Page for NewBot {
     fn submit(&mut self, _: Option<Field>, cx: Context<'_>, out: &mut Output) -> Option<Event> {
         let username = self.username.trim();
         if username.is_empty() {
-            return Some(Status::error_in(Field::Name, strings::ENTER_A_USERNAME).into());
+            return Some(Status::error_in(Field::Name, strings::ENTER_A_USERNAME.tr()).into());
         }
         let (grant, purpose) = match self.credential {
             Credential::Token => (Grant::Token { username: username.to_owned() }, purpose::add_bot(username)),

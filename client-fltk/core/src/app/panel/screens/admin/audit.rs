@@ -27,19 +27,18 @@ impl AuditLog {
 
 impl Page for AuditLog {
     fn title(&self, _: Context<'_>) -> String {
-        strings::AUDIT_LOG.to_owned()
+        strings::AUDIT_LOG.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let mut rows = Vec::new();
         for day in self.entries.items().chunk_by(|one, next| !strings::is_other_day(one.time_ms, next.time_ms)) {
             rows.push(Row::heading(strings::day(day[0].time_ms, cx.now_ms)));
-            rows.extend(
-                day.iter()
-                    .map(|entry| Row::text(entry.wire().to_string()).tagged(strings::clock(entry.time_ms), false)),
-            );
+            rows.extend(day.iter().map(|entry| {
+                Row::text(strings::audit_entry(&entry.wire())).tagged(strings::clock(entry.time_ms), false)
+            }));
         }
-        Content::rows(self.entries.rows(rows, strings::AUDIT_EMPTY))
+        Content::rows(self.entries.rows(rows, strings::AUDIT_EMPTY.tr()))
     }
 
     fn list(&mut self) -> Option<&mut dyn List> {

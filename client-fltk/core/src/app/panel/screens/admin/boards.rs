@@ -13,9 +13,9 @@ use crate::model::Model;
 
 fn entry(account: &AccountInfo, model: &Model) -> Row {
     let tag = if account.suspended {
-        strings::SUSPENDED
+        strings::SUSPENDED.tr()
     } else if account.devices == 0 {
-        strings::NO_KEY
+        strings::NO_KEY.tr()
     } else {
         ""
     };
@@ -38,15 +38,15 @@ impl Boards {
 
 impl Page for Boards {
     fn title(&self, _: Context<'_>) -> String {
-        strings::BOARDS.to_owned()
+        strings::BOARDS.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
-        let mut rows = vec![Row::button(strings::ADD_A_BOARD, Press::push(NewBot::new(Credential::BoardKey)))];
+        let mut rows = vec![Row::button(strings::ADD_A_BOARD.tr(), Press::push(NewBot::new(Credential::BoardKey)))];
         let entries = self.accounts.items().iter().map(|account| entry(account, cx.model));
-        rows.extend(self.accounts.rows(entries, strings::NO_BOARDS));
+        rows.extend(self.accounts.rows(entries, strings::NO_BOARDS.tr()));
         if !self.accounts.items().is_empty() {
-            rows.push(Row::text(strings::LAST_HEARD_ABOUT));
+            rows.push(Row::text(strings::LAST_HEARD_ABOUT.tr()));
         }
         Content::rows(rows)
     }

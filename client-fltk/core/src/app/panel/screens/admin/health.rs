@@ -1,7 +1,5 @@
 //! The Servers page: the state of each server, the results of their checks, their date and their backups.
 
-use wire::v2::file::Size;
-
 use crate::admin::{self, AdminAct, NodeHealth, Severity};
 use crate::app::base::{Action, CacheUpdate, Fetch, FileAction, Output, Reply, Requests};
 use crate::app::cache::Situation;
@@ -11,7 +9,7 @@ use crate::app::files::BackupDownload;
 use crate::app::panel::common::Confirm;
 use crate::app::panel::form::RowKind;
 use crate::app::panel::page::{Content, Event, Page, Press, Row, Update, Write};
-use crate::app::strings;
+use crate::app::strings::{self, Bilingual};
 use crate::command::Command;
 use crate::model::LinkState;
 
@@ -103,16 +101,16 @@ impl Examination {
 
     fn why_incomplete(&self) -> Option<&'static str> {
         if self.is_pending() {
-            return Some(strings::CHECKING_SERVERS);
+            return Some(strings::CHECKING_SERVERS.tr());
         }
-        (!self.results.is_complete()).then_some(strings::CHECKS_UNFINISHED)
+        (!self.results.is_complete()).then_some(strings::CHECKS_UNFINISHED.tr())
     }
 
     fn progress_row(&self, health: &admin::Health) -> Row {
         match self.ended_ms.filter(|_| !self.is_pending()) {
-            None => Row::text(strings::CHECKING_SERVERS),
-            Some(_) if !self.results.is_complete() => Row::warning(strings::CHECKS_UNFINISHED),
-            Some(_) if servers::needs_upgrade(health) => Row::text(strings::CHECKS_NEED_UPGRADE),
+            None => Row::text(strings::CHECKING_SERVERS.tr()),
+            Some(_) if !self.results.is_complete() => Row::warning(strings::CHECKS_UNFINISHED.tr()),
+            Some(_) if servers::needs_upgrade(health) => Row::text(strings::CHECKS_NEED_UPGRADE.tr()),
             Some(ended_ms) => Row::text(strings::checked_at(&strings::clock(ended_ms))),
         }
     }
@@ -120,7 +118,7 @@ impl Examination {
 
 impl Page for Health {
     fn title(&self, _: Context<'_>) -> String {
-        strings::SERVERS.to_owned()
+        strings::SERVERS.to_string()
     }
 
     fn lead(&self, cx: Context<'_>) -> Option<String> {
@@ -132,9 +130,9 @@ impl Page for Health {
     fn describe(&self, cx: Context<'_>) -> Content {
         Content::rows(match (self.shown(cx), self.health.load_failure()) {
             (Some(health), _) => self.rows(health, cx),
-            _ if cx.model.link.state != LinkState::Online => vec![Row::text(strings::LIST_OFFLINE)],
+            _ if cx.model.link.state != LinkState::Online => vec![Row::text(strings::LIST_OFFLINE.tr())],
             (None, Some(failure)) => Row::failure(failure).into(),
-            (None, None) => vec![Row::text(strings::LOADING)],
+            (None, None) => vec![Row::text(strings::LOADING.tr())],
         })
     }
 
@@ -194,10 +192,10 @@ impl Update for Health {
             Input::TogglePassedChecks => self.shows_passed_checks = !self.shows_passed_checks,
             Input::BackUp if self.back_up.is_waiting() => {}
             // Failures are notices, because the page's status is far above the row, and may be scrolled out of view.
-            Input::BackUp if !cx.model.link.has_majority() => out.notice(strings::NO_MAJORITY),
+            Input::BackUp if !cx.model.link.has_majority() => out.notice(strings::NO_MAJORITY.tr()),
             Input::BackUp => {
                 let id = self.back_up.add(Command::administer(AdminAct::BackUp, 0), (), out);
-                out.set_purpose(id, strings::purpose::START_BACKUP.to_owned());
+                out.set_purpose(id, strings::purpose::START_BACKUP.to_string());
             }
         }
         None
@@ -255,22 +253,23 @@ impl Health {
 
         let mut rows = DateJump::of(health).map(|jump| date_rows(jump, cx)).unwrap_or_default();
         if !rows.is_empty() {
-            rows.push(Row::heading(strings::SERVERS));
+            rows.push(Row::heading(strings::SERVERS.tr()));
         }
         rows.extend(servers::by_name(health).into_iter().map(|node| server_row(node, cx.now_ms)));
 
         let mut problems = Vec::from_iter(with_severity(Severity::Problem).into_iter().map(problem_row));
         if health.paused {
             let resume = Command::administer(AdminAct::ResumeLogins, 0);
-            let resume = Write::admin(resume, strings::purpose::RESUME_ALL_LOGINS).reporting(strings::LOGINS_RESUMED);
-            problems.push(Row::link(strings::RESUME_LOGINS, resume));
+            let resume =
+                Write::admin(resume, strings::purpose::RESUME_ALL_LOGINS.tr()).reporting(strings::LOGINS_RESUMED.tr());
+            problems.push(Row::link(strings::RESUME_LOGINS.tr(), resume));
         }
         let advice = with_severity(Severity::Advice).into_iter().map(check_row).collect();
         let sections = [
-            (strings::PROBLEMS_HEADING, problems),
-            (strings::ADVICE_HEADING, advice),
-            (strings::BACKUPS_HEADING, self.backup_rows(health, cx)),
-            (strings::CHECKS_HEADING, self.examination_rows(health, &with_severity(Severity::Fine))),
+            (strings::PROBLEMS_HEADING.tr(), problems),
+            (strings::ADVICE_HEADING.tr(), advice),
+            (strings::BACKUPS_HEADING.tr(), self.backup_rows(health, cx)),
+            (strings::CHECKS_HEADING.tr(), self.examination_rows(health, &with_severity(Severity::Fine))),
         ];
         for (heading, section) in sections.into_iter().filter(|(_, section)| !section.is_empty()) {
             rows.push(Row::heading(heading));
@@ -281,7 +280,7 @@ impl Health {
 
     fn backup_rows(&self, health: &admin::Health, cx: Context<'_>) -> Vec<Row> {
         if servers::needs_upgrade(health) {
-            return vec![Row::text(strings::BACKUPS_NEED_UPGRADE)];
+            return vec![Row::text(strings::BACKUPS_NEED_UPGRADE.tr())];
         }
         let mut rows = Vec::new();
         if let Some(why) = servers::why_no_backups(health) {
@@ -290,30 +289,30 @@ impl Health {
             let newest_ms = health.nodes.iter().map(|node| node.backup_ms).max().unwrap_or(0);
             rows.push(plain_item(servers::newest_backup(newest_ms, cx.now_ms)));
             rows.push(if self.back_up.is_waiting() || self.awaits_backup || servers::is_backing_up(health) {
-                plain_item(strings::BACKING_UP)
+                plain_item(strings::BACKING_UP.tr())
             } else {
-                Row::link(strings::BACK_UP_NOW, Self::press(Input::BackUp))
+                Row::link(strings::BACK_UP_NOW.tr(), Self::press(Input::BackUp))
             });
         }
         if health.download {
             rows.extend(download_rows(cx.downloads.backup()));
         } else {
-            rows.push(Row::text(strings::DOWNLOAD_NOT_ALLOWED));
+            rows.push(Row::text(strings::DOWNLOAD_NOT_ALLOWED.tr()));
         }
         rows
     }
 
     fn examination_rows(&self, health: &admin::Health, passed: &[&Check]) -> Vec<Row> {
-        let mut rows = vec![self.examination.progress_row(health), Row::link(strings::CHECK_AGAIN, Event::Reload)];
+        let mut rows = vec![self.examination.progress_row(health), Row::link(strings::CHECK_AGAIN.tr(), Event::Reload)];
         if passed.is_empty() {
             return rows;
         }
         let toggle = Self::press(Input::TogglePassedChecks);
         if self.shows_passed_checks {
-            rows.push(Row::link(strings::HIDE_PASSED_CHECKS, toggle));
+            rows.push(Row::link(strings::HIDE_PASSED_CHECKS.tr(), toggle));
             rows.extend(passed.iter().copied().map(check_row));
         } else {
-            rows.push(Row::link(strings::show_passed_checks(passed.len()), toggle));
+            rows.push(Row::link(strings::show_passed_checks(passed.len() as u64), toggle));
         }
         rows
     }
@@ -351,46 +350,52 @@ fn date_rows(jump: DateJump, cx: Context<'_>) -> Vec<Row> {
     let consequences = jump.consequences(cx.policy());
     let mut rows = vec![
         Row::warning(strings::date_jumped(&jump.day())),
-        plain_item(strings::DATE_IS_RIGHT).with_detail(&consequences),
-        plain_item(strings::DATE_IS_WRONG).with_detail(strings::DATE_IS_WRONG_ABOUT),
+        plain_item(strings::DATE_IS_RIGHT.tr()).with_detail(&consequences),
+        plain_item(strings::DATE_IS_WRONG.tr()).with_detail(strings::DATE_IS_WRONG_ABOUT.tr()),
     ];
     let confirm = move || {
         Write::admin(Command::confirm_date(jump.time_ms), strings::purpose::confirm_date(&jump.day()))
-            .reporting(strings::DATE_CONFIRMED)
+            .reporting(strings::DATE_CONFIRMED.tr())
     };
     let Some(warning) = jump.disagreement(cx.now_ms) else {
-        rows.push(Row::button(strings::CONFIRM_DATE, confirm()));
+        rows.push(Row::button(strings::CONFIRM_DATE.tr(), confirm()));
         return rows;
     };
-    let text = format!("{} {} {consequences}", strings::servers_say(&jump.day()), strings::CONFIRM_ONLY_IF_RIGHT);
-    let question = Confirm::new(strings::CONFIRM_DATE_TITLE, text, strings::CONFIRM_DATE, move |_, _| {
+    let text = Bilingual::of(|| {
+        let consequences = jump.consequences(cx.policy());
+        format!("{} {} {consequences}", strings::servers_say(&jump.day()), strings::CONFIRM_ONLY_IF_RIGHT.tr())
+    });
+    let question = Confirm::new(strings::CONFIRM_DATE_TITLE.tr(), text, strings::CONFIRM_DATE.tr(), move |_, _| {
         Some(confirm().closing(1).into())
     });
     let question = question.dangerous().with_warning(Some(warning.clone()));
     rows.push(Row::warning(warning));
-    rows.push(Row::new(RowKind::Button { is_danger: true }, strings::CONFIRM_DATE_ITEM).on(Press::push(question)));
+    rows.push(Row::new(RowKind::Button { is_danger: true }, strings::CONFIRM_DATE_ITEM.tr()).on(Press::push(question)));
     rows
 }
 
 fn download_rows(download: &BackupDownload) -> Vec<Row> {
-    let start = Row::link(strings::DOWNLOAD_BACKUP, Action::File(FileAction::DownloadBackup));
+    let start = Row::link(strings::DOWNLOAD_BACKUP.tr(), Action::File(FileAction::DownloadBackup));
     let mut rows = match download {
         BackupDownload::Idle => vec![start],
-        BackupDownload::Locating(_) => vec![plain_item(strings::ONE_MOMENT)],
+        BackupDownload::Locating(_) => vec![plain_item(strings::ONE_MOMENT.tr())],
         &BackupDownload::Running { serial, bytes } => {
             let progress = match bytes {
-                0 => strings::PREPARING_BACKUP.to_owned(),
-                _ => strings::backup_received(&Size(bytes)),
+                0 => strings::PREPARING_BACKUP.to_string(),
+                _ => strings::backup_received(&strings::size(bytes)),
             };
-            vec![plain_item(progress), Row::link(strings::CANCEL_DOWNLOAD, Action::File(FileAction::Cancel(serial)))]
+            vec![
+                plain_item(progress),
+                Row::link(strings::CANCEL_DOWNLOAD.tr(), Action::File(FileAction::Cancel(serial))),
+            ]
         }
         BackupDownload::Saved(path) => {
-            let show = Row::link(strings::SHOW_BACKUP_FOLDER, Action::File(FileAction::ShowFolder(path.clone())));
+            let show = Row::link(strings::SHOW_BACKUP_FOLDER.tr(), Action::File(FileAction::ShowFolder(path.clone())));
             vec![start, plain_item(strings::saved_as(path)), show]
         }
-        BackupDownload::InBrowser => vec![start, plain_item(strings::BACKUP_IN_BROWSER)],
+        BackupDownload::InBrowser => vec![start, plain_item(strings::BACKUP_IN_BROWSER.tr())],
         BackupDownload::Failed(text) => vec![start, Row::warning(text)],
     };
-    rows.push(Row::text(strings::DOWNLOAD_BACKUP_ABOUT));
+    rows.push(Row::text(strings::DOWNLOAD_BACKUP_ABOUT.tr()));
     rows
 }

@@ -19,42 +19,46 @@ pub(in crate::app::panel) struct Home;
 
 impl Page for Home {
     fn title(&self, _: Context<'_>) -> String {
-        strings::ADMINISTRATION.to_owned()
+        strings::ADMINISTRATION.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let open_reports = match cx.cache.administration.report_count() {
             0 => String::new(),
-            count => strings::open_reports(&count),
+            count => strings::open_reports(count),
         };
         let pending = Checklist::pending(cx);
         let mut rows = Vec::new();
         if let Some(checklist) = &pending {
-            let reminder = Row::new(RowKind::Step { icon: Icon::Flag, is_done: false }, strings::FINISH_SETUP);
+            let reminder = Row::new(RowKind::Step { icon: Icon::Flag, is_done: false }, strings::FINISH_SETUP.tr());
             rows.push(reminder.with_detail(checklist.summary()).on(Screen::Checklist));
         }
-        rows.push(Row::button(strings::INVITE_PEOPLE, Screen::NewInvitation));
+        rows.push(Row::button(strings::INVITE_PEOPLE.tr(), Screen::NewInvitation));
         rows.extend(signup_switch(cx));
         rows.extend([
-            Row::item(strings::PEOPLE, strings::PEOPLE_ABOUT, Press::push(Accounts::new())).with_icon(Icon::People),
-            Row::item(strings::INVITATIONS, strings::LINKS_AND_USES, Press::push(Invitations::new()))
+            Row::item(strings::PEOPLE.tr(), strings::PEOPLE_ABOUT.tr(), Press::push(Accounts::new()))
+                .with_icon(Icon::People),
+            Row::item(strings::INVITATIONS.tr(), strings::LINKS_AND_USES.tr(), Press::push(Invitations::new()))
                 .with_icon(Icon::Link),
-            Row::item(strings::ROOMS, strings::ALL_ROOMS_ABOUT, Press::push(AllRooms::new())).with_icon(Icon::Hash),
-            Row::item(strings::BOARDS, strings::BOARDS_ABOUT, Press::push(Boards::new())).with_icon(Icon::Bulb),
-            Row::item(strings::POLICY, strings::POLICY_ABOUT, Press::push(PolicyPage::default()))
+            Row::item(strings::ROOMS.tr(), strings::ALL_ROOMS_ABOUT.tr(), Press::push(AllRooms::new()))
+                .with_icon(Icon::Hash),
+            Row::item(strings::BOARDS.tr(), strings::BOARDS_ABOUT.tr(), Press::push(Boards::new()))
+                .with_icon(Icon::Bulb),
+            Row::item(strings::POLICY.tr(), strings::POLICY_ABOUT.tr(), Press::push(PolicyPage::default()))
                 .with_icon(Icon::Shield),
-            Row::item(strings::REPORTS, strings::REPORTS_ABOUT, Screen::Reports)
+            Row::item(strings::REPORTS.tr(), strings::REPORTS_ABOUT.tr(), Screen::Reports)
                 .with_icon(Icon::Flag)
                 .tagged(open_reports, true),
-            Row::item(strings::AUDIT_LOG, strings::AUDIT_ABOUT, Press::push(AuditLog::new())).with_icon(Icon::FileText),
-            Row::item(strings::SERVERS, strings::SERVERS_ABOUT, Screen::Health).with_icon(Icon::Servers),
-            Row::item(strings::ORGANISATION, strings::ORGANISATION_ABOUT, Screen::Organisation)
+            Row::item(strings::AUDIT_LOG.tr(), strings::AUDIT_ABOUT.tr(), Press::push(AuditLog::new()))
+                .with_icon(Icon::FileText),
+            Row::item(strings::SERVERS.tr(), strings::SERVERS_ABOUT.tr(), Screen::Health).with_icon(Icon::Servers),
+            Row::item(strings::ORGANISATION.tr(), strings::ORGANISATION_ABOUT.tr(), Screen::Organisation)
                 .with_icon(Icon::Building)
                 .tagged(cx.organisation(), false),
         ]);
         if pending.is_none() {
             rows.push(
-                Row::item(strings::SETUP_CHECKLIST, Checklist::new(cx).summary(), Screen::Checklist)
+                Row::item(strings::SETUP_CHECKLIST.tr(), Checklist::new(cx).summary(), Screen::Checklist)
                     .with_icon(Icon::Select),
             );
         }

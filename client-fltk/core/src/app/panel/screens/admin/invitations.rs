@@ -29,17 +29,17 @@ const DAYS_DEFAULT: u64 = 7;
 fn summary(invitation: &Invitation) -> Row {
     let label = match &invitation.person {
         Some(person) => strings::reset_link_for(&person.username),
-        None if invitation.admin => strings::FIRST_ADMINISTRATOR_LINK.to_owned(),
-        None if invitation.label.is_empty() => strings::INVITATION.to_owned(),
+        None if invitation.admin => strings::FIRST_ADMINISTRATOR_LINK.to_string(),
+        None if invitation.label.is_empty() => strings::INVITATION.to_string(),
         None => invitation.label.clone(),
     };
-    let by = strings::created_by(&invitation.by.as_ref().map_or(strings::AN_OPERATOR_LOWER, |by| &by.username));
+    let by = match &invitation.by {
+        Some(by) => strings::created_by(&by.username),
+        None => strings::CREATED_BY_OPERATOR_TAG.to_string(),
+    };
     let (tag, until) = match invitation.uses {
-        0 => (strings::INVITATION_ENDED.to_owned(), String::new()),
-        uses => (
-            strings::uses_left(&strings::count(uses, strings::USE_NOUN)),
-            strings::valid_until(&strings::day_and_time(invitation.expires_ms)),
-        ),
+        0 => (strings::INVITATION_ENDED.to_string(), String::new()),
+        uses => (strings::uses_left(uses), strings::valid_until(&strings::day_and_time(invitation.expires_ms))),
     };
     Row::text(label).with_detail(strings::dotted([&*invitation.room_names.join(", "), &by, &until])).tagged(tag, false)
 }
@@ -60,15 +60,15 @@ impl Invitations {
 
 impl Page for Invitations {
     fn title(&self, _: Context<'_>) -> String {
-        strings::INVITATIONS.to_owned()
+        strings::INVITATIONS.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
-        let mut rows = vec![Row::button(strings::INVITE_PEOPLE, Screen::NewInvitation)];
+        let mut rows = vec![Row::button(strings::INVITE_PEOPLE.tr(), Screen::NewInvitation)];
         rows.extend(signup_switch(cx));
-        rows.push(Row::heading(strings::LINKS_AND_USES));
+        rows.push(Row::heading(strings::LINKS_AND_USES.tr()));
         let entries = self.invitations.items().iter().map(|it| summary(it).on(Press::push(Details(it.clone()))));
-        rows.extend(self.invitations.rows(entries, strings::NO_LINKS));
+        rows.extend(self.invitations.rows(entries, strings::NO_LINKS.tr()));
         Content::rows(rows)
     }
 
@@ -87,14 +87,14 @@ impl Details {
         let digest = self.0.digest.clone();
         let purpose = purpose::revoke_link(&summary(&self.0).label);
         let confirm = Confirm::new(
-            strings::REVOKE_LINK_TITLE,
+            strings::REVOKE_LINK_TITLE.tr(),
             strings::REVOKE_LINK_QUESTION,
-            strings::REVOKE_LINK,
+            strings::REVOKE_LINK.tr(),
             move |_, _| {
                 Some(
                     Write::admin(Command::revoke_invitation(&digest), &purpose)
                         .closing(2)
-                        .reporting(strings::LINK_REVOKED)
+                        .reporting(strings::LINK_REVOKED.tr())
                         .into(),
                 )
             },
@@ -105,7 +105,7 @@ impl Details {
 
 impl Page for Details {
     fn title(&self, _: Context<'_>) -> String {
-        if self.0.person.is_some() { strings::RESET_LINK } else { strings::INVITATION }.to_owned()
+        if self.0.person.is_some() { strings::RESET_LINK.tr() } else { strings::INVITATION.tr() }.to_owned()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
@@ -113,13 +113,13 @@ impl Page for Details {
         let mut rows = vec![summary(invitation)];
         if invitation.uses > 0 {
             rows.push(match cx.cache.code_of(invitation) {
-                Some(_) => Row::link(strings::SHOW_LINK, Self::press(ShowLink)).with_icon(Icon::Link),
-                None => Row::text(strings::LINK_NOT_STORED),
+                Some(_) => Row::link(strings::SHOW_LINK.tr(), Self::press(ShowLink)).with_icon(Icon::Link),
+                None => Row::text(strings::LINK_NOT_STORED.tr()),
             });
-            rows.push(self.revoke().link(Icon::Trash, strings::REVOKE_LINK_ITEM));
+            rows.push(self.revoke().link(Icon::Trash, strings::REVOKE_LINK_ITEM.tr()));
         }
         rows.push(match invitation.count {
-            0 => Row::text(strings::UNUSED),
+            0 => Row::text(strings::UNUSED.tr()),
             count => Row::heading(strings::used_by(&count)),
         });
         rows.extend(invitation.usernames.iter().map(|name| Row::text(format!("@{name}")).tagged("", false)));
@@ -175,14 +175,14 @@ impl NewInvitation {
         };
         let mut offered = Vec::from_iter(cx.model.rooms().filter(is_offered));
         offered.sort_by_key(|(_, room)| room.settings.name.to_lowercase());
-        let mut rows = vec![Row::heading(strings::ROOMS_THAT_THEY_JOIN)];
+        let mut rows = vec![Row::heading(strings::ROOMS_THAT_THEY_JOIN.tr())];
         rows.extend(cx.model.room(default_room).map(|room| Row::text(strings::everybody_joins(&room.settings.name))));
         if offered.is_empty() {
-            rows.push(Row::text(strings::CREATE_ROOM_FIRST));
+            rows.push(Row::text(strings::CREATE_ROOM_FIRST.tr()));
         }
         for (id, room) in offered {
-            let kind = if room.settings.public { strings::PUBLIC_LOWER } else { strings::PRIVATE_LOWER };
-            let detail = strings::dotted([kind, &strings::count(room.settings.size, strings::MEMBER_NOUN)]);
+            let kind = if room.settings.public { strings::PUBLIC_TAG.tr() } else { strings::PRIVATE_TAG.tr() };
+            let detail = strings::dotted([kind, &strings::member_count(room.settings.size)]);
             rows.push(Row::switch(&room.settings.name, detail, self.rooms.contains(&id), Self::press(ToggleRoom(id))));
         }
         rows
@@ -201,18 +201,18 @@ impl NewInvitation {
 
 impl Page for NewInvitation {
     fn title(&self, _: Context<'_>) -> String {
-        strings::INVITE_PEOPLE.to_owned()
+        strings::INVITE_PEOPLE.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let fields = vec![
-            FormField::new(Field::Uses, strings::NUMBER_OF_PEOPLE, &self.uses),
-            FormField::new(Field::Days, strings::INVITATION_DAYS, &self.days),
-            FormField::new(Field::Name, strings::LABEL, &self.label).with_hint(strings::LABEL_HINT),
+            FormField::new(Field::Uses, strings::NUMBER_OF_PEOPLE.tr(), &self.uses),
+            FormField::new(Field::Days, strings::INVITATION_DAYS.tr(), &self.days),
+            FormField::new(Field::Name, strings::LABEL.tr(), &self.label).with_hint(strings::LABEL_HINT.tr()),
         ];
         let mut rows = self.room_rows(cx);
         rows.extend(signup_switch(cx));
-        rows.push(Row::button(strings::CREATE_LINK, Press::Submit));
+        rows.push(Row::button(strings::CREATE_LINK.tr(), Press::Submit));
         Content::form(fields, rows)
     }
 
@@ -247,7 +247,7 @@ impl Update for NewInvitation {
             return None;
         }
         if self.rooms.len() >= INVITATION_ROOMS_MAX {
-            return Some(Status::error(strings::too_many_invitation_rooms(&INVITATION_ROOMS_MAX)).into());
+            return Some(Status::error(strings::too_many_invitation_rooms(INVITATION_ROOMS_MAX as u64)).into());
         }
         self.rooms.insert(room);
         None

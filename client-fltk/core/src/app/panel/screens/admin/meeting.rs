@@ -12,9 +12,9 @@ use crate::command::Command;
 
 /// Row that shows the host of the meeting URL, and opens its form.
 pub(super) fn meeting_url_item(policy: &Policy) -> Row {
-    let host = check_url(&policy.meeting_url).unwrap_or(strings::NONE);
+    let host = check_url(&policy.meeting_url).unwrap_or(strings::NONE.tr());
     let form = MeetingUrlForm { saved: policy.meeting_url.clone(), typed: policy.meeting_url.clone() };
-    Row::item(strings::MEETING_URL, strings::MEETING_URL_DETAIL, Press::push(form)).tagged(host, false)
+    Row::item(strings::MEETING_URL.tr(), strings::MEETING_URL_DETAIL.tr(), Press::push(form)).tagged(host, false)
 }
 
 struct MeetingUrlForm {
@@ -31,15 +31,16 @@ impl MeetingUrlForm {
 
 impl Page for MeetingUrlForm {
     fn title(&self, _: Context<'_>) -> String {
-        strings::MEETING_URL.to_owned()
+        strings::MEETING_URL.to_string()
     }
 
     fn describe(&self, _: Context<'_>) -> Content {
-        let field = FormField::new(Field::Url, strings::MEETING_URL, &self.typed).with_hint(strings::MEETING_URL_HINT);
+        let field =
+            FormField::new(Field::Url, strings::MEETING_URL.tr(), &self.typed).with_hint(strings::MEETING_URL_HINT);
         let rows = vec![
-            Row::text(strings::MEETING_URL_ABOUT),
-            Row::text(strings::MEETING_ID_ABOUT),
-            Row::button(strings::SAVE, Press::Submit),
+            Row::text(strings::MEETING_URL_ABOUT.tr()),
+            Row::text(strings::MEETING_ID_ABOUT.tr()),
+            Row::button(strings::SAVE.tr(), Press::Submit),
         ];
         Content::form(vec![field], rows)
     }
@@ -56,11 +57,11 @@ impl Page for MeetingUrlForm {
         let url = self.typed.trim();
         let host = match check_url(url) {
             Ok(host) => host,
-            Err(_) if url.is_empty() => strings::NONE,
+            Err(_) if url.is_empty() => strings::NONE.tr(),
             Err(error) => return Some(Status::error_in(Field::Url, strings::meeting_url_error(error)).into()),
         };
-        let write = Write::admin(Command::set_meeting_url(url), purpose::set(strings::MEETING_URL, host));
-        Some(write.closing(1).reporting(strings::SAVED).into())
+        let write = Write::admin(Command::set_meeting_url(url), purpose::set(strings::MEETING_URL.tr(), host));
+        Some(write.closing(1).reporting(strings::SAVED.tr()).into())
     }
 
     fn unsaved(&self, _: Context<'_>) -> Option<Unsaved> {

@@ -28,20 +28,21 @@ impl Organisation {
 
 impl Page for Organisation {
     fn title(&self, _: Context<'_>) -> String {
-        if self.is_first_run { strings::WELCOME } else { strings::ORGANISATION }.to_owned()
+        if self.is_first_run { strings::WELCOME.tr() } else { strings::ORGANISATION.tr() }.to_owned()
     }
 
     fn hero(&self, _: Context<'_>) -> Option<Hero> {
-        Some(Hero::new(Icon::Building, strings::ORGANISATION_QUESTION, strings::ORGANISATION_PURPOSE))
+        Some(Hero::new(Icon::Building, strings::ORGANISATION_QUESTION.tr(), strings::ORGANISATION_PURPOSE.tr()))
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
-        let field = FormField::new(Field::Name, strings::NAME, self.name(cx)).with_hint(strings::ORGANISATION_HINT);
+        let field =
+            FormField::new(Field::Name, strings::NAME.tr(), self.name(cx)).with_hint(strings::ORGANISATION_HINT.tr());
         if !self.is_first_run {
-            return Content::form(vec![field], vec![Row::button(strings::SAVE, Press::Submit)]);
+            return Content::form(vec![field], vec![Row::button(strings::SAVE.tr(), Press::Submit)]);
         }
-        let skip = Row::new(RowKind::Cancel, strings::SKIP_FOR_NOW).on(Action::from(Screen::Checklist));
-        Content::form(vec![field], vec![Row::button(strings::CONTINUE, Press::Submit), skip])
+        let skip = Row::new(RowKind::Cancel, strings::SKIP_FOR_NOW.tr()).on(Action::from(Screen::Checklist));
+        Content::form(vec![field], vec![Row::button(strings::CONTINUE.tr(), Press::Submit), skip])
     }
 
     fn type_text(&mut self, _: Field, text: String, _: Context<'_>, _: &mut Output) -> Option<Event> {
@@ -57,14 +58,14 @@ impl Page for Organisation {
     fn submit(&mut self, _: Option<Field>, cx: Context<'_>, _: &mut Output) -> Option<Event> {
         let name = self.name(cx).trim();
         if self.is_first_run && name.is_empty() {
-            return Some(Status::error_in(Field::Name, strings::ENTER_AN_ORGANISATION).into());
+            return Some(Status::error_in(Field::Name, strings::ENTER_AN_ORGANISATION.tr()).into());
         }
         if !self.is_first_run && self.typed.is_none() {
             return Some(Event::Finish(None));
         }
-        let write = Write::admin(Command::rename(0, "", name), purpose::set(strings::ORGANISATION, name));
+        let write = Write::admin(Command::rename(0, "", name), purpose::set(strings::ORGANISATION.tr(), name));
         let then = self.is_first_run.then_some(Destination::Screen(Screen::Checklist));
-        Some(Write { then, ..write.closing(1).reporting(strings::SAVED) }.into())
+        Some(Write { then, ..write.closing(1).reporting(strings::SAVED.tr()) }.into())
     }
 
     fn unsaved(&self, cx: Context<'_>) -> Option<Unsaved> {

@@ -9,10 +9,10 @@ use crate::admin::{Policy, Setting, shortens_retention};
 use crate::app::base::{CONFIRM_DELAY_MS, Fetch, Output, Reply};
 use crate::app::cache::ask_policy;
 use crate::app::context::Context;
-use crate::app::panel::common::confirmation_rows;
+use crate::app::panel::common::{confirmation_rows, question_rows};
 use crate::app::panel::form::{Field, FormField, Status};
 use crate::app::panel::page::{Content, Event, Page, Press, Row, Unsaved, Write};
-use crate::app::strings::{self, purpose};
+use crate::app::strings::{self, Bilingual, purpose};
 use crate::command::Command;
 
 /// Shortest period that nodes accept for [`Setting::DeviceDays`].
@@ -33,14 +33,14 @@ impl Period {
     /// Word for 0 days. A room without a period of its own is still subject to that of the cluster.
     fn unset(self) -> &'static str {
         match self {
-            Self::Messages => strings::KEEP_FOREVER,
-            Self::Room(_) => strings::NOT_SET,
-            Self::Devices => strings::NEVER,
+            Self::Messages => strings::KEEP_FOREVER.tr(),
+            Self::Room(_) => strings::NOT_SET.tr(),
+            Self::Devices => strings::NEVER.tr(),
         }
     }
 
     fn label(self, days: u64) -> String {
-        if days == 0 { self.unset().to_owned() } else { strings::count(days, strings::DAY_NOUN) }
+        if days == 0 { self.unset().to_owned() } else { strings::day_count(days) }
     }
 
     /// The write that sets the period to `days`, and then closes `closes` pages.
@@ -52,22 +52,20 @@ impl Period {
         };
         let value = self.label(days);
         let purpose = match self {
-            Self::Messages => purpose::set(strings::MESSAGE_RETENTION, &value),
-            Self::Room(room) => {
-                purpose::in_room(&purpose::set(strings::MESSAGE_RETENTION, &value), &cx.model.title(room))
-            }
-            Self::Devices => purpose::set(strings::DEVICE_EXPIRY, &value),
+            Self::Messages => purpose::set(strings::MESSAGE_RETENTION.tr(), &value),
+            Self::Room(room) => purpose::set_in_room(strings::MESSAGE_RETENTION.tr(), &value, &cx.model.title(room)),
+            Self::Devices => purpose::set(strings::DEVICE_EXPIRY.tr(), &value),
         };
-        Write::admin(command, purpose).closing(closes).reporting(strings::SAVED).into()
+        Write::admin(command, purpose).closing(closes).reporting(strings::SAVED.tr()).into()
     }
 }
 
 /// Row that shows a period of `days` days, and opens its form.
 pub(in crate::app::panel) fn period_item(period: Period, days: u64) -> Row {
     let (label, detail) = match period {
-        Period::Messages => (strings::MESSAGE_RETENTION, strings::RETENTION_DETAIL),
-        Period::Room(_) => (strings::MESSAGE_RETENTION, strings::ROOM_RETENTION_DETAIL),
-        Period::Devices => (strings::DEVICE_EXPIRY, strings::DEVICE_EXPIRY_DETAIL),
+        Period::Messages => (strings::MESSAGE_RETENTION.tr(), strings::RETENTION_DETAIL.tr()),
+        Period::Room(_) => (strings::MESSAGE_RETENTION.tr(), strings::ROOM_RETENTION_DETAIL.tr()),
+        Period::Devices => (strings::DEVICE_EXPIRY.tr(), strings::DEVICE_EXPIRY_DETAIL.tr()),
     };
     let tag = period.label(days);
     let form = PeriodForm { period, shown_days: days, typed: None, policy: Fetch::default() };
@@ -109,31 +107,31 @@ impl PeriodForm {
     fn about(&self) -> String {
         let cluster_days = self.policy.value().map_or(0, |policy| policy.value(Setting::MessageDays));
         match self.period {
-            Period::Messages => strings::RETENTION_ABOUT.to_owned(),
-            Period::Room(_) if cluster_days == 0 => strings::ROOM_RETENTION_ABOUT.to_owned(),
-            Period::Room(_) => strings::cluster_retention(&strings::count(cluster_days, strings::DAY_NOUN)),
-            Period::Devices => strings::DEVICE_EXPIRY_ABOUT.to_owned(),
+            Period::Messages => strings::RETENTION_ABOUT.to_string(),
+            Period::Room(_) if cluster_days == 0 => strings::ROOM_RETENTION_ABOUT.to_string(),
+            Period::Room(_) => strings::cluster_retention(cluster_days),
+            Period::Devices => strings::DEVICE_EXPIRY_ABOUT.to_string(),
         }
     }
 }
 
 impl Page for PeriodForm {
     fn title(&self, _: Context<'_>) -> String {
-        if self.period == Period::Devices { strings::DEVICE_EXPIRY } else { strings::RETENTION }.to_owned()
+        if self.period == Period::Devices { strings::DEVICE_EXPIRY.tr() } else { strings::RETENTION.tr() }.to_owned()
     }
 
     fn describe(&self, _: Context<'_>) -> Content {
         let label = match self.period {
-            Period::Messages => strings::RETENTION_DAYS,
-            Period::Room(_) => strings::ROOM_RETENTION_DAYS,
-            Period::Devices => strings::DEVICE_EXPIRY_DAYS,
+            Period::Messages => strings::RETENTION_DAYS.tr(),
+            Period::Room(_) => strings::ROOM_RETENTION_DAYS.tr(),
+            Period::Devices => strings::DEVICE_EXPIRY_DAYS.tr(),
         };
         let value = self.typed.clone().unwrap_or_else(|| self.saved_text());
         let mut rows = vec![Row::text(self.about())];
         if self.period != Period::Devices {
-            rows.push(Row::text(strings::RETENTION_PREVIEW_ABOUT));
+            rows.push(Row::text(strings::RETENTION_PREVIEW_ABOUT.tr()));
         }
-        rows.push(Row::button(strings::SAVE, Press::Submit));
+        rows.push(Row::button(strings::SAVE.tr(), Press::Submit));
         Content::form(vec![FormField::new(Field::Days, label, value).with_hint(self.period.unset())], rows)
     }
 
@@ -193,29 +191,32 @@ impl ConfirmRetention {
 
 impl Page for ConfirmRetention {
     fn title(&self, _: Context<'_>) -> String {
-        strings::SET_RETENTION_TITLE.to_owned()
+        strings::SET_RETENTION_TITLE.to_string()
     }
 
     fn describe(&self, _: Context<'_>) -> Content {
-        let place = if self.period == Period::Messages { strings::EVERYWHERE } else { strings::IN_THIS_ROOM_LOWER };
-        let days = strings::count(self.days, strings::DAY_NOUN);
-        let mut rows = vec![Row::statement(strings::retention_question(&place, &days))];
+        let question = if self.period == Period::Messages {
+            strings::retention_question
+        } else {
+            strings::room_retention_question
+        };
+        let mut rows = question_rows(&Bilingual::of(|| question(self.days)));
         match self.count() {
             Some(0) => {
-                rows.push(Row::statement(strings::NOTHING_EXPIRES));
-                rows.extend(confirmation_rows(strings::set_period_to(&days), false));
+                rows.push(Row::statement(strings::NOTHING_EXPIRES.tr()));
+                rows.extend(confirmation_rows(strings::set_period_to(self.days), false));
             }
             Some(count) => {
-                rows.push(Row::warning(strings::expiring_now(&strings::count(count, strings::MESSAGE_NOUN))));
-                rows.extend(confirmation_rows(strings::DELETE_OLD_MESSAGES, true));
+                rows.push(Row::warning(strings::expiring_now(count)));
+                rows.extend(confirmation_rows(strings::DELETE_OLD_MESSAGES.tr(), true));
             }
             None if self.preview.is_loading() => {
-                rows.extend([Row::text(strings::COUNTING_EXPIRING), Row::back(strings::CANCEL)]);
+                rows.extend([Row::text(strings::COUNTING_EXPIRING.tr()), Row::back(strings::CANCEL.tr())]);
             }
             None => rows.extend([
-                Row::warning(strings::CANNOT_COUNT_EXPIRING),
-                Row::link(strings::TRY_AGAIN, Event::Reload),
-                Row::back(strings::CANCEL),
+                Row::warning(strings::CANNOT_COUNT_EXPIRING.tr()),
+                Row::link(strings::TRY_AGAIN.tr(), Event::Reload),
+                Row::back(strings::CANCEL.tr()),
             ]),
         }
         Content::rows(rows)

@@ -21,9 +21,9 @@ const QUOTAS_MB: [u64; 4] = [1 << 10, 4 << 10, 32 << 10, 0];
 
 fn set(setting: Setting, value: u64, purpose: String) -> Write {
     let success = match setting {
-        Setting::Signup if value == SignupMode::Invitation.number() => strings::SIGNUP_RESTRICTED,
-        Setting::DirectMessages if value != 0 => strings::DIRECT_MESSAGES_LIMITED,
-        _ => strings::SAVED,
+        Setting::Signup if value == SignupMode::Invitation.number() => strings::SIGNUP_RESTRICTED.tr(),
+        Setting::DirectMessages if value != 0 => strings::DIRECT_MESSAGES_LIMITED.tr(),
+        _ => strings::SAVED.tr(),
     };
     Write::admin(Command::set_policy(setting, value), purpose).reporting(success)
 }
@@ -54,22 +54,22 @@ fn sizes(
 
 /// The section about calls and meetings.
 fn call_rows(policy: &Policy, cx: Context<'_>) -> Vec<Row> {
-    let mut rows = vec![Row::heading(strings::CALLS_HEADING)];
+    let mut rows = vec![Row::heading(strings::CALLS_HEADING.tr())];
     // A server of release 0.1.0 knows neither setting.
     if !cx.model.link.has_calls {
-        rows.push(Row::text(strings::CALLS_NEED_UPGRADE));
+        rows.push(Row::text(strings::CALLS_NEED_UPGRADE.tr()));
         return rows;
     }
 
     let is_on = policy.calls != 0;
     let are_direct_messages_limited = policy.direct_messages != 0;
-    let mut toggle = set(Setting::Calls, (!is_on).into(), purpose::switch(strings::ALLOW_CALLS, !is_on));
+    let mut toggle = set(Setting::Calls, (!is_on).into(), purpose::switch(strings::ALLOW_CALLS.tr(), !is_on));
     if !is_on && are_direct_messages_limited {
-        toggle = toggle.reporting(strings::CALLS_STILL_OFF);
+        toggle = toggle.reporting(strings::CALLS_STILL_OFF.tr());
     }
-    rows.push(Row::switch(strings::ALLOW_CALLS, strings::ALLOW_CALLS_ABOUT, is_on, toggle));
+    rows.push(Row::switch(strings::ALLOW_CALLS.tr(), strings::ALLOW_CALLS_ABOUT.tr(), is_on, toggle));
     if are_direct_messages_limited {
-        rows.push(Row::warning(strings::CALLS_OFF_WITH_DIRECT_MESSAGES));
+        rows.push(Row::warning(strings::CALLS_OFF_WITH_DIRECT_MESSAGES.tr()));
     }
     rows.push(meeting_url_item(policy));
     rows
@@ -87,76 +87,92 @@ fn lacks_second_factor(cx: Context<'_>) -> bool {
 
 fn policy_rows(policy: &Policy, cx: Context<'_>) -> Vec<Row> {
     let signup = |label, detail, mode: SignupMode| {
-        choice(strings::SIGNUP_HEADING, label, detail, Setting::Signup, mode.number(), policy)
+        choice(strings::SIGNUP_HEADING.tr(), label, detail, Setting::Signup, mode.number(), policy)
     };
     let two_factor =
-        |label, detail, level| choice(strings::TWO_FACTOR, label, detail, Setting::TwoFactor, level, policy);
+        |label, detail, level| choice(strings::TWO_FACTOR.tr(), label, detail, Setting::TwoFactor, level, policy);
     let default_room = policy.value(Setting::DefaultRoom);
     let default_room_name = match cx.model.room(default_room) {
         Some(room) => room.settings.name.clone(),
-        None if default_room == 0 => strings::NONE.to_owned(),
+        None if default_room == 0 => strings::NONE.to_string(),
         None => strings::unknown_room(&default_room),
     };
     let mut rows = vec![
-        Row::heading(strings::SIGNUP_HEADING),
-        signup(strings::OPEN, strings::SIGNUP_OPEN_ABOUT, SignupMode::Open),
-        signup(strings::BY_INVITATION, strings::SIGNUP_INVITATION_ABOUT, SignupMode::Invitation),
-        signup(strings::CLOSED, strings::SIGNUP_CLOSED_ABOUT, SignupMode::Closed),
-        Row::heading(strings::ROOMS),
+        Row::heading(strings::SIGNUP_HEADING.tr()),
+        signup(strings::OPEN.tr(), strings::SIGNUP_OPEN_ABOUT.tr(), SignupMode::Open),
+        signup(strings::BY_INVITATION.tr(), strings::SIGNUP_INVITATION_ABOUT.tr(), SignupMode::Invitation),
+        signup(strings::CLOSED.tr(), strings::SIGNUP_CLOSED_ABOUT.tr(), SignupMode::Closed),
+        Row::heading(strings::ROOMS.tr()),
         restriction(
-            strings::ONLY_ADMINISTRATORS_CREATE_ROOMS,
-            strings::ROOM_CREATION_ABOUT,
+            strings::ONLY_ADMINISTRATORS_CREATE_ROOMS.tr(),
+            strings::ROOM_CREATION_ABOUT.tr(),
             Setting::RoomCreation,
             policy,
         ),
-        Row::item(strings::DEFAULT_ROOM, strings::DEFAULT_ROOM_ABOUT, Press::push(DefaultRoom::new(default_room)))
-            .tagged(default_room_name, false),
-        Row::heading(strings::EXPIRY),
+        Row::item(
+            strings::DEFAULT_ROOM.tr(),
+            strings::DEFAULT_ROOM_ABOUT.tr(),
+            Press::push(DefaultRoom::new(default_room)),
+        )
+        .tagged(default_room_name, false),
+        Row::heading(strings::EXPIRY.tr()),
         period_item(Period::Messages, policy.value(Setting::MessageDays)),
         period_item(Period::Devices, policy.value(Setting::DeviceDays)),
-        Row::heading(strings::SAFETY),
+        Row::heading(strings::SAFETY.tr()),
         restriction(
-            strings::LIMIT_DIRECT_MESSAGES,
-            strings::LIMIT_DIRECT_MESSAGES_ABOUT,
+            strings::LIMIT_DIRECT_MESSAGES.tr(),
+            strings::LIMIT_DIRECT_MESSAGES_ABOUT.tr(),
             Setting::DirectMessages,
             policy,
         ),
-        restriction(strings::LIMIT_WEBHOOKS, strings::LIMIT_WEBHOOKS_ABOUT, Setting::Webhooks, policy),
+        restriction(strings::LIMIT_WEBHOOKS.tr(), strings::LIMIT_WEBHOOKS_ABOUT.tr(), Setting::Webhooks, policy),
     ];
     rows.extend(call_rows(policy, cx));
     rows.extend([
-        Row::heading(strings::TWO_FACTOR),
-        two_factor(strings::TWO_FACTOR_OPTIONAL, "", 0),
-        two_factor(strings::TWO_FACTOR_ADMINS, strings::TWO_FACTOR_ADMINS_ABOUT, 1),
-        two_factor(strings::TWO_FACTOR_ALL, strings::TWO_FACTOR_ALL_ABOUT, 2),
+        Row::heading(strings::TWO_FACTOR.tr()),
+        two_factor(strings::TWO_FACTOR_OPTIONAL.tr(), "", 0),
+        two_factor(strings::TWO_FACTOR_ADMINS.tr(), strings::TWO_FACTOR_ADMINS_ABOUT.tr(), 1),
+        two_factor(strings::TWO_FACTOR_ALL.tr(), strings::TWO_FACTOR_ALL_ABOUT.tr(), 2),
     ]);
     if lacks_second_factor(cx) {
-        rows.push(Row::warning(strings::OWN_TWO_FACTOR_MISSING));
+        rows.push(Row::warning(strings::OWN_TWO_FACTOR_MISSING.tr()));
     }
-    let characters = |count| strings::count(count, strings::CHARACTER_NOUN);
+    let characters = |count| strings::character_count(count);
     let size_or = |zero: &'static str| move |size| if size == 0 { zero.to_owned() } else { strings::mebibytes(size) };
-    rows.extend(sizes(strings::PASSWORD_LENGTH_HEADING, Setting::PasswordLength, PASSWORD_LENGTHS, characters, policy));
     rows.extend(sizes(
-        strings::FILES_HEADING,
-        Setting::FileMaxMb,
-        FILE_SIZES_MB,
-        size_or(strings::FILES_OFF_CHOICE),
+        strings::PASSWORD_LENGTH_HEADING.tr(),
+        Setting::PasswordLength,
+        PASSWORD_LENGTHS,
+        characters,
         policy,
     ));
-    rows.extend(sizes(strings::QUOTA_HEADING, Setting::FileQuotaMb, QUOTAS_MB, size_or(strings::NO_QUOTA), policy));
+    rows.extend(sizes(
+        strings::FILES_HEADING.tr(),
+        Setting::FileMaxMb,
+        FILE_SIZES_MB,
+        size_or(strings::FILES_OFF_CHOICE.tr()),
+        policy,
+    ));
+    rows.extend(sizes(
+        strings::QUOTA_HEADING.tr(),
+        Setting::FileQuotaMb,
+        QUOTAS_MB,
+        size_or(strings::NO_QUOTA.tr()),
+        policy,
+    ));
     rows
 }
 
 impl Page for PolicyPage {
     fn title(&self, _: Context<'_>) -> String {
-        strings::POLICY.to_owned()
+        strings::POLICY.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
         Content::rows(match (self.policy.load_failure(), self.policy.value()) {
             (Some(failure), _) => Row::failure(failure).into(),
             (None, Some(policy)) => policy_rows(policy, cx),
-            (None, None) => vec![Row::text(strings::LOADING)],
+            (None, None) => vec![Row::text(strings::LOADING.tr())],
         })
     }
 
@@ -194,7 +210,7 @@ impl DefaultRoom {
         Row::new(RowKind::Choice(room == self.present), label).with_detail(detail).on(set(
             Setting::DefaultRoom,
             room,
-            purpose::set(strings::DEFAULT_ROOM, label),
+            purpose::set(strings::DEFAULT_ROOM.tr(), label),
         )
         .closing(1))
     }
@@ -202,19 +218,19 @@ impl DefaultRoom {
 
 impl Page for DefaultRoom {
     fn title(&self, _: Context<'_>) -> String {
-        strings::DEFAULT_ROOM.to_owned()
+        strings::DEFAULT_ROOM.to_string()
     }
 
     fn describe(&self, _: Context<'_>) -> Content {
         let mut rows = Vec::new();
         if self.rooms.filter().is_empty() {
-            rows.push(self.choice(strings::NONE, strings::NO_DEFAULT_ROOM_ABOUT, 0));
+            rows.push(self.choice(strings::NONE.tr(), strings::NO_DEFAULT_ROOM_ABOUT.tr(), 0));
         }
         let entries = self.rooms.items().iter().map(|ListedRoom { conversation, settings, .. }| {
-            self.choice(&settings.name, &strings::count(settings.size, strings::MEMBER_NOUN), *conversation)
+            self.choice(&settings.name, &strings::member_count(settings.size), *conversation)
         });
-        rows.extend(self.rooms.rows(entries, strings::NO_PUBLIC_ROOM_FOUND));
-        Content::searchable(self.rooms.search_field(strings::SEARCH_PUBLIC_ROOMS), rows)
+        rows.extend(self.rooms.rows(entries, strings::NO_PUBLIC_ROOM_FOUND.tr()));
+        Content::searchable(self.rooms.search_field(strings::SEARCH_PUBLIC_ROOMS.tr()), rows)
     }
 
     fn list(&mut self) -> Option<&mut dyn List> {

@@ -48,7 +48,7 @@ impl Reports {
 
 impl Page for Reports {
     fn title(&self, _: Context<'_>) -> String {
-        strings::REPORTS.to_owned()
+        strings::REPORTS.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
@@ -56,7 +56,7 @@ impl Page for Reports {
             let item = Row::item(origin(report), excerpt(report), Press::push(Details(report.clone())));
             item.tagged(strings::short(report.time_ms, cx.now_ms), false)
         });
-        Content::rows(self.listing.rows(entries, strings::NO_REPORTS))
+        Content::rows(self.listing.rows(entries, strings::NO_REPORTS.tr()))
     }
 
     fn list(&mut self) -> Option<&mut dyn List> {
@@ -72,7 +72,7 @@ impl Page for Reports {
 /// Who has sent a reported message, and where.
 fn origin(report: &Report) -> String {
     match report.name.as_str() {
-        _ if report.conversation != 0 && report.number == 0 => strings::REPORTED_ROOM.to_owned(),
+        _ if report.conversation != 0 && report.number == 0 => strings::REPORTED_ROOM.to_string(),
         "" => format!("@{}", report.person.username),
         room => strings::sender_in_room(&report.person.username, &room),
     }
@@ -83,7 +83,7 @@ fn excerpt(report: &Report) -> String {
     if let Some((end, _)) = excerpt.char_indices().nth(EXCERPT_CHARS) {
         excerpt.replace_range(end.., "…");
     }
-    if excerpt.is_empty() { strings::THIS_MESSAGE_WAS_DELETED.to_owned() } else { format!("“{excerpt}”") }
+    if excerpt.is_empty() { strings::THIS_MESSAGE_WAS_DELETED.to_string() } else { strings::quoted(&excerpt) }
 }
 
 /// One report.
@@ -94,12 +94,13 @@ impl Details {
     fn facts(&self) -> String {
         let report = &self.0;
         let reported = strings::reported_by(&report.by.username, &strings::exact(report.time_ms));
-        match (report.conversation, report.number, report.name.as_str()) {
-            (0, ..) => strings::about_a_person(&reported),
-            (_, 0, _) => strings::about_a_room(&reported),
-            (_, _, "") => strings::sent_in(&strings::REPORTED_DIRECT, &reported),
-            (_, _, room) => strings::sent_in(&strings::reported_room(&room), &reported),
-        }
+        let subject = match (report.conversation, report.number, report.name.as_str()) {
+            (0, ..) => strings::REPORT_IS_ABOUT_PERSON.to_string(),
+            (_, 0, _) => strings::REPORT_IS_ABOUT_ROOM.to_string(),
+            (_, _, "") => strings::SENT_IN_DIRECT.to_string(),
+            (_, _, room) => strings::sent_in_room(&room),
+        };
+        format!("{subject} {reported}")
     }
 
     fn reason(&self) -> Option<String> {
@@ -110,7 +111,8 @@ impl Details {
     fn record(&self) -> String {
         let mut lines = vec![self.facts()];
         lines.extend(self.reason());
-        lines.push(strings::reported_message_from(&self.0.person.username, &self.0.text));
+        lines.push(strings::reported_message_from(&self.0.person.username));
+        lines.push(self.0.text.to_string());
         lines.extend(report_notes(&self.0));
         lines.join("\n")
     }
@@ -118,9 +120,9 @@ impl Details {
     fn evidence_rows(&self, cx: Context<'_>) -> Vec<Row> {
         let report = &self.0;
         let (tag, label) = match (report.conversation, report.number) {
-            (0, _) => ("", strings::NAME),
-            (_, 0) => (strings::NAMED_IT, strings::REPORTED_ROOM),
-            _ => (strings::SENDER, strings::REPORTED_MESSAGE),
+            (0, _) => ("", strings::NAME.tr()),
+            (_, 0) => (strings::NAMED_IT.tr(), strings::REPORTED_ROOM.tr()),
+            _ => (strings::SENDER.tr(), strings::REPORTED_MESSAGE.tr()),
         };
         let mut rows = Vec::new();
         if report.person.user != 0 {
@@ -136,7 +138,7 @@ impl Details {
         rows.extend(self.reason().map(Row::statement));
         rows.push(Row::text(self.facts()));
         if !report.screenshots.is_empty() {
-            rows.push(Row::heading(strings::ADDED_BY_REPORTER));
+            rows.push(Row::heading(strings::ADDED_BY_REPORTER.tr()));
             rows.extend(report.screenshots.iter().map(|file| Row::file(file, cx)));
         }
         rows
@@ -162,14 +164,17 @@ impl Details {
         } else {
             Avatar::Room { name: name.clone(), is_public: false, is_inactive: false, picture }
         };
-        Some(Row::new(RowKind::Portrait(avatar), strings::REPORTED_PICTURE))
+        Some(Row::new(RowKind::Portrait(avatar), strings::REPORTED_PICTURE.tr()))
     }
 
     /// Asks whether to remove the report and its files. With `deletes_message`, the reported message is deleted too.
     fn resolve(&self, deletes_message: bool) -> Confirm {
         let id = self.0.id;
-        let success =
-            if deletes_message { strings::THE_MESSAGE_WAS_DELETED } else { strings::THE_REPORT_WAS_DISMISSED };
+        let success = if deletes_message {
+            strings::THE_MESSAGE_WAS_DELETED.tr()
+        } else {
+            strings::THE_REPORT_WAS_DISMISSED.tr()
+        };
         let purpose = match self.0 {
             _ if deletes_message => purpose::administer(AdminAct::DeleteReported, &self.0.person.username),
             Report { conversation: 1.., number: 0, .. } => purpose::dismiss_room_report(&self.0.name),
@@ -185,42 +190,42 @@ impl Details {
         };
         let confirm = if deletes_message {
             Confirm::new(
-                strings::DELETE_MESSAGE_TITLE,
+                strings::DELETE_MESSAGE_TITLE.tr(),
                 strings::DELETE_REPORTED_QUESTION,
-                strings::DELETE_MESSAGE,
+                strings::DELETE_MESSAGE.tr(),
                 change,
             )
             .dangerous()
         } else {
             Confirm::new(
-                strings::DISMISS_REPORT_TITLE,
+                strings::DISMISS_REPORT_TITLE.tr(),
                 strings::DISMISS_REPORT_QUESTION,
-                strings::DISMISS_REPORT,
+                strings::DISMISS_REPORT.tr(),
                 change,
             )
         };
         let has_files = !self.0.files.is_empty() || !self.0.screenshots.is_empty();
-        confirm.with_warning(has_files.then(|| strings::SAVE_FILES_FIRST.to_owned()))
+        confirm.with_warning(has_files.then(|| strings::SAVE_FILES_FIRST.to_string()))
     }
 }
 
 impl Page for Details {
     fn title(&self, _: Context<'_>) -> String {
-        strings::REPORT.to_owned()
+        strings::REPORT.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let report = &self.0;
         let mut rows = self.evidence_rows(cx);
-        rows.push(Row::heading(strings::ACTIONS));
-        rows.push(Row::link(strings::COPY_REPORT, Action::Copy(self.record().into())).with_icon(Icon::Copy));
-        rows.push(self.resolve(false).link(Icon::Check, strings::DISMISS_REPORT_ITEM));
+        rows.push(Row::heading(strings::ACTIONS.tr()));
+        rows.push(Row::link(strings::COPY_REPORT.tr(), Action::Copy(self.record().into())).with_icon(Icon::Copy));
+        rows.push(self.resolve(false).link(Icon::Check, strings::DISMISS_REPORT_ITEM.tr()));
         if report.number != 0 && !report.deleted {
-            rows.push(self.resolve(true).link(Icon::Trash, strings::DELETE_MESSAGE_ITEM));
+            rows.push(self.resolve(true).link(Icon::Trash, strings::DELETE_MESSAGE_ITEM.tr()));
         }
         // The report stays open when its sender is suspended.
         if !report.person.gone && report.person.user != 0 {
-            let label = if report.number == 0 { strings::SUSPEND_ITEM } else { strings::SUSPEND_SENDER_ITEM };
+            let label = if report.number == 0 { strings::SUSPEND_ITEM.tr() } else { strings::SUSPEND_SENDER_ITEM.tr() };
             rows.push(suspend(&report.person, 1).link(Icon::Block, label));
         }
         Content::rows(rows)

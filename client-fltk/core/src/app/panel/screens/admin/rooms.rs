@@ -8,7 +8,7 @@ use crate::app::context::Context;
 use crate::app::describe::{Avatar, rooms};
 use crate::app::panel::common::{Confirm, Listing, PAGE};
 use crate::app::panel::page::{Content, Event, List, Page, Press, Row, Write};
-use crate::app::strings::{self, purpose};
+use crate::app::strings::{self, Bilingual, purpose};
 use crate::command::{Command, ListedRoom};
 use crate::icon::Icon;
 use crate::model::{Role, RoomSettings};
@@ -16,7 +16,7 @@ use crate::model::{Role, RoomSettings};
 fn entry(room: &ListedRoom) -> Row {
     let settings = &room.settings;
     let tag = if room.role.is_member() { rooms::role_name(room.role) } else { "" };
-    let kind = if settings.public { strings::PUBLIC_LOWER } else { strings::PRIVATE_LOWER };
+    let kind = if settings.public { strings::PUBLIC_TAG.tr() } else { strings::PRIVATE_TAG.tr() };
     let detail = strings::dotted([kind, &rooms::summary(settings)]);
     Row::entry(Avatar::of_room(settings, false), &settings.name, tag).with_detail(detail)
 }
@@ -36,13 +36,13 @@ impl AllRooms {
 
 impl Page for AllRooms {
     fn title(&self, _: Context<'_>) -> String {
-        strings::ALL_ROOMS.to_owned()
+        strings::ALL_ROOMS.to_string()
     }
 
     fn describe(&self, _: Context<'_>) -> Content {
         let entries = self.rooms.items().iter().map(|room| entry(room).on(Press::push(Details(room.clone()))));
-        let if_empty = if self.rooms.filter().is_empty() { strings::NO_ROOMS } else { strings::NO_SUCH_ROOM };
-        Content::searchable(self.rooms.search_field(strings::SEARCH_ALL_ROOMS), self.rooms.rows(entries, if_empty))
+        let if_empty = if self.rooms.filter().is_empty() { strings::NO_ROOMS.tr() } else { strings::NO_SUCH_ROOM.tr() };
+        Content::searchable(self.rooms.search_field(strings::SEARCH_ALL_ROOMS.tr()), self.rooms.rows(entries, if_empty))
     }
 
     fn list(&mut self) -> Option<&mut dyn List> {
@@ -71,9 +71,9 @@ impl Details {
             strings::ownership_taken(name),
         );
         Confirm::new(
-            strings::TAKE_OWNERSHIP_TITLE,
-            strings::take_ownership_question(name),
-            strings::TAKE_OWNERSHIP,
+            strings::TAKE_OWNERSHIP_TITLE.tr(),
+            Bilingual::of(|| strings::take_ownership_question(name)),
+            strings::TAKE_OWNERSHIP.tr(),
             change,
         )
     }
@@ -81,19 +81,23 @@ impl Details {
     fn archive(&self) -> Confirm {
         let name = &self.0.settings.name;
         let change = change(self.set_archived(true), purpose::set_archived(name, true), strings::room_archived(name));
-        Confirm::new(strings::ARCHIVE_ROOM_TITLE, strings::archive_room_question(name), strings::ARCHIVE_ROOM, change)
+        Confirm::new(
+            strings::ARCHIVE_ROOM_TITLE.tr(),
+            Bilingual::of(|| strings::archive_room_question(name)),
+            strings::ARCHIVE_ROOM.tr(),
+            change,
+        )
     }
 
     fn delete(&self) -> Confirm {
         let settings = &self.0.settings;
-        let question =
-            strings::delete_any_room_question(&settings.name, &strings::count(settings.size, strings::MEMBER_NOUN));
+        let question = Bilingual::of(|| strings::delete_any_room_question(settings.size, &settings.name));
         let change = change(
             Command::delete_room(self.0.conversation, settings),
             purpose::delete_room(&settings.name),
             strings::room_deleted(&settings.name),
         );
-        Confirm::new(strings::DELETE_ROOM_TITLE, question, strings::DELETE_ROOM, change).dangerous()
+        Confirm::new(strings::DELETE_ROOM_TITLE.tr(), question, strings::DELETE_ROOM.tr(), change).dangerous()
     }
 }
 
@@ -107,7 +111,7 @@ impl Page for Details {
         let mut rows = vec![entry(room)];
         if rooms::joined(cx.model, room.conversation).is_some() {
             rows.push(
-                Row::link(strings::OPEN_ROOM, Action::Go(Destination::Conversation(room.conversation)))
+                Row::link(strings::OPEN_ROOM.tr(), Action::Go(Destination::Conversation(room.conversation)))
                     .with_icon(Icon::Chat),
             );
         }
@@ -115,18 +119,18 @@ impl Page for Details {
             let unarchive =
                 Write::admin(self.set_archived(false), purpose::set_archived(&room.settings.name, false)).closing(1);
             rows.push(Row::link(
-                strings::UNARCHIVE_ROOM,
+                strings::UNARCHIVE_ROOM.tr(),
                 unarchive.reporting(strings::room_unarchived(&room.settings.name)),
             ));
         } else {
             if room.role != Role::Owner {
-                rows.push(self.take_ownership().link(Icon::Key, strings::TAKE_OWNERSHIP_ITEM));
+                rows.push(self.take_ownership().link(Icon::Key, strings::TAKE_OWNERSHIP_ITEM.tr()));
             }
             // This page holds a copy of the settings, so saving returns to the list.
             rows.push(settings_item(room.conversation, &room.settings, 2));
-            rows.push(self.archive().link(Icon::Package, strings::ARCHIVE_ROOM_ITEM));
+            rows.push(self.archive().link(Icon::Package, strings::ARCHIVE_ROOM_ITEM.tr()));
         }
-        rows.push(self.delete().link(Icon::Trash, strings::DELETE_ROOM_ITEM));
+        rows.push(self.delete().link(Icon::Trash, strings::DELETE_ROOM_ITEM.tr()));
         Content::rows(rows)
     }
 }

@@ -15,14 +15,14 @@ pub(in crate::app::panel) struct ChecklistPage;
 
 impl Page for ChecklistPage {
     fn title(&self, _: Context<'_>) -> String {
-        strings::SETUP_CHECKLIST.to_owned()
+        strings::SETUP_CHECKLIST.to_string()
     }
 
     fn hero(&self, cx: Context<'_>) -> Option<Hero> {
         let checklist = Checklist::new(cx);
         let hero = match checklist.next() {
             Some(_) => Hero::new(Icon::Flag, strings::set_up_organisation(&cx.organisation()), checklist.summary()),
-            None => Hero::new(Icon::Check, strings::SETUP_COMPLETE, checklist.summary()),
+            None => Hero::new(Icon::Check, strings::SETUP_COMPLETE.tr(), checklist.summary()),
         };
         let progress = Progress { done: checklist.done_count(), total: checklist.steps.len() };
         Some(Hero { progress: Some(progress), ..hero })
@@ -40,8 +40,8 @@ impl Page for ChecklistPage {
             if let Some(room) = room {
                 actions.push(Destination::Conversation(room).into());
             }
-            rows.push(Row::new(RowKind::Cancel, strings::HIDE_CHECKLIST).on(Event::Leave(actions)));
-            rows.push(Row::text(strings::CHECKLIST_STAYS));
+            rows.push(Row::new(RowKind::Cancel, strings::HIDE_CHECKLIST.tr()).on(Event::Leave(actions)));
+            rows.push(Row::text(strings::CHECKLIST_STAYS.tr()));
         }
         Content::rows(rows)
     }
@@ -66,23 +66,24 @@ pub(in crate::app::panel) struct AddServers;
 
 impl Page for AddServers {
     fn title(&self, _: Context<'_>) -> String {
-        strings::SERVERS_STEP.to_owned()
+        strings::SERVERS_STEP.to_string()
     }
 
     fn hero(&self, _: Context<'_>) -> Option<Hero> {
-        Some(Hero::new(Icon::Servers, strings::SERVERS_HEADLINE, strings::SERVERS_REASON))
+        Some(Hero::new(Icon::Servers, strings::SERVERS_HEADLINE.tr(), strings::SERVERS_REASON.tr()))
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let mut rows = vec![
-            Row::statement(strings::JOIN_CODE_INSTRUCTION),
-            Row::quote(strings::JOIN_CODE_COMMAND, strings::COMMAND_LABEL),
-            Row::link(strings::COPY_COMMAND, Action::Copy(strings::JOIN_CODE_COMMAND.into())).with_icon(Icon::Copy),
-            Row::statement(strings::JOIN_INSTRUCTION),
-            Row::item(strings::YOUR_SERVERS, "", Screen::Health).tagged(cx.model.nodes.len().to_string(), false),
+            Row::statement(strings::JOIN_CODE_INSTRUCTION.tr()),
+            Row::quote(strings::JOIN_CODE_COMMAND, strings::COMMAND_LABEL.tr()),
+            Row::link(strings::COPY_COMMAND.tr(), Action::Copy(strings::JOIN_CODE_COMMAND.into()))
+                .with_icon(Icon::Copy),
+            Row::statement(strings::JOIN_INSTRUCTION.tr()),
+            Row::item(strings::YOUR_SERVERS.tr(), "", Screen::Health).tagged(cx.model.nodes.len().to_string(), false),
         ];
         if !checklist::is_fault_tolerant(cx.model) {
-            rows.push(Row::new(RowKind::Cancel, strings::ENOUGH_SERVERS).on(Press::Submit));
+            rows.push(Row::new(RowKind::Cancel, strings::ENOUGH_SERVERS.tr()).on(Press::Submit));
         }
         Content::rows(rows)
     }
@@ -96,22 +97,22 @@ pub(in crate::app::panel) struct Passphrase;
 
 impl Page for Passphrase {
     fn title(&self, _: Context<'_>) -> String {
-        strings::PASSPHRASE_TITLE.to_owned()
+        strings::PASSPHRASE_TITLE.to_string()
     }
 
     fn hero(&self, _: Context<'_>) -> Option<Hero> {
-        Some(Hero::new(Icon::Key, strings::PASSPHRASE_HEADLINE, strings::PASSPHRASE_REASON))
+        Some(Hero::new(Icon::Key, strings::PASSPHRASE_HEADLINE.tr(), strings::PASSPHRASE_REASON.tr()))
     }
 
     fn describe(&self, _: Context<'_>) -> Content {
         Content::rows(vec![
-            Row::statement(strings::PASSPHRASE_INSTRUCTION),
-            Row::quote(strings::PASSPHRASE_FILE, strings::PASSPHRASE_FILE_LABEL),
-            Row::statement(strings::PASSPHRASE_STORAGE),
-            Row::warning(strings::PASSPHRASE_WARNING),
+            Row::statement(strings::PASSPHRASE_INSTRUCTION.tr()),
+            Row::quote(strings::PASSPHRASE_FILE, strings::PASSPHRASE_FILE_LABEL.tr()),
+            Row::statement(strings::PASSPHRASE_STORAGE.tr()),
+            Row::warning(strings::PASSPHRASE_WARNING.tr()),
             // This button comes first and so has focus. Otherwise holding Enter on the checklist would tick the step.
-            Row::back(strings::LATER_CHOICE),
-            Row::button(strings::PASSPHRASE_CONFIRMATION, Press::Submit),
+            Row::back(strings::LATER_CHOICE.tr()),
+            Row::button(strings::PASSPHRASE_CONFIRMATION.tr(), Press::Submit),
         ])
     }
 

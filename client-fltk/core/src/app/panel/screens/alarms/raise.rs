@@ -35,7 +35,7 @@ impl Raise {
 
 impl Page for Raise {
     fn title(&self, _: Context<'_>) -> String {
-        strings::RAISE_ALARM.to_owned()
+        strings::RAISE_ALARM.to_string()
     }
 
     fn lead(&self, cx: Context<'_>) -> Option<String> {
@@ -45,20 +45,25 @@ impl Page for Raise {
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let Some(room) = cx.model.room(self.room).filter(|_| cx.model.may_raise_alarm(self.room)) else {
-            return Content::rows(vec![Row::text(strings::CANNOT_RAISE_ALARM)]);
+            return Content::rows(vec![Row::text(strings::CANNOT_RAISE_ALARM.tr())]);
         };
         if self.must_not_replace(cx) {
-            return Content::rows(vec![Row::text(strings::ALREADY_RINGING)]);
+            return Content::rows(vec![Row::text(strings::ALREADY_RINGING.tr())]);
         }
-        let field = FormField::new(Field::Reason, strings::ALARM_TEXT, &self.text).with_hint(strings::OPTIONAL);
+        let field =
+            FormField::new(Field::Reason, strings::ALARM_TEXT.tr(), &self.text).with_hint(strings::OPTIONAL.tr());
         // The buttons come first, so that they are in sight above a phone's keyboard, and never move.
-        let button = if self.is_drill { strings::START_DRILL } else { strings::RAISE_ALARM };
+        let button = if self.is_drill { strings::START_DRILL.tr() } else { strings::RAISE_ALARM.tr() };
         let mut rows = Vec::from(confirmation_rows(button, !self.is_drill));
         let toggle = Self::press(SetDrill(!self.is_drill));
-        rows.push(Row::switch(strings::IS_DRILL, strings::IS_DRILL_ABOUT, self.is_drill, toggle));
-        rows.push(Row::text(if room.settings.silent { strings::ALARM_IS_SILENT } else { strings::ALARM_IS_LOUD }));
+        rows.push(Row::switch(strings::IS_DRILL.tr(), strings::IS_DRILL_ABOUT.tr(), self.is_drill, toggle));
+        rows.push(Row::text(if room.settings.silent {
+            strings::ALARM_IS_SILENT.tr()
+        } else {
+            strings::ALARM_IS_LOUD.tr()
+        }));
         if cx.model.alarm(self.room).is_some_and(|alarm| alarm.is_open()) {
-            rows.push(Row::warning(strings::REPLACES_ALARM));
+            rows.push(Row::warning(strings::REPLACES_ALARM.tr()));
         }
         Content::form(vec![field], rows)
     }
@@ -81,7 +86,7 @@ impl Page for Raise {
             return None;
         }
         if text.len() > ALARM_TEXT_BYTES_MAX {
-            return Some(Status::error_in(Field::Reason, strings::ALARM_TEXT_TOO_LONG).into());
+            return Some(Status::error_in(Field::Reason, strings::ALARM_TEXT_TOO_LONG.tr()).into());
         }
         let alarm = NewAlarm { room: self.room, text: text.into(), is_drill: self.is_drill };
         Some(Event::Leave(vec![Action::RaiseAlarm(alarm)]))

@@ -23,7 +23,7 @@ const STALE_MS: u64 = 8_000;
 const SECTION_STEP: usize = 100;
 
 /// The sections of the list, from top to bottom.
-const SECTIONS: [(Option<AlarmAnswer>, &str); 4] = [
+const SECTIONS: [(Option<AlarmAnswer>, i18n::Text); 4] = [
     (Some(AlarmAnswer::NeedsHelp), strings::NEEDS_HELP),
     (None, strings::NO_ANSWER),
     (Some(AlarmAnswer::Safe), strings::SAFE),
@@ -134,10 +134,10 @@ impl RollCall {
             if people.is_empty() {
                 continue;
             }
-            rows.push(Row::heading(strings::with_count(heading, people.len())));
+            rows.push(Row::heading(strings::with_count(heading.tr(), people.len())));
             rows.extend(people.iter().take(self.section_rows_max).map(|entry| self.person_row(alarm, entry, model)));
             if people.len() > self.section_rows_max {
-                rows.push(Row::link(strings::SHOW_MORE, Self::press(Input::ShowMore)));
+                rows.push(Row::link(strings::SHOW_MORE.tr(), Self::press(Input::ShowMore)));
             }
         }
         rows
@@ -149,9 +149,15 @@ impl RollCall {
         let moderator = if entry.by == 0 { String::new() } else { strings::marked_by(&model.name(entry.by)) };
         let avatar = Avatar::of_person(model, person);
         let row = match AlarmAnswer::from_number(entry.answer) {
-            Some(AlarmAnswer::NeedsHelp) => Row::alert_entry(avatar, person.shown(), strings::NEEDS_HELP),
-            None if entry.unreachable && alarm.is_open() => Row::entry(avatar, person.shown(), strings::UNREACHABLE),
-            Some(AlarmAnswer::Safe | AlarmAnswer::OnIt) | None => Row::entry(avatar, person.shown(), ""),
+            Some(AlarmAnswer::NeedsHelp) => {
+                Row::alert_entry(avatar, crate::model::shown_name(person), strings::NEEDS_HELP.tr())
+            }
+            None if entry.unreachable && alarm.is_open() => {
+                Row::entry(avatar, crate::model::shown_name(person), strings::UNREACHABLE.tr())
+            }
+            Some(AlarmAnswer::Safe | AlarmAnswer::OnIt) | None => {
+                Row::entry(avatar, crate::model::shown_name(person), "")
+            }
         };
         let row = row.with_detail(strings::dotted([&format!("@{}", person.username), &*delay, &moderator]));
 
@@ -168,7 +174,7 @@ impl RollCall {
 impl Page for RollCall {
     fn title(&self, cx: Context<'_>) -> String {
         let is_drill = self.alarm(cx.model).is_some_and(|alarm| alarm.drill);
-        (if is_drill { strings::DRILL_ROLL_CALL } else { strings::ROLL_CALL }).to_owned()
+        (if is_drill { strings::DRILL_ROLL_CALL.tr() } else { strings::ROLL_CALL.tr() }).to_owned()
     }
 
     fn lead(&self, cx: Context<'_>) -> Option<String> {
@@ -182,11 +188,11 @@ impl Page for RollCall {
 
     fn describe(&self, cx: Context<'_>) -> Content {
         if self.alarm(cx.model).is_none() {
-            return Content::rows(vec![Row::text(strings::NO_ROLL_CALL)]);
+            return Content::rows(vec![Row::text(strings::NO_ROLL_CALL.tr())]);
         }
         let Some((alarm, list)) = self.shown(cx.model) else {
             return Content::rows(vec![
-                self.failure.as_ref().map_or_else(|| Row::text(strings::LOADING), Row::warning),
+                self.failure.as_ref().map_or_else(|| Row::text(strings::LOADING.tr()), Row::warning),
             ]);
         };
 
@@ -195,14 +201,14 @@ impl Page for RollCall {
             rows.push(Row::warning(strings::roll_call_is_stale(&strings::clock(list.time_ms))));
         }
         let raised = strings::raised_by(&cx.model.name(alarm.sender), &strings::day_and_time(alarm.time_ms));
-        let save = Row::link(strings::SAVE_CSV, Self::press(Input::SaveCsv)).with_icon(Icon::Download);
+        let save = Row::link(strings::SAVE_CSV.tr(), Self::press(Input::SaveCsv)).with_icon(Icon::Download);
         let people = self.section_rows(&alarm, list, cx.model);
         if alarm.is_open() {
             let content = &list.content;
             let unanswered = content.total.saturating_sub(content.count);
             let is_incomplete = unanswered > 0 || content.needs_help > 0;
             let warning = is_incomplete.then(|| strings::end_alarm_warning(unanswered, content.needs_help));
-            let label = if alarm.drill { strings::END_DRILL_ITEM } else { strings::END_ALARM_ITEM };
+            let label = if alarm.drill { strings::END_DRILL_ITEM.tr() } else { strings::END_ALARM_ITEM.tr() };
             rows.push(end(self.room, &alarm).with_warning(warning).link(Icon::Check, label));
             // The banner takes a part of a phone's screen, and the people who are missing need the rest.
             rows.extend(people);
@@ -284,24 +290,25 @@ struct AnswerFor {
 
 impl Page for AnswerFor {
     fn title(&self, _: Context<'_>) -> String {
-        strings::ROLL_CALL.to_owned()
+        strings::ROLL_CALL.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let person = &self.person;
-        let portrait = Row::new(RowKind::Portrait(Avatar::of_person(cx.model, person)), person.shown());
+        let portrait =
+            Row::new(RowKind::Portrait(Avatar::of_person(cx.model, person)), crate::model::shown_name(person));
         let mut rows = vec![portrait.with_detail(format!("@{}", person.username))];
         if self.needs_help {
             let helped = Write::new(Command::mark_as_helped(self.room, self.number, person.user)).closing(1);
-            rows.extend([Row::warning(strings::HAS_ASKED_FOR_HELP), Row::button(strings::MARK_SAFE, helped)]);
+            rows.extend([Row::warning(strings::HAS_ASKED_FOR_HELP.tr()), Row::button(strings::MARK_SAFE.tr(), helped)]);
         } else {
             let answer =
                 |answer| Write::new(Command::answer_alarm_for(self.room, self.number, person.user, answer)).closing(1);
-            let needs_help = Row::new(RowKind::Button { is_danger: true }, strings::MARK_NEEDS_HELP);
-            rows.push(Row::button(strings::MARK_SAFE, answer(AlarmAnswer::Safe)));
+            let needs_help = Row::new(RowKind::Button { is_danger: true }, strings::MARK_NEEDS_HELP.tr());
+            rows.push(Row::button(strings::MARK_SAFE.tr(), answer(AlarmAnswer::Safe)));
             rows.push(needs_help.on(answer(AlarmAnswer::NeedsHelp)));
         }
-        rows.push(Row::text(strings::MARK_ABOUT));
+        rows.push(Row::text(strings::MARK_ABOUT.tr()));
         Content::rows(rows)
     }
 }
@@ -309,9 +316,9 @@ impl Page for AnswerFor {
 /// The question before an alarm is ended.
 pub(in crate::app::panel) fn end(room: u64, alarm: &Alarm) -> Confirm {
     let (label, question) = if alarm.drill {
-        (strings::END_DRILL, strings::END_DRILL_QUESTION)
+        (strings::END_DRILL.tr(), strings::END_DRILL_QUESTION)
     } else {
-        (strings::END_ALARM, strings::END_ALARM_QUESTION)
+        (strings::END_ALARM.tr(), strings::END_ALARM_QUESTION)
     };
     let number = alarm.number;
     Confirm::new(label, question, label, move |_, _| {

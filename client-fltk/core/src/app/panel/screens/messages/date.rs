@@ -25,22 +25,22 @@ impl JumpToDate {
 
 impl Page for JumpToDate {
     fn title(&self, _: Context<'_>) -> String {
-        strings::JUMP_TO_DATE.to_owned()
+        strings::JUMP_TO_DATE.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let next_midnight_ms = cx.now_ms + strings::until_midnight(cx.now_ms);
         let days_ago = |days: u64| Self::press(JumpTo(next_midnight_ms.saturating_sub((days + 1) * DAY_MS)));
         let rows = vec![
-            Row::button(strings::JUMP, Press::Submit),
-            Row::link(strings::JUMP_TO_TODAY, days_ago(0)),
-            Row::link(strings::JUMP_TO_YESTERDAY, days_ago(1)),
-            Row::link(strings::A_WEEK_AGO, days_ago(7)),
-            Row::link(strings::A_MONTH_AGO, days_ago(30)),
-            Row::link(strings::THE_BEGINNING, Self::press(JumpTo(0))),
+            Row::button(strings::JUMP.tr(), Press::Submit),
+            Row::link(strings::JUMP_TO_TODAY.tr(), days_ago(0)),
+            Row::link(strings::JUMP_TO_YESTERDAY.tr(), days_ago(1)),
+            Row::link(strings::A_WEEK_AGO.tr(), days_ago(7)),
+            Row::link(strings::A_MONTH_AGO.tr(), days_ago(30)),
+            Row::link(strings::THE_BEGINNING.tr(), Self::press(JumpTo(0))),
         ];
-        let field = FormField::new(Field::Date, strings::DATE, &self.date).with_hint(strings::DATE_HINT);
-        let status = self.request.is_waiting().then(|| Status::info(strings::SEARCHING));
+        let field = FormField::new(Field::Date, strings::DATE.tr(), &self.date).with_hint(strings::DATE_HINT.tr());
+        let status = self.request.is_waiting().then(|| Status::info(strings::SEARCHING.tr()));
         Content { status, ..Content::form(vec![field], rows) }
     }
 
@@ -54,7 +54,7 @@ impl Page for JumpToDate {
     fn submit(&mut self, _: Option<Field>, cx: Context<'_>, out: &mut Output) -> Option<Event> {
         match strings::parse_day(&self.date, 0) {
             Some(time_ms) => self.update(JumpTo(time_ms), cx, out),
-            None => Some(Status::error_in(Field::Date, strings::DATE_FORMAT).into()),
+            None => Some(Status::error_in(Field::Date, strings::DATE_FORMAT.tr()).into()),
         }
     }
 

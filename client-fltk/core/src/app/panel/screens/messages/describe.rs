@@ -23,13 +23,14 @@ impl Describe {
 
 impl Page for Describe {
     fn title(&self, _: Context<'_>) -> String {
-        strings::DESCRIBE_TITLE.to_owned()
+        strings::DESCRIBE_TITLE.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
-        let field = FormField::new(Field::Description, strings::DESCRIPTION, &self.text);
+        let field = FormField::new(Field::Description, strings::DESCRIPTION.tr(), &self.text);
         let picture = Row::new(RowKind::File(Box::new(cx.cards().listed(&self.picture))), &*self.picture.name);
-        let rows = vec![Row::text(strings::DESCRIPTION_ABOUT), picture, Row::button(strings::SAVE, Press::Submit)];
+        let rows =
+            vec![Row::text(strings::DESCRIPTION_ABOUT.tr()), picture, Row::button(strings::SAVE.tr(), Press::Submit)];
         Content::form(vec![field], rows)
     }
 
@@ -43,7 +44,7 @@ impl Page for Describe {
         let cleaned = self.text.replace(wire::text::is_control, " ");
         let description = cleaned.trim();
         if description.len() > FILE_DESCRIPTION_BYTES_MAX {
-            return Some(Status::error_in(Field::Description, strings::DESCRIPTION_TOO_LONG).into());
+            return Some(Status::error_in(Field::Description, strings::DESCRIPTION_TOO_LONG.tr()).into());
         }
         Some(Event::Leave(vec![FileAction::Describe(self.source, description.into()).into()]))
     }

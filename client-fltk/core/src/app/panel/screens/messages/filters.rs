@@ -50,7 +50,7 @@ pub(super) fn parse(text: &str, looked_up: &[Person], model: &Model) -> Result<M
 /// A hint for a text such as `from: ann`, which searches for the word "ann".
 pub(super) fn hint(text: &str) -> Option<&'static str> {
     let mut from_unfinished = filters::words(text).skip_while(|word| !matches!(word, Word::Unfinished(_)));
-    from_unfinished.nth(1).map(|_| strings::FILTER_WITHOUT_VALUE)
+    from_unfinished.nth(1).map(|_| strings::FILTER_WITHOUT_VALUE.tr())
 }
 
 /// The user with this user name, or else the only one of those `looked_up` who has it as a display name.

@@ -53,27 +53,29 @@ impl Recipient {
     /// A name that distinguishes this recipient from all others.
     fn name(&self, model: &Model) -> String {
         match self {
-            Self::Notes => strings::NOTES_TO_SELF.to_owned(),
+            Self::Notes => strings::NOTES_TO_SELF.to_string(),
             Self::Room(room) => format!("#{}", isolated(&model.title(*room))),
             Self::Person(person) => {
                 let person = model.profile(person);
                 if person.nickname == person.username {
-                    return person.shown();
+                    return crate::model::shown_name(&person);
                 }
-                format!("{} (@{})", isolated(&person.shown()), person.username)
+                format!("{} (@{})", isolated(&crate::model::shown_name(&person)), person.username)
             }
         }
     }
 
     fn row(&self, tag: &'static str, model: &Model) -> Row {
         match self {
-            Self::Notes => Row::entry(Avatar::of_user(model, model.me()), strings::NOTES_TO_SELF, tag),
+            Self::Notes => Row::entry(Avatar::of_user(model, model.me()), strings::NOTES_TO_SELF.tr(), tag),
             Self::Room(id) => {
                 let summary = model.room(*id).map(|room| rooms::summary(&room.settings)).unwrap_or_default();
                 Row::entry(Avatar::of_conversation(model, *id), model.title(*id), tag).with_detail(summary)
             }
-            Self::Person(person) => Row::entry(Avatar::of_person(model, person), model.profile(person).shown(), tag)
-                .with_detail(format!("@{}", person.username)),
+            Self::Person(person) => {
+                Row::entry(Avatar::of_person(model, person), crate::model::shown_name(&model.profile(person)), tag)
+                    .with_detail(format!("@{}", person.username))
+            }
         }
     }
 
@@ -130,7 +132,7 @@ impl Forward {
         let mut ids = Vec::from_iter(model.conversations.keys().copied());
         ids.retain(|&id| conversations::is_begun(model, id) && rooms::may_write(model, id) && model.fits(id, &pattern));
         ids.sort_by_cached_key(|&id| model.title(id).to_lowercase());
-        let mut candidates = Vec::from_iter(pattern.matches(strings::NOTES_TO_SELF).then_some(Recipient::Notes));
+        let mut candidates = Vec::from_iter(pattern.matches(strings::NOTES_TO_SELF.tr()).then_some(Recipient::Notes));
         candidates.extend(ids.into_iter().filter_map(|id| match model.room(id) {
             Some(_) => Some(Recipient::Room(id)),
             None => model.peer(id).cloned().map(Recipient::Person),
@@ -161,7 +163,7 @@ impl Forward {
         let is_named = |candidate: &&Recipient| match candidate {
             Recipient::Person(person) => found_by(&person.username) == key,
             Recipient::Room(room) => found_by(&cx.model.title(*room)) == key,
-            Recipient::Notes => found_by(strings::NOTES_TO_SELF) == key,
+            Recipient::Notes => found_by(strings::NOTES_TO_SELF.tr()) == key,
         };
         let named = Vec::from_iter(candidates.iter().filter(is_named));
         let listed_people = self.picker.listed(cx.model).chain(people::known(cx.model));
@@ -169,7 +171,7 @@ impl Forward {
         let recipient = match named[..] {
             // Anybody can name a room after a person, and that person may not be in the list yet.
             [Recipient::Room(_)] if has_namesake || !self.picker.people.is_current() => {
-                return Some(Status::info(strings::CHOOSE_FROM_LIST).into());
+                return Some(Status::info(strings::CHOOSE_FROM_LIST.tr()).into());
             }
             [named] => named.clone(),
             [] if !self.picker.people.is_current() => {
@@ -181,7 +183,7 @@ impl Forward {
                 only_match.clone()
             }
             [] if candidates.is_empty() => return None,
-            _ => return Some(Status::info(strings::CHOOSE_FROM_LIST).into()),
+            _ => return Some(Status::info(strings::CHOOSE_FROM_LIST.tr()).into()),
         };
         self.choose(recipient);
         self.picker.clear(out);
@@ -208,7 +210,7 @@ impl Forward {
             return None;
         }
         if self.chosen.is_empty() {
-            return Some(Status::info(strings::CHOOSE_RECIPIENTS).into());
+            return Some(Status::info(strings::CHOOSE_RECIPIENTS.tr()).into());
         }
         let mut sent = Forwarded { recipients: Vec::new(), requests: Requests::default() };
         for (index, recipient) in self.chosen.drain(..).enumerate() {
@@ -227,9 +229,9 @@ impl Forward {
     fn summary_rows(&self, model: &Model) -> Vec<Row> {
         let names = self.chosen.iter().map(|recipient| recipient.name(model));
         let names = Vec::from_iter(names.chain(self.picker.pending_names().map(|name| format!("{name}…"))));
-        let send = Row::new(RowKind::Button { is_danger: false }, strings::SEND);
+        let send = Row::new(RowKind::Button { is_danger: false }, strings::SEND.tr());
         let (recipients, send) = match names.is_empty() {
-            true => (Row::text(strings::CHOOSE_RECIPIENTS), send),
+            true => (Row::text(strings::CHOOSE_RECIPIENTS.tr()), send),
             false => (Row::statement(strings::forward_to(&names.join(", "))), send.on(Press::Submit)),
         };
         if self.is_searching() {
@@ -237,7 +239,7 @@ impl Forward {
         }
         let subject = match self.numbers[..] {
             [number] => Quote::of(model, self.conversation, number).map(|quote| quote.text),
-            _ => Some(strings::count(self.numbers.len() as u64, strings::MESSAGE_NOUN)),
+            _ => Some(strings::message_count(self.numbers.len() as u64)),
         };
         subject.map(|text| Row::quote(&text, "")).into_iter().chain([recipients, send]).collect()
     }
@@ -245,22 +247,24 @@ impl Forward {
 
 impl Page for Forward {
     fn title(&self, _: Context<'_>) -> String {
-        strings::FORWARD_TITLE.to_owned()
+        strings::FORWARD_TITLE.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let entries = self.candidates(cx.model).into_iter().map(|candidate| {
             let is_chosen = self.chosen.contains(&candidate);
-            let row = candidate.row(if is_chosen { strings::ADDED } else { strings::ADD }, cx.model);
+            let row = candidate.row(if is_chosen { strings::ADDED.tr() } else { strings::ADD.tr() }, cx.model);
             row.tag_as_action(!is_chosen).on(Self::press(Toggle(candidate)))
         });
-        let mut fields = vec![self.picker.people.search_field(strings::FORWARD_HINT)];
+        let mut fields = vec![self.picker.people.search_field(strings::FORWARD_HINT.tr())];
         let mut rows = self.summary_rows(cx.model);
         // During a search, the Down arrow leads straight to its first result.
         if self.is_searching() {
-            rows.extend(self.picker.people.rows(entries, strings::NO_SUCH_RECIPIENT));
+            rows.extend(self.picker.people.rows(entries, strings::NO_SUCH_RECIPIENT.tr()));
         } else {
-            fields.push(FormField::new(Field::Message, strings::COMMENT, &self.comment).with_hint(strings::OPTIONAL));
+            fields.push(
+                FormField::new(Field::Message, strings::COMMENT.tr(), &self.comment).with_hint(strings::OPTIONAL.tr()),
+            );
             rows.extend(entries);
         }
         Content { status: self.picker.progress().map(Status::info), ..Content::form(fields, rows) }
@@ -325,21 +329,21 @@ struct Delivery {
 
 impl Page for Forwarded {
     fn title(&self, _: Context<'_>) -> String {
-        strings::FORWARD_TITLE.to_owned()
+        strings::FORWARD_TITLE.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let mut rows = Vec::new();
         for (index, Delivery { recipient, failure }) in self.recipients.iter().enumerate() {
             let tag = match failure {
-                Some(_) => strings::NOT_SENT,
-                None if self.requests.purposes().any(|&waiting| waiting == index) => strings::SENDING,
-                None => strings::SENT,
+                Some(_) => strings::NOT_SENT.tr(),
+                None if self.requests.purposes().any(|&waiting| waiting == index) => strings::SENDING.tr(),
+                None => strings::SENT.tr(),
             };
             rows.push(recipient.row(tag, cx.model));
             rows.extend(failure.as_ref().map(Row::warning));
         }
-        rows.push(Row::button(strings::DONE, Press::Back));
+        rows.push(Row::button(strings::DONE.tr(), Press::Back));
         Content::rows(rows)
     }
 

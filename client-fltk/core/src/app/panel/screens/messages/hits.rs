@@ -80,7 +80,7 @@ impl Hits {
     }
 
     pub(super) fn status(&self) -> Option<Status> {
-        self.is_local.then(|| Status::info(strings::FOUND_LOCALLY))
+        self.is_local.then(|| Status::info(strings::FOUND_LOCALLY.tr()))
     }
 
     pub(super) fn all(&self) -> &[Hit] {
@@ -105,11 +105,11 @@ impl Hits {
         let Hit { conversation, ref message } = *hit;
         let sender = cx.model.name(message.sender);
         let place = Some(cx.model.title(conversation)).filter(|title| names_conversation && *title != sender);
-        let time = format!("{}, {}", strings::day(message.time_ms, cx.now_ms), strings::clock(message.time_ms));
+        let time = strings::at_time(&strings::day(message.time_ms, cx.now_ms), &strings::clock(message.time_ms));
         let avatar = Avatar::of_user(cx.model, message.sender).without_presence();
         let kind = RowKind::Hit { sender: avatar, matches: self.query.hits(&message.text), text: message.text.clone() };
         let jump = Action::Go(Destination::Message { conversation, number: message.number });
-        let origin = if message.details().references.forwarded { strings::FORWARDED } else { "" };
+        let origin = if message.details().references.forwarded { strings::FORWARDED.tr() } else { "" };
         Row::new(kind, strings::dotted([&*sender, origin, &place.unwrap_or_default(), &time])).on(jump)
     }
 

@@ -52,20 +52,24 @@ impl MessageList {
             rows.push(Row::heading(self.hits.entry(hit, false, cx).label));
             rows.extend(hit.message.files().iter().map(|file| Row::file(file, cx)));
         }
-        self.with_state(rows, strings::NO_FILES)
+        self.with_state(rows, strings::NO_FILES.tr())
     }
 
     fn preview_rows(&self, room: &ListedRoom, cx: Context<'_>) -> Vec<Row> {
         let portrait = Row::new(RowKind::Portrait(Avatar::of_room(&room.settings, false)), &*room.settings.name);
         let join = Command::set_role(room.conversation, Vec::new(), Role::Member);
-        let opening = Opening::new(strings::JOINING, join, Arrival::Joined(vec![room.conversation]));
+        let opening = Opening::new(strings::JOINING.tr(), join, Arrival::Joined(vec![room.conversation]));
         let mut rows = vec![portrait.with_detail(rooms::summary(&room.settings))];
         rows.extend(alarms::about(&room.settings).map(Row::statement));
-        rows.extend([Row::button(strings::JOIN, Press::push(opening)), Row::heading(strings::LATEST_MESSAGES)]);
+        rows.extend([
+            Row::button(strings::JOIN.tr(), Press::push(opening)),
+            Row::heading(strings::LATEST_MESSAGES.tr()),
+        ]);
         let is_shown = |hit: &&Hit| cx.model.may_reach(hit.message.sender, Exposure::Preview);
         let shown = self.hits.all().iter().filter(is_shown);
         let entries = shown.map(|hit| Row { press: None, ..self.hits.entry(hit, false, cx) });
-        let if_empty = if room.settings.history { strings::NO_MESSAGES_YET } else { strings::HISTORY_NOT_SHARED };
+        let if_empty =
+            if room.settings.history { strings::NO_MESSAGES_YET.tr() } else { strings::HISTORY_NOT_SHARED.tr() };
         rows.extend(self.with_state(entries, if_empty).into_iter().rev());
         rows
     }
@@ -91,9 +95,9 @@ impl MessageList {
 impl Page for MessageList {
     fn title(&self, _: Context<'_>) -> String {
         let title = match &self.list {
-            List::Pinned => strings::PINNED_MESSAGES,
-            List::Files => strings::FILES,
-            List::Mentions => strings::MENTIONS,
+            List::Pinned => strings::PINNED_MESSAGES.tr(),
+            List::Files => strings::FILES.tr(),
+            List::Mentions => strings::MENTIONS.tr(),
             List::Preview(room) => &room.settings.name,
         };
         title.to_owned()
@@ -101,8 +105,8 @@ impl Page for MessageList {
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let rows = match &self.list {
-            List::Pinned => self.with_state(self.entries(cx), strings::NO_PINNED_MESSAGES),
-            List::Mentions => self.with_state(self.entries(cx), strings::NO_MENTIONS),
+            List::Pinned => self.with_state(self.entries(cx), strings::NO_PINNED_MESSAGES.tr()),
+            List::Mentions => self.with_state(self.entries(cx), strings::NO_MENTIONS.tr()),
             List::Files => self.file_rows(cx),
             List::Preview(room) => self.preview_rows(room, cx),
         };

@@ -45,7 +45,7 @@ impl Reactors {
 
 impl Page for Reactors {
     fn title(&self, _: Context<'_>) -> String {
-        strings::WHO_REACTED.to_owned()
+        strings::WHO_REACTED.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
@@ -60,9 +60,9 @@ impl Page for Reactors {
         let row = |person| Row::person(cx.model, person, "");
         match (&self.members, self.direct_reactors(&reactions, cx.model)) {
             (Some(members), _) => {
-                rows.extend(members.rows(members.items().iter().map(|it| row(&it.person)), strings::NO_REACTIONS))
+                rows.extend(members.rows(members.items().iter().map(|it| row(&it.person)), strings::NO_REACTIONS.tr()))
             }
-            (None, people) if people.is_empty() => rows.push(Row::text(strings::NO_REACTIONS)),
+            (None, people) if people.is_empty() => rows.push(Row::text(strings::NO_REACTIONS.tr())),
             (None, people) => rows.extend(people.into_iter().map(row)),
         }
         Content::rows(rows)

@@ -55,7 +55,7 @@ impl Search {
 
 impl Page for Search {
     fn title(&self, _: Context<'_>) -> String {
-        if self.here.is_some() { strings::SEARCH_HERE_TITLE } else { strings::SEARCH_MESSAGES }.to_owned()
+        if self.here.is_some() { strings::SEARCH_HERE_TITLE.tr() } else { strings::SEARCH_MESSAGES.tr() }.to_owned()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
@@ -66,18 +66,18 @@ impl Page for Search {
                     rows.push(Row::text(strings::indexing(&hits.indexing)));
                 }
                 let entries = hits.visible(cx.model).map(|hit| hits.entry(hit, self.here.is_none(), cx));
-                rows.extend(hits.rows(entries, Self::press(LoadMore), strings::NO_MESSAGES_FOUND));
+                rows.extend(hits.rows(entries, Self::press(LoadMore), strings::NO_MESSAGES_FOUND.tr()));
             }
-            None if self.sender_lookup.is_waiting() => rows.push(Row::text(strings::LOADING)),
-            None => rows.push(Row::text(strings::SEARCH_ABOUT)),
+            None if self.sender_lookup.is_waiting() => rows.push(Row::text(strings::LOADING.tr())),
+            None => rows.push(Row::text(strings::SEARCH_ABOUT.tr())),
         }
         // Hide the link below while the hits are loading, because Enter would otherwise choose it.
         let is_loading = self.sender_lookup.is_waiting() || self.hits.as_ref().is_some_and(Hits::is_loading);
         if self.here.is_some() && !is_loading {
             let everywhere = Destination::SearchMessages(self.text.as_str().into());
-            rows.push(Row::link(strings::SEARCH_EVERYWHERE, Action::Go(everywhere)).with_icon(Icon::Search));
+            rows.push(Row::link(strings::SEARCH_EVERYWHERE.tr(), Action::Go(everywhere)).with_icon(Icon::Search));
         }
-        let content = Content::searchable(FormField::search(strings::SEARCH_HINT, &self.text), rows);
+        let content = Content::searchable(FormField::search(strings::SEARCH_HINT.tr(), &self.text), rows);
         let status = self.hits.as_ref().and_then(Hits::status).or_else(|| filters::hint(&self.text).map(Status::info));
         Content { status, ..content }
     }

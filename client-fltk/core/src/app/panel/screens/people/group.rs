@@ -49,11 +49,11 @@ impl NewGroup {
 
     /// The rows above the people. There are always two, so that the list does not shift between two clicks.
     fn summary_rows(&self, model: &Model) -> [Row; 2] {
-        let start = Row::new(RowKind::Button { is_danger: false }, strings::START_GROUP);
+        let start = Row::new(RowKind::Button { is_danger: false }, strings::START_GROUP.tr());
         if self.chosen.is_empty() {
-            return [Row::text(strings::GROUP_ABOUT), start];
+            return [Row::text(strings::GROUP_ABOUT.tr()), start];
         }
-        let names = Vec::from_iter(self.chosen.iter().map(|person| model.profile(person).shown()));
+        let names = Vec::from_iter(self.chosen.iter().map(|person| crate::model::shown_name(&model.profile(person))));
         let names = Row::text(names.join(", "));
         // A group must not start without somebody whose name is still being looked up.
         [names, if self.picker.is_looking_up() { start } else { start.on(Self::press(Input::Start)) }]
@@ -62,7 +62,7 @@ impl NewGroup {
 
 impl Page for NewGroup {
     fn title(&self, _: Context<'_>) -> String {
-        strings::NEW_GROUP.to_owned()
+        strings::NEW_GROUP.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
@@ -75,15 +75,16 @@ impl Page for NewGroup {
             let name = self.name(cx.model);
             let mut private_rooms = cx.model.rooms().filter(|(_, room)| room.role.is_member() && !room.settings.public);
             if let Some((id, _)) = private_rooms.find(|(_, room)| room.settings.name == name) {
-                rows.push(Row::link(strings::OPEN_EXISTING_GROUP, Event::leave_to(Destination::Conversation(id))));
+                rows.push(Row::link(strings::OPEN_EXISTING_GROUP.tr(), Event::leave_to(Destination::Conversation(id))));
             }
         }
         let entries = self.picker.listed(cx.model).map(|person| {
-            let row = Row::person(cx.model, person, if self.has(person) { strings::ADDED } else { strings::ADD });
+            let row =
+                Row::person(cx.model, person, if self.has(person) { strings::ADDED.tr() } else { strings::ADD.tr() });
             row.tag_as_action(!self.has(person)).on(Self::press(Input::Toggle(person.clone())))
         });
-        rows.extend(people.rows(entries, strings::NO_SUCH_PERSON));
-        let content = Content::form(vec![people.search_field(strings::GROUP_HINT)], rows);
+        rows.extend(people.rows(entries, strings::NO_SUCH_PERSON.tr()));
+        let content = Content::form(vec![people.search_field(strings::GROUP_HINT.tr())], rows);
         Content { status: self.picker.progress().map(Status::info), ..content }
     }
 

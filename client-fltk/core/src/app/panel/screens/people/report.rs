@@ -49,13 +49,13 @@ impl Subject {
                     let author = message.author().unwrap_or(message.sender);
                     vec![
                         Row::heading(strings::message_from(&model.name(author))),
-                        quote(&message.text, strings::MESSAGE),
+                        quote(&message.text, strings::MESSAGE.tr()),
                     ]
                 }
-                None => vec![Row::text(strings::THIS_MESSAGE_WAS_DELETED)],
+                None => vec![Row::text(strings::THIS_MESSAGE_WAS_DELETED.tr())],
             },
-            Self::Room(room) => vec![quote(&model.title(room), strings::NAME)],
-            Self::Person(user) => vec![quote(&model.name(user), strings::NAME)],
+            Self::Room(room) => vec![quote(&model.title(room), strings::NAME.tr())],
+            Self::Person(user) => vec![quote(&model.name(user), strings::NAME.tr())],
         }
     }
 
@@ -83,9 +83,9 @@ impl NewReport {
 impl Page for NewReport {
     fn title(&self, _: Context<'_>) -> String {
         let title = match self.subject {
-            Subject::Message { .. } => strings::REPORT_MESSAGE,
-            Subject::Room(_) => strings::REPORT_ROOM,
-            Subject::Person(_) => strings::REPORT_PERSON,
+            Subject::Message { .. } => strings::REPORT_MESSAGE.tr(),
+            Subject::Room(_) => strings::REPORT_ROOM.tr(),
+            Subject::Person(_) => strings::REPORT_PERSON.tr(),
         };
         title.to_owned()
     }
@@ -93,17 +93,17 @@ impl Page for NewReport {
     fn describe(&self, cx: Context<'_>) -> Content {
         let mut rows = self.subject.rows(cx.model);
         rows.push(match is_sole_admin(self.subject.user(cx.model), cx) {
-            true => Row::warning(SOLE_ADMIN_WARNING),
-            false => Row::text(strings::REPORT_ABOUT),
+            true => Row::warning(SOLE_ADMIN_WARNING.tr()),
+            false => Row::text(strings::REPORT_ABOUT.tr()),
         });
         for file in self.screenshots.shown() {
             let remove = Action::File(FileAction::Remove(file.source));
-            rows.push(Row::item(file.name, file.detail, remove).tagged(strings::REMOVE, false));
+            rows.push(Row::item(file.name, file.detail, remove).tagged(strings::REMOVE.tr(), false));
         }
-        rows.push(Row::link(strings::ADD_SCREENSHOT, Action::File(FileAction::Choose)).with_icon(Icon::Image));
-        rows.push(Row::button(strings::SEND_REPORT, Press::Submit));
+        rows.push(Row::link(strings::ADD_SCREENSHOT.tr(), Action::File(FileAction::Choose)).with_icon(Icon::Image));
+        rows.push(Row::button(strings::SEND_REPORT.tr(), Press::Submit));
         Content::form(
-            vec![FormField::new(Field::Reason, strings::REASON, &self.reason).with_hint(strings::OPTIONAL)],
+            vec![FormField::new(Field::Reason, strings::REASON.tr(), &self.reason).with_hint(strings::OPTIONAL.tr())],
             rows,
         )
     }
@@ -121,10 +121,10 @@ impl Page for NewReport {
     fn submit(&mut self, _: Option<Field>, cx: Context<'_>, out: &mut Output) -> Option<Event> {
         let reason = self.reason.trim();
         if reason.len() > REPORT_REASON_BYTES_MAX {
-            return Some(Status::error_in(Field::Reason, strings::REASON_TOO_LONG).into());
+            return Some(Status::error_in(Field::Reason, strings::REASON_TOO_LONG.tr()).into());
         }
         if !self.screenshots.are_read() {
-            return Some(Status::info(strings::READING_FILE).into());
+            return Some(Status::info(strings::READING_FILE.tr()).into());
         }
         // From here on, the outbox owns the data of the screenshots.
         let files = self.screenshots.take(out);
@@ -132,7 +132,7 @@ impl Page for NewReport {
         let command =
             Command::write(Request::Report(request::Report { reason, screenshots, ..self.subject.request() }), None);
         let write = Write::new(command).closing(1).showing(Receipt { user: self.subject.user(cx.model) });
-        Some(Write { if_failed: (!files.is_empty()).then_some(strings::ADD_SCREENSHOTS_AGAIN), ..write }.into())
+        Some(Write { if_failed: (!files.is_empty()).then_some(strings::ADD_SCREENSHOTS_AGAIN.tr()), ..write }.into())
     }
 
     fn unsaved(&self, _: Context<'_>) -> Option<Unsaved> {
@@ -151,12 +151,12 @@ struct Receipt {
 
 impl Page for Receipt {
     fn title(&self, _: Context<'_>) -> String {
-        strings::REPORT_SENT.to_owned()
+        strings::REPORT_SENT.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
-        let text = if is_sole_admin(self.user, cx) { SOLE_ADMIN_WARNING } else { strings::REPORT_RECEIVED };
-        let mut rows = vec![Row::statement(text), Row::back(strings::DONE)];
+        let text = if is_sole_admin(self.user, cx) { SOLE_ADMIN_WARNING.tr() } else { strings::REPORT_RECEIVED.tr() };
+        let mut rows = vec![Row::statement(text), Row::back(strings::DONE.tr())];
         if let Some(user) = self.user
             && let Some((_, block)) = people::toggle_block(cx.model, user)
         {

@@ -54,7 +54,7 @@ impl AddPeople {
 
 impl Page for AddPeople {
     fn title(&self, _: Context<'_>) -> String {
-        strings::ADD_PEOPLE.to_owned()
+        strings::ADD_PEOPLE.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
@@ -62,13 +62,15 @@ impl Page for AddPeople {
             let is_member = self.members.items().iter().any(|member| member.person.user == person.user);
             // The rows of members stay selectable, so that the cursor remains on a person who was just added. Choosing
             // a member changes nothing.
-            let row = Row::person(cx.model, person, if is_member { strings::IN_THE_ROOM } else { strings::ADD });
+            let row =
+                Row::person(cx.model, person, if is_member { strings::IN_THE_ROOM.tr() } else { strings::ADD.tr() });
             row.tag_as_action(!is_member).on(Self::press(Add(person.clone())))
         });
         let people = &self.picker.people;
-        let if_empty = if people.filter().is_empty() { strings::NOBODY_ELSE } else { strings::NO_SUCH_PERSON };
+        let if_empty =
+            if people.filter().is_empty() { strings::NOBODY_ELSE.tr() } else { strings::NO_SUCH_PERSON.tr() };
         let content =
-            Content::form(vec![people.search_field(strings::ADD_PEOPLE_HINT)], people.rows(entries, if_empty));
+            Content::form(vec![people.search_field(strings::ADD_PEOPLE_HINT.tr())], people.rows(entries, if_empty));
         Content { status: self.picker.progress().map(Status::info), ..content }
     }
 

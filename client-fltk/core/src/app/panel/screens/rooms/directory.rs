@@ -21,7 +21,7 @@ impl Directory {
 
 impl Page for Directory {
     fn title(&self, _: Context<'_>) -> String {
-        strings::ROOMS.to_owned()
+        strings::ROOMS.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
@@ -29,19 +29,19 @@ impl Page for Directory {
         let mut rows = Vec::new();
         if self.rooms.filter().is_empty() {
             let (first, if_empty) = match cx.may_create_rooms() {
-                true => (Row::button(strings::CREATE_A_ROOM, Screen::Create), strings::CREATE_FIRST_ROOM),
-                false => (Row::text(strings::ADMINS_CREATE), strings::NO_PUBLIC_ROOMS),
+                true => (Row::button(strings::CREATE_A_ROOM.tr(), Screen::Create), strings::CREATE_FIRST_ROOM.tr()),
+                false => (Row::text(strings::ADMINS_CREATE.tr()), strings::NO_PUBLIC_ROOMS.tr()),
             };
-            rows.extend([first, Row::heading(strings::PUBLIC_ROOMS)]);
+            rows.extend([first, Row::heading(strings::PUBLIC_ROOMS.tr())]);
             rows.extend(self.rooms.rows(entries, if_empty));
         } else {
-            rows.extend(self.rooms.rows(entries, strings::NO_SUCH_PUBLIC_ROOM));
+            rows.extend(self.rooms.rows(entries, strings::NO_SUCH_PUBLIC_ROOM.tr()));
             // Hide this link while the rooms are loading, because Enter would otherwise choose it.
             if cx.may_create_rooms() && !self.rooms.is_loading() {
-                rows.push(Row::link(strings::CREATE_A_ROOM, Screen::Create));
+                rows.push(Row::link(strings::CREATE_A_ROOM.tr(), Screen::Create));
             }
         }
-        Content::searchable(self.rooms.search_field(strings::SEARCH_PUBLIC_ROOMS), rows)
+        Content::searchable(self.rooms.search_field(strings::SEARCH_PUBLIC_ROOMS.tr()), rows)
     }
 
     fn list(&mut self) -> Option<&mut dyn List> {
@@ -60,10 +60,10 @@ fn entry(room: &ListedRoom, model: &Model) -> Row {
         Row::entry(avatar, &room.settings.name, tag).with_detail(rooms::summary(&room.settings))
     };
     if rooms::joined(model, room.conversation).is_some() {
-        return row(strings::JOINED).on(Action::Go(Destination::Conversation(room.conversation)));
+        return row(strings::JOINED.tr()).on(Action::Go(Destination::Conversation(room.conversation)));
     }
     if room.role == Role::Banned {
-        return row(strings::BANNED);
+        return row(strings::BANNED.tr());
     }
-    row(strings::VIEW_ROOM).tag_as_action(true).on(Screen::preview(room))
+    row(strings::VIEW_ROOM.tr()).tag_as_action(true).on(Screen::preview(room))
 }

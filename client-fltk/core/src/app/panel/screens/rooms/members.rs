@@ -11,7 +11,7 @@ use crate::app::context::Context;
 use crate::app::describe::{messages, rooms};
 use crate::app::panel::common::{Confirm, Listing};
 use crate::app::panel::page::{Content, Event, List, Page, Press, Row, Write};
-use crate::app::strings;
+use crate::app::strings::{self, Bilingual};
 use crate::command::{Command, ListedMember};
 use crate::icon::Icon;
 use crate::model::{Delta, Model, Person, Role, Room};
@@ -106,31 +106,31 @@ impl Members {
     fn links(&self, room: &Room, model: &Model) -> Vec<Row> {
         let mut rows = super::topic::about_rows(self.room, &room.settings, model);
         rows.push(match rooms::may_add(room) {
-            true => Row::link(strings::ADD_PEOPLE, Screen::Add).with_icon(Icon::AddPerson),
-            false if room.settings.archived => Row::text(strings::READ_ONLY_ARCHIVED),
-            false => Row::text(strings::MODERATORS_ADD),
+            true => Row::link(strings::ADD_PEOPLE.tr(), Screen::Add).with_icon(Icon::AddPerson),
+            false if room.settings.archived => Row::text(strings::READ_ONLY_ARCHIVED.tr()),
+            false => Row::text(strings::MODERATORS_ADD.tr()),
         });
         if room.role >= Role::Moderator {
-            rows.push(Row::link(strings::ROOM_SETTINGS, Screen::RoomSettings).with_icon(Icon::Settings));
-            rows.push(Row::link(strings::BANNED_PEOPLE, Screen::Banned).with_icon(Icon::Block));
+            rows.push(Row::link(strings::ROOM_SETTINGS.tr(), Screen::RoomSettings).with_icon(Icon::Settings));
+            rows.push(Row::link(strings::BANNED_PEOPLE.tr(), Screen::Banned).with_icon(Icon::Block));
         }
-        rows.extend(leave(self.room, model).map(|confirm| confirm.link(Icon::Leave, strings::LEAVE_ROOM_ITEM)));
+        rows.extend(leave(self.room, model).map(|confirm| confirm.link(Icon::Leave, strings::LEAVE_ROOM_ITEM.tr())));
         let size = if self.members.is_current() { self.members.total() } else { room.settings.size };
-        rows.push(Row::heading(strings::count(size, strings::MEMBER_NOUN)));
+        rows.push(Row::heading(strings::member_count(size)));
         rows
     }
 }
 
 impl Page for Members {
     fn title(&self, _: Context<'_>) -> String {
-        strings::MEMBERS.to_owned()
+        strings::MEMBERS.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let room = rooms::joined(cx.model, self.room).filter(|_| self.members.filter().is_empty());
         let mut rows = room.map(|room| self.links(room, cx.model)).unwrap_or_default();
-        rows.extend(member_rows(self.room, &self.members, strings::NO_SUCH_MEMBER, cx.model));
-        Content::searchable(self.members.search_field(strings::SEARCH_MEMBERS), rows)
+        rows.extend(member_rows(self.room, &self.members, strings::NO_SUCH_MEMBER.tr(), cx.model));
+        Content::searchable(self.members.search_field(strings::SEARCH_MEMBERS.tr()), rows)
     }
 
     fn list(&mut self) -> Option<&mut dyn List> {
@@ -166,13 +166,14 @@ impl MemberSubset {
 
 impl Page for MemberSubset {
     fn title(&self, _: Context<'_>) -> String {
-        if self.read.is_some() { strings::READ_BY } else { strings::BANNED_PEOPLE }.to_owned()
+        if self.read.is_some() { strings::READ_BY.tr() } else { strings::BANNED_PEOPLE.tr() }.to_owned()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let message = self.read.and_then(|number| messages::find(cx.model, self.room, number));
-        let mut rows = Vec::from_iter(message.map(|message| Row::text(format!("“{}”", messages::excerpt_of(message)))));
-        let if_empty = if self.read.is_some() { strings::NO_READERS } else { strings::NOBODY_IS_BANNED };
+        let mut rows =
+            Vec::from_iter(message.map(|message| Row::text(strings::quoted(&messages::excerpt_of(message)))));
+        let if_empty = if self.read.is_some() { strings::NO_READERS.tr() } else { strings::NOBODY_IS_BANNED.tr() };
         rows.extend(member_rows(self.room, &self.members, if_empty, cx.model));
         Content::rows(rows)
     }
@@ -212,7 +213,7 @@ impl Member {
             .reporting(success)
     }
 
-    fn confirm(&self, role: Role, title: String, question: String, button: &'static str) -> Confirm {
+    fn confirm(&self, role: Role, title: String, question: Bilingual, button: &'static str) -> Confirm {
         let room = self.room;
         let person = self.person.clone();
         let confirm = Confirm::new(title, question, button, move |cx, _| {
@@ -224,12 +225,12 @@ impl Member {
     fn own_rows(&self, room: &Room, model: &Model) -> Vec<Row> {
         let mut rows = Vec::new();
         if room.role > Role::Member {
-            let question = strings::STEP_DOWN_QUESTION.to_owned();
+            let question = strings::STEP_DOWN_QUESTION.into();
             let step_down =
-                self.confirm(Role::Member, strings::STEP_DOWN_TITLE.to_owned(), question, strings::STEP_DOWN);
-            rows.push(step_down.link(Icon::Shield, strings::STEP_DOWN_ITEM));
+                self.confirm(Role::Member, strings::STEP_DOWN_TITLE.to_string(), question, strings::STEP_DOWN.tr());
+            rows.push(step_down.link(Icon::Shield, strings::STEP_DOWN_ITEM.tr()));
         }
-        rows.extend(leave(self.room, model).map(|confirm| confirm.link(Icon::Leave, strings::LEAVE_ROOM_ITEM)));
+        rows.extend(leave(self.room, model).map(|confirm| confirm.link(Icon::Leave, strings::LEAVE_ROOM_ITEM.tr())));
         rows
     }
 
@@ -239,35 +240,41 @@ impl Member {
             let lift = Self::set_role(self.room, &room.settings.name, &self.person, Role::Out, 1)
                 .reporting(strings::member_unbanned(name));
             let purpose = strings::purpose::lift_ban(&self.person.username, &room.settings.name);
-            return vec![Row::link(strings::LIFT_BAN, lift.with_purpose(purpose)).with_icon(Icon::Check)];
+            return vec![Row::link(strings::LIFT_BAN.tr(), lift.with_purpose(purpose)).with_icon(Icon::Check)];
         }
         let mut rows = Vec::new();
         if room.role == Role::Owner {
             let (label, role) = match self.role {
-                Role::Moderator => (strings::DEMOTE_TO_MEMBER, Role::Member),
-                _ => (strings::MAKE_MODERATOR, Role::Moderator),
+                Role::Moderator => (strings::DEMOTE_TO_MEMBER.tr(), Role::Member),
+                _ => (strings::MAKE_MODERATOR.tr(), Role::Moderator),
             };
             let set_role = Self::set_role(self.room, &room.settings.name, &self.person, role, 1);
             rows.push(Row::link(label, set_role).with_icon(Icon::Shield));
         }
         if self.person.is_webhook() {
-            let title = format!("{}?", strings::REVOKE_WEBHOOK);
-            let revoke =
-                self.confirm(Role::Out, title, strings::revoke_webhook_question(name), strings::REVOKE_WEBHOOK);
-            rows.push(revoke.link(Icon::Trash, strings::REVOKE_WEBHOOK_ITEM));
+            let title = strings::REVOKE_WEBHOOK_TITLE.to_string();
+            let revoke = self.confirm(
+                Role::Out,
+                title,
+                Bilingual::of(|| strings::revoke_webhook_question(name)),
+                strings::REVOKE_WEBHOOK.tr(),
+            );
+            rows.push(revoke.link(Icon::Trash, strings::REVOKE_WEBHOOK_ITEM.tr()));
             return rows;
         }
         if room.role == Role::Owner {
-            let question = strings::make_owner_question(name);
-            let make_owner = self.confirm(Role::Owner, strings::make_owner_title(name), question, strings::MAKE_OWNER);
-            rows.push(make_owner.link(Icon::Key, strings::MAKE_OWNER_ITEM));
+            let question = Bilingual::of(|| strings::make_owner_question(name));
+            let make_owner =
+                self.confirm(Role::Owner, strings::make_owner_title(name), question, strings::MAKE_OWNER.tr());
+            rows.push(make_owner.link(Icon::Key, strings::MAKE_OWNER_ITEM.tr()));
         }
-        let removal = |role, question, button| self.confirm(role, format!("{button} {name}?"), question, button);
-        let remove = removal(Role::Out, strings::remove_member_question(name, &room.settings.name), strings::REMOVE);
-        let ban = removal(Role::Banned, strings::ban_question(name, &room.settings.name), strings::BAN);
+        let question = Bilingual::of(|| strings::remove_member_question(name, &room.settings.name));
+        let remove = self.confirm(Role::Out, strings::remove_member_title(name), question, strings::REMOVE.tr());
+        let question = Bilingual::of(|| strings::ban_question(name, &room.settings.name));
+        let ban = self.confirm(Role::Banned, strings::ban_title(name), question, strings::BAN.tr());
         rows.extend([
-            remove.link(Icon::Leave, strings::REMOVE_FROM_ROOM_ITEM),
-            ban.link(Icon::Block, strings::BAN_ITEM),
+            remove.link(Icon::Leave, strings::REMOVE_FROM_ROOM_ITEM.tr()),
+            ban.link(Icon::Block, strings::BAN_ITEM.tr()),
         ]);
         rows
     }
@@ -275,7 +282,7 @@ impl Member {
 
 impl Page for Member {
     fn title(&self, _: Context<'_>) -> String {
-        self.person.shown()
+        crate::model::shown_name(&self.person)
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
@@ -299,14 +306,18 @@ impl Page for Member {
 pub(in crate::app::panel) fn leave(id: u64, model: &Model) -> Option<Confirm> {
     let room = rooms::joined(model, id)?;
     let has_others = room.settings.size > 1;
-    let mut question = strings::leave_room_question(&room.settings.name);
-    if !room.settings.public && has_others {
-        question += strings::LEAVE_PRIVATE_ROOM;
-    }
-    if room.role == Role::Owner {
-        question += if has_others { strings::LEAVE_AS_OWNER } else { strings::LEAVE_AS_LAST_MEMBER };
-    }
-    let confirm = Confirm::new(format!("{}?", strings::LEAVE_ROOM), question, strings::LEAVE_ROOM, move |_, _| {
+    let question = Bilingual::of(|| {
+        let mut sentences = vec![strings::leave_room_question(&room.settings.name)];
+        if !room.settings.public && has_others {
+            sentences.push(strings::LEAVE_PRIVATE_ROOM.to_string());
+        }
+        if room.role == Role::Owner {
+            sentences
+                .push(if has_others { strings::LEAVE_AS_OWNER } else { strings::LEAVE_AS_LAST_MEMBER }.to_string());
+        }
+        sentences.join(" ")
+    });
+    let confirm = Confirm::new(strings::LEAVE_ROOM_TITLE.tr(), question, strings::LEAVE_ROOM.tr(), move |_, _| {
         Some(Write::new(Command::set_role(id, Vec::new(), Role::Out)).closing(1).into())
     });
     Some(confirm.dangerous())

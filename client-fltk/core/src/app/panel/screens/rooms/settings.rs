@@ -11,7 +11,7 @@ use crate::app::describe::{Avatar, rooms};
 use crate::app::panel::common::{Arrival, Confirm, Grant, Opening};
 use crate::app::panel::form::{Field, FormField, Status};
 use crate::app::panel::page::{Content, Event, Page, Press, Row, Unsaved, Update, Write};
-use crate::app::strings;
+use crate::app::strings::{self, Bilingual};
 use crate::command::Command;
 use crate::icon::Icon;
 use crate::model::{Role, Room, RoomSettings};
@@ -71,34 +71,39 @@ impl Edits {
         let name = settings.name.trim().to_owned();
         let topic = settings.topic.trim().to_owned();
         if name.is_empty() {
-            return Err(Status::error_in(Field::Name, strings::ENTER_A_NAME));
+            return Err(Status::error_in(Field::Name, strings::ENTER_A_NAME.tr()));
         }
         if name.chars().count() > NAME_CHARS_MAX {
-            return Err(Status::error_in(Field::Name, strings::room_name_too_long(&NAME_CHARS_MAX)));
+            return Err(Status::error_in(Field::Name, strings::room_name_too_long(NAME_CHARS_MAX as u64)));
         }
         if topic.len() > TOPIC_BYTES_MAX {
-            return Err(Status::error_in(Field::Topic, strings::TOPIC_TOO_LONG));
+            return Err(Status::error_in(Field::Topic, strings::TOPIC_TOO_LONG.tr()));
         }
         Ok(RoomSettings { name, topic, ..settings })
     }
 }
 
 fn name_field(settings: &RoomSettings) -> FormField {
-    FormField::new(Field::Name, strings::NAME, &settings.name)
+    FormField::new(Field::Name, strings::NAME.tr(), &settings.name)
 }
 
 fn topic_field(settings: &RoomSettings) -> FormField {
-    FormField::new(Field::Topic, strings::TOPIC, &settings.topic).with_hint(strings::OPTIONAL)
+    FormField::new(Field::Topic, strings::TOPIC.tr(), &settings.topic).with_hint(strings::OPTIONAL.tr())
 }
 
 fn switches(settings: &RoomSettings, press: fn(Set) -> Press) -> Vec<Row> {
     let RoomSettings { public, history, announce, .. } = *settings;
     vec![
-        Row::switch(strings::PUBLIC, strings::PUBLIC_ABOUT, public, press(Set::Public(!public))),
-        Row::switch(strings::SHARE_HISTORY, strings::SHARE_HISTORY_ABOUT, history, press(Set::History(!history))),
+        Row::switch(strings::PUBLIC.tr(), strings::PUBLIC_ABOUT.tr(), public, press(Set::Public(!public))),
         Row::switch(
-            strings::ANNOUNCEMENTS_ONLY,
-            strings::ANNOUNCEMENTS_ABOUT,
+            strings::SHARE_HISTORY.tr(),
+            strings::SHARE_HISTORY_ABOUT.tr(),
+            history,
+            press(Set::History(!history)),
+        ),
+        Row::switch(
+            strings::ANNOUNCEMENTS_ONLY.tr(),
+            strings::ANNOUNCEMENTS_ABOUT.tr(),
             announce,
             press(Set::Announce(!announce)),
         ),
@@ -112,16 +117,16 @@ pub(in crate::app::panel) struct NewRoom {
 
 impl Page for NewRoom {
     fn title(&self, _: Context<'_>) -> String {
-        strings::NEW_ROOM.to_owned()
+        strings::NEW_ROOM.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
         if !cx.may_create_rooms() && self.unsaved(cx).is_none() {
-            return Content::rows(vec![Row::text(strings::ADMINS_CREATE)]);
+            return Content::rows(vec![Row::text(strings::ADMINS_CREATE.tr())]);
         }
         let settings = self.edits.apply(None);
         let mut rows = switches(&settings, Self::press);
-        rows.push(Row::button(strings::CREATE_ROOM, Press::Submit));
+        rows.push(Row::button(strings::CREATE_ROOM.tr(), Press::Submit));
         Content::form(vec![name_field(&settings), topic_field(&settings)], rows)
     }
 
@@ -175,24 +180,25 @@ impl Settings {
         if room.settings.archived {
             let unarchived = RoomSettings { archived: false, ..room.settings.clone() };
             rows.push(Row::button(
-                strings::UNARCHIVE_ROOM,
+                strings::UNARCHIVE_ROOM.tr(),
                 then_close(Command::configure_room(self.room, &unarchived)),
             ));
         } else {
             let webhook = NewWebhook { room: self.room, name: String::new() };
             rows.push(
-                Row::item(strings::ADD_A_WEBHOOK, strings::WEBHOOKS_ABOUT, Press::push(webhook)).with_icon(Icon::Link),
+                Row::item(strings::ADD_A_WEBHOOK.tr(), strings::WEBHOOKS_ABOUT.tr(), Press::push(webhook))
+                    .with_icon(Icon::Link),
             );
-            rows.push(archive(self.room, &room.settings.name).link(Icon::Package, strings::ARCHIVE_ROOM_ITEM));
+            rows.push(archive(self.room, &room.settings.name).link(Icon::Package, strings::ARCHIVE_ROOM_ITEM.tr()));
         }
-        rows.push(delete(self.room, &room.settings.name).link(Icon::Trash, strings::DELETE_ROOM_ITEM));
+        rows.push(delete(self.room, &room.settings.name).link(Icon::Trash, strings::DELETE_ROOM_ITEM.tr()));
         rows
     }
 }
 
 impl Page for Settings {
     fn title(&self, _: Context<'_>) -> String {
-        strings::ROOM_SETTINGS.to_owned()
+        strings::ROOM_SETTINGS.to_string()
     }
 
     fn portrait(&self, cx: Context<'_>) -> Option<Avatar> {
@@ -203,13 +209,17 @@ impl Page for Settings {
         let Some(room) = rooms::joined(cx.model, self.room) else { return Content::rows(Vec::new()) };
         let settings = self.edits.apply(Some(&room.settings));
         let (fields, mut rows) = match room.role {
-            _ if settings.archived => (Vec::new(), vec![Row::text(strings::ARCHIVED_ABOUT)]),
+            _ if settings.archived => (Vec::new(), vec![Row::text(strings::ARCHIVED_ABOUT.tr())]),
             Role::Owner => (vec![name_field(&settings), topic_field(&settings)], switches(&settings, Self::press)),
-            Role::Moderator => (vec![topic_field(&settings)], vec![Row::text(strings::OWNERS_CHANGE_OTHER_SETTINGS)]),
-            Role::Member | Role::Out | Role::Banned => (Vec::new(), vec![Row::text(strings::OWNERS_CHANGE_SETTINGS)]),
+            Role::Moderator => {
+                (vec![topic_field(&settings)], vec![Row::text(strings::OWNERS_CHANGE_OTHER_SETTINGS.tr())])
+            }
+            Role::Member | Role::Out | Role::Banned => {
+                (Vec::new(), vec![Row::text(strings::OWNERS_CHANGE_SETTINGS.tr())])
+            }
         };
         if !fields.is_empty() {
-            rows.push(Row::button(strings::SAVE, Press::Submit));
+            rows.push(Row::button(strings::SAVE.tr(), Press::Submit));
             rows.extend(picture_rows(&Avatar::of_room(&room.settings, false), AvatarOwner::Room(self.room)));
         }
         if cx.model.is_admin() && !settings.archived {
@@ -229,7 +239,9 @@ impl Page for Settings {
     fn submit(&mut self, _: Option<Field>, cx: Context<'_>, _: &mut Output) -> Option<Event> {
         let saved = &rooms::joined(cx.model, self.room)?.settings;
         Some(match self.edits.checked(Some(saved)) {
-            Ok(new) => Write::new(Command::configure_room(self.room, &new)).closing(1).reporting(strings::SAVED).into(),
+            Ok(new) => {
+                Write::new(Command::configure_room(self.room, &new)).closing(1).reporting(strings::SAVED.tr()).into()
+            }
             Err(error) => error.into(),
         })
     }
@@ -256,9 +268,9 @@ fn then_close(command: Command) -> Write {
 
 fn archive(room: u64, name: &str) -> Confirm {
     Confirm::new(
-        strings::ARCHIVE_ROOM_TITLE,
-        strings::archive_room_question(&name),
-        strings::ARCHIVE_ROOM,
+        strings::ARCHIVE_ROOM_TITLE.tr(),
+        Bilingual::of(|| strings::archive_room_question(&name)),
+        strings::ARCHIVE_ROOM.tr(),
         move |cx, _| {
             let archived = RoomSettings { archived: true, ..cx.model.room(room)?.settings.clone() };
             Some(then_close(Command::configure_room(room, &archived)).into())
@@ -267,8 +279,8 @@ fn archive(room: u64, name: &str) -> Confirm {
 }
 
 fn delete(room: u64, name: &str) -> Confirm {
-    let question = strings::delete_room_question(&name);
-    let confirm = Confirm::new(strings::DELETE_ROOM_TITLE, question, strings::DELETE_ROOM, move |cx, _| {
+    let question = Bilingual::of(|| strings::delete_room_question(&name));
+    let confirm = Confirm::new(strings::DELETE_ROOM_TITLE.tr(), question, strings::DELETE_ROOM.tr(), move |cx, _| {
         Some(then_close(Command::delete_room(room, &cx.model.room(room)?.settings)).into())
     });
     confirm.dangerous()
@@ -281,14 +293,15 @@ struct NewWebhook {
 
 impl Page for NewWebhook {
     fn title(&self, _: Context<'_>) -> String {
-        strings::NEW_WEBHOOK.to_owned()
+        strings::NEW_WEBHOOK.to_string()
     }
 
     fn describe(&self, _: Context<'_>) -> Content {
-        let field = FormField::new(Field::Name, strings::NAME, &self.name).with_hint(strings::WEBHOOK_NAME_HINT);
+        let field =
+            FormField::new(Field::Name, strings::NAME.tr(), &self.name).with_hint(strings::WEBHOOK_NAME_HINT.tr());
         Content::form(
             vec![field],
-            vec![Row::text(strings::WEBHOOK_ABOUT), Row::button(strings::ADD_WEBHOOK, Press::Submit)],
+            vec![Row::text(strings::WEBHOOK_ABOUT.tr()), Row::button(strings::ADD_WEBHOOK.tr(), Press::Submit)],
         )
     }
 
@@ -299,7 +312,7 @@ impl Page for NewWebhook {
 
     fn submit(&mut self, _: Option<Field>, cx: Context<'_>, out: &mut Output) -> Option<Event> {
         Some(match self.name.trim() {
-            "" => Status::error_in(Field::Name, strings::ENTER_A_WEBHOOK_NAME).into(),
+            "" => Status::error_in(Field::Name, strings::ENTER_A_WEBHOOK_NAME.tr()).into(),
             name => {
                 let purpose = strings::purpose::add_webhook(name, &cx.model.title(self.room));
                 Grant::Webhook.create(|code| Command::add_webhook(self.room, name, code), purpose, 1, cx, out)

@@ -17,9 +17,9 @@ pub(in crate::app::panel) struct Topic(pub(in crate::app::panel) u64);
 pub(super) fn about_rows(id: u64, settings: &RoomSettings, model: &Model) -> Vec<Row> {
     let topic = Formatted::parse(&settings.topic);
     let portrait = Row::new(RowKind::Portrait(Avatar::of_conversation(model, id)), &*settings.name);
-    let mut rows = vec![portrait.with_detail(strings::count(settings.size, strings::MEMBER_NOUN))];
+    let mut rows = vec![portrait.with_detail(strings::member_count(settings.size))];
     if !settings.topic.is_empty() {
-        rows.push(Row::quote(&topic.to_plain_text(), strings::TOPIC));
+        rows.push(Row::quote(&topic.to_plain_text(), strings::TOPIC.tr()));
     }
     for (_, style, span) in topic.parts(0..topic.text.len()) {
         let shown = &topic.text[span];
@@ -33,19 +33,19 @@ pub(super) fn about_rows(id: u64, settings: &RoomSettings, model: &Model) -> Vec
 
 impl Page for Topic {
     fn title(&self, _: Context<'_>) -> String {
-        strings::TOPIC.to_owned()
+        strings::TOPIC.to_string()
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let Some(room) = rooms::joined(cx.model, self.0) else { return Content::rows(Vec::new()) };
         let mut rows = about_rows(self.0, &room.settings, cx.model);
         if room.settings.topic.is_empty() {
-            rows.push(Row::text(strings::NO_TOPIC));
+            rows.push(Row::text(strings::NO_TOPIC.tr()));
         }
         if room.role >= Role::Moderator {
-            rows.push(Row::link(strings::EDIT_TOPIC, Screen::RoomSettings).with_icon(Icon::Edit));
+            rows.push(Row::link(strings::EDIT_TOPIC.tr(), Screen::RoomSettings).with_icon(Icon::Edit));
         }
-        rows.push(Row::link(strings::MEMBERS, Screen::Members).with_icon(Icon::People));
+        rows.push(Row::link(strings::MEMBERS.tr(), Screen::Members).with_icon(Icon::People));
         Content::rows(rows)
     }
 }
