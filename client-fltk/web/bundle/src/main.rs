@@ -2,7 +2,7 @@
 //!
 //! The files in [`ENTRY_POINTS`] have fixed URLs. All others go below `/v/HASH`, where the hash covers the whole build, so
 //! browsers may cache them for good. With the feature `compress`, text and WebAssembly get a `.br` and a `.gz` sibling.
-//! The PO files of `client-fltk/po` go to `/v/HASH/po/TAG.po`. They lose their comments.
+//! The PO files of `client-fltk/po` go to `/v/HASH/po/TAG.po`. They, the scripts and the style sheets lose their comments.
 //!
 //! In text these placeholders are replaced:
 //!
@@ -91,11 +91,34 @@ fn read_tree(directory: &Path, prefix: &str, files: &mut Files) -> Result<()> {
         let name = format!("{prefix}{}", entry.file_name().display());
         if path.is_dir() {
             read_tree(&path, &format!("{name}/"), files)?;
+        } else if name.ends_with(".js") || name.ends_with(".css") {
+            files.insert(name, without_comment_lines(&fs::read_to_string(path)?).into());
         } else {
             files.insert(name, fs::read(path)?);
         }
     }
     Ok(())
+}
+
+/// Removes the comments that begin a line of a script or a style sheet, which are a fifth of their download.
+///
+/// All line breaks stay, so the line numbers in a browser's error messages are those of the source. Strings are not
+/// recognised: a line inside a template literal must not begin like a comment.
+fn without_comment_lines(source: &str) -> String {
+    let mut code = String::new();
+    let mut is_in_block = false;
+    for line in source.lines() {
+        let start = line.trim_start();
+        if is_in_block || start.starts_with("/*") {
+            let after_block = start.split_once("*/").map(|(_, rest)| rest);
+            is_in_block = after_block.is_none();
+            code.push_str(after_block.unwrap_or_default());
+        } else if !start.starts_with("//") {
+            code.push_str(line);
+        }
+        code.push('\n');
+    }
+    code
 }
 
 /// Adds each PO file in `directory`, named after the tag by which the page knows its language.
