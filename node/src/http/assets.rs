@@ -26,7 +26,7 @@ const INDEX: &str = "index.html";
 const HASHED: &str = "v/";
 
 /// Content types by file extension. No other file is served, whatever `--web-files` points at.
-const CONTENT_TYPES: [(&str, &str); 7] = [
+const CONTENT_TYPES: [(&str, &str); 8] = [
     ("html", "text/html; charset=utf-8"),
     ("css", "text/css; charset=utf-8"),
     ("js", "text/javascript; charset=utf-8"),
@@ -34,6 +34,7 @@ const CONTENT_TYPES: [(&str, &str); 7] = [
     ("webmanifest", "application/manifest+json"),
     ("svg", "image/svg+xml"),
     ("png", "image/png"),
+    ("po", "text/plain; charset=utf-8"),
 ];
 
 /// Content codings and the suffixes of their files, in the order of preference. Brotli is smaller, but browsers do not

@@ -1,10 +1,12 @@
 //! The trust page, from which devices install the root of the web CA, and the ACME challenge. They are also served over
 //! plain HTTP, because they come before a trusted certificate.
 
+mod translated;
+
 use std::sync::Arc;
 
 use axum::extract::State;
-use axum::http::header::{ACCESS_CONTROL_ALLOW_ORIGIN, CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_TYPE};
+use axum::http::header::{ACCESS_CONTROL_ALLOW_ORIGIN, CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_TYPE, VARY};
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
@@ -33,7 +35,12 @@ pub(super) fn routes(site: Sites) -> Router {
 }
 
 /// The page, or a redirect to the client if there is no root to install. Browsers keep the fragment on a redirect.
-async fn page(State(site): State<Sites>, Extension(client): Extension<Client>, headers: HeaderMap) -> Response {
+async fn page(
+    State(site): State<Sites>,
+    Extension(client): Extension<Client>,
+    uri: Uri,
+    headers: HeaderMap,
+) -> Response {
     let site = site.borrow().clone();
     let is_trusted = match client.secure {
         Security::Tls => client.is_forwarded() || site.public_for(host(&headers)).is_some(),
@@ -44,10 +51,10 @@ async fn page(State(site): State<Sites>, Extension(client): Extension<Client>, h
         let origin = if client.secure == Security::Tls { "" } else { &site.url };
         return Redirect::temporary(&format!("{origin}/")).into_response();
     };
-    let url = site.url.replace('&', "&amp;").replace('"', "&quot;").replace('<', "&lt;");
+    let url = translated::escaped(&site.url);
     let fingerprint = sha256(root).replace(':', " ");
-    let html = include_str!("trust/index.html").replace("{{fingerprint}}", &fingerprint).replace("{{url}}", &url);
-    uncached("text/html; charset=utf-8", html)
+    let html = translated::page_for(&uri, &headers).replace("{{fingerprint}}", &fingerprint).replace("{{url}}", &url);
+    ([(VARY, "accept-language")], uncached("text/html; charset=utf-8", html)).into_response()
 }
 
 /// The root in DER, which all systems read. As an attachment, iOS would save it instead of offering to install it.

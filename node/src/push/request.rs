@@ -12,6 +12,7 @@ use data_encoding::BASE64URL_NOPAD;
 use http::header::{AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE};
 use http::{Request, StatusCode};
 use hyper::body::Bytes;
+use i18n::{Text, text};
 use markup::format::Formatted;
 use node_storage::query::alarms::AlarmAnnouncement;
 use node_storage::query::push::Announcement;
@@ -20,6 +21,7 @@ use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair};
 use serde_json::{Value, json};
 use web_push_native::p256::PublicKey;
 use wire::v2::alarm::without_prefix;
+use wire::v2::call::{CALL_TEXT, MISSED_CALL_TEXT};
 use wire::v2::item::is_mentioned;
 
 use super::settings::Settings;
@@ -34,8 +36,8 @@ const LINE_BYTES_MAX: usize = 256;
 const PARSED_BYTES_MAX: usize = 8 * LINE_BYTES_MAX;
 
 /// Every Web Push payload is padded to this size, so that the push service cannot infer the length of a message. The
-/// size leaves room for JSON escapes to double both the title and the text.
-const PAYLOAD_BYTES: usize = 4 * LINE_BYTES_MAX + 256;
+/// size leaves room for the title, the text, the two names of an alarm and their JSON escapes.
+const PAYLOAD_BYTES: usize = 8 * LINE_BYTES_MAX;
 
 /// Size of a browser's public key for Web Push, which is an uncompressed P-256 point (RFC 8291).
 const PUBLIC_KEY_BYTES: usize = 65;
@@ -73,12 +75,43 @@ const NTFY_PRIORITY_MAX: u8 = 5;
 pub(super) struct Content {
     /// The chat message that the notification announces; `None` for a test notification.
     message: Option<MessagePosition>,
-    title: String,
-    text: String,
+    title: Line,
+    text: Line,
     /// A neutral phrase such as "New message", which replaces `text` if the user or the operator hides message texts.
-    summary: &'static str,
+    summary: Line,
     /// The alarm whose start or end the notification announces.
     alarm: Option<Alarm>,
+}
+
+/// One line of a notification.
+#[derive(Clone)]
+struct Line {
+    /// What a device shows unless it has a translation.
+    english: String,
+    /// The key with which a browser translates the line; `None` for a name or a message, which are never translated.
+    template: Option<&'static str>,
+    /// What replaces the placeholder `{name}` in the template.
+    name: Option<String>,
+}
+
+impl Line {
+    fn verbatim(text: &str) -> Line {
+        Line { english: one_line(text), template: None, name: None }
+    }
+
+    fn phrase(phrase: Text) -> Line {
+        Line { english: phrase.0.english.to_owned(), template: Some(phrase.0.english), name: None }
+    }
+
+    fn naming(phrase: Text, name: &str) -> Line {
+        let english = one_line(&phrase.0.english.replace("{name}", name));
+        Line { english, template: Some(phrase.0.english), name: Some(one_line(name)) }
+    }
+
+    /// What a browser needs to translate the line.
+    fn wording(&self) -> Option<Value> {
+        self.template.map(|template| json!({ "template": template, "name": self.name }))
+    }
 }
 
 #[derive(Clone, Copy)]
@@ -90,47 +123,70 @@ struct MessagePosition {
 impl Content {
     /// The notification that a user gets after asking for a test.
     pub(super) fn test() -> Content {
-        let summary = "Notifications work on this device.";
-        Content { message: None, title: APP_NAME.into(), text: summary.into(), summary, alarm: None }
+        let summary = Line::phrase(text!(context: "push", "Notifications work on this device."));
+        Content { message: None, title: Line::verbatim(APP_NAME), text: summary.clone(), summary, alarm: None }
     }
 
     /// The notification for a chat message. Its title is the room, or the sender in a direct conversation.
     pub(super) fn of(Announcement { user, message, sender, room }: &Announcement) -> Content {
         let sender_name = one_line(&display_name(sender));
         let message_text = one_line(&shown_text(message));
-        let (title, text) = match room {
-            Some(room) => (one_line(&format!("#{room}")), one_line(&format!("{sender_name}: {message_text}"))),
-            None => (sender_name, message_text),
+        let title = room.as_ref().map_or_else(|| sender_name.clone(), |room| format!("#{room}"));
+        let text = match (room, message_text.as_str()) {
+            (Some(_), _) => Line::verbatim(&format!("{sender_name}: {message_text}")),
+            (None, CALL_TEXT) => Line::phrase(text!(context: "push", "📞 Call")),
+            (None, MISSED_CALL_TEXT) => Line::phrase(text!(context: "push", "📞 Missed call")),
+            (None, _) => Line::verbatim(&message_text),
         };
-        let mentions_user = is_mentioned(&message.details.references.mentions, *user);
-        let summary = if mentions_user { "You were mentioned" } else { "New message" };
+        let summary = if is_mentioned(&message.details.references.mentions, *user) {
+            text!(context: "push", "You were mentioned")
+        } else {
+            text!(context: "push", "New message")
+        };
         let position = MessagePosition { conversation: message.conversation, number: message.number };
-        Content { message: Some(position), title, text, summary, alarm: None }
+        Content {
+            message: Some(position),
+            title: Line::verbatim(&title),
+            text,
+            summary: Line::phrase(summary),
+            alarm: None,
+        }
     }
 
     /// The notification for an alarm that is ringing or has ended.
     pub(super) fn of_alarm(
         AlarmAnnouncement { conversation, room, alarm, message, actor }: &AlarmAnnouncement,
     ) -> Content {
-        let (heading, summary) = match (alarm.is_drill, alarm.end) {
-            (false, None) => ("🚨 Alarm", "🚨 Alarm. Open Samira to answer."),
-            (true, None) => ("Drill", "Drill. Open Samira to answer."),
-            (false, Some(_)) => ("Alarm ended", "The alarm has ended."),
-            (true, Some(_)) => ("Drill ended", "The drill has ended."),
+        let (title, summary) = match (alarm.is_drill, alarm.end) {
+            (false, None) => (
+                text!(context: "push", "🚨 Alarm in {name}"),
+                text!(context: "push", "🚨 Alarm. Open Samira to answer."),
+            ),
+            (true, None) => {
+                (text!(context: "push", "Drill in {name}"), text!(context: "push", "Drill. Open Samira to answer."))
+            }
+            (false, Some(_)) => {
+                (text!(context: "push", "Alarm ended in {name}"), text!(context: "push", "The alarm has ended."))
+            }
+            (true, Some(_)) => {
+                (text!(context: "push", "Drill ended in {name}"), text!(context: "push", "The drill has ended."))
+            }
         };
         let text = match (actor.as_ref().map(display_name), message) {
             (Some(sender), Some(message)) => {
-                format!("{sender}: {}", without_prefix(&shown_text(message), alarm.is_drill))
+                Line::verbatim(&format!("{sender}: {}", without_prefix(&shown_text(message), alarm.is_drill)))
             }
-            (Some(name), None) if alarm.end.is_some_and(|end| end.is_answer) => format!("{name} is on it."),
-            (Some(name), None) => format!("Ended by {name}."),
-            (None, _) => summary.to_owned(),
+            (Some(name), None) if alarm.end.is_some_and(|end| end.is_answer) => {
+                Line::naming(text!(context: "push", "{name} is on it."), &name)
+            }
+            (Some(name), None) => Line::naming(text!(context: "push", "Ended by {name}."), &name),
+            (None, _) => Line::phrase(summary),
         };
         Content {
             message: Some(MessagePosition { conversation: *conversation, number: alarm.number }),
-            title: one_line(&format!("{heading} in #{room}")),
-            text: one_line(&text),
-            summary,
+            title: Line::naming(title, &format!("#{room}")),
+            text,
+            summary: Line::phrase(summary),
             alarm: Some(*alarm),
         }
     }
@@ -145,8 +201,8 @@ impl Content {
     }
 
     /// The text to show on a device: the summary if the subscription hides message texts, and otherwise the full text.
-    fn text_for(&self, subscription: &Subscription) -> &str {
-        if subscription.hides_text { self.summary } else { &self.text }
+    fn text_for(&self, subscription: &Subscription) -> &Line {
+        if subscription.hides_text { &self.summary } else { &self.text }
     }
 }
 
@@ -274,8 +330,8 @@ impl RequestBuilder {
         let sequence_id = conversation.filter(|_| content.alarm.is_none()).map(|id| id.to_string());
         let body = json!({
             "topic": subscription.endpoint,
-            "title": if with_text { content.title.as_str() } else { APP_NAME },
-            "message": if with_text { content.text_for(subscription) } else { content.summary },
+            "title": if with_text { content.title.english.as_str() } else { APP_NAME },
+            "message": if with_text { &content.text_for(subscription).english } else { &content.summary.english },
             "priority": priority,
             "click": click_url,
             "sequence_id": sequence_id,
@@ -299,8 +355,10 @@ impl RequestBuilder {
         let payload = json!({
             "conversation": content.message.map(|message| message.conversation),
             "number": content.message.map(|message| message.number),
-            "title": content.title,
-            "body": content.text_for(subscription),
+            "title": content.title.english,
+            "title_wording": content.title.wording(),
+            "body": content.text_for(subscription).english,
+            "body_wording": content.text_for(subscription).wording(),
             "silent": subscription.is_silent,
             "alarm": content.alarm.map(|_| if content.is_ringing() { "ringing" } else { "ended" }),
         });

@@ -16,9 +16,13 @@ async function findClient({ origin, host, hostname }) {
 const links = document.querySelectorAll("a.open");
 const found = findClient(links[0]);
 // The desktop client names the conversation of a call.
-const conversation = /^\?c=\d+$/.test(location.search) ? location.search : "";
+const query = new URLSearchParams(location.search);
+const conversation = /^\d+$/.test(query.get("c")) ? `?c=${query.get("c")}` : "";
 // An invitation is in the URL's fragment, which never reaches the server. So only a script can pass it on.
 const destination = async () => `${await found}/${conversation}${location.hash}`;
+
+query.set("lang", "en");
+document.getElementById("english").href = `?${query}${location.hash}`;
 
 for (const link of links) {
   link.hash = location.hash;

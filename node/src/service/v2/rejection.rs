@@ -402,7 +402,10 @@ impl From<&ProposeError> for Rejection {
             ProposeError::DiskFull => {
                 Rejection::new(Code::DiskFull, "the servers' disk is nearly full: ask whoever runs them")
             }
-            ProposeError::NotYet => Rejection::new(Code::NotYet, format!("{error}: ask whoever runs it to upgrade")),
+            ProposeError::NotYet => Rejection::new(
+                Code::NotYet,
+                "a server of this cluster runs an older release, which lacks this feature: ask whoever runs it to upgrade",
+            ),
             ProposeError::NotStored { missing } => {
                 Rejection::later(Code::Unavailable, format!("not stored: {missing}"), RETRY_LATER_MS)
             }

@@ -54,13 +54,17 @@ pub(super) async fn ask_source<C: Cluster, T>(
     };
 
     // The error describes the internal network, and the client may not be logged in. So only operators see the details.
-    let name = match source {
-        Source::Directory => "directory",
-        Source::Provider => "sign-in provider",
+    let (name, text) = match source {
+        Source::Directory => (
+            "directory",
+            "the directory is not answering properly: try again later, or ask an administrator for a login link",
+        ),
+        Source::Provider => (
+            "sign-in provider",
+            "the sign-in provider is not answering properly: try again later, or ask an administrator for a login link",
+        ),
     };
     sources.set_warning(source, &format!("a login at the {name} has failed: {error}"));
-    let text =
-        format!("the {name} is not answering properly: try again later, or ask an administrator for a login link");
     Err(Rejection::new(Code::SourceFailed, text))
 }
 

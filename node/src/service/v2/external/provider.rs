@@ -76,5 +76,5 @@ fn check_redirect_uri(sources: &Sources, redirect_uri: &str) -> Result<(), Rejec
     if allowed_uris.iter().any(|uri| uri == redirect_uri) {
         return Ok(());
     }
-    Err(Rejection::new(Code::NotAllowed, format!("to log in this way, open {}", allowed_uris[0])))
+    Err(Rejection::new(Code::NotAllowed, format!("to log in this way, open {url}", url = allowed_uris[0])))
 }
