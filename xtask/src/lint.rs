@@ -8,7 +8,7 @@ use crate::cargo::{cargo, files_in, in_workspace, root};
 use crate::set_up::{BARE_METAL, BOT_PACKAGE, add_component, add_target, python, tool};
 use crate::steps::{heading, output, step, timed};
 use crate::system::DESKTOP;
-use crate::{docs, firmware, size, test, tidy, web};
+use crate::{docs, firmware, po, size, test, tidy, web};
 
 /// A version that conda-forge has, so that CI need not compile it.
 const CARGO_DENY: &str = "0.19.0";
@@ -49,6 +49,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     heading("links");
     docs::lint()?;
     spelling()?;
+    po::run(&["--check"])?;
     unused_dependencies()?;
     bot_package()?;
     step("clippy", cargo().args(["clippy", "--workspace", "--all-targets", "--locked", "--", "--deny", "warnings"]))?;

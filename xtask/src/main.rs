@@ -17,6 +17,7 @@ mod fuzz;
 mod image;
 mod lint;
 mod mutants;
+mod po;
 mod previous_release;
 mod processor;
 mod set_up;
@@ -84,6 +85,8 @@ enum Task {
     Coverage(test::Args),
     /// Check dependency directions, import cycles and repository conventions
     Tidy,
+    /// Update the catalogues of translations from the source
+    Po(cargo::ForwardedArgs),
     /// Update the list of common passwords that servers refuse
     Blocklist,
 }
@@ -124,6 +127,7 @@ fn command() -> Result<()> {
         Some(Task::Lint(args)) => lint::run(&args),
         Some(Task::Coverage(args)) => coverage::run(&args),
         Some(Task::Tidy) => tidy::run(),
+        Some(Task::Po(args)) => po::run(&args.args),
         Some(Task::Blocklist) => blocklist::run(),
     }
 }

@@ -126,6 +126,10 @@ pub(crate) const BROWSERS: Needs = Needs {
     ],
 };
 
+/// The tools that merge and check PO files.
+pub(crate) const GETTEXT: Needs =
+    Needs { who: "the translations need", parts: &[(Probe::Program("msgfmt"), "gettext")] };
+
 /// The program `ip`, which connects network namespaces.
 pub(crate) const MACHINES: Needs =
     Needs { who: "the tests of separate machines need", parts: &[(Probe::Program("ip"), "iproute2")] };

@@ -8,6 +8,7 @@ use anyhow::{Result, ensure};
 use rig::child::die_with_parent;
 
 use crate::cargo::{Background, build_binary, cargo, files_in, root, target_dir};
+use crate::po;
 use crate::set_up::{add_target, try_conda};
 use crate::steps::step;
 use crate::system::{BROWSERS, DESKTOP, SCREEN};
@@ -176,6 +177,7 @@ pub(crate) fn test(profile: Profile, filters: &[String]) -> Result<()> {
         build_binary(program, false)?;
     }
     step("clock faults", cargo().args(["build", "--package", "clockfaults"]))?;
+    po::write_pseudo_languages()?;
     build(profile, &TEST_FEATURES)?;
     // This `node` is Node.js.
     step("browser tests", Command::new("node").args(["--test", "--test-reporter=spec", TEST_CONCURRENCY]).args(tests))

@@ -45,7 +45,7 @@ impl Suite {
     pub(super) fn crates(self) -> &'static [&'static str] {
         match self {
             Self::Desktop | Self::Wine => &["client-fltk", "desktop"],
-            Self::ThirdParty => &["proto-generate"],
+            Self::ThirdParty => &["po", "proto-generate"],
             Self::Load => &["bench", "chaos", "dos"],
             Self::Simulator => &["sim"],
             Self::Core
