@@ -16,6 +16,7 @@ import assert from "node:assert/strict";
 import { createRequire } from "node:module";
 
 import { PASSWORD } from "./support/client.js";
+import { named } from "./support/language.js";
 
 export { PHONE, startBrowser, startFirefox } from "./support/browser.js";
 export { Client, PASSWORD, passwordHash } from "./support/client.js";
@@ -32,20 +33,20 @@ export const logIn = (page, name, password) => enter(page, "Log in", name, passw
 
 async function enter(page, action, name, password = PASSWORD) {
   // This button either submits the form, or switches to the one that it submits.
-  const button = page.getByRole("button", { name: action, exact: true });
+  const button = page.getByRole("button", { name: named(page, action), exact: true });
   if (await button.evaluate(({ form }) => !form)) await button.click();
   await page.locator("form").filter({ has: button }).waitFor();
-  await page.getByLabel("Username", { exact: true }).fill(name);
-  await page.getByLabel("Password", { exact: true }).fill(password);
+  await page.getByLabel(named(page, "Username"), { exact: true }).fill(name);
+  await page.getByLabel(named(page, "Password"), { exact: true }).fill(password);
   await button.click();
   await conversations(page).or(composer(page)).first().waitFor();
 }
 
 /** Locator of the list of conversations. */
-export const conversations = (page) => page.getByRole("navigation", { name: "Conversations" });
+export const conversations = (page) => page.getByRole("navigation", { name: named(page, "Conversations") });
 
 /** Locator of the field in which messages are typed. */
-export const composer = (page) => page.getByRole("textbox", { name: "Message", exact: true });
+export const composer = (page) => page.getByRole("textbox", { name: named(page, "Message"), exact: true });
 
 /** Locator of all messages that the open conversation has in the DOM. */
 export const messages = (page) => page.getByRole("log").getByRole("article");
@@ -62,7 +63,7 @@ export async function openConversation(page, name) {
 /** Sends a text in the open conversation. It returns when the page shows the message, which may still be queued. */
 export async function send(page, text) {
   await composer(page).fill(text);
-  await page.getByRole("button", { name: "Send", exact: true }).click();
+  await page.getByRole("button", { name: named(page, "Send"), exact: true }).click();
   await message(page, text).last().waitFor();
 }
 

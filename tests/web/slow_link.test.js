@@ -131,7 +131,7 @@ test("an administrator's password releases her own change, and none that a pupil
   await choose(page, "Make administrator…");
   await confirm(main, "Make administrator");
   await openTab(page, "Chats");
-  await page.getByText("Not saved: make @eve an administrator").waitFor();
+  await page.getByText("Not saved: Make @eve an administrator").waitFor();
 
   browser.proxy.setDelay(ROUND_TRIP_MS / 2);
   await openTab(page, "Admin");

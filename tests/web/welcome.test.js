@@ -68,7 +68,7 @@ test("the first administrator sets the cluster up, and the first pupil lands in 
   await page.getByText("3 of 4 steps done", { exact: true }).waitFor();
   await look(page, "checklist");
   await page.getByRole("button", { name: /^Go to .*General/ }).click();
-  await welcome(page).getByText("Next: add servers.").waitFor();
+  await welcome(page).getByText("Next: Add servers.").waitFor();
   await button(page, "Close the welcome").click();
   await welcome(page).waitFor({ state: "detached" });
   await page.reload();

@@ -155,8 +155,14 @@ pub fn command(screen: &Screen, profile: &Path, args: &[&str]) -> Command {
     command.arg("--data-dir").arg(profile).args(args).env("DISPLAY", &screen.display);
     // Keep the developer's own screen reader from reading out the test windows.
     command.env("DBUS_SESSION_BUS_ADDRESS", "disabled:");
+    set_locale(&mut command, "C.UTF-8");
     die_with_parent(&mut command);
     command
+}
+
+/// Gives a client this locale, whatever that of the developer is.
+pub fn set_locale(command: &mut Command, locale: &str) {
+    command.env_remove("LANGUAGE").env("LC_ALL", locale).env("LANG", locale);
 }
 
 /// A client that was started and may have no window yet.

@@ -16,10 +16,13 @@ export function builtFiles() {
 /** Whether a file is the compressed sibling of another. */
 export const isCompressed = (path) => path.endsWith(".br") || path.endsWith(".gz");
 
-/** Bytes that a browser downloads for all files, if it prefers the siblings with this suffix: ".br" or ".gz". */
+/** Whether a file is a catalogue, which only those download who have chosen its language. */
+const isCatalogue = (path) => path.endsWith(".po");
+
+/** Bytes that a browser downloads for the client in English, if it prefers the siblings with this suffix: ".br" or ".gz". */
 export function downloadBytes(suffix) {
   const files = builtFiles();
-  const originals = files.filter((path) => !isCompressed(path));
+  const originals = files.filter((path) => !isCompressed(path) && !isCatalogue(path));
   const sent = originals.map((path) => (files.includes(path + suffix) ? path + suffix : path));
   return sent.reduce((sum, path) => sum + statSync(join(WEB_FILES, path)).size, 0);
 }

@@ -1,6 +1,7 @@
 // A believable cluster, and a walk through every page of the client. Screenshots and the accessibility test share both.
 
 import { PASSWORD, composer, conversations, logIn, message, openConversation } from "../harness.js";
+import { containing, named } from "./language.js";
 import { landscape, sendPhotos, setPicture, silence } from "./media.js";
 
 const PEOPLE = {
@@ -70,17 +71,17 @@ export async function seed(cluster, page) {
 }
 
 /** Locator of the button with exactly this name. */
-export const button = (scope, name) => scope.getByRole("button", { name, exact: true });
+export const button = (scope, name) => scope.getByRole("button", { name: named(scope, name), exact: true });
 
 /** Presses the button that confirms a question, which ignores clicks during its first 400 ms (`CONFIRM_DELAY_MS`). */
 export const confirm = (scope, name) => button(scope, name).click({ delay: 450 });
 
 /** Opens one of the tabs at the bottom. */
 export const openTab = (page, name) =>
-  page.getByRole("navigation", { name: "Sections" }).getByRole("button", { name }).click();
+  page.getByRole("navigation", { name: named(page, "Sections") }).getByRole("button", { name: named(page, name, { exact: false }) }).click();
 
 /** Chooses the row of the panel whose label is `label`. */
-export const choose = (page, label) => page.getByRole("main").getByText(label, { exact: true }).last().click();
+export const choose = (page, label) => page.getByRole("main").getByText(named(page, label), { exact: true }).last().click();
 
 /** Chooses an item in the menu of a message or of a row of the list, or in the menu that the button with a name opens. */
 export async function chooseInMenu(page, of, name) {
@@ -90,9 +91,9 @@ export async function chooseInMenu(page, of, name) {
 
 /** Chooses an item of the open menu, which may be on its second page. */
 export async function chooseMenuItem(page, name) {
-  const item = page.getByRole("menuitem", { name, exact: true });
+  const item = page.getByRole("menuitem", { name: named(page, name), exact: true });
   await page.getByRole("menu").waitFor();
-  if (!(await item.isVisible())) await page.getByRole("menuitem", { name: "More", exact: true }).click();
+  if (!(await item.isVisible())) await page.getByRole("menuitem", { name: named(page, "More"), exact: true }).click();
   await item.click();
 }
 
@@ -104,9 +105,9 @@ export async function chooseFiles(page, name, files) {
 
 /** Waits until the panel has this title, and has loaded its list. */
 export async function panel(page, title) {
-  const region = page.getByRole("region", { name: title, exact: true });
+  const region = page.getByRole("region", { name: named(page, title), exact: true });
   await region.waitFor();
-  await region.getByText("Loading…").waitFor({ state: "detached" });
+  await region.getByText(named(page, "Loading…")).waitFor({ state: "detached" });
   return region;
 }
 
@@ -123,19 +124,19 @@ export async function tour(cluster, link, page, visit) {
   };
 
   await page.goto(link);
-  await page.getByText("You are invited").waitFor();
+  await page.getByText(containing(page, "You are invited")).waitFor();
   await visit("invitation");
   await button(page, "Log in").click();
-  await page.getByLabel("Username").fill("mira");
-  await page.getByLabel("Password", { exact: true }).fill(`not ${PASSWORD}`);
+  await page.getByLabel(named(page, "Username")).fill("mira");
+  await page.getByLabel(named(page, "Password"), { exact: true }).fill(`not ${PASSWORD}`);
   await button(page, "Log in").click();
-  await page.getByText("Wrong username or password.").waitFor();
+  await page.getByText(containing(page, "Wrong username or password.")).waitFor();
   await visit("log-in");
   await logIn(page, "mira");
   await conversations(page).getByText("Great, I will bring the probes.").waitFor();
   await visit("failed-login");
   await button(page, "Dismiss").click();
-  await page.getByText(/failed login/).waitFor({ state: "detached" });
+  await page.getByText(containing(page, "failed login")).waitFor({ state: "detached" });
   await visit("list");
 
   await openConversation(page, "Sensor lab");
@@ -143,7 +144,7 @@ export async function tour(cluster, link, page, visit) {
   await visit("room");
   await button(page, "Conversation menu").click();
   await visit("menu");
-  await page.getByRole("menuitem", { name: "Members" }).click();
+  await page.getByRole("menuitem", { name: named(page, "Members") }).click();
   await panel(page, "Members");
   await visit("members");
   await descend("Sam Okafor", "Sam Okafor", "member", () => descend("Ban…", "Ban Sam Okafor?", "confirmation"));
@@ -156,13 +157,13 @@ export async function tour(cluster, link, page, visit) {
   await message(page, "I will read it tonight.").focus();
   await page.keyboard.press("r");
   await composer(page).pressSequentially("What do you think, @");
-  await page.getByRole("group", { name: "People to mention" }).getByRole("button", { name: "@Sam Okafor" }).waitFor();
+  await page.getByRole("group", { name: named(page, "People to mention") }).getByRole("button", { name: "@Sam Okafor" }).waitFor();
   await visit("reply");
   await composer(page).fill("");
   await button(page, "Cancel").click();
   await message(page, "I will read it tonight.").focus();
   await page.keyboard.press("a");
-  await page.getByRole("dialog", { name: "Add a reaction" }).waitFor();
+  await page.getByRole("dialog", { name: named(page, "Add a reaction") }).waitFor();
   await visit("reaction");
   await back();
   await button(page, "Emoji").click();
@@ -172,16 +173,16 @@ export async function tour(cluster, link, page, visit) {
   await composer(page).fill("");
   await message(page, "I will read it tonight.").click({ button: "right" });
   await visit("message-menu");
-  await page.getByRole("menuitem", { name: "More" }).click();
+  await page.getByRole("menuitem", { name: named(page, "More") }).click();
   await visit("message-menu-more");
   await page.keyboard.press("Escape");
   await button(page, "Conversation menu").click();
-  await page.getByRole("menuitem", { name: "Notifications…" }).click();
+  await page.getByRole("menuitem", { name: named(page, "Notifications…") }).click();
   await panel(page, "Notifications");
   await visit("notifications");
   await back();
   await page.keyboard.press("Control+f");
-  await (await panel(page, "Search here")).getByLabel("Words to find").fill("budget");
+  await (await panel(page, "Search here")).getByLabel(named(page, "Words to find")).fill("budget");
   await page.locator(".match").first().waitFor();
   await visit("search");
   await back();
@@ -206,7 +207,7 @@ export async function tour(cluster, link, page, visit) {
   await visit("viewer");
   await back();
   await button(page, "2 replies").click();
-  await page.getByRole("heading", { name: "Thread" }).waitFor();
+  await page.getByRole("heading", { name: named(page, "Thread") }).waitFor();
   await visit("thread");
   await back();
   await look(page.getByRole("heading", { name: "Field trip" }).click(), "Topic", "topic");
@@ -260,15 +261,16 @@ export async function tour(cluster, link, page, visit) {
   );
 
   await openTab(page, "Settings");
-  await page.getByText("(this device)").waitFor();
+  await page.getByText(containing(page, "(this device)")).waitFor();
   await visit("settings");
+  await descend("Language", "Language", "language");
   await button(page, "Change password…").click();
-  await page.getByLabel("Current password").waitFor();
+  await page.getByLabel(named(page, "Current password")).waitFor();
   await visit("change-password");
   await button(page, "Delete account…").click();
   await button(page, "Continue").scrollIntoViewIfNeeded();
   await visit("settings-end");
-  await button(page.getByRole("group", { name: "Account" }), "Log out").click();
+  await button(page.getByRole("group", { name: named(page, "Account") }), "Log out").click();
   await page.getByRole("alertdialog").waitFor();
   await visit("log-out");
   await button(page.getByRole("alertdialog"), "Cancel").click();
@@ -278,6 +280,6 @@ export async function tour(cluster, link, page, visit) {
   await Promise.all(cluster.nodes.map((node) => node.kill()));
   await composer(page).fill("Sure, it is in the second drawer.");
   await button(page, "Send").click();
-  await page.getByText(/^No connection since/).waitFor();
+  await page.getByText(containing(page, "No connection since")).waitFor();
   await visit("offline");
 }

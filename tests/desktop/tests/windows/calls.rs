@@ -60,7 +60,7 @@ impl Office {
         window.press("alt+Down");
         wait_shown(&window, "bob");
         // The button appears once the client is connected.
-        hear(reader, strings::CALL_IN_BROWSER);
+        hear(reader, strings::CALL_IN_BROWSER.tr());
         window
     }
 

@@ -9,6 +9,7 @@ mod calls;
 mod conversations;
 mod formatting;
 mod integration;
+mod languages;
 mod messaging;
 mod popovers;
 mod questions;

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use desktop::long_conversation::wait_screen_idle;
-use desktop::screen::{Screen, Starting};
+use desktop::screen::{Screen, Starting, set_locale};
 use harness::cluster::{Cluster, built, json_answer, program, run_to_end};
 use harness::device::Device;
 use harness::wait_until;
@@ -28,8 +28,8 @@ impl Wine<'_> {
         let mut wine = Command::new("wine");
         wine.arg(built("node").with_file_name("../x86_64-pc-windows-gnu/debug").join(program)).args(args);
         wine.env("WINEPREFIX", self.prefix.path()).env("HOME", self.prefix.path()).env("DISPLAY", &self.screen.display);
-        wine.envs([("WINEDEBUG", "-all"), ("WINEDLLOVERRIDES", "mscoree,mshtml="), ("LANG", "C.UTF-8")])
-            .current_dir(self.prefix.path());
+        wine.envs([("WINEDEBUG", "-all"), ("WINEDLLOVERRIDES", "mscoree,mshtml=")]).current_dir(self.prefix.path());
+        set_locale(&mut wine, "C.UTF-8");
         wine
     }
 }

@@ -9,6 +9,7 @@ mod confirmation;
 mod emoji;
 mod files;
 mod forward;
+mod languages;
 mod login;
 mod media;
 mod meetings;
