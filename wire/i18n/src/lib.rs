@@ -21,7 +21,7 @@
 //! * `text`: the macros.
 //! * `locale`: the installed catalogue and region, and the lookups in them.
 //! * `catalogue`: the translations of one language. [`po`] reads its file, and `plural` evaluates its plural rule.
-//! * [`template`]: placeholders.
+//! * [`template`] fills in placeholders.
 //! * `language`: the choice of a language.
 //! * `region`: the clock, the order of a date, and numbers.
 //! * [`pseudo`]: generated languages for tests.

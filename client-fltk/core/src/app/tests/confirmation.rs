@@ -109,7 +109,7 @@ fn abandoned_write_fails_and_is_not_released_by_the_next_password() {
 
     window.input(Screen::Admin).choose("Invite people").choose("Create link");
     window.answer_write(refused(Code::PasswordNeeded, ""));
-    assert_eq!(lead(&window), "Create an invitation link for 40 people, valid for 7 days.");
+    assert_eq!(lead(&window), "Create an invitation link for 40 people. It is valid for 7 days.");
     assert!(matches!(enter_password(&mut window).writes()[..], [write] if *write != promote_bo()));
 }
 
