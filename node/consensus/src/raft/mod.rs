@@ -443,6 +443,7 @@ impl Consensus {
             time.observe(newest);
         }
         let apply = ApplyThread::start(state, fault_latch.clone(), clock)?;
+        let transfers = Arc::new(adapter::transfers::Transfers::new(clock, fault_latch.clone()));
         let machine = ChatStateMachine {
             apply: apply.clone(),
             builder,
@@ -450,7 +451,7 @@ impl Consensus {
             durable_end: log.durable_end(),
             log: log.clone(),
             time: time.clone(),
-            transfers: Arc::new(adapter::transfers::Transfers::new(clock, fault_latch.clone())),
+            transfers: transfers.clone(),
         };
 
         let server = Arc::new(PeerServer::new(parts.secret_file));
@@ -465,7 +466,7 @@ impl Consensus {
         )?;
         peers.set_reached_before(data.reached());
         let contact = LeaderContact::new(clock);
-        let network = Network { clock, peers: peers.clone(), log: log.clone(), transfers: machine.transfers.clone() };
+        let network = Network { clock, peers: peers.clone(), log: log.clone(), transfers: transfers.clone() };
         let me = Member { id: identity.node, address: identity.address.clone(), name: identity.name.clone() };
         let raft = start_raft(identity, &me, network, &log, machine).await?;
         data.begun(identity)?;
@@ -489,6 +490,11 @@ impl Consensus {
         let date = DateGuard::new(leadership.clone(), clocks.clone(), reads.clone(), proposer.clone());
         fault_latch.guard("checking the date", date.clone().monitor());
         task::spawn(monitor::distance::keep_leader_near_majority(raft.clone(), leadership.clone()));
+        task::spawn(monitor::older_release::let_older_voter_send_snapshots(
+            raft.clone(),
+            leadership.clone(),
+            transfers,
+        ));
         let own = track_own_address(me, listed, identity, listen, &leadership, data, fault_latch);
         let space = Space::new(clock, disk.clone(), fault_latch.clone());
         let queries = Queries::start(&state_path, QUERY_THREADS, fault_latch.clone())?.beside(apply.clone());
@@ -692,6 +698,12 @@ impl Consensus {
             Err(fatal) => Failure::Defect(fatal.to_string()),
             Ok(()) => Failure::Defect("consensus has ended".into()),
         }
+    }
+
+    /// Whether so little has been written that somebody is probably only trying Samira. They are not asked for backups.
+    pub fn is_trial(&self) -> bool {
+        const TRIAL_ENTRIES_MAX: u64 = 1000;
+        self.indexes().committed <= Some(TRIAL_ENTRIES_MAX)
     }
 
     /// Transfers leadership, if this node leads. Called before the process stops, while clients are still served.

@@ -21,6 +21,7 @@ use node_base::env::Clock;
 use node_base::limits::{LEADER_SILENCE, ROUND_TRIP_MAX};
 use node_base::program::NODE;
 use node_base::trace_hooks::{self, EdgeCase};
+use node_base::tunables::cluster_version;
 use node_storage::fault::FaultLatch;
 use node_storage::raft_log::latency::FsyncLatency;
 use openraft::alias::WatchReceiverOf;
@@ -54,6 +55,8 @@ pub struct Leadership {
     rollback_guard: RollbackGuard,
     /// Number of [`Resignation`]s in effect.
     resignations: Arc<AtomicUsize>,
+    /// See [`Leadership::prefer_older_leader`].
+    prefers_older_leader: Arc<AtomicBool>,
     latency: FsyncLatency,
     /// Whether the leader withholds entries from this node; see [`crate::raft::monitor::disk_space`].
     paused: Arc<watch::Sender<bool>>,
@@ -102,6 +105,7 @@ impl Leadership {
             contact,
             rollback_guard,
             resignations: Arc::default(),
+            prefers_older_leader: Arc::default(),
             latency,
             paused: Arc::default(),
         };
@@ -194,6 +198,16 @@ impl Leadership {
     pub(in crate::raft) fn resign(&self) -> Resignation<'_> {
         self.resignations.fetch_add(1, Relaxed);
         Resignation(&self.resignations)
+    }
+
+    /// Makes this node campaign later than the others, for as long as a voter runs an older release.
+    pub(in crate::raft) fn prefer_older_leader(&self) {
+        self.prefers_older_leader.store(true, Relaxed);
+    }
+
+    /// Whether this node should leave an election to the others; see [`Leadership::prefer_older_leader`].
+    pub(super) fn campaigns_late(&self) -> bool {
+        self.prefers_older_leader.load(Relaxed) && self.cluster_version() < cluster_version()
     }
 
     fn has_resigned(&self) -> bool {
@@ -552,10 +566,14 @@ impl Quorum {
     pub fn warning(&self) -> Option<String> {
         let Quorum { voters, needed, reached, away, faulty } = self;
         let all_faulty = away.len() == faulty.len();
+        let is_one_away = away.len() == 1;
         let away = away.join(", ");
         let advice = match (faulty.join(" and "), all_faulty) {
-            (names, _) if names.is_empty() => {
+            (names, _) if names.is_empty() && is_one_away => {
                 "Restart it, or replace it with a new server that joins with the same address or --name".to_owned()
+            }
+            (names, _) if names.is_empty() => {
+                "Restart them, or replace each with a new server that joins with the same address or --name".to_owned()
             }
             (_, true) => "A restart will not help; see the warning about it".to_owned(),
             (names, false) => {
@@ -616,6 +634,7 @@ mod tests {
             quorum.warning().unwrap()
         };
         assert!(warning(&["a"], &[]).contains(". Restart it, or replace"));
+        assert!(warning(&["a", "b"], &[]).contains(". Restart them, or replace each"));
         assert!(warning(&["a"], &["a"]).ends_with(". A restart will not help; see the warning about it"));
         assert!(warning(&["a", "b"], &["b"]).contains(". Restart them, except b ("));
     }
