@@ -141,7 +141,7 @@ enum MemberFault {
     #[error(
         "it serves clients, but this server has no link to it: open UDP port {port} on both machines. If the log here says \
          \"{WRONG_SERVER}\", that one may have been restored, and hold another history. Do not empty it before you \
-         have read \"Resolve a fork\" in docs/operations/disaster-recovery.md"
+         have read \"Resolve a fork\" in the manual"
     )]
     NoLink { port: String },
     #[error(
@@ -425,7 +425,7 @@ pub(super) fn describe_encryption(encryption: Encryption) -> String {
     };
     format!(
         "{found}. Without disk encryption, a thief gets all messages, the cluster's keys and the backup passphrase: see \
-         docs/operations/disk-encryption.md"
+         \"Disk encryption\" in the manual"
     )
 }
 

@@ -324,6 +324,7 @@ impl Cluster for RealCluster {
         let (others, mut reports) =
             tokio::join!(alerts.of_others(leadership), alerts::reports_of_others(leadership, examine));
         reports.extend(own_report.map(|report| (leadership.node(), report)));
+        let no_backups = alerts::no_backups_warning(leadership, &reports).filter(|_| !self.consensus.is_trial());
         let members = self.members(reports);
         let jump = date.jump();
 
@@ -341,6 +342,7 @@ impl Cluster for RealCluster {
             .chain(jump.as_ref().map(Jump::warning))
             .chain(alerts.own())
             .chain(others)
+            .chain(no_backups)
             .chain(quorum.warning().filter(|_| quorum.reached == quorum.voters))
             .chain(leadership.slow_disks())
             .chain(leadership.slow_links());

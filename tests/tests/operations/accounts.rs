@@ -37,7 +37,8 @@ fn operator_resets_a_password_and_deletes_an_account() {
     assert_eq!(log_in(there, "ann", &HEXLOWER.encode(&Sha256::digest(typed))), None);
     assert!(!cluster.nodes.iter().any(|node| node.printed().contains(typed)), "a password is in a log");
 
-    assert_eq!(account(here, &["delete", "ann"]).unwrap()["username"], "ann");
+    // The clients write a user name with this sign.
+    assert_eq!(account(here, &["delete", "@ann"]).unwrap()["username"], "ann");
     assert_eq!(log_in(there, "ann", &HEXLOWER.encode(&Sha256::digest(typed))), Some(Code::BadCredentials));
     let error = account(here, &["delete", "ann"]).unwrap_err();
     assert!(error.contains("there is no user ann") && !error.contains("This deletes"), "{error}");

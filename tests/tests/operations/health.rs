@@ -146,6 +146,6 @@ fn doctor_mentions_disk_encryption_and_never_fails_for_it() {
 
     // The machine that runs this test may have an encrypted disk.
     let text = finding["text"].as_str().unwrap();
-    let expected = if finding["advice"] == true { "disk-encryption.md" } else { "dm-crypt" };
+    let expected = if finding["advice"] == true { "\"Disk encryption\" in the manual" } else { "dm-crypt" };
     assert!(text.contains(expected), "{text}");
 }

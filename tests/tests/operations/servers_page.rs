@@ -211,6 +211,29 @@ fn server_stops_when_a_backup_finds_its_database_damaged() {
 }
 
 #[test]
+fn cluster_in_use_warns_until_one_server_makes_backups() {
+    const WARNING: &str = "No server makes backups";
+    let place = tempfile::tempdir().unwrap();
+    let mut cluster = Cluster::start(2);
+    let doctor = |node: &Node| String::from_utf8(node.cli(&["doctor"]).stdout).unwrap();
+    let mut root = administrator::log_in(&cluster.nodes[0]);
+    assert!(doctor(&cluster.nodes[0]).contains(WARNING));
+    assert!(!administrator::problems(&mut root).contains(WARNING), "a trial needs no backups");
+
+    let notes = root.open("root").unwrap();
+    wait_until("the cluster to count as in use", || {
+        (0..200).for_each(|_| _ = root.send_text(notes, "note").unwrap());
+        administrator::problems(&mut root).contains(WARNING)
+    });
+
+    cluster.nodes[1].stop();
+    back_up_to(&mut cluster.nodes[1], place.path());
+    cluster.restart(&[1]);
+    wait_until("the servers to be linked", || !administrator::problems(&mut root).contains("is down"));
+    assert!(!administrator::problems(&mut root).contains(WARNING) && !doctor(&cluster.nodes[0]).contains(WARNING));
+}
+
+#[test]
 fn only_server_warns_of_backups_on_its_own_disk_and_names_the_one_to_restore() {
     let place = tempfile::tempdir().unwrap();
     let mut cluster = Cluster::start(1);

@@ -27,9 +27,6 @@ const UPLOAD_BYTES: u64 = 4 << 20;
 /// Time for which `node doctor` mentions the replacement of a server, in milliseconds.
 const REPLACEMENT_ADVISED_MS: u64 = 30 * 24 * 60 * 60 * 1000;
 
-/// Log entries up to which a server counts as a trial, whose administrators are not asked for backups.
-const TRIAL_ENTRIES_MAX: u64 = 1000;
-
 /// The data disk has no room for an upload of [`UPLOAD_BYTES`].
 #[derive(Debug, thiserror::Error)]
 #[error("this server takes no more files, and soon no messages, because {0}")]
@@ -114,7 +111,8 @@ impl RunningNode {
         Examined { faults, advice: self.advice().await }
     }
 
-    /// Describes what is no fault, but may surprise an operator: replaced servers, and servers at another site.
+    /// Describes what is no fault, but may surprise an operator: replaced servers, servers at another site, and a cluster
+    /// without backups.
     async fn advice(&self) -> Vec<String> {
         let now_ms = self.consensus.clocks.now_ms();
         let replaced = self
@@ -123,7 +121,11 @@ impl RunningNode {
             .run(move |reader| reader.replaced_servers(now_ms, REPLACEMENT_ADVISED_MS))
             .await;
         let mut advice = Vec::from_iter(replaced.unwrap_or_default().iter().map(replacement_warning));
-        advice.extend(distance::advice(&self.consensus.leadership));
+        let leadership = &self.consensus.leadership;
+        advice.extend(distance::advice(leadership));
+        let mut reports = alerts::reports_of_others(leadership, false).await;
+        reports.insert(leadership.node(), alerts::Source::report(self, false));
+        advice.extend(alerts::no_backups_warning(leadership, &reports));
         advice
     }
 
@@ -132,8 +134,7 @@ impl RunningNode {
         let name = &self.identity.name;
         let is_alone = self.consensus.leadership.members().len() == 1;
         let Some(status) = self.schedule.as_ref().map(Schedule::status) else {
-            let is_in_use = self.consensus.indexes().committed > Some(TRIAL_ENTRIES_MAX);
-            return (is_alone && is_in_use)
+            return (is_alone && !self.consensus.is_trial())
                 .then(|| alert(&format!("There are no backups of {name}"), NO_BACKUPS.into()));
         };
         if let Some(problem) = status.problem(self.clock.unix_ms()) {

@@ -39,8 +39,17 @@ impl Operator<'_> {
         Ok(Vec::from_iter(page.iter().map(render::account_info)).to_twin())
     }
 
-    /// Returns the account with the user name `name`. Deleted accounts are not found.
+    /// Returns the account with the user name `name`, which may be written as in the clients: `@ann`. Deleted accounts are
+    /// not found.
     pub(super) async fn account(&self, name: &str) -> Result<Account, OperatorError> {
+        match (self.account_named(name).await, name.strip_prefix('@')) {
+            // An imported name may itself begin with that sign, so it is tried first.
+            (Err(OperatorError::UnknownUser { .. }), Some(bare)) => self.account_named(bare).await,
+            (found, _) => found,
+        }
+    }
+
+    async fn account_named(&self, name: &str) -> Result<Account, OperatorError> {
         let wanted = name.to_owned();
         let now_ms = self.backend.cluster.now_ms();
         let found = self

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use wire::replication::rpc::{NodeFinding, NodeReport, PeerReply, PeerRequest};
+use wire::v2::admin::BackupState;
 
 use crate::quic::peer::Lane;
 use crate::raft::election::leader::Leadership;
@@ -93,6 +94,19 @@ pub async fn reports_of_others(leadership: &Leadership, examine: bool) -> BTreeM
         reports.insert(member, NodeReport { findings: findings.collect(), ..report });
     }
     reports
+}
+
+/// A warning if the cluster has several members, and the `reports` of all of them say that they make no backups. A single
+/// server has an alert of its own for that.
+pub fn no_backups_warning(leadership: &Leadership, reports: &BTreeMap<u64, NodeReport>) -> Option<String> {
+    let members = leadership.members();
+    let makes_none = |id| reports.get(&id).is_some_and(|report| report.backups == BackupState::Off);
+    let has_none = members.len() > 1 && members.iter().all(|(member, _)| makes_none(member.id));
+    has_none.then(|| {
+        "No server makes backups. Replication cannot undo a deletion, or the loss of all servers: set --backup-dir on at \
+         least one"
+            .to_owned()
+    })
 }
 
 /// Sends a request to all connected members, and returns the replies with the members' ids.

@@ -62,7 +62,7 @@ impl Fork {
             "FORK: {} at {} serves a different history of this cluster, because `{NODE} recover` or `{NODE} restore` was run \
              while other servers survived. Users of one side do not see the messages of the other. Choose the side to keep, \
              stop the servers of the other side and keep their data directories; see \"Resolve a fork\" in \
-             docs/operations/disaster-recovery.md",
+             the manual",
             self.name, self.address
         )
     }
