@@ -117,7 +117,11 @@ async function testUnanswered({ cluster, ann, cat }) {
 
   await cat.press("Voice call");
   await ann.incoming.waitFor();
-  await hangUp(cat, ann);
+  // The second tap of a double tap must not reach the conversation below the call.
+  await cat.page.evaluate(() => addEventListener("click", ({ target }) => (globalThis.isConversationHit ||= Boolean(target.closest("main"))), true));
+  await cat.page.getByRole("button", { name: "Hang up", exact: true }).dblclick({ delay: 20 });
+  await Promise.all([cat.hasLeft(), ann.hasLeft()]);
+  assert.equal(await cat.page.evaluate(() => globalThis.isConversationHit), false);
   await ann.incoming.waitFor({ state: "detached" });
   await messages(ann.page).filter({ hasText: "Missed call" }).waitFor();
   const stored = await (await cluster.device("ann")).waitForText("cat", "📞 Missed call");

@@ -83,9 +83,12 @@ test("a pupil with a German phone gets from an invitation to a first message wit
   const page = await browser.open(trustPage);
   await offer(page).getByText("Samira is available in German").waitFor();
   await look(page, "language-offer");
+  await page.getByLabel("Username", { exact: true }).fill("pupil");
   await acceptOffer(page);
   await waitForLanguage(page, "de");
   expectLanguage(browser, "de");
+  const username = page.getByLabel(translation("de", "Username"), { exact: true });
+  await waitFor("the name that was typed before the reload", async () => (await username.inputValue()) === "pupil");
   await signUp(page, "pupil");
   await send(page, "Guten Morgen");
   await teacher.waitForText(room, "Guten Morgen");
@@ -137,7 +140,11 @@ test("a user who keeps English", async (t) => {
     assert.match(await readFile(await download.path(), "utf8"), /Language: de/);
 
     await chooseFiles(page, "Try a translation file…", { "notes.po": Buffer.from("no catalogue") });
-    await page.getByRole("alert").getByText("line 1").waitFor();
+    await page.getByRole("alert").getByText("PO-Format").waitFor();
+
+    const wrongValue = (await readFile(poPath("de"), "utf8")).replace("Nachricht an {title}", "Schreib an {wen}");
+    await Promise.all([page.waitForEvent("load"), chooseFiles(page, "Try a translation file…", { "de.po": Buffer.from(wrongValue) })]);
+    await page.getByText("Message {title}").waitFor();
     await chooseFiles(page, "Try a translation file…", { "ar-XB.po": await readFile(poPath("ar-XB")) });
     await waitForLanguage(page, "ar-XB");
     assert.equal(await page.locator("html").getAttribute("dir"), "rtl");
@@ -173,6 +180,8 @@ test("the service worker of a German page", async (t) => {
   await signUp(page, "ann");
   const waitForCached = (path) => waitFor(`only ${path} to be cached`, async () => `${await cachedCatalogues(page)}` === path);
   await waitForCached(`${base}/po/de.po`);
+  // The cache is filled during the installation, and only an active service worker gets pushes.
+  await installed(page);
 
   await t.test("words a push in German, and inserts a name literally", async () => {
     const devtools = await browser.context.newCDPSession(page);
@@ -184,6 +193,17 @@ test("the service worker of a German page", async (t) => {
     // Without a wording, the body is what somebody has written.
     const expected = { title: translation("de", "Drill in {name}", "push").split("{name}").join(name), body: "New message" };
     assert.deepEqual(await waitFor("a notification", () => page.evaluate(shown)), expected);
+  });
+
+  await t.test("stays in German if another language cannot be downloaded", async () => {
+    const languages = await openLanguages(page);
+    await cluster.nodes[0].kill();
+    await languages.getByText("Українська").click();
+    await page.getByRole("alert").getByText(translation("de", "The translation file did not load. Check the connection, then try again.")).waitFor();
+    await cluster.nodes[0].start();
+    await Promise.all([page.waitForEvent("load"), languages.getByText("Deutsch").click()]);
+    await waitForLanguage(page, "de");
+    await openTab(page, "Chats");
   });
 
   await t.test("starts a newer build offline in German", async () => {

@@ -265,7 +265,9 @@ test("an idle desktop suppresses no push, but reading, deleting, muting, blockin
     const channel = await service.subscribe(phone);
     const { conversation, number } = await bob.send(await bob.createRoom(name, [desktop]), "hello");
     await act(desktop, { conversation, number }, phone, channel);
-    [received[name], expected[name]] = [channel.received, isPushed ? [{ conversation, number, title: `#${name}`, body: "bob: hello", silent: false, alarm: null }] : []];
+    const texts = { title: `#${name}`, title_wording: null, body: "bob: hello", body_wording: null };
+    received[name] = channel.received;
+    expected[name] = isPushed ? [{ conversation, number, ...texts, silent: false, alarm: null }] : [];
   }
   await settle();
   assert.deepEqual(received, expected);

@@ -8,6 +8,7 @@ use client_core::command::Credentials;
 use client_core::command::{Answer, Command, ListedDevice, Lost};
 use client_core::format::mention_signs;
 use client_core::link::Link;
+use client_core::mentions;
 use client_core::model::{
     Attachment, BLOCKED_MESSAGE, LinkState, Model, References, Role, Target, Write, WriteState, is_orphaned,
     reset_warning,
@@ -416,7 +417,11 @@ fn send(
             client.connect_unless(is_known)?;
         }
     }
-    if !queue && (reply_to.is_some() || mention_signs(&text).next().is_some()) {
+    // Only a server knows all members of a room, so even a queued message asks for a name that this device does not know.
+    let has_unknown_mention = client.conversation(who).is_ok_and(|found| {
+        found.room.is_some() && !mentions::resolve(&client.model, found.id, &text, &[]).unreached.is_empty()
+    });
+    if has_unknown_mention || !queue && (reply_to.is_some() || mention_signs(&text).next().is_some()) {
         client.connect_unless(true)?;
     }
     let to = match reply_to {

@@ -5,8 +5,8 @@ use chrono::{DateTime, Local, SecondsFormat};
 use crate::model::Model;
 use crate::model::alarm::{Alarm, AlarmAnswer, RollCall, RollCallEntry};
 
-const HEADER: [&str; 9] =
-    ["kind", "room", "raised_at", "name", "username", "answer", "delay_s", "answered_by", "unreachable"];
+const HEADER: [&str; 10] =
+    ["kind", "room", "raised_at", "name", "username", "answer", "delay_s", "answered_by", "unreachable", "text"];
 
 /// The word for an answer in CSV and JSON. Scripts rely on it, so it is never translated.
 #[must_use]
@@ -78,12 +78,14 @@ fn sort(people: &mut [RollCallEntry]) {
     });
 }
 
-/// Formats the roll call of an alarm in `room`, with a header line and one line for each person.
+/// Formats the roll call of an alarm in `room`, with a header line and one line for each person. `text` is what the alarm's
+/// message says, and is empty if that is not known.
 #[must_use]
-pub fn to_csv(model: &Model, room: u64, alarm: &Alarm, people: &[RollCallEntry]) -> String {
+pub fn to_csv(model: &Model, room: u64, alarm: &Alarm, text: &str, people: &[RollCallEntry]) -> String {
     let kind = if alarm.drill { "drill" } else { "alarm" };
     let room_name = model.room(room).map_or("", |room| &room.settings.name);
     let raised_at = raised_at(alarm).to_rfc3339_opts(SecondsFormat::Secs, false);
+    let text = Vec::from_iter(text.split_whitespace()).join(" ");
     let mut csv = line(HEADER);
     for entry in people {
         let answer = AlarmAnswer::from_number(entry.answer);
@@ -101,6 +103,7 @@ pub fn to_csv(model: &Model, room: u64, alarm: &Alarm, people: &[RollCallEntry])
             &delay_s,
             moderator,
             unreachable,
+            &text,
         ]);
     }
     csv

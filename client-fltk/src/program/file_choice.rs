@@ -75,7 +75,8 @@ impl Program {
                 }
             }
             Err(FileError::NotSaved(error)) => ui.post(Action::Notice(strings::file_not_saved(&error))),
-            Err(error) => ui.post(Action::Notice(strings::not_a_translation_file(&error))),
+            Err(FileError::Invalid(error)) => ui.post(Action::Notice(strings::not_a_translation_file(&error))),
+            Err(FileError::Unreadable(_)) => ui.post(Action::Notice(strings::CANNOT_OPEN.to_string())),
         }
     }
 

@@ -136,7 +136,7 @@ impl Chat {
                 }
                 let app = ui.app();
                 let Some(chat) = app.chat() else { return false };
-                match keys::in_composer(field.value().is_empty(), chat.composer.completion()) {
+                match keys::in_composer(field.value().is_empty(), chat.composer) {
                     Some(InComposer::Send) => ui.post(sent()),
                     Some(InComposer::Up) => {
                         chat.edit_last().map_or_else(|| timeline.clone().focus(), |edit| ui.post(edit))

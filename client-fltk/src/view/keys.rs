@@ -2,7 +2,7 @@
 //! listed here are left to FLTK.
 
 use client_core::app::chat::{self, OpenChat};
-use client_core::app::composer::{Completion, Format};
+use client_core::app::composer::{Composer, Format};
 use client_core::app::{Scope, Screen, Tab};
 use fltk::app;
 use fltk::enums::Key;
@@ -265,14 +265,14 @@ pub(super) fn in_form() -> Option<InList> {
 }
 
 /// `is_empty` tells whether the field has no text, in which the arrow could move.
-pub(super) fn in_composer(is_empty: bool, completion: Option<&Completion>) -> Option<InComposer> {
-    let is_completing = completion.is_some();
-    let has_selection = completion.is_some_and(|list| list.selected.is_some());
+pub(super) fn in_composer(is_empty: bool, composer: &Composer) -> Option<InComposer> {
+    let has_list = composer.completion().is_some();
+    let has_selection = composer.completion().is_some_and(|list| list.selected.is_some());
     match key() {
-        Key::Tab if is_completing && !app::is_event_shift() => Some(InComposer::Complete),
+        Key::Tab if composer.is_completing() && !app::is_event_shift() => Some(InComposer::Complete),
         _ if has_selection && is_enter() && !app::is_event_shift() => Some(InComposer::Complete),
-        Key::Up if is_completing => Some(InComposer::Select(-1)),
-        Key::Down if is_completing => Some(InComposer::Select(1)),
+        Key::Up if has_list => Some(InComposer::Select(-1)),
+        Key::Down if has_list => Some(InComposer::Select(1)),
         _ if is_enter() && !app::is_event_shift() => Some(InComposer::Send),
         Key::Up if is_empty && !app::is_event_alt() => Some(InComposer::Up),
         Key::Tab if app::is_event_shift() && !app::is_event_ctrl() => Some(InComposer::Leave),

@@ -50,7 +50,7 @@ pub(super) struct LoginPage {
     forget: Button,
     server: Button,
     reveal: Button,
-    forgot: Button,
+    help: Button,
     language: Button,
     methods: [Button; 2],
     /// What the last field was for at the last sync.
@@ -186,7 +186,7 @@ impl LoginPage {
         let forget = Button::new(ui, Style::Link, strings::DELETE_DATA_ITEM.tr(), || Msg::LogOut);
         let server = Button::new(ui, Style::Link, strings::OPEN_A_LINK_ITEM.tr(), || Msg::ChangeServer);
         let reveal = Button::new(ui, Style::Link, strings::SHOW_PASSWORD.tr(), || Input::TogglePassword);
-        let forgot = Button::new(ui, Style::Link, strings::FORGOT_PASSWORD.tr(), || Input::ForgotPassword);
+        let help = Button::with_state(ui, Style::Link, "", |app: &App| app.login_view().help.map(|link| link.input));
         let language = language::menu_button(ui);
         super::end_group(&group);
         Self {
@@ -201,7 +201,7 @@ impl LoginPage {
             forget,
             server,
             reveal,
-            forgot,
+            help,
             language,
             methods,
             mode: Default::default(),
@@ -234,8 +234,8 @@ impl LoginPage {
         }
         self.read.resize(if may_delete { x } else { x + (w - read) / 2 }, last + 48, read, 30);
         self.forget.resize(x + w - forget, last + 48, forget, 30);
-        let forgot = self.forgot.text_width().min(w);
-        self.forgot.resize(x + (w - forgot) / 2, last + 76, forgot, 26);
+        let help = self.help.text_width().min(w);
+        self.help.resize(x + (w - help) / 2, last + 76, help, 26);
         let server = server_link_width(w);
         self.server.resize(x + w - server, last + 116, server, 28);
     }
@@ -270,7 +270,8 @@ impl LoginPage {
         self.read.set_text(view.leave.unwrap_or_default());
         let is_held = is_held(&app);
         show(&mut *self.switch, !is_held && view.switch.1.is_some());
-        show(&mut *self.forgot, view.forgot.is_some());
+        self.help.set_text(view.help.as_ref().map_or("", |link| link.label));
+        show(&mut *self.help, view.help.is_some());
         show(&mut *self.read, is_held && view.leave.is_some());
         show(&mut *self.forget, is_held && view.may_delete());
 

@@ -3,7 +3,7 @@
 use client_core::app::Msg;
 use client_core::app::login::{Input, LoginField};
 
-use crate::browser::{asset_url, preferences};
+use crate::browser::{asset_url, listen, preferences};
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
 use crate::media::is_touch;
@@ -53,7 +53,7 @@ pub(crate) fn view(ui: Ui, session: Session) -> AnyView {
     ];
     let methods = ui.memo(|app| app.login_view().methods);
     let title = ui.memo(|app| app.login_view().title);
-    let forgot = ui.memo(|app| app.login_view().forgot);
+    let help = ui.memo(|app| app.login_view().help);
     titled_card(
         show(move || title.get()),
         vec![
@@ -72,8 +72,8 @@ pub(crate) fn view(ui: Ui, session: Session) -> AnyView {
                         .collect(),
                 )
             }),
-            widgets::show_some(forgot, move |label| {
-                block("alternatives", vec![button(Style::Link, label, move || ui.post(Input::ForgotPassword))])
+            widgets::show_some(help, move |link| {
+                block("alternatives", vec![button(Style::Link, link.label, move || ui.post(link.input.clone()))])
             }),
             alternatives(ui),
             show(move || text("server", server.get())),
@@ -163,8 +163,37 @@ fn alternatives(ui: Ui) -> AnyView {
     })
 }
 
-/// Fills in the known user name, and focuses the first empty field.
+/// The fields that survive a reload, such as that for another language, each with its key in the tab's session storage.
+const KEPT_FIELDS: [(Field, &str); 2] = [(USERNAME, "login-username"), (NICKNAME, "login-nickname")];
+
+/// Stores the [`KEPT_FIELDS`] whenever the page is left. They are empty unless the form is shown.
+pub(crate) fn keep_names_across_reloads() {
+    listen(&window(), "pagehide", |_| {
+        let Ok(Some(storage)) = window().session_storage() else { return };
+        for (field, key) in KEPT_FIELDS {
+            _ = storage.set_item(key, &field.value());
+        }
+    });
+}
+
+fn restore_names() {
+    let Ok(Some(storage)) = window().session_storage() else { return };
+    for (field, key) in KEPT_FIELDS {
+        if let Ok(Some(kept)) = storage.get_item(key)
+            && field.value().is_empty()
+        {
+            field.set(&kept);
+        }
+        // A field may appear later, once the server has said which form it is.
+        if !field.value().is_empty() {
+            _ = storage.remove_item(key);
+        }
+    }
+}
+
+/// Fills in the names that are known, and focuses the first empty field.
 pub(crate) fn focus(ui: Ui) {
+    restore_names();
     let known = ui.with(|app| Some(app.model.account.as_ref()?.username.clone()));
     if let Some(known) = known.filter(|_| USERNAME.value().is_empty()) {
         USERNAME.set(&known);

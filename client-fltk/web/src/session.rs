@@ -165,7 +165,7 @@ impl Session {
             Cmd::SaveTheme(theme) => preferences::set(preferences::THEME, theme.name()),
             Cmd::SaveLanguage(choice) => {
                 if browser::language::save(ui, choice) {
-                    browser::language::request_reload(ui, self.wants_reload);
+                    browser::language::request_reload(ui, choice, self.wants_reload);
                 }
             }
             Cmd::SaveTranslation(tag) => browser::language::save_translation(ui, tag),

@@ -160,6 +160,7 @@ fn columns(ui: Ui, session: Session, alerts: Alerts, layout: Layout, is_hidden: 
         .attr("hidden", move || is_hidden.get())
         .attr("data-pane", move || pane.get().name())
         .attr("data-is-covered", move || layout.overlay.read().is_some())
+        .attr("data-ignores-taps", move || layout.ignores_taps.get())
         .child(block("side", vec![sidebar::view(ui), notification_offer(ui, alerts)]))
         .child(calls::window::view(ui, layout, Memo::new(move |_| !is_hidden.get()), calls::window::Size::Expandable))
         .child(calls::test_page::view(ui, session, layout))
@@ -220,9 +221,8 @@ fn eviction(app: &App, session: Session) -> Option<&'static str> {
 /// Whether an outage has lasted beyond the grace period and could be caused by the server's certificate.
 fn is_cut_off(app: &App) -> bool {
     let link = &app.model.link;
-    let has_lasted = |since_ms| app.now_ms.saturating_sub(since_ms) >= strings::GRACE_MS;
     !link.busy
-        && link.outage.as_ref().is_some_and(|outage| has_lasted(outage.since_ms))
+        && link.outage.as_ref().is_some_and(|outage| app.now_ms >= strings::outage_shown_from_ms(outage))
         && is_https()
         && window().navigator().on_line()
 }

@@ -112,7 +112,7 @@ fn roll_call_is_raised_answered_shown_and_ended() {
     let csv = run(&ann, "alarm status school --csv").done();
     let rows = Vec::from_iter(csv.split_terminator("\r\n"));
     assert!(rows.len() == 4 && rows[1].starts_with("drill,school,") && rows[1].contains(",bob,needs_help,"), "{csv}");
-    assert!(rows[3].contains(",carol,safe,") && rows[3].ends_with(",ann,"), "{csv}");
+    assert!(rows[3].contains(",carol,safe,") && rows[3].contains(",ann,,") && !rows[3].ends_with(','), "{csv}");
 }
 
 #[test]

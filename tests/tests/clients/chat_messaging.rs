@@ -49,6 +49,17 @@ fn writer_is_warned_of_a_mention_that_notifies_nobody() {
 }
 
 #[test]
+fn queued_message_mentions_a_member_whom_the_profile_does_not_know() {
+    let (_cluster, [ann, bob, cat]) = signed_up(1, ["ann", "bob", "cat"]);
+    ann.chat(&["room", "create", "lab", "--public"]).done();
+    cat.chat(&["room", "join", "lab"]).done();
+    bob.chat(&["room", "join", "lab"]).done();
+    bob.chat(&["send", "#lab", "--queue", "@cat look"]).done();
+    bob.chat(&["send", "#lab", "this one waits for the outbox"]).done();
+    assert_eq!(column(&cat, "search look --mentions", "message", "text"), ["@cat look"]);
+}
+
+#[test]
 fn script_pins_forwards_and_lists_messages() {
     let (_cluster, [ann, bob, cat]) = signed_up(1, ["ann", "bob", "cat"]);
     let plot = concat!(env!("CARGO_MANIFEST_DIR"), "/fuzz/pictures/interlaced.png");

@@ -12,7 +12,7 @@ const SEED = readFileSync(join(import.meta.dirname, "tour.js"), "utf8").split("/
 const UNTRANSLATED = [
   "What do you think? From the ridge :mou. Sure, it is in the second drawer. IMG.jpg stations.csv",
   "English Deutsch maschinelle traduction automatique",
-  "Samira kB MB GB TB ALT Chrome on Linux",
+  "Samira kB MB GB TB ALT Chrome Linux",
 ].join(" ");
 
 /** Texts that are not prose: the code of an emoji, a command, a path and a link. */

@@ -24,6 +24,8 @@ pub(crate) const DIRECTION: Text = crate::text!(context: "text direction", "ltr"
 pub struct Catalogue {
     /// Sorted by key.
     entries: Vec<Entry>,
+    /// The English texts of the translations that were left out.
+    rejected: Vec<String>,
     plural_rule: PluralRule,
     language: String,
 }
@@ -69,14 +71,19 @@ impl Catalogue {
         if source.len() > BYTES_MAX {
             return Err(CatalogueError::TooLarge);
         }
-        let mut entries = po::parse(source).map_err(CatalogueError::Syntax)?;
+        let entries = po::parse(source).map_err(CatalogueError::Syntax)?;
         let plural_rule = po::header_field(&entries, "Plural-Forms").and_then(PluralRule::parse);
         let plural_rule = plural_rule.ok_or(CatalogueError::PluralForms)?;
         let language = po::header_field(&entries, "Language").unwrap_or_default().replace('_', "-");
 
-        entries.retain(|entry| is_usable(entry, plural_rule.forms()));
+        let is_translated =
+            |entry: &Entry| !entry.english.is_empty() && entry.forms.iter().any(|form| !form.is_empty());
+        let translated = entries.into_iter().filter(is_translated);
+        let (mut entries, unusable): (Vec<_>, Vec<_>) =
+            translated.partition(|entry| is_usable(entry, plural_rule.forms()));
+        let rejected = unusable.into_iter().map(|entry| entry.english).collect();
         entries.sort_unstable_by(|one, other| one.key().cmp(&other.key()));
-        Ok(Self { entries, plural_rule, language })
+        Ok(Self { entries, rejected, plural_rule, language })
     }
 
     /// The tag of its language according to its header, such as `de` or `zh-Hans` (BCP 47). It may be empty.
@@ -95,6 +102,12 @@ impl Catalogue {
     #[must_use]
     pub fn translated_count(&self) -> usize {
         self.entries.len()
+    }
+
+    /// The English text of each translation that is not used, because its placeholders or plural forms are wrong.
+    #[must_use]
+    pub fn rejected(&self) -> &[String] {
+        &self.rejected
     }
 
     /// Number of its translations that no fluent speaker has reviewed.
@@ -164,7 +177,7 @@ fn is_usable(entry: &Entry, plural_forms: usize) -> bool {
             && template::placeholders(form).all(|name| template::placeholders(english).any(|known| known == name))
     };
     let expected_forms = if entry.plural.is_some() { plural_forms } else { 1 };
-    !entry.english.is_empty() && entry.forms.len() == expected_forms && entry.forms.iter().all(is_valid)
+    entry.forms.len() == expected_forms && entry.forms.iter().all(is_valid)
 }
 
 #[cfg(test)]
@@ -184,6 +197,12 @@ mod tests {
         for bad in ["", " ", "Sperren?", "{Name} sperren?", "{name} aus {room}?", "{name sperren?", "{name}\0"] {
             assert!(!is_kept(&entry(bad)), "{bad}");
         }
+    }
+
+    #[test]
+    fn wrong_translation_is_reported_but_a_missing_one_is_not() {
+        let entries = "msgid \"Ban {name}?\"\nmsgstr \"{wen} sperren?\"\n\nmsgid \"Ban\"\nmsgstr \"\"";
+        assert_eq!(Catalogue::parse(&format!("{HEADER}\n{entries}")).unwrap().rejected(), ["Ban {name}?"]);
     }
 
     #[test]

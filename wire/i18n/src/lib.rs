@@ -40,7 +40,7 @@ mod text;
 pub use catalogue::{Catalogue, CatalogueError, ERROR_CONTEXT, Translation};
 pub use language::{ENGLISH_TAG, Language, best_match};
 pub use locale::{
-    Locale, install, is_rtl, number, original, region, scoped, translate, translate_error, translate_plural,
+    Locale, catalogue, install, is_rtl, number, original, region, scoped, translate, translate_error, translate_plural,
 };
 pub use region::Region;
 pub use text::{Key, Text};

@@ -67,7 +67,9 @@ fn current() -> Option<&'static Locale> {
     SCOPED.get().or_else(|| INSTALLED.get())
 }
 
-fn catalogue() -> Option<&'static Catalogue> {
+/// The catalogue that is in use; `None` for English.
+#[must_use]
+pub fn catalogue() -> Option<&'static Catalogue> {
     if IS_ENGLISH.get() { None } else { current()?.catalogue.as_ref() }
 }
 

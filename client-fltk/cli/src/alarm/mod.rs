@@ -173,7 +173,8 @@ fn fetch_text_and_names(client: &mut Client, room: u64, alarm: &Alarm) -> Option
 fn print_csv(client: &mut Client, room: Option<&str>, out: &mut Output) -> Result<(), CliError> {
     let (id, alarm) = select(client, room, None)?;
     let list = roll_call::read(client, id, alarm.number)?;
-    for line in client_core::roll_call::to_csv(&client.model, id, &alarm, &list.people).lines() {
+    let text = fetch_text_and_names(client, id, &alarm).unwrap_or_default();
+    for line in client_core::roll_call::to_csv(&client.model, id, &alarm, &text, &list.people).lines() {
         // RFC 4180 ends a line with CR LF.
         out.line(&format!("{}\r", for_line(line)));
     }

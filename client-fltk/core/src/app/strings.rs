@@ -30,7 +30,7 @@ use i18n::{Text, text, tr, tr_plural};
 use wire::v2::Code;
 
 use crate::command::{Failure, ListedDevice};
-use crate::model::{Delivery, Link, LinkState, Model};
+use crate::model::{Delivery, Link, LinkState, Model, Outage};
 
 pub use crate::model::NOTES_TO_SELF;
 pub use admin::*;
@@ -113,7 +113,7 @@ pub fn connection_warning(link: &Link, now_ms: u64) -> Option<String> {
         LinkState::Online | LinkState::Idle => None,
         LinkState::Connecting { .. } | LinkState::Offline { .. } => {
             // Short interruptions are not shown.
-            let outage = link.outage.as_ref().filter(|outage| now_ms.saturating_sub(outage.since_ms) >= GRACE_MS)?;
+            let outage = link.outage.as_ref().filter(|outage| now_ms >= outage_shown_from_ms(outage))?;
             let since = short(outage.since_ms, now_ms);
             Some(tr!("No connection since {since}. Messages will be sent later.", since))
         }
@@ -126,7 +126,16 @@ pub const HISTORY_ORPHANED: Text = text!(
 );
 
 /// Milliseconds that a connection may be gone before the banner appears. An election takes a fraction of that.
-pub const GRACE_MS: u64 = 1_500;
+const GRACE_MS: u64 = 1_500;
+
+/// The same while no attempt has failed. On a slow link, the first connection after a start takes several round trips.
+const FIRST_ATTEMPT_GRACE_MS: u64 = 8_000;
+
+/// When the banner about an outage appears, in Unix milliseconds.
+pub fn outage_shown_from_ms(outage: &Outage) -> u64 {
+    let grace_ms = if outage.why.is_empty() { FIRST_ATTEMPT_GRACE_MS } else { GRACE_MS };
+    outage.since_ms.saturating_add(grace_ms)
+}
 
 /// Banner for administrators, with the most urgent problem and the number of the others.
 pub fn server_problems(first: &str, others: u64) -> String {
@@ -342,6 +351,14 @@ mod tests {
         assert!(text.starts_with("Logged out elsewhere: log in again. You can read"), "{text}");
         let stale = Link { stale: true, ..link(LinkState::Online, None) };
         assert!(connection_warning(&stale, 0).unwrap().contains("are sent when"));
+    }
+
+    #[test]
+    fn slow_first_connection_is_no_outage() {
+        let outage = Some(Outage { since_ms: 0, why: String::new() });
+        let link = Link { state: LinkState::Connecting { address: "chat.lab:5555".into() }, outage, ..Link::default() };
+        assert_eq!(connection_warning(&link, 5_000), None);
+        assert!(connection_warning(&link, FIRST_ATTEMPT_GRACE_MS).is_some());
     }
 
     #[test]

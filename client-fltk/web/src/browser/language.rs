@@ -118,10 +118,18 @@ pub(crate) fn reload_on_request(ui: Ui, is_wanted: RwSignal<bool>, is_shared: Rw
     });
 }
 
-/// Makes [`reload_on_request`] reload the page.
-pub(crate) fn request_reload(ui: Ui, is_wanted: RwSignal<bool>) {
-    ui.post(composer::Input::Left);
-    is_wanted.set(true);
+/// Makes [`reload_on_request`] reload the page, once the browser has the catalogue of `choice`. Without it, the page would
+/// come back in English.
+pub(crate) fn request_reload(ui: Ui, choice: LanguageChoice, is_wanted: RwSignal<bool>) {
+    spawn_local(async move {
+        if let LanguageChoice::Bundled(tag) = choice
+            && download(tag).await.is_none()
+        {
+            return ui.post(Action::Notice(strings::TRANSLATION_NOT_LOADED.to_string()));
+        }
+        ui.post(composer::Input::Left);
+        is_wanted.set(true);
+    });
 }
 
 /// Offers the PO file of a bundled language as a download.

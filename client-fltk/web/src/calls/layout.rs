@@ -1,5 +1,7 @@
 //! How much of the page a call takes. The view model knows nothing of this, because the desktop client has no such choice.
 
+use std::time::Duration;
+
 use client_core::app::{App, Page, Screen, Tab};
 use wasm_bindgen_futures::spawn_local;
 
@@ -7,6 +9,9 @@ use crate::focus;
 use crate::leptos::prelude::*;
 use crate::ui::Ui;
 use crate::widgets;
+
+/// Time after the end of a call in which the page ignores the pointer. It covers a double tap on Hang up.
+const TAP_GUARD: Duration = Duration::from_millis(400);
 
 /// What is shown in place of the conversation, and on a phone in place of everything below the banners.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -20,6 +25,8 @@ pub(crate) enum Overlay {
 pub(crate) struct Layout {
     /// `None` if the conversation is in sight. A call is then in its small window.
     pub(crate) overlay: Memo<Option<Overlay>>,
+    /// True just after a call, when a tap that was meant for it would press whatever has taken its place.
+    pub(crate) ignores_taps: RwSignal<bool>,
     is_minimized: RwSignal<bool>,
     is_testing: RwSignal<bool>,
 }
@@ -50,11 +57,12 @@ impl Layout {
             (true, true) => (!is_minimized.get()).then_some(Overlay::Call),
             (true, false) => is_testing.get().then_some(Overlay::TestPage),
         });
-        let layout = Self { overlay, is_minimized, is_testing };
+        let layout = Self { overlay, ignores_taps: RwSignal::new(false), is_minimized, is_testing };
 
         // Each call begins large, and takes the devices from the test page.
         widgets::effect(move || if is_in_call.get() { is_testing.set(false) } else { is_minimized.set(false) });
         layout.follow_navigation(ui);
+        layout.guard_taps_after_call(is_in_call);
         layout.move_focus(ui, is_in_call);
         layout
     }
@@ -88,6 +96,17 @@ impl Layout {
                 }
             }
             current
+        });
+    }
+
+    fn guard_taps_after_call(self, is_in_call: Memo<bool>) {
+        Effect::new(move |was_in_call: Option<bool>| {
+            let is_in_call = is_in_call.get();
+            if was_in_call == Some(true) && !is_in_call {
+                self.ignores_taps.set(true);
+                set_timeout(move || _ = self.ignores_taps.try_set(false), TAP_GUARD);
+            }
+            is_in_call
         });
     }
 

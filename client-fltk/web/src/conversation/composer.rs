@@ -178,13 +178,14 @@ impl Composer {
         if event.is_composing() || event.key_code() == KEY_CODE_IME || event.alt_key() || event.shift_key() {
             return;
         }
-        let is_completing = self.ui.with_chat(|chat| chat.composer.completion().map(drop)).is_some();
+        let is_completing = self.ui.with_chat(|chat| Some(chat.composer.is_completing())).unwrap_or(false);
+        let has_list = self.ui.with_chat(|chat| chat.composer.completion().map(drop)).is_some();
         let has_selection = self.ui.with_chat(|chat| chat.composer.completion()?.selected).is_some();
         match event.key().as_str() {
             "Tab" if is_completing => self.ui.post(Input::Complete(None)),
             "Enter" if has_selection => self.ui.post(Input::Complete(None)),
-            "ArrowUp" if is_completing => self.ui.post(Input::StepCompletion(-1)),
-            "ArrowDown" if is_completing => self.ui.post(Input::StepCompletion(1)),
+            "ArrowUp" if has_list => self.ui.post(Input::StepCompletion(-1)),
+            "ArrowDown" if has_list => self.ui.post(Input::StepCompletion(1)),
             // On a phone, plain Enter inserts a line break, because the keyboard has no other way to do so.
             "Enter" if !is_touch() || event.ctrl_key() || event.meta_key() => self.send(),
             "ArrowUp" if self.text().is_empty() => match self.ui.with_chat(|chat| chat.edit_last()) {

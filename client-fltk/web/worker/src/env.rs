@@ -38,7 +38,7 @@ pub(crate) fn random() -> u64 {
     scope().crypto().and_then(random_from).unwrap_or_default()
 }
 
-/// Name for the list of the account's devices, such as "Firefox on Android".
+/// Name for the list of the account's devices, such as "Firefox, Android". It has no word that would need a translation.
 pub(crate) fn device_name() -> String {
     // A user agent string also names the browsers that it imitates, so the more specific names come first.
     const BROWSERS: &[(&str, &str)] = &[
@@ -53,5 +53,5 @@ pub(crate) fn device_name() -> String {
     let agent = scope().navigator().user_agent().unwrap_or_default();
     let browser = BROWSERS.iter().find(|(token, _)| agent.contains(token)).map_or("Browser", |(_, name)| name);
     let system = SYSTEMS.iter().find(|system| agent.contains(*system));
-    system.map_or_else(|| browser.to_owned(), |system| format!("{browser} on {system}"))
+    system.map_or_else(|| browser.to_owned(), |system| format!("{browser}, {system}"))
 }

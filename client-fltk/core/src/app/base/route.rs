@@ -128,6 +128,8 @@ pub enum Screen {
 
     /// Question whether to raise an alarm in the open room.
     RaiseAlarm,
+    /// Question whether to start a drill in the open room.
+    StartDrill,
     /// Who has answered the latest alarm in the room with this id.
     RollCall(u64),
     /// Question whether to end an alarm.
@@ -265,6 +267,7 @@ impl Screen {
                 | Self::RoomSettings
                 | Self::Leave
                 | Self::RaiseAlarm
+                | Self::StartDrill
                 | Self::Readers(_)
         )
     }
@@ -312,6 +315,7 @@ impl Screen {
             self,
             Self::Leave
                 | Self::RaiseAlarm
+                | Self::StartDrill
                 | Self::EndAlarm { .. }
                 | Self::Describe(..)
                 | Self::Block(_)

@@ -149,11 +149,16 @@ pub enum CallSound {
 
 impl CallsPart {
     pub(in crate::app) fn buttons(&self, conversation: u64, cx: Context<'_>) -> Option<CallButtons> {
-        let is_offered = rules::may_call(conversation, cx) && self.conversation() != Some(conversation);
+        let is_offered = rules::may_call(conversation, cx) && self.conversation().is_none();
         is_offered.then_some(CallButtons {
             voice: Input::Start { conversation, video: false },
             video: Input::Start { conversation, video: true },
         })
+    }
+
+    /// Whether anybody is in a call in this room.
+    pub(in crate::app) fn has_room_call(&self, room: u64) -> bool {
+        !self.machine.in_room(room).is_empty()
     }
 
     pub(in crate::app) fn room_bar(&self, room: u64, cx: Context<'_>) -> Option<RoomCallBar> {

@@ -55,6 +55,7 @@ impl OpenChat<'_> {
         let mut items = Vec::new();
         if self.may_raise_alarm() {
             items.push(Item::new(Icon::Warning, strings::RAISE_ALARM_ITEM.tr(), Screen::RaiseAlarm));
+            items.push(Item::new(Icon::Bell, strings::START_DRILL_ITEM.tr(), Screen::StartDrill));
         }
         if self.cx.model.may_manage_alarm(self.id()) {
             items.push(Item::new(Icon::People, strings::ROLL_CALL.tr(), Screen::RollCall(self.id())));

@@ -270,9 +270,9 @@ impl Completer {
     }
 
     /// Closes the list, and returns the change to `text` that inserts a candidate: the one at `index`, or else the
-    /// selected one, or else the first.
+    /// selected one, or else the first. A list that is still empty stays open, so that the user sees whom they mention.
     pub(super) fn choose(&mut self, index: Option<usize>, text: &str) -> Option<Replacement> {
-        let list = self.list.take()?;
+        let list = self.list.take_if(|list| !list.candidates.is_empty())?;
         self.close();
         let candidate = list.candidates.get(index.or(list.selected).unwrap_or(0))?;
         let has_space = text.get(list.range.end..)?.starts_with(' ');

@@ -144,6 +144,11 @@ impl Composer {
         self.completer.shown()
     }
 
+    /// Whether Tab belongs to the completion: its list is shown, or the node is still being asked for it.
+    pub fn is_completing(&self) -> bool {
+        self.completer.is_active()
+    }
+
     /// Whether an empty field can be sent. That is the case if files are attached, or if the caption of a message with
     /// files is being edited.
     pub fn may_be_empty(&self, model: &Model) -> bool {

@@ -13,4 +13,4 @@ mod view;
 
 pub use authenticator::authenticator_uri;
 pub use state::{Input, Login, LoginError, LoginField};
-pub use view::LoginView;
+pub use view::{HelpLink, LoginView};

@@ -79,6 +79,8 @@ pub enum Input {
     Choose(Method),
     /// Asks how to get a new password.
     ForgotPassword,
+    /// Copies the key of a new second factor, for an authenticator that cannot scan this screen.
+    CopyKey,
     /// Shows the password, or hides it again.
     TogglePassword,
     /// A user who is logged out wants to log in.
@@ -233,6 +235,12 @@ impl Login {
                     _ => strings::FORGOT_PASSWORD_HELP.tr(),
                 };
                 self.error = Some(LoginError::advice(help));
+            }
+            Input::CopyKey => {
+                if let Step::Enrol(challenge, _) = &self.step {
+                    out.push(Cmd::Copy(challenge.secret.as_str().into()));
+                    self.error = Some(LoginError::advice(strings::COPIED.tr()));
+                }
             }
             Input::TogglePassword => {
                 self.shows_password = !self.shows_password;

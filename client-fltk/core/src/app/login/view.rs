@@ -2,7 +2,7 @@
 
 use wire::v2::request::Method;
 
-use super::state::{Link, Login, Step};
+use super::state::{Input, Link, Login, Step};
 use crate::admin::Invitation;
 use crate::app::context::Context;
 use crate::app::describe::invitations;
@@ -43,10 +43,19 @@ pub struct LoginView {
     pub can_submit: bool,
     /// Text below the form, and the label of the link to the other form if that can be used.
     pub switch: (&'static str, Option<&'static str>),
-    /// Label of the link for a forgotten password, if the form logs in.
-    pub forgot: Option<&'static str>,
+    /// The link below the form's button: for a forgotten password, or to copy the key of a new second factor.
+    pub help: Option<HelpLink>,
     /// Label of the link that returns to the messages on this device; `None` if they were erased.
     pub leave: Option<&'static str>,
+}
+
+/// A link that helps with the login form.
+#[derive(Debug, Clone, PartialEq)]
+pub struct HelpLink {
+    /// Its text.
+    pub label: &'static str,
+    /// What it does.
+    pub input: Input,
 }
 
 impl LoginView {
@@ -71,6 +80,13 @@ impl Login {
         let head = problem.unwrap_or_else(|| self.purpose(method, cx));
         // The reason for a logout may be that somebody else has the password.
         let explains_logout = strings::why_logged_out(cx.model).is_some_and(|why| head.starts_with(&why));
+        let help = if matches!(self.step, Step::Enrol(..)) {
+            Some(HelpLink { label: strings::COPY_KEY.tr(), input: Input::CopyKey })
+        } else if has_username && !is_reset && !self.is_signup {
+            Some(HelpLink { label: strings::FORGOT_PASSWORD.tr(), input: Input::ForgotPassword })
+        } else {
+            None
+        };
         LoginView {
             title: cx.organisation().to_owned(),
             is_error: is_problem || explains_logout,
@@ -92,7 +108,7 @@ impl Login {
             submit: self.submit_label(method, cx),
             can_submit: !self.is_waiting() && !matches!(self.link, Link::Pending(..)),
             switch: self.switch_labels(method, cx),
-            forgot: (has_username && !is_reset && !self.is_signup).then_some(strings::FORGOT_PASSWORD.tr()),
+            help,
             leave: match is_cancellable {
                 true => Some(strings::CANCEL.tr()),
                 false => (!cx.model.is_revoked()).then_some(strings::READ_OFFLINE.tr()),

@@ -70,7 +70,7 @@ impl App {
 
     /// The sidebar, with its list of conversations and its search field.
     pub fn sidebar(&self) -> SidebarView<'_> {
-        self.session.workspace.sidebar_view(self.cx())
+        SidebarView { calls: Some(&self.session.calls), ..self.session.workspace.sidebar_view(self.cx()) }
     }
 
     /// The open conversation, with its composer.
@@ -216,7 +216,7 @@ impl App {
         self.session.calls.buttons(self.conversation()?, self.cx())
     }
 
-    /// The input of the button [`strings::START_MEETING.tr()`], which posts the meeting URL in the open conversation and opens
+    /// The input of the button [`strings::START_MEETING`], which posts the meeting URL in the open conversation and opens
     /// it; `None` if no such URL is set, or if the user cannot post there.
     pub fn meeting_button(&self) -> Option<Msg> {
         self.chat()?.start_meeting().map(Msg::from)
@@ -351,7 +351,7 @@ impl App {
             self.panel().poll_timeout(),
             self.session.workspace.toast.as_ref().map(|toast| toast.until_ms),
             model.presence_grace_until_ms,
-            model.link.outage.as_ref().map(|outage| outage.since_ms.saturating_add(strings::GRACE_MS)).filter(is_ahead),
+            model.link.outage.as_ref().map(strings::outage_shown_from_ms).filter(is_ahead),
             self.chat().and_then(|chat| chat.composer.held_up_offer_ms(model)).filter(is_ahead),
             is_anybody_typing.then_some(self.now_ms + TYPING_POLL_MS),
         ];

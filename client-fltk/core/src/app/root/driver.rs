@@ -8,6 +8,7 @@ use crate::app::login::Login;
 use crate::app::strings;
 use crate::command::{Command, Failure};
 use crate::model::{Contact, Delta, LinkState, Model, Text};
+use crate::sanitize::isolated;
 
 /// For this many milliseconds after a connection ends or begins, users who were online are still shown as online. Nodes
 /// use the same grace period (ADR 14).
@@ -94,6 +95,12 @@ impl App {
                 if was_online {
                     self.model.presumed_online.extend(&self.model.online);
                 }
+            }
+            if let (Delta::Account(new), Some(old)) = (delta, &self.model.account)
+                && new.user == old.user
+                && new.username != old.username
+            {
+                self.out.notice(strings::you_were_renamed(&isolated(&new.username)));
             }
             self.model.apply(delta);
         }

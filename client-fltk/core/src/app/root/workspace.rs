@@ -115,7 +115,7 @@ impl Workspace {
     }
 
     pub(super) fn sidebar_view<'a>(&'a self, cx: Context<'a>) -> SidebarView<'a> {
-        SidebarView { sidebar: &self.sidebar, composers: &self.composers, cx }
+        SidebarView { sidebar: &self.sidebar, composers: &self.composers, calls: None, cx }
     }
 
     pub(super) fn gallery<'a>(&'a self, cx: Context<'a>) -> Gallery<'a> {

@@ -28,9 +28,9 @@ pub struct ListEntry {
     pub mentions: Option<String>,
     /// True if ordinary messages do not notify. The unread count is then dimmed.
     pub is_muted: bool,
-    /// Line below the title: who types, the draft, or the last message.
+    /// Line below the title: who types, the draft, a call in the room, or the last message.
     pub preview: String,
-    /// True if that line is about typing or a draft.
+    /// True if that line is about typing, a draft or a call.
     pub is_highlighted: bool,
     /// Delivery status, if that line is the user's own message.
     pub delivery: Option<Delivery>,
@@ -69,7 +69,7 @@ impl SidebarView<'_> {
         // The row of a room that the user has left or was just added to says so, in place of its last message.
         let added_by = model.just_added_by(id);
         let last = LastMessage::of(model, found).filter(|_| !found.is_left() && added_by.is_none());
-        let highlight = self.typing(found).or_else(|| self.draft(found));
+        let highlight = self.typing(found).or_else(|| self.draft(found)).or_else(|| self.call(id));
         let preview = match (&highlight, added_by, &last) {
             (Some(highlight), ..) => highlight.clone(),
             (None, Some(user), _) => strings::added_you(&isolated(&model.name(user))),
@@ -102,6 +102,11 @@ impl SidebarView<'_> {
         let composer = self.composers.get(found.id).filter(|composer| !composer.is_shown() && !found.is_left())?;
         let text = Some(composer.draft_text()).filter(|text| !text.is_empty())?;
         Some(strings::draft_preview(&strings::one_line(text)))
+    }
+
+    fn call(self, id: u64) -> Option<String> {
+        let has_call = self.cx.model.room(id).is_some() && self.calls?.has_room_call(id);
+        has_call.then(|| strings::CALL_IN_PROGRESS.to_string())
     }
 
     fn is_muted(self, id: u64) -> bool {
@@ -142,6 +147,7 @@ impl SidebarView<'_> {
             model.just_added_by(id).map(|user| strings::added_you(&model.name(user))),
             (model.mention_count(id) > 0).then(|| strings::mention_count(&model.mention_count(id))),
             self.is_muted(id).then(|| strings::MUTED_TAG.to_string()),
+            self.call(id),
             has_draft.then(|| strings::DRAFT_TAG.to_string()),
             last.map(|last| messages::preview(model, id, last.sender, messages::excerpt_of(last))),
         ];

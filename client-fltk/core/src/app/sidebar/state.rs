@@ -6,6 +6,7 @@ use wire::limits::NAME_CHARS_MAX;
 use wire::names::found_by;
 
 use crate::app::base::{Destination, Output, Reply, Request, Screen};
+use crate::app::calls::CallsPart;
 use crate::app::composer::Composers;
 use crate::app::context::Context;
 use crate::app::describe::{conversations, people};
@@ -153,7 +154,7 @@ impl Sidebar {
     pub(in crate::app) fn update(&mut self, input: Input, composers: &Composers, cx: Context<'_>, out: &mut Output) {
         match input {
             Input::Search(text) => self.search(text, cx.model, out),
-            Input::Submit => SidebarView { sidebar: self, composers, cx }.submit(out),
+            Input::Submit => SidebarView { sidebar: self, composers, calls: None, cx }.submit(out),
             Input::MorePeople if self.search.people_request.is_waiting() => {}
             Input::MorePeople => self.ask_people(out),
             Input::Go(destination) => out.act(destination),
@@ -220,6 +221,8 @@ fn known_people(model: &Model, typed: &str) -> Vec<Person> {
 pub struct SidebarView<'a> {
     pub(in crate::app) sidebar: &'a Sidebar,
     pub(in crate::app) composers: &'a Composers,
+    /// `None` where only the order of the rows matters, which calls do not change.
+    pub(in crate::app) calls: Option<&'a CallsPart>,
     pub(in crate::app) cx: Context<'a>,
 }
 

@@ -561,6 +561,10 @@ pub fn and_more(count: &dyn Display) -> String {
     tr!("and {count} more", count)
 }
 
+pub fn you_were_renamed(name: &dyn Display) -> String {
+    tr!("Your username is now {name}. Use it the next time you log in.", name)
+}
+
 pub fn rename_question(name: &dyn Display, user: &dyn Display) -> String {
     tr!(
         "Everybody will see this account as {name}. Its owner stays logged in, and logs in as {user} from now on, so tell them.",

@@ -34,10 +34,10 @@ pub const RAISE_ALARM: Text = text!("Raise alarm");
 pub const RAISE_ALARM_ITEM: Text = text!("Raise alarm…");
 /// A drill is a practice alarm, such as a fire drill.
 pub const START_DRILL: Text = text!("Start drill");
+pub const START_DRILL_ITEM: Text = text!("Start drill…");
 pub const ALARM_TEXT: Text = text!("What is happening?");
 pub const ALARM_TEXT_TOO_LONG: Text = text!("This is too long for an alarm. Send the details as a message afterwards.");
-pub const IS_DRILL: Text = text!("This is a drill");
-pub const IS_DRILL_ABOUT: Text = text!("It notifies like an alarm, and is marked as a drill everywhere");
+pub const DRILL_ABOUT: Text = text!("A drill notifies like an alarm, and is marked as a drill everywhere.");
 pub const ALARM_IS_LOUD: Text = text!("Their devices will ring, even during quiet hours.");
 pub const ALARM_IS_SILENT: Text = text!("This alarm is silent. Their devices will show it without a sound.");
 pub const REPLACES_ALARM: Text = text!(

@@ -19,6 +19,8 @@ pub const HANG_UP: Text = text!("Hang up");
 pub const LEAVE_CALL: Text = text!("Leave call");
 pub const CALL_AGAIN: Text = text!("Try again");
 pub const CALL_BACK: Text = text!("Call back");
+/// In the list of conversations, below the name of a room.
+pub const CALL_IN_PROGRESS: Text = text!("Call in progress");
 pub const MUTE_MICROPHONE: Text = text!(context: "microphone", "Mute");
 pub const UNMUTE_MICROPHONE: Text = text!(context: "microphone", "Unmute");
 pub const CAMERA_ON: Text = text!("Turn on camera");

@@ -3,7 +3,8 @@
 
 use std::fmt::Display;
 
-use i18n::{Text, text, tr};
+use i18n::po::SyntaxError;
+use i18n::{CatalogueError, Text, text, tr};
 
 pub const LANGUAGE: Text = text!("Language");
 pub const DECLINE_LANGUAGE: Text = text!("Keep English");
@@ -25,6 +26,22 @@ pub fn language_offer(language: &dyn Display) -> String {
     tr!("Samira is available in {language}, as a machine translation.", language)
 }
 
-pub fn not_a_translation_file(why: &dyn Display) -> String {
-    tr!("This is not a translation file in the PO format: {why}.", why)
+pub fn not_a_translation_file(error: &CatalogueError) -> String {
+    match error {
+        CatalogueError::Syntax(SyntaxError { line }) => {
+            tr!("This is not a translation file in the PO format, or it is damaged in line {line}.", line)
+        }
+        CatalogueError::TooLarge | CatalogueError::PluralForms => {
+            tr!("This is not a translation file in the PO format, or its header has no valid Plural-Forms.")
+        }
+    }
+}
+
+pub fn translated_texts(count: &dyn Display) -> String {
+    tr!("Texts that your file translates: {count}. Any others are shown in English.", count)
+}
+
+/// `text` is the English text of an entry in the file.
+pub fn rejected_translation(text: &dyn Display) -> String {
+    tr!("The translation of “{text}” is not used, because its placeholders or plural forms are wrong.", text)
 }

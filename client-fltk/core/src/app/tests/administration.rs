@@ -405,3 +405,12 @@ fn paused_logins_are_resumed_for_one_account_or_for_all() {
     window.answer_last(Ok(Answer::Health(health)));
     assert_eq!(window.choose("Resume logins").writes(), [&Command::administer(AdminAct::ResumeLogins, 0)]);
 }
+
+#[test]
+fn renamed_user_is_told_their_new_username() {
+    let mut window = Window::logged_in();
+    assert_eq!(set_admin(&mut window, true).app.notice(), None);
+    let renamed = Account { username: "robert".into(), ..window.app.model.account.clone().unwrap() };
+    let notice = window.receive([Delta::Account(renamed)]).app.notice().unwrap();
+    assert!(notice.contains("robert") && notice.contains("log in"), "{notice}");
+}

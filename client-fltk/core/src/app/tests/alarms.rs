@@ -224,6 +224,15 @@ fn raiser_is_asked_once_and_warned_after_five_seconds() {
 }
 
 #[test]
+fn drill_has_its_own_page_on_which_enter_cannot_raise_a_real_alarm() {
+    let mut window = alarm_room(Role::Member);
+    window.open(CHAT).choose_in_menu("Start drill…").wait(CONFIRM_DELAY_MS);
+    assert!(!window.has(strings::RAISE_ALARM.tr()));
+    window.fill(Field::Reason, "Fire").submit(Field::Reason);
+    assert_eq!(window.writes(), [&Command::raise_alarm(CHAT, "Fire", true)]);
+}
+
+#[test]
 fn roll_call_joins_its_pages_polls_and_says_when_it_is_stale() {
     let mut window = raised(Role::Moderator, alarm());
     window.input(Screen::RollCall(CHAT));
@@ -232,7 +241,7 @@ fn roll_call_joins_its_pages_polls_and_says_when_it_is_stale() {
 
     window.choose(strings::SAVE_CSV.tr());
     let Some(Cmd::SaveText { text, .. }) = window.cmds.first() else { panic!("nothing was saved") };
-    assert!(text.lines().nth(1).unwrap().ends_with(",U5,u5,needs_help,0,,"));
+    assert!(text.lines().nth(1).unwrap().ends_with(",U5,u5,needs_help,0,,,**Fire**"));
 
     assert!(window.wait(2_000).asked().into_iter().any(is_roll_call));
     assert!(window.wait(6_000).labels()[0].starts_with("No connection."));

@@ -3,7 +3,7 @@
 use wire::v2::Code;
 use wire::v2::call::{CALL_TEXT, EndCause, MISSED_CALL_TEXT, OwnedSignal, SignalKind};
 
-use super::window::{Window, disconnected, lab, pushed, refused, room};
+use super::window::{Window, disconnected, empty, lab, pushed, refused, room};
 use crate::admin::Policy;
 use crate::app::calls::{CallSound, Input};
 use crate::app::chat::RowId;
@@ -14,6 +14,7 @@ use crate::model::tests::{BO, CHAT, ME, message, streamed};
 use crate::model::{Delta, Link, LinkState, Message, Role};
 
 const CALL: u64 = 77;
+const OTHER_CHAT: u64 = CHAT + 1;
 
 /// A browser with the conversation with Bo open, at a node that supports calls.
 fn browser() -> Window {
@@ -148,6 +149,25 @@ fn tap_that_meets_the_bar_of_a_new_call_does_not_join_it() {
     let join = window.receive([from_bo(SignalKind::Present)]).app.room_call_bar().unwrap().join.unwrap();
     assert!(!captures(window.input(join.clone())));
     assert!(captures(window.read_question().input(join)));
+}
+
+#[test]
+fn list_shows_a_call_in_a_room_until_it_ends() {
+    let mut window = browser();
+    window.receive([room(Role::Member, lab())]);
+    let preview = |window: &Window| window.app.sidebar().entry(CHAT).unwrap().preview;
+    let before = preview(&window);
+    assert_eq!(preview(window.receive([from_bo(SignalKind::Present)])), "Call in progress");
+    assert_eq!(preview(window.receive([from_bo(SignalKind::End)])), before);
+}
+
+#[test]
+fn other_conversations_have_no_call_buttons_during_a_call() {
+    let mut window = browser();
+    window.receive([empty(OTHER_CHAT)]);
+    assert!(window.open(OTHER_CHAT).app.call_buttons().is_some());
+    call(window.open(CHAT));
+    assert!(window.open(OTHER_CHAT).app.call_buttons().is_none());
 }
 
 #[test]

@@ -7,7 +7,7 @@ use super::window::{START_MS, Window, disconnected, empty, saves_draft};
 use crate::app::chat::RowId;
 use crate::app::composer::{Input, SAVE_AFTER_MS, TYPING_REPEAT_MS};
 use crate::app::{Cmd, Compose, Destination, Msg, Question, QuitLoss, strings};
-use crate::command::{Answer, Command, Failure};
+use crate::command::{Answer, Command, Failure, ListedMember};
 use crate::mentions;
 use crate::model::tests::{BO, CHAT, ME, person, streamed};
 use crate::model::{Composing, Delta, Model, Outgoing, Person, References, Refusal, Role, Target, Write, WriteState};
@@ -306,6 +306,18 @@ fn enter_chooses_an_emoji_only_if_its_name_was_clearly_begun() {
         assert_eq!(selected.is_some(), is_chosen, "{text}");
     }
     assert_eq!(Window::opened(1).type_text("at :10").input(Input::Complete(None)).written(), Some("at 💯 "), "Tab");
+}
+
+#[test]
+fn tab_before_the_members_arrive_stays_in_the_composer_and_keeps_the_list() {
+    let mut window = Window::in_room(Role::Member);
+    assert!(window.type_text("@u7").chat().composer.is_completing());
+    assert_eq!(window.input(Input::Complete(None)).written(), None);
+
+    let members = vec![ListedMember { person: person(7), role: Role::Member }];
+    let found = Ok(Answer::Members { total: 1, members, more: false, stale: false });
+    window.answer_all(|command| matches!(command.as_read(), Some(Request::Members(_))), &found);
+    assert_eq!(window.input(Input::Complete(None)).written().map(str::to_lowercase).as_deref(), Some("@u7 "));
 }
 
 #[test]

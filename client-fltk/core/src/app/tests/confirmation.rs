@@ -275,7 +275,11 @@ fn administrator_without_a_required_factor_enrols_and_carries_on() {
     assert!(window.has(strings::ENROLMENT_NEEDED.tr()) && !window.has("Try again"));
     assert_eq!(window.choose("Set up").app.page(), Page::Login);
     submit_login(&mut window, "right");
-    window.answer_last(refused(Code::EnrolmentNeeded, "")).answer_last(Ok(Answer::Challenge(Box::default())));
+    let challenge = OwnedChallenge { secret: "ABCDEFGH".into(), ..OwnedChallenge::default() };
+    window.answer_last(refused(Code::EnrolmentNeeded, "")).answer_last(Ok(Answer::Challenge(Box::new(challenge))));
+    // Somebody whose authenticator is on this very phone cannot scan the code.
+    let copy_key = window.app.login_view().help.unwrap().input;
+    assert!(window.input(copy_key).cmds.contains(&Cmd::Copy("ABCDEFGH".into())));
     submit_login(&mut window, "123456");
     window.answer_last(Ok(Answer::Done));
 

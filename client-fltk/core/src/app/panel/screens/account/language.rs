@@ -7,6 +7,9 @@ use crate::app::panel::page::{Content, Page, Row};
 use crate::app::strings;
 use crate::icon::Icon;
 
+/// Most rejected translations that the page names. The next ones appear once those are corrected.
+const REJECTED_SHOWN_MAX: usize = 5;
+
 pub(in crate::app::panel) struct Language;
 
 impl Page for Language {
@@ -32,6 +35,12 @@ impl Page for Language {
             rows.push(
                 Row::link(strings::SAVE_TRANSLATION.tr(), Action::SaveTranslation(tag)).with_icon(Icon::Download),
             );
+        }
+        if let Some(file) = i18n::catalogue().filter(|_| languages.shown() == LanguageChoice::File) {
+            rows.push(Row::text(strings::translated_texts(&i18n::number(file.translated_count() as u64))));
+            for english in file.rejected().iter().take(REJECTED_SHOWN_MAX) {
+                rows.push(Row::warning(strings::rejected_translation(&strings::one_line(english))));
+            }
         }
         rows.push(Row::link(strings::TRY_TRANSLATION_ITEM.tr(), Action::TryTranslation).with_icon(Icon::Edit));
         Content::rows(rows)

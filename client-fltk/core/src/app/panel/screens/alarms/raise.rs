@@ -1,4 +1,6 @@
 //! The one question before an alarm is raised.
+//!
+//! A drill has a page of its own. With a switch on this one, Enter or the button above it would raise a real alarm.
 
 use wire::limits::ALARM_TEXT_BYTES_MAX;
 
@@ -6,7 +8,7 @@ use crate::app::base::{Action, CONFIRM_DELAY_MS, NewAlarm, Output};
 use crate::app::context::Context;
 use crate::app::panel::common::confirmation_rows;
 use crate::app::panel::form::{Field, FormField, Status};
-use crate::app::panel::page::{Content, Event, Page, Row, Update};
+use crate::app::panel::page::{Content, Event, Page, Row};
 use crate::app::strings;
 
 pub(in crate::app::panel) struct Raise {
@@ -17,12 +19,18 @@ pub(in crate::app::panel) struct Raise {
     shown_ms: Option<u64>,
 }
 
-/// Makes the alarm a drill (true) or a real one.
-pub(in crate::app::panel) struct SetDrill(bool);
-
 impl Raise {
-    pub(in crate::app::panel) fn new(room: u64) -> Self {
+    pub(in crate::app::panel) fn alarm(room: u64) -> Self {
         Self { room, text: String::new(), is_drill: false, shown_ms: None }
+    }
+
+    pub(in crate::app::panel) fn drill(room: u64) -> Self {
+        Self { is_drill: true, ..Self::alarm(room) }
+    }
+
+    /// The title of the page, and the label of its button.
+    fn action(&self) -> &'static str {
+        if self.is_drill { strings::START_DRILL.tr() } else { strings::RAISE_ALARM.tr() }
     }
 
     /// Whether a real alarm is ringing that the user may not replace.
@@ -35,7 +43,7 @@ impl Raise {
 
 impl Page for Raise {
     fn title(&self, _: Context<'_>) -> String {
-        strings::RAISE_ALARM.to_string()
+        self.action().to_owned()
     }
 
     fn lead(&self, cx: Context<'_>) -> Option<String> {
@@ -53,10 +61,10 @@ impl Page for Raise {
         let field =
             FormField::new(Field::Reason, strings::ALARM_TEXT.tr(), &self.text).with_hint(strings::OPTIONAL.tr());
         // The buttons come first, so that they are in sight above a phone's keyboard, and never move.
-        let button = if self.is_drill { strings::START_DRILL.tr() } else { strings::RAISE_ALARM.tr() };
-        let mut rows = Vec::from(confirmation_rows(button, !self.is_drill));
-        let toggle = Self::press(SetDrill(!self.is_drill));
-        rows.push(Row::switch(strings::IS_DRILL.tr(), strings::IS_DRILL_ABOUT.tr(), self.is_drill, toggle));
+        let mut rows = Vec::from(confirmation_rows(self.action(), !self.is_drill));
+        if self.is_drill {
+            rows.push(Row::text(strings::DRILL_ABOUT.tr()));
+        }
         rows.push(Row::text(if room.settings.silent {
             strings::ALARM_IS_SILENT.tr()
         } else {
@@ -90,14 +98,5 @@ impl Page for Raise {
         }
         let alarm = NewAlarm { room: self.room, text: text.into(), is_drill: self.is_drill };
         Some(Event::Leave(vec![Action::RaiseAlarm(alarm)]))
-    }
-}
-
-impl Update for Raise {
-    type Input = SetDrill;
-
-    fn update(&mut self, SetDrill(is_drill): SetDrill, _: Context<'_>, _: &mut Output) -> Option<Event> {
-        self.is_drill = is_drill;
-        None
     }
 }

@@ -1,5 +1,7 @@
 //! The live list of who has answered an alarm, and the question before it is ended.
 
+use wire::v2::alarm::without_prefix;
+
 use crate::app::base::{Cmd, Output, Reply, Request};
 use crate::app::context::Context;
 use crate::app::describe::{Avatar, rooms};
@@ -268,7 +270,9 @@ impl Update for RollCall {
             Input::ShowMore => self.section_rows_max += SECTION_STEP,
             Input::SaveCsv => {
                 let (alarm, list) = self.shown(cx.model)?;
-                let csv = roll_call::to_csv(cx.model, self.room, &alarm, &list.content.people);
+                let message = cx.model.conversations.get(&self.room)?.messages.get(&alarm.number);
+                let text = message.map_or("", |message| without_prefix(&message.text, alarm.drill));
+                let csv = roll_call::to_csv(cx.model, self.room, &alarm, text, &list.content.people);
                 out.push(Cmd::SaveText {
                     name: roll_call::file_name(&alarm),
                     text: format!("{BYTE_ORDER_MARK}{csv}").into(),
