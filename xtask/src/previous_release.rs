@@ -1,34 +1,64 @@
-//! Builds the previous release from the repository's history, for the suite `compatibility`.
+//! Builds the previous release from the repository's history, and upgrades a cluster from it. This is the suite
+//! `compatibility`.
 
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result};
+use rig::firmware::{EMULATED, SENSOR};
 use rig::paths::previous_release;
 
 use crate::cargo::{cargo, empty_directory, root};
+use crate::set_up::boards;
 use crate::steps::{output, step};
+use crate::system::PYTHON;
+use crate::web::{self, Profile};
 
 /// The commit of the previous release, which is 0.1.0. docs/releasing.md says when to change it.
 const COMMIT: &str = "1749e6a1";
 
-/// Puts the sources of [`COMMIT`] into [`previous_release`], and builds its `node` and `chat` there.
+/// Directory of the firmware in that commit.
+const FIRMWARE: &str = "tests/firmware";
+
+/// Installs what the suite needs, and builds the server and every client of [`COMMIT`] in [`previous_release`].
 ///
 /// # Errors
-/// When the clone lacks that commit, or the build fails.
-pub(crate) fn build() -> Result<()> {
+/// When a tool is missing, the clone lacks that commit, or a build fails.
+pub(crate) fn prepare() -> Result<()> {
+    PYTHON.require()?;
+    web::prepare_tests()?;
+    boards()?;
+
     let sources = previous_release();
     let stamp = sources.join("COMMIT");
     if !fs::read_to_string(&stamp).is_ok_and(|extracted| extracted == COMMIT) {
         extract(&sources)?;
         fs::write(stamp, COMMIT)?;
     }
+
     // In our own target directory, its programs would replace ours, which have the same names.
-    let mut build = cargo();
-    build.current_dir(&sources).env("CARGO_TARGET_DIR", sources.join("target"));
-    build.args(["build", "--locked", "--workspace", "--bin=node", "--bin=chat"]);
-    step(&format!("previous release, commit {COMMIT}"), &mut build)
+    let target = sources.join("target");
+    let mut programs = cargo_in(&sources, &target);
+    programs.args(["build", "--locked", "--workspace", "--bin=node", "--bin=chat", "--bin=client-fltk"]);
+    step(&format!("previous release, commit {COMMIT}"), &mut programs)?;
+    step("its browser client", cargo_in(&sources, &target).args(["xtask", "web"]))?;
+    let mut sensor = cargo_in(&sources.join(FIRMWARE), &target.join("firmware"));
+    step("its sensor", sensor.args(["build", "--release", "--target", EMULATED]).args(SENSOR))
+}
+
+/// Upgrades three servers of the previous release under writes, while each of its clients is connected.
+///
+/// # Errors
+/// When a build or the test fails.
+pub(crate) fn test_upgrade(page: Profile) -> Result<()> {
+    web::run_tests(page, &[root().join("tests/web/upgrade/upgrade.js")])
+}
+
+fn cargo_in(directory: &Path, target_dir: &Path) -> Command {
+    let mut command = cargo();
+    command.current_dir(directory).env("CARGO_TARGET_DIR", target_dir);
+    command
 }
 
 fn extract(directory: &Path) -> Result<()> {

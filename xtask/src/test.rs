@@ -14,7 +14,7 @@ use self::runner::{Env, Test};
 use self::suite::Suite;
 use crate::cargo::{cargo, empty_directory, files_in, root};
 use crate::steps::{Stopwatch, heading, output, timed};
-use crate::{sim, web};
+use crate::{previous_release, sim, web};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -107,6 +107,11 @@ pub(crate) fn run(args: &Args, env: Env<'_>) -> Result<()> {
             }
             Suite::Browser => tally.add(web::test(web::Profile::Release, &[])),
             Suite::Simulator => tally.add(timed("simulator", sim::test)),
+            Suite::Compatibility => {
+                // The optimised page takes minutes to build, so use it only if the browser suite has done that.
+                let page = if runs_whole(Suite::Browser) { web::Profile::Release } else { web::Profile::Quick };
+                tally.add(previous_release::test_upgrade(page));
+            }
             Suite::Exhaustive
             | Suite::FreshSeeds
             | Suite::Desktop
@@ -114,8 +119,7 @@ pub(crate) fn run(args: &Args, env: Env<'_>) -> Result<()> {
             | Suite::Firmware
             | Suite::Namespaces
             | Suite::ThirdParty
-            | Suite::Load
-            | Suite::Compatibility => {}
+            | Suite::Load => {}
         }
     }
     fs::remove_dir_all(runner::scratch_dir())?;

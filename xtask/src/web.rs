@@ -173,6 +173,11 @@ pub(crate) fn test(profile: Profile, filters: &[String]) -> Result<()> {
     });
     tests.retain(|file| profile == Profile::Release || !file.ends_with("bundle.test.js"));
     ensure!(!tests.is_empty(), "no test file in tests/web has such a name, or it needs --release");
+    run_tests(profile, &tests)
+}
+
+/// Builds the page and the programs, and runs these test files.
+pub(crate) fn run_tests(profile: Profile, tests: &[PathBuf]) -> Result<()> {
     for program in ["node", "chat", "client-fltk"] {
         build_binary(program, false)?;
     }

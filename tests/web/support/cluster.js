@@ -3,9 +3,9 @@
 import { join } from "node:path";
 
 import { Client } from "./client.js";
-import { WEB_FILES } from "./files.js";
 import { startRelay } from "./network.js";
-import { isRunning, kill, program, run, start } from "./process.js";
+import { isRunning, kill, run, start } from "./process.js";
+import { CURRENT } from "./release.js";
 import { temporaryDirectory, waitFor } from "./scope.js";
 
 /** Loopback address of the nodes whose relays have their ports on 127.0.0.1. */
@@ -25,17 +25,19 @@ export const TEST_SETTINGS = {
  *
  * - `nodes`: how many.
  * - `args`, `env`: further arguments and environment variables of every node.
- * - `webFiles`: the directory to serve.
+ * - `release`: which server to run, and which page it serves; see release.js.
+ * - `webFiles`: another directory to serve.
  * - `firstRun`: whether the cluster sets itself up as it does for an operator, with a default room.
  * - `partitionable`: whether the nodes talk through relays, which `Node.partition` needs.
  */
 export async function startCluster(t, options = {}) {
-  const { nodes: count = 1, args = [], env, webFiles = WEB_FILES, firstRun = false, partitionable = false } = options;
+  const { nodes: count = 1, args = [], env, release = CURRENT, webFiles, firstRun = false, partitionable = false } = options;
   const directory = await temporaryDirectory(t);
   const nodes = [];
   for (let number = 1; number <= count; number++) {
     const settings = { ...TEST_SETTINGS, SAMIRA_TEST_FIRST_RUN: firstRun, ...env };
-    const node = new Node(t, directory, `node${number}`, ["--web-files", webFiles, ...args], settings);
+    const node = new Node(t, directory, `node${number}`, args, settings);
+    node.release = { ...release, webFiles: webFiles ?? release.webFiles };
     if (partitionable) Object.assign(node, { listenHost: BEHIND_RELAY, port: await startRelay(t, node, nodes) });
     const [first] = nodes;
     nodes.push(node);
@@ -75,6 +77,8 @@ class Node {
   listenHost = "127.0.0.1";
   /** Whether the relays drop its traffic with the other nodes. Clients still reach it. */
   isPartitioned = false;
+  /** The release that the next `start` runs. */
+  release;
   #t;
   #child;
 
@@ -101,7 +105,8 @@ class Node {
   async start(moreArgs = []) {
     const args = ["--name", this.name, "--data-dir", this.dataDir, "--listen", `${this.listenHost}:${this.port}`];
     if (this.listenHost === BEHIND_RELAY) args.push("--advertise", this.address);
-    const child = start(this.#t, program("node"), [...args, ...this.args, ...moreArgs], { env: this.env });
+    args.push("--web-files", this.release.webFiles);
+    const child = start(this.#t, this.release.program("node"), [...args, ...this.args, ...moreArgs], { env: this.env });
     this.#child = child;
     await waitFor(`${this.name} to be ready`, () => {
       if (!isRunning(child)) throw new Error(`${this.name} has ended:\n${this.log}`);
@@ -114,6 +119,11 @@ class Node {
   /** Kills the process with SIGKILL, and waits until it has ended. */
   kill() {
     return kill(this.#child);
+  }
+
+  /** Shuts the process down with SIGTERM, and waits until it has ended. */
+  stop() {
+    return kill(this.#child, "SIGTERM");
   }
 
   /** Stops the process with SIGSTOP. Its kernel still accepts connections. */
@@ -137,6 +147,6 @@ class Node {
 
   /** Runs an operator's command, such as `command("invite", "create")`, and returns its JSON answer. */
   async command(...words) {
-    return JSON.parse(await run(program("node"), [...words, "--data-dir", this.dataDir, "--json"]));
+    return JSON.parse(await run(this.release.program("node"), [...words, "--data-dir", this.dataDir, "--json"]));
   }
 }

@@ -9,8 +9,11 @@ import { promisify } from "node:util";
 
 import { defer } from "./scope.js";
 
+/** Root of the repository. */
+export const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
+
 /** Cargo's output directory. */
-export const TARGET = resolve(fileURLToPath(new URL("../../..", import.meta.url)), process.env.CARGO_TARGET_DIR ?? "target");
+export const TARGET = resolve(ROOT, process.env.CARGO_TARGET_DIR ?? "target");
 
 /** Path of a program of this workspace: in the directory `SAMIRA_TEST_PROGRAMS` if it is there, else the debug build. */
 export function program(name) {
@@ -45,9 +48,9 @@ export async function run(path, args, { env, input = "" } = {}) {
 }
 
 /** Starts a program that is killed when the test ends. The child's `stdoutText` and `stderrText` collect what it prints. */
-export function start(t, path, args, { env } = {}) {
+export function start(t, path, args, { env, cwd } = {}) {
   // With setpriv, the kernel also kills it if this process dies before it can clean up.
-  const options = { env: environment(env), stdio: ["ignore", "pipe", "pipe"] };
+  const options = { env: environment(env), cwd, stdio: ["ignore", "pipe", "pipe"] };
   const child = Object.assign(spawn("setpriv", ["--pdeathsig=KILL", path, ...args], options), {
     stdoutText: "",
     stderrText: "",

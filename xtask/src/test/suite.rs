@@ -8,7 +8,7 @@ use clap::ValueEnum;
 use clap::builder::PossibleValue;
 
 use crate::set_up::{BOT_EXTRAS, BOT_PACKAGE, GRPC_PACKAGES, boards, python, try_conda};
-use crate::system::{ACCESSIBILITY, DESKTOP, MACHINES, PYTHON, SCREEN, THIRD_PARTY, WINE};
+use crate::system::{ACCESSIBILITY, DESKTOP, MACHINES, SCREEN, THIRD_PARTY, WINE};
 use crate::{previous_release, sim, web};
 
 /// A test is in the suite that it names with `#[ignore = "SUITE"]`, or else in that of its crate.
@@ -36,7 +36,7 @@ pub(super) enum Suite {
     Browser,
     /// Whole clusters in the deterministic simulator
     Simulator,
-    /// Servers and clients of the previous release beside this build
+    /// An upgrade from the previous release, and its servers and clients beside this build
     Compatibility,
 }
 
@@ -88,10 +88,12 @@ impl Suite {
                 THIRD_PARTY.require()?;
                 // That of Debian 12 cannot verify certificates.
                 try_conda("micropython");
+                // Debian 12 lacks it.
+                try_conda("grpcurl");
                 python(&[&GRPC_PACKAGES[..], &BOT_EXTRAS, &[BOT_PACKAGE]].concat()).map(drop)
             }
             Self::Browser => web::prepare_tests(),
-            Self::Compatibility => PYTHON.require().and_then(|()| previous_release::build()),
+            Self::Compatibility => previous_release::prepare(),
         }
     }
 
