@@ -18,4 +18,5 @@ mod relay;
 mod reload;
 mod servers_page;
 mod shutdown;
+mod tour;
 mod xtask_cluster;

@@ -20,7 +20,7 @@ fn xtask_cluster() -> Command {
 }
 
 /// A running `cargo xtask cluster`, with the lines it has printed.
-struct Xtask {
+pub(crate) struct Xtask {
     child: Running,
     input: ChildStdin,
     lines: Receiver<String>,
@@ -29,9 +29,9 @@ struct Xtask {
 }
 
 impl Xtask {
-    fn start(data_dir: &std::path::Path, base_port: u16) -> Self {
+    pub(crate) fn start(data_dir: &std::path::Path, base_port: u16, nodes: u16) -> Self {
         let mut command = xtask_cluster();
-        command.args(["--nodes", &NODES.to_string(), "--base-port", &base_port.to_string(), "--data-dir"]);
+        command.args(["--nodes", &nodes.to_string(), "--base-port", &base_port.to_string(), "--data-dir"]);
         command.arg(data_dir).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut child = Running(command.spawn().expect("xtask runs"));
         let (input, lines) = (child.0.stdin.take().expect("stdin was asked for"), child.lines());
@@ -39,7 +39,7 @@ impl Xtask {
     }
 
     /// Waits for a line with all of these words.
-    fn expect(&mut self, words: &[&str]) -> String {
+    pub(crate) fn expect(&mut self, words: &[&str]) -> String {
         let deadline = now() + WAIT_TIMEOUT;
         loop {
             let line = self.lines.recv_timeout(deadline.saturating_duration_since(now()));
@@ -51,7 +51,7 @@ impl Xtask {
         }
     }
 
-    fn say(&mut self, line: &str) {
+    pub(crate) fn say(&mut self, line: &str) {
         writeln!(self.input, "{line}").expect("it reads what is typed");
     }
 
@@ -62,14 +62,14 @@ impl Xtask {
     }
 }
 
-/// Finds three free ports in a row, below those that the system assigns by itself. The ports are looked up in the
+/// Finds `count` free ports in a row, below those that the system assigns by itself. The ports are looked up in the
 /// system's tables. If they were bound for a moment, a process that another test starts could inherit them.
-fn free_ports(from: u16) -> u16 {
+pub(crate) fn free_ports(from: u16, count: u16) -> u16 {
     let taken = taken_ports();
     (from..from + 3000)
-        .step_by(usize::from(NODES))
-        .find(|&base| (base..base + NODES).all(|port| !taken.contains(&port)))
-        .expect("three free ports in a row")
+        .step_by(usize::from(count))
+        .find(|&base| (base..base + count).all(|port| !taken.contains(&port)))
+        .expect("enough free ports in a row")
 }
 
 /// All ports to which a socket of this machine is bound.
@@ -90,7 +90,7 @@ fn taken_ports() -> HashSet<u16> {
 #[test]
 fn local_cluster_survives_a_node_kill_and_stops_all_nodes() {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let mut xtask = Xtask::start(dir.path(), free_ports(18_000));
+    let mut xtask = Xtask::start(dir.path(), free_ports(18_000, NODES), NODES);
     for node in ["node1", "node2", "node3"] {
         xtask.expect(&[node, "serves"]);
     }
@@ -115,7 +115,7 @@ fn local_cluster_survives_a_node_kill_and_stops_all_nodes() {
     xtask.wait_until_nobody_listens();
 
     // The data directories are used again, and no node has to join.
-    let mut again = Xtask::start(dir.path(), xtask.base_port);
+    let mut again = Xtask::start(dir.path(), xtask.base_port, NODES);
     again.expect(&["node3", "serves"]);
     again.expect(&["node1", "leader="]);
     again.child.signal(Signal::TERM);
@@ -126,7 +126,7 @@ fn local_cluster_survives_a_node_kill_and_stops_all_nodes() {
 #[test]
 fn killing_the_command_leaves_no_node_behind() {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let mut xtask = Xtask::start(dir.path(), free_ports(24_000));
+    let mut xtask = Xtask::start(dir.path(), free_ports(24_000, NODES), NODES);
     xtask.expect(&["node3", "serves"]);
     xtask.child.signal(Signal::KILL);
     xtask.wait_until_nobody_listens();
@@ -134,7 +134,7 @@ fn killing_the_command_leaves_no_node_behind() {
 
 #[test]
 fn port_in_use_is_reported() {
-    let base_port = free_ports(29_000);
+    let base_port = free_ports(29_000, NODES);
     let _taken = TcpListener::bind(("127.0.0.1", base_port + 1)).expect("it was free");
     let dir = tempfile::tempdir().expect("a temporary directory");
     let mut command = xtask_cluster();
