@@ -123,7 +123,7 @@ struct Programs {
 
 /// Builds the server. The build of the browser client begins at the same time, and goes on afterwards.
 fn build(release: bool) -> Result<Programs> {
-    println!("Building the server and the browser client. The first time, this takes 5 to 10 minutes on two cores.");
+    println!("Building the server and the browser client. The first time, this takes 5 to 15 minutes on two cores.");
     let page = PageBuild::start(if release { Profile::Release } else { Profile::Quick });
     let server = timed("server", || cargo::build_binary("node", release))?;
     heading("cluster");

@@ -17,6 +17,12 @@ use crate::steps::{heading, output, run, step};
 use crate::system::{BROWSERS, CONTAINERS, DESKTOP, MINGW, PACKAGING};
 use crate::{web, windows};
 
+/// The version that is built.
+pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+/// Name of the file with the checksums of all others.
+pub(crate) const CHECKSUMS: &str = "SHA256SUMS";
+
 const CARGO_DEB: &str = "3.8.0";
 const CARGO_CYCLONEDX: &str = "0.5.10";
 
@@ -28,7 +34,7 @@ const DESKTOP_FILES: [&str; 3] = [
     "usr/share/icons/hicolor/scalable/apps/samira.svg",
 ];
 
-#[derive(clap::Args)]
+#[derive(clap::Args, Default)]
 pub(crate) struct Args {
     /// Package the programs in this directory instead of building them
     #[arg(long, value_name = "DIR")]
@@ -48,10 +54,20 @@ pub(crate) struct Args {
     test: bool,
 }
 
+/// Builds every package for a processor, and returns their directory.
+pub(crate) fn build_all(processor: Processor) -> Result<PathBuf> {
+    run_dist(&Args { arch: Some(processor), ..Args::default() })?;
+    Ok(default_directory(processor))
+}
+
+fn default_directory(processor: Processor) -> PathBuf {
+    root().join("target/dist").join(processor.name())
+}
+
 pub(crate) fn run_dist(args: &Args) -> Result<()> {
     let host = Processor::host()?;
     let processor = args.arch.unwrap_or(host);
-    let out = args.out.clone().unwrap_or_else(|| root().join("target/dist").join(processor.name()));
+    let out = args.out.clone().unwrap_or_else(|| default_directory(processor));
     let out = std::path::absolute(out)?;
     let stage = root().join("target/dist/stage");
     let has_windows = processor == Processor::X86_64 && args.programs.is_none() && !args.no_windows;
@@ -95,19 +111,25 @@ pub(crate) fn run_dist(args: &Args) -> Result<()> {
     if has_windows {
         windows::package(&stage, &out)?;
     }
-    let name = format!("samira-{}-linux-{}", env!("CARGO_PKG_VERSION"), processor.name());
+    let name = format!("samira-{VERSION}-linux-{}", processor.name());
     write_sbom("node", &format!("{}-unknown-linux-musl", processor.name()), &out.join(format!("{name}.cdx.json")))?;
     write_sbom("client-fltk/web", web::WASM, &out.join(format!("{name}-web.cdx.json")))?;
     run("dpkg-deb", Command::new("dpkg-deb").arg("--extract").arg(&server).arg(stage.join(&name)))?;
     let mut tar = Command::new("tar");
     tar.current_dir(&stage).args(["--owner=0", "--group=0", "-czf"]).arg(out.join(format!("{name}.tar.gz")));
     step("archive", tar.arg(&name))?;
-    let files = files_in(&out)?;
-    let names = files.iter().filter_map(|file| file.file_name());
-    let sums = output(Command::new("sha256sum").current_dir(&out).args(names))?;
-    fs::write(out.join("SHA256SUMS"), &sums)?;
-    println!("{sums}in {}", out.display());
+    write_checksums(&out)?;
     if args.test { test_in_containers(&server) } else { Ok(()) }
+}
+
+/// Writes [`CHECKSUMS`] for the files in a directory, and prints it.
+pub(crate) fn write_checksums(directory: &Path) -> Result<()> {
+    let files = files_in(directory)?;
+    let names = files.iter().filter_map(|file| file.file_name());
+    let sums = output(Command::new("sha256sum").current_dir(directory).args(names))?;
+    fs::write(directory.join(CHECKSUMS), &sums)?;
+    println!("{sums}in {}", directory.display());
+    Ok(())
 }
 
 /// Writes the shell completions of `chat` into `stage`. They are for the name under which it is started.

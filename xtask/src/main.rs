@@ -20,6 +20,7 @@ mod mutants;
 mod po;
 mod previous_release;
 mod processor;
+mod release;
 mod set_up;
 mod sim;
 mod size;
@@ -75,6 +76,8 @@ enum Task {
     Dist(dist::Args),
     /// Build the files of the container image
     Image(image::Args),
+    /// Build every file of a release: packages, container images, the Python wheel, firmware and the documentation
+    Release(release::Args),
     /// Check the links of the documentation, and build it as a searchable site in target/book/html
     Docs,
     /// Run the tests that need only Rust and a C compiler, or with --all every test
@@ -122,6 +125,7 @@ fn command() -> Result<()> {
         Some(Task::Miri) => firmware::miri(),
         Some(Task::Dist(args)) => dist::run_dist(&args),
         Some(Task::Image(args)) => image::run(&args),
+        Some(Task::Release(args)) => release::run(&args),
         Some(Task::Test(args)) => test::run(&args, &[]),
         Some(Task::Docs) => docs::run(),
         Some(Task::Lint(args)) => lint::run(&args),

@@ -45,8 +45,8 @@ impl Processor {
         }
     }
 
-    /// Name as Debian uses it.
-    fn debian_name(self) -> &'static str {
+    /// Name as Debian and container images use it.
+    pub(crate) fn debian_name(self) -> &'static str {
         match self {
             Processor::X86_64 => "amd64",
             Processor::Aarch64 => "arm64",

@@ -174,6 +174,10 @@ pub(crate) const CONTAINERS: Needs = Needs {
     ],
 };
 
+/// A program that builds a container image without a daemon.
+pub(crate) const IMAGE_BUILDER: Needs =
+    Needs { who: "the container image needs", parts: &[(Probe::Program("buildah"), "buildah")] };
+
 /// A container engine with DNS between its containers, and the balancer of the Compose file.
 pub(crate) const PODMAN: Needs = Needs {
     who: "the test of the image needs",

@@ -7,6 +7,7 @@ use std::process::Command;
 use anyhow::Result;
 
 use crate::cargo::{cargo, root, target_dir};
+use crate::dist::VERSION;
 use crate::set_up::add_target;
 use crate::steps::{run, step};
 use crate::system::MINGW;
@@ -38,7 +39,7 @@ pub(crate) fn build_for_wine() -> Result<()> {
 /// Makes the portable archive in the directory `out`.
 pub(crate) fn package(stage: &Path, out: &Path) -> Result<()> {
     let programs = build(true)?;
-    let name = format!("samira-{}-windows-x86_64", env!("CARGO_PKG_VERSION"));
+    let name = format!("samira-{VERSION}-windows-x86_64");
     let folder = stage.join(&name);
     fs::create_dir(&folder)?;
     for program in ["client-fltk.exe", "chat.exe"] {

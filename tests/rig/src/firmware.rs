@@ -156,12 +156,29 @@ pub fn build_microbit() -> Result<()> {
     Ok(())
 }
 
+// Addresses of wire/firmware/microbit/src/flash.rs.
+const MICROBIT_JOURNAL: usize = 0x3_7c00;
+const MICROBIT_SETTINGS: u32 = 0x3_fc00;
+
+/// The program that [`build_microbit`] has built.
+fn microbit_program() -> Result<Vec<u8>> {
+    let program =
+        fs::read(output().join("microbit.bin")).context("no micro:bit program: run `cargo xtask firmware`")?;
+    ensure!(program.len() <= MICROBIT_JOURNAL, "the program overlaps the journal");
+    Ok(program)
+}
+
+/// The micro:bit's flash up to its settings, with an erased journal. Users append the settings (docs/user/microbit.md).
+pub fn microbit_without_settings() -> Result<Vec<u8>> {
+    const ERASED: u8 = 0xff;
+    let mut flash = microbit_program()?;
+    flash.resize(MICROBIT_SETTINGS as usize, ERASED);
+    Ok(flash)
+}
+
 /// The micro:bit's program and settings in Intel HEX. `key` is the output of `chat devices add`. Button A posts to
 /// `alarm_room`, if there is one.
 pub fn microbit_hex(key: &str, room: u64, alarm_room: Option<u64>) -> Result<String> {
-    // Addresses of wire/firmware/microbit/src/flash.rs.
-    const JOURNAL: usize = 0x3_7c00;
-    const SETTINGS: u32 = 0x3_fc00;
     // Record types.
     const DATA: u8 = 0;
     const END_OF_FILE: u8 = 1;
@@ -171,12 +188,9 @@ pub fn microbit_hex(key: &str, room: u64, alarm_room: Option<u64>) -> Result<Str
     let is_key = key.len() == KEY_TEXT_BYTES && key.iter().all(u8::is_ascii_alphanumeric);
     ensure!(is_key, "the key is malformed; create one with `chat devices add`");
     ensure!(alarm_room != Some(room), "the two rooms must differ, or button B would raise alarms too");
-    let program =
-        fs::read(output().join("microbit.bin")).context("no micro:bit program: run `cargo xtask firmware`")?;
-    ensure!(program.len() <= JOURNAL, "the program overlaps the journal");
     let settings = [&room.to_le_bytes(), &alarm_room.unwrap_or(0).to_le_bytes(), key].concat();
     let mut hex = String::new();
-    for (start, bytes) in [(0, program), (SETTINGS, settings)] {
+    for (start, bytes) in [(0, microbit_program()?), (MICROBIT_SETTINGS, settings)] {
         for (address, data) in (start..).step_by(16).zip(bytes.chunks(16)) {
             if address == start || address as u16 == 0 {
                 hex += &hex_record(EXTENDED_LINEAR_ADDRESS, 0, &address.to_be_bytes()[..2]);
