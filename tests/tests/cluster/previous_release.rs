@@ -8,6 +8,7 @@ use std::process::{Command, Stdio};
 
 use harness::cluster::{Cluster, Node, built, program_at, run_to_end};
 use harness::device::link;
+use harness::history::{purge_log, short_log, writer_client};
 use harness::python::ROOT;
 use harness::v2_client::Client;
 use harness::{Running, WAIT_TIMEOUT, alarms, expect_reply, rooms, wait_until};
@@ -304,4 +305,28 @@ fn previous_release_works_beside_this_build() {
     let upgraded = Person { release: Release::Current, ..ann };
     assert_eq!(upgraded.json(&["history", "room:lab"]).len(), history.len());
     cluster.finish();
+}
+
+#[test]
+#[ignore = "compatibility"]
+fn leader_stays_while_every_older_server_needs_a_snapshot() {
+    let cluster = Cluster::start_prepared(5, |node| {
+        node.env.push(short_log("32,64"));
+        if ["n1", "n2"].contains(&node.name.as_str()) {
+            node.program = Some(Release::Previous.program("node"));
+        }
+    });
+    let (older, upgraded) = cluster.nodes.split_at(2);
+    for node in older {
+        node.stop();
+    }
+    wait_until("an upgraded leader", || upgraded.iter().any(Node::leads));
+    purge_log(&Vec::from_iter(upgraded), &mut writer_client(&cluster), "scribe");
+
+    for node in older {
+        node.start(None);
+    }
+    let count = |text| upgraded.iter().map(|node| node.printed().matches(text).count()).sum::<usize>();
+    wait_until("both to refuse snapshots repeatedly", || count("a snapshot was not taken") >= 4);
+    assert_eq!(count("transferring the leadership"), 0);
 }
