@@ -142,9 +142,9 @@ test("a user who keeps English", async (t) => {
     await chooseFiles(page, "Try a translation file…", { "notes.po": Buffer.from("no catalogue") });
     await page.getByRole("alert").getByText("PO-Format").waitFor();
 
-    const wrongValue = (await readFile(poPath("de"), "utf8")).replace("Nachricht an {title}", "Schreib an {wen}");
+    const wrongValue = (await readFile(poPath("de"), "utf8")).replace('"Nachricht an {title}"', '"Schreib an {wen}"');
     await Promise.all([page.waitForEvent("load"), chooseFiles(page, "Try a translation file…", { "de.po": Buffer.from(wrongValue) })]);
-    await page.getByText("Message {title}").waitFor();
+    await (await openLanguages(page)).getByText("Message {title}").waitFor();
     await chooseFiles(page, "Try a translation file…", { "ar-XB.po": await readFile(poPath("ar-XB")) });
     await waitForLanguage(page, "ar-XB");
     assert.equal(await page.locator("html").getAttribute("dir"), "rtl");
@@ -200,9 +200,9 @@ test("the service worker of a German page", async (t) => {
     await cluster.nodes[0].kill();
     await languages.getByText("Українська").click();
     await page.getByRole("alert").getByText(translation("de", "The translation file did not load. Check the connection, then try again.")).waitFor();
-    await cluster.nodes[0].start();
-    await Promise.all([page.waitForEvent("load"), languages.getByText("Deutsch").click()]);
+    await page.reload();
     await waitForLanguage(page, "de");
+    await cluster.nodes[0].start();
     await openTab(page, "Chats");
   });
 

@@ -9,12 +9,16 @@ const LANGUAGE_ENTRY = "/language.json";
 
 export const wantedLanguages = () => [...navigator.languages];
 
-/** Resolves to the PO file of a bundled language, or to nothing if that is missing or slow. */
+/** Resolves to the PO file of a bundled language, or to nothing if the download fails. */
 export function fetchCatalogue(tag) {
   const url = new URL(`po/${tag}.po`, import.meta.url);
-  const download = fetch(url).then((response) => (response.ok ? response.text() : undefined));
+  return fetch(url).then((response) => (response.ok ? response.text() : undefined)).catch(() => {});
+}
+
+/** Like `fetchCatalogue`, but also resolves to nothing if the download is slow. */
+export function fetchCatalogueAtStart(tag) {
   const timeout = new Promise((resolve) => setTimeout(resolve, CATALOGUE_WAIT_MS));
-  return Promise.race([download.catch(() => {}), timeout]);
+  return Promise.race([fetchCatalogue(tag), timeout]);
 }
 
 export function has12HourClock() {

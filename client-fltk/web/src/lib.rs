@@ -61,7 +61,7 @@ pub async fn start_page(worker_url: String, worker: Option<web_sys::SharedWorker
         let layout = calls::layout::Layout::new(ui);
         browser::window::attach(ui, session.is_shared, Memo::new(move |_| layout.overlay.read().is_some()));
         focus::attach(ui);
-        login::keep_names_across_reloads();
+        login::keep_names_across_language_change(ui);
         browser::files::attach(ui);
         browser::history::follow(ui, session.is_shared);
         let alerts = browser::alerts::Alerts::start(ui, session.connection());

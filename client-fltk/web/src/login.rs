@@ -1,7 +1,7 @@
 //! Page for logging in and signing up, also with an invitation or a password reset link.
 
-use client_core::app::Msg;
 use client_core::app::login::{Input, LoginField};
+use client_core::app::{Msg, Page};
 
 use crate::browser::{asset_url, listen, preferences};
 use crate::leptos::prelude::*;
@@ -90,7 +90,7 @@ fn error(ui: Ui, field: LoginField) -> Memo<Feedback> {
 
 fn fields(ui: Ui) -> AnyView {
     let optional = |is_shown: Memo<bool>, field: Field, feedback| {
-        show(move || if is_shown.get() { field.view(feedback) } else { ().into_any() })
+        show(move || is_shown.get().then(|| field.view_with_text(kept_text(field).unwrap_or_default(), feedback)))
     };
     // Clear and recreate the field whenever its purpose changes. Otherwise text typed for an earlier purpose would
     // become the hidden beginning of a new password.
@@ -163,37 +163,32 @@ fn alternatives(ui: Ui) -> AnyView {
     })
 }
 
-/// The fields that survive a reload, such as that for another language, each with its key in the tab's session storage.
-const KEPT_FIELDS: [(Field, &str); 2] = [(USERNAME, "login-username"), (NICKNAME, "login-nickname")];
-
-/// Stores the [`KEPT_FIELDS`] whenever the page is left. They are empty unless the form is shown.
-pub(crate) fn keep_names_across_reloads() {
-    listen(&window(), "pagehide", |_| {
+/// Keeps the names in the form across the reload for another language, in the tab's session storage.
+///
+/// They are stored at no other time, and are erased by a login, because the next user of a shared computer would find them.
+pub(crate) fn keep_names_across_language_change(ui: Ui) {
+    let store = |is_kept: bool| {
         let Ok(Some(storage)) = window().session_storage() else { return };
-        for (field, key) in KEPT_FIELDS {
-            _ = storage.set_item(key, &field.value());
+        for field in [USERNAME, NICKNAME] {
+            _ = if is_kept { storage.set_item(field.id, &field.value()) } else { storage.remove_item(field.id) };
+        }
+    };
+    listen(&window(), "pagehide", move |_| store(ui.with(|app| app.device.languages.is_pending())));
+    let is_logged_in = ui.memo(|app| app.page() == Page::Main);
+    widgets::effect(move || {
+        if is_logged_in.get() {
+            store(false);
         }
     });
 }
 
-fn restore_names() {
-    let Ok(Some(storage)) = window().session_storage() else { return };
-    for (field, key) in KEPT_FIELDS {
-        if let Ok(Some(kept)) = storage.get_item(key)
-            && field.value().is_empty()
-        {
-            field.set(&kept);
-        }
-        // A field may appear later, once the server has said which form it is.
-        if !field.value().is_empty() {
-            _ = storage.remove_item(key);
-        }
-    }
+/// What a field held before that reload.
+fn kept_text(field: Field) -> Option<String> {
+    window().session_storage().ok()??.get_item(field.id).ok()?
 }
 
-/// Fills in the names that are known, and focuses the first empty field.
+/// Fills in the known user name, and focuses the first empty field.
 pub(crate) fn focus(ui: Ui) {
-    restore_names();
     let known = ui.with(|app| Some(app.model.account.as_ref()?.username.clone()));
     if let Some(known) = known.filter(|_| USERNAME.value().is_empty()) {
         USERNAME.set(&known);

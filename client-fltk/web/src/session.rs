@@ -163,11 +163,7 @@ impl Session {
                 _ = window().location().assign(&url);
             }
             Cmd::SaveTheme(theme) => preferences::set(preferences::THEME, theme.name()),
-            Cmd::SaveLanguage(choice) => {
-                if browser::language::save(ui, choice) {
-                    browser::language::request_reload(ui, choice, self.wants_reload);
-                }
-            }
+            Cmd::SaveLanguage(choice) => browser::language::apply(ui, choice, self.wants_reload),
             Cmd::SaveTranslation(tag) => browser::language::save_translation(ui, tag),
             Cmd::PickTranslation => browser::language::pick_translation(ui),
             Cmd::SaveSkinTone(tone) => preferences::set(preferences::SKIN_TONE, &tone.index().to_string()),

@@ -1,6 +1,6 @@
 //! Installs the language and the region at the start, and stores the user's choice (docs/adr/0081-translations.md).
 
-use client_core::app::{Action, App, LanguageChoice, Languages, Screen, composer};
+use client_core::app::{Action, App, LanguageChoice, Languages, Page, Screen, composer};
 use i18n::{Catalogue, ENGLISH_TAG, Locale, Region};
 use js_sys::{Array, Promise};
 use wasm_bindgen::prelude::*;
@@ -21,6 +21,8 @@ extern "C" {
     fn wanted_languages() -> Vec<String>;
     #[wasm_bindgen(js_name = fetchCatalogue)]
     fn fetch_catalogue(tag: &str) -> Promise;
+    #[wasm_bindgen(js_name = fetchCatalogueAtStart)]
+    fn fetch_catalogue_at_start(tag: &str) -> Promise;
     #[wasm_bindgen(js_name = has12HourClock)]
     fn has_12_hour_clock() -> bool;
     #[wasm_bindgen(js_name = isMonthFirst)]
@@ -38,7 +40,7 @@ pub(crate) async fn install() -> Languages {
     let languages = Languages::new(catalogues::LANGUAGES, &wanted_languages(), saved.as_deref());
     let (bundled_tag, source) = match languages.shown() {
         LanguageChoice::English => (None, None),
-        LanguageChoice::Bundled(tag) => (Some(tag), download(tag).await),
+        LanguageChoice::Bundled(tag) => (Some(tag), text_of(fetch_catalogue_at_start(tag)).await),
         LanguageChoice::File => (None, preferences::get(preferences::TRANSLATION_FILE)),
     };
     let catalogue = source.and_then(|source| Catalogue::parse(&source).ok());
@@ -55,8 +57,8 @@ pub(crate) async fn install() -> Languages {
     languages
 }
 
-async fn download(tag: &str) -> Option<String> {
-    settled(fetch_catalogue(tag)).await.ok()?.as_string()
+async fn text_of(download: Promise) -> Option<String> {
+    settled(download).await.ok()?.as_string()
 }
 
 fn push_templates(catalogue: &Catalogue) -> Array {
@@ -88,7 +90,7 @@ fn store_splash_texts(tag: &str) {
 }
 
 /// Stores the user's choice. Returns whether a reload would show other texts.
-pub(crate) fn save(ui: Ui, choice: LanguageChoice) -> bool {
+fn save(ui: Ui, choice: LanguageChoice) -> bool {
     let is_stored = preferences::try_set(preferences::LANGUAGE, choice.name());
     // Choosing the shown language again may help too: its download may have failed, or the file may be a new one.
     let stays_english = choice == LanguageChoice::English && !ui.with(|app| app.device.languages.is_pending());
@@ -98,13 +100,14 @@ pub(crate) fn save(ui: Ui, choice: LanguageChoice) -> bool {
     is_stored && !stays_english
 }
 
-/// Whenever `is_wanted` is set, stores the drafts and then reloads the page.
+/// Whenever `is_wanted` is set, waits for the drafts to be stored and for a login to be answered, and then reloads the page.
 ///
 /// If a reload would end a call, end the login on a shared computer or lose input, the language waits for the next start.
 pub(crate) fn reload_on_request(ui: Ui, is_wanted: RwSignal<bool>, is_shared: RwSignal<bool>) {
-    let is_saving = ui.memo(App::is_saving_drafts);
+    let is_logging_in = |app: &App| app.page() == Page::Login && !app.login_view().can_submit;
+    let must_wait = ui.memo(move |app| app.is_saving_drafts() || is_logging_in(app));
     widgets::effect(move || {
-        if !is_wanted.get() || is_saving.get() {
+        if !is_wanted.get() || must_wait.get() {
             return;
         }
         is_wanted.set(false);
@@ -118,24 +121,33 @@ pub(crate) fn reload_on_request(ui: Ui, is_wanted: RwSignal<bool>, is_shared: Rw
     });
 }
 
-/// Makes [`reload_on_request`] reload the page, once the browser has the catalogue of `choice`. Without it, the page would
-/// come back in English.
-pub(crate) fn request_reload(ui: Ui, choice: LanguageChoice, is_wanted: RwSignal<bool>) {
+/// Downloads the user's choice, stores it, and makes [`reload_on_request`] reload the page.
+///
+/// A language that cannot be downloaded is not stored, because the page would come back in English.
+pub(crate) fn apply(ui: Ui, choice: LanguageChoice, wants_reload: RwSignal<bool>) {
     spawn_local(async move {
-        if let LanguageChoice::Bundled(tag) = choice
-            && download(tag).await.is_none()
-        {
-            return ui.post(Action::Notice(strings::TRANSLATION_NOT_LOADED.to_string()));
+        let is_available = match choice {
+            LanguageChoice::Bundled(tag) => text_of(fetch_catalogue(tag)).await.is_some(),
+            LanguageChoice::English | LanguageChoice::File => true,
+        };
+        if ui.with(|app| app.device.languages.chosen()) != choice {
+            // The user has chosen another language meanwhile.
+            return;
         }
-        ui.post(composer::Input::Left);
-        is_wanted.set(true);
+        if !is_available {
+            ui.post(Action::KeepLanguage);
+            ui.post(Action::Notice(strings::TRANSLATION_NOT_LOADED.to_string()));
+        } else if save(ui, choice) {
+            ui.post(composer::Input::Left);
+            wants_reload.set(true);
+        }
     });
 }
 
 /// Offers the PO file of a bundled language as a download.
 pub(crate) fn save_translation(ui: Ui, tag: &'static str) {
     spawn_local(async move {
-        match download(tag).await {
+        match text_of(fetch_catalogue(tag)).await {
             // The names of gettext's files have an underscore where a tag has a hyphen.
             Some(source) => save_text(&source, &format!("{}.po", tag.replace('-', "_"))),
             None => ui.post(Action::Notice(strings::TRANSLATION_NOT_LOADED.to_string())),

@@ -103,7 +103,8 @@ impl Field {
         self.view_with_text(String::new(), feedback)
     }
 
-    fn view_with_text(self, text: String, feedback: Memo<Feedback>) -> AnyView {
+    /// Like [`Field::view`], with an initial text.
+    pub(crate) fn view_with_text(self, text: String, feedback: Memo<Feedback>) -> AnyView {
         let (kind, autocomplete) = match self.kind {
             Kind::Text | Kind::Number => ("text", "off"),
             Kind::Code => ("text", "one-time-code"),

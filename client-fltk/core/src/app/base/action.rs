@@ -60,6 +60,8 @@ pub enum Action {
     SetSkinTone(SkinTone),
     /// Stores the language of this device.
     SetLanguage(LanguageChoice),
+    /// Takes back that choice, because the program could not get the catalogue.
+    KeepLanguage,
     /// Saves the PO file of the language with this tag, so that the user can correct it.
     SaveTranslation(&'static str),
     /// Asks for a PO file to try on this device.

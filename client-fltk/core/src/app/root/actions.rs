@@ -53,6 +53,7 @@ impl App {
                 self.device.skin_tone = tone;
                 self.out.push(Cmd::SaveSkinTone(tone));
             }
+            Action::KeepLanguage => self.device.languages.choose(self.device.languages.shown()),
             Action::SetLanguage(choice) => {
                 self.device.languages.choose(choice);
                 self.out.push(Cmd::SaveLanguage(choice));
