@@ -11,6 +11,9 @@ use serde::Deserialize;
 
 use crate::steps::run;
 
+/// The version of the workspace.
+pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
+
 /// A command for the cargo that runs xtask, in the root of the workspace.
 pub(crate) fn cargo() -> Command {
     in_workspace(Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into())))

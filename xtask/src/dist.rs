@@ -10,15 +10,12 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 
-use crate::cargo::{cargo, empty_directory, files_in, in_workspace, root, target_dir};
+use crate::cargo::{VERSION, cargo, empty_directory, files_in, in_workspace, root, target_dir};
 use crate::processor::Processor;
 use crate::set_up::tool;
 use crate::steps::{heading, output, run, step};
 use crate::system::{BROWSERS, CONTAINERS, DESKTOP, MINGW, PACKAGING};
 use crate::{web, windows};
-
-/// The version that is built.
-pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// Name of the file with the checksums of all others.
 pub(crate) const CHECKSUMS: &str = "SHA256SUMS";

@@ -6,8 +6,7 @@ use std::process::Command;
 
 use anyhow::{Context as _, Result};
 
-use crate::cargo::{empty_directory, root};
-use crate::dist::VERSION;
+use crate::cargo::{VERSION, empty_directory, root};
 use crate::processor::Processor;
 use crate::steps::step;
 use crate::system::{BROWSERS, IMAGE_BUILDER, PODMAN};

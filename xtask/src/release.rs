@@ -9,8 +9,8 @@ use anyhow::{Context, Result, ensure};
 use clap::ValueEnum as _;
 use rig::firmware::{self, ESP32C3, MICROBIT};
 
-use crate::cargo::{empty_directory, files_in, root, target_dir};
-use crate::dist::{self, CHECKSUMS, VERSION};
+use crate::cargo::{VERSION, empty_directory, files_in, root, target_dir};
+use crate::dist::{self, CHECKSUMS};
 use crate::processor::Processor;
 use crate::set_up::{BOT_PACKAGE, add_target, python};
 use crate::steps::{heading, step};

@@ -6,8 +6,7 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use crate::cargo::{cargo, root, target_dir};
-use crate::dist::VERSION;
+use crate::cargo::{VERSION, cargo, root, target_dir};
 use crate::set_up::add_target;
 use crate::steps::{run, step};
 use crate::system::MINGW;
