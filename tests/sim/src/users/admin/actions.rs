@@ -20,8 +20,11 @@ use crate::watch::{self, messages};
 
 /// Chooses a write that only an administrator may make; `None` if the chosen one is impossible.
 pub(super) fn administer(rng: &mut Rng) -> Option<Command> {
-    Some(match rng.u8(..27) {
-        25.. => {
+    Some(match rng.u8(..30) {
+        // Each kind of write must be frequent enough to occur in the 100 seeds of every commit.
+        29 => Command::set_policy(Setting::Calls, rng.u64(..2)),
+        27 | 28 => Command::set_meeting_url(pick(rng, &["https://meet.example.org/{id}", ""])),
+        25 | 26 => {
             let key = BoardKey::from_secret(&Secret::from_random(rng.u128(..).to_le_bytes()));
             match prefer(rng, |it| it.flags.bot).filter(|_| rng.bool()) {
                 Some(user) => Command::replace_board_key(user, &key),
@@ -55,8 +58,7 @@ pub(super) fn administer(rng: &mut Rng) -> Option<Command> {
         // The passwords of the simulation follow from user names, so these stay.
         18 => match prefer(rng, |_| true).filter(|_| rng.bool()) {
             Some(user) => Command::rename(user, &accounts::credentials(user).0, "renamed"),
-            None if rng.bool() => Command::rename(0, "", "School"),
-            None => Command::set_meeting_url(pick(rng, &["https://meet.example.org/{id}", ""])),
+            None => Command::rename(0, "", "School"),
         },
         15..18 => {
             let (setting, value) = policy(rng);
@@ -135,7 +137,7 @@ pub(super) fn policy(rng: &mut Rng) -> (Setting, u64) {
     use SignupMode::{Closed, Invitation, Open};
     match rng.u8(..9) {
         0..3 => (Setting::Signup, pick(rng, &[Open, Open, Invitation, Closed]).number()),
-        3 => (pick(rng, &[Setting::RoomCreation, Setting::Calls]), rng.u64(..2)),
+        3 => (Setting::RoomCreation, rng.u64(..2)),
         4 => (Setting::DeviceDays, pick(rng, &PERIODS_DAYS)),
         5 => (Setting::DefaultRoom, any_room(rng).unwrap_or(0)),
         _ => (Setting::MessageDays, pick(rng, &PERIODS_DAYS)),
