@@ -7,12 +7,12 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use crate::cargo::{ForwardedArgs, build_binary, run_tool};
+use crate::cargo::{ForwardedArgs, Profile, build_binary, run_tool};
 use crate::processor::Processor;
 use crate::set_up::python_in;
 use crate::steps;
 use crate::system::{BROWSERS, DESKTOP, SCREEN};
-use crate::web::{self, Profile};
+use crate::web;
 
 /// The baseline of `bench day`. It has its own environment, so that it cannot change the packages of the tests.
 const SYNAPSE_PACKAGES: [&str; 2] = ["matrix-synapse==1.163.2", "psycopg2-binary==2.9.13"];
@@ -27,12 +27,12 @@ pub(crate) fn run(args: &ForwardedArgs) -> Result<()> {
     if includes("client") {
         DESKTOP.require()?;
         SCREEN.require()?;
-        build_binary("client-fltk", true)?;
-        build_binary("chat", true)?;
+        build_binary("client-fltk", Profile::Release)?;
+        build_binary("chat", Profile::Release)?;
     }
     if includes("web") || includes("calls") || includes("sign-in") {
         BROWSERS.require()?;
-        web::build(Profile::Release, &[])?;
+        web::build(web::Profile::Release, &[])?;
         web::install_packages()?;
     }
     let mentions = |word: &str| args.args.iter().any(|arg| arg.to_string_lossy().contains(word));
@@ -40,12 +40,12 @@ pub(crate) fn run(args: &ForwardedArgs) -> Result<()> {
     if wants_synapse && let Err(error) = python_in("synapse", &SYNAPSE_PACKAGES) {
         println!("cannot install Synapse: {error:#}");
     }
-    run_tool("bench", true, &args.args)
+    run_tool("bench", Profile::Release, &args.args)
 }
 
 /// Measures the static server of the packages. It cannot preload a library, so the benchmarks with slow disks do not work.
 fn run_packaged(args: &[OsString]) -> Result<()> {
     let programs = Processor::host()?.build_server()?;
-    let mut bench = Command::new(build_binary("bench", true)?);
+    let mut bench = Command::new(build_binary("bench", Profile::Release)?);
     steps::run("bench", bench.env("SAMIRA_TEST_PROGRAMS", programs).args(args))
 }

@@ -80,16 +80,37 @@ pub(crate) fn files_in(directory: &Path) -> Result<Vec<PathBuf>> {
     Ok(files)
 }
 
+/// A profile of the workspace's `Cargo.toml`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Profile {
+    /// The quickest to build.
+    Dev,
+    /// Optimises the crates in which tests spend their time.
+    Test,
+    Release,
+}
+
+impl Profile {
+    /// The argument that makes cargo use it.
+    pub(crate) fn flag(self) -> &'static str {
+        match self {
+            Self::Dev => "--profile=dev",
+            Self::Test => "--profile=test",
+            Self::Release => "--profile=release",
+        }
+    }
+}
+
 /// Builds one program, and returns its path.
 ///
 /// # Errors
 /// When the build fails. The compiler has then printed the reason.
-pub(crate) fn build_binary(binary: &str, release: bool) -> Result<PathBuf> {
+pub(crate) fn build_binary(binary: &str, profile: Profile) -> Result<PathBuf> {
     let mut command = cargo();
     // `--workspace` gives the dependencies the same features as in the tests. Otherwise many would be built again.
-    command.args(["build", "--workspace", "--bin", binary]);
-    if release {
-        command.args(["--release", "--features=node-base/test-switches"]);
+    command.args(["build", "--workspace", "--bin", binary, profile.flag()]);
+    if profile == Profile::Release {
+        command.arg("--features=node-base/test-switches");
     }
     built(&mut command, binary)
 }
@@ -134,10 +155,14 @@ pub(crate) struct ForwardedArgs {
 ///
 /// # Errors
 /// When a build fails, or the program ends with an error.
-pub(crate) fn run_tool<A: AsRef<OsStr>>(program: &str, release: bool, args: impl IntoIterator<Item = A>) -> Result<()> {
+pub(crate) fn run_tool<A: AsRef<OsStr>>(
+    program: &str,
+    profile: Profile,
+    args: impl IntoIterator<Item = A>,
+) -> Result<()> {
     let mut needed = cargo();
-    needed.args(["build", "--package", "diskfaults", "--package", "clockfaults"]).args(release.then_some("--release"));
+    needed.args(["build", "--package", "diskfaults", "--package", "clockfaults", profile.flag()]);
     run("cargo build", &mut needed)?;
-    build_binary("node", release)?;
-    run(program, Command::new(build_binary(program, release)?).args(args))
+    build_binary("node", profile)?;
+    run(program, Command::new(build_binary(program, profile)?).args(args))
 }

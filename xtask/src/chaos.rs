@@ -2,9 +2,10 @@
 
 use anyhow::Result;
 
-use crate::cargo::{ForwardedArgs, run_tool};
+use crate::cargo::{ForwardedArgs, Profile, run_tool};
 
 pub(crate) fn run(args: &ForwardedArgs) -> Result<()> {
     let (ours, theirs): (Vec<_>, Vec<_>) = args.args.iter().partition(|arg| *arg == "--release");
-    run_tool("chaos", !ours.is_empty(), theirs)
+    let profile = if ours.is_empty() { Profile::Test } else { Profile::Release };
+    run_tool("chaos", profile, theirs)
 }

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use anyhow::{Result, bail, ensure};
 
-use crate::cargo::build_binary;
+use crate::cargo::{Profile, build_binary};
 use crate::system::DESKTOP;
 use crate::{cluster, steps};
 
@@ -35,7 +35,8 @@ pub(crate) fn run(args: &Args) -> Result<()> {
         None => local(&args.cluster, &args.profile)?,
     };
     DESKTOP.require()?;
-    let client = build_binary("client-fltk", args.release)?;
+    let profile = if args.release { Profile::Release } else { Profile::Dev };
+    let client = build_binary("client-fltk", profile)?;
     steps::run("client-fltk", Command::new(client).args(given).args(&args.more))
 }
 

@@ -24,9 +24,9 @@ use rustix::process::Signal;
 
 use self::node::Node;
 use self::page::PageBuild;
-use crate::cargo;
+use crate::cargo::{Profile, build_binary};
 use crate::steps::{heading, timed};
-use crate::web::Profile;
+use crate::web;
 
 /// Interval between status requests.
 const REFRESH: Duration = Duration::from_secs(1);
@@ -124,8 +124,9 @@ struct Programs {
 /// Builds the server. The build of the browser client begins at the same time, and goes on afterwards.
 fn build(release: bool) -> Result<Programs> {
     println!("Building the server and the browser client. The first time, this takes 5 to 15 minutes on two cores.");
-    let page = PageBuild::start(if release { Profile::Release } else { Profile::Quick });
-    let server = timed("server", || cargo::build_binary("node", release))?;
+    let page = PageBuild::start(if release { web::Profile::Release } else { web::Profile::Quick });
+    let profile = if release { Profile::Release } else { Profile::Dev };
+    let server = timed("server", || build_binary("node", profile))?;
     heading("cluster");
     Ok(Programs { server, page: Some(thread::spawn(|| page?.finish())) })
 }

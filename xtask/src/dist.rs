@@ -23,6 +23,10 @@ pub(crate) const CHECKSUMS: &str = "SHA256SUMS";
 const CARGO_DEB: &str = "3.8.0";
 const CARGO_CYCLONEDX: &str = "0.5.10";
 
+/// The files and directories from which cargo reads the dependencies.
+const WORKSPACE: [&str; 9] =
+    ["Cargo.lock", "Cargo.toml", "client-fltk", "node", "proto", "snapshots", "tests", "wire", "xtask"];
+
 const SERVER_FILES: [&str; 3] = ["usr/bin/samira-node", "usr/bin/samira-chat", "usr/share/man/man1/samira-node.1.gz"];
 const EXAMPLE: &str = "usr/share/doc/samira/server.example.toml";
 const DESKTOP_FILES: [&str; 3] = [
@@ -226,12 +230,15 @@ fn check_installation(package: &Path, expected: &[&str], processor: Processor) -
 /// other features enable.
 fn write_sbom(directory: &str, target: &str, to: &Path) -> Result<()> {
     let program = tool("cargo-cyclonedx", CARGO_CYCLONEDX, &["cyclonedx", "--version"])?;
+    // The tool writes a file beside the manifest of every crate. In the real tree, that would cause a rebuild.
+    let copy = root().join("target/dist/stage/sources");
+    empty_directory(&copy)?;
+    run("cp", Command::new("cp").arg("--recursive").args(WORKSPACE).arg(&copy).current_dir(root()))?;
+
     let mut sbom = in_workspace(Command::new(program));
     sbom.args(["cyclonedx", "--format=json", "--spec-version=1.5", "--no-build-deps", "--override-filename=dist-sbom"]);
-    let directory = root().join(directory);
+    let directory = copy.join(directory);
     step("SBOM", sbom.args(["--target", target, "--manifest-path"]).arg(directory.join("Cargo.toml")))?;
     fs::copy(directory.join("dist-sbom.json"), to).context("cargo-cyclonedx has written no SBOM")?;
-    // The tool writes a file beside the manifest of every crate in the workspace.
-    let remove = [".", "-name", "target", "-prune", "-o", "-name", "dist-sbom.json", "-exec", "rm", "{}", "+"];
-    run("find", Command::new("find").current_dir(root()).args(remove))
+    Ok(())
 }

@@ -10,7 +10,7 @@ use std::process::Command;
 use anyhow::{Context, Result};
 use rig::firmware::{self, EMULATED, ESP32C3, MICROBIT};
 
-use crate::cargo::{build_binary, cargo, root, run_tool};
+use crate::cargo::{Profile, build_binary, cargo, root, run_tool};
 use crate::set_up::{BARE_METAL, add_target, boards};
 use crate::size::Memory;
 use crate::steps::step;
@@ -53,8 +53,8 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     boards()?;
     firmware::build_examples()?;
     if args.run {
-        build_binary("chat", false)?;
-        return run_tool::<&str>("sensor-scenario", false, []);
+        build_binary("chat", Profile::Test)?;
+        return run_tool::<&str>("sensor-scenario", Profile::Test, []);
     }
     for program in ["sensor", "echo"].map(firmware::example) {
         println!("For QEMU:         {} ({} bytes of flash)", program.display(), Memory::of(&program)?.flash);

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
-use crate::cargo::{cargo, empty_directory, root, run_tool, target_dir};
+use crate::cargo::{Profile, cargo, empty_directory, root, run_tool, target_dir};
 use crate::set_up::tool;
 use crate::steps::{output, step};
 
@@ -43,7 +43,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
         return Ok(());
     }
     if args.target.as_deref().is_none_or(|name| name == HTTP) {
-        run_tool("http-fuzz", false, [args.seconds.to_string()])?;
+        run_tool("http-fuzz", Profile::Test, [args.seconds.to_string()])?;
         if args.target.is_some() {
             return Ok(());
         }

@@ -52,7 +52,7 @@ pub(crate) fn prepare() -> Result<()> {
 /// # Errors
 /// When a build or the test fails.
 pub(crate) fn test_upgrade(page: Profile) -> Result<()> {
-    web::run_tests(page, &[root().join("tests/web/upgrade/upgrade.js")])
+    web::run_tests(page, &["upgrade.js", "public_site.js"].map(|file| root().join("tests/web/upgrade").join(file)))
 }
 
 fn cargo_in(directory: &Path, target_dir: &Path) -> Command {

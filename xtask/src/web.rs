@@ -7,7 +7,7 @@ use std::process::Command;
 use anyhow::{Result, ensure};
 use rig::child::die_with_parent;
 
-use crate::cargo::{Background, build_binary, cargo, files_in, root, target_dir};
+use crate::cargo::{self, Background, build_binary, cargo, files_in, root, target_dir};
 use crate::po;
 use crate::set_up::{add_target, try_conda};
 use crate::steps::step;
@@ -179,9 +179,9 @@ pub(crate) fn test(profile: Profile, filters: &[String]) -> Result<()> {
 /// Builds the page and the programs, and runs these test files.
 pub(crate) fn run_tests(profile: Profile, tests: &[PathBuf]) -> Result<()> {
     for program in ["node", "chat", "client-fltk"] {
-        build_binary(program, false)?;
+        build_binary(program, cargo::Profile::Test)?;
     }
-    step("clock faults", cargo().args(["build", "--package", "clockfaults"]))?;
+    step("clock faults", cargo().args(["build", "--package", "clockfaults", cargo::Profile::Test.flag()]))?;
     po::write_pseudo_languages()?;
     build(profile, &TEST_FEATURES)?;
     // This `node` is Node.js.

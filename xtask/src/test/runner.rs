@@ -18,7 +18,7 @@ use rig::child::die_with_parent;
 use rig::wait::{now, wait_for};
 
 use super::suite::Suite;
-use crate::cargo::{artifacts, root, target_dir};
+use crate::cargo::{Profile, artifacts, root, target_dir};
 use crate::steps::output;
 
 const TIMEOUT: Duration = Duration::from_secs(600);
@@ -52,7 +52,7 @@ pub(super) fn compared_goldens() -> PathBuf {
 /// Builds the tests and the programs that they start with this `cargo build`, and lists the tests.
 pub(super) fn build(mut cargo: Command) -> Result<Vec<Test>> {
     let mut tests = Vec::new();
-    for artifact in artifacts(cargo.args(["--lib", "--bins", "--tests"]))? {
+    for artifact in artifacts(cargo.args(["--lib", "--bins", "--tests", Profile::Test.flag()]))? {
         let Some(program) = artifact.executable.filter(|_| artifact.profile.test) else { continue };
         let package = package_name(&artifact.package_id);
         let directory = artifact.manifest_path.with_file_name("");
