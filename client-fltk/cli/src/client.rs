@@ -379,7 +379,7 @@ impl Client {
         conversation: u64,
         number: u64,
     ) -> Result<Option<client_core::model::Message>, CliError> {
-        match self.ask(Command::History { conversation, before: number.saturating_add(1), limit: 1 })? {
+        match self.ask(Command::message(conversation, number))? {
             Answer::Messages { messages, .. } => Ok(messages.into_iter().find(|message| message.number == number)),
             _ => Err(unexpected_answer()),
         }

@@ -417,11 +417,15 @@ fn send(
             client.connect_unless(is_known)?;
         }
     }
-    // Only a server knows all members of a room, so even a queued message asks for a name that this device does not know.
-    let has_unknown_mention = client.conversation(who).is_ok_and(|found| {
-        found.room.is_some() && !mentions::resolve(&client.model, found.id, &text, &[]).unreached.is_empty()
-    });
-    if has_unknown_mention || !queue && (reply_to.is_some() || mention_signs(&text).next().is_some()) {
+    let needs_server = if queue {
+        // Only a server knows all members of a room, so even a queued message asks for a name that this device does not know.
+        client.conversation(who).is_ok_and(|found| {
+            found.room.is_some() && !mentions::resolve(&client.model, found.id, &text, &[]).unreached.is_empty()
+        })
+    } else {
+        reply_to.is_some() || mention_signs(&text).next().is_some()
+    };
+    if needs_server {
         client.connect_unless(true)?;
     }
     let to = match reply_to {

@@ -9,6 +9,7 @@ use client_core::app::describe::alarms::about;
 use client_core::command::{Answer, Command, Ticket};
 use client_core::model::alarm::Alarm;
 use client_core::model::{Conversation, Delta, Exposure, Link, LinkState, Message, Revision, Room, is_orphaned};
+use client_core::roll_call::alarm_text;
 use client_core::sanitize::for_line;
 use wire::v2::Code;
 use wire::v2::event::OwnedEdited;
@@ -296,10 +297,9 @@ impl Tail<'_> {
             for command in client.people_requests([latest.sender, latest.by]) {
                 self.ask(client, command)?;
             }
-            let history = Command::History { conversation: *room, before: latest.number + 1, limit: 1 };
-            let text = match self.ask(client, history)? {
+            let text = match self.ask(client, Command::message(*room, latest.number))? {
                 Some(Answer::Messages { messages, .. }) => {
-                    messages.first().and_then(|message| alarm::show::text(latest, message))
+                    messages.first().and_then(|message| alarm_text(latest, message)).map(str::to_owned)
                 }
                 _ => None,
             };

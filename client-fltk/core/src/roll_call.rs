@@ -1,9 +1,10 @@
 //! Roll calls: joining their pages, and the CSV file (RFC 4180) for the records of a school or a ship.
 
 use chrono::{DateTime, Local, SecondsFormat};
+use wire::v2::alarm::without_prefix;
 
-use crate::model::Model;
 use crate::model::alarm::{Alarm, AlarmAnswer, RollCall, RollCallEntry};
+use crate::model::{Message, Model};
 
 const HEADER: [&str; 10] =
     ["kind", "room", "raised_at", "name", "username", "answer", "delay_s", "answered_by", "unreachable", "text"];
@@ -76,6 +77,15 @@ fn sort(people: &mut [RollCallEntry]) {
         };
         (urgency, entry.person.nickname.to_lowercase(), entry.person.user)
     });
+}
+
+/// What an alarm's message says; `None` if `message` is deleted, or is another one.
+#[must_use]
+pub fn alarm_text<'m>(alarm: &Alarm, message: &'m Message) -> Option<&'m str> {
+    if message.deleted || message.number != alarm.number {
+        return None;
+    }
+    Some(without_prefix(&message.text, alarm.drill))
 }
 
 /// Formats the roll call of an alarm in `room`, with a header line and one line for each person. `text` is what the alarm's

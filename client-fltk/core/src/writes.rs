@@ -321,6 +321,12 @@ impl Command {
         Self::read(Request::RollCall(request::ReadRollCall { conversation, after }))
     }
 
+    /// Fetches the message with this number. If that is deleted, the answer holds an earlier message, or none.
+    #[must_use]
+    pub fn message(conversation: u64, number: u64) -> Self {
+        Self::History { conversation, before: number.saturating_add(1), limit: 1 }
+    }
+
     /// Lists up to `limit` people whose names match a pattern, after the first `skip`.
     #[must_use]
     pub fn find_people(pattern: &str, skip: u64, limit: u64) -> Self {

@@ -167,7 +167,7 @@ fn fetch_text_and_names(client: &mut Client, room: u64, alarm: &Alarm) -> Option
     } else {
         client.model.conversations.get(&room)?.messages.get(&alarm.number)?.clone()
     };
-    show::text(alarm, &message)
+    client_core::roll_call::alarm_text(alarm, &message).map(str::to_owned)
 }
 
 fn print_csv(client: &mut Client, room: Option<&str>, out: &mut Output) -> Result<(), CliError> {

@@ -2,11 +2,10 @@
 
 use client_core::app::describe::alarms;
 use client_core::app::strings;
+use client_core::model::Model;
 use client_core::model::alarm::{Alarm, AlarmAnswer, AlarmMode};
-use client_core::model::{Message, Model};
 use client_core::sanitize::{for_line, for_terminal};
 use client_native::env::Clock;
-use wire::v2::alarm::without_prefix;
 
 use crate::json;
 use crate::output::{CHAT, Output};
@@ -33,14 +32,6 @@ pub(super) fn answer(answer: Option<AlarmAnswer>) -> &'static str {
         Some(AlarmAnswer::OnIt) => "on it",
         None => "no answer",
     }
-}
-
-/// What an alarm's message says; `None` if it is deleted, or is another message.
-pub(crate) fn text(alarm: &Alarm, message: &Message) -> Option<String> {
-    if message.deleted || message.number != alarm.number {
-        return None;
-    }
-    Some(without_prefix(&message.text, alarm.drill).to_owned())
 }
 
 fn is_ringing(model: &Model, alarm: &Alarm) -> bool {

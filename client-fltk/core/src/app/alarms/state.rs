@@ -219,8 +219,7 @@ impl Alarms {
                 seen.text = Some(text_of(message));
             } else if seen.text.is_none() && !seen.has_asked_for_text {
                 seen.has_asked_for_text = true;
-                let history = Command::History { conversation: room, before: alarm.number + 1, limit: 1 };
-                self.text_requests.add(history, room, out);
+                self.text_requests.add(Command::message(room, alarm.number), room, out);
             }
             let is_pending = cx.model.own_answer(room, alarm.number).is_some_and(|own| !own.is_stored);
             seen.answer_pending_ms = is_pending.then(|| seen.answer_pending_ms.unwrap_or(cx.now_ms));

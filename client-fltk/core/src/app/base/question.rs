@@ -39,6 +39,8 @@ pub enum Question {
     LogOut {
         /// Number of messages that were not sent yet.
         unsent: usize,
+        /// Number of conversations with a draft.
+        drafts: usize,
         /// Number of conversations that are on this device alone.
         local_only: usize,
         /// True if the device cannot revoke its token.
@@ -133,18 +135,18 @@ impl Question {
             Self::DiscardInput { may_save: true, .. } => {
                 Wording { save: Some(strings::SAVE.tr()), ..discard(strings::SAVE_CHANGES_PROMPT) }
             }
-            Self::LogOut { unsent, local_only, is_offline } => {
-                plain(Bilingual::of(|| log_out_text(unsent, local_only, is_offline)), strings::LOG_OUT)
+            Self::LogOut { unsent, drafts, local_only, is_offline } => {
+                plain(Bilingual::of(|| log_out_text(unsent, drafts, local_only, is_offline)), strings::LOG_OUT)
             }
             Self::Quit(loss) => plain(loss.question().into(), strings::QUIT_ANYWAY),
         }
     }
 }
 
-fn log_out_text(unsent: usize, local_only: usize, is_offline: bool) -> String {
-    match (unsent, local_only) {
-        (0, 0) if is_offline => strings::LOG_OUT_OFFLINE_PROMPT.to_string(),
-        (0, 0) => strings::LOG_OUT_PROMPT.to_string(),
-        _ => strings::log_out_loss_prompt(unsent as u64, local_only as u64),
+fn log_out_text(unsent: usize, drafts: usize, local_only: usize, is_offline: bool) -> String {
+    match (unsent, drafts, local_only) {
+        (0, 0, 0) if is_offline => strings::LOG_OUT_OFFLINE_PROMPT.to_string(),
+        (0, 0, 0) => strings::LOG_OUT_PROMPT.to_string(),
+        _ => strings::log_out_loss_prompt(unsent as u64, drafts as u64, local_only as u64),
     }
 }

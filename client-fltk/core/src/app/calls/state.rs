@@ -275,8 +275,7 @@ impl CallsPart {
             return;
         }
         if !cx.device.has_webrtc {
-            let has_room_call = model.room(conversation).is_some() && !self.machine.in_room(conversation).is_empty();
-            let goal = if has_room_call { Goal::Join } else { Goal::Start };
+            let goal = if self.has_room_call(conversation, model) { Goal::Join } else { Goal::Start };
             self.handoff = Some(Handoff::open(conversation, goal, cx, out));
             return;
         }

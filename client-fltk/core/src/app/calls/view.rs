@@ -156,9 +156,9 @@ impl CallsPart {
         })
     }
 
-    /// Whether anybody is in a call in this room.
-    pub(in crate::app) fn has_room_call(&self, room: u64) -> bool {
-        !self.machine.in_room(room).is_empty()
+    /// Whether this conversation is a room, and anybody is in a call in it.
+    pub(in crate::app) fn has_room_call(&self, conversation: u64, model: &Model) -> bool {
+        model.room(conversation).is_some() && !self.machine.in_room(conversation).is_empty()
     }
 
     pub(in crate::app) fn room_bar(&self, room: u64, cx: Context<'_>) -> Option<RoomCallBar> {

@@ -489,8 +489,7 @@ impl Chat {
             let was_asked =
                 || self.missing_quotes.contains_key(&number) || self.quotes.purposes().any(|&it| it == number);
             if is_needed && !was_asked() {
-                let just_that = Command::History { conversation: self.id, before: number.saturating_add(1), limit: 1 };
-                self.quotes.add(just_that, number, out);
+                self.quotes.add(Command::message(self.id, number), number, out);
             }
         }
     }

@@ -139,7 +139,8 @@ impl App {
         let in_outbox = self.model.outbox.values().filter(|outgoing| outgoing.write.is_send()).count();
         let composers = &self.session.workspace.composers;
         self.out.act(Action::Ask(Question::LogOut {
-            unsent: in_outbox + composers.waiting_count() + composers.draft_count() + self.device.waiting_recordings,
+            unsent: in_outbox + composers.waiting_count() + self.device.waiting_recordings,
+            drafts: composers.draft_count(),
             local_only: self.model.orphaned().count(),
             is_offline: self.model.link.state != LinkState::Online && !self.is_logged_out(),
         }));

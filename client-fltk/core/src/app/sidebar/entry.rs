@@ -105,7 +105,7 @@ impl SidebarView<'_> {
     }
 
     fn call(self, id: u64) -> Option<String> {
-        let has_call = self.cx.model.room(id).is_some() && self.calls?.has_room_call(id);
+        let has_call = self.calls?.has_room_call(id, self.cx.model);
         has_call.then(|| strings::CALL_IN_PROGRESS.to_string())
     }
 

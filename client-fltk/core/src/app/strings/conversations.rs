@@ -76,7 +76,7 @@ pub fn send_in_parts_prompt(count: u64) -> String {
     tr_plural!(count, "Too long. Send it in {count} part?", "Too long. Send it in {count} parts?")
 }
 
-pub fn log_out_loss_prompt(unsent: u64, local_only: u64) -> String {
+pub fn log_out_loss_prompt(unsent: u64, drafts: u64, local_only: u64) -> String {
     let mut sentences = Vec::new();
     if unsent > 0 {
         sentences.push(tr_plural!(
@@ -84,6 +84,9 @@ pub fn log_out_loss_prompt(unsent: u64, local_only: u64) -> String {
             "{count} message not sent yet would be lost.",
             "{count} messages not sent yet would be lost."
         ));
+    }
+    if drafts > 0 {
+        sentences.push(tr_plural!(drafts, "{count} draft would be lost.", "{count} drafts would be lost."));
     }
     if local_only > 0 {
         sentences.push(local_conversations_lost(local_only));

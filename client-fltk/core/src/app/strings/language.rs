@@ -31,7 +31,8 @@ pub fn not_a_translation_file(error: &CatalogueError) -> String {
         CatalogueError::Syntax(SyntaxError { line }) => {
             tr!("This is not a translation file in the PO format, or it is damaged in line {line}.", line)
         }
-        CatalogueError::TooLarge | CatalogueError::PluralForms => {
+        CatalogueError::TooLarge => tr!("This file is too large to be a translation."),
+        CatalogueError::PluralForms => {
             tr!("This is not a translation file in the PO format, or its header has no valid Plural-Forms.")
         }
     }

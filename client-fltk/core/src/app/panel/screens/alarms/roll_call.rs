@@ -1,7 +1,5 @@
 //! The live list of who has answered an alarm, and the question before it is ended.
 
-use wire::v2::alarm::without_prefix;
-
 use crate::app::base::{Cmd, Output, Reply, Request};
 use crate::app::context::Context;
 use crate::app::describe::{Avatar, rooms};
@@ -12,7 +10,7 @@ use crate::app::strings;
 use crate::command::{Answer, Command};
 use crate::icon::Icon;
 use crate::model::alarm::{self, Alarm, AlarmAnswer, RollCallEntry};
-use crate::model::{Delta, Model, Person, Role};
+use crate::model::{Delta, Message, Model, Person, Role};
 use crate::roll_call::{self, Pages, Progress};
 
 /// Milliseconds from a complete list to the next request. Answers are not pushed, because a large room has thousands.
@@ -51,6 +49,9 @@ pub(in crate::app::panel) struct RollCall {
     /// Why the last request has failed.
     failure: Option<String>,
     section_rows_max: usize,
+    /// The message of an alarm that is too old to be in the model. The CSV file has its text.
+    fetched_message: Option<Message>,
+    message_request: Request,
 }
 
 struct List {
@@ -85,6 +86,8 @@ impl RollCall {
             stale_at_ms: None,
             failure: None,
             section_rows_max: SECTION_STEP,
+            fetched_message: None,
+            message_request: Request::default(),
         }
     }
 
@@ -99,13 +102,22 @@ impl RollCall {
         Some((alarm, self.list.as_ref().filter(|list| list.content.number == alarm.number)?))
     }
 
+    /// The message with which an alarm was raised.
+    fn message<'a>(&'a self, alarm: &Alarm, model: &'a Model) -> Option<&'a Message> {
+        let loaded = model.conversations.get(&self.room)?.messages.get(&alarm.number);
+        loaded.or(self.fetched_message.as_ref().filter(|message| message.number == alarm.number))
+    }
+
     fn ask_for_first_page(&mut self, model: &Model, out: &mut Output) {
         self.pages = Pages::default();
         self.next_poll_ms = None;
         self.asked_for = self.alarm(model);
-        if self.asked_for.is_some() {
-            self.request.ask(Command::roll_call(self.room, 0), out);
+        let Some(alarm) = self.asked_for else { return };
+        // The message is asked for first, so that it is here when the list can be saved.
+        if self.message(&alarm, model).is_none() {
+            self.message_request.ask(Command::message(self.room, alarm.number), out);
         }
+        self.request.ask(Command::roll_call(self.room, 0), out);
     }
 
     fn handle_page(&mut self, page: alarm::RollCall, now_ms: u64, out: &mut Output) {
@@ -231,6 +243,9 @@ impl Page for RollCall {
     }
 
     fn handle_reply(&mut self, reply: &mut Reply, cx: Context<'_>, out: &mut Output) -> Option<Event> {
+        if let Some(Ok(Answer::Messages { messages, .. })) = self.message_request.claim(reply) {
+            self.fetched_message = messages.into_iter().next();
+        }
         match self.request.claim(reply)? {
             Ok(Answer::RollCall(page)) => self.handle_page(*page, cx.now_ms, out),
             outcome => {
@@ -270,8 +285,8 @@ impl Update for RollCall {
             Input::ShowMore => self.section_rows_max += SECTION_STEP,
             Input::SaveCsv => {
                 let (alarm, list) = self.shown(cx.model)?;
-                let message = cx.model.conversations.get(&self.room)?.messages.get(&alarm.number);
-                let text = message.map_or("", |message| without_prefix(&message.text, alarm.drill));
+                let message = self.message(&alarm, cx.model);
+                let text = message.and_then(|message| roll_call::alarm_text(&alarm, message)).unwrap_or_default();
                 let csv = roll_call::to_csv(cx.model, self.room, &alarm, text, &list.content.people);
                 out.push(Cmd::SaveText {
                     name: roll_call::file_name(&alarm),
