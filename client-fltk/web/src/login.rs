@@ -3,7 +3,7 @@
 use client_core::app::login::{Input, LoginField};
 use client_core::app::{Msg, Page};
 
-use crate::browser::{asset_url, listen, preferences};
+use crate::browser::{asset_url, listen, preferences, session_storage};
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
 use crate::media::is_touch;
@@ -168,9 +168,12 @@ fn alternatives(ui: Ui) -> AnyView {
 /// They are stored at no other time, and are erased by a login, because the next user of a shared computer would find them.
 pub(crate) fn keep_names_across_language_change(ui: Ui) {
     let store = |is_kept: bool| {
-        let Ok(Some(storage)) = window().session_storage() else { return };
         for field in [USERNAME, NICKNAME] {
-            _ = if is_kept { storage.set_item(field.id, &field.value()) } else { storage.remove_item(field.id) };
+            if is_kept {
+                session_storage::set(field.id, &field.value());
+            } else {
+                session_storage::remove(field.id);
+            }
         }
     };
     listen(&window(), "pagehide", move |_| store(ui.with(|app| app.device.languages.is_pending())));
@@ -184,7 +187,7 @@ pub(crate) fn keep_names_across_language_change(ui: Ui) {
 
 /// What a field held before that reload.
 fn kept_text(field: Field) -> Option<String> {
-    window().session_storage().ok()??.get_item(field.id).ok()?
+    session_storage::get(field.id)
 }
 
 /// Fills in the known user name, and focuses the first empty field.

@@ -13,7 +13,7 @@ use web_sys::SharedWorker;
 use web_worker::{Connection, Stop, Update};
 
 use crate::browser::certificate::Certificate;
-use crate::browser::{self, listen, preferences};
+use crate::browser::{self, listen, preferences, session_storage};
 use crate::leptos::prelude::*;
 use crate::strings;
 use crate::ui::Ui;
@@ -156,10 +156,7 @@ impl Session {
                 _ = window().open_with_url_and_target_and_features(&url, "_blank", "noopener,noreferrer")
             }
             Cmd::Redirect(url, kept) => {
-                _ = window()
-                    .session_storage()
-                    .ok()??
-                    .set_item(SIGN_IN, &format!("{} {kept}", self.is_shared.get_untracked()));
+                session_storage::set(SIGN_IN, &format!("{} {kept}", self.is_shared.get_untracked()));
                 _ = window().location().assign(&url);
             }
             Cmd::SaveTheme(theme) => preferences::set(preferences::THEME, theme.name()),
@@ -234,10 +231,9 @@ fn returned(session: Session) -> Option<Msg> {
             .map(String::from)
     };
     let state = value("state=")?;
-    let storage = window().session_storage().ok()??;
-    let stored = storage.get_item(SIGN_IN).ok()?.unwrap_or_default();
+    let stored = session_storage::get(SIGN_IN).unwrap_or_default();
     let (is_shared, kept) = stored.split_once(' ').unwrap_or_default();
-    _ = storage.remove_item(SIGN_IN);
+    session_storage::remove(SIGN_IN);
     browser::history::set_url("/");
     if is_shared == "true" {
         session.set_shared(true);

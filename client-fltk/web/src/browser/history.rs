@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use client_core::app::{App, Destination, Msg, Page, Place, Route, Screen};
 
-use super::listen;
+use super::{listen, session_storage};
 use crate::leptos::prelude::*;
 use crate::question;
 use crate::ui::Ui;
@@ -141,18 +141,17 @@ pub(crate) fn follow(ui: Ui, is_shared: RwSignal<bool>) {
         }
     });
     listen(&window(), "pagehide", move |_| {
-        let Ok(Some(storage)) = window().session_storage() else { return };
         let is_searching = ui.with(|app| matches!(app.panel().screen(), Some(Screen::Search(_))));
         let is_kept = is_searching && !is_shared.get_untracked();
-        _ = ui.with(|app| storage.set_item(SEARCH, if is_kept { &app.cx().cache.searched } else { "" }));
+        ui.with(|app| session_storage::set(SEARCH, if is_kept { &app.cx().cache.searched } else { "" }));
         let positions = ui.with(App::positions);
-        _ = storage.set_item(POSITIONS, &serde_json::to_string(&positions).unwrap_or_default());
+        session_storage::set(POSITIONS, &serde_json::to_string(&positions).unwrap_or_default());
     });
 }
 
 /// Returns the input that restores the scroll positions and the search text from before a reload.
 pub(crate) fn restored() -> Msg {
-    let kept = |key| window().session_storage().ok()??.get_item(key).ok()?;
-    let positions = kept(POSITIONS).and_then(|json| serde_json::from_str(&json).ok());
-    Msg::Restore { positions: positions.unwrap_or_default(), searched: kept(SEARCH).unwrap_or_default().into() }
+    let positions = session_storage::get(POSITIONS).and_then(|json| serde_json::from_str(&json).ok());
+    let searched = session_storage::get(SEARCH).unwrap_or_default();
+    Msg::Restore { positions: positions.unwrap_or_default(), searched: searched.into() }
 }

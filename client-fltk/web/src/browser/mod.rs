@@ -10,6 +10,7 @@ pub(crate) mod install;
 pub(crate) mod language;
 pub(crate) mod preferences;
 pub(crate) mod push;
+pub(crate) mod session_storage;
 pub(crate) mod window;
 
 use js_sys::Reflect;
