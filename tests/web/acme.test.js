@@ -9,44 +9,16 @@ import { connect as connectTcp } from "node:net";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { test } from "node:test";
-import { connect } from "node:tls";
 
 import { defer, program, run, send, startBrowser, temporaryDirectory, waitFor } from "./harness.js";
-import { ROUTER, addServer, enterLan, setNames, startServers } from "./support/lan.js";
-import { startPebble } from "./support/pebble.js";
+import { NAME, serial, sharedSerial, startSite } from "./support/acme.js";
+import { ROUTER, addServer, enterLan } from "./support/lan.js";
 import { converse, enterGeneral, invite, publicCa } from "./support/site.js";
 
 await enterLan();
 
-const NAME = "chat.example.org";
 const read = (path) => readFile(new URL(`../../${path}`, import.meta.url), "utf8");
-const [PORTS, OWN_URL] = Array.from((await read("docs/operations/public-certificate.md")).matchAll(/```toml(.*?)```/gs), ([, block]) => block);
 const QUICK_RETRY = { SAMIRA_TEST_ACME_BACKOFF_MS: 500 };
-
-/** Starts a CA and servers. For the CA, the shared name leads to the last one. */
-async function startSite(t, count, { env, ownNames, more = "", ...options } = {}) {
-  const pebble = await startPebble(t, ROUTER, options);
-  const settings = ({ name }) => `${PORTS}outbound_ca = "${pebble.apiRoot}"\n${more}${ownNames ? OWN_URL.replace("n1", name) : ""}`;
-  const servers = await startServers(t, count, settings, env);
-  const names = servers.flatMap((server) => [[server, NAME], [server, `${server.name}.${NAME}`]]);
-  await setNames(names);
-  for (const [{ ip }, name] of names) await pebble.setAddress(name, ip);
-  const enable = () => servers.at(-1).command("web", "acme", "enable", "--agree-tos", "--name", NAME, "--directory", pebble.directory, "--yes");
-  return { pebble, servers, enable };
-}
-
-/** The serial number of the certificate that a server presents for a name, if `root` vouches for it. */
-async function serial({ ip }, root, servername = NAME) {
-  const socket = connect({ host: ip, port: 5555, servername, ca: await readFile(root), ALPNProtocols: ["http/1.1"] });
-  return once(socket, "secureConnect").then(() => socket.getPeerCertificate().serialNumber, () => {}).finally(() => socket.destroy());
-}
-
-function sharedSerial(servers, root, name) {
-  return waitFor("one certificate on all servers", async () => {
-    const [first, ...others] = await Promise.all(servers.map((server) => serial(server, root, name)));
-    return others.every((other) => other === first) && first;
-  });
-}
 
 /** Fails if a data directory or a backup has these bytes, or a log has anything as long as a key. */
 async function assertNowhere(servers, secret) {

@@ -12,7 +12,7 @@ import { generateKeyPair } from "jose";
 import { Client, PASSWORD, PHONE, conversations, defer, logIn, look, passwordHash, program, signUp, startBrowser, startCluster, temporaryDirectory, waitFor } from "./harness.js";
 import { startWindow } from "./support/desktop.js";
 import { enterLan, setNames } from "./support/lan.js";
-import { ENROLMENT_NEEDED, OTP_NEEDED, PASSWORD_NEEDED, WRONG, account, bind, button, enter, newChat, otp, signIn } from "./support/sign_in.js";
+import { ENROLMENT_NEEDED, OTP_NEEDED, PASSWORD_NEEDED, WRONG, account, authorize, bind, button, enter, newChat, otp, signIn } from "./support/sign_in.js";
 import { BASE, SECRET, makeFiles, startProvider, startSamba, startSlapd } from "./support/sources.js";
 
 await enterLan();
@@ -151,14 +151,6 @@ test("OpenID Connect", async (t) => {
   await provider.set(node, { days: 5 });
   const browser = await startBrowser(t, { roots: [file("ca")] });
   const page = await browser.open(cluster.url);
-  const authorize = async (name, meanwhile) => {
-    await button(page, "Log in").click();
-    await page.locator("[name=login]").fill(name);
-    await meanwhile?.();
-    await page.locator("[name=password]").fill("x");
-    await button(page, "Sign-in").click();
-    await button(page, "Continue").click();
-  };
   await page.getByText("Log in with Acme ID").waitFor();
   await look(page, "provider");
 
@@ -166,7 +158,7 @@ test("OpenID Connect", async (t) => {
     const { last_log } = await node.command("status");
     await page.goto(`${cluster.url}/?code=stolen&state=forged`);
     await page.getByText("not started in this tab").waitFor();
-    await authorize("guest");
+    await authorize(page, "guest");
     await page.getByText("may not use this chat").waitFor();
     const client = await Client.connect(t, first);
     const forgeries = [[{ nonce: "x" }, /nonce/], [{ iss: "https://x" }, /issuer/], [{ aud: "x" }, /audience/], [{ azp: "x" }, /another client/], [{ exp: 1 }, /expired/], [{ sub: "ann" }, /subject/]];
@@ -184,7 +176,7 @@ test("OpenID Connect", async (t) => {
   await t.test("a login survives new keys and the death of its node, and links the other clients", async (t) => {
     provider.forged = undefined;
     await Promise.all([provider.rotateKeys(), browser.context.clearCookies(), page.evaluate(() => navigator.serviceWorker.ready)]);
-    await authorize("ann", () => first.kill());
+    await authorize(page, "ann", () => first.kill());
     await enter(page, "Username for this chat", "annie");
     await button(page, "Settings").click();
     const newLink = async () => {

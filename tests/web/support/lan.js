@@ -5,8 +5,8 @@ import { X509Certificate } from "node:crypto";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
-import { WEB_FILES } from "./files.js";
-import { isRunning, kill, program, run, start } from "./process.js";
+import { isRunning, kill, run, start } from "./process.js";
+import { CURRENT } from "./release.js";
 import { temporaryDirectory, waitFor } from "./scope.js";
 
 const NETWORK = "192.168.77";
@@ -99,18 +99,18 @@ export class Machine {
 }
 
 /** Starts a cluster with one machine for each server. All settings are the defaults, except for the TOML from `settings(server)`. */
-export async function startServers(t, count, settings = () => "", env = {}) {
+export async function startServers(t, count, settings = () => "", env = {}, release = CURRENT) {
   const servers = [];
   await setNames([]);
-  while (servers.length < count) await addServer(t, servers, settings, env);
+  while (servers.length < count) await addServer(t, servers, settings, env, release);
   await waitFor("all nodes to vote", async () => (await servers[0].command("status")).voters === count);
   for (const server of servers) await waitFor("a certificate", async () => (await server.command("web", "show")).expires_ms);
   return servers;
 }
 
 /** Starts one more server, which joins the first of the `servers` and is appended to them. */
-export async function addServer(t, servers, settings = () => "", env = {}) {
-  const [server, [first]] = [Object.assign(new Server(t, `n${servers.length + 1}`, await temporaryDirectory(t)), { env }), servers];
+export async function addServer(t, servers, settings = () => "", env = {}, release = CURRENT) {
+  const [server, [first]] = [Object.assign(new Server(t, `n${servers.length + 1}`, await temporaryDirectory(t)), { env, release }), servers];
   await server.boot(settings(server), first ? ["--peers", `${first.ip}:5555`, "--join-code", (await first.command("join-code")).code] : []);
   servers.push(server);
 }
@@ -120,6 +120,8 @@ class Server {
   #machine = new Machine();
   #node;
   ip = this.#machine.ip;
+  /** The release that the next `start` runs. */
+  release = CURRENT;
 
   constructor(t, name, directory) {
     this.#t = t;
@@ -134,8 +136,8 @@ class Server {
 
   /** Starts the node, also after `kill`. */
   async start(args = []) {
-    const own = ["--name", this.name, "--data-dir", this.dataDir, "--config", join(this.directory, "server.toml"), "--web-files", WEB_FILES];
-    this.#node = await this.#launch(program("node"), [...own, ...args], ({ stdoutText }) => /^ready /m.test(stdoutText));
+    const own = ["--name", this.name, "--data-dir", this.dataDir, "--config", join(this.directory, "server.toml"), "--web-files", this.release.webFiles];
+    this.#node = await this.#launch(this.release.program("node"), [...own, ...args], ({ stdoutText }) => /^ready /m.test(stdoutText));
   }
 
   kill() {
@@ -164,7 +166,7 @@ class Server {
 
   /** Runs an operator's command, and returns its JSON answer. */
   async command(...words) {
-    return JSON.parse(await run(program("node"), [...words, "--data-dir", this.dataDir, "--json"]));
+    return JSON.parse(await run(this.release.program("node"), [...words, "--data-dir", this.dataDir, "--json"]));
   }
 
   /** Downloads the web root, and returns the path of its PEM file. */

@@ -28,6 +28,16 @@ export async function signIn(t, node, { from, ...content }, how = "sign_in") {
 /** Logs in with a directory password, by default the right one. */
 export const bind = (t, node, username, more) => signIn(t, node, { method: 1, username, password: SECRET, ...more });
 
+/** Logs in at the provider of `startProvider`, from the login page. `meanwhile` runs while its form is open. */
+export async function authorize(page, name, meanwhile) {
+  await button(page, "Log in").click();
+  await page.locator("[name=login]").fill(name);
+  await meanwhile?.();
+  await page.locator("[name=password]").fill("x");
+  await button(page, "Sign-in").click();
+  await button(page, "Continue").click();
+}
+
 /** Returns a function that runs `chat` with a new profile. */
 export async function newChat(t, link) {
   const profile = await temporaryDirectory(t);
