@@ -55,6 +55,17 @@ ann report room:lab "$reply" 'too polite'
 webhook=/hooks/$(ann room webhook lab CI | jq -er '.url | split("/hooks/")[1]')
 curl --fail --silent --noproxy '*' "http://127.0.0.1:1$webhook" -d '{"text": "build passed"}'
 
+ann room create crew bob
+ann alarm set crew roll-call
+ann alarm raise crew --drill 'Fire on deck 2'
+bob alarm answer crew help
+ann alarm status crew --csv >roll-call.csv
+
+node policy meeting-url https://meet.example.org/fjord
+echo 'frozen relay secret' | node calls turn turn:relay.example.org --secret-file -
+node calls show --json >calls.json
+ann admin board add sensor
+
 mkdir -p slack/imported
 echo '[{"id": "U1", "name": "cy"}]' >slack/users.json
 echo '[{"id": "C1", "name": "imported", "members": ["U1"]}]' >slack/channels.json

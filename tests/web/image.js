@@ -14,6 +14,7 @@ import { converse, invite } from "./support/site.js";
 await enterLan();
 
 const MANUAL = await readFile(new URL("../../docs/operations/containers.md", import.meta.url), "utf8");
+const [, IMAGE] = MANUAL.match(/--tag (\S+)/);
 const podman = (...words) => run("podman", words);
 const node = (name) => ({ command: async (...words) => JSON.parse(await podman("exec", name, "samira-node", ...words, "--json")) });
 const healthy = (name) => waitFor(`${name} to be healthy`, () => podman("healthcheck", "run", name).then(() => true, () => false)).catch(async ({ message }) => {
@@ -34,8 +35,9 @@ async function prepare(t) {
   defer(t, () => podman("rm", "--all", "--force", "--time", "0"));
   await writeFile("proxy/Dockerfile", 'FROM scratch\nCOPY . /\nUSER 99\nCMD ["/usr/sbin/haproxy", "-f", "/usr/local/etc/haproxy/haproxy.cfg"]');
   await podman("build", "--tag", (await readFile("compose.yaml", "utf8")).match(/docker.io\S+/)[0], "proxy");
-  await run("sed", ["--in-place", "/ AS build/,/^$/c FROM scratch AS build\\nCOPY . /image", "Dockerfile"]);
-  await podman("build", "--format", "docker", "--file", `${place}/Dockerfile`, "--tag", "samira:0.1.0", join(process.argv[2], "image"));
+  // The staged files replace the Dockerfile's first stage, which would compile the server again.
+  await cp(join(process.argv[2], "image"), "built/image", { recursive: true });
+  await podman("build", "--format", "docker", "--build-context", `build=${place}/built`, "--tag", IMAGE, "--file", `${place}/Dockerfile`, "built");
   await setNames([]);
 }
 
@@ -121,7 +123,7 @@ test("containers", async (t) => {
   let check;
 
   await t.test("the image has at most 40 MB", async (t) => {
-    const [{ Size }] = JSON.parse(await podman("image", "inspect", "samira:0.1.0"));
+    const [{ Size }] = JSON.parse(await podman("image", "inspect", IMAGE));
     t.diagnostic(`${Size} bytes`);
     assert.ok(Size <= 40e6);
   });
@@ -265,7 +267,7 @@ test("containers", async (t) => {
 
     // A restore needs neither /tmp nor a network, and its server does not keep the loopback address.
     const volumes = ["restored:/var/lib/samira", "./backups:/backups:ro", "./secrets/backup-passphrase:/passphrase"];
-    const options = ["--read-only", "--read-only-tmpfs=false", ...volumes.map((it) => `--volume=${it}`), "samira:0.1.0"];
+    const options = ["--read-only", "--read-only-tmpfs=false", ...volumes.map((it) => `--volume=${it}`), IMAGE];
     await podman("run", "--network=none", ...options, "restore", file, "--passphrase-file=/passphrase", "--yes");
     await podman("run", "--detach", "--name=restored", "--network=pods", ...options);
     await healthy("restored");

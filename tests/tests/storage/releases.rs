@@ -125,9 +125,18 @@ impl Release {
         assert_eq!(self.node("export").matches("queued offline").count(), 1);
     }
 
+    /// Checks the open alarm and the relay for calls, which no export holds. Release 0.1.0 had neither.
+    fn check_alarm_and_relay(&self) {
+        let Ok(roll_call) = fs::read_to_string(self.path("roll-call.csv")) else { return };
+        self.chat("ann", &format!("--connect {} login ann", self.server().address()));
+        assert_eq!(self.chat("ann", "alarm status crew --csv"), roll_call);
+        self.check_lines("calls.json", &self.node("calls show --json"));
+    }
+
     fn check_data_directory(&self) {
         self.server().start(None);
         self.check_contents();
+        self.check_alarm_and_relay();
         self.check_import_keys();
         self.chat("dee", &format!("--connect {} signup dee", self.invitation()));
         self.check_outbox_is_sent();
@@ -154,6 +163,7 @@ fn backup_restores() {
         release.node("restore samira.backup --passphrase-file passphrase --yes");
         release.server().start(None);
         release.check_contents();
+        release.check_alarm_and_relay();
         release.check_import_keys();
         release.check_outbox_is_sent();
     }
