@@ -254,12 +254,11 @@ fn roll_call_joins_its_pages_polls_and_says_when_it_is_stale() {
 fn csv_of_an_old_alarm_has_its_text() {
     let mut window = alarm_room(Role::Moderator);
     window.receive([changed(OwnedAlarm { ended_ms: START_MS, by: ME, ..alarm() })]).input(Screen::RollCall(CHAT));
+    window.answer(is_roll_call, page_of(&[(3, 1)], false)).choose(strings::SAVE_CSV.tr());
+
     let messages = vec![Message { number: NUMBER, text: "🚨 Flood".into(), ..Message::default() }];
     let fetched = Answer::Messages { conversation: CHAT, messages, more: false, stale: false };
     window.answer(|command| *command == Command::message(CHAT, NUMBER), Ok(fetched));
-    window.answer(is_roll_call, page_of(&[(3, 1)], false));
-
-    window.choose(strings::SAVE_CSV.tr());
     let Some(Cmd::SaveText { text, .. }) = window.cmds.first() else { panic!("nothing was saved") };
     assert!(text.trim_end().ends_with(",Flood"));
 }

@@ -2,7 +2,7 @@
 
 use crate::app::base::{Cmd, Output, Reply, Request};
 use crate::app::context::Context;
-use crate::app::describe::{Avatar, rooms};
+use crate::app::describe::{Avatar, messages, rooms};
 use crate::app::panel::common::Confirm;
 use crate::app::panel::form::RowKind;
 use crate::app::panel::page::{Content, Event, Page, Press, Row, Update, Write};
@@ -49,8 +49,7 @@ pub(in crate::app::panel) struct RollCall {
     /// Why the last request has failed.
     failure: Option<String>,
     section_rows_max: usize,
-    /// The message of an alarm that is too old to be in the model. The CSV file has its text.
-    fetched_message: Option<Message>,
+    /// Fetches the alarm's message for the CSV file, which is saved when the reply arrives.
     message_request: Request,
 }
 
@@ -86,7 +85,6 @@ impl RollCall {
             stale_at_ms: None,
             failure: None,
             section_rows_max: SECTION_STEP,
-            fetched_message: None,
             message_request: Request::default(),
         }
     }
@@ -102,22 +100,13 @@ impl RollCall {
         Some((alarm, self.list.as_ref().filter(|list| list.content.number == alarm.number)?))
     }
 
-    /// The message with which an alarm was raised.
-    fn message<'a>(&'a self, alarm: &Alarm, model: &'a Model) -> Option<&'a Message> {
-        let loaded = model.conversations.get(&self.room)?.messages.get(&alarm.number);
-        loaded.or(self.fetched_message.as_ref().filter(|message| message.number == alarm.number))
-    }
-
     fn ask_for_first_page(&mut self, model: &Model, out: &mut Output) {
         self.pages = Pages::default();
         self.next_poll_ms = None;
         self.asked_for = self.alarm(model);
-        let Some(alarm) = self.asked_for else { return };
-        // The message is asked for first, so that it is here when the list can be saved.
-        if self.message(&alarm, model).is_none() {
-            self.message_request.ask(Command::message(self.room, alarm.number), out);
+        if self.asked_for.is_some() {
+            self.request.ask(Command::roll_call(self.room, 0), out);
         }
-        self.request.ask(Command::roll_call(self.room, 0), out);
     }
 
     fn handle_page(&mut self, page: alarm::RollCall, now_ms: u64, out: &mut Output) {
@@ -138,6 +127,14 @@ impl RollCall {
         if !keeps_list {
             self.list = Some(List { content, time_ms: now_ms, is_final });
         }
+    }
+
+    /// Saves the list as a file. Without the alarm's `message`, the column for its text stays empty.
+    fn save_csv(&self, message: Option<&Message>, model: &Model, out: &mut Output) {
+        let Some((alarm, list)) = self.shown(model) else { return };
+        let text = message.and_then(|message| roll_call::alarm_text(&alarm, message)).unwrap_or_default();
+        let csv = roll_call::to_csv(model, self.room, &alarm, text, &list.content.people);
+        out.push(Cmd::SaveText { name: roll_call::file_name(&alarm), text: format!("{BYTE_ORDER_MARK}{csv}").into() });
     }
 
     fn section_rows(&self, alarm: &Alarm, list: &List, model: &Model) -> Vec<Row> {
@@ -243,8 +240,11 @@ impl Page for RollCall {
     }
 
     fn handle_reply(&mut self, reply: &mut Reply, cx: Context<'_>, out: &mut Output) -> Option<Event> {
-        if let Some(Ok(Answer::Messages { messages, .. })) = self.message_request.claim(reply) {
-            self.fetched_message = messages.into_iter().next();
+        match self.message_request.claim(reply) {
+            Some(Ok(Answer::Messages { messages, .. })) => self.save_csv(messages.first(), cx.model, out),
+            // The list is worth more than the text, so it is saved in any case.
+            Some(_) => self.save_csv(None, cx.model, out),
+            None => {}
         }
         match self.request.claim(reply)? {
             Ok(Answer::RollCall(page)) => self.handle_page(*page, cx.now_ms, out),
@@ -284,14 +284,11 @@ impl Update for RollCall {
         match input {
             Input::ShowMore => self.section_rows_max += SECTION_STEP,
             Input::SaveCsv => {
-                let (alarm, list) = self.shown(cx.model)?;
-                let message = self.message(&alarm, cx.model);
-                let text = message.and_then(|message| roll_call::alarm_text(&alarm, message)).unwrap_or_default();
-                let csv = roll_call::to_csv(cx.model, self.room, &alarm, text, &list.content.people);
-                out.push(Cmd::SaveText {
-                    name: roll_call::file_name(&alarm),
-                    text: format!("{BYTE_ORDER_MARK}{csv}").into(),
-                });
+                let number = self.alarm(cx.model)?.number;
+                match messages::find(cx.model, self.room, number).filter(|message| !message.is_cut()) {
+                    Some(message) => self.save_csv(Some(message), cx.model, out),
+                    None => self.message_request.ask(Command::message(self.room, number), out),
+                }
             }
         }
         None
