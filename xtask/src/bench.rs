@@ -12,7 +12,7 @@ use crate::processor::Processor;
 use crate::set_up::python_in;
 use crate::steps;
 use crate::system::{BROWSERS, DESKTOP, SCREEN};
-use crate::web;
+use crate::web::{self, PageProfile};
 
 /// The baseline of `bench day`. It has its own environment, so that it cannot change the packages of the tests.
 const SYNAPSE_PACKAGES: [&str; 2] = ["matrix-synapse==1.163.2", "psycopg2-binary==2.9.13"];
@@ -32,7 +32,7 @@ pub(crate) fn run(args: &ForwardedArgs) -> Result<()> {
     }
     if includes("web") || includes("calls") || includes("sign-in") {
         BROWSERS.require()?;
-        web::build(web::Profile::Release, &[])?;
+        web::build(PageProfile::Release, &[])?;
         web::install_packages()?;
     }
     let mentions = |word: &str| args.args.iter().any(|arg| arg.to_string_lossy().contains(word));

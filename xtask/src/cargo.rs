@@ -9,7 +9,7 @@ use anyhow::{Context, Result, ensure};
 pub(crate) use rig::paths::{root, target_dir};
 use serde::Deserialize;
 
-use crate::steps::run;
+use crate::steps::{output, run};
 
 /// The version of the workspace.
 pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -78,6 +78,34 @@ pub(crate) fn files_in(directory: &Path) -> Result<Vec<PathBuf>> {
     let mut files = entries.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
     files.sort();
     Ok(files)
+}
+
+/// Copies the files of the project. Those that are equal already keep their times, so cargo does not build them again.
+///
+/// # Errors
+/// When the project is no clone of the repository, or a file cannot be written.
+pub(crate) fn copy_sources(from: &Path, to: &Path) -> Result<()> {
+    let mut git = Command::new("git");
+    git.current_dir(root()).args(["ls-files", "-z", "--cached", "--others", "--exclude-standard"]);
+    let names = output(&mut git)?;
+
+    // A file that has since been moved must go, or `x.rs` would clash with a new `x/mod.rs`.
+    let list = to.join("copied-files");
+    for name in fs::read_to_string(&list).unwrap_or_default().split_terminator('\0') {
+        if !root().join(name).exists() && to.join(name).exists() {
+            fs::remove_file(to.join(name))?;
+        }
+    }
+
+    for name in names.split_terminator('\0') {
+        let Ok(content) = fs::read(from.join(name)) else { continue };
+        let copy = to.join(name);
+        if fs::read(&copy).ok().as_ref() != Some(&content) {
+            fs::create_dir_all(copy.parent().expect("a file is in a directory"))?;
+            fs::write(&copy, content).with_context(|| format!("cannot write {}", copy.display()))?;
+        }
+    }
+    Ok(fs::write(list, names)?)
 }
 
 /// A profile of the workspace's `Cargo.toml`.

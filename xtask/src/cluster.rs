@@ -26,7 +26,7 @@ use self::node::Node;
 use self::page::PageBuild;
 use crate::cargo::{Profile, build_binary};
 use crate::steps::{heading, timed};
-use crate::web;
+use crate::web::PageProfile;
 
 /// Interval between status requests.
 const REFRESH: Duration = Duration::from_secs(1);
@@ -124,7 +124,7 @@ struct Programs {
 /// Builds the server. The build of the browser client begins at the same time, and goes on afterwards.
 fn build(release: bool) -> Result<Programs> {
     println!("Building the server and the browser client. The first time, this takes 5 to 15 minutes on two cores.");
-    let page = PageBuild::start(if release { web::Profile::Release } else { web::Profile::Quick });
+    let page = PageBuild::start(if release { PageProfile::Release } else { PageProfile::Quick });
     let profile = if release { Profile::Release } else { Profile::Dev };
     let server = timed("server", || build_binary("node", profile))?;
     heading("cluster");

@@ -10,7 +10,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 
-use crate::cargo::{VERSION, cargo, empty_directory, files_in, in_workspace, root, target_dir};
+use crate::cargo::{VERSION, cargo, copy_sources, empty_directory, files_in, in_workspace, root, target_dir};
 use crate::processor::Processor;
 use crate::set_up::tool;
 use crate::steps::{heading, output, run, step};
@@ -22,10 +22,6 @@ pub(crate) const CHECKSUMS: &str = "SHA256SUMS";
 
 const CARGO_DEB: &str = "3.8.0";
 const CARGO_CYCLONEDX: &str = "0.5.10";
-
-/// The files and directories from which cargo reads the dependencies.
-const WORKSPACE: [&str; 9] =
-    ["Cargo.lock", "Cargo.toml", "client-fltk", "node", "proto", "snapshots", "tests", "wire", "xtask"];
 
 const SERVER_FILES: [&str; 3] = ["usr/bin/samira-node", "usr/bin/samira-chat", "usr/share/man/man1/samira-node.1.gz"];
 const EXAMPLE: &str = "usr/share/doc/samira/server.example.toml";
@@ -232,8 +228,7 @@ fn write_sbom(directory: &str, target: &str, to: &Path) -> Result<()> {
     let program = tool("cargo-cyclonedx", CARGO_CYCLONEDX, &["cyclonedx", "--version"])?;
     // The tool writes a file beside the manifest of every crate. In the real tree, that would cause a rebuild.
     let copy = root().join("target/dist/stage/sources");
-    empty_directory(&copy)?;
-    run("cp", Command::new("cp").arg("--recursive").args(WORKSPACE).arg(&copy).current_dir(root()))?;
+    copy_sources(root(), &copy)?;
 
     let mut sbom = in_workspace(Command::new(program));
     sbom.args(["cyclonedx", "--format=json", "--spec-version=1.5", "--no-build-deps", "--override-filename=dist-sbom"]);

@@ -13,7 +13,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
-use crate::cargo::{cargo, files_in, root, target_dir};
+use crate::cargo::{cargo, copy_sources, files_in, root, target_dir};
 use crate::{sim, steps};
 
 /// Seeds after which `--reseed` gives up on a plan. The weakest plan shows its bug under one seed of 200.
@@ -91,31 +91,6 @@ fn build() -> Result<PathBuf> {
     let mut cargo = cargo();
     cargo.current_dir(&copy).env("CARGO_TARGET_DIR", copy.join("target"));
     sim::build(cargo)
-}
-
-/// Copies the files of the project. Those that are equal already keep their times, so cargo does not build them again.
-fn copy_sources(from: &Path, to: &Path) -> Result<()> {
-    let mut git = Command::new("git");
-    git.current_dir(root()).args(["ls-files", "-z", "--cached", "--others", "--exclude-standard"]);
-    let names = steps::output(&mut git)?;
-
-    // A file that has since been moved must go, or `x.rs` would clash with a new `x/mod.rs`.
-    let list = to.join("copied-files");
-    for name in fs::read_to_string(&list).unwrap_or_default().split_terminator('\0') {
-        if !root().join(name).exists() && to.join(name).exists() {
-            fs::remove_file(to.join(name))?;
-        }
-    }
-
-    for name in names.split_terminator('\0') {
-        let Ok(content) = fs::read(from.join(name)) else { continue };
-        let copy = to.join(name);
-        if fs::read(&copy).ok().as_ref() != Some(&content) {
-            fs::create_dir_all(copy.parent().expect("a file is in a directory"))?;
-            fs::write(&copy, content).with_context(|| format!("cannot write {}", copy.display()))?;
-        }
-    }
-    Ok(fs::write(list, names)?)
 }
 
 /// Runs the simulator with the bug of `patch`: under the plan of the same name if there is one, and otherwise from seed 0.

@@ -13,7 +13,7 @@ use crate::cargo::{cargo, empty_directory, root};
 use crate::set_up::boards;
 use crate::steps::{output, step};
 use crate::system::PYTHON;
-use crate::web::{self, Profile};
+use crate::web::{self, PageProfile};
 
 /// The commit of the previous release, which is 0.1.0. docs/releasing.md says when to change it.
 const COMMIT: &str = "1749e6a1";
@@ -47,11 +47,12 @@ pub(crate) fn prepare() -> Result<()> {
     step("its sensor", sensor.args(["build", "--release", "--target", EMULATED]).args(SENSOR))
 }
 
-/// Upgrades three servers of the previous release under writes, while each of its clients is connected.
+/// Upgrades three servers of the previous release under writes, while each of its clients is connected. Also upgrades
+/// sites with OpenID Connect and with a certificate from an ACME CA.
 ///
 /// # Errors
 /// When a build or the test fails.
-pub(crate) fn test_upgrade(page: Profile) -> Result<()> {
+pub(crate) fn test_upgrade(page: PageProfile) -> Result<()> {
     web::run_tests(page, &["upgrade.js", "public_site.js"].map(|file| root().join("tests/web/upgrade").join(file)))
 }
 

@@ -9,7 +9,7 @@ use crate::cargo::{cargo, target_dir};
 use crate::set_up::add_target;
 use crate::steps::{run, step};
 use crate::system::{EMULATORS, FOR_AARCH64, FOR_X86_64};
-use crate::web::{self, Profile};
+use crate::web::{self, PageProfile};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Processor {
@@ -78,7 +78,7 @@ impl Processor {
     /// When a tool is missing, or the build fails.
     pub(crate) fn build_server(self) -> Result<PathBuf> {
         let target = self.provide_tools()?;
-        web::build(Profile::Release, &[])?;
+        web::build(PageProfile::Release, &[])?;
         let mut command = cargo();
         command.env("SAMIRA_WEB_FILES", web::files());
         command.args(["build", "--release", "--locked", "--package", "node", "--package", "chat"]);

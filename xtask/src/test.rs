@@ -14,7 +14,8 @@ use self::runner::{Env, Test};
 use self::suite::Suite;
 use crate::cargo::{cargo, empty_directory, files_in, root};
 use crate::steps::{Stopwatch, heading, output, timed};
-use crate::{previous_release, sim, web};
+use crate::web::{self, PageProfile};
+use crate::{previous_release, sim};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -105,11 +106,11 @@ pub(crate) fn run(args: &Args, env: Env<'_>) -> Result<()> {
                 }
                 tally.add(timed("doctests", || output(cargo_for("test", &[suite], env).arg("--doc")).map(drop)));
             }
-            Suite::Browser => tally.add(web::test(web::Profile::Release, &[])),
+            Suite::Browser => tally.add(web::test(PageProfile::Release, &[])),
             Suite::Simulator => tally.add(timed("simulator", sim::test)),
             Suite::Compatibility => {
                 // The optimised page takes minutes to build, so use it only if the browser suite has done that.
-                let page = if runs_whole(Suite::Browser) { web::Profile::Release } else { web::Profile::Quick };
+                let page = if runs_whole(Suite::Browser) { PageProfile::Release } else { PageProfile::Quick };
                 tally.add(previous_release::test_upgrade(page));
             }
             Suite::Exhaustive

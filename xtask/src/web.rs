@@ -7,7 +7,7 @@ use std::process::Command;
 use anyhow::{Result, ensure};
 use rig::child::die_with_parent;
 
-use crate::cargo::{self, Background, build_binary, cargo, files_in, root, target_dir};
+use crate::cargo::{Background, Profile, build_binary, cargo, files_in, root, target_dir};
 use crate::po;
 use crate::set_up::{add_target, try_conda};
 use crate::steps::step;
@@ -29,7 +29,7 @@ const TEST_CONCURRENCY: &str = "--test-concurrency=2";
 
 /// How the page is built.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Profile {
+pub(crate) enum PageProfile {
     /// Without optimisation or compression, for loopback.
     Quick,
     /// As it is shipped.
@@ -48,7 +48,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
-    let profile = if args.release { Profile::Release } else { Profile::Quick };
+    let profile = if args.release { PageProfile::Release } else { PageProfile::Quick };
     let Some(filters) = &args.test else { return build(profile, &[]) };
     prepare_tests()?;
     test(profile, filters)
@@ -81,34 +81,34 @@ fn cargo_module(subcommand: &str) -> Command {
 }
 
 /// A cargo command for the bundler, which runs on this machine.
-fn cargo_bundler(subcommand: &str, profile: Profile) -> Command {
+fn cargo_bundler(subcommand: &str, profile: PageProfile) -> Command {
     let mut command = cargo_web(subcommand, &target_dir());
     command.args(["--package", "bundle"]);
-    if profile == Profile::Release {
+    if profile == PageProfile::Release {
         command.arg("--features=compress");
     }
     command
 }
 
 /// The command that compiles the WebAssembly module.
-pub(crate) fn build_module(profile: Profile) -> Command {
+pub(crate) fn build_module(profile: PageProfile) -> Command {
     let mut command = cargo_module("build");
-    if profile == Profile::Release {
+    if profile == PageProfile::Release {
         command.arg("--release");
     }
     command
 }
 
 /// The command that compiles the bundler.
-pub(crate) fn build_bundler(profile: Profile) -> Command {
+pub(crate) fn build_bundler(profile: PageProfile) -> Command {
     cargo_bundler("build", profile)
 }
 
 /// The command that turns the compiled module and the assets into [`files`].
-pub(crate) fn run_bundler(profile: Profile) -> Command {
+pub(crate) fn run_bundler(profile: PageProfile) -> Command {
     let profile_dir = match profile {
-        Profile::Quick => "debug",
-        Profile::Release => "release",
+        PageProfile::Quick => "debug",
+        PageProfile::Release => "release",
     };
     let module = module_target_dir().join(WASM).join(profile_dir).join("web.wasm");
     let mut command = cargo_bundler("run", profile);
@@ -120,7 +120,7 @@ pub(crate) fn run_bundler(profile: Profile) -> Command {
 ///
 /// # Errors
 /// When Rust's target for WebAssembly cannot be installed, or the build fails.
-pub(crate) fn build(profile: Profile, features: &[&str]) -> Result<()> {
+pub(crate) fn build(profile: PageProfile, features: &[&str]) -> Result<()> {
     add_target(WASM)?;
     let _bundler = Background::start(&build_bundler(profile));
     step("browser client", build_module(profile).args(features))?;
@@ -129,7 +129,7 @@ pub(crate) fn build(profile: Profile, features: &[&str]) -> Result<()> {
 
 /// Starts the longest part of [`test()`] in the background.
 pub(crate) fn build_early() -> Background {
-    Background::start(build_module(Profile::Release).args(TEST_FEATURES))
+    Background::start(build_module(PageProfile::Release).args(TEST_FEATURES))
 }
 
 /// Checks the code that the main workspace's checks do not see. That includes `client-core` as it is built for browsers.
@@ -137,7 +137,7 @@ pub(crate) fn lint() -> Result<()> {
     add_target(WASM)?;
     step("format of the browser client", cargo().args(["fmt", "--all", "--check", "--manifest-path", MANIFEST]))?;
     step("clippy on the browser client", cargo_module("clippy").args(TEST_FEATURES).args(DENY_WARNINGS))?;
-    step("clippy on its bundler", cargo_bundler("clippy", Profile::Release).args(DENY_WARNINGS))?;
+    step("clippy on its bundler", cargo_bundler("clippy", PageProfile::Release).args(DENY_WARNINGS))?;
     let mut doc = cargo_module("doc");
     doc.args(TEST_FEATURES).args(["--no-deps", "--document-private-items"]).env("RUSTDOCFLAGS", "--deny warnings");
     step("documentation of the browser client", &mut doc)
@@ -165,23 +165,23 @@ pub(crate) fn prepare_tests() -> Result<()> {
 }
 
 /// Runs the test files whose names contain one of the `filters`, or all. Call [`prepare_tests`] first.
-pub(crate) fn test(profile: Profile, filters: &[String]) -> Result<()> {
+pub(crate) fn test(profile: PageProfile, filters: &[String]) -> Result<()> {
     let mut tests = files_in(&tests_dir())?;
     tests.retain(|file| {
         let name = file.file_name().unwrap_or_default().to_string_lossy();
         name.ends_with(".test.js") && (filters.is_empty() || filters.iter().any(|filter| name.contains(filter)))
     });
-    tests.retain(|file| profile == Profile::Release || !file.ends_with("bundle.test.js"));
+    tests.retain(|file| profile == PageProfile::Release || !file.ends_with("bundle.test.js"));
     ensure!(!tests.is_empty(), "no test file in tests/web has such a name, or it needs --release");
     run_tests(profile, &tests)
 }
 
 /// Builds the page and the programs, and runs these test files.
-pub(crate) fn run_tests(profile: Profile, tests: &[PathBuf]) -> Result<()> {
+pub(crate) fn run_tests(profile: PageProfile, tests: &[PathBuf]) -> Result<()> {
     for program in ["node", "chat", "client-fltk"] {
-        build_binary(program, cargo::Profile::Test)?;
+        build_binary(program, Profile::Test)?;
     }
-    step("clock faults", cargo().args(["build", "--package", "clockfaults", cargo::Profile::Test.flag()]))?;
+    step("clock faults", cargo().args(["build", "--package", "clockfaults", Profile::Test.flag()]))?;
     po::write_pseudo_languages()?;
     build(profile, &TEST_FEATURES)?;
     // This `node` is Node.js.

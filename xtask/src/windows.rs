@@ -6,7 +6,7 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use crate::cargo::{VERSION, cargo, root, target_dir};
+use crate::cargo::{Profile, VERSION, cargo, root, target_dir};
 use crate::set_up::add_target;
 use crate::steps::{run, step};
 use crate::system::MINGW;
@@ -24,7 +24,8 @@ pub(crate) fn cargo_for(subcommand: &str) -> Result<Command> {
 
 /// Builds both programs, and returns their directory.
 pub(crate) fn build(is_release: bool) -> Result<PathBuf> {
-    step("programs for Windows", cargo_for("build")?.args(is_release.then_some("--release")))?;
+    let profile = if is_release { Profile::Release } else { Profile::Test };
+    step("programs for Windows", cargo_for("build")?.arg(profile.flag()))?;
     Ok(target_dir().join(TARGET).join(if is_release { "release" } else { "debug" }))
 }
 

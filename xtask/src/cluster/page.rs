@@ -16,7 +16,7 @@ use anyhow::{Context, Result, bail};
 use crate::cargo::at_lowest_priority;
 use crate::set_up::add_target;
 use crate::steps::output;
-use crate::web::{self, Profile};
+use crate::web::{self, PageProfile};
 
 /// The placeholder's HTML, with `{{status}}` in place of the progress.
 const PLACEHOLDER: &str = include_str!("placeholder/index.html");
@@ -29,7 +29,7 @@ const PLACEHOLDER_FILES: [(&str, &str); 2] = [
 
 /// A build of the browser client that has begun with the WebAssembly module.
 pub(super) struct PageBuild {
-    profile: Profile,
+    profile: PageProfile,
     module: JoinHandle<Result<()>>,
     placeholder: Arc<Placeholder>,
 }
@@ -39,7 +39,7 @@ impl PageBuild {
     ///
     /// # Errors
     /// When Rust's target for WebAssembly cannot be installed.
-    pub(super) fn start(profile: Profile) -> Result<Self> {
+    pub(super) fn start(profile: PageProfile) -> Result<Self> {
         add_target(web::WASM)?;
         let placeholder = Arc::new(Placeholder::new(web::files()));
         let progress = Arc::clone(&placeholder);
