@@ -13,7 +13,7 @@ out=$(realpath "$(dirname "$0")")/$(chat --version | cut -d' ' -f2)
 mkdir "$out"
 cd "$out"
 unset "${!SAMIRA_@}"
-export SAMIRA_DATA_DIR=data
+export SAMIRA_DATA_DIR=data TZ=UTC
 
 start() {
     # The profile remembers the port, and no test listens on this one.
@@ -59,7 +59,7 @@ ann room create crew bob
 ann alarm set crew roll-call
 ann alarm raise crew --drill 'Fire on deck 2'
 bob alarm answer crew help
-ann alarm status crew --csv >roll-call.csv
+chat --data-dir profile alarm status crew --csv >roll-call.csv
 
 node policy meeting-url https://meet.example.org/fjord
 echo 'frozen relay secret' | node calls turn turn:relay.example.org --secret-file -

@@ -66,7 +66,9 @@ impl Release {
     }
 
     fn chat(&self, profile: &str, words: &str) -> String {
-        self.run(program("chat").env("SAMIRA_PASSWORD", PASSWORD).args(["--data-dir", profile]), words)
+        // A roll call has local times.
+        let env = [("SAMIRA_PASSWORD", PASSWORD), ("TZ", "UTC")];
+        self.run(program("chat").envs(env).args(["--data-dir", profile]), words)
     }
 
     /// The invitation link, with the server's current address.

@@ -36,7 +36,7 @@ test("a login through OpenID Connect reaches the same account after the upgrade"
   assert.equal((await account(node, "ann")).devices, 2);
 });
 
-test("a certificate from an ACME CA is served throughout the upgrade, and renewed after it", async (t) => {
+test("a certificate from an ACME CA is served by each upgraded server, and renewed", async (t) => {
   const { pebble, servers, enable } = await startSite(t, 3, { release: PREVIOUS, lifetimeS: 60 });
   await enable();
   await sharedSerial(servers, pebble.root);
