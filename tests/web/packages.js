@@ -137,6 +137,15 @@ test("three blank machines become a cluster", async (t) => {
     await third.shell("chown samira /etc/samira/token && samira-node check && samira-node setup");
   });
 
+  await t.test("root follows no link that the server's user has left in the data directory", async () => {
+    await third.shell("systemctl stop samira; echo secret > /etc/victim; cd /var/lib/samira; mv log.mark /root");
+    await third.shell("sudo -u samira ln -s /etc/victim /var/lib/samira/log.mark");
+    await fails(third.shell("samira-node recover --yes"), "symbolic link");
+
+    await third.shell("cd /var/lib/samira; mv log.mark link; mv /root/log.mark .; chown root .; systemctl start samira");
+    assert.equal(await third.shell("stat --format=%U /etc/victim /var/lib/samira; cat /etc/victim"), "root\nsamira\nsecret\n");
+  });
+
   await t.test("a purge stops the server, keeps its data, and chat goes on", async () => {
     assert.match(await first.shell("apt-get purge --yes samira"), /stay in \/var\/lib\/samira/);
     assert.equal(await pid(first), 0);

@@ -19,8 +19,9 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use node_base::causes::causes;
+use node_base::env::Entropy;
 use node_base::program::NODE;
-use node_consensus::cluster::identity::IdentityError;
+use node_consensus::cluster::identity::{DataDir, IdentityError};
 use node_consensus::files::census::CatchUpError;
 use node_consensus::files::census::counted;
 use node_consensus::trust::ca::CaError;
@@ -77,6 +78,14 @@ pub enum BackupError {
     /// The data directory cannot be used.
     #[error(transparent)]
     Identity(#[from] IdentityError),
+    /// Root was asked to change a data directory in which another user has put a symbolic link.
+    #[error(
+        "{path} is a symbolic link that root has not made, and may lead to any file. Remove it, or run this as its owner"
+    )]
+    ForeignLink {
+        /// Path of the link.
+        path: PathBuf,
+    },
     /// The state cannot be copied.
     #[error("the state cannot be copied")]
     Copy(#[from] state::StateFileError),
@@ -200,6 +209,22 @@ impl BackupError {
 /// Names of the members, for display.
 fn names(members: &[Member]) -> Vec<String> {
     members.iter().map(|member| member.name.clone()).collect()
+}
+
+/// Opens the data directory of a stopped server for an operator's command, and creates it if it is missing.
+///
+/// Operators often run these commands as root, although the directory belongs to the server's user. A compromised server
+/// could have replaced one of its files with a link, through which root would then overwrite any file of the machine.
+pub(crate) fn open_data_dir(directory: &Path) -> Result<DataDir, BackupError> {
+    if rustix::process::geteuid().is_root() && directory.is_dir() {
+        for entry in fs::read_dir(directory).map_err(BackupError::file(directory))? {
+            let path = entry.map_err(BackupError::file(directory))?.path();
+            if path.symlink_metadata().is_ok_and(|found| found.is_symlink() && found.uid() != 0) {
+                return Err(BackupError::ForeignLink { path });
+            }
+        }
+    }
+    Ok(DataDir::open(directory, Entropy::system())?)
 }
 
 /// Changes the owner of the files in a data directory to the directory's owner. An administrator often runs these

@@ -21,7 +21,7 @@ use wire::replication::decode;
 use wire::replication::entry::{LogId, Member, Membership};
 
 use super::takeover::{self, Successor};
-use super::{BackupError, Takeover, chown_to_directory_owner, files, names};
+use super::{BackupError, Takeover, chown_to_directory_owner, files, names, open_data_dir};
 
 /// What a stopped server holds. The best one to recover has the highest term, and among those the highest index.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -122,7 +122,7 @@ fn lock(directory: &Path) -> Result<(DataDir, Identity), BackupError> {
     if !path.try_exists().map_err(|source| IdentityError::File { path, source })? {
         return Err(nobody().into());
     }
-    let data = DataDir::open(directory, Entropy::system())?;
+    let data = open_data_dir(directory)?;
     let identity = data.identity()?.ok_or_else(nobody)?;
     Ok((data, identity))
 }

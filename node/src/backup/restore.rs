@@ -9,7 +9,7 @@ use node_base::env::{Clock, Entropy};
 use node_base::host::{host_of, is_loopback};
 use node_base::program::NODE;
 use node_consensus::cluster::addresses::own_address;
-use node_consensus::cluster::identity::{DataDir, Identity, IdentityError, LOCK, Names};
+use node_consensus::cluster::identity::{Identity, IdentityError, LOCK, Names};
 use node_consensus::trust::ca::Ca;
 use node_storage::fault::FaultLatch;
 use node_storage::files::{Directory, Writer};
@@ -27,7 +27,7 @@ use super::archive::{self, Manifest};
 use super::files::Contents;
 use super::input::Input;
 use super::takeover::{self, Successor};
-use super::{BackupError, Takeover, chown_to_directory_owner, destination, files};
+use super::{BackupError, Takeover, chown_to_directory_owner, destination, files, open_data_dir};
 use crate::config::resolved::{PORT_DEFAULT, default_name};
 use crate::os::service;
 
@@ -97,7 +97,7 @@ pub fn restore<E: std::error::Error + Send + Sync + 'static>(
     if let Some(entry) = names.find(|name| !is_ignored(name)) {
         return Err(BackupError::NotEmpty { path: directory.to_owned(), entry });
     }
-    let data = DataDir::open(directory, Entropy::system())?;
+    let data = open_data_dir(directory)?;
     destination::remove_leftovers(&[data.path()], data.path(), manifest.node);
     let mut undo = Undo(Some(data.path()));
     let staged = data.file(STAGED);

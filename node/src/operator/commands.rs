@@ -3,13 +3,12 @@
 use std::error::Error;
 use std::path::PathBuf;
 
-use node_base::env::Entropy;
-use node_consensus::cluster::identity::{DataDir, IDENTITY};
+use node_consensus::cluster::identity::IDENTITY;
 use node_storage::free_space::is_on_data_disk;
 use serde::Serialize;
 
 use super::report;
-use crate::backup::{chown_to_directory_owner, schedule, weak_passphrase};
+use crate::backup::{chown_to_directory_owner, open_data_dir, schedule, weak_passphrase};
 use crate::bootstrap::bootstrap;
 use crate::config::error::ConfigError;
 use crate::config::listed::{Setting, settings, unknown_variables};
@@ -64,7 +63,7 @@ pub fn init(config: &Config) -> Result<Initialized, Box<dyn Error>> {
     if !config.peers.is_empty() {
         return Err("nothing was changed: with `peers` this server joins a cluster, so just start it".into());
     }
-    let data = DataDir::open(&config.data_dir, Entropy::system())?;
+    let data = open_data_dir(&config.data_dir)?;
     let directory = data.path().display();
     if let Some(found) = data.identity()? {
         let id = found.cluster_id;

@@ -20,7 +20,7 @@ use node_base::host::url_host;
 use node_base::program;
 use node_base::program::NODE;
 use node_consensus::cluster::export::identity;
-use node_consensus::cluster::identity::{DataDir, IDENTITY, Identity};
+use node_consensus::cluster::identity::{IDENTITY, Identity};
 use node_consensus::cluster::passphrase;
 use node_consensus::files::census::Census;
 use node_consensus::trust::join_code::JoinLink;
@@ -31,7 +31,7 @@ use wire::v2::file::Size;
 use super::admin::{self, NewCode, Readiness, Request, Status};
 use super::notice::Notice;
 use super::{banner, doctor, manual, push, report, web};
-use crate::backup::{chown_to_directory_owner, weak_passphrase};
+use crate::backup::{chown_to_directory_owner, open_data_dir, weak_passphrase};
 use crate::bootstrap::bootstrap_or_join;
 use crate::config::args::{RunArgs, SetupArgs};
 use crate::config::push_command::contact;
@@ -334,7 +334,7 @@ fn become_member(config: &Config, bound: Bound) -> Result<Identity, Failure> {
     let list =
         || fs::read_dir(DATA_DIR).map(|entries| BTreeSet::from_iter(entries.flatten().map(|entry| entry.path())));
     let before = list();
-    let data = DataDir::open(&config.data_dir, Entropy::system())?;
+    let data = open_data_dir(&config.data_dir)?;
     let is_joining = !config.peers.is_empty();
     let report = |progress| {
         if is_joining {
