@@ -11,6 +11,7 @@ use std::process::{Command, Stdio};
 use anyhow::{Context, Result, ensure};
 
 use crate::cargo::{VERSION, cargo, copy_sources, empty_directory, files_in, in_workspace, root, target_dir};
+use crate::notices::{self, Program};
 use crate::processor::Processor;
 use crate::set_up::tool;
 use crate::steps::{heading, output, run, step};
@@ -92,12 +93,16 @@ pub(crate) fn run_dist(args: &Args) -> Result<()> {
     }
     run("node manual", processor.command(&stage.join("node")).arg("manual").arg(&stage))?;
     write_chat_completions(&stage, processor)?;
+    let target = processor.static_target();
+    let linked = [Program::new("node", &target), Program::new("chat", &target), Program::PAGE];
+    notices::write(&linked, &stage.join(notices::FILE))?;
     let server = package("node", processor, &out)?;
     check_installation(&server, &SERVER_FILES, processor)?;
     check_chat(&stage, processor)?;
     if processor == host {
         let programs = args.programs.clone().map_or_else(build_desktop, Ok)?;
         processor.strip(&programs.join("client-fltk"), &stage.join("client-fltk"))?;
+        notices::write(&[Program::new("client-fltk", &processor.dynamic_target())], &stage.join(notices::FILE))?;
         let desktop = package("client-fltk", processor, &out)?;
         check_installation(&desktop, &DESKTOP_FILES, processor)?;
         // cargo-deb only warns if it cannot list the libraries.
@@ -109,7 +114,7 @@ pub(crate) fn run_dist(args: &Args) -> Result<()> {
         windows::package(&stage, &out)?;
     }
     let name = format!("samira-{VERSION}-linux-{}", processor.name());
-    write_sbom("node", &format!("{}-unknown-linux-musl", processor.name()), &out.join(format!("{name}.cdx.json")))?;
+    write_sbom("node", &target, &out.join(format!("{name}.cdx.json")))?;
     write_sbom("client-fltk/web", web::WASM, &out.join(format!("{name}-web.cdx.json")))?;
     run("dpkg-deb", Command::new("dpkg-deb").arg("--extract").arg(&server).arg(stage.join(&name)))?;
     let mut tar = Command::new("tar");
@@ -191,7 +196,7 @@ fn package(name: &str, processor: Processor, out: &Path) -> Result<PathBuf> {
     heading(&format!("package of {name}"));
     // The tool is built without optimisation, and so is its own xz. It warns about every file that is below `target`.
     deb.args(["--package", name, "--locked", "--no-build", "--no-strip", "--compress-system", "--quiet"]);
-    deb.arg("--target").arg(format!("{}-unknown-linux-gnu", processor.name())).arg("--output").arg(out.join(""));
+    deb.arg("--target").arg(processor.dynamic_target()).arg("--output").arg(out.join(""));
     Ok(output(&mut deb)?.trim().into())
 }
 

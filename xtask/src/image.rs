@@ -7,6 +7,7 @@ use std::process::Command;
 use anyhow::{Context as _, Result};
 
 use crate::cargo::{VERSION, empty_directory, root};
+use crate::notices::{self, Program};
 use crate::processor::Processor;
 use crate::steps::step;
 use crate::system::{BROWSERS, IMAGE_BUILDER, PODMAN};
@@ -14,6 +15,9 @@ use crate::web;
 
 /// The roots for outbound HTTPS, relative to the root directory.
 const CA_BUNDLE: &str = "etc/ssl/certs/ca-certificates.crt";
+
+/// The directory of the licences, below that of the staged files.
+const LICENCES: &str = "root/usr/share/doc/samira";
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -43,12 +47,17 @@ pub(crate) fn run(args: &Args) -> Result<()> {
 /// Builds the server, and puts the files of the image into `out`.
 fn stage(processor: Processor, out: &Path) -> Result<()> {
     let programs = processor.build_server()?;
-    for directory in ["root/usr/bin", "root/etc/ssl/certs", "state/samira"] {
+    for directory in ["root/usr/bin", "root/etc/ssl/certs", LICENCES, "state/samira"] {
         fs::create_dir_all(out.join(directory))?;
     }
     processor.strip(&programs.join("node"), &out.join("root/usr/bin/samira-node"))?;
     fs::copy(format!("/{CA_BUNDLE}"), out.join("root").join(CA_BUNDLE)).context("install ca-certificates")?;
-    Ok(())
+
+    let licences = out.join(LICENCES);
+    for licence in ["LICENSE-MIT", "LICENSE-APACHE"] {
+        fs::copy(root().join(licence), licences.join(licence))?;
+    }
+    notices::write(&[Program::new("node", &processor.static_target()), Program::PAGE], &licences.join(notices::FILE))
 }
 
 /// Builds the image, and saves it for `docker load` in the file `archive`, to whose name gzip appends ".gz".

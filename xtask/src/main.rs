@@ -17,6 +17,7 @@ mod fuzz;
 mod image;
 mod lint;
 mod mutants;
+mod notices;
 mod po;
 mod previous_release;
 mod processor;

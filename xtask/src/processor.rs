@@ -53,6 +53,16 @@ impl Processor {
         }
     }
 
+    /// The compiler's target for programs that need no library of the system.
+    pub(crate) fn static_target(self) -> String {
+        format!("{}-unknown-linux-musl", self.name())
+    }
+
+    /// The compiler's target for programs that use the system's libraries.
+    pub(crate) fn dynamic_target(self) -> String {
+        format!("{}-unknown-linux-gnu", self.name())
+    }
+
     /// Installs what static programs need, if the user may do that. Returns the target of the compiler.
     fn provide_tools(self) -> Result<String> {
         let needs = if self == Processor::X86_64 { FOR_X86_64 } else { FOR_AARCH64 };
@@ -65,8 +75,7 @@ impl Processor {
         }
         let first = || format!("Debian and Ubuntu first need `dpkg --add-architecture {}`", self.debian_name());
         needs.require().with_context(first)?;
-        // Programs for this target need no library of the system.
-        let target = format!("{}-unknown-linux-musl", self.name());
+        let target = self.static_target();
         add_target(&target)?;
         Ok(target)
     }

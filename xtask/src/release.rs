@@ -11,6 +11,7 @@ use rig::firmware::{self, ESP32C3, MICROBIT};
 
 use crate::cargo::{VERSION, empty_directory, files_in, root, target_dir};
 use crate::dist::{self, CHECKSUMS};
+use crate::notices::{self, Program};
 use crate::processor::Processor;
 use crate::set_up::{BOT_PACKAGE, add_target, python};
 use crate::steps::{heading, step};
@@ -86,7 +87,13 @@ fn board_images(out: &Path) -> Result<()> {
     add_target(MICROBIT)?;
     FLASH_IMAGE.require()?;
     firmware::build_microbit()?;
-    Ok(fs::write(release_file(out, "microbit.bin"), firmware::microbit_without_settings()?)?)
+    fs::write(release_file(out, "microbit.bin"), firmware::microbit_without_settings()?)?;
+
+    let programs = [
+        Program { manifest: "wire/firmware/wifi/Cargo.toml", package: "sensor-esp32c3", target: ESP32C3 },
+        Program { manifest: "wire/firmware/Cargo.toml", package: "samira-microbit", target: MICROBIT },
+    ];
+    notices::write(&programs, &release_file(out, "firmware-notices.txt"))
 }
 
 /// Builds the documentation as a site that needs no server.

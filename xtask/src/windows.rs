@@ -7,6 +7,7 @@ use std::process::Command;
 use anyhow::Result;
 
 use crate::cargo::{Profile, VERSION, cargo, root, target_dir};
+use crate::notices::{self, Program};
 use crate::set_up::add_target;
 use crate::steps::{run, step};
 use crate::system::MINGW;
@@ -51,6 +52,7 @@ pub(crate) fn package(stage: &Path, out: &Path) -> Result<()> {
     for licence in ["LICENSE-MIT", "LICENSE-APACHE"] {
         fs::copy(root().join(licence), folder.join(licence).with_extension("txt"))?;
     }
+    notices::write(&[Program::new("client-fltk", TARGET), Program::new("chat", TARGET)], &folder.join(notices::FILE))?;
     step(
         "archive for Windows",
         Command::new("zip").current_dir(stage).arg("-qr9").arg(out.join(format!("{name}.zip"))).arg(name),
