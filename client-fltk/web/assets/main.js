@@ -34,6 +34,7 @@
         // The English text stays.
       }
       explanation.hidden = false;
+      document.getElementById("loading").hidden = true;
     });
   }
 

@@ -28,6 +28,11 @@ fn titled_card(title: AnyView, content: Vec<AnyView>) -> AnyView {
     html::main().class("centred").child(card.child(html::h1().child(title)).child(content)).into_any()
 }
 
+/// Continues the splash screen until the profile is read and a server has answered.
+pub(crate) fn loading() -> AnyView {
+    card(vec![html::progress().id("loading").attr("aria-hidden", "true").into_any()])
+}
+
 pub(crate) fn view(ui: Ui, session: Session) -> AnyView {
     let head = ui.memo(|app| {
         let view = app.login_view();

@@ -33,7 +33,7 @@ pub(crate) fn view(ui: Ui, session: Session, installation: Installation, alerts:
         // A call outlives the engine, and the user must always be able to hang up.
         calls::window::view(ui, layout, is_main_page_hidden, calls::window::Size::SmallOnly),
         show_some(Memo::new(move |_| session.stop.get()), move |stop| stopped(session, stop)),
-        when(move || shown.get() == Some(Page::Server), || login::card(Vec::new())),
+        when(move || shown.get() == Some(Page::Server), login::loading),
         when(move || shown.get() == Some(Page::Login), move || login::view(ui, session)),
         columns(ui, session, alerts, layout, is_main_page_hidden),
     ];
