@@ -122,7 +122,7 @@ test("containers", async (t) => {
   const names = ["n1", "n2", "n3"].map((name) => `chat_${name}_1`);
   let check;
 
-  await t.test("the image has at most 40 MB", async (t) => {
+  await t.test("the image has at most 50 MB", async (t) => {
     const [{ Size }] = JSON.parse(await podman("image", "inspect", IMAGE));
     t.diagnostic(`${Size} bytes`);
     assert.ok(Size <= 50e6);
