@@ -51,8 +51,14 @@ async function createNetwork(name) {
 /** Runs a block of the manual, with one replacement. */
 const follow = (block, from, to) => run("sh", ["-ec", MANUAL.match(block)[0].replace(from, to).replaceAll("docker compose", "podman-compose")]);
 
+/** Removes containers. Podman fails if one ends by itself at that moment, as a removed server does after each restart. */
+function forceRemove(...names) {
+  const attempt = () => podman("rm", "--force", "--ignore", "--time", "0", ...names).then(() => true, () => false);
+  return waitFor(`${names} to be removed`, attempt);
+}
+
 async function recreate(name, { withoutVolume } = {}) {
-  await podman("rm", "--force", "--time", "0", name);
+  await forceRemove(name);
   if (withoutVolume) await podman("volume", "rm", name.slice(0, -2));
   await run("podman-compose", ["up", "-d", "--no-recreate", name.split("_")[1]]);
   await healthy(name);
@@ -61,7 +67,7 @@ async function recreate(name, { withoutVolume } = {}) {
 /** Name of the container of a Compose service, by the number of its server. */
 const container = (number) => `chat_n${number}_1`;
 const volume = (number) => `chat_n${number}`;
-const remove = (...numbers) => podman("rm", "--force", "--time", "0", ...numbers.map(container));
+const remove = (...numbers) => forceRemove(...numbers.map(container));
 const start = (...numbers) => run("podman-compose", ["up", "-d", "--no-recreate", "--no-deps", ...numbers.map((number) => `n${number}`)]);
 const isReady = (number) => podman("exec", container(number), "samira-node", "ready").then(() => true, () => false);
 
