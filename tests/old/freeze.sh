@@ -62,7 +62,7 @@ bob alarm answer crew help
 chat --data-dir profile alarm status crew --csv >roll-call.csv
 
 node policy meeting-url https://meet.example.org/fjord
-echo 'frozen relay secret' | node calls turn turn:relay.example.org --secret-file -
+echo frozen-relay-secret | node calls turn turn:relay.example.org --secret-file -
 node calls show --json >calls.json
 ann admin board add sensor
 

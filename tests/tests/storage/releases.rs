@@ -155,6 +155,8 @@ fn data_directory_opens() {
 fn log_replays_to_the_same_contents() {
     for release in releases("data") {
         fs::rename(release.path("early-state.db"), release.path("data/state.db")).unwrap();
+        // This belongs to the database that was replaced.
+        fs::remove_file(release.path("data/state.db-wal")).unwrap();
         release.check_data_directory();
     }
 }
