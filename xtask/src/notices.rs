@@ -129,7 +129,9 @@ fn licence_texts(directory: &Path) -> Result<Vec<String>> {
 mod tests {
     use super::*;
 
+    // `cargo metadata` downloads every crate of the workspace, which the suite `core` does not need.
     #[test]
+    #[ignore = "third-party"]
     fn notices_have_the_licences_of_linked_libraries_only() {
         let directory = tempfile::tempdir().unwrap();
         let file = directory.path().join(FILE);
