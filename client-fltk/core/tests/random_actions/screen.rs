@@ -70,9 +70,15 @@ impl Field {
         Self { id, content, text: text.to_owned() }
     }
 
-    /// Whether it holds this text, perhaps below further lines.
+    /// Whether it holds this text, perhaps with further lines inserted above one of its lines. A message that comes back
+    /// goes above what the user is typing, but below one that has come back before it.
     pub(crate) fn extends(&self, text: &str) -> bool {
-        self.text.strip_suffix(text).is_some_and(|above| above.is_empty() || above.ends_with('\n'))
+        let later_line_starts = text.match_indices('\n').map(|(at, _)| at + 1);
+        [0].into_iter().chain(later_line_starts).any(|line_start| {
+            let (above, below) = text.split_at(line_start);
+            let inserted = self.text.strip_prefix(above).and_then(|rest| rest.strip_suffix(below));
+            inserted.is_some_and(|lines| lines.is_empty() || lines.ends_with('\n'))
+        })
     }
 }
 
