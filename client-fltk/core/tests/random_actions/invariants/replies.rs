@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use client_core::app::strings;
 use client_core::command::{Command, Ticket};
 
 use super::{Invariant, Violation};
@@ -131,7 +132,18 @@ impl Replies {
 }
 
 fn asks_about_quitting(layout: &Layout) -> bool {
-    layout.place.question.as_ref().is_some_and(|question| question.starts_with("Quit?"))
+    let questions = [
+        strings::QUIT_ANYWAY,
+        strings::QUIT_LOSES_FILES,
+        strings::QUIT_LEAVES_MESSAGES,
+        strings::QUIT_LOSES_DRAFTS,
+        strings::QUIT_LOSES_INPUT,
+    ];
+    layout
+        .place
+        .question
+        .as_ref()
+        .is_some_and(|shown| questions.iter().any(|question| shown.starts_with(question.tr())))
 }
 
 /// Whether a room has replaced the page that stood in for it, and the user can type on.
