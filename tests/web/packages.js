@@ -138,11 +138,11 @@ test("three blank machines become a cluster", async (t) => {
   });
 
   await t.test("root follows no link that the server's user has left in the data directory", async () => {
-    await third.shell("systemctl stop samira; echo secret > /etc/victim; cd /var/lib/samira; mv log.mark /root");
+    await third.shell("systemctl stop samira; echo secret > /etc/victim; cd /var/lib/samira; mv log.mark /var/tmp");
     await third.shell("sudo -u samira ln -s /etc/victim /var/lib/samira/log.mark");
     await fails(third.shell("samira-node recover --yes"), "symbolic link");
 
-    await third.shell("cd /var/lib/samira; mv log.mark link; mv /root/log.mark .; chown root .; systemctl start samira");
+    await third.shell("cd /var/lib/samira; mv log.mark link; mv /var/tmp/log.mark .; chown root .; systemctl start samira");
     assert.equal(await third.shell("stat --format=%U /etc/victim /var/lib/samira; cat /etc/victim"), "root\nsamira\nsecret\n");
   });
 
