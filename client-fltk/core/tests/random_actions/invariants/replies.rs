@@ -133,7 +133,6 @@ impl Replies {
 
 fn asks_about_quitting(layout: &Layout) -> bool {
     let questions = [
-        strings::QUIT_ANYWAY,
         strings::QUIT_LOSES_FILES,
         strings::QUIT_LEAVES_MESSAGES,
         strings::QUIT_LOSES_DRAFTS,
