@@ -217,14 +217,24 @@ fn names(members: &[Member]) -> Vec<String> {
 /// could have replaced one of its files with a link, through which root would then overwrite any file of the machine.
 pub(crate) fn open_data_dir(directory: &Path) -> Result<DataDir, BackupError> {
     if rustix::process::geteuid().is_root() && directory.is_dir() {
-        for entry in fs::read_dir(directory).map_err(BackupError::file(directory))? {
-            let path = entry.map_err(BackupError::file(directory))?.path();
-            if path.symlink_metadata().is_ok_and(|found| found.is_symlink() && found.uid() != 0) {
-                return Err(BackupError::ForeignLink { path });
-            }
-        }
+        reject_foreign_links(directory)?;
     }
     Ok(DataDir::open(directory, Entropy::system())?)
+}
+
+/// Fails if a symbolic link at any depth below `directory` does not belong to root.
+fn reject_foreign_links(directory: &Path) -> Result<(), BackupError> {
+    for entry in fs::read_dir(directory).map_err(BackupError::file(directory))? {
+        let path = entry.map_err(BackupError::file(directory))?.path();
+        let found = path.symlink_metadata().map_err(BackupError::file(&path))?;
+        if found.is_symlink() && found.uid() != 0 {
+            return Err(BackupError::ForeignLink { path });
+        }
+        if found.is_dir() {
+            reject_foreign_links(&path)?;
+        }
+    }
+    Ok(())
 }
 
 /// Changes the owner of the files in a data directory to the directory's owner. An administrator often runs these
@@ -242,4 +252,27 @@ pub(crate) fn chown_to_directory_owner(directory: &Path) -> Result<(), BackupErr
         Ok(())
     };
     give().map_err(BackupError::file(directory))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::symlink;
+
+    use super::*;
+
+    #[test]
+    fn finds_a_foreign_link_among_the_attachments() {
+        let data = tempfile::tempdir().unwrap();
+        let attachments = data.path().join("files/cluster");
+        fs::create_dir_all(&attachments).unwrap();
+        reject_foreign_links(data.path()).unwrap();
+
+        let link = attachments.join("7");
+        symlink("/etc/passwd", &link).unwrap();
+        if rustix::process::geteuid().is_root() {
+            reject_foreign_links(data.path()).unwrap();
+            lchown(&link, Some(1), None).unwrap();
+        }
+        assert!(matches!(reject_foreign_links(data.path()), Err(BackupError::ForeignLink { path }) if path == link));
+    }
 }
