@@ -75,6 +75,8 @@ pub const MARK_NEEDS_HELP: Text = text!("Mark as needing help");
 pub const HAS_ASKED_FOR_HELP: Text = text!("This person needs help. Mark them as safe only when they have had it.");
 pub const MARK_ABOUT: Text = text!("The roll call will show that you answered for them.");
 pub const SAVE_CSV: Text = text!("Save as CSV");
+pub const CSV_WITHOUT_TEXT: Text =
+    text!("The text of the alarm could not be loaded, so the file has only the roll call.");
 pub const NO_ROLL_CALL: Text = text!("There is no roll call that you can see.");
 pub const DRILL_ROLL_CALL: Text = text!("Roll call (drill)");
 pub const END_ALARM: Text = text!("End alarm");

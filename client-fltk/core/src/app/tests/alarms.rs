@@ -250,12 +250,25 @@ fn roll_call_joins_its_pages_polls_and_says_when_it_is_stale() {
     assert_eq!(window.writes(), [&Command::answer_alarm_for(CHAT, NUMBER, 4, AlarmAnswer::Safe)]);
 }
 
-#[test]
-fn csv_of_an_old_alarm_has_its_text() {
+/// A window in which "Save as CSV" was chosen for an alarm whose message is not loaded.
+fn saving_an_old_roll_call() -> Window {
     let mut window = alarm_room(Role::Moderator);
     window.receive([changed(OwnedAlarm { ended_ms: START_MS, by: ME, ..alarm() })]).input(Screen::RollCall(CHAT));
     window.answer(is_roll_call, page_of(&[(3, 1)], false)).choose(strings::SAVE_CSV.tr());
+    window
+}
 
+#[test]
+fn csv_is_saved_with_a_notice_when_the_text_cannot_be_loaded() {
+    let mut window = saving_an_old_roll_call();
+    window.answer(|command| *command == Command::message(CHAT, NUMBER), offline());
+    assert!(matches!(window.cmds.first(), Some(Cmd::SaveText { .. })));
+    assert_eq!(window.app.notice(), Some(strings::CSV_WITHOUT_TEXT.tr()));
+}
+
+#[test]
+fn csv_of_an_old_alarm_has_its_text() {
+    let mut window = saving_an_old_roll_call();
     let messages = vec![Message { number: NUMBER, text: "🚨 Flood".into(), ..Message::default() }];
     let fetched = Answer::Messages { conversation: CHAT, messages, more: false, stale: false };
     window.answer(|command| *command == Command::message(CHAT, NUMBER), Ok(fetched));

@@ -243,7 +243,10 @@ impl Page for RollCall {
         match self.message_request.claim(reply) {
             Some(Ok(Answer::Messages { messages, .. })) => self.save_csv(messages.first(), cx.model, out),
             // The list is worth more than the text, so it is saved in any case.
-            Some(_) => self.save_csv(None, cx.model, out),
+            Some(_) => {
+                self.save_csv(None, cx.model, out);
+                out.notice(strings::CSV_WITHOUT_TEXT.tr());
+            }
             None => {}
         }
         match self.request.claim(reply)? {
