@@ -126,6 +126,13 @@ fn logout_question_counts_a_waiting_voice_recording() {
 }
 
 #[test]
+fn logout_question_counts_drafts() {
+    let mut window = Window::opened(1);
+    window.type_text("half a thought").input(Msg::LogOut);
+    assert!(matches!(window.app.question(), Some(Question::LogOut { drafts: 1, .. })));
+}
+
+#[test]
 fn push_page_does_not_report_an_old_failure_after_a_reconnect() {
     let reads_push = |command: &Command| matches!(command.as_read(), Some(Request::Push(_)));
     let mut window = in_settings();
