@@ -53,11 +53,8 @@ fn stage(processor: Processor, out: &Path) -> Result<()> {
     processor.strip(&programs.join("node"), &out.join("root/usr/bin/samira-node"))?;
     fs::copy(format!("/{CA_BUNDLE}"), out.join("root").join(CA_BUNDLE)).context("install ca-certificates")?;
 
-    let licences = out.join(LICENCES);
-    for licence in ["LICENSE-MIT", "LICENSE-APACHE"] {
-        fs::copy(root().join(licence), licences.join(licence))?;
-    }
-    notices::write(&[Program::new("node", &processor.static_target()), Program::PAGE], &licences.join(notices::FILE))
+    let target = processor.static_target();
+    notices::write_with_own_licences(&[Program::new("node", &target), Program::PAGE], &out.join(LICENCES))
 }
 
 /// Builds the image, and saves it for `docker load` in the file `archive`, to whose name gzip appends ".gz".

@@ -8,12 +8,15 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use serde::Deserialize;
 
-use crate::cargo::{cargo, files_in};
+use crate::cargo::{cargo, files_in, root};
 use crate::steps::output;
 use crate::web;
 
 /// Name of the file in a package.
 pub(crate) const FILE: &str = "THIRD-PARTY-NOTICES.txt";
+
+/// Samira's own licences, in the root of the repository.
+const OWN_LICENCES: [&str; 2] = ["LICENSE-MIT", "LICENSE-APACHE"];
 
 /// Beginnings of the names of licence files, in upper case.
 const LICENCE_FILES: [&str; 4] = ["LICENSE", "LICENCE", "COPYING", "NOTICE"];
@@ -111,6 +114,18 @@ pub(crate) fn write(programs: &[Program<'_>], to: &Path) -> Result<()> {
     fs::write(to, notices).with_context(|| format!("cannot write {}", to.display()))
 }
 
+/// Puts Samira's licences and the notices for these programs into a directory.
+///
+/// # Errors
+/// As for [`write()`].
+pub(crate) fn write_with_own_licences(programs: &[Program<'_>], directory: &Path) -> Result<()> {
+    for licence in OWN_LICENCES {
+        // Windows opens a file by its extension.
+        fs::copy(root().join(licence), directory.join(licence).with_extension("txt"))?;
+    }
+    write(programs, &directory.join(FILE))
+}
+
 /// The licence files in a crate. Those of the C libraries that it bundles are in subdirectories.
 fn licence_texts(directory: &Path) -> Result<Vec<String>> {
     let mut texts = Vec::new();
@@ -128,6 +143,16 @@ fn licence_texts(directory: &Path) -> Result<Vec<String>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::set_up::BOT_PACKAGE;
+
+    // A wheel can contain only files from the directory of its package.
+    #[test]
+    fn python_package_has_copies_of_the_licences() {
+        for licence in OWN_LICENCES {
+            let copy = fs::read(root().join(BOT_PACKAGE).join(licence)).unwrap();
+            assert!(copy == fs::read(root().join(licence)).unwrap(), "copy {licence} to {BOT_PACKAGE}");
+        }
+    }
 
     // `cargo metadata` downloads every crate of the workspace, which the suite `core` does not need.
     #[test]

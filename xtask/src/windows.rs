@@ -49,10 +49,7 @@ pub(crate) fn package(stage: &Path, out: &Path) -> Result<()> {
             Command::new("x86_64-w64-mingw32-strip").arg("-o").args([folder.join(program), programs.join(program)]),
         )?;
     }
-    for licence in ["LICENSE-MIT", "LICENSE-APACHE"] {
-        fs::copy(root().join(licence), folder.join(licence).with_extension("txt"))?;
-    }
-    notices::write(&[Program::new("client-fltk", TARGET), Program::new("chat", TARGET)], &folder.join(notices::FILE))?;
+    notices::write_with_own_licences(&[Program::new("client-fltk", TARGET), Program::new("chat", TARGET)], &folder)?;
     step(
         "archive for Windows",
         Command::new("zip").current_dir(stage).arg("-qr9").arg(out.join(format!("{name}.zip"))).arg(name),
