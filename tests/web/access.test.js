@@ -29,7 +29,7 @@ async function followManual(t, heading, count, proxy = "nginx", edit = (block) =
   const section = MANUAL.split("\n## ").find((text) => text.startsWith(heading));
   const block = (language, { name }) =>
     section.split("```" + language)[1]?.split("```")[0].replaceAll("/etc/samira", ca.directory).replaceAll("n1.", `${name}.`);
-  const servers = await startServers(t, count, (server) => block("toml", server));
+  const servers = await startServers(t, count, { settings: (server) => block("toml", server) });
   for (const server of servers) if (block(proxy, server)) await server.startProxy(proxy, edit(block(proxy, server)));
   await setNames(servers.flatMap((server) => [[server, `${server.name}.chat.example.org`], [server, "chat.example.org"]]));
   return { servers, ca };
@@ -105,7 +105,7 @@ const MODES = {
     await resolveSharedName(servers);
     return { servers, isGuest: true };
   },
-  "Plain HTTP": async (t) => ({ servers: await startServers(t, 3, ({ ip }) => `plaintext = "any"\nweb_url = "http://${ip}:5555"`) }),
+  "Plain HTTP": async (t) => ({ servers: await startServers(t, 3, { settings: ({ ip }) => `plaintext = "any"\nweb_url = "http://${ip}:5555"` }) }),
 };
 
 for (const row of MANUAL.match(/^\| .*/gm).slice(1)) {
@@ -196,7 +196,7 @@ for (const proxy of ["nginx", "caddyfile"]) {
 
 test("files pass a balancer that sends each request to another server", async (t) => {
   const ca = await publicCa(t);
-  const servers = await startServers(t, 3, () => 'web_proxy = ["192.168.77.0/24"]\nweb_url = "https://chat.example.org"');
+  const servers = await startServers(t, 3, { settings: () => 'web_proxy = ["192.168.77.0/24"]\nweb_url = "https://chat.example.org"' });
   const upstreams = servers.map(({ ip }) => `${ip}:5555`).join(" ");
   await servers[0].startProxy("caddyfile", `chat.example.org {\nlog\ntls ${ca.chain} ${ca.key}\nreverse_proxy ${upstreams} {\nlb_policy round_robin\n}\n}`);
   await setNames([[servers[0], "chat.example.org"]]);

@@ -31,7 +31,7 @@ const WITHOUT_DNS = "--host-resolver-rules=MAP *.com ~NOTFOUND";
 /** Anybody can sign up, and scripted users, who have no TLS, can log in. */
 const SETTINGS = { ...TEST_SETTINGS, SAMIRA_TEST_FIRST_RUN: false, SAMIRA_PLAINTEXT: "any" };
 
-const startSite = (t, count) => startServers(t, count, undefined, SETTINGS);
+const startSite = (t, count) => startServers(t, count, { env: SETTINGS });
 const urlOf = (server) => `https://${server.ip}:5555`;
 
 /** Signs up at a server, in a Chromium on a new machine. */

@@ -17,7 +17,7 @@ const [PORTS, OWN_URL] = Array.from(MANUAL.matchAll(/```toml(.*?)```/gs), ([, bl
 export async function startSite(t, count, { env, release, ownNames, more = "", ...options } = {}) {
   const pebble = await startPebble(t, ROUTER, options);
   const settings = ({ name }) => `${PORTS}outbound_ca = "${pebble.apiRoot}"\n${more}${ownNames ? OWN_URL.replace("n1", name) : ""}`;
-  const servers = await startServers(t, count, settings, env, release);
+  const servers = await startServers(t, count, { settings, env, release });
   const names = servers.flatMap((server) => [[server, NAME], [server, `${server.name}.${NAME}`]]);
   await setNames(names);
   for (const [{ ip }, name] of names) await pebble.setAddress(name, ip);

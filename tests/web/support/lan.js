@@ -98,19 +98,23 @@ export class Machine {
   }
 }
 
-/** Starts a cluster with one machine for each server. All settings are the defaults, except for the TOML from `settings(server)`. */
-export async function startServers(t, count, settings = () => "", env = {}, release = CURRENT) {
+/** Starts a cluster with one machine for each server. The `options` are those of `addServer`. */
+export async function startServers(t, count, options = {}) {
   const servers = [];
   await setNames([]);
-  while (servers.length < count) await addServer(t, servers, settings, env, release);
+  while (servers.length < count) await addServer(t, servers, options);
   await waitFor("all nodes to vote", async () => (await servers[0].command("status")).voters === count);
   for (const server of servers) await waitFor("a certificate", async () => (await server.command("web", "show")).expires_ms);
   return servers;
 }
 
-/** Starts one more server, which joins the first of the `servers` and is appended to them. */
-export async function addServer(t, servers, settings = () => "", env = {}, release = CURRENT) {
-  const [server, [first]] = [Object.assign(new Server(t, `n${servers.length + 1}`, await temporaryDirectory(t)), { env, release }), servers];
+/**
+ * Starts one more server, which joins the first of the `servers` and is appended to them.
+ * All settings are the defaults, except for the TOML from `settings(server)` and the variables in `env`.
+ */
+export async function addServer(t, servers, { settings = () => "", env = {}, release = CURRENT } = {}) {
+  const [first] = servers;
+  const server = Object.assign(new Server(t, `n${servers.length + 1}`, await temporaryDirectory(t)), { env, release });
   await server.boot(settings(server), first ? ["--peers", `${first.ip}:5555`, "--join-code", (await first.command("join-code")).code] : []);
   servers.push(server);
 }
