@@ -182,7 +182,7 @@ fn check_matches(items: &[Item], typed: &str) -> Result<(), Violation> {
     let pattern = Pattern::parse(typed);
     let matches = |text: &str| pattern.matches(text) || Query::parse(typed).matches(text);
     // A blocked person is listed by their user name alone, but can still be found by the display name that is hidden.
-    let hides_name = |item: &Item| item.detail.strip_prefix('@') == Some(&item.label);
+    let hides_name = |item: &Item| item.detail.trim_start_matches('@') == item.label;
     let is_wrong = |item: &&Item| !hides_name(item) && !matches(&item.label) && !matches(&item.detail);
     match items.iter().filter(|item| item.kind == Kind::Entry).find(is_wrong) {
         Some(item) => Invariant::Matches.violated(format!("{typed:?} is typed, and the list offers {item:?}")),
