@@ -379,8 +379,6 @@ impl Administration {
             link.admin || mode != SignupMode::Closed
         } else if commands.writes::<Signup<'_>>().any(|(_, op)| op.username == name) {
             mode == SignupMode::Open
-        } else if group.is_import {
-            true
         } else if let Some((_, op)) = commands.writes::<AddWebhook<'_>>().find(|(_, op)| op.signup.username == name) {
             let account = self.account(id);
             account.flags.bot = true;
@@ -388,6 +386,9 @@ impl Administration {
             let members = group.rooms.all[&op.room].members();
             let owners = Vec::from_iter(members.filter(|(_, role)| *role == Role::Owner).map(|(user, _)| user));
             return group.require_audit(&[AdminAct::AddWebhook], id, &owners);
+        } else if group.is_import {
+            // This comes last, because the group of an import also holds the write that follows it.
+            true
         } else {
             return group.require_audit(
                 &[AdminAct::AddAccount, AdminAct::AddBot, AdminAct::Provision],
