@@ -290,8 +290,7 @@ const NO_RESET_LINK: &str =
 
 /// Number of messages in the outbox that may still be sent.
 fn unsent(model: &Model) -> usize {
-    let waits = |state: &WriteState| matches!(state, WriteState::Queued | WriteState::Sent);
-    model.outbox.values().filter(|outgoing| outgoing.write.is_send() && waits(&outgoing.state)).count()
+    model.outbox.values().filter(|outgoing| outgoing.write.is_send() && outgoing.is_unanswered()).count()
 }
 
 /// Lists the messages that wait or were refused. The outbox is on this device, so no server has to answer.
@@ -311,7 +310,7 @@ fn outbox(mut client: Client, out: &mut Output) -> Result<(), CliError> {
         };
         let (state, why) = match &outgoing.state {
             WriteState::Queued => ("queued", ""),
-            WriteState::Sent => ("sent", "not answered yet"),
+            WriteState::Sent | WriteState::Overtaken => ("sent", "not answered yet"),
             WriteState::Stored { .. } | WriteState::Applied => ("stored", ""),
             WriteState::Refused(refusal) => ("refused", &*refusal.text),
         };

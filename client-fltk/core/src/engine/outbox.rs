@@ -140,6 +140,10 @@ impl Outbox {
             match state {
                 WriteState::Queued => _ = outbox.queued.insert(key),
                 WriteState::Sent => _ = outbox.numbers.insert(seq, key),
+                WriteState::Overtaken => {
+                    outbox.numbers.insert(seq, key);
+                    outbox.urgent.note_overtaken(key);
+                }
                 // This refused write still holds its sequence number. A blank (no-op) must consume the number, or the
                 // node would reject later writes as out of order.
                 WriteState::Refused(_) if seq != 0 => _ = outbox.numbers.insert(seq, key),
@@ -155,7 +159,7 @@ impl Outbox {
             Err(_) => outbox.give_up_unanswered(local),
         }
         outbox.restore_echoed(local.model.last_assigned_seq);
-        outbox.urgent.resume_overtaking(&local.model, outbox.numbers.values().copied());
+        outbox.urgent.forget_answered(&local.model);
         outbox
     }
 
@@ -379,7 +383,7 @@ impl Outbox {
     /// Assigns sequence numbers to queued writes, as far as the session allows.
     pub(super) fn number(&mut self, local: &mut Local) {
         self.queue_again(local);
-        self.urgent.overtake_if_blocked(&local.model, self.numbers.values().copied(), &mut self.writes);
+        self.urgent.overtake_if_blocked(local, &self.numbers, &mut self.writes);
         while self.writes.unanswered() < WRITES_MAX as u64
             && let Some(key) = self.next_queued(&local.model)
         {
@@ -512,9 +516,7 @@ impl Outbox {
     pub(super) fn poll_send<'m>(&mut self, model: &'m Model, now: Millis) -> Option<(Request<'m>, Purpose)> {
         let due = self.writes.poll_send(now)?;
         let outgoing = self.numbers.get(&due.seq).and_then(|key| model.outbox.get(key));
-        let is_wanted =
-            |outgoing: &&Outgoing| outgoing.state == WriteState::Sent && !self.urgent.is_overtaken(outgoing.key);
-        let outgoing = outgoing.filter(|outgoing| !due.blank && is_wanted(outgoing));
+        let outgoing = outgoing.filter(|outgoing| !due.blank && outgoing.state == WriteState::Sent);
         // If a newer release stored a request that this build cannot decode, a blank (no-op) is sent in its place, so
         // that later writes can proceed.
         let request = outgoing.and_then(|outgoing| outgoing.write.request(due.seq));

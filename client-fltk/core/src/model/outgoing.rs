@@ -242,6 +242,17 @@ pub enum WriteState {
     Applied,
     /// The write was not applied. Only a message refused for lack of disk space may become `Queued` again.
     Refused(Refusal),
+    /// Like `Sent`, but the write makes way for an urgent one. A no-op is sent with its sequence number, and the write
+    /// becomes `Queued` again unless it turns out to be stored.
+    Overtaken,
+}
+
+impl WriteState {
+    /// Whether the write has a sequence number and no outcome yet.
+    #[must_use]
+    pub fn is_in_flight(&self) -> bool {
+        matches!(self, Self::Sent | Self::Overtaken)
+    }
 }
 
 /// Write in the outbox, with its delivery status.
@@ -263,7 +274,7 @@ impl Outgoing {
     /// Whether the write has no final outcome yet.
     #[must_use]
     pub fn is_unanswered(&self) -> bool {
-        matches!(self.state, WriteState::Queued | WriteState::Sent)
+        self.state == WriteState::Queued || self.state.is_in_flight()
     }
 
     /// Whether the write is a message that waits until its files are uploaded.

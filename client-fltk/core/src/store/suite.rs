@@ -152,7 +152,7 @@ fn sample_outbox() -> Vec<Outgoing> {
         WriteState::Stored { conversation: 3, number: 8 },
         WriteState::Queued,
         WriteState::Sent,
-        WriteState::Queued,
+        WriteState::Overtaken,
     ];
     let entries = (1..).zip(writes.into_iter().zip(states));
     entries.map(|(key, (write, state))| Outgoing { key, seq: 40 + key, write, created_ms: 7, state }).collect()

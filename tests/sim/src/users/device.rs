@@ -158,7 +158,7 @@ impl Device {
     /// Whether the program runs, and the cluster has answered all of its writes.
     pub(crate) fn has_all_answers(&self) -> bool {
         let Person { process, shown, asked, .. } = &*self.person();
-        let waits = shown.outbox.values().any(|write| matches!(write.state, WriteState::Queued | WriteState::Sent));
+        let waits = shown.outbox.values().any(|write| write.is_unanswered());
         process.is_some_and(|process| !process.has_ended()) && shown.synced && asked.is_empty() && !waits
     }
 
@@ -374,7 +374,8 @@ impl Device {
         // for a full disk, or that of a blank, can then be forgotten, and its retry is answered with `already_done`.
         if let Delta::Dropped { key } = delta
             && let Some(outgoing) = person.shown.outbox.get(key)
-            && let (Write::Send { text, .. }, WriteState::Sent) = (&outgoing.write, &outgoing.state)
+            && let Write::Send { text, .. } = &outgoing.write
+            && outgoing.state.is_in_flight()
             && (has_counted("fault FullDisk") || person.may_send_blanks())
             && !keeps_all_outcomes()
         {
@@ -487,7 +488,7 @@ fn note_reached(person: &mut Person, delta: &Delta) {
             }
         }
         Delta::WriteState { key, state: WriteState::Queued, .. }
-            if person.shown.outbox.get(key).is_some_and(|outgoing| outgoing.state == WriteState::Sent) =>
+            if person.shown.outbox.get(key).is_some_and(|outgoing| outgoing.state == WriteState::Overtaken) =>
         {
             reach(Observed::UrgentWriteOvertakes)
         }

@@ -278,6 +278,27 @@ fn overtaken_message_is_sent_again_after_a_restart_although_the_alarm_was_withdr
     assert_eq!(states(&local), [WriteState::Queued]);
 }
 
+#[test]
+fn overtaken_messages_keep_their_order_after_a_restart_although_the_alarm_has_left_the_outbox() {
+    let (mut local, mut outbox) = queued();
+    outbox.number(&mut local);
+    queue_alarm(&mut local, &mut outbox);
+    outbox.queue(&mut local, Ticket(3), Write::send(Target::Conversation(1), "later".into()));
+    exchange(&mut local, &mut outbox, |_| error(Code::Busy, 60_000));
+
+    // The first message is queued again and the alarm is stored, but the blank for the second message is lost.
+    outbox.number(&mut local);
+    while outbox.poll_send(&local.model, local.now()).is_some() {}
+    outbox.answered(&mut local, 1, true, Some(&accepting("clear")));
+    outbox.answered(&mut local, 2, false, Some(&accepting("alarm")));
+
+    let mut outbox = Outbox::restored(&mut local);
+    outbox.logged_in(&mut local, &Session { user: 7, device: 70, last_seq: 2, ..Session::default() }, true);
+    assert_eq!(exchange(&mut local, &mut outbox, accepting), ["clear"]);
+    outbox.number(&mut local);
+    assert_eq!(Vec::from_iter(outbox.numbers.values().copied()), [1, 3]);
+}
+
 /// Restarts while the write with the number 1 is unanswered, and the stored copy of the message with the number 2 has
 /// arrived. The cluster then reports `last_seq`.
 fn restarted_after_an_echo(last_seq: u64) -> (Local, Outbox) {

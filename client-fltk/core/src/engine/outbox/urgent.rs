@@ -5,7 +5,7 @@
 //! *overtakes* the numbered ones: the outbox uses up their numbers with blanks, which the rate limit lets through, and
 //! queues the writes again (docs/wire.md, section 17).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use wire::limits::ALARM_DELAY_MS_MAX;
 use wire::session::Writes;
@@ -13,7 +13,7 @@ use wire::v2::{Code, Request};
 
 use crate::engine::local::Local;
 use crate::limits::WRITES_MAX;
-use crate::model::{Model, Outgoing, Write};
+use crate::model::{Delta, Model, Outgoing, Write, WriteState};
 
 /// The urgent writes in the outbox, and the ordinary ones that they overtake. All sets hold outbox keys.
 #[derive(Debug, Default)]
@@ -23,7 +23,8 @@ pub(super) struct Urgent {
     /// Ordinary writes that a node has told to wait. Each is tracked by itself, because the success of an earlier write
     /// arrives only after its commit, and so usually later than these refusals.
     blocked: BTreeSet<u64>,
-    /// Ordinary writes in whose place a blank is sent.
+    /// Ordinary writes in whose place a blank is sent. Unlike [`WriteState::Overtaken`], this lasts until the blank is
+    /// answered, even if the write is refused or leaves the outbox before.
     overtaken: BTreeSet<u64>,
 }
 
@@ -70,46 +71,37 @@ impl Urgent {
         })
     }
 
-    /// Begins to overtake the ordinary writes among `numbered`, if an urgent write is waiting behind them.
+    /// Begins to overtake the ordinary writes among `numbered`, which has outbox keys by sequence number, if an urgent
+    /// write is waiting behind them.
+    ///
+    /// The new state is stored before any blank is sent. After a restart, a write could otherwise get the refusal of its
+    /// blank, or be stored before an earlier one that has returned to the queue.
     pub(super) fn overtake_if_blocked(
         &mut self,
-        model: &Model,
-        numbered: impl Iterator<Item = u64>,
+        local: &mut Local,
+        numbered: &BTreeMap<u64, u64>,
         writes: &mut Writes<WRITES_MAX>,
     ) {
         if self.blocked.is_empty() || self.keys.is_empty() || writes.in_flight() > 0 {
             return;
         }
-        self.overtake(model, numbered);
+        for (&seq, &key) in numbered {
+            let is_sent = local.model.outbox.get(&key).is_some_and(|outgoing| outgoing.state == WriteState::Sent);
+            if is_sent && !self.keys.contains(&key) {
+                local.change(Delta::WriteState { key, seq, state: WriteState::Overtaken });
+                self.note_overtaken(key);
+            }
+        }
         self.blocked.clear();
         writes.retry_now();
     }
 
-    /// Overtakes the ordinary writes among `numbered` after a restart, if the outbox holds an urgent write, even one that
-    /// was given up.
-    ///
-    /// The previous process may have sent blanks for some of them, which is not stored. Such a write would now get the
-    /// refusal of its blank, and would not be queued again.
-    pub(super) fn resume_overtaking(&mut self, model: &Model, numbered: impl Iterator<Item = u64>) {
-        let may_have_overtaken = !self.keys.is_empty();
-        self.forget_answered(model);
-        if may_have_overtaken {
-            self.overtake(model, numbered);
-        }
-    }
-
-    fn overtake(&mut self, model: &Model, numbered: impl Iterator<Item = u64>) {
-        let is_ordinary =
-            |key: &u64| !self.keys.contains(key) && model.outbox.get(key).is_some_and(Outgoing::is_unanswered);
-        self.overtaken.extend(numbered.filter(is_ordinary));
+    pub(super) fn note_overtaken(&mut self, key: u64) {
+        self.overtaken.insert(key);
     }
 
     pub(super) fn is_overtaking(&self) -> bool {
         !self.overtaken.is_empty()
-    }
-
-    pub(super) fn is_overtaken(&self, key: u64) -> bool {
-        self.overtaken.contains(&key)
     }
 
     /// Records that the number of a write is used up. Returns whether the write was being overtaken.
