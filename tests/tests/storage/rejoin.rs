@@ -2,7 +2,8 @@
 //! name.
 
 use std::collections::BTreeSet;
-use std::fs::{self, File};
+use std::fs::{self, DirBuilder, File};
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use harness::cluster::{Cluster, copy_files};
@@ -120,6 +121,26 @@ fn rejoin_waits_for_a_quorum_and_reports_it() {
     cluster.start_together(&[1, 2]);
     node.wait_ready(&ready);
     cluster.wait_voters(3);
+}
+
+#[test]
+fn rejoin_that_was_interrupted_after_admission_completes_without_a_valid_code() {
+    let cluster = Cluster::start(3);
+    let node = &cluster.nodes[cluster.follower()];
+    node.kill();
+    lose(&node.dir);
+    // The cluster admits the new identity and removes the old one, but the node cannot save its certificate.
+    let obstacle = node.dir.join("new/node.crt");
+    DirBuilder::new().recursive(true).mode(0o700).create(&obstacle).unwrap();
+    let printed = node.fails(None, 1);
+    assert!(printed.contains("node.crt"), "{printed}");
+
+    // The node discards a cross-signature that has expired. Its next one is signed by a removed member.
+    fs::remove_file(node.dir.join("new/shown-endorsement")).unwrap();
+    fs::remove_dir(&obstacle).unwrap();
+    node.start(None);
+    cluster.wait_voters(3);
+    cluster.finish();
 }
 
 #[test]

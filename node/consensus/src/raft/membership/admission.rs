@@ -24,6 +24,7 @@ use crate::raft::election::leader::Leadership;
 use crate::raft::io::read::Freshness;
 use crate::trust::ca;
 use crate::trust::cross_signature::cross_signer;
+use crate::trust::fingerprint::Fingerprint;
 use crate::trust::join_code::JoinCode;
 
 /// Liveness of a member that a joining node would replace.
@@ -99,16 +100,39 @@ impl MemberAdmission {
     /// The member that this joining node was before it lost its data. In place of a join code it shows a
     /// cross-signature by that member's key, see `node::rejoin`.
     fn former_member(&self, request: &JoinRequest) -> Option<u64> {
-        let cross_signature = decode::<CrossSignature>(&request.secret).ok()?;
-        let key = ca::key_of_request(&request.csr)?;
-        let (node, by) = cross_signer(&cross_signature, (request.member.id, &key), &self.identity.cluster_id)?;
-        let known = self.leadership.rollback_guard().keys().of(node);
-        let known = known.or_else(|| key_of_member(&self.leadership, node));
+        let (node, by) = self.cross_signer_of(request)?;
         if self.roster.borrow().removed.contains_key(&node) {
             return None;
         }
         let is_member = self.leadership.members().iter().any(|(member, _)| member.id == node);
-        (is_member && known == Some(by)).then_some(node)
+        (is_member && self.known_key(node) == Some(by)).then_some(node)
+    }
+
+    /// Whether the request repeats a rejoin that has succeeded: the new identity is a learner with this key, and the old
+    /// one is removed.
+    ///
+    /// Such a node has missed the answer. Once its code has expired it cannot get another, because the signature of a
+    /// removed member proves nothing.
+    pub(super) fn has_rejoined(&self, request: &JoinRequest) -> bool {
+        let Some((former, _)) = self.cross_signer_of(request) else { return false };
+        let node = request.member.id;
+        let is_removed = |node| self.roster.borrow().removed.contains_key(&node);
+        let is_learner = self.leadership.members().iter().any(|(member, is_voter)| member.id == node && !is_voter);
+        let has_key = self.known_key(node).is_some_and(|known| ca::key_of_request(&request.csr) == Some(known));
+        is_removed(former) && !is_removed(node) && is_learner && has_key
+    }
+
+    /// The node that the cross-signature in a request names as its signer, and the key that has signed it.
+    fn cross_signer_of(&self, request: &JoinRequest) -> Option<(u64, Fingerprint)> {
+        let cross_signature = decode::<CrossSignature>(&request.secret).ok()?;
+        let key = ca::key_of_request(&request.csr)?;
+        cross_signer(&cross_signature, (request.member.id, &key), &self.identity.cluster_id)
+    }
+
+    /// The key that the cluster has recorded for a node, or else the one that it has proven on an open link.
+    pub(super) fn known_key(&self, node: u64) -> Option<Fingerprint> {
+        let recorded = self.leadership.rollback_guard().keys().of(node);
+        recorded.or_else(|| key_of_member(&self.leadership, node))
     }
 
     /// Checks the join code without consuming it. Returns true if this node has used it before and is retrying. A

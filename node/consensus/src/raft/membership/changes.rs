@@ -25,7 +25,6 @@ use wire::replication::op::{Auth, VERSION_0_2};
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
 use super::ca_rotation::local_ca;
-use super::key_distribution::key_of_member;
 use crate::cluster::ca_rotation::pin_of;
 use crate::cluster::identity::{DataDir, Identity, IdentityError};
 use crate::cluster::takes_place_of;
@@ -109,15 +108,22 @@ impl MemberAdmission {
         }
         let key = ca::key_of_request(&request.csr).ok_or(JoinRefusal::BadRequest)?;
         self.refuse_impostor(&member, &key)?;
+        if self.has_rejoined(&request) {
+            // The sender has shown no valid code, and a certificate request can be replayed. So nothing changes, and the
+            // reply holds no secret. The node still has the passphrase of its old identity.
+            return Ok(JoinReply::Admitted {
+                cluster_id: self.identity.cluster_id.clone(),
+                cluster_name: self.identity.cluster_name.clone(),
+                certificate: self.sign(&request)?,
+                address: member.address,
+                members: self.leadership.members().into_iter().map(|(member, _)| member).collect(),
+                passphrase: None,
+            });
+        }
         // A name that is taken, or a joining node that is not reached, must not cost the code.
         let mut replaced = self.check(&request).await?;
-        let ca = self
-            .active_ca()
-            .map_err(|error| busy(error.to_string()))?
-            .ok_or_else(|| busy("the leader has not received the CA key yet".into()))?;
         // Signed before the code is used up: a damaged request must not cost the code either.
-        let certificate =
-            ca.sign(&request.csr, member.id, &self.identity.cluster_id).map_err(|_| JoinRefusal::BadRequest)?;
+        let certificate = self.sign(&request)?;
         let consume = Command::ConsumeJoinCode { hash: JoinCode::hash(&request.secret), node: member.id };
         match self.proposer.propose(&consume).await {
             Ok(Outcome::Refused(Refusal::CodeUnknown)) => return Err(JoinRefusal::CodeUnknown),
@@ -171,19 +177,27 @@ impl MemberAdmission {
         Ok(JoinReply::Admitted {
             cluster_id: self.identity.cluster_id.clone(),
             cluster_name: self.identity.cluster_name.clone(),
-            certificate: certificate.to_vec(),
+            certificate,
             address: member.address,
             members: listed,
             passphrase: self.data.passphrase(),
         })
     }
 
+    /// Issues the certificate of a joining node, as DER.
+    fn sign(&self, request: &JoinRequest) -> Result<Vec<u8>, JoinRefusal> {
+        let busy = |reason: String| JoinRefusal::Busy { reason };
+        let ca = self.active_ca().map_err(|error| busy(error.to_string()))?;
+        let ca = ca.ok_or_else(|| busy("the leader has not received the CA key yet".into()))?;
+        let certificate = ca.sign(&request.csr, request.member.id, &self.identity.cluster_id);
+        certificate.map(|certificate| certificate.to_vec()).map_err(|_| JoinRefusal::BadRequest)
+    }
+
     /// Refuses a joining node that uses the id of a node with another key. It would receive that node's certificate.
     fn refuse_impostor(&self, joiner: &Member, key: &Fingerprint) -> Result<(), JoinRefusal> {
         let members = self.leadership.members();
         let member = members.iter().find(|(member, _)| member.id == joiner.id);
-        let known = self.leadership.rollback_guard().keys().of(joiner.id);
-        let known = known.or_else(|| key_of_member(&self.leadership, joiner.id));
+        let known = self.known_key(joiner.id);
         // Without a known key, a voter's id cannot be claimed. A learner may be repeating its request.
         if known.map_or_else(|| member.is_none_or(|(_, voter)| !voter), |known| known == *key) {
             return Ok(());
