@@ -267,6 +267,15 @@ fn csv_is_saved_with_a_notice_when_the_text_cannot_be_loaded() {
 }
 
 #[test]
+fn csv_is_saved_with_a_notice_when_the_message_is_gone() {
+    let mut window = saving_an_old_roll_call();
+    let nothing = Answer::Messages { conversation: CHAT, messages: Vec::new(), more: false, stale: false };
+    window.answer(|command| *command == Command::message(CHAT, NUMBER), Ok(nothing));
+    assert!(matches!(window.cmds.first(), Some(Cmd::SaveText { .. })));
+    assert_eq!(window.app.notice(), Some(strings::CSV_WITHOUT_TEXT.tr()));
+}
+
+#[test]
 fn csv_of_an_old_alarm_has_its_text() {
     let mut window = saving_an_old_roll_call();
     let messages = vec![Message { number: NUMBER, text: "🚨 Flood".into(), ..Message::default() }];

@@ -129,12 +129,15 @@ impl RollCall {
         }
     }
 
-    /// Saves the list as a file. Without the alarm's `message`, the column for its text stays empty.
+    /// Saves the list as a file. Without the alarm's `message`, the column for its text stays empty, and a notice says so.
     fn save_csv(&self, message: Option<&Message>, model: &Model, out: &mut Output) {
         let Some((alarm, list)) = self.shown(model) else { return };
-        let text = message.and_then(|message| roll_call::alarm_text(&alarm, message)).unwrap_or_default();
-        let csv = roll_call::to_csv(model, self.room, &alarm, text, &list.content.people);
+        let text = message.and_then(|message| roll_call::alarm_text(&alarm, message));
+        let csv = roll_call::to_csv(model, self.room, &alarm, text.unwrap_or_default(), &list.content.people);
         out.push(Cmd::SaveText { name: roll_call::file_name(&alarm), text: format!("{BYTE_ORDER_MARK}{csv}").into() });
+        if text.is_none() {
+            out.notice(strings::CSV_WITHOUT_TEXT.tr());
+        }
     }
 
     fn section_rows(&self, alarm: &Alarm, list: &List, model: &Model) -> Vec<Row> {
@@ -243,10 +246,7 @@ impl Page for RollCall {
         match self.message_request.claim(reply) {
             Some(Ok(Answer::Messages { messages, .. })) => self.save_csv(messages.first(), cx.model, out),
             // The list is worth more than the text, so it is saved in any case.
-            Some(_) => {
-                self.save_csv(None, cx.model, out);
-                out.notice(strings::CSV_WITHOUT_TEXT.tr());
-            }
+            Some(_) => self.save_csv(None, cx.model, out),
             None => {}
         }
         match self.request.claim(reply)? {
