@@ -387,7 +387,7 @@ impl Administration {
             let owners = Vec::from_iter(members.filter(|(_, role)| *role == Role::Owner).map(|(user, _)| user));
             return group.require_audit(&[AdminAct::AddWebhook], id, &owners);
         } else if group.is_import {
-            // This comes last, because the group of an import also holds the write that follows it.
+            // The other causes are ruled out first, because the group of an import also holds the write that follows it.
             true
         } else {
             return group.require_audit(
