@@ -1,4 +1,4 @@
-# Runs the checks that would make every push too slow: those for other platforms, and the previous release beside main.
+# Runs the checks that would make every push too slow: other platforms, load, real deployments, and the previous release.
 name: Nightly
 
 on:

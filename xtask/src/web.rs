@@ -27,6 +27,9 @@ const DENY_WARNINGS: [&str; 3] = ["--", "--deny", "warnings"];
 /// Test files that run at once. They often wait for timeouts, but each has a browser and up to three nodes.
 const TEST_CONCURRENCY: &str = "--test-concurrency=2";
 
+/// The test files of the suite `deployments`. They wait for real CAs, proxies, directories and push services.
+const DEPLOYMENT_TESTS: [&str; 7] = ["access", "acme", "calls_network", "certificates", "directory", "push", "sign_in"];
+
 /// How the page is built.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum PageProfile {
@@ -127,7 +130,7 @@ pub(crate) fn build(profile: PageProfile, features: &[&str]) -> Result<()> {
     step("bundle", &mut run_bundler(profile))
 }
 
-/// Starts the longest part of [`test()`] in the background.
+/// Starts the longest part of [`run_tests`] in the background.
 pub(crate) fn build_early() -> Background {
     Background::start(build_module(PageProfile::Release).args(TEST_FEATURES))
 }
@@ -165,15 +168,33 @@ pub(crate) fn prepare_tests() -> Result<()> {
 }
 
 /// Runs the test files whose names contain one of the `filters`, or all. Call [`prepare_tests`] first.
-pub(crate) fn test(profile: PageProfile, filters: &[String]) -> Result<()> {
-    let mut tests = files_in(&tests_dir())?;
-    tests.retain(|file| {
-        let name = file.file_name().unwrap_or_default().to_string_lossy();
-        name.ends_with(".test.js") && (filters.is_empty() || filters.iter().any(|filter| name.contains(filter)))
-    });
-    tests.retain(|file| profile == PageProfile::Release || !file.ends_with("bundle.test.js"));
+fn test(profile: PageProfile, filters: &[String]) -> Result<()> {
+    let matches = |name: &str| filters.is_empty() || filters.iter().any(|filter| name.contains(filter));
+    let tests = test_files(|name| matches(name) && (profile == PageProfile::Release || name != "bundle"))?;
     ensure!(!tests.is_empty(), "no test file in tests/web has such a name, or it needs --release");
     run_tests(profile, &tests)
+}
+
+/// Runs the suite `browser`. Call [`prepare_tests`] first.
+pub(crate) fn test_client() -> Result<()> {
+    run_tests(PageProfile::Release, &test_files(|name| !DEPLOYMENT_TESTS.contains(&name))?)
+}
+
+/// Runs the suite `deployments`. Call [`prepare_tests`] first.
+pub(crate) fn test_deployments() -> Result<()> {
+    let tests = test_files(|name| DEPLOYMENT_TESTS.contains(&name))?;
+    ensure!(tests.len() == DEPLOYMENT_TESTS.len(), "tests/web lacks one of {DEPLOYMENT_TESTS:?}");
+    run_tests(PageProfile::Release, &tests)
+}
+
+/// The files `NAME.test.js` for whose NAME `is_wanted` returns true.
+fn test_files(is_wanted: impl Fn(&str) -> bool) -> Result<Vec<PathBuf>> {
+    let mut files = files_in(&tests_dir())?;
+    files.retain(|file| {
+        let name = file.file_name().unwrap_or_default().to_string_lossy();
+        name.strip_suffix(".test.js").is_some_and(&is_wanted)
+    });
+    Ok(files)
 }
 
 /// Builds the page and the programs, and runs these test files.

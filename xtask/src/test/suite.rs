@@ -34,6 +34,8 @@ pub(super) enum Suite {
     Load,
     /// The browser client in Chromium and Firefox
     Browser,
+    /// The browser client with real CAs, proxies, directories and push services, and on separate networks
+    Deployments,
     /// Whole clusters in the deterministic simulator
     Simulator,
     /// An upgrade from the previous release, and its servers and clients beside this build
@@ -54,6 +56,7 @@ impl Suite {
             | Self::Firmware
             | Self::Namespaces
             | Self::Browser
+            | Self::Deployments
             | Self::Compatibility => &[],
         }
     }
@@ -92,7 +95,7 @@ impl Suite {
                 try_conda("grpcurl");
                 python(&[&GRPC_PACKAGES[..], &BOT_EXTRAS, &[BOT_PACKAGE]].concat()).map(drop)
             }
-            Self::Browser => web::prepare_tests(),
+            Self::Browser | Self::Deployments => web::prepare_tests(),
             Self::Compatibility => previous_release::prepare(),
         }
     }
