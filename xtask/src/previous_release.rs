@@ -42,7 +42,9 @@ pub(crate) fn prepare() -> Result<()> {
     let mut programs = cargo_in(&sources, &target);
     programs.args(["build", "--locked", "--workspace", "--bin=node", "--bin=chat", "--bin=client-fltk"]);
     step(&format!("previous release, commit {COMMIT}"), &mut programs)?;
-    step("its browser client", cargo_in(&sources, &target).args(["xtask", "web"]))?;
+    // Browsers never replace a page by an older build. Outside its repository, this one would be dated today.
+    let mut page = cargo_in(&sources, &target);
+    step("its browser client", page.args(["xtask", "web"]).env("SOURCE_DATE_EPOCH", commit_time()?))?;
     let mut sensor = cargo_in(&sources.join(FIRMWARE), &target.join("firmware"));
     step("its sensor", sensor.args(["build", "--release", "--target", EMULATED]).args(SENSOR))
 }
@@ -60,6 +62,12 @@ fn cargo_in(directory: &Path, target_dir: &Path) -> Command {
     let mut command = cargo();
     command.current_dir(directory).env("CARGO_TARGET_DIR", target_dir);
     command
+}
+
+/// The time of [`COMMIT`], in seconds since 1970.
+fn commit_time() -> Result<String> {
+    let time = output(Command::new("git").current_dir(root()).args(["log", "-1", "--format=%ct", COMMIT]))?;
+    Ok(time.trim().to_owned())
 }
 
 fn extract(directory: &Path) -> Result<()> {
