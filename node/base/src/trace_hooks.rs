@@ -98,6 +98,8 @@ pub enum EdgeCase {
     LeaderChangesDuringForwardedJoin,
     /// A node retries its join, and the leader cannot tell yet whether the member that it replaces is still running.
     JoinRetriedBesideUncertainMember,
+    /// A rejoining node has missed its admission, and asks again after its old identity was removed.
+    RejoinRepeated,
     /// A node closes a silent peer link that QUIC's idle timeout has left open.
     SilentLinkClosed,
     /// A stopping node stops waiting for QUIC to drain its peer links.

@@ -109,6 +109,7 @@ impl MemberAdmission {
         let key = ca::key_of_request(&request.csr).ok_or(JoinRefusal::BadRequest)?;
         self.refuse_impostor(&member, &key)?;
         if self.has_rejoined(&request) {
+            trace_hooks::reached(EdgeCase::RejoinRepeated);
             // The sender has shown no valid code, and a certificate request can be replayed. So nothing changes, and the
             // reply holds no secret. The node still has the passphrase of its old identity.
             return Ok(JoinReply::Admitted {
