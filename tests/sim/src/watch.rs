@@ -399,15 +399,33 @@ pub(crate) fn end() {
     lock(&WATCH).has_ended = true;
 }
 
+/// What the checks know about the cluster's history at one instant.
+pub(crate) struct Record {
+    consensus: Consensus,
+    pushes: Pushes,
+    rooms: Rooms,
+    administration: Administration,
+}
+
 /// Copies the record of all logs, votes and rows, for [`roll_back`].
-pub(crate) fn record() -> (Consensus, Rooms, Administration) {
-    (lock(&WATCH).consensus.clone(), rooms().clone(), administration().clone())
+pub(crate) fn record() -> Record {
+    let watch = lock(&WATCH);
+    Record {
+        consensus: watch.consensus.clone(),
+        pushes: watch.pushes.clone(),
+        rooms: rooms().clone(),
+        administration: administration().clone(),
+    }
 }
 
 /// Replaces the record by a copy from the instant to which all disks were rolled back.
-pub(crate) fn roll_back(record: (Consensus, Rooms, Administration)) {
-    lock(&WATCH).files_have_ended = true;
-    (lock(&WATCH).consensus, *rooms(), *administration()) = record;
+pub(crate) fn roll_back(record: Record) {
+    let mut watch = lock(&WATCH);
+    watch.files_have_ended = true;
+    watch.consensus = record.consensus;
+    watch.pushes = record.pushes;
+    *rooms() = record.rooms;
+    *administration() = record.administration;
 }
 
 /// Number of leaders so far.

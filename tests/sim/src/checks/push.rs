@@ -32,7 +32,7 @@ struct AnsweredAlarm {
     answered: BTreeSet<u64>,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Pushes {
     now: Facts,
     at_barrier: BTreeMap<Machine, Facts>,
