@@ -36,10 +36,10 @@ enum Liveness {
 }
 
 impl MemberAdmission {
-    /// Checks a joining node, on the leader. Returns the members whose place it takes.
-    pub(in crate::raft) async fn check(&self, request: &JoinRequest) -> Result<Vec<Member>, JoinRefusal> {
+    /// Checks a joining node that has `key`, on the leader. Returns the members whose place it takes.
+    pub(super) async fn check(&self, request: &JoinRequest, key: &Fingerprint) -> Result<Vec<Member>, JoinRefusal> {
         let joiner = &request.member;
-        let former = self.former_member(request);
+        let former = self.former_member(request, key);
         let again = self.check_code(request, former.is_some()).await?;
         // Apply would refuse this too, but a removed node could then add a log entry with each replay of its code.
         if self.roster.borrow().removed.contains_key(&joiner.id) {
@@ -62,7 +62,7 @@ impl MemberAdmission {
             }
         }
         if !again {
-            self.probe_joiner(request).await?;
+            self.probe_joiner(request, key).await?;
         }
         Ok(replaced)
     }
@@ -87,7 +87,8 @@ impl MemberAdmission {
     /// Explains to a joining node why this cluster cannot decide anything.
     pub(in crate::raft) fn missing_for(&self, request: &JoinRequest) -> String {
         let missing = self.leadership.missing();
-        if self.leadership.quorum().voters != 2 || self.former_member(request).is_none() {
+        let former = || self.former_member(request, &ca::key_of_request(&request.csr)?);
+        if self.leadership.quorum().voters != 2 || former().is_none() {
             return missing;
         }
         let name = &self.identity.name;
@@ -99,8 +100,8 @@ impl MemberAdmission {
 
     /// The member that this joining node was before it lost its data. In place of a join code it shows a
     /// cross-signature by that member's key, see `node::rejoin`.
-    fn former_member(&self, request: &JoinRequest) -> Option<u64> {
-        let (node, by) = self.cross_signer_of(request)?;
+    fn former_member(&self, request: &JoinRequest, key: &Fingerprint) -> Option<u64> {
+        let (node, by) = self.cross_signer_of(request, key)?;
         if self.roster.borrow().removed.contains_key(&node) {
             return None;
         }
@@ -113,20 +114,19 @@ impl MemberAdmission {
     ///
     /// Such a node has missed the answer. Once its code has expired it cannot get another, because the signature of a
     /// removed member proves nothing.
-    pub(super) fn has_rejoined(&self, request: &JoinRequest) -> bool {
-        let Some((former, _)) = self.cross_signer_of(request) else { return false };
+    pub(super) fn has_rejoined(&self, request: &JoinRequest, key: &Fingerprint) -> bool {
+        let Some((former, _)) = self.cross_signer_of(request, key) else { return false };
         let node = request.member.id;
         let is_removed = |node| self.roster.borrow().removed.contains_key(&node);
         let is_learner = self.leadership.members().iter().any(|(member, is_voter)| member.id == node && !is_voter);
-        let has_key = self.known_key(node).is_some_and(|known| ca::key_of_request(&request.csr) == Some(known));
+        let has_key = self.known_key(node) == Some(*key);
         is_removed(former) && !is_removed(node) && is_learner && has_key
     }
 
     /// The node that the cross-signature in a request names as its signer, and the key that has signed it.
-    fn cross_signer_of(&self, request: &JoinRequest) -> Option<(u64, Fingerprint)> {
+    fn cross_signer_of(&self, request: &JoinRequest, key: &Fingerprint) -> Option<(u64, Fingerprint)> {
         let cross_signature = decode::<CrossSignature>(&request.secret).ok()?;
-        let key = ca::key_of_request(&request.csr)?;
-        cross_signer(&cross_signature, (request.member.id, &key), &self.identity.cluster_id)
+        cross_signer(&cross_signature, (request.member.id, key), &self.identity.cluster_id)
     }
 
     /// The key that the cluster has recorded for a node, or else the one that it has proven on an open link.
@@ -173,10 +173,9 @@ impl MemberAdmission {
         }
     }
 
-    async fn probe_joiner(&self, request: &JoinRequest) -> Result<(), JoinRefusal> {
+    async fn probe_joiner(&self, request: &JoinRequest, key: &Fingerprint) -> Result<(), JoinRefusal> {
         let address = request.member.address.clone();
         let own = self.own.borrow().address.clone();
-        let key = ca::key_of_request(&request.csr).ok_or(JoinRefusal::BadRequest)?;
         let probed = self.leadership.peers().probe(&address, key.pin(), &own).await;
         probed.map_err(|error| {
             let node = format_args!("{:016x}", request.member.id);

@@ -108,21 +108,16 @@ impl MemberAdmission {
         }
         let key = ca::key_of_request(&request.csr).ok_or(JoinRefusal::BadRequest)?;
         self.refuse_impostor(&member, &key)?;
-        if self.has_rejoined(&request) {
+        if self.has_rejoined(&request, &key) {
             trace_hooks::reached(EdgeCase::RejoinRepeated);
-            // The sender has shown no valid code, and a certificate request can be replayed. So nothing changes, and the
-            // reply holds no secret. The node still has the passphrase of its old identity.
-            return Ok(JoinReply::Admitted {
-                cluster_id: self.identity.cluster_id.clone(),
-                cluster_name: self.identity.cluster_name.clone(),
-                certificate: self.sign(&request)?,
-                address: member.address,
-                members: self.leadership.members().into_iter().map(|(member, _)| member).collect(),
-                passphrase: None,
-            });
+            // The sender has shown no valid code, and a certificate request can be replayed. So it waits as for a refusal,
+            // nothing changes, and the reply holds no secret. The node still has the passphrase of its old identity.
+            tokio::time::sleep(AUTH_FAILURE_DELAY).await;
+            let members = self.leadership.members().into_iter().map(|(member, _)| member).collect();
+            return Ok(self.admitted(member, self.sign(&request)?, members, None));
         }
         // A name that is taken, or a joining node that is not reached, must not cost the code.
-        let mut replaced = self.check(&request).await?;
+        let mut replaced = self.check(&request, &key).await?;
         // Signed before the code is used up: a damaged request must not cost the code either.
         let certificate = self.sign(&request)?;
         let consume = Command::ConsumeJoinCode { hash: JoinCode::hash(&request.secret), node: member.id };
@@ -175,14 +170,25 @@ impl MemberAdmission {
         let mut listed: Vec<_> = known(raft).into_iter().map(|(member, _)| member).collect();
         replaced.retain(|old| listed.iter().all(|member| member.id != old.id));
         listed.extend(replaced);
-        Ok(JoinReply::Admitted {
+        Ok(self.admitted(member, certificate, listed, self.data.passphrase()))
+    }
+
+    /// The reply that lets `joiner` into this cluster.
+    fn admitted(
+        &self,
+        joiner: Member,
+        certificate: Vec<u8>,
+        members: Vec<Member>,
+        passphrase: Option<String>,
+    ) -> JoinReply {
+        JoinReply::Admitted {
             cluster_id: self.identity.cluster_id.clone(),
             cluster_name: self.identity.cluster_name.clone(),
             certificate,
-            address: member.address,
-            members: listed,
-            passphrase: self.data.passphrase(),
-        })
+            address: joiner.address,
+            members,
+            passphrase,
+        }
     }
 
     /// Issues the certificate of a joining node, as DER.
