@@ -250,7 +250,7 @@ pub enum WriteState {
 impl WriteState {
     /// Whether the write has a sequence number and no outcome yet.
     #[must_use]
-    pub fn is_in_flight(&self) -> bool {
+    pub fn awaits_outcome(&self) -> bool {
         matches!(self, Self::Sent | Self::Overtaken)
     }
 }
@@ -274,7 +274,7 @@ impl Outgoing {
     /// Whether the write has no final outcome yet.
     #[must_use]
     pub fn is_unanswered(&self) -> bool {
-        self.state == WriteState::Queued || self.state.is_in_flight()
+        self.state == WriteState::Queued || self.state.awaits_outcome()
     }
 
     /// Whether the write is a message that waits until its files are uploaded.

@@ -474,7 +474,7 @@ impl Driver {
     }
 
     fn next_write(&self) -> Option<&Outgoing> {
-        self.model.outbox.values().find(|outgoing| matches!(outgoing.state, WriteState::Queued | WriteState::Sent))
+        self.model.outbox.values().find(|outgoing| outgoing.is_unanswered())
     }
 
     /// Sends the oldest write, or handles its reply.

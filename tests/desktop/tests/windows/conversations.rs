@@ -5,7 +5,7 @@ use std::path::Path;
 
 use client_core::app::describe::conversations::is_pinned;
 use client_core::command::Command;
-use client_core::model::{Model, Target, WriteState};
+use client_core::model::{Model, Target};
 use desktop::long_conversation;
 use desktop::screen::{Screen, Window, draft, held};
 use harness::cluster::Cluster;
@@ -96,8 +96,7 @@ fn assert_held(cluster: &Cluster, expected: &[String]) {
 
 /// Number of messages in a profile that wait to be sent.
 fn queued(profile: &Path) -> usize {
-    let waits = |state: &WriteState| matches!(state, WriteState::Queued | WriteState::Sent);
-    held(profile).outbox.values().filter(|one| one.write.is_send() && waits(&one.state)).count()
+    held(profile).outbox.values().filter(|one| one.write.is_send() && one.is_unanswered()).count()
 }
 
 #[test]

@@ -375,7 +375,7 @@ impl Device {
         if let Delta::Dropped { key } = delta
             && let Some(outgoing) = person.shown.outbox.get(key)
             && let Write::Send { text, .. } = &outgoing.write
-            && outgoing.state.is_in_flight()
+            && outgoing.state.awaits_outcome()
             && (has_counted("fault FullDisk") || person.may_send_blanks())
             && !keeps_all_outcomes()
         {
