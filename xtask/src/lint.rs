@@ -24,7 +24,7 @@ const ZIG: &str = "ziglang==0.17.1";
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Also check the firmware and its size, and the programs for macOS and Windows. This takes twice as long
+    /// Also check rustdoc, the package of wire, the firmware, macOS and Windows. This takes three times as long
     #[arg(long)]
     all: bool,
 }
@@ -53,14 +53,13 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     unused_dependencies()?;
     bot_package()?;
     step("clippy", cargo().args(["clippy", "--workspace", "--all-targets", "--locked", "--", "--deny", "warnings"]))?;
-    let doc = ["doc", "--workspace", "--no-deps", "--document-private-items", "--locked"];
-    step("documentation", cargo().args(doc).env("RUSTDOCFLAGS", "--deny warnings"))?;
     wire_without_std()?;
-    wire_package()?;
     web::lint()?;
     dependencies()?;
 
     if args.all {
+        documentation()?;
+        wire_package()?;
         timed("size on microcontrollers", || size::run(&size::Args::default()))?;
         firmware::lint()?;
         macos()?;
@@ -95,6 +94,12 @@ fn bot_package() -> Result<()> {
         step(check, in_workspace(Command::new(&interpreter)).arg("-m").args(check.split(' ')).arg(BOT_PACKAGE))?;
     }
     Ok(())
+}
+
+fn documentation() -> Result<()> {
+    let doc = ["doc", "--workspace", "--no-deps", "--document-private-items", "--locked"];
+    step("documentation", cargo().args(doc).env("RUSTDOCFLAGS", "--deny warnings"))?;
+    web::lint_documentation()
 }
 
 fn wire_without_std() -> Result<()> {

@@ -82,7 +82,9 @@ pub(crate) fn run(args: &Args, env: Env<'_>) -> Result<()> {
     let runs_whole = |suite| args.filter.is_empty() && env.is_empty() && ready.contains(&suite);
     let build = |suites: &[Suite]| timed("build", || runner::build(cargo_for("build", suites, env)));
     let all_tests = if ready.len() > 1 { build(&ready).ok() } else { None };
-    let has_release_page = runs_whole(Suite::Browser) || runs_whole(Suite::Deployments);
+    // The optimised page takes minutes to build, so the other suites use it only if this one needs it anyway.
+    let has_release_page = runs_whole(Suite::BrowserExtended);
+    let page = if has_release_page { PageProfile::Release } else { PageProfile::Quick };
     let _early_builds = (runs_whole(Suite::Simulator).then(sim::build_early), has_release_page.then(web::build_early));
 
     empty_directory(&runner::scratch_dir())?;
@@ -106,14 +108,10 @@ pub(crate) fn run(args: &Args, env: Env<'_>) -> Result<()> {
                 }
                 tally.add(timed("doctests", || output(cargo_for("test", &[suite], env).arg("--doc")).map(drop)));
             }
-            Suite::Browser => tally.add(web::test_client()),
-            Suite::Deployments => tally.add(web::test_deployments()),
+            Suite::Browser => tally.add(web::test_everyday(page)),
+            Suite::BrowserExtended => tally.add(web::test_extended()),
             Suite::Simulator => tally.add(timed("simulator", sim::test)),
-            Suite::Compatibility => {
-                // The optimised page takes minutes to build, so use it only if another suite has done that.
-                let page = if has_release_page { PageProfile::Release } else { PageProfile::Quick };
-                tally.add(previous_release::test_upgrade(page));
-            }
+            Suite::Compatibility => tally.add(previous_release::test_upgrade(page)),
             Suite::Exhaustive
             | Suite::FreshSeeds
             | Suite::Desktop
@@ -161,14 +159,14 @@ fn check_goldens_are_used() -> Result<()> {
 fn summarize(tallies: &BTreeMap<Suite, Tally>, stopwatch: &Stopwatch) -> Result<()> {
     heading("summary");
     for (suite, Tally { passed, failures }) in tallies {
-        println!("   {suite:<13} {passed:>4} passed, {} failed", failures.len());
+        println!("   {suite:<16} {passed:>4} passed, {} failed", failures.len());
         failures.iter().for_each(|failure| println!("      FAILED {failure}"));
     }
     println!("   {stopwatch}");
     let left_out: Vec<_> = Suite::value_variants().iter().filter(|suite| !tallies.contains_key(suite)).collect();
     if !left_out.is_empty() {
         println!("\nThese suites were not run. Add --all, or --suite NAME:");
-        left_out.iter().for_each(|suite| println!("   {suite:<13} {}", suite.description()));
+        left_out.iter().for_each(|suite| println!("   {suite:<16} {}", suite.description()));
     }
     ensure!(tallies.values().all(|tally| tally.failures.is_empty()), "some tests failed");
     ensure!(tallies.values().any(|tally| tally.passed > 0), "the chosen suites have no test of that name");

@@ -24,11 +24,15 @@ const TEST_FEATURES: [&str; 1] = ["--features=web-worker/store-suite"];
 
 const DENY_WARNINGS: [&str; 3] = ["--", "--deny", "warnings"];
 
+/// Ends the name of each test file.
+const TEST_SUFFIX: &str = ".test.js";
+
 /// Test files that run at once. They often wait for timeouts, but each has a browser and up to three nodes.
 const TEST_CONCURRENCY: &str = "--test-concurrency=2";
 
-/// The test files of the suite `deployments`. They wait for real CAs, proxies, directories and push services.
-const DEPLOYMENT_TESTS: [&str; 7] = ["access", "acme", "calls_network", "certificates", "directory", "push", "sign_in"];
+/// The test files of the suite `browser`. All others belong to `browser-extended`.
+const EVERYDAY_TESTS: [&str; 9] =
+    ["conversation", "firefox", "input", "interop", "messaging", "slow_link", "storage", "tabs", "workday"];
 
 /// How the page is built.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -140,7 +144,11 @@ pub(crate) fn lint() -> Result<()> {
     add_target(WASM)?;
     step("format of the browser client", cargo().args(["fmt", "--all", "--check", "--manifest-path", MANIFEST]))?;
     step("clippy on the browser client", cargo_module("clippy").args(TEST_FEATURES).args(DENY_WARNINGS))?;
-    step("clippy on its bundler", cargo_bundler("clippy", PageProfile::Release).args(DENY_WARNINGS))?;
+    step("clippy on its bundler", cargo_bundler("clippy", PageProfile::Release).args(DENY_WARNINGS))
+}
+
+/// Checks the documentation of the crates that run in the browser.
+pub(crate) fn lint_documentation() -> Result<()> {
     let mut doc = cargo_module("doc");
     doc.args(TEST_FEATURES).args(["--no-deps", "--document-private-items"]).env("RUSTDOCFLAGS", "--deny warnings");
     step("documentation of the browser client", &mut doc)
@@ -169,22 +177,25 @@ pub(crate) fn prepare_tests() -> Result<()> {
 
 /// Runs the test files whose names contain one of the `filters`, or all. Call [`prepare_tests`] first.
 fn test(profile: PageProfile, filters: &[String]) -> Result<()> {
-    let matches = |name: &str| filters.is_empty() || filters.iter().any(|filter| name.contains(filter));
+    let matches = |name: &str| {
+        let file_name = format!("{name}{TEST_SUFFIX}");
+        filters.is_empty() || filters.iter().any(|filter| file_name.contains(filter))
+    };
     let tests = test_files(|name| matches(name) && (profile == PageProfile::Release || name != "bundle"))?;
     ensure!(!tests.is_empty(), "no test file in tests/web has such a name, or it needs --release");
     run_tests(profile, &tests)
 }
 
 /// Runs the suite `browser`. Call [`prepare_tests`] first.
-pub(crate) fn test_client() -> Result<()> {
-    run_tests(PageProfile::Release, &test_files(|name| !DEPLOYMENT_TESTS.contains(&name))?)
+pub(crate) fn test_everyday(profile: PageProfile) -> Result<()> {
+    let tests = test_files(|name| EVERYDAY_TESTS.contains(&name))?;
+    ensure!(tests.len() == EVERYDAY_TESTS.len(), "tests/web lacks one of {EVERYDAY_TESTS:?}");
+    run_tests(profile, &tests)
 }
 
-/// Runs the suite `deployments`. Call [`prepare_tests`] first.
-pub(crate) fn test_deployments() -> Result<()> {
-    let tests = test_files(|name| DEPLOYMENT_TESTS.contains(&name))?;
-    ensure!(tests.len() == DEPLOYMENT_TESTS.len(), "tests/web lacks one of {DEPLOYMENT_TESTS:?}");
-    run_tests(PageProfile::Release, &tests)
+/// Runs the suite `browser-extended`. Call [`prepare_tests`] first.
+pub(crate) fn test_extended() -> Result<()> {
+    run_tests(PageProfile::Release, &test_files(|name| !EVERYDAY_TESTS.contains(&name))?)
 }
 
 /// The files `NAME.test.js` for whose NAME `is_wanted` returns true.
@@ -192,7 +203,7 @@ fn test_files(is_wanted: impl Fn(&str) -> bool) -> Result<Vec<PathBuf>> {
     let mut files = files_in(&tests_dir())?;
     files.retain(|file| {
         let name = file.file_name().unwrap_or_default().to_string_lossy();
-        name.strip_suffix(".test.js").is_some_and(&is_wanted)
+        name.strip_suffix(TEST_SUFFIX).is_some_and(&is_wanted)
     });
     Ok(files)
 }

@@ -32,10 +32,10 @@ pub(super) enum Suite {
     ThirdParty,
     /// DoS attacks, chaos, power loss, full links and short benchmarks
     Load,
-    /// The browser client in Chromium and Firefox
+    /// Everyday use of the browser client, in Chromium and Firefox
     Browser,
-    /// The browser client with real CAs, proxies, directories and push services, and on separate networks
-    Deployments,
+    /// All other features of the browser client, with real CAs, proxies, directories and push services
+    BrowserExtended,
     /// Whole clusters in the deterministic simulator
     Simulator,
     /// An upgrade from the previous release, and its servers and clients beside this build
@@ -56,7 +56,7 @@ impl Suite {
             | Self::Firmware
             | Self::Namespaces
             | Self::Browser
-            | Self::Deployments
+            | Self::BrowserExtended
             | Self::Compatibility => &[],
         }
     }
@@ -95,7 +95,7 @@ impl Suite {
                 try_conda("grpcurl");
                 python(&[&GRPC_PACKAGES[..], &BOT_EXTRAS, &[BOT_PACKAGE]].concat()).map(drop)
             }
-            Self::Browser | Self::Deployments => web::prepare_tests(),
+            Self::Browser | Self::BrowserExtended => web::prepare_tests(),
             Self::Compatibility => previous_release::prepare(),
         }
     }
