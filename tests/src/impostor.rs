@@ -329,6 +329,12 @@ impl StolenKeys {
         Impostor::signed(self.node_certificate.clone(), &self.node_key, &self.names(id))
     }
 
+    /// Like [`StolenKeys::cross_sign`], but it says that node `id` is to take the stolen node's place.
+    pub fn sign_successor(&self, id: u64) -> Impostor {
+        let names = [&self.names(id)[..], &[format!("successor.{}.samira", self.cluster_id)]].concat();
+        Impostor::signed(self.node_certificate.clone(), &self.node_key, &names)
+    }
+
     /// The certificate and key of the stolen node itself.
     ///
     /// # Panics

@@ -20,6 +20,7 @@ use node_base::limits::LOSSES_MAX;
 use node_base::task;
 use node_consensus::cluster::identity::{DataDir, Identity, IdentityError};
 use node_consensus::quic::join_client::{JoinError, ca_of_member};
+use node_consensus::trust::cross_signature::Purpose;
 use node_consensus::trust::fingerprint::{Fingerprint, Pin};
 use node_consensus::trust::join_code::JoinCode;
 use node_storage::fault::Damage;
@@ -98,7 +99,7 @@ pub async fn rejoin(
         Ok(shown) => shown,
         Err(_) => {
             let (node, request) = staged.prepare_to_join()?;
-            let cross_signature = encode(&data.cross_sign(&old.cluster_id, node, &request)?);
+            let cross_signature = encode(&data.cross_sign(&old.cluster_id, node, &request, Purpose::Successor)?);
             staged.write(SHOWN, 0o600, &cross_signature)?;
             cross_signature
         }

@@ -330,3 +330,21 @@ fn leader_stays_while_every_older_server_needs_a_snapshot() {
     wait_until("both to refuse snapshots repeatedly", || count("a snapshot was not taken") >= 4);
     assert_eq!(count("transferring the leadership"), 0);
 }
+
+#[test]
+#[ignore = "compatibility"]
+fn server_of_each_release_rejoins_under_a_leader_of_the_other() {
+    for leading in [Release::Previous, Release::Current] {
+        let mut cluster = Cluster::start_prepared(3, |node| node.program = Some(Release::Previous.program("node")));
+        upgrade(&mut cluster, 1);
+        if leading == Release::Current {
+            upgrade(&mut cluster, 2);
+        }
+        let rejoining = cluster.nodes.iter().find(|node| Release::of(node) != leading).unwrap();
+        rejoining.kill();
+        fs::remove_file(rejoining.dir.join("log.db")).unwrap();
+        rejoining.start(None);
+        cluster.wait_voters(3);
+        cluster.finish();
+    }
+}

@@ -11,6 +11,7 @@ mod http;
 mod idle_connections;
 mod join_codes;
 mod login_throttling;
+mod rejoin;
 mod secrets;
 mod sessions;
 mod terminal_escapes;

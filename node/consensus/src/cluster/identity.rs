@@ -45,7 +45,7 @@ use super::permissions::{self, PermissionsError};
 use crate::trust::ca::{self, Ca, CaError};
 use crate::trust::certificate;
 use crate::trust::chains::Credentials;
-use crate::trust::cross_signature;
+use crate::trust::cross_signature::{self, Purpose};
 use crate::trust::fingerprint::{Fingerprint, Pin};
 
 /// File in the data directory that a running node has locked.
@@ -462,10 +462,16 @@ impl DataDir {
     ///
     /// # Errors
     /// This node's key or certificate cannot be read, or the request is damaged.
-    pub fn cross_sign(&self, cluster_id: &str, node: u64, request: &[u8]) -> Result<CrossSignature, IdentityError> {
+    pub fn cross_sign(
+        &self,
+        cluster_id: &str,
+        node: u64,
+        request: &[u8],
+        purpose: Purpose,
+    ) -> Result<CrossSignature, IdentityError> {
         let certificate = self.certificate("node.crt")?;
         let key = self.key_pair("node.key")?;
-        let cross_signature = cross_signature::cross_sign(certificate, key, (node, request), cluster_id)?;
+        let cross_signature = cross_signature::cross_sign(certificate, key, (node, request), cluster_id, purpose)?;
         let _one_at_a_time = self.cross_signing.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(mut cross_signed) = self.cross_signed()
             && cross_signed.insert(node)

@@ -93,15 +93,27 @@ impl Ca {
 
     /// Signs a certificate for the key in `request`, under the names of `node`.
     ///
-    /// Names and uses that the request asks for are ignored. It only proves that its sender has the key.
+    /// Names and uses that the request asks for are ignored. It only proves that whoever made it has the key.
     ///
     /// # Errors
     /// The request is damaged or not signed by its own key.
     pub fn sign(&self, request: &[u8], node: u64, cluster_id: &str) -> Result<CertificateDer<'static>, CaError> {
+        self.sign_with_names(request, node, cluster_id, &[])
+    }
+
+    /// Like [`Ca::sign`], but the certificate also has `further_names`.
+    pub(super) fn sign_with_names(
+        &self,
+        request: &[u8],
+        node: u64,
+        cluster_id: &str,
+        further_names: &[String],
+    ) -> Result<CertificateDer<'static>, CaError> {
         let request = CertificateSigningRequestParams::from_der(&CertificateSigningRequestDer::from(request))?;
         let issuer = Issuer::from_ca_cert_der(&self.certificate, &self.key)?;
         let mut names = vec![cluster_name(cluster_id), node_name(node, cluster_id)];
         names.extend(Pin::of_certificate(&self.certificate).map(|pin| pinned_name(pin, cluster_id)));
+        names.extend_from_slice(further_names);
         let mut params = CertificateParams::new(names)?;
         params.distinguished_name = name(&format!("Samira node {node:016x}"));
         params.use_authority_key_identifier_extension = true;

@@ -34,9 +34,19 @@ pub fn pinned_name(pin: Pin, cluster_id: &str) -> String {
     format!("{pin}.{}", cluster_name(cluster_id))
 }
 
+/// Name with which a member marks the certificate of the node that is to take its place.
+pub fn successor_name(cluster_id: &str) -> String {
+    format!("successor.{}", cluster_name(cluster_id))
+}
+
 /// Whether a certificate is for this node of this cluster. Its issuer is not checked here.
 pub fn is_node(certificate: &CertificateDer<'_>, node: u64, cluster_id: &str) -> bool {
-    let Ok(name) = ServerName::try_from(node_name(node, cluster_id)) else { return false };
+    has_name(certificate, node_name(node, cluster_id))
+}
+
+/// Whether a certificate is valid for a DNS name. Its issuer is not checked here.
+pub fn has_name(certificate: &CertificateDer<'_>, name: String) -> bool {
+    let Ok(name) = ServerName::try_from(name) else { return false };
     EndEntityCert::try_from(certificate).is_ok_and(|parsed| parsed.verify_is_valid_for_subject_name(&name).is_ok())
 }
 

@@ -4,14 +4,35 @@
 //! no proof ([`crate::raft::membership::keys`]). So each member also signs the others' keys with its own. A replica that knows one
 //! of the signers by key can accept the node. A cross-signature by a removed server is ignored wherever the removal is
 //! known.
+//!
+//! A member that has lost its data also signs the key of its next identity (ADR 32). Only that [`Purpose`] lets a node
+//! join, because every server holds cross-signatures by all others.
 
 use rcgen::KeyPair;
 use rustls::pki_types::CertificateDer;
 use wire::replication::join::CrossSignature;
 
 use super::ca::{Ca, CaError};
-use crate::trust::certificate;
+use crate::trust::certificate::{self, successor_name};
 use crate::trust::fingerprint::Fingerprint;
+
+/// What a member says about the node whose key it signs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Purpose {
+    /// That node is another member.
+    Peer,
+    /// That node is to take the signer's place.
+    Successor,
+}
+
+impl Purpose {
+    /// The purpose that a cross-signature states. The signature is not checked. Release 0.1.0 signs every key as that of
+    /// a peer.
+    pub fn of(cross_signature: &CrossSignature, cluster_id: &str) -> Self {
+        let certificate = CertificateDer::from(cross_signature.certificate.as_slice());
+        if certificate::has_name(&certificate, successor_name(cluster_id)) { Self::Successor } else { Self::Peer }
+    }
+}
 
 /// Cross-signs the key of `node`, for which `request` is a certificate request. `certificate` and `key` belong to the
 /// member that cross-signs.
@@ -23,9 +44,14 @@ pub fn cross_sign(
     key: KeyPair,
     (node, request): (u64, &[u8]),
     cluster_id: &str,
+    purpose: Purpose,
 ) -> Result<CrossSignature, CaError> {
     let by = certificate.to_vec();
-    let certificate = Ca::from_parts(certificate, key).sign(request, node, cluster_id)?;
+    let further_names = match purpose {
+        Purpose::Peer => Vec::new(),
+        Purpose::Successor => vec![successor_name(cluster_id)],
+    };
+    let certificate = Ca::from_parts(certificate, key).sign_with_names(request, node, cluster_id, &further_names)?;
     Ok(CrossSignature { by, certificate: certificate.to_vec() })
 }
 
@@ -69,7 +95,9 @@ mod tests {
         let ((member, member_key), (other, other_key)) = (certified(1), certified(2));
         let [fingerprint, others] =
             [&member_key, &other_key].map(|key| Fingerprint::of_key(&key.subject_public_key_info()));
-        let signed = cross_sign(member.clone(), member_key, (2, &request(&other_key).unwrap()), "c").unwrap();
+        let signed =
+            cross_sign(member.clone(), member_key, (2, &request(&other_key).unwrap()), "c", Purpose::Peer).unwrap();
+        assert_eq!(Purpose::of(&signed, "c"), Purpose::Peer);
         assert_eq!(cross_signer(&signed, (2, &others), "c"), Some((1, fingerprint)));
         assert_eq!(cross_signer(&signed, (3, &others), "c"), None, "another node");
         assert_eq!(cross_signer(&signed, (2, &fingerprint), "c"), None, "another key");

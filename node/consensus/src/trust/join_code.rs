@@ -11,7 +11,7 @@ use sha2::{Digest, Sha256};
 use crate::trust::fingerprint::Pin;
 
 /// Bytes of the secret. 80 bits are enough: a guess takes a visit to a server, and a code ends within a day.
-const SECRET_BYTES: usize = 10;
+pub(crate) const SECRET_BYTES: usize = 10;
 
 /// A join code. `Debug` does not show the secret.
 #[derive(Clone, PartialEq, Eq)]

@@ -13,6 +13,7 @@ use wire::replication::command::Command;
 use wire::replication::decode;
 use wire::replication::entry::Member;
 use wire::replication::join::{CrossSignature, JoinRefusal, JoinRequest};
+use wire::replication::op::VERSION_0_2;
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
 use super::changes::{MemberAdmission, answers};
@@ -23,9 +24,9 @@ use crate::quic::probe::ProbeError;
 use crate::raft::election::leader::Leadership;
 use crate::raft::io::read::Freshness;
 use crate::trust::ca;
-use crate::trust::cross_signature::cross_signer;
+use crate::trust::cross_signature::{Purpose, cross_signer};
 use crate::trust::fingerprint::Fingerprint;
-use crate::trust::join_code::JoinCode;
+use crate::trust::join_code::{JoinCode, SECRET_BYTES};
 
 /// Liveness of a member that a joining node would replace.
 enum Liveness {
@@ -42,7 +43,7 @@ impl MemberAdmission {
         let former = self.former_member(request, key);
         let again = self.check_code(request, former.is_some()).await?;
         // Apply would refuse this too, but a removed node could then add a log entry with each replay of its code.
-        if self.roster.borrow().removed.contains_key(&joiner.id) {
+        if self.is_removed(joiner.id) {
             return Err(JoinRefusal::Removed);
         }
         let mut replaced = Vec::new();
@@ -87,8 +88,8 @@ impl MemberAdmission {
     /// Explains to a joining node why this cluster cannot decide anything.
     pub(in crate::raft) fn missing_for(&self, request: &JoinRequest) -> String {
         let missing = self.leadership.missing();
-        let former = || self.former_member(request, &ca::key_of_request(&request.csr)?);
-        if self.leadership.quorum().voters != 2 || former().is_none() {
+        let former = ca::key_of_request(&request.csr).and_then(|key| self.former_member(request, &key));
+        if self.leadership.quorum().voters != 2 || former.is_none() {
             return missing;
         }
         let name = &self.identity.name;
@@ -102,7 +103,7 @@ impl MemberAdmission {
     /// cross-signature by that member's key, see `node::rejoin`.
     fn former_member(&self, request: &JoinRequest, key: &Fingerprint) -> Option<u64> {
         let (node, by) = self.cross_signer_of(request, key)?;
-        if self.roster.borrow().removed.contains_key(&node) {
+        if self.is_removed(node) || self.is_removed(request.member.id) {
             return None;
         }
         let is_member = self.leadership.members().iter().any(|(member, _)| member.id == node);
@@ -117,16 +118,26 @@ impl MemberAdmission {
     pub(super) fn has_rejoined(&self, request: &JoinRequest, key: &Fingerprint) -> bool {
         let Some((former, _)) = self.cross_signer_of(request, key) else { return false };
         let node = request.member.id;
-        let is_removed = |node| self.roster.borrow().removed.contains_key(&node);
         let is_learner = self.leadership.members().iter().any(|(member, is_voter)| member.id == node && !is_voter);
         let has_key = self.known_key(node) == Some(*key);
-        is_removed(former) && !is_removed(node) && is_learner && has_key
+        self.is_removed(former) && !self.is_removed(node) && is_learner && has_key
     }
 
-    /// The node that the cross-signature in a request names as its signer, and the key that has signed it.
+    fn is_removed(&self, node: u64) -> bool {
+        self.roster.borrow().removed.contains_key(&node)
+    }
+
+    /// The id and key of the node that has signed the joining node's key as that of its successor.
     fn cross_signer_of(&self, request: &JoinRequest, key: &Fingerprint) -> Option<(u64, Fingerprint)> {
         let cross_signature = decode::<CrossSignature>(&request.secret).ok()?;
-        cross_signer(&cross_signature, (request.member.id, key), &self.identity.cluster_id)
+        let cluster_id = &self.identity.cluster_id;
+        // Release 0.1.0 does not mark a successor, and its servers must be able to rejoin during an upgrade.
+        if self.leadership.cluster_version() >= VERSION_0_2
+            && Purpose::of(&cross_signature, cluster_id) != Purpose::Successor
+        {
+            return None;
+        }
+        cross_signer(&cross_signature, (request.member.id, key), cluster_id)
     }
 
     /// The key that the cluster has recorded for a node, or else the one that it has proven on an open link.
@@ -166,7 +177,10 @@ impl MemberAdmission {
         if code.expires_ms <= self.clocks.now_ms() {
             return Err(JoinRefusal::CodeExpired);
         }
+        let is_cross_signature = request.secret.len() != SECRET_BYTES;
         match code.used_by {
+            // A registered cross-signature is valid only for the key that it names, and while its signer is a member.
+            None if is_cross_signature && !is_former => Err(JoinRefusal::CodeUnknown),
             None => Ok(false),
             Some(node) if node == request.member.id => Ok(true),
             Some(_) => Err(JoinRefusal::CodeUsed),

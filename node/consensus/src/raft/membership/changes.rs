@@ -39,6 +39,7 @@ use crate::raft::io::read::Reads;
 use crate::raft::monitor::clocks::Clocks;
 use crate::trust::ca;
 use crate::trust::ca::Ca;
+use crate::trust::cross_signature::Purpose;
 use crate::trust::fingerprint::{Fingerprint, Pin};
 use crate::trust::join_code::JoinCode;
 
@@ -112,9 +113,11 @@ impl MemberAdmission {
             trace_hooks::reached(EdgeCase::RejoinRepeated);
             // The sender has shown no valid code, and a certificate request can be replayed. So it waits as for a refusal,
             // nothing changes, and the reply holds no secret. The node still has the passphrase of its old identity.
-            tokio::time::sleep(AUTH_FAILURE_DELAY).await;
+            let certificate = self.sign(&request)?;
             let members = self.leadership.members().into_iter().map(|(member, _)| member).collect();
-            return Ok(self.admitted(member, self.sign(&request)?, members, None));
+            let passphrase = None;
+            tokio::time::sleep(AUTH_FAILURE_DELAY).await;
+            return Ok(self.admitted(member, certificate, members, passphrase));
         }
         // A name that is taken, or a joining node that is not reached, must not cost the code.
         let mut replaced = self.check(&request, &key).await?;
@@ -221,7 +224,7 @@ impl MemberAdmission {
 
     /// Cross-signs the key of another node, for which `request` is a certificate request.
     pub(in crate::raft) fn cross_sign(&self, node: u64, request: &[u8]) -> Result<CrossSignature, IdentityError> {
-        self.data.cross_sign(&self.identity.cluster_id, node, request)
+        self.data.cross_sign(&self.identity.cluster_id, node, request, Purpose::Peer)
     }
 
     /// Whether this node has cross-signed another one in the present history.

@@ -168,7 +168,7 @@ mod tests {
 
     use super::*;
     use crate::trust::ca::{self, Ca};
-    use crate::trust::cross_signature::cross_sign;
+    use crate::trust::cross_signature::{Purpose, cross_sign};
 
     /// Certificates of some nodes, and of the CA that issued them.
     struct Certified {
@@ -221,7 +221,7 @@ mod tests {
         let (key, other) = (ca::new_key().unwrap(), ca::request(&ca::new_key().unwrap()).unwrap());
         let certificate = ca.sign(&ca::request(&key).unwrap(), 7, "c").unwrap();
         let noted = Fingerprint::of_certificate(&certificate).unwrap();
-        let cross_signatures = [cross_sign(certificate.clone(), key, (8, &other), "c").unwrap()];
+        let cross_signatures = [cross_sign(certificate.clone(), key, (8, &other), "c", Purpose::Peer).unwrap()];
         for (members, expected) in [(&[1, 7][..], KeyCheck::Known), (&[1][..], KeyCheck::Unknown)] {
             let (members, keys) = (members.iter().copied().collect(), [(7, noted.0)].into());
             let (_, roster) = watch::channel(Roster { members, keys, ..Roster::default() });
