@@ -334,13 +334,14 @@ fn leader_stays_while_every_older_server_needs_a_snapshot() {
 #[test]
 #[ignore = "compatibility"]
 fn server_of_each_release_rejoins_under_a_leader_of_the_other() {
-    for leading in [Release::Previous, Release::Current] {
+    for (rejoins, leads) in [(Release::Current, Release::Previous), (Release::Previous, Release::Current)] {
         let mut cluster = Cluster::start_prepared(3, |node| node.program = Some(Release::Previous.program("node")));
         upgrade(&mut cluster, 1);
-        if leading == Release::Current {
+        if leads == Release::Current {
             upgrade(&mut cluster, 2);
         }
-        let rejoining = cluster.nodes.iter().find(|node| Release::of(node) != leading).unwrap();
+        // It is the only server of its release, so one of the other release leads without it.
+        let rejoining = cluster.nodes.iter().find(|node| Release::of(node) == rejoins).unwrap();
         rejoining.kill();
         fs::remove_file(rejoining.dir.join("log.db")).unwrap();
         rejoining.start(None);

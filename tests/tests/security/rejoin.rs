@@ -131,6 +131,13 @@ fn replayed_rejoin_gets_no_passphrase() {
     let staged = node.dir.join("new");
     assert!(staged.join("recovery-passphrase").exists(), "the first reply has it");
 
-    let reply = Joiner::staged_in(&staged).ask(leader, &fs::read(staged.join("shown-endorsement")).unwrap());
+    let joiner = Joiner::staged_in(&staged);
+    let secret = fs::read(staged.join("shown-endorsement")).unwrap();
+    let reply = joiner.ask(leader, &secret);
     assert!(matches!(reply, JoinReply::Admitted { passphrase: None, .. }), "{reply:?}");
+
+    fs::remove_dir(staged.join("node.crt")).unwrap();
+    node.start(None);
+    cluster.wait_voters(3);
+    assert_eq!(joiner.ask(leader, &secret), CODE_UNKNOWN, "a voter has received its answer");
 }

@@ -24,7 +24,7 @@ use crate::quic::probe::ProbeError;
 use crate::raft::election::leader::Leadership;
 use crate::raft::io::read::Freshness;
 use crate::trust::ca;
-use crate::trust::cross_signature::{Purpose, cross_signer};
+use crate::trust::cross_signature::{Purpose, cross_signer, signer_id};
 use crate::trust::fingerprint::Fingerprint;
 use crate::trust::join_code::{JoinCode, SECRET_BYTES};
 
@@ -37,10 +37,26 @@ enum Liveness {
 }
 
 impl MemberAdmission {
-    /// Checks a joining node that has `key`, on the leader. Returns the members whose place it takes.
-    pub(super) async fn check(&self, request: &JoinRequest, key: &Fingerprint) -> Result<Vec<Member>, JoinRefusal> {
+    /// Waits until this leader has applied every committed entry, so that the checks below see the present state.
+    pub(super) async fn catch_up(&self, request: &JoinRequest) -> Result<(), JoinRefusal> {
+        if self.reads.barrier().await == Freshness::Stale {
+            return Err(JoinRefusal::Busy { reason: self.missing_for(request) });
+        }
+        if !self.apply.publish().await {
+            return Err(JoinRefusal::Busy { reason: "the leader's disk hangs".into() });
+        }
+        Ok(())
+    }
+
+    /// Checks a joining node that has `key`, and that has proven to be the member `former`, if any. Returns the members
+    /// whose place it takes.
+    pub(super) async fn check(
+        &self,
+        request: &JoinRequest,
+        key: &Fingerprint,
+        former: Option<u64>,
+    ) -> Result<Vec<Member>, JoinRefusal> {
         let joiner = &request.member;
-        let former = self.former_member(request, key);
         let again = self.check_code(request, former.is_some()).await?;
         // Apply would refuse this too, but a removed node could then add a log entry with each replay of its code.
         if self.is_removed(joiner.id) {
@@ -101,8 +117,16 @@ impl MemberAdmission {
 
     /// The member that this joining node was before it lost its data. In place of a join code it shows a
     /// cross-signature by that member's key, see `node::rejoin`.
-    fn former_member(&self, request: &JoinRequest, key: &Fingerprint) -> Option<u64> {
-        let (node, by) = self.cross_signer_of(request, key)?;
+    pub(super) fn former_member(&self, request: &JoinRequest, key: &Fingerprint) -> Option<u64> {
+        let cross_signature = decode::<CrossSignature>(&request.secret).ok()?;
+        let cluster_id = &self.identity.cluster_id;
+        let (node, by) = cross_signer(&cross_signature, (request.member.id, key), cluster_id)?;
+        // Release 0.1.0 does not mark a successor, and its servers must be able to rejoin during an upgrade.
+        let needs_mark = self.leadership.cluster_version() >= VERSION_0_2;
+        if needs_mark && Purpose::of(&cross_signature, cluster_id) != Purpose::Successor {
+            return None;
+        }
+        // The disk of a removed node still holds cross-signatures of its key by members.
         if self.is_removed(node) || self.is_removed(request.member.id) {
             return None;
         }
@@ -113,10 +137,11 @@ impl MemberAdmission {
     /// Whether the request repeats a rejoin that has succeeded: the new identity is a learner with this key, and the old
     /// one is removed.
     ///
-    /// Such a node has missed the answer. Once its code has expired it cannot get another, because the signature of a
-    /// removed member proves nothing.
+    /// Such a node has missed the answer, and has no valid code. The signature of a removed member cannot be verified, so
+    /// only the learner's own certificate request counts here.
     pub(super) fn has_rejoined(&self, request: &JoinRequest, key: &Fingerprint) -> bool {
-        let Some((former, _)) = self.cross_signer_of(request, key) else { return false };
+        let Ok(cross_signature) = decode::<CrossSignature>(&request.secret) else { return false };
+        let Some(former) = signer_id(&cross_signature, &self.identity.cluster_id) else { return false };
         let node = request.member.id;
         let is_learner = self.leadership.members().iter().any(|(member, is_voter)| member.id == node && !is_voter);
         let has_key = self.known_key(node) == Some(*key);
@@ -125,19 +150,6 @@ impl MemberAdmission {
 
     fn is_removed(&self, node: u64) -> bool {
         self.roster.borrow().removed.contains_key(&node)
-    }
-
-    /// The id and key of the node that has signed the joining node's key as that of its successor.
-    fn cross_signer_of(&self, request: &JoinRequest, key: &Fingerprint) -> Option<(u64, Fingerprint)> {
-        let cross_signature = decode::<CrossSignature>(&request.secret).ok()?;
-        let cluster_id = &self.identity.cluster_id;
-        // Release 0.1.0 does not mark a successor, and its servers must be able to rejoin during an upgrade.
-        if self.leadership.cluster_version() >= VERSION_0_2
-            && Purpose::of(&cross_signature, cluster_id) != Purpose::Successor
-        {
-            return None;
-        }
-        cross_signer(&cross_signature, (request.member.id, key), cluster_id)
     }
 
     /// The key that the cluster has recorded for a node, or else the one that it has proven on an open link.
@@ -150,11 +162,10 @@ impl MemberAdmission {
     /// former member's cross-signature is registered as a code here.
     async fn check_code(&self, request: &JoinRequest, is_former: bool) -> Result<bool, JoinRefusal> {
         let busy = |reason: String| JoinRefusal::Busy { reason };
-        if self.reads.barrier().await == Freshness::Stale {
-            return Err(busy(self.missing_for(request)));
-        }
-        if !self.apply.publish().await {
-            return Err(busy("the leader's disk hangs".into()));
+        // A cross-signature is valid only for the key that it names, even after its hash was registered as a code.
+        let is_join_code = request.secret.len() == SECRET_BYTES;
+        if !is_join_code && !is_former {
+            return Err(JoinRefusal::CodeUnknown);
         }
         let path = self.data.file("state.db");
         let hash = JoinCode::hash(&request.secret);
@@ -177,10 +188,7 @@ impl MemberAdmission {
         if code.expires_ms <= self.clocks.now_ms() {
             return Err(JoinRefusal::CodeExpired);
         }
-        let is_cross_signature = request.secret.len() != SECRET_BYTES;
         match code.used_by {
-            // A registered cross-signature is valid only for the key that it names, and while its signer is a member.
-            None if is_cross_signature && !is_former => Err(JoinRefusal::CodeUnknown),
             None => Ok(false),
             Some(node) if node == request.member.id => Ok(true),
             Some(_) => Err(JoinRefusal::CodeUsed),

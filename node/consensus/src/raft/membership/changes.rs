@@ -109,7 +109,9 @@ impl MemberAdmission {
         }
         let key = ca::key_of_request(&request.csr).ok_or(JoinRefusal::BadRequest)?;
         self.refuse_impostor(&member, &key)?;
-        if self.has_rejoined(&request, &key) {
+        self.catch_up(&request).await?;
+        let former = self.former_member(&request, &key);
+        if former.is_none() && self.has_rejoined(&request, &key) {
             trace_hooks::reached(EdgeCase::RejoinRepeated);
             // The sender has shown no valid code, and a certificate request can be replayed. So it waits as for a refusal,
             // nothing changes, and the reply holds no secret. The node still has the passphrase of its old identity.
@@ -120,7 +122,7 @@ impl MemberAdmission {
             return Ok(self.admitted(member, certificate, members, passphrase));
         }
         // A name that is taken, or a joining node that is not reached, must not cost the code.
-        let mut replaced = self.check(&request, &key).await?;
+        let mut replaced = self.check(&request, &key, former).await?;
         // Signed before the code is used up: a damaged request must not cost the code either.
         let certificate = self.sign(&request)?;
         let consume = Command::ConsumeJoinCode { hash: JoinCode::hash(&request.secret), node: member.id };
