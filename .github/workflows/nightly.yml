@@ -1,4 +1,4 @@
-# Runs the checks that would make every push too slow: other platforms, load, most browser tests, and the previous release.
+# Runs the checks that would make every push too slow: rustdoc, other platforms, load, most browser tests, and the previous release.
 name: Nightly
 
 on:

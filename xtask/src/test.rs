@@ -82,7 +82,7 @@ pub(crate) fn run(args: &Args, env: Env<'_>) -> Result<()> {
     let runs_whole = |suite| args.filter.is_empty() && env.is_empty() && ready.contains(&suite);
     let build = |suites: &[Suite]| timed("build", || runner::build(cargo_for("build", suites, env)));
     let all_tests = if ready.len() > 1 { build(&ready).ok() } else { None };
-    // The optimised page takes minutes to build, so the other suites use it only if this one needs it anyway.
+    // The optimised page takes minutes to build, so other suites use it only if `browser-extended` needs it anyway.
     let has_release_page = runs_whole(Suite::BrowserExtended);
     let page = if has_release_page { PageProfile::Release } else { PageProfile::Quick };
     let _early_builds = (runs_whole(Suite::Simulator).then(sim::build_early), has_release_page.then(web::build_early));
