@@ -10,7 +10,7 @@ use clap_complete::{Generator as _, Shell};
 use command_line::help::{self, Example, Group};
 
 use crate::config::args::Cli;
-use node_base::program::{NODE, PACKAGED};
+use node_base::program::{NODE, PACKAGED, file_name};
 
 /// Settings that belong to one start and have no key in the configuration file.
 const OF_ONE_START: [&str; 4] = ["config", "join-code", "trust-data", "yes"];
@@ -48,8 +48,8 @@ pub fn command() -> Command {
 
 /// The completion script for a shell, for the name under which this program was started.
 pub fn completions(shell: Shell) -> String {
-    let program = NODE.to_string();
-    with_name(&help::completions(Cli::command(), &program, shell), &program)
+    let program = file_name();
+    with_name(&help::completions(Cli::command(), program, shell), program)
 }
 
 /// Writes the man pages, completions and example into a directory, for a program of this name.

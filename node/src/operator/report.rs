@@ -279,7 +279,7 @@ pub(super) fn next_machine(NewCode { code, expires_in_s, peers }: &NewCode) -> S
     let lifetime = Time(Duration::from_secs(*expires_in_s));
     let command = match program::is_packaged() {
         true => format!("sudo {} setup --join {}", program::PACKAGED, shell_word(&format!("{peers}/{code}"))),
-        false => format!("node --peers {peers} --join-code {code}"),
+        false => format!("{NODE} --peers {peers} --join-code {code}"),
     };
     format!("On the next machine, within {lifetime}:\n  {command}")
 }

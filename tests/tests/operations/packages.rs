@@ -90,6 +90,22 @@ fn messages_use_the_name_under_which_the_program_was_started() {
 }
 
 #[test]
+fn printed_commands_can_be_pasted_when_the_program_is_in_the_working_directory() {
+    let cluster = Cluster::start(1);
+    for (words, expected) in [
+        (&["join-code"][..], "\n  ./node --peers 127.0.0.1:"),
+        (&["status"], "`./node invite create --admin"),
+        (&["completions", "bash"], "_node() {"),
+    ] {
+        // The completion script does not fit into a pipe, and `run_to_end` reads only after the exit.
+        let output =
+            program("node").arg0("./node").args(words).env("SAMIRA_DATA_DIR", &cluster.nodes[0].dir).output().unwrap();
+        assert!(String::from_utf8_lossy(&output.stdout).contains(expected), "{words:?}: {output:?}");
+    }
+    cluster.finish();
+}
+
+#[test]
 fn check_reads_the_join_code_that_the_first_start_needs() {
     let place = tempfile::tempdir().unwrap();
     let mut check = program("node");
