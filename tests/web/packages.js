@@ -152,6 +152,7 @@ test("three blank machines become a cluster", async (t) => {
     await first.shell("test ! -e /etc/samira && test -f /var/lib/samira/state.db");
     await send(page, "Still here");
     await message(page, "Still here").filter({ hasNotText: "queued" }).waitFor();
+    assert.match(await first.shell("apt-get install --yes /packages/new.deb"), /has the data of a server that is not running/);
     assert.match(await second.shell("samira-node members remove n1 --yes"), /2 servers vote/);
   });
 
