@@ -57,7 +57,7 @@ export function measureScroll({ messages = 100_000 } = {}) {
     const cluster = await startCluster(t);
     const browser = await startBrowser(t);
     const page = await browser.open("about:blank");
-    const { ann, conversation } = await importRoom(t, cluster, messages, await landscape(page, 1, 640, 480));
+    const conversation = await importRoom(t, cluster, messages, await landscape(page, 1, 640, 480));
     await page.goto(cluster.url);
     await logIn(page, "ann");
     await openConversation(page, "lab");
@@ -71,6 +71,8 @@ export function measureScroll({ messages = 100_000 } = {}) {
     }
     const [early, end] = legs;
     const longTasksMs = [...early.longTasksMs, ...end.longTasksMs];
+    // Scrolling takes minutes, so an earlier connection would have reached the server's idle timeout.
+    const ann = await cluster.device("ann");
     const collapsedMs = await measureCollapsed(page, ann, conversation);
     return {
       messages,
@@ -88,7 +90,7 @@ export function measureScroll({ messages = 100_000 } = {}) {
   });
 }
 
-/** Imports the room, whose photos are all `jpeg`, and lets the new user "ann" join it. */
+/** Imports the room, whose photos are all `jpeg`, and lets the new user "ann" join it. Returns its id. */
 async function importRoom(t, cluster, count, jpeg) {
   const file = join(await temporaryDirectory(t), "room.jsonl");
   const blob = { size: jpeg.length, sha256: createHash("sha256").update(jpeg).digest("hex") };
@@ -106,7 +108,7 @@ async function importRoom(t, cluster, count, jpeg) {
   const ann = await cluster.user("ann");
   const [{ conversation }] = (await ann.ask("rooms", { pattern: "lab" })).conversations;
   await ann.write("set_role", { conversation, role: ROLE_MEMBER });
-  return { ann, conversation };
+  return conversation;
 }
 
 /** Sends five very long messages, and returns the longest task of the page until it shows them; 0 if none took 50 ms. */
