@@ -11,6 +11,7 @@ use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Output, Stdio};
 use std::sync::{Mutex, PoisonError};
+use std::thread::JoinHandle;
 use std::time::Duration;
 use std::{fs, thread};
 
@@ -154,14 +155,29 @@ pub fn run_to_end(command: &mut Command) -> Output {
 /// When it still runs then.
 pub fn run_within(timeout: Duration, command: &mut Command) -> Output {
     let mut child = spawn(command.stdout(Stdio::piped()).stderr(Stdio::piped())).expect("it can be run");
-    if wait::wait_for(timeout, || child.try_wait().expect("it is our child")).is_none() {
-        // The output is collected below, for the panic message.
-        let _ = child.kill();
-        let output = child.wait_with_output().expect("it was killed");
-        let printed = [output.stdout, output.stderr].concat();
-        panic!("{command:?} did not exit: {}", String::from_utf8_lossy(&printed));
+    // A child that fills a pipe blocks until somebody reads it.
+    let stdout = read_in_background(child.stdout.take().expect("it is piped"));
+    let stderr = read_in_background(child.stderr.take().expect("it is piped"));
+
+    let status = wait::wait_for(timeout, || child.try_wait().expect("it is our child"));
+    if status.is_none() {
+        // An error means that it has just ended.
+        let _ = child.kill().and_then(|()| child.wait());
     }
-    child.wait_with_output().expect("it has ended")
+    let stdout = stdout.join().expect("the pipe can be read");
+    let stderr = stderr.join().expect("the pipe can be read");
+    match status {
+        Some(status) => Output { status, stdout, stderr },
+        None => panic!("{command:?} did not exit: {}", String::from_utf8_lossy(&[stdout, stderr].concat())),
+    }
+}
+
+fn read_in_background(mut pipe: impl Read + Send + 'static) -> JoinHandle<Vec<u8>> {
+    thread::spawn(move || {
+        let mut bytes = Vec::new();
+        pipe.read_to_end(&mut bytes).expect("the pipe can be read");
+        bytes
+    })
 }
 
 /// JSON answer of a command that has succeeded.
