@@ -154,6 +154,27 @@ fn writes_and_catch_up_at_1_megabit_and_300_ms_cause_no_election() {
     cluster.stop();
 }
 
+/// A new leader would begin the transfer again, and would then seem just as distant. A long one would never end.
+#[test]
+#[ignore = "load"]
+fn leader_that_fills_its_link_is_not_taken_for_distant() {
+    let (cluster, network) = proxy::start(3);
+    let (mut client, conversation) = at_the_leader(&cluster);
+    let leader = cluster.leader();
+    let away = cluster.follower();
+    let before = cluster.term();
+    kill(&cluster, &network, away);
+    // These 4 MiB take 34 s, in which the leader checks its distance six times.
+    for _ in 0..4 {
+        send(&mut client, conversation, 16, LONG);
+    }
+    network.shape(Shape::round_trip(Duration::from_millis(10)).with_rate(1));
+    restart(&cluster, &network, away);
+    catches_up(&cluster, away, leader);
+    assert_eq!(cluster.term(), before, "the leader has changed");
+    cluster.stop();
+}
+
 #[test]
 fn distant_leader_hands_back_to_the_majority_and_its_cost_is_reported() {
     let (cluster, network) = proxy::start(3);

@@ -216,6 +216,12 @@ impl Peers {
         peers.into_iter().filter_map(|peer| peer.link().map(|(at, link)| Linked { peer, at, link })).collect()
     }
 
+    /// Bytes of UDP payload that this node has sent on the open links that it has dialled. They carry its entries and
+    /// snapshots. The sum falls when a link ends.
+    pub fn bytes_sent(&self) -> u64 {
+        self.linked().iter().map(|linked| linked.peer.bytes_sent()).sum()
+    }
+
     /// Notified whenever a link begins or ends, in either direction.
     pub fn links(&self) -> watch::Receiver<()> {
         self.dialler.changed.subscribe()

@@ -17,6 +17,10 @@ const PROBES_KEPT: usize = 3;
 /// busy machine delays a whole burst.
 const PROBE_SPACING: Duration = Duration::from_secs(3);
 
+/// A probe may have queued behind this node's own data if the node has sent this many bytes meanwhile. A full link carries
+/// at least the smallest congestion window, eight packets, in each round trip. An idle node sends about 1 kB a second.
+const BUSY_BYTES_MIN: u64 = 6_000;
+
 /// The shortest round trip of one burst of probes.
 #[derive(Debug, Clone, Copy)]
 struct Probe {
@@ -30,6 +34,8 @@ pub struct LinkStats {
     round_trip_us: AtomicU64,
     /// The latest probes, the oldest first.
     probes: Mutex<VecDeque<Probe>>,
+    /// The round trip of the very last probe, even if it was left out of `probes`.
+    latest_probe: Mutex<Option<Duration>>,
     slow: AtomicBool,
     /// Fsync latency that the peer has reported as slow, with the arrival of the report.
     slow_fsync: Mutex<Option<(Duration, Instant)>>,
@@ -47,7 +53,14 @@ impl LinkStats {
     }
 
     /// Records the round trip of a small request that the peer has answered at `now`, without its disk.
-    pub fn note_probe(&self, round_trip: Duration, now: Instant) {
+    ///
+    /// `bytes_sent` is what this node has sent to all peers meanwhile. If that is a lot, a longer round trip may be
+    /// queueing delay, and does not raise [`LinkStats::latency`].
+    pub fn note_probe(&self, round_trip: Duration, bytes_sent: u64, now: Instant) {
+        *self.latest_probe.lock().expect("nobody panics while holding this lock") = Some(round_trip);
+        if bytes_sent >= BUSY_BYTES_MIN && self.latency().is_some_and(|latency| round_trip > latency) {
+            return;
+        }
         let mut probes = self.probes.lock().expect("nobody panics while holding this lock");
         if let Some(last) = probes.back_mut().filter(|last| now - last.first_answered < PROBE_SPACING) {
             last.round_trip = last.round_trip.min(round_trip);
@@ -60,7 +73,7 @@ impl LinkStats {
     }
 
     /// The round trip that the distance to the peer explains. Unlike [`LinkStats::round_trip`], it does not rise when a
-    /// process stalls. `None` until there are enough probes.
+    /// process stalls, or when this node fills its link with entries or a snapshot. `None` until there are enough probes.
     pub fn latency(&self) -> Option<Duration> {
         let probes = self.probes.lock().expect("nobody panics while holding this lock");
         probes.iter().map(|probe| probe.round_trip).min().filter(|_| probes.len() == PROBES_KEPT)
@@ -68,7 +81,7 @@ impl LinkStats {
 
     /// The round trip of the latest probe, which shows a slower link sooner than [`LinkStats::latency`] does.
     pub fn latest_probe(&self) -> Option<Duration> {
-        Some(self.probes.lock().expect("nobody panics while holding this lock").back()?.round_trip)
+        *self.latest_probe.lock().expect("nobody panics while holding this lock")
     }
 
     /// Records whether the link is slow. Returns true if it is, and was not at the last call.
@@ -108,12 +121,30 @@ mod tests {
         let start = node_base::env::Clock::system().now();
         let slow = Duration::from_millis(125);
         for after_ms in [0, 10, 20] {
-            stats.note_probe(slow, start + Duration::from_millis(after_ms));
+            stats.note_probe(slow, 0, start + Duration::from_millis(after_ms));
         }
         assert_eq!(stats.latency(), None);
         for after_s in [5, 10] {
-            stats.note_probe(slow, start + Duration::from_secs(after_s));
+            stats.note_probe(slow, 0, start + Duration::from_secs(after_s));
         }
         assert_eq!(stats.latency(), Some(slow));
+    }
+
+    #[test]
+    fn probes_of_a_busy_node_lower_the_latency_but_never_raise_it() {
+        let stats = LinkStats::default();
+        let mut now = node_base::env::Clock::system().now();
+        let mut latency_after = |round_trip_ms, bytes_sent| {
+            for _ in 0..PROBES_KEPT {
+                now += PROBE_SPACING;
+                stats.note_probe(Duration::from_millis(round_trip_ms), bytes_sent, now);
+            }
+            assert_eq!(stats.latest_probe(), Some(Duration::from_millis(round_trip_ms)));
+            stats.latency().map(|latency| latency.as_millis())
+        };
+        assert_eq!(latency_after(600, BUSY_BYTES_MIN), Some(600), "a node that is always busy has an estimate");
+        assert_eq!(latency_after(10, BUSY_BYTES_MIN), Some(10));
+        assert_eq!(latency_after(110, BUSY_BYTES_MIN), Some(10));
+        assert_eq!(latency_after(110, BUSY_BYTES_MIN - 1), Some(110));
     }
 }

@@ -202,6 +202,11 @@ impl Peer {
         self.shared.stats.round_trip()
     }
 
+    /// Bytes of UDP payload that this node has sent on the open link; zero without one.
+    pub(super) fn bytes_sent(&self) -> u64 {
+        self.connection.borrow().as_ref().map_or(0, |connection| connection.stats().udp_tx.bytes)
+    }
+
     /// Sends a datagram ahead of all stream data. A lost one is not repeated.
     pub fn send_datagram(&self, datagram: &Heartbeat) {
         if let Some(connection) = &*self.connection.borrow() {

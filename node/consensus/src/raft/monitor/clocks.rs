@@ -192,13 +192,15 @@ impl Clocks {
     async fn ask(&self, peer: Arc<Peer>) {
         let clock = self.leadership.clock();
         let member = peer.id();
+        let sent_before = self.leadership.peers().bytes_sent();
         let asked = clock.monotonic();
         let Ok(PeerReply::Clock { time_ms }) = peer.call(Lane::Control, &PeerRequest::Clock, CALL_TIMEOUT).await else {
             return;
         };
         let at = clock.monotonic();
-        peer.stats().note_probe(at - asked, clock.now());
         let ours_ms = clock.unix_ms();
+        let bytes_sent = self.leadership.peers().bytes_sent().saturating_sub(sent_before);
+        peer.stats().note_probe(at - asked, bytes_sent, clock.now());
         // The peer read its clock at an unknown moment during the round trip, which can be long if a process stalled.
         // Of the times that its clock can show by now, the one closest to the local clock is assumed.
         let theirs_ms = ours_ms.clamp(time_ms, time_ms.saturating_add((at - asked).as_millis() as u64));
