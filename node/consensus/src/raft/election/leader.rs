@@ -530,8 +530,10 @@ impl Leadership {
             let me = members.iter().find(|(member, _)| member.id == self.node).map(|(member, _)| &member.address);
             let at = me.map_or("its advertised address", String::as_str);
             format!("this server reaches {here} of {all} servers, but too few of them reach it at {at}, UDP and TCP")
-        } else if self.leader().is_some() {
+        } else if self.leader() == Some(self.node) {
             format!("there is a leader, but no majority has answered it in time{not_reached}")
+        } else if self.leader().is_some() {
+            format!("this server is still catching up, or no majority has answered the leader in time{not_reached}")
         } else {
             format!("the {all} servers have not agreed on a leader yet{not_reached}")
         }
