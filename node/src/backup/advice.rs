@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::path::{Path, PathBuf};
 
 use node_base::env::day;
-use node_base::program::NODE;
+use node_base::program::{self, NODE};
 use node_consensus::cluster::identity::Identity;
 use node_consensus::cluster::passphrase;
 
@@ -41,7 +41,9 @@ pub fn restore_instructions(config: &Config, identity: &Identity) -> String {
     let passphrase_file = configured.or_else(|| passphrase::file(&data));
     let moved = passphrase_file.as_ref().and_then(|file| file.strip_prefix(&data).ok()).map(|name| damaged.join(name));
 
-    let mut restore = format!("{NODE} restore {} --data-dir {}", word(&file), word(&data));
+    // `sudo -i` changes the working directory.
+    let program = word(&program::from_any_directory());
+    let mut restore = format!("{program} restore {} --data-dir {}", word(&file), word(&data));
     if manifest.keys.is_some()
         && let Some(passphrase_file) = moved.as_ref().or(passphrase_file.as_ref())
     {

@@ -90,17 +90,18 @@ fn messages_use_the_name_under_which_the_program_was_started() {
 }
 
 #[test]
-fn printed_commands_can_be_pasted_when_the_program_is_in_the_working_directory() {
+fn printed_commands_repeat_the_relative_path_of_the_program() {
     let cluster = Cluster::start(1);
-    for (words, expected) in [
-        (&["join-code"][..], "\n  ./node --peers 127.0.0.1:"),
-        (&["status"], "`./node invite create --admin"),
-        (&["completions", "bash"], "_node() {"),
+    for (path, words, expected) in [
+        ("./node", &["join-code"][..], "\n  ./node --peers 127.0.0.1:"),
+        ("./node", &["status"], "`./node invite create --admin"),
+        ("target/release/node", &["status"], "`target/release/node invite create --admin"),
+        ("./samira-node", &["status"], "`./samira-node invite create --admin"),
+        ("/usr/bin/samira-node", &["status"], "`samira-node invite create --admin"),
+        ("./node", &["completions", "bash"], "_node() {"),
     ] {
-        // The completion script does not fit into a pipe, and `run_to_end` reads only after the exit.
-        let output =
-            program("node").arg0("./node").args(words).env("SAMIRA_DATA_DIR", &cluster.nodes[0].dir).output().unwrap();
-        assert!(String::from_utf8_lossy(&output.stdout).contains(expected), "{words:?}: {output:?}");
+        let output = run_to_end(program("node").arg0(path).args(words).env("SAMIRA_DATA_DIR", &cluster.nodes[0].dir));
+        assert!(String::from_utf8_lossy(&output.stdout).contains(expected), "{path} {words:?}: {output:?}");
     }
     cluster.finish();
 }

@@ -4,6 +4,7 @@ use std::fs;
 use std::io::{Cursor, Read as _};
 use std::net::TcpStream;
 use std::os::unix::fs::FileExt as _;
+use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::time::Duration;
 
@@ -271,11 +272,14 @@ fn only_server_warns_of_backups_on_its_own_disk_and_names_the_one_to_restore() {
     // The files of an earlier incident must not be in the way.
     fs::create_dir(node.dir.with_added_extension("damaged")).unwrap();
 
-    let printed = node.fails(None, 1);
+    // The README starts the server in this way. The printed commands must still work in another directory.
+    let program = harness::cluster::built("node");
+    let failed = harness::cluster::run_to_end(node.command(None).arg0("./node").current_dir(program.parent().unwrap()));
+    let printed = String::from_utf8(failed.stderr).unwrap();
+    assert_eq!(failed.status.code(), Some(1), "{printed}");
     assert!(printed.contains(&format!("restore {good}")) && !printed.contains("rejoin"), "{printed}");
     let commands = Vec::from_iter(printed.lines().filter(|line| line.starts_with("  ")));
-    let restore = format!("{} restore --yes", harness::cluster::built("node").display());
-    let script = commands.join(" && ").replace("node restore", &restore);
+    let script = commands.join(" && ").replace("node restore", "node restore --yes");
     let output = harness::cluster::program_at(Path::new("sh")).args(["-c", &script]).output().unwrap();
     assert!(output.status.success(), "{output:?}");
     assert!(!of_killed_backup.exists());
