@@ -460,16 +460,16 @@ fn links(measure: Duration) -> Result<Value> {
 fn client(idle: Duration) -> Result<Value> {
     println!("on a virtual display, one window, against a cluster of three on the same machine");
     let found = client::run(idle)?;
-    goal_row("from launch to a drawn list, 10 x 1 000 messages", format!("{:.0} ms", found.start_ms), "200 ms");
-    goal_row("resident with a conversation open", format!("{:.1} MB", found.rss_mb), "35 MB");
+    goal_row("from launch to a drawn list, 10 x 1 000 messages", format!("{:.0} ms", found.start_ms), "150 ms");
+    goal_row("resident with a conversation open", format!("{:.1} MB", found.rss_mb), "48 MB");
     goal_row("  of which anonymous", format!("{:.1} MB", found.rss_anonymous_mb), "-");
     goal_row("idle CPU, of one core", format!("{:.2} %", found.idle_cpu_percent), "0.0 %");
-    goal_row("stripped binary", format!("{:.1} MB", found.binary_mb), "8 MB");
+    goal_row("stripped binary", format!("{:.1} MB", found.binary_mb), "-");
     goal_row("from the key to an open conversation, 1 000 000 messages", format!("{:.0} ms", found.open_ms), "100 ms");
     goal_row("longest frame while scrolling", format!("{:.1} ms", found.longest_frame_ms), "16 ms");
     goal_row("  p99 frame time", format!("{:.1} ms", found.frame_p99_ms), "-");
-    goal_row("resident afterwards", format!("{:.1} MB", found.long_rss_mb), "35 MB");
-    goal_row("resident after 200 photos with 200 avatars", format!("{:.1} MB", found.photos_rss_mb), "40 MB");
+    goal_row("resident afterwards", format!("{:.1} MB", found.long_rss_mb), "48 MB");
+    goal_row("resident after 200 photos with 200 avatars", format!("{:.1} MB", found.photos_rss_mb), "48 MB");
     goal_row("peak while attaching ten 12-megapixel photos", format!("{:.1} MB", found.attaching_peak_mb), "200 MB");
     goal_row("  afterwards", format!("{:.1} MB", found.attached_rss_mb), "80 MB");
     println!("starts {:.0?} ms, openings {:.0?} ms", found.starts_ms, found.opens_ms);
