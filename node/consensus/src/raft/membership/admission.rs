@@ -49,7 +49,7 @@ impl MemberAdmission {
     }
 
     /// Checks a joining node that has `key`, and that has proven to be the member `former`, if any. Returns the members
-    /// whose place it takes.
+    /// whose place it takes. Without [`Self::catch_up`] before it, it could miss a new code or a removal.
     pub(super) async fn check(
         &self,
         request: &JoinRequest,
@@ -126,7 +126,8 @@ impl MemberAdmission {
         if needs_mark && Purpose::of(&cross_signature, cluster_id) != Purpose::Successor {
             return None;
         }
-        // The disk of a removed node still holds cross-signatures of its key by members.
+        // A removed node can neither vouch for a successor nor be one. Its disk still holds its key, and the members'
+        // cross-signatures of that key.
         if self.is_removed(node) || self.is_removed(request.member.id) {
             return None;
         }
@@ -162,7 +163,8 @@ impl MemberAdmission {
     /// former member's cross-signature is registered as a code here.
     async fn check_code(&self, request: &JoinRequest, is_former: bool) -> Result<bool, JoinRefusal> {
         let busy = |reason: String| JoinRefusal::Busy { reason };
-        // A cross-signature is valid only for the key that it names, even after its hash was registered as a code.
+        // A cross-signature needs `is_former` every time. Its hash is registered as a code below, so a copy of it would
+        // otherwise work with any key.
         let is_join_code = request.secret.len() == SECRET_BYTES;
         if !is_join_code && !is_former {
             return Err(JoinRefusal::CodeUnknown);
