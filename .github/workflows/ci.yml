@@ -18,15 +18,18 @@ jobs:
     timeout-minutes: 90
     # Debian, because Ubuntu has its browsers only as snaps. The tests create namespaces and mount small disks.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/cache@v4
+      - uses: actions/checkout@v6
+      - uses: actions/cache@v5
         with:
           path: ~/.cache/samira-ci
           key: ci-${{ hashFiles('Cargo.lock', 'client-fltk/web/Cargo.lock') }}
           restore-keys: ci-
+      - uses: actions/setup-node@v6
+        with:
+          node-version-file: tests/web/package.json
       # Git and Firefox refuse directories that belong to another user.
       - run: chown -R root . "$HOME"
       - run: .ci/run

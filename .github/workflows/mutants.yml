@@ -16,10 +16,10 @@ jobs:
     timeout-minutes: 180
     # The same compiler as in ci.yml.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       # Git refuses directories that belong to another user.
       - run: chown -R root .
       - run: cargo xtask mutants

@@ -15,13 +15,16 @@ jobs:
     timeout-minutes: 180
     # The same container as in ci.yml.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           # The previous release is built from the history.
           fetch-depth: 0
+      - uses: actions/setup-node@v6
+        with:
+          node-version-file: tests/web/package.json
       # Git and Firefox refuse directories that belong to another user.
       - run: chown -R root . "$HOME"
       - run: .ci/run --all

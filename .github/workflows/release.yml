@@ -14,14 +14,14 @@ jobs:
     timeout-minutes: 240
     # The same container as in ci.yml. The desktop client is linked against its libraries, and so runs on Debian 12 or later.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       # Git refuses directories that belong to another user.
       - run: chown -R root .
       - run: cargo xtask release --tag "$GITHUB_REF_NAME"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: release
           path: |
@@ -37,7 +37,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: release
       - run: gh release create "$GITHUB_REF_NAME" release/* --draft --verify-tag --title "Samira ${GITHUB_REF_NAME#v}" --notes-file notes.md

@@ -55,12 +55,12 @@ pub fn built(name: &str) -> PathBuf {
     if let Some(program) = std::env::var_os(PROGRAMS).map(|dir| Path::new(&dir).join(name)).filter(|it| it.exists()) {
         return program;
     }
-    // A test lies in <target>/<profile>/deps/, a program of this crate one directory above.
+    // Programs lie in <target>/<profile>, and tests somewhere below it. Cargo does not promise where.
     let running = std::env::current_exe().expect("a running program has a path");
-    let profile = running.ancestors().skip(1).find(|dir| !dir.ends_with("deps"));
-    let program = profile.expect("cargo puts programs into <target>/<profile>").join(name);
-    assert!(program.exists(), "{} is missing: run the tests with `cargo xtask test [FILTER]`", program.display());
-    program
+    let mut candidates = running.ancestors().skip(1).map(|directory| directory.join(name));
+    candidates
+        .find(|program| program.is_file())
+        .unwrap_or_else(|| panic!("{name} is not built: run the tests with `cargo xtask test [FILTER]`"))
 }
 
 /// Environment in which a program preloads a library of this workspace. `LD_PRELOAD` cannot hold a path with a space.

@@ -78,6 +78,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process, setrlimit};
+// `Cargo.toml` has these only for their features.
+use {byteorder as _, futures_io as _, winnow as _};
 
 /// Timeout of every wait. It is far longer than a loaded machine needs, so reaching it indicates a bug.
 pub const WAIT_TIMEOUT: Duration = Duration::from_secs(60);

@@ -118,7 +118,7 @@ fn send_loop(client: usize, addresses: &[SocketAddr], ledger: &Ledger, stop: &At
     };
     let Some(mut at) = connect() else { return };
     for number in 0.. {
-        if burst.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1)).is_err() {
+        if burst.try_update(Relaxed, Relaxed, |left| left.checked_sub(1)).is_err() {
             thread::park_timeout(SEND_INTERVAL);
         }
         if stop.load(Relaxed) {

@@ -5,7 +5,7 @@ import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { deflateSync, gzipSync } from "node:zlib";
+import { crc32, deflateSync } from "node:zlib";
 
 import {
   accessibilityViolations,
@@ -74,8 +74,7 @@ function hugePng() {
   const word = (number) => Buffer.from(number.toString(16).padStart(8, "0"), "hex");
   const chunk = (type, ...parts) => {
     const body = Buffer.concat([Buffer.from(type), ...parts]);
-    // The trailer of gzip has the same CRC-32, which Node.js 18 offers nowhere else.
-    return Buffer.concat([word(body.length - 4), body, gzipSync(body).subarray(-8, -4).reverse()]);
+    return Buffer.concat([word(body.length - 4), body, word(crc32(body))]);
   };
   const header = chunk("IHDR", word(20_000), word(20_000), Buffer.from([1, 0, 0, 0, 0]));
   const pixels = chunk("IDAT", deflateSync(Buffer.alloc(20_000 * 2501)));

@@ -15,7 +15,7 @@ use crate::system::{BROWSERS, DESKTOP, SCREEN};
 use crate::web::{self, PageProfile};
 
 /// The baseline of `bench day`. It has its own environment, so that it cannot change the packages of the tests.
-const SYNAPSE_PACKAGES: [&str; 2] = ["matrix-synapse==1.163.2", "psycopg2-binary==2.9.13"];
+const SYNAPSE_PACKAGES: [&str; 2] = ["matrix-synapse==1.167.1", "psycopg2-binary==2.9.13"];
 
 pub(crate) fn run(args: &ForwardedArgs) -> Result<()> {
     if let Some((first, others)) = args.args.split_first()

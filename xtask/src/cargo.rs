@@ -14,6 +14,9 @@ use crate::steps::{output, run};
 /// The version of the workspace.
 pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
 
+/// Makes a build fail on a warning of rustc, of clippy, or of Cargo itself, which reports unused dependencies.
+pub(crate) const DENY_WARNINGS: &str = "--config=build.warnings='deny'";
+
 /// A command for the cargo that runs xtask, in the root of the workspace.
 pub(crate) fn cargo() -> Command {
     in_workspace(Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into())))

@@ -10,7 +10,7 @@ use std::process::Command;
 use anyhow::{Context, Result};
 use rig::firmware::{self, EMULATED, ESP32C3, MICROBIT};
 
-use crate::cargo::{Profile, build_binary, cargo, root, run_tool};
+use crate::cargo::{DENY_WARNINGS, Profile, build_binary, cargo, root, run_tool};
 use crate::set_up::{BARE_METAL, add_target, boards};
 use crate::size::Memory;
 use crate::steps::step;
@@ -93,7 +93,7 @@ fn microbit(key_file: &Path, room: u64, alarm_room: Option<u64>) -> Result<()> {
 /// Checks the code that the workspace's own checks do not see.
 pub(crate) fn lint() -> Result<()> {
     let there = || firmware::cargo(&firmware::sources());
-    let strict = ["--locked", "--", "--deny", "warnings"];
+    let strict = ["--locked", DENY_WARNINGS];
     step("format of the firmware", there().args(["fmt", "--all", "--check"]))?;
     step(
         "clippy on the firmware",

@@ -4,20 +4,17 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use crate::cargo::{cargo, files_in, in_workspace, root};
+use crate::cargo::{DENY_WARNINGS, cargo, files_in, in_workspace, root};
 use crate::set_up::{BARE_METAL, BOT_PACKAGE, add_component, add_target, python, tool};
-use crate::steps::{heading, output, step, timed};
+use crate::steps::{heading, step, timed};
 use crate::system::DESKTOP;
 use crate::{docs, firmware, po, size, test, tidy, web};
 
 /// A version that conda-forge has, so that CI need not compile it.
 const CARGO_DENY: &str = "0.19.0";
 
-/// A version that conda-forge has, like [`CARGO_DENY`].
-const CARGO_MACHETE: &str = "0.9.1";
-
 /// The spell checker, whose makers publish it as a Python package.
-const TYPOS: &str = "typos==1.54.0";
+const TYPOS: &str = "typos==1.54.1";
 
 /// Its C compiler comes with the headers of macOS.
 const ZIG: &str = "ziglang==0.17.1";
@@ -50,9 +47,8 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     docs::lint()?;
     spelling()?;
     po::run(&["--check"])?;
-    unused_dependencies()?;
     bot_package()?;
-    step("clippy", cargo().args(["clippy", "--workspace", "--all-targets", "--locked", "--", "--deny", "warnings"]))?;
+    step("clippy", cargo().args(["clippy", "--workspace", "--all-targets", "--locked", DENY_WARNINGS]))?;
     wire_without_std()?;
     web::lint()?;
     dependencies()?;
@@ -74,20 +70,8 @@ fn spelling() -> Result<()> {
     step("spelling", &mut in_workspace(Command::new(typos)))
 }
 
-/// Checks that each crate names all of its dependencies in its code.
-///
-/// cargo-machete cannot read the manifests of `web` and `fuzz-targets`. They turn on rustc's lint instead, which is exact
-/// only for a package with one target.
-fn unused_dependencies() -> Result<()> {
-    let program = tool("cargo-machete", CARGO_MACHETE, &["--version"])?;
-    let mut machete = in_workspace(Command::new(program));
-    // With this variable, the program would expect to be called as `cargo machete`.
-    machete.env_remove("CARGO").arg("--skip-target-dir");
-    timed("unused dependencies", || output(&mut machete).map(drop))
-}
-
 fn bot_package() -> Result<()> {
-    let interpreter = python(&["ruff==0.17.8", "mypy==1.18.2"])?;
+    let interpreter = python(&["ruff==0.17.9", "mypy==2.5.0"])?;
     // The tests install the package's extras in the same environment. Their code is not valid in Python 3.9.
     let mypy = "mypy --strict --python-version=3.9 --no-site-packages --cache-dir=/dev/null";
     for check in ["ruff format --check --no-cache", "ruff check --no-cache", mypy] {
@@ -134,7 +118,7 @@ fn macos() -> Result<()> {
 /// Runs clippy on the clients for Windows.
 fn windows() -> Result<()> {
     let mut clippy = crate::windows::cargo_for("clippy")?;
-    step("Windows", without_fltk(&mut clippy, crate::windows::TARGET).args(["--", "--deny", "warnings"]))
+    step("Windows", without_fltk(&mut clippy, crate::windows::TARGET).arg(DENY_WARNINGS))
 }
 
 /// Skips the build of FLTK's C++, which a type check does not need.

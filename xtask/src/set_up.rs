@@ -14,10 +14,10 @@ pub(crate) const BARE_METAL: &str = "thumbv7em-none-eabihf";
 
 /// Packages that the tests with clients in Python import.
 pub(crate) const GRPC_PACKAGES: [&str; 4] =
-    ["grpcio==1.85.3", "grpcio-tools==1.85.1", "grpcio-health-checking==1.85.1", "grpcio-reflection==1.85.1"];
+    ["grpcio==1.86.1", "grpcio-tools==1.86.1", "grpcio-health-checking==1.86.1", "grpcio-reflection==1.86.1"];
 
 /// The optional dependencies of the Python package for bots.
-pub(crate) const BOT_EXTRAS: [&str; 2] = ["mcp==2.4.1", "pillow==13.0.0"];
+pub(crate) const BOT_EXTRAS: [&str; 2] = ["mcp==2.4.1", "pillow==13.1.0"];
 
 /// The Python package for bots. pip builds and installs a directory again each time.
 pub(crate) const BOT_PACKAGE: &str = "./client-fltk/python";

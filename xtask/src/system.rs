@@ -14,8 +14,6 @@ enum Probe {
     Program(&'static str),
     /// A program of this name is on the search path, or the environment variable of the second name is set.
     ProgramOrVariable(&'static str, &'static str),
-    /// `node` is Node.js 18.19 or later.
-    NodeJs,
     /// `pkg-config` knows a library of this name.
     Library(&'static str),
     /// Some font has the letter with this hexadecimal code.
@@ -92,7 +90,7 @@ pub(crate) const ACCESSIBILITY: Needs = Needs {
     ],
 };
 
-/// Three browsers, and Node.js, which drives them. WebKit needs a virtual X server, and GStreamer to record and play.
+/// Three browsers. WebKit needs a virtual X server, and GStreamer to record and play.
 /// The other tools install, read and forge certificates, and build a network with reverse proxies, an ACME server,
 /// a TURN relay and two directories.
 pub(crate) const BROWSERS: Needs = Needs {
@@ -121,8 +119,6 @@ pub(crate) const BROWSERS: Needs = Needs {
         (Probe::File("/usr/share/samba/setup"), "samba-ad-provision"),
         (Probe::File("/usr/share/doc/samba-dsdb-modules"), "samba-dsdb-modules"),
         (Probe::File("/usr/share/doc/samba-vfs-modules"), "samba-vfs-modules"),
-        (Probe::NodeJs, "nodejs"),
-        (Probe::Program("npm"), "npm"),
     ],
 };
 
@@ -255,8 +251,6 @@ impl Probe {
             Probe::ProgramOrVariable(name, variable) => {
                 std::env::var_os(variable).is_some() || Probe::Program(name).succeeds()
             }
-            // Older versions reject this flag, and so does our own `node`.
-            Probe::NodeJs => output_of("node", &["--test-concurrency=1", "--eval", "0"]).is_some(),
             Probe::Library(name) => output_of("pkg-config", &["--exists", name]).is_some(),
             Probe::Letter(code) => {
                 output_of("fc-list", &[&format!(":charset={code}"), "file"]).is_some_and(|files| !files.is_empty())
@@ -270,7 +264,6 @@ impl Probe {
         match self {
             Probe::Program(name) | Probe::Library(name) | Probe::File(name) | Probe::Module(name) => name,
             Probe::ProgramOrVariable(name, _) => name,
-            Probe::NodeJs => "Node.js 18.19",
             Probe::Letter(_) => "fonts",
         }
     }

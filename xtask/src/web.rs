@@ -7,9 +7,9 @@ use std::process::Command;
 use anyhow::{Result, ensure};
 use rig::child::die_with_parent;
 
-use crate::cargo::{Background, Profile, build_binary, cargo, files_in, root, target_dir};
+use crate::cargo::{Background, DENY_WARNINGS, Profile, build_binary, cargo, files_in, root, target_dir};
 use crate::po;
-use crate::set_up::{add_target, try_conda};
+use crate::set_up::{add_target, is_at_least, try_conda};
 use crate::steps::step;
 use crate::system::{BROWSERS, DESKTOP, SCREEN};
 
@@ -22,7 +22,8 @@ pub(crate) const MANIFEST: &str = "client-fltk/web/Cargo.toml";
 /// Adds the test suite of the stores to the module, so that a browser test can run it on IndexedDB.
 const TEST_FEATURES: [&str; 1] = ["--features=web-worker/store-suite"];
 
-const DENY_WARNINGS: [&str; 3] = ["--", "--deny", "warnings"];
+/// The oldest Node.js that runs the tests.
+const NODE_JS: &str = "26";
 
 /// Ends the name of each test file.
 const TEST_SUFFIX: &str = ".test.js";
@@ -143,8 +144,8 @@ pub(crate) fn build_early() -> Background {
 pub(crate) fn lint() -> Result<()> {
     add_target(WASM)?;
     step("format of the browser client", cargo().args(["fmt", "--all", "--check", "--manifest-path", MANIFEST]))?;
-    step("clippy on the browser client", cargo_module("clippy").args(TEST_FEATURES).args(DENY_WARNINGS))?;
-    step("clippy on its bundler", cargo_bundler("clippy", PageProfile::Release).args(DENY_WARNINGS))
+    step("clippy on the browser client", cargo_module("clippy").args(TEST_FEATURES).arg(DENY_WARNINGS))?;
+    step("clippy on its bundler", cargo_bundler("clippy", PageProfile::Release).arg(DENY_WARNINGS))
 }
 
 /// Checks the documentation of the crates that run in the browser.
@@ -159,7 +160,14 @@ fn tests_dir() -> PathBuf {
 }
 
 /// Installs the npm packages of its tests and benchmarks.
+///
+/// # Errors
+/// When Node.js is missing or too old, as that of Debian is, or when npm fails.
 pub(crate) fn install_packages() -> Result<()> {
+    ensure!(
+        is_at_least(Path::new("node"), NODE_JS, &["--version"]),
+        "the browser tests need Node.js {NODE_JS} or later as `node` on the PATH: https://nodejs.org"
+    );
     step(
         "npm packages",
         Command::new("npm").args(["ci", "--prefer-offline", "--no-audit", "--no-fund"]).current_dir(tests_dir()),

@@ -169,7 +169,7 @@ fn button_width(save: Option<&str>, window_width: i32) -> i32 {
 fn copy_picture(ui: &Ui) -> Option<arboard::Clipboard> {
     let shown = ui.app().gallery().viewed()?.picture?.content;
     let (_, image) = ui.images().viewed.clone().filter(|(id, _)| *id == shown)?;
-    let bytes = image.to_rgb_data().chunks_exact(3).flat_map(|rgb| [rgb[0], rgb[1], rgb[2], u8::MAX]).collect();
+    let bytes = image.to_rgb_data().as_chunks().0.iter().flat_map(|&[r, g, b]| [r, g, b, u8::MAX]).collect();
     let mut clipboard = arboard::Clipboard::new().ok()?;
     clipboard
         .set_image(arboard::ImageData { width: image.data_w() as usize, height: image.data_h() as usize, bytes })

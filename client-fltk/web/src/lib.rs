@@ -17,9 +17,6 @@
 //! * [`widgets`], [`gestures`], [`strings`], [`leptos`]: the building blocks of the views.
 //! * [`browser`]: history, notifications, files, the service worker and the window.
 
-// cargo-machete cannot read the manifest of this crate.
-#![cfg_attr(not(test), warn(unused_crate_dependencies))]
-
 mod alarms;
 mod browser;
 mod calls;

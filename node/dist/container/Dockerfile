@@ -1,6 +1,6 @@
 # From the root of the repository: docker build --file node/dist/container/Dockerfile --tag samira:0.2.0 .
 
-FROM docker.io/library/rust:1.95-bookworm AS build
+FROM docker.io/library/rust:1.100-bookworm AS build
 WORKDIR /src
 COPY . .
 RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/src/target \

@@ -100,7 +100,7 @@ impl Monitored for Joining {
 
 /// Serves monitoring until the future is dropped. Without a `listener` it only waits.
 pub async fn serve(listener: Option<&TcpListener>, token: Option<&Token>, node: Arc<impl Monitored>) -> Infallible {
-    let Some(listener) = listener else { return std::future::pending().await };
+    let Some(listener) = listener else { std::future::pending().await };
     let mut open = Vec::<(IpAddr, JoinHandle<_>)>::new();
     let token = token.map(|token| token.sha256);
     loop {

@@ -72,7 +72,7 @@ fn read(path: &str) -> String {
 fn documented_examples_match_the_goldens() {
     let page = read("docs/wire.md");
     let mut examples = 0;
-    for (before, block) in page.split("```").collect::<Vec<_>>().chunks_exact(2).map(|pair| (pair[0], pair[1])) {
+    for &[before, block] in page.split("```").collect::<Vec<_>>().as_chunks().0 {
         let Some((_, path)) = before.trim_end_matches("`:\n\n").rsplit_once('`') else { continue };
         let golden = read(path);
         let (_, content) = golden.trim_start_matches("---\n").split_once("---\n").expect("a header");

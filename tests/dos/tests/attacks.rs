@@ -2,8 +2,6 @@
 //!
 //! These tests do not check times, because the machine runs other tests as well.
 
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
 use std::time::Duration;
 
 use dos::attacks;

@@ -219,9 +219,10 @@ fn extract_tutorial() -> Result<PathBuf> {
     let page = fs::read_to_string(root().join("docs/embedded.md"))?;
     let mut sections = page.split("\n## ");
     let tutorial = sections.find(|section| section.starts_with(TUTORIAL)).context("the page has no tutorial")?;
-    for pair in tutorial.split("```").collect::<Vec<_>>().chunks_exact(2).filter(|pair| !pair[1].starts_with("sh\n")) {
-        let name = pair[0].strip_suffix("`:\n\n").and_then(|before| before.rsplit('`').next());
-        let (_, code) = pair[1].split_once('\n').context("a code block is empty")?;
+    let parts: Vec<_> = tutorial.split("```").collect();
+    for [text, block] in parts.as_chunks().0.iter().filter(|[_, block]| !block.starts_with("sh\n")) {
+        let name = text.strip_suffix("`:\n\n").and_then(|before| before.rsplit('`').next());
+        let (_, code) = block.split_once('\n').context("a code block is empty")?;
         let code = code.replace("../samira", &root().to_string_lossy()).replace("&KEY", KEY_AT_RUNTIME);
         files.entry(name.context("a code block has no file name")?).or_default().push_str(&code);
     }

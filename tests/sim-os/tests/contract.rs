@@ -1,8 +1,6 @@
 //! Checks that programs behave the same on Linux and on the simulated OS, and that each fault has its documented
 //! effect.
 
-#![expect(clippy::unwrap_used, reason = "the helpers of tests fail like tests")]
-
 use std::collections::{BTreeSet, HashSet};
 use std::fs::{self, File};
 use std::io::{ErrorKind, Read, Write};

@@ -1,7 +1,5 @@
 //! Every client and protocol against real nodes.
 
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
 mod boards;
 mod bot_alarms;
 mod calls;

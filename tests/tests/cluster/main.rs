@@ -1,7 +1,5 @@
 //! Consensus and membership with real processes: elections, failover, partitions, joining and upgrades.
 
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
 mod addresses;
 mod alarms;
 mod clocks;

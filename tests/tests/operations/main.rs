@@ -1,7 +1,5 @@
 //! The commands, packages and documented procedures that operators use.
 
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
 mod accounts;
 mod administration;
 mod bad_start;

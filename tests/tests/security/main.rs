@@ -1,7 +1,5 @@
 //! Authentication, TLS, malformed input and denial of service against real nodes.
 
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
 mod administration;
 mod administration_dialects;
 mod bad_input;

@@ -1,7 +1,5 @@
 //! Durability with real processes: disk faults, power loss, backups and disaster recovery.
 
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
 mod backups;
 mod compaction;
 mod disaster_recovery;

@@ -1,5 +1,4 @@
 //! Data of a build before 0.1.0 is refused, and left unchanged.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;

@@ -1,8 +1,6 @@
 //! A server that is killed, stopped or runs out of disk space while it installs a snapshot. It must restart and catch
 //! up, whatever the moment.
 
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
 use std::fs;
 
 use harness::cluster::{Cluster, Node};

@@ -46,7 +46,7 @@ fn leading_placeholder(text: &str) -> Option<(&str, &str)> {
     let inside = text.strip_prefix('{')?;
     let name_bytes = inside.bytes().take_while(|&byte| byte.is_ascii_alphanumeric() || byte == b'_').count();
     let (name, after) = inside.split_at(name_bytes);
-    Some((name, after.strip_prefix('}')?)).filter(|_| !name.is_empty())
+    (!name.is_empty()).then_some((name, after.strip_prefix('}')?))
 }
 
 /// The names of the placeholders in a template.

@@ -298,7 +298,7 @@ impl Serialize for Token {
             return serializer.serialize_bytes(&self.0);
         }
         let mut hex = [0; 2 * TOKEN_BYTES];
-        for (digits, byte) in hex.chunks_exact_mut(2).zip(self.0) {
+        for (digits, byte) in hex.as_chunks_mut::<2>().0.iter_mut().zip(self.0) {
             digits[0] = HEX[usize::from(byte >> 4)];
             digits[1] = HEX[usize::from(byte & 15)];
         }
@@ -337,7 +337,7 @@ impl Visitor<'_> for TokenVisitor {
             return Err(E::invalid_length(digits.len(), &self));
         }
         let mut token = [0; TOKEN_BYTES];
-        for (byte, pair) in token.iter_mut().zip(digits.chunks_exact(2)) {
+        for (byte, pair) in token.iter_mut().zip(digits.as_chunks::<2>().0) {
             let value = |digit: u8| HEX.iter().position(|&known| known == digit).map(|value| value as u8);
             let (Some(high), Some(low)) = (value(pair[0]), value(pair[1])) else {
                 return Err(E::invalid_value(de::Unexpected::Str(text), &self));

@@ -517,7 +517,7 @@ impl<'c> Export<'c> {
         })?;
         self.each(emit, "SELECT room, jpeg FROM pictures WHERE user = 0 ORDER BY room", |row| {
             let conversation = number_in(&self.conversations, u64_at(row, 0)?);
-            Ok(Some(Line::RoomPicture { conversation, jpeg: jpeg(row)? }).filter(|_| conversation != 0))
+            Ok((conversation != 0).then_some(Line::RoomPicture { conversation, jpeg: jpeg(row)? }))
         })
     }
 

@@ -37,7 +37,7 @@ impl Sum {
             let bytes = bytes.try_into().expect("chunks of four");
             if big_endian { u32::from_be_bytes(bytes) } else { u32::from_le_bytes(bytes) }
         };
-        bytes.chunks_exact(8).fold(self, |Sum(a, b), pair| {
+        bytes.as_chunks::<8>().0.iter().fold(self, |Sum(a, b), pair| {
             let a = a.wrapping_add(word(&pair[..4])).wrapping_add(b);
             Sum(a, b.wrapping_add(word(&pair[4..])).wrapping_add(a))
         })

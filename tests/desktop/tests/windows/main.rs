@@ -1,7 +1,5 @@
 //! The real desktop client on a virtual display, against real nodes.
 
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
 mod accessibility;
 mod admin;
 mod alarms;

@@ -15,9 +15,6 @@
 //! * [`picture`]: removal of metadata, and the decoding of received pictures and previews.
 //! * [`seeds`]: the seed corpus, from goldens and recordings.
 
-// cargo-machete cannot read the manifest of this crate.
-#![cfg_attr(not(test), warn(unused_crate_dependencies))]
-
 pub mod catalogue;
 pub mod device;
 pub mod json;

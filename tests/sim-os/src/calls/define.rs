@@ -44,6 +44,10 @@ impl Returned for i64 {
     const FAILURE: Self = -1;
 }
 
+impl Returned for isize {
+    const FAILURE: Self = -1;
+}
+
 /// A count of bytes, which is `ssize_t` in C.
 impl Returned for usize {
     const FAILURE: Self = usize::MAX;

@@ -12,14 +12,15 @@ use crate::running::{allow_preemption, retry, with};
 
 calls! {
     fn close(fd: i32) -> i32, if is_ours(fd) => with(|kernel| kernel.close(fd)).map(|()| 0);
-    fn read(fd: i32, buffer: *mut c_void, count: usize) -> usize, if is_ours(fd) => {
+    fn read(fd: i32, buffer: *mut c_void, count: usize) -> isize, if is_ours(fd) => {
         if with(|kernel| kernel.socket(fd)).is_ok() {
-            return Ok(recv(fd, buffer, count, 0));
+            return Ok(recv(fd, buffer, count, 0).cast_signed());
         }
         in_sequence(fd, |kernel, inode, offset| Ok(kernel.disk().read(inode, offset, output(buffer, count))))
+            .map(usize::cast_signed)
     };
-    fn write(fd: i32, bytes: *const c_void, count: usize) -> usize, if is_ours(fd) || is_output(fd) =>
-        write_bytes(fd, input(bytes, count));
+    fn write(fd: i32, bytes: *const c_void, count: usize) -> isize, if is_ours(fd) || is_output(fd) =>
+        write_bytes(fd, input(bytes, count)).map(usize::cast_signed);
     fn writev(fd: i32, pieces: *const iovec, count: i32) -> usize, if is_ours(fd) || is_output(fd) =>
         write_bytes(fd, &gather(pieces, count as usize));
     fn isatty(fd: i32) -> i32 => Ok(0);

@@ -25,8 +25,15 @@ pub(super) struct Listing {
     read: usize,
 }
 
+/// rustc checks the signature of this function, so it has to be variadic.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn open(name: Name, flags: i32, mut optional: ...) -> i32 {
+    let creates = flags & libc::O_CREAT != 0 || flags & libc::O_TMPFILE == libc::O_TMPFILE;
+    let mode = if creates { optional.next_arg() } else { 0 };
+    open64(name, flags, mode)
+}
+
 calls! {
-    fn open(name: Name, flags: i32, mode: u32) -> i32 => Ok(openat64(AT_FDCWD, name, flags, mode));
     fn open64(name: Name, flags: i32, mode: u32) -> i32 => Ok(openat64(AT_FDCWD, name, flags, mode));
     fn openat64(directory: i32, name: Name, flags: i32, mode: u32) -> i32 => with(|kernel| {
         let (path, now, has) = (path(kernel, directory, name)?, kernel.events.now, |flag| flags & flag != 0);

@@ -95,7 +95,7 @@ async fn backlog_causes_no_query_for_later_messages() {
         let device = node.log_in(bob, json!({"rooms": true})).await;
         let changes = node.get(device, "sync", json!({"stores_behind": stores_behind})).await;
         assert!(summaries(&changes).iter().any(|one| one["behind"] == true), "{changes}");
-        devices.push((device, Some(int(&changes["cursor"])).filter(|_| !stores_behind)));
+        devices.push((device, (!stores_behind).then_some(int(&changes["cursor"]))));
     }
     for unread in [11, 12] {
         node.write_without_queries(ann, "send", direct.clone()).await;

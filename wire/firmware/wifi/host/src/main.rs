@@ -7,6 +7,8 @@ use std::convert::Infallible;
 use std::{env, fs, process};
 
 use anyhow::{Context, Result, bail};
+// It is needed only for its feature `std`, which provides the locks.
+use critical_section as _;
 use embassy_executor::Spawner;
 use embassy_futures::join::join;
 use embassy_net::{Runner, StackResources};
