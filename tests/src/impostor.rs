@@ -270,7 +270,7 @@ impl PeerLink {
     /// # Panics
     /// As [`PeerLink::open`].
     pub fn forward(&self, writer: Writer, command: &Command<'_>) -> Option<Outcome> {
-        let commands = postcard::to_allocvec(command).expect("commands have a form");
+        let commands = postcard::to_vec(command).expect("commands have a form");
         let run = Run { writer, first_seq: 1, count: 1, commands: &commands };
         match self.ask(&PeerRequest::Forward(run))? {
             PeerReply::Forwarded(mut outcomes) => outcomes.pop(),
@@ -353,7 +353,7 @@ impl StolenKeys {
     pub fn ask(&self, victim: SocketAddr, claimed: u64) -> Vec<String> {
         let incarnation = Incarnation { number: 9, id: [9; 16] };
         let command = Command::AddJoinCode { hash: [7; 32], expires_ms: u64::MAX };
-        let commands = postcard::to_allocvec(&command).expect("commands have a form");
+        let commands = postcard::to_vec(&command).expect("commands have a form");
         let run = Run { writer: Writer { device: 7, epoch: 1 }, first_seq: 1, count: 1, commands: &commands };
         let requests = [
             PeerRequest::Forward(run),

@@ -149,7 +149,7 @@ fn apply_run<S: Rows>(state: &mut Recorded<'_, S>, batch: &Batch<'_>, run: &Run<
     if let Some((kept_first, from)) = first_new {
         // New numbers are always the tail of a run, because after one new number every further one is new too.
         let new = &outcomes[from..];
-        let kept = postcard::to_allocvec(new).expect("outcomes always encode into a growing buffer");
+        let kept = postcard::to_vec(new).expect("outcomes always encode into a growing buffer");
         let kept_count = new.len() as u32;
         state.write(&Change::WriterMoved {
             writer,
@@ -183,12 +183,10 @@ struct Recorded<'s, S> {
 
 impl<S> Recorded<'_, S> {
     fn record<T: serde::Serialize + ?Sized>(&mut self, kind: Record, value: &T) {
-        let mut bytes = std::mem::take(&mut self.scratch);
-        bytes.clear();
-        bytes.push(kind as u8);
-        let bytes = postcard::to_extend(value, bytes).expect("rows always encode into a growing buffer");
-        self.hasher.update(&bytes);
-        self.scratch = bytes;
+        self.scratch.clear();
+        self.scratch.push(kind as u8);
+        postcard::to_extend(value, &mut self.scratch).expect("rows always encode into a growing buffer");
+        self.hasher.update(&self.scratch);
     }
 }
 

@@ -184,10 +184,10 @@ mod tests {
             ("$external$3$0a", Argon2("$external$3$0a")),
             ("", Argon2("")),
         ] {
-            let bytes = postcard::to_allocvec(text).unwrap();
+            let bytes = postcard::to_vec(text).unwrap();
             assert_eq!(postcard::from_bytes::<StoredCredential<&str>>(&bytes).unwrap(), expected, "{text}");
             assert_eq!(postcard::from_bytes::<StoredCredential>(&bytes).unwrap(), expected.into_owned(), "{text}");
-            assert_eq!(postcard::to_allocvec(&expected).unwrap(), bytes, "{text}");
+            assert_eq!(postcard::to_vec(&expected).unwrap(), bytes, "{text}");
         }
     }
 

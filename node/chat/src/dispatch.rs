@@ -107,7 +107,7 @@ fn apply_once<S: State>(state: &mut S, at: Context, op: Option<AnyOp<'_>>) -> Ru
     }
     // A refusal consumes the number too, so that the next write need not wait for one that can never be applied.
     let outcome = into_outcome(apply_op(state, at, op))?;
-    let kept = postcard::to_allocvec(std::slice::from_ref(&outcome)).expect("outcomes always encode");
+    let kept = postcard::to_vec(std::slice::from_ref(&outcome)).expect("outcomes always encode");
     state.write(&Change::WriterMoved { writer, last_seq: seq, kept: &kept, kept_first: seq, kept_count: 1 })?;
     Ok(outcome)
 }

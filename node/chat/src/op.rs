@@ -117,7 +117,7 @@ pub struct EncodedOp {
 impl EncodedOp {
     /// Encodes an op.
     pub fn new<O: Op>(op: &O) -> EncodedOp {
-        let bytes = postcard::to_allocvec(op).expect("ops always encode into a growing buffer");
+        let bytes = postcard::to_vec(op).expect("ops always encode into a growing buffer");
         EncodedOp { tag: O::TAG, bytes, cost: op.cost() }
     }
 
@@ -154,8 +154,7 @@ pub(crate) fn decode<'a, O: Op + Deserialize<'a>>(raw: RawOp<'a>) -> Option<O> {
     if raw.tag != O::TAG {
         return None;
     }
-    let (op, rest) = postcard::take_from_bytes(raw.bytes).ok()?;
-    rest.is_empty().then_some(op)
+    postcard::from_bytes_exact(raw.bytes).ok()
 }
 
 /// Reason why a request is refused before anything is proposed.

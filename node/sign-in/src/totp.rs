@@ -6,7 +6,7 @@ use data_encoding::BASE32_NOPAD;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::digest::{SHA256, digest};
 use ring::hmac;
-use totp_rs::{Algorithm, TOTP};
+use totp_rs::{Algorithm, Builder, Totp};
 use unicode_normalization::UnicodeNormalization;
 use unicode_properties::{GeneralCategory, GeneralCategoryGroup, UnicodeGeneralCategory};
 
@@ -14,7 +14,7 @@ use unicode_properties::{GeneralCategory, GeneralCategoryGroup, UnicodeGeneralCa
 const STEP_S: u64 = 30;
 
 /// Number of decimal digits in a one-time code.
-const DIGITS: usize = 6;
+const DIGITS: u8 = 6;
 
 /// The TOTP secret that a user's authenticator app shares with the cluster. RFC 4226 recommends this length of 160 bits.
 #[derive(Clone, Copy)]
@@ -35,7 +35,7 @@ impl Secret {
 
     /// Returns the six-digit code that an authenticator app shows at the time `now_s`, in seconds since 1970.
     pub fn code(self, now_s: u64) -> String {
-        self.generator().generate(now_s)
+        self.generator().generate(now_s).to_string()
     }
 
     /// Checks a code that a user has typed, and returns the time step for which it is right, or `None` if it is wrong.
@@ -46,7 +46,7 @@ impl Secret {
         let code = normalize(typed);
         let generator = self.generator();
         let current_step = now_s / STEP_S;
-        (current_step.saturating_sub(1)..=current_step + 1).rfind(|step| generator.check(&code, step * STEP_S))
+        (current_step.saturating_sub(1)..=current_step + 1).rev().find_map(|step| generator.check(&code, step * STEP_S))
     }
 
     /// Derives ten recovery codes of 120 bits from the secret, each as four groups of six base32 characters.
@@ -81,8 +81,15 @@ impl Secret {
         plaintext.try_into().ok().map(Secret)
     }
 
-    fn generator(self) -> TOTP {
-        TOTP::new_unchecked(Algorithm::SHA1, DIGITS, 0, STEP_S, self.0.to_vec())
+    fn generator(self) -> Totp {
+        Builder::new()
+            .with_algorithm(Algorithm::SHA1)
+            .with_digits(DIGITS)
+            .with_step_duration(STEP_S)
+            .with_skew(0)
+            .with_secret(self.0)
+            .build()
+            .expect("these parameters comply with RFC 6238")
     }
 }
 
@@ -90,7 +97,7 @@ impl Secret {
 /// six-digit one-time code, so callers can use this function to tell the two kinds of code apart.
 pub fn recovery_digest(typed: &str) -> Option<[u8; 32]> {
     let code = normalize(typed);
-    if code.chars().count() <= DIGITS {
+    if code.chars().count() <= usize::from(DIGITS) {
         return None;
     }
     // Base32 lacks these digits, so they are misread letters in a code that was copied by hand.

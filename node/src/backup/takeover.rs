@@ -85,9 +85,10 @@ pub(super) fn begin(
     let random = |error: getrandom::Error| file("log.db")(error.into());
     commands.push(Command::SkipNumbers { gap_id: Entropy::system().bytes().map_err(random)? });
 
-    let encoded = commands.iter().fold(Vec::new(), |bytes, command| {
-        postcard::to_extend(command, bytes).expect("postcard writes every command into a growing buffer")
-    });
+    let mut encoded = Vec::new();
+    for command in &commands {
+        postcard::to_extend(command, &mut encoded).expect("postcard writes every command into a growing buffer");
+    }
     // No other writer has this id, because it is random like a node id.
     let device = u64::from_be_bytes(Entropy::system().bytes().map_err(random)?) >> 1;
     let count = u32::try_from(commands.len()).expect("a cluster has few members");

@@ -301,7 +301,7 @@ impl Dataset {
 }
 
 fn encode(item: &Item<'_>) -> Box<[u8]> {
-    postcard::to_allocvec(item).expect("items always encode").into()
+    postcard::to_vec(item).expect("items always encode").into()
 }
 
 fn decode(bytes: &[u8]) -> Item<'_> {

@@ -373,7 +373,7 @@ impl Target<'_> {
             while position < plan.len() && refused.is_none() {
                 bar.set(position);
                 let op = Import { digest: self.digest, position, items: plan.batch(position) };
-                let batch = Secret(BASE64.encode(&postcard::to_allocvec(&op).expect("ops always encode")));
+                let batch = Secret(BASE64.encode(&postcard::to_vec(&op).expect("ops always encode")));
                 refused = self.ask::<BatchAnswer>(&Request::Import { batch })?.refused;
                 position += op.items.len() as u64;
             }

@@ -11,7 +11,6 @@ use chat_state::features::import::{ITEMS_MAX, Item};
 use chat_state::features::rooms::settings::Settings;
 use chat_state::state::{Lookup, NameKeys};
 use node_storage::query::{QueryError, StateReader};
-use postcard::ser_flavors::Size;
 use wire::limits::{NAME_CHARS_MAX, NAME_RESERVATION_MS, VIEW_LIMIT_DEFAULT};
 use wire::names::{Keys, found_by, search_key};
 use wire::v2::alarm::AlarmMode;
@@ -209,7 +208,7 @@ impl<'d> Plan<'d> {
         let mut bytes = 0;
         let fits = |item: &Item<'_>| {
             let has_space = bytes < BATCH_BYTES;
-            bytes += postcard::serialize_with_flavor(item, Size::default()).expect("items always encode");
+            bytes += postcard::serialized_size(item).expect("items always encode");
             has_space
         };
         self.items(position).take(ITEMS_MAX).take_while(fits).collect()

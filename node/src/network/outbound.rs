@@ -144,7 +144,7 @@ impl Settings {
 
     /// The rule that sends HTTPS requests, and no others, through the proxy.
     fn proxy_matcher(&self) -> Matcher {
-        Matcher::builder().https(self.proxy.as_deref().unwrap_or_default()).build()
+        Matcher::builder().https(self.proxy.as_deref().unwrap_or_default()).build_lossy()
     }
 
     /// The root certificates in the file of `--outbound-ca`. Without that setting, the store is empty.

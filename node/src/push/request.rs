@@ -367,7 +367,7 @@ impl RequestBuilder {
 
         let (public_key, auth_secret) = keys.split_last_chunk::<AUTH_SECRET_BYTES>()?;
         let public_key = PublicKey::from_sec1_bytes(public_key).ok()?;
-        let body = web_push_native::encrypt(payload, &public_key, auth_secret.into()).ok()?;
+        let body = web_push_native::encrypt(payload, &public_key, auth_secret).ok()?;
 
         // The optional `Topic` header is left out, because Apple's push service often rejects requests that have it.
         let jwt = self.jwt(origin, now_ms / 1000)?;

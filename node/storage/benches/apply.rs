@@ -31,8 +31,7 @@ struct Bench {
 
 impl Bench {
     fn apply(&mut self, commands: &[Command<'_>]) -> Duration {
-        let bytes: Vec<u8> =
-            commands.iter().flat_map(|command| postcard::to_allocvec(command).expect("encodes")).collect();
+        let bytes: Vec<u8> = commands.iter().flat_map(|command| postcard::to_vec(command).expect("encodes")).collect();
         let run = Run { writer: WRITER, first_seq: self.seq, count: commands.len() as u32, commands: &bytes };
         let batch = encode(&Batch { cluster_version: CLUSTER_VERSION, time_ms: self.index, runs: vec![run] });
         let log_id = LogId { term: 1, node: 1, index: self.index };

@@ -23,7 +23,7 @@ impl ser::Error for Unknown {
 impl Rows<'_> {
     /// Annotates a value without parts. Postcard writes it alone as it writes it inside another.
     fn leaf<T: Serialize + ?Sized>(&mut self, value: &T, shown: impl Display) -> Result<(), Unknown> {
-        let bytes = postcard::to_allocvec(value).map_err(|_| Unknown)?;
+        let bytes = postcard::to_vec(value).map_err(|_| Unknown)?;
         if !self.rest().starts_with(&bytes) {
             return Err(Unknown);
         }

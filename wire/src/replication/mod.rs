@@ -19,6 +19,7 @@ pub mod rpc;
 
 use alloc::vec::Vec;
 
+use postcard::DeserializerError;
 use serde::{Deserialize, Serialize};
 
 use crate::error::{DecodeError, DecodeErrorKind};
@@ -50,7 +51,8 @@ use debug_only;
 /// Appends the version byte and the encoded `value` to `out`, and returns `out`.
 pub fn encode_into<T: Serialize + ?Sized>(value: &T, mut out: Vec<u8>) -> Vec<u8> {
     out.push(VERSION);
-    postcard::to_extend(value, out).expect("postcard writes every type of this module into a growing buffer")
+    postcard::to_extend(value, &mut out).expect("postcard writes every type of this module into a growing buffer");
+    out
 }
 
 /// Encodes `value` after the version byte.
@@ -92,8 +94,8 @@ pub fn decode_prefix<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<(T, &'a 
             // Postcard does not report where it stopped, so the error points to the value's first byte.
             at: 1,
             kind: match error {
-                postcard::Error::DeserializeUnexpectedEnd => DecodeErrorKind::Truncated,
-                postcard::Error::DeserializeBadUtf8 => DecodeErrorKind::Utf8,
+                DeserializerError::Decode(postcard::DecodeError::Pop(_)) => DecodeErrorKind::Truncated,
+                DeserializerError::Decode(postcard::DecodeError::BadUtf8) => DecodeErrorKind::Utf8,
                 _ => DecodeErrorKind::Malformed("replication message"),
             },
         }),

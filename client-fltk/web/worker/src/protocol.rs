@@ -87,7 +87,7 @@ pub(crate) enum ToPage {
 
 /// Posts a message, and returns its size in bytes.
 pub(crate) fn post(port: &MessagePort, message: &impl Serialize) -> u64 {
-    let bytes = postcard::to_allocvec(message).expect("every message has a form in postcard");
+    let bytes = postcard::to_vec(message).expect("every message has a form in postcard");
     port.post_message(&Uint8Array::from(&bytes[..])).expect("a byte array can be cloned");
     bytes.len() as u64
 }

@@ -99,7 +99,7 @@ impl Tickets {
 
     fn issue(&self, grant: Grant) -> String {
         let claims = Claims { issuer: self.node, grant, expires_s: self.key().uptime_s + TICKET_LIFETIME.as_secs() };
-        let mut ticket = postcard::to_allocvec(&claims).expect("numbers always encode");
+        let mut ticket = postcard::to_vec(&claims).expect("numbers always encode");
         ticket.extend_from_slice(self.key.sign(&ticket).as_ref());
         BASE64URL_NOPAD.encode(&ticket)
     }

@@ -132,7 +132,7 @@ impl Cluster for FakeCluster {
             inner.answer(ticket, Err(error));
             return Ok(());
         }
-        let command = postcard::to_allocvec(command).unwrap();
+        let command = postcard::to_vec(command).unwrap();
         match &mut inner.held {
             Some(held) => held.push_back((command, ticket)),
             None => inner.apply(&command, ticket),

@@ -114,7 +114,7 @@ pub(crate) fn invitation_count(connection: &Connection, time_ms: u64) -> rusqlit
 
 pub(crate) fn set_invitation(connection: &Connection, digest: &[u8; 32], new: &Invitation) -> rusqlite::Result<()> {
     let &Invitation { by, user, admin, uses, created_ms, expires_ms, ref rooms, ref label, login_ms } = new;
-    let rooms = postcard::to_allocvec(rooms).expect("numbers always encode");
+    let rooms = postcard::to_vec(rooms).expect("numbers always encode");
     connection.write(
         &format!("INSERT OR REPLACE INTO invitations (digest, {INVITATION}) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"),
         params![

@@ -14,7 +14,7 @@ pub(crate) type Key = (u64, u64);
 
 /// A list as its column holds it.
 pub(super) fn encode<T: Serialize>(list: &[T]) -> Option<Vec<u8>> {
-    (!list.is_empty()).then(|| postcard::to_allocvec(list).expect("numbers and texts always encode"))
+    (!list.is_empty()).then(|| postcard::to_vec(list).expect("numbers and texts always encode"))
 }
 
 pub(crate) fn list_at<T: DeserializeOwned>(row: &Row<'_>, column: usize) -> rusqlite::Result<Vec<T>> {

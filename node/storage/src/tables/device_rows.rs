@@ -151,6 +151,6 @@ pub(crate) fn set_second_factor(
     user: u64,
     new: Option<&SecondFactor>,
 ) -> rusqlite::Result<()> {
-    let new = new.map(|new| postcard::to_allocvec(new).expect("plain structs always encode"));
+    let new = new.map(|new| postcard::to_vec(new).expect("plain structs always encode"));
     connection.write("UPDATE users SET second_factor = ?2 WHERE id = ?1", (sql(user), new))
 }

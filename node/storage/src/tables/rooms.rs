@@ -106,7 +106,7 @@ pub(crate) fn successor(connection: &Connection, room: u64, of: u64) -> rusqlite
 pub(crate) fn set_room(connection: &Connection, id: u64, room: &Room) -> rusqlite::Result<()> {
     let Room { state, name, search, topic, public, history_from, announce, size, changed, retention, picture, alarms } =
         room;
-    let alarms = (!alarms.is_unused()).then(|| postcard::to_allocvec(alarms).expect("alarms always encode"));
+    let alarms = (!alarms.is_unused()).then(|| postcard::to_vec(alarms).expect("alarms always encode"));
     let state = STATES.iter().position(|known| known == state).map(|number| number as u8);
     connection.write(
         "INSERT INTO rooms (id, state, name, search, topic, public, history_from, announce, size, changed, touched,

@@ -145,7 +145,7 @@ impl Moved {
 
     /// The gathered outcomes as a postcard list.
     fn list(&self) -> Vec<u8> {
-        let mut list = postcard::to_allocvec(&u64::from(self.count)).expect("a number always encodes");
+        let mut list = postcard::to_vec(&u64::from(self.count)).expect("a number always encodes");
         list.extend_from_slice(&self.outcomes);
         list
     }

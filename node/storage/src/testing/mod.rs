@@ -68,7 +68,7 @@ pub fn anonymous(op: EncodedOp) -> Command<'static> {
 
 /// Encodes commands as a run carries them.
 pub fn encode_commands(commands: &[Command<'_>]) -> Vec<u8> {
-    commands.iter().flat_map(|command| postcard::to_allocvec(command).unwrap()).collect()
+    commands.iter().flat_map(|command| postcard::to_vec(command).unwrap()).collect()
 }
 
 /// Encodes a batch with one run per item, as an entry carries it.

@@ -116,27 +116,6 @@ fn measure_all(rows: &mut Vec<CodecRow>, effort: Effort, message: &'static str, 
     }));
 }
 
-/// Output of postcard that appends to an existing vector, so that the buffer can be reused.
-struct Append<'a>(&'a mut Vec<u8>);
-
-impl postcard::ser_flavors::Flavor for Append<'_> {
-    type Output = ();
-
-    fn try_extend(&mut self, data: &[u8]) -> postcard::Result<()> {
-        self.0.extend_from_slice(data);
-        Ok(())
-    }
-
-    fn try_push(&mut self, data: u8) -> postcard::Result<()> {
-        self.0.push(data);
-        Ok(())
-    }
-
-    fn finalize(self) -> postcard::Result<()> {
-        Ok(())
-    }
-}
-
 /// Makes a `CodecBench` that encodes `$value` with `$encode` and decodes `$bytes` with `$decode`.
 macro_rules! codec_bench {
     ($codec:expr, $value:expr, $type:ty, $encode:expr, $bytes:ident => $decode:expr) => {{
@@ -220,7 +199,7 @@ macro_rules! bench_message {
                 "postcard",
                 full,
                 full::$kind<'_>,
-                |value, out| postcard::serialize_with_flavor(value, Append(out)).expect("it has a form"),
+                |value, out| postcard::to_extend(value, out).expect("it has a form"),
                 bytes => postcard::from_bytes(bytes).expect("it wrote it")
             ),
         ];

@@ -20,7 +20,7 @@ pub(in crate::raft) fn authorize(from: u64, run: &Run<'_>) -> Option<OwnedRun> {
     let mut rest = run.commands;
     while let Ok((command, after)) = postcard::take_from_bytes::<Command<'_>>(rest) {
         if is_leader_only(&command) {
-            commands = postcard::to_extend(&Command::Void, commands).expect("a growing buffer has space");
+            postcard::to_extend(&Command::Void, &mut commands).expect("a growing buffer has space");
         } else {
             commands.extend_from_slice(&rest[..rest.len() - after.len()]);
         }

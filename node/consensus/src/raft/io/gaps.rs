@@ -46,7 +46,7 @@ impl Gaps {
         if self.settled == Some(term) {
             return Ok(None);
         }
-        let commands = postcard::to_allocvec(&Command::SkipNumbers { gap_id: self.entropy.bytes()? })
+        let commands = postcard::to_vec(&Command::SkipNumbers { gap_id: self.entropy.bytes()? })
             .expect("postcard writes every command into a growing buffer");
         // The node's own writer numbers its commands elsewhere. No other writer has this id, because it is random.
         let writer = Writer { device: u64::from_be_bytes(self.entropy.bytes()?) >> 1, epoch: 1 };

@@ -181,7 +181,7 @@ impl Proposer {
                 queue.runs.push_back(Packed { tickets: Vec::new(), commands: Vec::new(), since: due });
             }
             let run = queue.runs.back_mut().expect("one was just made if there was none");
-            run.commands = postcard::to_extend(command, mem::take(&mut run.commands))
+            postcard::to_extend(command, &mut run.commands)
                 .expect("postcard writes every command into a growing buffer");
             run.tickets.push(ticket);
             run.since = run.since.min(due);

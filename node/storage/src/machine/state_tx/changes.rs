@@ -138,7 +138,7 @@ impl Tx<'_> {
         if notice.act.has_free_text() && !text.is_empty() {
             self.connection.write("UPDATE rooms SET named_by = ?2 WHERE id = ?1", [room, notice.by].map(sql))?;
         }
-        let notice = postcard::to_allocvec(&notice).expect("a notice always encodes");
+        let notice = postcard::to_vec(&notice).expect("a notice always encodes");
         self.messages()?.write(
             "INSERT INTO messages (id, conversation, number, time_ms, notice, text, sender, device, epoch, seq)
              VALUES (?1, ?2, ?3, ?4, ?5, ?6, 0, 0, 0, 0)",

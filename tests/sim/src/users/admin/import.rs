@@ -114,7 +114,7 @@ impl Source {
         let all = self.items(&keys);
         let items = all[from..until.min(all.len())].to_vec();
         let batch = Import { digest: code_digest(&self.people[self.people.len() - 1].0), position: from as u64, items };
-        let batch = BASE64.encode(&postcard::to_allocvec(&batch)?);
+        let batch = BASE64.encode(&postcard::to_vec(&batch)?);
         let answer = server.ask(serde_json::json!({ "command": "import", "batch": batch }))?;
         ensure!(answer["refused"].is_null(), "to an import: {answer}");
         Ok(until >= all.len())
