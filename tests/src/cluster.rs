@@ -371,7 +371,7 @@ impl Node {
     /// Everything the node has printed so far, on standard output and in its log.
     pub fn printed(&self) -> String {
         let bytes = fs::read(log_path(&self.dir)).unwrap_or_default();
-        String::from_utf8_lossy(&bytes).into_owned()
+        String::from_utf8_lossy_owned(bytes)
     }
 
     /// Waits until the node has printed `text`, for at most [`WAIT_TIMEOUT`].

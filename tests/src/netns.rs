@@ -154,7 +154,7 @@ impl Machine {
             let mut command = self.namespace.command("ip");
             command.args(["-6", "-o", "address", "show", "dev", "eth0", "scope", "link"]);
             let output = command.output().expect("nsenter runs");
-            let text = String::from_utf8_lossy(&output.stdout).into_owned();
+            let text = String::from_utf8_lossy_owned(output.stdout);
             let (_, rest) = text.split_once("inet6 ").filter(|_| !text.contains("tentative"))?;
             rest.split('/').next()?.parse().ok()
         };

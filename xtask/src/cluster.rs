@@ -336,7 +336,7 @@ impl Cluster {
     fn execute(&mut self, line: &str) -> Result<Option<String>> {
         let mut words = line.split_whitespace();
         let Some(verb) = words.next() else { return Ok(None) };
-        let number = words.next().map(|word| word.strip_prefix("node").unwrap_or(word).parse::<usize>());
+        let number = words.next().map(|word| word.trim_prefix("node").parse::<usize>());
         let Some(node) = number.and_then(Result::ok).and_then(|number| self.nodes.get_mut(number.checked_sub(1)?))
         else {
             return Ok(Some(format!(

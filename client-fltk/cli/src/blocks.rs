@@ -19,7 +19,7 @@ use crate::who::Who;
 use crate::{CliError, confirm, json, room};
 
 pub(crate) fn block(mut client: Client, name: &str, out: &mut Output) -> Result<(), CliError> {
-    let person = room::person(&mut client, name.strip_prefix('@').unwrap_or(name))?;
+    let person = room::person(&mut client, name.trim_prefix('@'))?;
     if person.user == client.model.me() {
         return Err(CliError::Refused("you cannot block yourself".to_owned()));
     }
@@ -33,7 +33,7 @@ pub(crate) fn block(mut client: Client, name: &str, out: &mut Output) -> Result<
 }
 
 pub(crate) fn unblock(mut client: Client, name: &str, out: &mut Output) -> Result<(), CliError> {
-    let name = name.strip_prefix('@').unwrap_or(name);
+    let name = name.trim_prefix('@');
     // Look in the list of blocked users first. A deleted account stays in that list, but a search would not find it.
     let person = match blocked(&mut client)?.into_iter().find(|person| person.username == name) {
         Some(person) => person,

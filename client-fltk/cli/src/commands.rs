@@ -486,7 +486,7 @@ fn send(
 fn history(mut client: Client, who: &str, number: u64, before: u64, out: &mut Output) -> Result<(), CliError> {
     client.connect_or_use_local()?;
     // Messages that the servers have lost can still be read.
-    let kept = || client.model.orphaned_with(who.strip_prefix('@').unwrap_or(who));
+    let kept = || client.model.orphaned_with(who.trim_prefix('@'));
     let conversation = client.conversation(who).or_else(|stop| kept().ok_or(stop))?.id;
     print_history(&mut client, conversation, number, before, out).map(drop)
 }

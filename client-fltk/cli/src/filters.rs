@@ -66,7 +66,7 @@ fn sender(client: &mut Client, name: &str) -> Result<u64, CliError> {
     if name.eq_ignore_ascii_case("me") {
         return Ok(client.model.me());
     }
-    let name = name.strip_prefix('@').unwrap_or(name);
+    let name = name.trim_prefix('@');
     match room::person(client, name) {
         Err(unknown @ CliError::RefusedWith(Code::NoSuchUser, _)) => {
             let mut people = client.users(name)?;

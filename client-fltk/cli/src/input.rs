@@ -29,8 +29,7 @@ fn read(from: impl Read) -> Result<String, CliError> {
         return Err(too_long());
     }
     let text = str::from_utf8(&bytes).map_err(|error| failed(&format!("it is not UTF-8 ({error})")))?;
-    let text = text.strip_suffix('\n').unwrap_or(text);
-    Ok(text.strip_suffix('\r').unwrap_or(text).to_owned())
+    Ok(text.trim_suffix('\n').trim_suffix('\r').to_owned())
 }
 
 fn checked(text: &str, strip_controls: bool) -> Result<String, CliError> {

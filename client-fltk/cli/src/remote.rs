@@ -60,7 +60,7 @@ pub(crate) fn rooms(client: &mut Client, pattern: &str) -> Result<Vec<ListedRoom
 
 /// Finds an account by user name, by the same rules as the recipient of a message.
 pub(crate) fn account(client: &mut Client, name: &str) -> Result<AccountInfo, CliError> {
-    let name = name.strip_prefix('@').unwrap_or(name);
+    let name = name.trim_prefix('@');
     let matches = accounts(client, name)?;
     let mut people = Model::default();
     matches.iter().for_each(|account| people.apply(&Delta::Person(account.person.clone())));

@@ -27,7 +27,7 @@ impl<'a> Who<'a> {
         let who = match (text.strip_prefix('#'), text.strip_prefix(ROOM_PREFIX)) {
             (Some(rest), _) => id(rest).map_or(Who::Room(rest), Who::Conversation),
             (_, Some(rest)) => Who::Room(rest),
-            _ => Who::Person(text.strip_prefix('@').unwrap_or(text)),
+            _ => Who::Person(text.trim_prefix('@')),
         };
         if matches!(who, Who::Room("") | Who::Person("")) {
             return Err(CliError::Usage("missing name: expected NAME, @NAME, room:NAME or #NUMBER".to_owned()));

@@ -69,7 +69,7 @@ pub fn groups() -> impl Iterator<Item = impl Iterator<Item = (&'static str, &'st
 #[must_use]
 pub fn replace_short_names(line: &str) -> String {
     let emoji = |word: &str| {
-        let typed = word.strip_prefix(':')?.strip_suffix(':')?;
+        let typed = word.strip_circumfix(':', ':')?;
         Some(by_short_name(typed).first().filter(|(_, name)| *name == typed && !typed.is_empty())?.0)
     };
     Vec::from_iter(line.split(' ').map(|word| emoji(word).unwrap_or(word))).join(" ")

@@ -4,7 +4,6 @@
 //! Batches of replies and events go back to the transport, with one wake-up per batch.
 
 use std::collections::{HashMap, HashSet};
-use std::convert::Infallible;
 use std::fmt;
 use std::net::{SocketAddr, TcpStream};
 use std::ops::Range;
@@ -479,7 +478,7 @@ struct Calls {
 struct Waiting {
     frames: mpsc::Sender<Outgoing>,
     /// Dropped with this value, which ends the call even if nobody reads its frames.
-    _open: oneshot::Sender<Infallible>,
+    _open: oneshot::Sender<!>,
     network: Network,
     listens: bool,
     /// Bytes of events that the call has not taken yet.
@@ -508,7 +507,7 @@ pub struct CallFrames {
     /// Replies and events.
     pub frames: mpsc::Receiver<Outgoing>,
     /// Fails when the queue is closed. Frames may be left in it.
-    pub closed: oneshot::Receiver<Infallible>,
+    pub closed: oneshot::Receiver<!>,
 }
 
 impl Calls {

@@ -1,6 +1,5 @@
 //! The checks that every request passes before it is routed, and the security headers of every response.
 
-use std::convert::Infallible;
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -70,11 +69,7 @@ impl Guard {
     }
 
     /// Answers a request. Its handler finds the [`Client`] and the connection's slots in the extensions.
-    pub(super) async fn answer(
-        &self,
-        mut request: Request<Incoming>,
-        connection: &Connection,
-    ) -> Result<Response, Infallible> {
+    pub(super) async fn answer(&self, mut request: Request<Incoming>, connection: &Connection) -> Result<Response, !> {
         // Otherwise a connection is served for as long as it has pipelined requests.
         tokio::task::yield_now().await;
         if connection.refused {

@@ -114,7 +114,7 @@ mod tests {
     #[test]
     fn the_example_has_all_settings_of_the_file_and_no_others() {
         let example = example();
-        let keys: Vec<&str> = example.lines().filter_map(|line| line.strip_prefix('#')?.strip_suffix(" = ")).collect();
+        let keys: Vec<&str> = example.lines().filter_map(|line| line.strip_circumfix('#', " = ")).collect();
         assert!(keys.len() > 20, "{example}");
         for key in &keys {
             // A table is a value of the wrong type for every setting, so a known key gives another error.

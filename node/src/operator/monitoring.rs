@@ -4,7 +4,6 @@
 //! probe need the bearer token. Without one they need a client on loopback, whose Host header is checked against DNS
 //! rebinding.
 
-use std::convert::Infallible;
 use std::fmt::Write as _;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -99,7 +98,7 @@ impl Monitored for Joining {
 }
 
 /// Serves monitoring until the future is dropped. Without a `listener` it only waits.
-pub async fn serve(listener: Option<&TcpListener>, token: Option<&Token>, node: Arc<impl Monitored>) -> Infallible {
+pub async fn serve(listener: Option<&TcpListener>, token: Option<&Token>, node: Arc<impl Monitored>) -> ! {
     let Some(listener) = listener else { std::future::pending().await };
     let mut open = Vec::<(IpAddr, JoinHandle<_>)>::new();
     let token = token.map(|token| token.sha256);
@@ -124,7 +123,7 @@ async fn converse(socket: TcpStream, token: Option<[u8; 32]>, node: Arc<impl Mon
     let is_local = socket.peer_addr().is_ok_and(|peer| peer.ip().to_canonical().is_loopback());
     let service = service_fn(move |request| {
         let node = node.clone();
-        async move { Ok::<_, Infallible>(answer(&request, token, is_local, &*node).await) }
+        async move { Ok::<_, !>(answer(&request, token, is_local, &*node).await) }
     });
     let mut builder = http1::Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(MONITORING_REQUEST_TIMEOUT).keep_alive(false);

@@ -94,7 +94,7 @@ fn run(program: &str, args: &[&str]) -> io::Result<String> {
         |why: &dyn std::fmt::Display| io::Error::other(format!("`{program} {}` failed: {why}", args.join(" ")));
     let output = Command::new(program).args(args).stdin(Stdio::null()).output().map_err(|error| failed(&error))?;
     match output.status.success() {
-        true => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
+        true => Ok(String::from_utf8_lossy_owned(output.stdout)),
         false => Err(failed(&String::from_utf8_lossy(&output.stderr).trim())),
     }
 }

@@ -11,7 +11,6 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
-use std::convert::Infallible;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -129,7 +128,7 @@ impl Record for Cursor {
 
 /// A handle that stops the sender's thread when it is dropped.
 pub(super) struct SenderThread {
-    _stop: oneshot::Sender<Infallible>,
+    _stop: oneshot::Sender<!>,
 }
 
 impl SenderThread {
@@ -220,7 +219,7 @@ impl Sender<'_> {
         parts: &Parts,
         counts: &watch::Sender<Counts>,
         builder: &RefCell<RequestBuilder>,
-    ) -> Result<Infallible, BoxError> {
+    ) -> Result<!, BoxError> {
         // A newly elected leader may not yet have applied the last cursor that the previous leader wrote.
         while parts.records.barrier().await.is_err() {
             sleep(seconds(1)).await;
@@ -239,7 +238,7 @@ impl Sender<'_> {
 
     /// Queues the pushes for each change [`DELAY_S`] after its commit, and saves the [`Cursor`]. The loop polls twice a
     /// second while it has work, and otherwise sleeps until the next log entry is applied.
-    async fn follow(&self) -> Result<Infallible, QueryError> {
+    async fn follow(&self) -> Result<!, QueryError> {
         let Parts { clock, consensus, .. } = self.parts;
         let mut scanned = self.starting_point()?;
         let mut delayed = DelayedChanges::default();
@@ -277,7 +276,7 @@ impl Sender<'_> {
     }
 
     /// Queues each round of pushes for an alarm. The loop wakes as soon as an alarm is applied.
-    async fn follow_alarms(&self) -> Result<Infallible, QueryError> {
+    async fn follow_alarms(&self) -> Result<!, QueryError> {
         let Parts { clock, consensus, .. } = self.parts;
         let mut alarm_rooms = consensus.alarm_rooms.clone();
         let mut schedule = Schedule::default();
@@ -372,7 +371,7 @@ impl Sender<'_> {
     }
 
     /// Starts the request for each queued push when it becomes due, and drives the requests that are in flight.
-    async fn dispatch(&self) -> Result<Infallible, QueryError> {
+    async fn dispatch(&self) -> Result<!, QueryError> {
         let Parts { clock, consensus, .. } = self.parts;
         let mut in_flight = FuturesUnordered::new();
         let mut barrier_expires = clock.now();

@@ -221,7 +221,7 @@ pub fn origin_of(url: &str) -> Option<String> {
     // `url_host` refuses other schemes, and credentials before the host.
     url_host(&origin)?;
     let default_port = if origin.starts_with("https:") { ":443" } else { ":80" };
-    Some(origin.strip_suffix(default_port).unwrap_or(&origin).to_owned())
+    Some(origin.trim_suffix(default_port).to_owned())
 }
 
 #[cfg(test)]

@@ -1,6 +1,5 @@
 //! One serial link, which carries one connection after another. A peer without a valid key gets no session.
 
-use std::convert::Infallible;
 use std::io;
 use std::time::Duration;
 
@@ -86,7 +85,7 @@ pub(super) async fn serve(
     network: Network,
     read: Vec<u8>,
     parts: &Parts,
-) -> io::Result<Infallible> {
+) -> io::Result<!> {
     let began = parts.clock.now();
     let mut link = SerialLink {
         parts,

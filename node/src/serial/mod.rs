@@ -12,7 +12,6 @@ mod connection;
 mod link;
 mod port;
 
-use std::convert::Infallible;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
@@ -170,7 +169,7 @@ async fn take_over(mut handed_over: mpsc::Receiver<HandedOver>, parts: Arc<Parts
     }
 }
 
-async fn until_evicted(peer: SocketAddr, slots: &HeldSlots, link: impl Future<Output = io::Result<Infallible>>) {
+async fn until_evicted(peer: SocketAddr, slots: &HeldSlots, link: impl Future<Output = io::Result<!>>) {
     tokio::select! {
         () = slots.displaced() => {}
         Err(error) = link => tracing::debug!(%peer, %error, "serial link closed"),

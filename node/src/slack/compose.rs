@@ -141,7 +141,7 @@ impl Joiner {
         let first_word = piece.split(char::is_whitespace).next().unwrap_or_default();
         let would_merge = match self.end {
             End::Prose => false,
-            End::Mention => piece.strip_prefix(['.', '-', '_']).unwrap_or(piece).starts_with(char::is_alphanumeric),
+            End::Mention => piece.trim_prefix(['.', '-', '_']).starts_with(char::is_alphanumeric),
             End::Url => first_word.contains(char::is_alphanumeric),
             End::Code => piece.starts_with(|c: char| c.is_alphanumeric() || c == '`'),
         };

@@ -88,7 +88,7 @@ impl FromStr for TurnUrl {
 }
 
 fn parse_host(text: &str) -> Result<String, UrlError> {
-    if let Some(address) = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
+    if let Some(address) = text.strip_circumfix('[', ']') {
         return address.parse::<Ipv6Addr>().map(|_| address.to_owned()).map_err(|_| UrlError::Host);
     }
     // Browsers take a number for an IPv4 address.

@@ -4,7 +4,6 @@
 //! Because the name is shared on purpose, a node neither probes for name conflicts at its start nor sends a goodbye packet
 //! when it stops. The responder stores nothing that it receives, so a flood of queries costs no memory.
 
-use std::convert::Infallible;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV6};
 use std::time::Duration;
@@ -109,7 +108,7 @@ impl Announcement {
         }
     }
 
-    async fn answer_queries(&self, clock: Clock) -> io::Result<Infallible> {
+    async fn answer_queries(&self, clock: Clock) -> io::Result<!> {
         let (socket, group) = join(self.own)?;
         let mut datagram = vec![0; DATAGRAM_BYTES_MAX];
         let mut next_multicast = clock.now();

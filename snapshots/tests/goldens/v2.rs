@@ -919,7 +919,7 @@ fn every_key_has_an_index() {
     for entry in std::fs::read_dir(folder).expect("the goldens") {
         let path = entry.expect("a readable folder").path();
         let name = path.file_name().expect("a name").to_string_lossy().into_owned();
-        let Some(kind) = name.strip_prefix("v2_").and_then(|name| name.strip_suffix("__samira2.snap")) else {
+        let Some(kind) = name.strip_circumfix("v2_", "__samira2.snap") else {
             continue;
         };
         let golden = std::fs::read_to_string(&path).expect("a golden");

@@ -36,8 +36,7 @@ fn send(client: &mut Client, conversation: u64, count: usize, bytes: usize) -> D
         })
         .collect();
     for id in asked {
-        let stored =
-            client.answer(id, |reply| Ok(matches!(reply, Reply::Sent(_)).then_some(()).ok_or(format!("{reply:?}"))));
+        let stored = client.answer(id, |reply| Ok(matches!(reply, Reply::Sent(_)).ok_or(format!("{reply:?}"))));
         stored.expect("the node answers").expect("it is stored");
     }
     now() - begin

@@ -71,7 +71,7 @@ impl Dialect {
             Dialect::LegacyGrpc => {
                 let request = old::SignupRequest { nickname: username.clone(), username, password };
                 let reply = called(grpc::legacy(address).await.signup(request).await)?;
-                reply.success.then_some(()).ok_or(reply.error_message)
+                reply.success.ok_or(reply.error_message)
             }
         }
     }
@@ -147,7 +147,7 @@ impl Session {
             Session::LegacyGrpc(calls) => {
                 let request = old::SendMessageRequest { chat_id, sender: name.into(), content: text.into() };
                 let reply = called(calls.send_chat_message(request).await)?;
-                reply.success.then_some(()).ok_or(reply.error_message)
+                reply.success.ok_or(reply.error_message)
             }
             Session::Serial(board) => {
                 board.endpoint.device().send(To::Name(ADMIN), text).unwrap();

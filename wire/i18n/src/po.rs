@@ -160,7 +160,7 @@ impl Parser {
 }
 
 fn unquoted(literal: &str) -> Option<String> {
-    let mut chars = literal.strip_prefix('"')?.strip_suffix('"')?.chars();
+    let mut chars = literal.strip_circumfix('"', '"')?.chars();
     let mut text = String::with_capacity(literal.len());
     while let Some(c) = chars.next() {
         text.push(match c {

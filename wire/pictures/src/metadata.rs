@@ -88,7 +88,7 @@ impl Stripper {
     /// picture is upright, or `exif` is not the first Exif block in the file.
     fn orientation_only(&mut self, exif: &[u8]) -> Option<[u8; 26]> {
         let mut tiff = *b"II*\0\x08\0\0\0\x01\0\x12\x01\x03\0\x01\0\0\0?\0\0\0\0\0\0\0";
-        let exif = exif.strip_prefix(EXIF_PREFIX).unwrap_or(exif);
+        let exif = exif.trim_prefix(EXIF_PREFIX);
         let is_first = !std::mem::replace(&mut self.has_exif, true);
         let orientation = is_first.then(|| Orientation::from_exif_chunk(exif))??;
         tiff[ORIENTATION_AT] = orientation.to_exif();

@@ -37,7 +37,7 @@ impl<'a> Address<'a> {
             None => (text, DEFAULT_PORT),
         };
         let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b".-_".contains(&byte);
-        let (host, is_valid) = match host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
+        let (host, is_valid) = match host.strip_circumfix('[', ']') {
             Some(ipv6) => (ipv6, ipv6.bytes().all(|byte| is_plain(byte) || byte == b':')),
             None => (host, host.bytes().all(is_plain)),
         };

@@ -20,7 +20,7 @@ fn table() -> Vec<[String; 4]> {
 
 /// Text of a cell, without its backticks. `\u{..}` stands for a character that cannot be seen.
 fn written(cell: &str) -> String {
-    let Some(code) = cell.strip_prefix('`').and_then(|cell| cell.strip_suffix('`')) else {
+    let Some(code) = cell.strip_circumfix('`', '`') else {
         return if cell == "(empty)" { String::new() } else { cell.to_string() };
     };
     let mut parts = code.split("\\u{");

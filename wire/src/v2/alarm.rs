@@ -14,7 +14,7 @@ pub const DRILL_PREFIX: &str = "[Drill] ";
 /// The text of an alarm's message without its prefix, for a place that already says what kind of alarm it is.
 #[must_use]
 pub fn without_prefix(text: &str, is_drill: bool) -> &str {
-    text.strip_prefix(if is_drill { DRILL_PREFIX } else { ALARM_PREFIX }).unwrap_or(text)
+    text.trim_prefix(if is_drill { DRILL_PREFIX } else { ALARM_PREFIX })
 }
 
 numbered! {

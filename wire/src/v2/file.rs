@@ -181,7 +181,7 @@ pub fn with_fallback<'a>(lines: impl IntoIterator<Item = FallbackLine<'a>>, capt
 #[cfg(feature = "alloc")]
 pub fn caption<'a, 't>(lines: impl IntoIterator<Item = FallbackLine<'a>>, text: &'t str) -> &'t str {
     lines.into_iter().fold(text, |text, line| match text.strip_prefix(&alloc::format!("{line}")) {
-        Some(rest) => rest.strip_prefix('\n').unwrap_or(rest),
+        Some(rest) => rest.trim_prefix('\n'),
         None => text,
     })
 }

@@ -1,7 +1,6 @@
 //! Tests of `asynch::next`: its timeouts, and its cancel safety.
 
 use std::cell::Cell;
-use std::convert::Infallible;
 use std::future::{pending, poll_fn};
 use std::pin::pin;
 use std::task::{Context, Poll, Waker};
@@ -53,24 +52,24 @@ enum DeadPeer {
 }
 
 impl ErrorType for DeadPeer {
-    type Error = Infallible;
+    type Error = !;
 }
 
 impl Read for DeadPeer {
-    async fn read(&mut self, _: &mut [u8]) -> Result<usize, Infallible> {
+    async fn read(&mut self, _: &mut [u8]) -> Result<usize, !> {
         pending().await
     }
 }
 
 impl Write for DeadPeer {
-    async fn write(&mut self, bytes: &[u8]) -> Result<usize, Infallible> {
+    async fn write(&mut self, bytes: &[u8]) -> Result<usize, !> {
         match self {
             Self::BlocksWrite => pending().await,
             Self::BlocksFlush => Ok(bytes.len()),
         }
     }
 
-    async fn flush(&mut self) -> Result<(), Infallible> {
+    async fn flush(&mut self) -> Result<(), !> {
         pending().await
     }
 }
@@ -89,23 +88,23 @@ impl Hesitant {
 }
 
 impl ErrorType for Hesitant {
-    type Error = Infallible;
+    type Error = !;
 }
 
 impl Read for Hesitant {
-    async fn read(&mut self, buffer: &mut [u8]) -> Result<usize, Infallible> {
+    async fn read(&mut self, buffer: &mut [u8]) -> Result<usize, !> {
         self.hesitate().await;
         self.node.read(buffer).await
     }
 }
 
 impl Write for Hesitant {
-    async fn write(&mut self, bytes: &[u8]) -> Result<usize, Infallible> {
+    async fn write(&mut self, bytes: &[u8]) -> Result<usize, !> {
         self.hesitate().await;
         self.node.write(&bytes[..1]).await
     }
 
-    async fn flush(&mut self) -> Result<(), Infallible> {
+    async fn flush(&mut self) -> Result<(), !> {
         self.hesitate().await;
         Ok(())
     }
@@ -115,21 +114,21 @@ impl Write for Hesitant {
 struct NeverFlushed(Node);
 
 impl ErrorType for NeverFlushed {
-    type Error = Infallible;
+    type Error = !;
 }
 
 impl Read for NeverFlushed {
-    async fn read(&mut self, buffer: &mut [u8]) -> Result<usize, Infallible> {
+    async fn read(&mut self, buffer: &mut [u8]) -> Result<usize, !> {
         self.0.read(buffer).await
     }
 }
 
 impl Write for NeverFlushed {
-    async fn write(&mut self, bytes: &[u8]) -> Result<usize, Infallible> {
+    async fn write(&mut self, bytes: &[u8]) -> Result<usize, !> {
         self.0.write(bytes).await
     }
 
-    async fn flush(&mut self) -> Result<(), Infallible> {
+    async fn flush(&mut self) -> Result<(), !> {
         pending().await
     }
 }

@@ -1,7 +1,6 @@
 //! A fake cluster with one conversation. It panics where a real one would log the device out or lose a write.
 
 use std::collections::VecDeque;
-use std::convert::Infallible;
 
 use wire::device::Key;
 use wire::samira2::{PREFACE, split_frame, table};
@@ -150,7 +149,7 @@ impl Node {
             return;
         }
         let received = std::mem::take(&mut self.received);
-        let mut rest = received.strip_prefix(&PREFACE).unwrap_or(&received);
+        let mut rest = received.trim_prefix(&PREFACE);
         while let Some((body, after)) = split_frame(rest, 4096).expect("a frame") {
             let FromClient { id, request } = table::read(body).expect("a message");
             self.answer(id, request.expect("a known request"));
@@ -241,45 +240,45 @@ fn message(messages: &[(String, u64, bool)], number: usize) -> Message<'_> {
 }
 
 impl embedded_io::ErrorType for Node {
-    type Error = Infallible;
+    type Error = !;
 }
 
 impl embedded_io::ReadReady for Node {
-    fn read_ready(&mut self) -> Result<bool, Infallible> {
+    fn read_ready(&mut self) -> Result<bool, !> {
         Ok(!self.to_device.is_empty() || self.has_bytes())
     }
 }
 
 impl embedded_io::Read for Node {
-    fn read(&mut self, buffer: &mut [u8]) -> Result<usize, Infallible> {
+    fn read(&mut self, buffer: &mut [u8]) -> Result<usize, !> {
         buffer[0] = self.to_device.pop_front().expect("a read would block");
         Ok(1)
     }
 }
 
 impl embedded_io::Write for Node {
-    fn write(&mut self, bytes: &[u8]) -> Result<usize, Infallible> {
+    fn write(&mut self, bytes: &[u8]) -> Result<usize, !> {
         self.handle_bytes(bytes);
         Ok(bytes.len())
     }
 
-    fn flush(&mut self) -> Result<(), Infallible> {
+    fn flush(&mut self) -> Result<(), !> {
         Ok(())
     }
 }
 
 impl embedded_io_async::Read for Node {
-    async fn read(&mut self, buffer: &mut [u8]) -> Result<usize, Infallible> {
+    async fn read(&mut self, buffer: &mut [u8]) -> Result<usize, !> {
         if self.has_bytes() { embedded_io::Read::read(self, buffer) } else { std::future::pending().await }
     }
 }
 
 impl embedded_io_async::Write for Node {
-    async fn write(&mut self, bytes: &[u8]) -> Result<usize, Infallible> {
+    async fn write(&mut self, bytes: &[u8]) -> Result<usize, !> {
         embedded_io::Write::write(self, bytes)
     }
 
-    async fn flush(&mut self) -> Result<(), Infallible> {
+    async fn flush(&mut self) -> Result<(), !> {
         Ok(())
     }
 }

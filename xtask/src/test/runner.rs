@@ -142,7 +142,7 @@ impl Test {
         let started = now();
         let mut child = command.spawn()?;
         let status = wait_for(TIMEOUT, || child.try_wait().transpose()).transpose()?;
-        let printed = String::from_utf8_lossy(&fs::read(log)?).into_owned();
+        let printed = String::from_utf8_lossy_owned(fs::read(log)?);
         fs::remove_file(log)?;
         let problem = match status {
             Some(status) if status.success() && printed.contains(" 1 passed;") => {

@@ -89,7 +89,7 @@ fn answer(client: &mut Client, args: &AnswerArgs, out: &mut Output) -> Result<()
     let answer = answer_for_mode(&alarm, given)?;
     let (command, who) = match &args.member {
         Some(name) => {
-            let member = room::person(client, name.strip_prefix('@').unwrap_or(name))?;
+            let member = room::person(client, name.trim_prefix('@'))?;
             let command = if args.helped && answer == AlarmAnswer::Safe {
                 Command::mark_as_helped(id, alarm.number, member.user)
             } else {

@@ -184,5 +184,5 @@ impl SettingsArgs {
 
 /// A new name as the cluster takes it. Rooms are shown as `#name`, so people type the sign too.
 pub(super) fn room_name(typed: &str) -> String {
-    nfc(typed.strip_prefix('#').unwrap_or(typed).trim())
+    nfc(typed.trim_prefix('#').trim())
 }

@@ -98,7 +98,7 @@ pub(super) fn directory(client: &mut Client, pattern: &str) -> Result<Vec<Listed
 pub(super) fn people(client: &mut Client, names: &[String]) -> Result<Vec<Person>, CliError> {
     let mut people = Vec::new();
     for name in names {
-        let person = person(client, name.strip_prefix('@').unwrap_or(name))?;
+        let person = person(client, name.trim_prefix('@'))?;
         if !people.contains(&person) {
             people.push(person);
         }

@@ -178,7 +178,7 @@ fn list_own(client: &Client, out: &mut Output) -> Result<(), CliError> {
 }
 
 fn list_public(client: &mut Client, pattern: &str, out: &mut Output) -> Result<(), CliError> {
-    let rooms = lookup::directory(client, pattern.strip_prefix('#').unwrap_or(pattern))?;
+    let rooms = lookup::directory(client, pattern.trim_prefix('#'))?;
     for room in &rooms {
         list_row(room.conversation, &room.settings, room.role, out);
     }

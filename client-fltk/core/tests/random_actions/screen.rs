@@ -76,7 +76,7 @@ impl Field {
         let later_line_starts = text.match_indices('\n').map(|(at, _)| at + 1);
         [0].into_iter().chain(later_line_starts).any(|line_start| {
             let (above, below) = text.split_at(line_start);
-            let inserted = self.text.strip_prefix(above).and_then(|rest| rest.strip_suffix(below));
+            let inserted = self.text.strip_circumfix(above, below);
             inserted.is_some_and(|lines| lines.is_empty() || lines.ends_with('\n'))
         })
     }

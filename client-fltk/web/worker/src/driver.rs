@@ -5,7 +5,6 @@
 
 use std::cell::OnceCell;
 use std::collections::HashMap;
-use std::convert::Infallible;
 use std::rc::Rc;
 
 use client_core::command::{Command, Ticket};
@@ -94,7 +93,7 @@ struct Driver<'a> {
 }
 
 impl<'a> Driver<'a> {
-    async fn run(inbox: &'a Rc<Inbox>, tabs: &'a mut Tabs) -> Result<Infallible, Stop> {
+    async fn run(inbox: &'a Rc<Inbox>, tabs: &'a mut Tabs) -> Result<!, Stop> {
         let name = Reflect::get(&env::scope(), &"name".into()).ok().and_then(|name| name.as_string());
         let (store, Contents { identity, addresses, model }) = if name.is_some_and(|name| name.starts_with(IN_MEMORY)) {
             Store::in_memory(DATABASE).await

@@ -28,7 +28,7 @@ static RESOLVES: LazyLock<Arc<Semaphore>> = LazyLock::new(|| Arc::new(Semaphore:
 /// Splits `HOST:PORT`. An IPv6 address is written in brackets, and may name its interface (`[fe80::1%eth0]:5555`).
 pub fn split(address: &str) -> Option<(&str, u16)> {
     let (host, port) = address.rsplit_once(':')?;
-    let bare = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
+    let bare = host.strip_circumfix('[', ']');
     Some((bare.unwrap_or(host), port.parse().ok()?))
 }
 

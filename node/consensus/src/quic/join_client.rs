@@ -170,7 +170,7 @@ async fn reach_at(
 
 /// The error of our own verifier, without the words that rustls puts in front of it.
 fn plain(reason: &str) -> &str {
-    reason.strip_prefix("unexpected error: ").unwrap_or(reason)
+    reason.trim_prefix("unexpected error: ")
 }
 
 /// Explains an error of the system when it sends nothing to an address, and where to look for the cause.

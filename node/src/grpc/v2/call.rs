@@ -1,7 +1,6 @@
 //! Runs each `samira.v2` call as an in-process connection to the service. Such a connection speaks SAMIRA/2 and lives
 //! for one request or one stream.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -174,7 +173,7 @@ pub(super) struct Call {
     port: CallPort,
     conn: ConnId,
     frames: mpsc::Receiver<Outgoing>,
-    closed: oneshot::Receiver<Infallible>,
+    closed: oneshot::Receiver<!>,
     untaken: Untaken,
     /// Reserved queue slot for the event that closes the connection.
     end: Option<mpsc::OwnedPermit<InputBatch>>,

@@ -56,7 +56,7 @@ pub enum ApplyError {
         /// Index of the entry.
         index: u64,
         /// Fault of the entry.
-        reason: EntryError<std::convert::Infallible>,
+        reason: EntryError<!>,
     },
     /// An entry is not newer than the last applied one.
     #[error("log entry {got} follows applied entry {applied:?}")]

@@ -100,7 +100,7 @@ impl Home {
     /// Fails unless every node has a replica of the queue. With fewer, RabbitMQ would have less to do than Samira.
     fn check_replicas(&self) -> Result<()> {
         let output = self.command("rabbitmq-queues")?.args(["--node", NODES[0], "quorum_status", QUEUE]).output()?;
-        let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        let printed = String::from_utf8_lossy_owned([output.stdout, output.stderr].concat());
         ensure!(NODES.iter().all(|name| printed.contains(name)), "the queue lacks a replica:\n{printed}");
         Ok(())
     }

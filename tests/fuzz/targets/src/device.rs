@@ -48,7 +48,7 @@ fn feed(mut stream: &[u8]) {
             None => match device.poll_transmit(now) {
                 [] if stream.is_empty() => return,
                 [] => stream = &stream[device.handle_bytes(stream, now)..],
-                sent => check_requests(sent.strip_prefix(&PREFACE).unwrap_or(sent)),
+                sent => check_requests(sent.trim_prefix(&PREFACE)),
             },
         }
     }

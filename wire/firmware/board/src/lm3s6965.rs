@@ -1,7 +1,6 @@
 //! QEMU's lm3s6965evb: a Cortex-M3 at 12.5 MHz, with a PL011. Interrupts only wake the core, and have no handlers.
 
 use core::arch::asm;
-use core::convert::Infallible;
 
 use crate::register::Register;
 
@@ -23,17 +22,17 @@ const TICK_EXCEPTION: u32 = 1 << 25;
 pub struct Uart(());
 
 impl embedded_io::ErrorType for Uart {
-    type Error = Infallible;
+    type Error = !;
 }
 
 impl embedded_io::ReadReady for Uart {
-    fn read_ready(&mut self) -> Result<bool, Infallible> {
+    fn read_ready(&mut self) -> Result<bool, !> {
         Ok(has_byte())
     }
 }
 
 impl embedded_io::Read for Uart {
-    fn read(&mut self, buffer: &mut [u8]) -> Result<usize, Infallible> {
+    fn read(&mut self, buffer: &mut [u8]) -> Result<usize, !> {
         let Some(first) = buffer.first_mut() else { return Ok(0) };
         while !has_byte() {}
         *first = UART_DATA.get() as u8;
@@ -42,7 +41,7 @@ impl embedded_io::Read for Uart {
 }
 
 impl embedded_io::Write for Uart {
-    fn write(&mut self, bytes: &[u8]) -> Result<usize, Infallible> {
+    fn write(&mut self, bytes: &[u8]) -> Result<usize, !> {
         for byte in bytes {
             while !can_transmit() {}
             UART_DATA.set((*byte).into());
@@ -50,7 +49,7 @@ impl embedded_io::Write for Uart {
         Ok(bytes.len())
     }
 
-    fn flush(&mut self) -> Result<(), Infallible> {
+    fn flush(&mut self) -> Result<(), !> {
         Ok(())
     }
 }

@@ -4,7 +4,6 @@
 //! configures the port: it has no receive interrupt, and its `write` waits for an event that QEMU does not raise.
 
 use core::cell::RefCell;
-use core::convert::Infallible;
 
 use cortex_m::interrupt::{Mutex, free};
 use embedded_io::{ErrorType, Read, ReadReady, Write};
@@ -43,17 +42,17 @@ fn UART0() {
 }
 
 impl ErrorType for Serial {
-    type Error = Infallible;
+    type Error = !;
 }
 
 impl ReadReady for Serial {
-    fn read_ready(&mut self) -> Result<bool, Infallible> {
+    fn read_ready(&mut self) -> Result<bool, !> {
         Ok(free(|cs| !RECEIVED.borrow(cs).borrow().is_empty()))
     }
 }
 
 impl Read for Serial {
-    fn read(&mut self, buffer: &mut [u8]) -> Result<usize, Infallible> {
+    fn read(&mut self, buffer: &mut [u8]) -> Result<usize, !> {
         let Some(first) = buffer.first_mut() else { return Ok(0) };
         loop {
             if let Some(byte) = free(|cs| RECEIVED.borrow(cs).borrow_mut().pop_front()) {
@@ -65,7 +64,7 @@ impl Read for Serial {
 }
 
 impl Write for Serial {
-    fn write(&mut self, bytes: &[u8]) -> Result<usize, Infallible> {
+    fn write(&mut self, bytes: &[u8]) -> Result<usize, !> {
         for byte in bytes {
             registers().events_txdrdy.reset();
             // SAFETY: the register accepts every byte.
@@ -75,7 +74,7 @@ impl Write for Serial {
         Ok(bytes.len())
     }
 
-    fn flush(&mut self) -> Result<(), Infallible> {
+    fn flush(&mut self) -> Result<(), !> {
         Ok(())
     }
 }

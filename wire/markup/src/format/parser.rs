@@ -236,7 +236,7 @@ fn cells(line: &str) -> Option<Vec<&str>> {
     }
 
     let row = line.trim();
-    let row = row.strip_prefix('|').and_then(|row| row.strip_suffix('|')).unwrap_or(row);
+    let row = row.strip_circumfix('|', '|').unwrap_or(row);
     let mut is_code = false;
     let mut before = ' ';
     let cells = row.split(|c| {

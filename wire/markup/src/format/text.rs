@@ -228,7 +228,7 @@ impl Formatted {
             let rest = &lowercase_text[sign.end..];
             let longest_match = (1..=name_bytes_max.min(rest.len())).rev().find_map(|name_bytes| {
                 let (typed, after) = rest.split_at_checked(name_bytes)?;
-                let is_inside_word = after.strip_prefix(['.', '-', '_']).unwrap_or(after).starts_with(continues_word);
+                let is_inside_word = after.trim_prefix(['.', '-', '_']).starts_with(continues_word);
                 if is_inside_word { None } else { Some((*users_by_name.get(typed)?, name_bytes)) }
             });
             if let Some((user, name_bytes)) = longest_match

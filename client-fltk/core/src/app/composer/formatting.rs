@@ -239,7 +239,7 @@ fn stretches(text: &str, selection: Range<usize>) -> Vec<Range<usize>> {
             }
             continue;
         }
-        let content = if source == ">" { "" } else { source.strip_prefix(QUOTE_PREFIX).unwrap_or(source) };
+        let content = if source == ">" { "" } else { source.trim_prefix(QUOTE_PREFIX) };
         let marker_bytes = match Formatted::parse(content).blocks.first().map(|block| block.kind) {
             Some(BlockKind::Item { marker_bytes }) => content.ceil_char_boundary(marker_bytes),
             _ => 0,

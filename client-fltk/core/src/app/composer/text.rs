@@ -32,7 +32,7 @@ pub(super) fn split_into_messages(text: &str) -> Vec<&str> {
         let end = [most.rfind('\n'), most.rfind(char::is_whitespace)].into_iter().flatten().find(|&end| end > half);
         let (part, after) = rest.split_at(end.unwrap_or(most.len()));
         parts.push(trimmed(part));
-        rest = trimmed(after.strip_prefix(char::is_whitespace).unwrap_or(after));
+        rest = trimmed(after.trim_prefix(char::is_whitespace));
     }
     parts.push(rest);
     parts.retain(|part| !part.is_empty());

@@ -151,7 +151,7 @@ pub fn gigabytes(size: &dyn Display) -> String {
 /// Replaces the `[file: …]` lines at the start of a message with a summary: `5 photos · Look at these`.
 pub fn with_files_described(text: &str) -> String {
     let names = Vec::from_iter(
-        text.lines().map_while(|line| Some(line.strip_prefix("[file: ")?.strip_suffix("B]")?.rsplit_once(", ")?.0)),
+        text.lines().map_while(|line| Some(line.strip_circumfix("[file: ", "B]")?.rsplit_once(", ")?.0)),
     );
     let kind = |name: &str| {
         split_extension(name)

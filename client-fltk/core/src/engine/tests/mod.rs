@@ -20,7 +20,7 @@ const CODEC: Codec = Codec::Samira2;
 fn request_of(engine: &mut Engine) -> (u64, &'static str) {
     engine.poll_batch(Now::default());
     let bytes = engine.persisted(Now::default()).bytes;
-    let mut bytes = bytes.strip_prefix(&PREFACE).unwrap_or(&bytes).to_vec();
+    let mut bytes = bytes.trim_prefix(&PREFACE).to_vec();
     assert_eq!(Splitter::new(CODEC).push(&bytes).unwrap(), Some(bytes.len()), "expected one request");
     let FromClient { id, request } = CODEC.decode_v2(frame::body(CODEC, &mut bytes)).unwrap();
     (id, request.unwrap().name())

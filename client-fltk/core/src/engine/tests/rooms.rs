@@ -101,7 +101,7 @@ impl Client {
                 _ => {}
             }
         }
-        let mut rest = bytes.strip_prefix(&PREFACE).unwrap_or(&bytes).to_vec();
+        let mut rest = bytes.trim_prefix(&PREFACE).to_vec();
         while let Some(len) = Splitter::new(CODEC).push(&rest).unwrap() {
             let mut whole: Vec<_> = rest.drain(..len).collect();
             let frame: FromClient<'_> = CODEC.decode_v2(frame::body(CODEC, &mut whole)).unwrap();

@@ -3,7 +3,6 @@
 mod contact;
 mod flash;
 
-use std::convert::Infallible;
 use std::{env, fs, process};
 
 use anyhow::{Context, Result, bail};
@@ -37,7 +36,7 @@ async fn run_network(mut runner: Runner<'static, TunTapDevice>) -> ! {
 }
 
 #[expect(clippy::disallowed_methods, reason = "the system stands in for the random number generator of the chip")]
-async fn run(spawner: Spawner) -> Result<Infallible> {
+async fn run(spawner: Spawner) -> Result<!> {
     let arguments = Vec::from_iter(env::args().skip(1));
     let [tap, settings, flash] = &arguments[..] else {
         bail!("usage: sensor-host TAP_DEVICE SETTINGS_FILE FLASH_FILE")
