@@ -522,6 +522,8 @@ fn duration_ms(text: &str) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -572,9 +574,9 @@ mod tests {
     #[test]
     fn messages_may_begin_with_a_dash() {
         let cli = Cli::try_parse_from(["chat", "send", "bo", "--", "-x", "y"]).unwrap();
-        assert!(matches!(cli.command, ChatCommand::Send { text, .. } if text == ["-x", "y"]));
+        assert_matches!(cli.command, ChatCommand::Send { text, .. } if text == ["-x", "y"]);
         let cli = Cli::try_parse_from(["chat", "send", "bo", "-"]).unwrap();
-        assert!(matches!(cli.command, ChatCommand::Send { text, queue: false, .. } if text == ["-"]));
+        assert_matches!(cli.command, ChatCommand::Send { text, queue: false, .. } if text == ["-"]);
         // Options may come last, so that a mistyped one is not sent as text.
         let cli = Cli::try_parse_from(["chat", "send", "bo", "a", "b", "--queue", "--json"]).unwrap();
         assert!(cli.json && matches!(cli.command, ChatCommand::Send { text, queue: true, .. } if text == ["a", "b"]));

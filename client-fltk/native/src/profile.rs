@@ -127,6 +127,7 @@ pub fn create_directory(directory: &Path) -> io::Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::os::unix::fs::PermissionsExt as _;
 
     use super::*;
@@ -135,7 +136,7 @@ mod tests {
     fn profile_name_is_one_path_component() {
         assert!(directory("work-2").unwrap().ends_with("samira/work-2"));
         for name in ["", ".", "..", ".x", "a/b", "é", &"x".repeat(65)] {
-            assert!(matches!(directory(name), Err(ProfileError::Name(_))), "{name}");
+            assert_matches!(directory(name), Err(ProfileError::Name(_)), "{name}");
         }
     }
 
@@ -145,7 +146,7 @@ mod tests {
         let directory = root.path().join("deep/er");
         let profile = Profile::open(&directory).unwrap();
         let database = profile.database().unwrap();
-        assert!(matches!(Profile::open(&directory), Err(ProfileError::InUse(path)) if path == directory));
+        assert_matches!(Profile::open(&directory), Err(ProfileError::InUse(path)) if path == directory);
         let mode = |path: &Path| fs::metadata(path).unwrap().permissions().mode() & 0o777;
         assert_eq!((mode(&directory), mode(&database), mode(&directory.join("lock"))), (0o700, 0o600, 0o600));
         // A process that is being started has a copy of the lock for a moment.

@@ -256,6 +256,7 @@ pub(crate) fn chown_to_directory_owner(directory: &Path) -> Result<(), BackupErr
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::os::unix::fs::symlink;
 
     use super::*;
@@ -273,6 +274,6 @@ mod tests {
             reject_foreign_links(data.path()).unwrap();
             lchown(&link, Some(1), None).unwrap();
         }
-        assert!(matches!(reject_foreign_links(data.path()), Err(BackupError::ForeignLink { path }) if path == link));
+        assert_matches!(reject_foreign_links(data.path()), Err(BackupError::ForeignLink { path }) if path == link);
     }
 }

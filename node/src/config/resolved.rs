@@ -441,6 +441,7 @@ pub fn default_name(port: u16) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::io::Write;
 
     use super::*;
@@ -517,21 +518,21 @@ mod tests {
                 .unwrap();
         let args = || RunArgs { join_code: Some(code.to_string()), ..RunArgs::default() };
         let refused = |args| Config::resolve(args).unwrap_err();
-        assert!(matches!(refused(args()), ConfigError::CodeWithoutPeers));
+        assert_matches!(refused(args()), ConfigError::CodeWithoutPeers);
         let peers = Some(vec!["a:1".to_owned()]);
         let both = RunArgs { peers: peers.clone(), join_code_file: Some("x".into()), ..args() };
-        assert!(matches!(refused(both), ConfigError::TwoCodes));
+        assert_matches!(refused(both), ConfigError::TwoCodes);
         let config = Config::resolve(RunArgs { peers: peers.clone(), ..args() }).unwrap();
         assert_eq!(config.join_code.unwrap().code().unwrap(), code);
         // A file is read when it is needed, and not before.
         let mut file = tempfile::NamedTempFile::new().unwrap();
         let named = RunArgs { peers, join_code_file: Some(file.path().to_owned()), ..RunArgs::default() };
         let source = Config::resolve(named).unwrap().join_code.unwrap();
-        assert!(matches!(source.code(), Err(ConfigError::CodeInFile { .. })));
+        assert_matches!(source.code(), Err(ConfigError::CodeInFile { .. }));
         writeln!(file, " {code}").unwrap();
         assert_eq!(source.code().unwrap(), code);
         drop(file);
-        assert!(matches!(source.code(), Err(ConfigError::CodeFile { .. })));
+        assert_matches!(source.code(), Err(ConfigError::CodeFile { .. }));
     }
 
     #[test]

@@ -747,6 +747,8 @@ fn ask_within<T: for<'a> Deserialize<'a>>(
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -758,7 +760,7 @@ mod tests {
             while socket.write_all(&[b'x'; 65536]).is_ok() {}
         });
         let error = ask::<Status>(directory.path(), &Request::Status).unwrap_err();
-        assert!(matches!(error, AskError::NoAnswer { .. }), "{error}");
+        assert_matches!(error, AskError::NoAnswer { .. }, "{error}");
         sender.join().unwrap();
     }
 
@@ -768,7 +770,7 @@ mod tests {
         let listener = std::os::unix::net::UnixListener::bind(directory.path().join(ADMIN_SOCKET)).unwrap();
         let node = std::thread::spawn(move || BufReader::new(listener.accept().unwrap().0).lines().next());
         let error = ask::<Status>(directory.path(), &Request::Status).unwrap_err();
-        assert!(matches!(error, AskError::Ended { .. }), "{error}");
+        assert_matches!(error, AskError::Ended { .. }, "{error}");
         node.join().unwrap();
     }
 

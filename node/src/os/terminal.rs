@@ -147,12 +147,14 @@ pub(crate) fn shell_word(word: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
     fn escapes_terminal_control_characters() {
         assert_eq!(sanitize("a\u{1b}[31m\u{9b}b\u{7f}\u{202e}c\r"), r"a\u{1b}[31m\u{9b}b\u{7f}\u{202e}c\u{d}");
-        assert!(matches!(sanitize("two\n\tlines, é, שלום"), Cow::Borrowed(_)));
+        assert_matches!(sanitize("two\n\tlines, é, שלום"), Cow::Borrowed(_));
     }
 
     #[test]

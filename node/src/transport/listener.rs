@@ -346,6 +346,7 @@ pub(super) fn clients_within(file_limit: Option<u64>, wanted: usize) -> usize {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::net::Ipv4Addr;
     use std::task::{Context, Waker};
 
@@ -413,10 +414,10 @@ mod tests {
             (watcher, fixture.displaced())
         };
         for _ in 0..WATCHERS_MAX {
-            assert!(matches!(watch(HERE), (Some(ConnectionKind::Watcher(_)), gone) if gone.is_empty()));
+            assert_matches!(watch(HERE), (Some(ConnectionKind::Watcher(_)), gone) if gone.is_empty());
         }
         for place in 0..WATCHERS_MAX as u32 {
-            assert!(matches!(watch(THERE), (Some(_), gone) if gone == [place]), "a member is let in");
+            assert_matches!(watch(THERE), (Some(_), gone) if gone == [place], "a member is let in");
         }
         assert_eq!(watch(HERE).1.len(), 1, "more than the share of one machine");
         assert_eq!(watch(THERE).1.len(), 1, "a non-member is evicted again");

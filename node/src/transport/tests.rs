@@ -6,6 +6,7 @@ mod push;
 mod scheduling;
 mod tls;
 
+use std::assert_matches;
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::sync::{Arc, LazyLock};
@@ -374,7 +375,7 @@ fn check_stalled_client<C: Read + Write>(connect: fn(&Server) -> C) {
     // This loop ends only when the server closes, because the server reads no further than a full pipeline.
     let requests = b"{}".repeat(1 << 20);
     let error = (0..100).find_map(|_| slow.write_all(&requests).err()).expect("the server stops reading");
-    assert!(matches!(error.kind(), ErrorKind::ConnectionReset | ErrorKind::BrokenPipe), "{error}");
+    assert_matches!(error.kind(), ErrorKind::ConnectionReset | ErrorKind::BrokenPipe, "{error}");
     wait_until("only the other is left", || server.stats.clients() == 1);
     wait_until("buffers are freed", || server.stats.buffered_bytes() == 0);
     other.write_all(b"{}").unwrap();

@@ -209,6 +209,8 @@ impl Client {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn unreachable() -> Result<Option<Advice>, Fault> {
@@ -217,13 +219,13 @@ mod tests {
 
     #[test]
     fn unreachable_address_counts_only_if_no_other_answers() {
-        assert!(matches!(combine(vec![unreachable(), Ok(None), unreachable()]), Ok(None)));
-        assert!(matches!(combine(vec![unreachable(), unreachable()]), Err(Fault::Unreachable(_))));
+        assert_matches!(combine(vec![unreachable(), Ok(None), unreachable()]), Ok(None));
+        assert_matches!(combine(vec![unreachable(), unreachable()]), Err(Fault::Unreachable(_)));
     }
 
     #[test]
     fn fault_at_one_address_is_not_hidden_by_the_others() {
         let results = vec![Ok(None), Err(Fault::WrongCredentials), Ok(None), unreachable()];
-        assert!(matches!(combine(results), Err(Fault::WrongCredentials)));
+        assert_matches!(combine(results), Err(Fault::WrongCredentials));
     }
 }

@@ -208,6 +208,8 @@ fn relay_in(stored: Stored<Settings>) -> Result<Option<Relay>, Unusable> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use wire::replication::{decode, encode};
 
     use super::*;
@@ -228,8 +230,8 @@ mod tests {
         let without_secret = |is_secret_lost| {
             relay_in(Stored { value: Some(Settings { urls: Vec::new() }), is_secret_lost, ..Stored::default() })
         };
-        assert!(matches!(without_secret(true), Err(Unusable::SecretLost)));
-        assert!(matches!(without_secret(false), Err(Unusable::AwaitsKey)));
-        assert!(matches!(relay_in(Stored::default()), Ok(None)));
+        assert_matches!(without_secret(true), Err(Unusable::SecretLost));
+        assert_matches!(without_secret(false), Err(Unusable::AwaitsKey));
+        assert_matches!(relay_in(Stored::default()), Ok(None));
     }
 }

@@ -212,6 +212,8 @@ fn serve(reader: &StateReader, queue: &Queue) {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
     use crate::machine::state::StateDb;
 
@@ -258,7 +260,7 @@ mod tests {
         for _ in 0..QUEUE_MAX {
             queries.push(Box::new(|_| {}));
         }
-        assert!(matches!(queries.run(|reader| reader.applied()).await, Err(QueryError::Busy)));
+        assert_matches!(queries.run(|reader| reader.applied()).await, Err(QueryError::Busy));
         let other = queries.for_connection(Network::V4([127, 0, 0, 1]), 1);
         let answer = other.run(|reader| reader.applied());
         drop(free);

@@ -361,6 +361,8 @@ pub(super) fn directory_of(path: &Path) -> &Path {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -448,20 +450,20 @@ mod tests {
         let path = |name: &str| directory.path().join(name);
 
         Connection::open(path("foreign")).unwrap().execute_batch("CREATE TABLE t (x)").unwrap();
-        assert!(matches!(open_writer(&path("foreign")), Err(OpenError::Foreign { .. })));
+        assert_matches!(open_writer(&path("foreign")), Err(OpenError::Foreign { .. }));
 
         drop(open_writer(&path("older")).unwrap());
         Connection::open(path("older")).unwrap().pragma_update(None, "user_version", 13).unwrap();
-        assert!(matches!(open_writer(&path("older")), Err(OpenError::PreRelease { found: 13, .. })));
-        assert!(matches!(open_reader(&path("older")), Err(OpenError::PreRelease { found: 13, .. })));
+        assert_matches!(open_writer(&path("older")), Err(OpenError::PreRelease { found: 13, .. }));
+        assert_matches!(open_reader(&path("older")), Err(OpenError::PreRelease { found: 13, .. }));
 
         drop(open_writer(&path("newer")).unwrap());
         Connection::open(path("newer")).unwrap().pragma_update(None, "user_version", VERSION + 1).unwrap();
-        assert!(matches!(open_writer(&path("newer")), Err(OpenError::Newer { found, .. }) if found == VERSION + 1));
+        assert_matches!(open_writer(&path("newer")), Err(OpenError::Newer { found, .. }) if found == VERSION + 1);
 
         std::fs::write(path("damaged"), vec![0x5a; 8192]).unwrap();
-        assert!(matches!(open_writer(&path("damaged")), Err(OpenError::Damaged { .. })));
+        assert_matches!(open_writer(&path("damaged")), Err(OpenError::Damaged { .. }));
 
-        assert!(matches!(open_reader(&path("missing")), Err(OpenError::Sqlite { .. })));
+        assert_matches!(open_reader(&path("missing")), Err(OpenError::Sqlite { .. }));
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! The other clients of a campaign log in on every connection, so they would not notice a lost token.
 
+use std::assert_matches;
 use std::sync::atomic::Ordering::Relaxed;
 
 use client_core::command::{Answer, Command};
@@ -56,7 +57,7 @@ fn write(person: usize, mut device: Device, mut rng: Rng, shared: &Shared) {
                 return;
             }
         };
-        assert!(matches!(answer, Ok(Answer::Stored { .. })), "`{text}` is not stored: {answer:?}");
+        assert_matches!(answer, Ok(Answer::Stored { .. }), "`{text}` is not stored: {answer:?}");
         shared.ledger.note(&text, SendOrder { writer: person, number }, began, WriteOutcome::Stored);
         shared.of_devices.fetch_add(1, Relaxed);
         // Legacy writers do not leave a frozen node, and may all be on it. Recovery still waits for their writes.

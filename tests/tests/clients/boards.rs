@@ -1,5 +1,6 @@
 //! Boards on the main port: their keys, the limits, and the C example on BSD sockets.
 
+use std::assert_matches;
 use std::io::{ErrorKind, Read as _, Write as _};
 use std::net::TcpStream;
 use std::process::Command;
@@ -57,7 +58,7 @@ fn administrator_adds_a_board_sees_it_and_replaces_its_key() {
     let mut board = plug(node, &key);
     assert_eq!(board.next_event(), Event::Online);
     board.endpoint.send(To::Name("ann"), "-79 C").unwrap();
-    assert!(matches!(board.next_event(), Event::Sent { .. }));
+    assert_matches!(board.next_event(), Event::Sent { .. });
     assert_eq!(column(&ann, "history freezer", "message", "bot"), [true]);
     wait_until("the board to be heard", || column(&ann, "admin board list", "board", "heard_ms") != [0]);
 
@@ -99,7 +100,7 @@ fn main_port_serves_more_boards_than_a_serial_address() {
     };
     for mut board in Vec::from_iter(keys.iter().map(connect)) {
         board.endpoint.send(To::Name("ann"), "present").unwrap();
-        assert!(matches!(board.next_event(), Event::Sent { .. }));
+        assert_matches!(board.next_event(), Event::Sent { .. });
     }
 }
 
@@ -119,7 +120,7 @@ fn main_port_closes_a_link_that_sends_noise_with_its_call_or_after_it() {
             socket.write_all(&vec![0x55; after_refusal]).unwrap();
         }
         let end = socket.read_to_end(&mut Vec::new()).map_err(|error| error.kind());
-        assert!(matches!(end, Ok(_) | Err(ErrorKind::ConnectionReset)), "{with_call}, {after_refusal}: {end:?}");
+        assert_matches!(end, Ok(_) | Err(ErrorKind::ConnectionReset), "{with_call}, {after_refusal}: {end:?}");
     }
 }
 
@@ -130,7 +131,7 @@ fn link_of_a_copied_token_ends_when_the_owner_logs_in_again() {
     let mut thief = plug(&cluster.nodes[0], &key);
     assert_eq!(thief.next_event(), Event::Online);
     log_in_as_ann(&cluster.nodes[0], key.device);
-    assert!(matches!(thief.next_event(), Event::Lost(_)));
+    assert_matches!(thief.next_event(), Event::Lost(_));
     assert_eq!(plug(&cluster.nodes[0], &key).next_event(), Event::Lost(Loss::KeyRefused));
 }
 

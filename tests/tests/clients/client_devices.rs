@@ -1,6 +1,8 @@
 //! Multi-device sync: two devices of one account converge despite client and node crashes, and a device that was
 //! offline for long receives exactly the messages it missed.
 
+use std::assert_matches;
+
 use client_core::command::{Answer, Command, Failure, Password, Ticket};
 use client_core::model::{Conversation, LinkState, Model, Target, WriteState};
 use fastrand::Rng;
@@ -361,7 +363,7 @@ fn old_message_is_not_matched_to_a_new_device_with_the_same_seq() {
     device.send(note("by the second device"));
     device.wait("it to be on its way", |model| model.outbox.values().any(|one| one.state == WriteState::Sent));
     let history = Command::History { conversation, before: 0, limit: 9 };
-    assert!(matches!(device.ask(history), Ok(Answer::Messages { messages, .. }) if messages.len() == 1));
+    assert_matches!(device.ask(history), Ok(Answer::Messages { messages, .. }) if messages.len() == 1);
     assert_eq!(device.model.outbox.len(), 1);
     server.kill();
     server.start(None);
@@ -442,7 +444,7 @@ fn a_password_change_logs_out_a_copy_of_the_profile_but_not_its_owner() {
         new: Password::of("a new password"),
     });
     let note = |text: &str| Command::Send { to: Target::Username("ann".into()), text: text.to_owned().into() };
-    assert!(matches!(ann.ask(note("during")), Ok(Answer::Stored { .. })));
+    assert_matches!(ann.ask(note("during")), Ok(Answer::Stored { .. }));
     wait_until("the change to be answered", || {
         ann.turn();
         ann.answer(change).inspect(|answer| assert_eq!(*answer, Ok(Answer::Done))).is_some()
@@ -450,6 +452,6 @@ fn a_password_change_logs_out_a_copy_of_the_profile_but_not_its_owner() {
     thief.wait("the copy to be logged out", |model| matches!(model.link.state, LinkState::LogInNeeded { .. }));
     ann.cut();
     ann.resume();
-    assert!(matches!(ann.ask_retrying(&note("after a restart")), Answer::Stored { .. }));
+    assert_matches!(ann.ask_retrying(&note("after a restart")), Answer::Stored { .. });
     cluster.stop();
 }

@@ -1,6 +1,7 @@
 //! The device layer, run on the host against a real node: over a serial port, a serial link over TCP, and a plain
 //! stream.
 
+use std::assert_matches;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::os::fd::{AsFd, AsRawFd};
@@ -104,7 +105,7 @@ fn silent_connections_neither_keep_a_board_out_nor_evict_it() {
     let mut after = [(); 70].map(connect);
     assert_eq!(after[0].read(&mut [0]).unwrap(), 0, "the oldest silent link is closed");
     board.endpoint.send(To::Name("sensor"), "still here").unwrap();
-    assert!(matches!(board.next_event(), Event::Sent { .. }));
+    assert_matches!(board.next_event(), Event::Sent { .. });
 }
 
 #[test]

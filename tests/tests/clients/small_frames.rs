@@ -1,5 +1,6 @@
 //! A client that sets `frame_max` never receives a larger frame, whatever others send, and still misses nothing.
 
+use std::assert_matches;
 use std::io::Write;
 use std::net::{SocketAddr, TcpStream};
 
@@ -37,7 +38,7 @@ impl Small {
         let (mut small, _) = Self::connect(address, codec, FRAME_BYTES_MIN, all);
         let (password, device_name) = (&*password(username), &*"d".repeat(64));
         let reply = small.ask(Request::Login(request::Login { username, password, device: 0, device_name }));
-        assert!(matches!(reply, Reply::Session(_)), "{reply:?}");
+        assert_matches!(reply, Reply::Session(_));
         small
     }
 
@@ -179,5 +180,5 @@ fn forty_concurrent_senders_fit_small_frames_and_lists_are_paged() {
         assert_eq!(small.count(|skip| Request::Devices(request::Skip { skip })), 7);
     }
     let (_, refused) = Small::connect(address, Codec::Samira2, FRAME_BYTES_MIN - 1, false);
-    assert!(matches!(refused, Reply::Error(error) if error.code == Code::Malformed));
+    assert_matches!(refused, Reply::Error(error) if error.code == Code::Malformed);
 }

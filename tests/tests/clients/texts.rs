@@ -1,5 +1,7 @@
 //! Pasted text in the client library: line breaks and tabs are accepted, and other control characters are refused.
 
+use std::assert_matches;
+
 use client_core::command::{Answer, Command, Failure};
 use client_core::model::Target;
 use harness::cluster::Cluster;
@@ -11,7 +13,7 @@ fn line_endings_are_normalized_and_control_characters_rejected() {
     let mut alice = Device::new_user(&cluster.nodes[0], "alice");
     let to = || Target::Username("alice".into());
     let sent = alice.ask(Command::Send { to: to(), text: "one\r\n\ttwo\nthree".into() });
-    assert!(matches!(sent, Ok(Answer::Stored { .. })), "{sent:?}");
+    assert_matches!(sent, Ok(Answer::Stored { .. }));
     alice.wait_outbox_empty();
     assert_eq!(alice.received.last().unwrap().2, "one\n\ttwo\nthree");
     for (wrong, why) in [(" \r\n\t", "the message is empty"), ("a\0b", "control"), ("\u{9b}2J", "control")] {

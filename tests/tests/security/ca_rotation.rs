@@ -1,5 +1,6 @@
 //! CA rotation under load, and forged node identities. No client or server is cut off, and the old key ends up useless.
 
+use std::assert_matches;
 use std::process::Output;
 use std::sync::Arc;
 
@@ -253,7 +254,7 @@ fn forged_node_id_cannot_write_and_is_dropped_with_its_cross_signer() {
     assert_eq!(link.forward(Writer { device: INVENTED, epoch: 1 }, &write), None);
     let remove = PeerRequest::Remove { node: u64::from_str_radix(&leader.id(), 16).unwrap(), by: "thief", now: false };
     for request in [PeerRequest::ReadIndex, remove] {
-        assert!(matches!(link.ask(&request), Some(PeerReply::NotLeader { .. })), "{request:?}");
+        assert_matches!(link.ask(&request), Some(PeerReply::NotLeader { .. }), "{request:?}");
     }
 
     leader.remove_member(&stolen.name).unwrap();

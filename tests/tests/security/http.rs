@@ -1,5 +1,6 @@
 //! The HTTP server and its WebSockets. `tests/web/` has the tests with real browsers.
 
+use std::assert_matches;
 use std::fs;
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, TcpStream};
@@ -148,7 +149,7 @@ fn frames_that_arrive_with_the_websocket_handshake_are_served() {
         assert_eq!(socket.read().unwrap(), Message::Pong(vec![7].into()));
 
         socket.close(None).unwrap();
-        assert!(matches!(socket.read().unwrap(), Message::Close(Some(frame)) if u16::from(frame.code) == 1000));
+        assert_matches!(socket.read().unwrap(), Message::Close(Some(frame)) if u16::from(frame.code) == 1000);
         // With TLS, an end without `close_notify` would be an error.
         assert_eq!(socket.get_mut().read(&mut [0]).unwrap(), 0);
     }

@@ -1,5 +1,6 @@
 //! Security of joining and of peer connections: what a join code allows, and what an impostor cannot do.
 
+use std::assert_matches;
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, channel};
@@ -221,7 +222,7 @@ fn replayed_join_code_is_refused_to_an_impostor_and_to_a_removed_node() {
     };
     for to in &cluster.nodes {
         let reply = decode::<JoinReply>(&replay(to, &KeyPair::generate().unwrap())[4..]).unwrap();
-        assert!(matches!(reply, JoinReply::Refused(JoinRefusal::Taken { .. })), "with another key: {reply:?}");
+        assert_matches!(reply, JoinReply::Refused(JoinRefusal::Taken { .. }), "with another key: {reply:?}");
     }
 
     let key = KeyPair::from_pem(&std::fs::read_to_string(cluster.nodes[1].dir.join("node.key")).unwrap()).unwrap();
@@ -232,7 +233,7 @@ fn replayed_join_code_is_refused_to_an_impostor_and_to_a_removed_node() {
     let node = &cluster.nodes[0];
     let before = node.status().unwrap().last_log;
     let reply = decode::<JoinReply>(&replay(node, &key)[4..]).unwrap();
-    assert!(matches!(reply, JoinReply::Refused(JoinRefusal::Removed)), "{reply:?}");
+    assert_matches!(reply, JoinReply::Refused(JoinRefusal::Removed));
     assert_eq!(node.status().unwrap().last_log, before);
     cluster.stop();
 }

@@ -1,5 +1,6 @@
 //! A cross-signature takes the place of a join code only for the successor that a member has named.
 
+use std::assert_matches;
 use std::fs::{self, DirBuilder};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
@@ -114,7 +115,7 @@ fn cross_signature_of_a_refused_rejoin_admits_no_other_key() {
     let joiner = Joiner { id: 9, key: KeyPair::try_from(&successor.key).unwrap() };
 
     let reply = joiner.ask(leader, &secret);
-    assert!(matches!(reply, JoinReply::Refused(JoinRefusal::Taken { .. })), "the signer still runs: {reply:?}");
+    assert_matches!(reply, JoinReply::Refused(JoinRefusal::Taken { .. }), "the signer still runs: {reply:?}");
     assert_eq!(Joiner::stranger().ask(leader, &secret), CODE_UNKNOWN);
     cluster.stop();
 }
@@ -134,7 +135,7 @@ fn replayed_rejoin_gets_no_passphrase() {
     let joiner = Joiner::staged_in(&staged);
     let secret = fs::read(staged.join("shown-endorsement")).unwrap();
     let reply = joiner.ask(leader, &secret);
-    assert!(matches!(reply, JoinReply::Admitted { passphrase: None, .. }), "{reply:?}");
+    assert_matches!(reply, JoinReply::Admitted { passphrase: None, .. });
 
     fs::remove_dir(staged.join("node.crt")).unwrap();
     node.start(None);

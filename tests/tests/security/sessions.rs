@@ -1,6 +1,7 @@
 //! Sessions in every dialect and on every node. A new password ends all of them. In the legacy gRPC package, sharing a
 //! machine with a user gives no access to the account.
 
+use std::assert_matches;
 use std::net::SocketAddr;
 
 use harness::cluster::Cluster;
@@ -63,7 +64,7 @@ fn a_new_password_ends_the_sessions_of_every_dialect_on_every_node() {
                 1 => client.send("alice_alice", "alice", "still here"),
                 _ => client.delete_user("alice"),
             };
-            assert!(matches!(&refused, Err(CallError::Refused(why)) if why.contains("logged out")), "{refused:?}");
+            assert_matches!(&refused, Err(CallError::Refused(why)) if why.contains("logged out"));
         }
         for mut client in calls {
             assert!(chats(&mut client, "alice").await.is_ok_and(|why| why.contains("logged out")));

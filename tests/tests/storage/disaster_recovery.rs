@@ -1,5 +1,6 @@
 //! Disaster recovery: restoring a backup after all servers are lost, and `node recover` on a single survivor.
 
+use std::assert_matches;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -44,7 +45,7 @@ impl People {
     fn say(&mut self, text: &str) {
         let to = Target::Username("bo".into());
         let answer = self.ann.ask(Command::Send { to, text: text.into() });
-        assert!(matches!(answer, Ok(Answer::Stored { .. })), "{answer:?}");
+        assert_matches!(answer, Ok(Answer::Stored { .. }));
         wait_until("the message to arrive", || {
             self.bo.turn();
             self.bo.received.iter().any(|(_, _, received)| received == text)

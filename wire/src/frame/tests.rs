@@ -1,3 +1,4 @@
+use core::assert_matches;
 use std::string::String;
 use std::vec::Vec;
 
@@ -117,7 +118,7 @@ fn size_is_bounded() {
                 assert!(lengths.is_empty());
                 let error = error.expect("a message beyond the bound is refused");
                 assert!(error.at <= max, "{error} with at most {max}");
-                assert!(matches!(error.kind, DecodeErrorKind::LimitExceeded { .. }), "{error}");
+                assert_matches!(error.kind, DecodeErrorKind::LimitExceeded { .. }, "{error}");
             }
         }
     }

@@ -290,6 +290,8 @@ const _: () = assert!(PROTOCOL_VERSION <= u8::MAX as u64, "the version is kept i
 
 #[cfg(test)]
 mod tests {
+    use core::assert_matches;
+
     use super::*;
     use crate::v2::request;
 
@@ -311,7 +313,7 @@ mod tests {
     fn logging_in() -> Server {
         let mut server = greeted(true);
         let step = server.handle_frame(frame(2, Request::Login(Default::default())));
-        assert!(matches!(step, Step::Execute { id: 2, .. }));
+        assert_matches!(step, Step::Execute { id: 2, .. });
         server
     }
 
@@ -433,12 +435,12 @@ mod tests {
     fn login_can_be_retried_only_after_a_failure() {
         let mut server = logging_in();
         server.handle_answered(2);
-        assert!(matches!(server.handle_frame(frame(3, Request::Resume(Default::default()))), Step::Execute { .. }));
+        assert_matches!(server.handle_frame(frame(3, Request::Resume(Default::default()))), Step::Execute { .. });
         server.logged_in(USER);
         server.handle_answered(3);
         assert_eq!(code(&server.handle_frame(frame(4, Request::Login(Default::default())))), Some(Code::OutOfPlace));
         server.logged_out();
-        assert!(matches!(server.handle_frame(frame(5, Request::Login(Default::default()))), Step::Execute { .. }));
+        assert_matches!(server.handle_frame(frame(5, Request::Login(Default::default()))), Step::Execute { .. });
     }
 
     #[test]
@@ -455,7 +457,7 @@ mod tests {
     fn open_requests_are_bounded_and_refused_ones_do_not_count() {
         let mut server = logged_in(USER);
         for id in 0..PIPELINE_MAX as u64 {
-            assert!(matches!(server.handle_frame(frame(id, Request::Ping(Default::default()))), Step::Execute { .. }));
+            assert_matches!(server.handle_frame(frame(id, Request::Ping(Default::default()))), Step::Execute { .. });
         }
         for _ in 0..3 {
             let step = server.handle_frame(frame(9, Request::Ping(Default::default())));
@@ -463,16 +465,16 @@ mod tests {
         }
         server.handle_answered(0);
         assert_eq!(server.open(), PIPELINE_MAX - 1);
-        assert!(matches!(server.handle_frame(frame(0, Request::Ping(Default::default()))), Step::Execute { .. }));
+        assert_matches!(server.handle_frame(frame(0, Request::Ping(Default::default()))), Step::Execute { .. });
     }
 
     #[test]
     fn grpc_call_needs_no_hello() {
         let mut server = Server::for_call(true, Some(USER));
         assert_eq!((server.identity(), server.version()), (Some(USER), Some(PROTOCOL_VERSION)));
-        assert!(matches!(server.handle_frame(frame(1, Request::Devices(Default::default()))), Step::Execute { .. }));
+        assert_matches!(server.handle_frame(frame(1, Request::Devices(Default::default()))), Step::Execute { .. });
         let mut server = Server::for_call(true, None);
-        assert!(matches!(server.handle_frame(frame(1, Request::Login(Default::default()))), Step::Execute { .. }));
+        assert_matches!(server.handle_frame(frame(1, Request::Login(Default::default()))), Step::Execute { .. });
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! Properties of SAMIRA/2 and JSON/2, over generated v2 messages, nested values of any kind, and damaged frames.
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 
 use proptest::collection::vec;
@@ -102,7 +103,7 @@ proptest! {
         for (re, names) in [(Some("re"), Reply::NAMES), (None, Event::NAMES)] {
             for name in names {
                 let message: FromNode<'_> = Generator::any(&entropy, &texts).frame(re, name);
-                assert!(matches!(message, FromNode::Reply { reply: Some(_), .. } | FromNode::Event(Some(_))), "{name}");
+                assert_matches!(message, FromNode::Reply { reply: Some(_), .. } | FromNode::Event(Some(_)), "{name}");
                 each_codec(&message, |codec, bytes| assert_eq!(codec.decode_v2(bytes), Ok(message.clone()), "{codec:?}"));
             }
         }

@@ -427,6 +427,8 @@ fn security_event_in(delta: &Delta) -> Option<u64> {
 }
 #[cfg(test)]
 pub(super) mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     impl Local {
@@ -460,7 +462,7 @@ pub(super) mod tests {
         local.change(Delta::Wipe);
         local.answer(Ticket(1), Ok(Answer::Done));
         assert_eq!((local.batch().identity.unwrap().device, local.batch().deltas.len()), (70, 1));
-        assert!(matches!(local.persisted()[..], [Event::Changed(_), Event::Answer { .. }]));
+        assert_matches!(local.persisted()[..], [Event::Changed(_), Event::Answer { .. }]);
         assert!(local.batch().identity.is_none() && local.batch().deltas.is_empty());
     }
 }

@@ -356,6 +356,8 @@ pub(super) fn logged_out(code: Code, text: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use wire::limits::TOKEN_BYTES;
     use wire::v2::item::Token;
 
@@ -376,10 +378,10 @@ mod tests {
     #[test]
     fn prefers_explicit_login_then_token_then_cached_password() {
         let mut login = wanted(None);
-        assert!(matches!(login.credentials(&known(), None), Some(Request::Login(_))));
+        assert_matches!(login.credentials(&known(), None), Some(Request::Login(_)));
         assert_eq!(login.logged_in(&Session::default()), Some(Ticket(1)));
-        assert!(matches!(login.credentials(&known(), None), Some(Request::Resume(_))));
-        assert!(matches!(login.credentials(&Identity::default(), None), Some(Request::Login(_))));
+        assert_matches!(login.credentials(&known(), None), Some(Request::Resume(_)));
+        assert_matches!(login.credentials(&Identity::default(), None), Some(Request::Login(_)));
         login.forget_password();
         assert!(login.credentials(&Identity::default(), None).is_none());
     }
@@ -411,9 +413,9 @@ mod tests {
         login.credentials(&known(), None);
         assert!(!login.refused(&taken), "nothing was sent before");
         login.lost();
-        assert!(matches!(login.credentials(&known(), None), Some(Request::Signup(_))));
+        assert_matches!(login.credentials(&known(), None), Some(Request::Signup(_)));
         assert!(login.refused(&taken));
-        assert!(matches!(login.credentials(&known(), None), Some(Request::Login(_))));
+        assert_matches!(login.credentials(&known(), None), Some(Request::Login(_)));
         assert!(!login.refused(&taken), "a login has no second chance");
     }
 }

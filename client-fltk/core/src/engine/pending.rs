@@ -374,6 +374,8 @@ pub(super) fn has_long_field(command: &Command) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
     use crate::engine::wire::tests::ready;
 
@@ -400,7 +402,7 @@ mod tests {
             requests.add(&mut local, Ticket(ticket), Command::devices());
         }
         let answers = local.take_answers();
-        assert!(matches!(&answers[..], [(ticket, Err(Failure::Busy(_)))] if *ticket == PENDING_MAX as u64));
+        assert_matches!(&answers[..], [(ticket, Err(Failure::Busy(_)))] if *ticket == PENDING_MAX as u64);
     }
 
     #[test]

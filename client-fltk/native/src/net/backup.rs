@@ -103,6 +103,7 @@ impl<R: Read> Read for Patient<'_, R> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::io::{BufRead as _, BufReader};
     use std::net::TcpListener;
     use std::{fs, thread};
@@ -146,7 +147,7 @@ mod tests {
         for response in [COMPLETE.strip_suffix("\r\n").unwrap(), with_length] {
             for length in 0..response.len() {
                 let outcome = download(&response[..length], directory.path());
-                assert!(matches!(outcome, Err(BackupError::Interrupted(_))), "{length}: {outcome:?}");
+                assert_matches!(outcome, Err(BackupError::Interrupted(_)), "{length}: {outcome:?}");
             }
         }
         assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 0);

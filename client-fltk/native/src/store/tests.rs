@@ -1,5 +1,7 @@
 //! Runs the tests that all stores share, and those of failed commits and other formats.
 
+use std::assert_matches;
+
 use client_core::model::{MessageSource, Record, WriteState};
 use client_core::store::suite::{self, Subject};
 use client_core::store::{Contents, block_on};
@@ -124,11 +126,11 @@ fn rejects_newer_damaged_or_invalid_database() {
         drop(store);
         Store::open(&directory.path().join(FILE)).unwrap_err()
     };
-    assert!(matches!(error_after(&format!("PRAGMA user_version = {}", kv::FORMAT + 1)), StoreError::Newer(_)));
-    assert!(matches!(error_after("INSERT INTO rows VALUES ('identity', '{')"), StoreError::Damaged(_)));
+    assert_matches!(error_after(&format!("PRAGMA user_version = {}", kv::FORMAT + 1)), StoreError::Newer(_));
+    assert_matches!(error_after("INSERT INTO rows VALUES ('identity', '{')"), StoreError::Damaged(_));
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, "this is no database, but it is long enough to look at").unwrap();
-    assert!(matches!(Store::open(file.path()), Err(StoreError::Damaged(_))));
+    assert_matches!(Store::open(file.path()), Err(StoreError::Damaged(_)));
 }
 
 #[test]
@@ -140,7 +142,7 @@ fn profile_of_a_pre_release_build_is_refused_untouched() {
         drop(store);
         let files = || [FILE, "p.db-wal"].map(|name| std::fs::read(directory.path().join(name)).ok());
         let before = files();
-        assert!(matches!(Store::open(&directory.path().join(FILE)), Err(StoreError::PreRelease(_))));
+        assert_matches!(Store::open(&directory.path().join(FILE)), Err(StoreError::PreRelease(_)));
         assert!(files() == before);
     }
 }

@@ -205,6 +205,7 @@ impl<G: Copy + Ord, K: Copy + Ord> fmt::Debug for Reserved<G, K> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::future::Future;
     use std::pin::pin;
     use std::task::{Context, Poll, Waker};
@@ -268,7 +269,7 @@ mod tests {
         assert!(third.as_mut().poll(&mut context).is_pending());
         assert!(now(&memory, 1, 2, 1).is_some());
         drop(first);
-        assert!(matches!(third.poll(&mut context), Poll::Ready(Ok(_))));
+        assert_matches!(third.poll(&mut context), Poll::Ready(Ok(_)));
     }
 
     #[test]
@@ -279,7 +280,7 @@ mod tests {
         let mut context = Context::from_waker(Waker::noop());
         assert!(waiting.as_mut().poll(&mut context).is_pending());
         memory.forget(1, 1);
-        assert!(matches!(waiting.poll(&mut context), Poll::Ready(Err(Busy))));
+        assert_matches!(waiting.poll(&mut context), Poll::Ready(Err(Busy)));
         drop(held);
         assert_eq!(memory.bytes(), 0);
     }

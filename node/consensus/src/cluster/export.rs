@@ -71,12 +71,14 @@ pub fn export(directory: &Path) -> Result<Exported, IdentityError> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
     use crate::cluster::identity::tests::bootstrapped;
 
     #[test]
     fn exports_certificate_without_key_while_the_node_runs() {
-        assert!(matches!(export(tempfile::tempdir().unwrap().path()), Err(IdentityError::Nobody { .. })));
+        assert_matches!(export(tempfile::tempdir().unwrap().path()), Err(IdentityError::Nobody { .. }));
         let (directory, data, identity) = bootstrapped();
         let exported = export(directory.path()).unwrap();
         assert_eq!(exported.cluster, "lab");

@@ -741,6 +741,8 @@ pub(super) fn certificate_pem(certificate: &CertificateDer<'_>) -> String {
 
 #[cfg(test)]
 pub(crate) mod tests {
+    use std::assert_matches;
+
     use super::*;
     use crate::trust::certificate::is_node;
 
@@ -786,7 +788,7 @@ pub(crate) mod tests {
     fn data_directory_is_locked_by_one_process() {
         let directory = tempfile::tempdir().unwrap();
         let held = DataDir::open(directory.path(), Entropy::system()).unwrap();
-        assert!(matches!(DataDir::open(directory.path(), Entropy::system()), Err(IdentityError::InUse { .. })));
+        assert_matches!(DataDir::open(directory.path(), Entropy::system()), Err(IdentityError::InUse { .. }));
         // A process that is being started has a copy of the lock for a moment.
         let copy = held.lock.try_clone().unwrap();
         drop(held);

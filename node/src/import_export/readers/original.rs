@@ -215,6 +215,8 @@ fn fraction_ms(digits: &str) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use node_storage::testing::tamper;
 
     use super::*;
@@ -252,7 +254,7 @@ mod tests {
         assert_eq!(data.transcript(), ["1 Ann: first", "1 007: second", "2 gone: a\u{fffd}b", "3 ann: note"]);
         assert_eq!(data.messages()[1].time_ms, 1_767_225_601_250);
         let unread: Vec<_> = data.members.iter().filter(|member| member.read != u64::MAX).collect();
-        assert!(matches!(unread[..], [Member { conversation: 1, person: 1, read: 1, .. }]), "{unread:?}");
+        assert_matches!(unread[..], [Member { conversation: 1, person: 1, read: 1, .. }], "{unread:?}");
         assert_eq!(data.members.len(), 5);
         assert_eq!(
             data.people.iter().map(|person| person.view_limit).collect::<Vec<_>>(),

@@ -1,5 +1,6 @@
 //! Tests of rate limits, quotas and a full disk.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use wire::limits::PIPELINE_MAX;
@@ -96,7 +97,7 @@ async fn rate_limited_writes_stay_in_order_and_none_is_lost() {
                 if frame["error"].is_null() {
                     writes.handle_answer(seq, Ok(()), now(start));
                 } else {
-                    assert!(matches!(error.code, Code::Busy | Code::OutOfOrder), "{frame}");
+                    assert_matches!(error.code, Code::Busy | Code::OutOfOrder, "{frame}");
                     assert!(error.retry_ms > 0, "{frame}");
                     writes.handle_answer(seq, Err(&error), now(start));
                     refused += 1;

@@ -1,5 +1,7 @@
 //! Tests of replies without a quorum, which must not claim more than this node knows.
 
+use std::assert_matches;
+
 use wire::legacy::Request;
 
 use super::auth::bearer::AuthError;
@@ -226,14 +228,14 @@ async fn grpc_unknown_login_or_name_without_a_quorum_is_retryable() {
     // The login expires by the cluster's clock, which must not lag behind this machine's clock.
     server.with(|inner| inner.machine.later_than(Clock::system().unix_ms()));
     let login = Request::Login { username: "alice".into(), password: PASSWORD.into() };
-    assert!(matches!(ask("alice", login).await, Ok(Answer::LoggedIn(_))));
+    assert_matches!(ask("alice", login).await, Ok(Answer::LoggedIn(_)));
     let chats = || Request::GetChats { user_id: "late".into() };
     let deletion = || Request::DeleteUser { username: "late".into() };
 
     server.set_freshness(Freshness::Stale);
-    assert!(matches!(ask("late", chats()).await, Err(AuthError::NotNow(_))));
-    assert!(matches!(ask("late", deletion()).await, Err(AuthError::NotNow(_))));
+    assert_matches!(ask("late", chats()).await, Err(AuthError::NotNow(_)));
+    assert_matches!(ask("late", deletion()).await, Err(AuthError::NotNow(_)));
     server.set_freshness(Freshness::Linearizable);
-    assert!(matches!(ask("late", chats()).await, Err(AuthError::Denied(_))));
+    assert_matches!(ask("late", chats()).await, Err(AuthError::Denied(_)));
     assert_eq!(ask("late", deletion()).await, Ok(Answer::Done));
 }

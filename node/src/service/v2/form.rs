@@ -297,6 +297,8 @@ fn cut<'a>(message: &FromNode<'a>, bytes_max: usize) -> FromNode<'a> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use wire::limits::{FRAME_BYTES_MIN, TOPIC_BYTES_MAX};
     use wire::v2::admin::{AccountInfo, AuditEntry, Finding, Invitation, NodeHealth, Report};
     use wire::v2::alarm::Alarm;
@@ -533,7 +535,7 @@ mod tests {
             let mut frame = form.frame(FromNode::Reply { re: big, reply: Some(reply) });
             assert!(frame.len() <= FRAME_BYTES_MIN, "{name} in {codec:?}");
             let read = codec.decode_v2(wire::frame::body(codec, &mut frame));
-            assert!(matches!(&read, Ok(reply!(read)) if read.name() == name), "{name} in {codec:?}: {read:?}");
+            assert_matches!(&read, Ok(reply!(read)) if read.name() == name, "{name} in {codec:?}: {read:?}");
         }
     }
 }

@@ -1,3 +1,4 @@
+use std::assert_matches;
 use std::os::unix::fs::symlink;
 
 use chat_state::file::Stage;
@@ -52,7 +53,7 @@ proptest! {
 fn wrong_bytes_are_discarded_and_the_upload_can_restart() {
     let ((file, bytes), (_root, directory, mut writer)) = (sample(), empty());
     writer.append(&file, 0, b"wrong").unwrap();
-    assert!(matches!(writer.append(&file, 0, &bytes), Err(WriteError::WrongHash)));
+    assert_matches!(writer.append(&file, 0, &bytes), Err(WriteError::WrongHash));
     assert_eq!((writer.progress(&file), directory.list().unwrap()), (0, vec![]));
     assert_eq!(writer.append(&file, 0, &[&bytes[..], b"surplus"].concat()).unwrap(), file.size);
     assert!(directory.verify(&file));

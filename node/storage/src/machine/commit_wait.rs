@@ -68,6 +68,7 @@ impl CommitWait {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::cell::Cell;
 
     use super::*;
@@ -79,7 +80,7 @@ mod tests {
         commit_wait.begin();
         assert_eq!(tokio::join!(wait(), wait(), wait()), (false, false, false));
         let commit = async {
-            assert!(matches!(&*commit_wait.phase(), Phase::Open(readers) if readers.len() == 1));
+            assert_matches!(&*commit_wait.phase(), Phase::Open(readers) if readers.len() == 1);
             commit_wait.end(true);
         };
         assert_eq!(tokio::join!(biased; wait(), commit), (true, ()));

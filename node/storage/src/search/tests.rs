@@ -1,3 +1,4 @@
+use std::assert_matches;
 use std::fs;
 
 use chat_state::features::PinMessage;
@@ -132,7 +133,7 @@ fn index_saves_the_scan_and_progress_is_reported_without_it() {
     world.send("needle");
     (0..20).for_each(|_| world.send("hay"));
     let first_part = |world: &World| world.reader.search_messages(world.users[1], &everywhere("needle")).unwrap();
-    assert!(matches!(first_part(&world), Found { indexing: 100, before: Some(_), .. }));
+    assert_matches!(first_part(&world), Found { indexing: 100, before: Some(_), .. });
     world.index();
     let found = first_part(&world);
     assert_eq!((found.messages.len(), found.before, found.indexing), (1, None, 0));

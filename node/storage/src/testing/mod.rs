@@ -6,6 +6,7 @@
 
 pub mod ops;
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
@@ -240,7 +241,7 @@ impl Machine {
     pub fn add_members(&mut self, by: u64, room: u64, users: Range<u64>) {
         for users in users.collect::<Vec<_>>().chunks(ITEMS_PER_REQUEST_MAX) {
             let outcome = self.write(by, ops::set_role(room, users, Role::Member));
-            assert!(matches!(outcome, Outcome::RoomChanged(_)), "{outcome:?}");
+            assert_matches!(outcome, Outcome::RoomChanged(_));
         }
     }
 

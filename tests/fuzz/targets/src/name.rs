@@ -1,5 +1,6 @@
 //! The name of a person, a room or a file, as a client shortens it, shows it and saves under it.
 
+use std::assert_matches;
 use std::path::{Component, Path};
 
 use client_core::app::strings::{initial, one_line};
@@ -26,7 +27,7 @@ pub fn run(input: &[u8]) {
     assert!(is_valid_name(&name_to_send(name)));
     let saved = name_to_save(name, width.into());
     assert!(is_valid_name(&saved) && !saved.starts_with(['.', '-']), "{saved:?}");
-    assert!(matches!(Vec::from_iter(Path::new(&saved).components())[..], [Component::Normal(_)]), "{saved:?}");
+    assert_matches!(Vec::from_iter(Path::new(&saved).components())[..], [Component::Normal(_)], "{saved:?}");
 }
 
 /// Ordinary and deceptive names, at several widths.

@@ -4,6 +4,8 @@
 //! The first byte of the input chooses the codec, the side, and whether the connection is secure. The second byte
 //! decides what this side does. The peer sends the rest.
 
+use std::assert_matches;
+
 use wire::codec::Codec;
 use wire::frame::{self, Splitter};
 use wire::limits::PIPELINE_MAX;
@@ -147,7 +149,7 @@ fn client(codec: Codec, choices: u8, stream: &[u8]) {
         assert!(writes.in_flight() <= WINDOW);
         assert!(candidates.addresses().count() <= COUNT && candidates.addresses().any(|known| known == "given:1"));
         if client.poll_timeout().is_none() {
-            assert!(matches!(client.state(), State::Lost(_)));
+            assert_matches!(client.state(), State::Lost(_));
             assert!(std::iter::from_fn(|| client.poll_unanswered()).count() <= WINDOW);
             writes.handle_lost();
             candidates.failed(now);
@@ -165,7 +167,7 @@ fn client(codec: Codec, choices: u8, stream: &[u8]) {
             assert!(client.poll_timeout().is_none_or(|next| next > deadline), "{:?} at {deadline}", client.state());
         }
     }
-    assert!(matches!(client.state(), State::Lost(_)));
+    assert_matches!(client.state(), State::Lost(_));
 }
 
 /// Passes the message of each frame to `handle`, or `None` where the bytes are no frame.

@@ -1,5 +1,7 @@
 //! Properties of well-formed pictures. `seeds.rs` has the truncated ones.
 
+use std::assert_matches;
+
 use fuzz_targets::picture::{FORMATS, LOCATION, display_p3, photo, run, seeds};
 use image::metadata::Orientation;
 use image::{ImageFormat, RgbImage, load_from_memory};
@@ -61,7 +63,7 @@ fn colour_profile_applies_to_the_picture_and_its_preview() {
         let sent = Picture::parse(&source, PIXELS_MAX).unwrap();
         for picture in [Picture::parse_preview(&sent.preview().unwrap().0).unwrap(), sent] {
             let shown = picture.render(8).unwrap()[(4, 4)].0;
-            assert!(matches!(shown, [250..=255, 0..16, 0..16]), "{format:?}: {shown:?}");
+            assert_matches!(shown, [250..=255, 0..16, 0..16], "{format:?}: {shown:?}");
         }
     }
 }

@@ -1,3 +1,4 @@
+use core::assert_matches;
 use std::vec::Vec;
 
 use super::*;
@@ -52,7 +53,7 @@ fn greeting() -> Small {
 
 fn greeted() -> Small {
     let mut client = greeting();
-    assert!(matches!(client.handle_frame(reply(1, welcome()), at(0)), Received::Welcome(_)));
+    assert_matches!(client.handle_frame(reply(1, welcome()), at(0)), Received::Welcome(_));
     client
 }
 
@@ -66,7 +67,7 @@ fn logging_in() -> Small {
 
 fn ready() -> Small {
     let mut client = logging_in();
-    assert!(matches!(client.handle_frame(reply(2, session()), at(0)), Received::LoggedIn(_)));
+    assert_matches!(client.handle_frame(reply(2, session()), at(0)), Received::LoggedIn(_));
     client
 }
 
@@ -124,7 +125,7 @@ fn idle_timeout_expires_only_if_pings_go_unanswered() {
     let mut logging_in = with_short_timeout();
     let login = logging_in.log_in(login(), at(0)).expect("the moment to log in");
     let mut ready = logging_in.clone();
-    assert!(matches!(ready.handle_frame(reply(login.id, session()), at(0)), Received::LoggedIn(_)));
+    assert_matches!(ready.handle_frame(reply(login.id, session()), at(0)), Received::LoggedIn(_));
     assert_eq!(run_until_lost(&mut ready), (at(SHORT_TIMEOUT_MS), std::vec![SHORT_TIMEOUT_MS / 2]));
     assert_eq!(ready.state(), State::Lost(DisconnectReason::IdleTimeout));
     assert_eq!(run_until_lost(&mut logging_in.clone()), (at(SHORT_TIMEOUT_MS), std::vec![SHORT_TIMEOUT_MS / 2]));
@@ -134,7 +135,7 @@ fn idle_timeout_expires_only_if_pings_go_unanswered() {
         let ping = logging_in.poll_transmit(at(now)).expect("a ping");
         assert_eq!(logging_in.handle_frame(done(ping.id), at(now)), Received::Nothing);
     }
-    assert!(matches!(logging_in.handle_frame(reply(login.id, session()), at(12_000)), Received::LoggedIn(_)));
+    assert_matches!(logging_in.handle_frame(reply(login.id, session()), at(12_000)), Received::LoggedIn(_));
     // A request that waits for a quorum does not trigger the idle timeout, as long as pings are answered.
     let mut requesting = with_short_timeout();
     let login = requesting.log_in(Credentials::Resume(Resume::default()), at(0)).expect("the moment to log in");
@@ -147,7 +148,7 @@ fn idle_timeout_expires_only_if_pings_go_unanswered() {
     }
     requesting.handle_timeout(at(12_000));
     assert_eq!(requesting.state(), State::Ready);
-    assert!(matches!(requesting.handle_frame(done(id), at(12_000)), Received::Reply { tag: 33, .. }));
+    assert_matches!(requesting.handle_frame(done(id), at(12_000)), Received::Reply { tag: 33, .. });
 }
 
 #[test]
@@ -266,7 +267,7 @@ fn refused_login_can_be_retried_but_refused_hello_is_fatal() {
     assert!(client.log_in(login(), at(1)).is_ok());
 
     let mut client = greeting();
-    assert!(matches!(client.handle_frame(reply(1, refusal(Code::Version)), at(1)), Received::Refused(_)));
+    assert_matches!(client.handle_frame(reply(1, refusal(Code::Version)), at(1)), Received::Refused(_));
     assert_eq!(client.state(), State::Lost(DisconnectReason::Refused(Code::Version)));
 }
 

@@ -1,5 +1,7 @@
 //! Administration, webhooks, blocks and reports.
 
+use std::assert_matches;
+
 use wire::v2::request::Method;
 use wire::v2::{Code, Request, request};
 
@@ -141,7 +143,7 @@ fn suspension_needs_a_confirmation_and_returns_to_a_fresh_list() {
     assert_eq!(window.read_question().choose("Suspend").asked(), [&Command::administer(AdminAct::Suspend, BO)]);
     window.answer_write(refused(Code::NotAllowed, "only an operator can do that"));
     assert_eq!(window.status(), "Only an operator can do that.");
-    assert!(matches!(window.choose("Suspend").answer_write(Ok(Answer::Done)).reads()[..], [Request::Accounts(_)]));
+    assert_matches!(window.choose("Suspend").answer_write(Ok(Answer::Done)).reads()[..], [Request::Accounts(_)]);
     assert_eq!(window.status(), "U2 is suspended.");
 }
 
@@ -272,7 +274,7 @@ fn retention_cannot_be_confirmed_without_a_current_count() {
     let counted = |stale| Ok(Answer::Policy(Policy { count: 12, stale, ..Policy::default() }));
     let mut window = Window::in_room(Role::Owner);
     window.input(Screen::RoomSettings).choose("Message retention").fill(Field::Days, "30").submit(Field::Days);
-    assert!(matches!(window.reads()[..], [Request::Policy(request::Policy { days: 30, conversation: CHAT })]));
+    assert_matches!(window.reads()[..], [Request::Policy(request::Policy { days: 30, conversation: CHAT })]);
     assert!(!window.has("Delete old messages"));
     assert!(!window.answer_last(counted(true)).has("Delete old messages"));
     assert!(window.choose("Try again").answer_last(counted(false)).has("This deletes 12 messages now."));
@@ -287,7 +289,7 @@ fn audit_log_has_loading_offline_and_further_pages() {
     assert_eq!(window.labels(), ["Loading…"]);
     assert_eq!(window.answer_last(offline()).labels(), ["This list loads when the connection is back.", "Try again"]);
     window.choose("Try again").answer_last(Ok(Answer::Audit(page(vec![entry(9), entry(8)], true))));
-    assert!(matches!(window.choose("Show more").reads()[..], [Request::Audit(request::Before { before: 8, .. })]));
+    assert_matches!(window.choose("Show more").reads()[..], [Request::Audit(request::Before { before: 8, .. })]);
     let labels = window.answer_last(Ok(Answer::Audit(page(vec![entry(7)], false)))).labels();
     assert_eq!(
         labels,

@@ -1,5 +1,7 @@
 //! Alarms: ringing, answering, raising, and the roll call.
 
+use std::assert_matches;
+
 use wire::limits::ALARM_RINGING_MS;
 use wire::v2::Code;
 use wire::v2::alarm::{AnswerRecord, OwnedAlarm};
@@ -262,7 +264,7 @@ fn saving_an_old_roll_call() -> Window {
 fn csv_is_saved_with_a_notice_when_the_text_cannot_be_loaded() {
     let mut window = saving_an_old_roll_call();
     window.answer(|command| *command == Command::message(CHAT, NUMBER), offline());
-    assert!(matches!(window.cmds.first(), Some(Cmd::SaveText { .. })));
+    assert_matches!(window.cmds.first(), Some(Cmd::SaveText { .. }));
     assert_eq!(window.app.notice(), Some(strings::CSV_WITHOUT_TEXT.tr()));
 }
 
@@ -271,7 +273,7 @@ fn csv_is_saved_with_a_notice_when_the_message_is_gone() {
     let mut window = saving_an_old_roll_call();
     let nothing = Answer::Messages { conversation: CHAT, messages: Vec::new(), more: false, stale: false };
     window.answer(|command| *command == Command::message(CHAT, NUMBER), Ok(nothing));
-    assert!(matches!(window.cmds.first(), Some(Cmd::SaveText { .. })));
+    assert_matches!(window.cmds.first(), Some(Cmd::SaveText { .. }));
     assert_eq!(window.app.notice(), Some(strings::CSV_WITHOUT_TEXT.tr()));
 }
 

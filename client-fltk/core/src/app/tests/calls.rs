@@ -1,5 +1,7 @@
 //! Calls in the view model. The state machine has tests of its own.
 
+use std::assert_matches;
+
 use wire::v2::Code;
 use wire::v2::call::{CALL_TEXT, EndCause, MISSED_CALL_TEXT, OwnedSignal, SignalKind};
 
@@ -255,7 +257,7 @@ fn desktop_says_how_to_go_on_and_keeps_the_link_if_no_browser_opens() {
     assert!(window.input(start.clone()).cmds.contains(&Cmd::OpenUrl(url.clone())));
     let trust_page = Action::OpenUrl(format!("http://lab.example:5555/trust?c={CHAT}"));
     assert_eq!(window.app.call_handoff().unwrap().set_up_browser.as_ref(), Some(&trust_page));
-    assert!(matches!(window.input(trust_page).cmds[..], [Cmd::OpenUrl(_)]));
+    assert_matches!(window.input(trust_page).cmds[..], [Cmd::OpenUrl(_)]);
     assert!(window.wait(30_000).app.call_handoff().is_none());
 
     window.input(start).input(Input::NotOpened(url.clone())).wait(3_600_000);

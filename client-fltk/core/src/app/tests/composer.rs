@@ -1,5 +1,7 @@
 //! Typing, drafts, replies, edits and completion.
 
+use std::assert_matches;
+
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 use wire::v2::{Code, Request};
 
@@ -266,7 +268,7 @@ fn changed_edit_is_not_dropped_without_a_question() {
     for way in ways {
         let mut window = Window::opened(0);
         window.receive([streamed(1, ME), streamed(2, ME)]).input(Compose::Edit(1)).type_text("better").input(way);
-        assert!(matches!(window.app.question(), Some(Question::DiscardEdit(_))));
+        assert_matches!(window.app.question(), Some(Question::DiscardEdit(_)));
         assert_eq!(window.chat().composer.text(), "better");
         assert_ne!(window.read_question().input(Msg::Confirm).chat().composer.text(), "better");
     }

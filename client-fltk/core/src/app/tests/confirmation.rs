@@ -1,5 +1,7 @@
 //! Requests that need a recent password or a second factor, and warnings about the second factor.
 
+use std::assert_matches;
+
 use wire::v2::reply::{OwnedChallenge, OwnedSecurity};
 use wire::v2::request::{Method, SecurityEvent};
 use wire::v2::{Code, Request};
@@ -110,7 +112,7 @@ fn abandoned_write_fails_and_is_not_released_by_the_next_password() {
     window.input(Screen::Admin).choose("Invite people").choose("Create link");
     window.answer_write(refused(Code::PasswordNeeded, ""));
     assert_eq!(lead(&window), "Create an invitation link for 40 people. It is valid for 7 days.");
-    assert!(matches!(enter_password(&mut window).writes()[..], [write] if *write != promote_bo()));
+    assert_matches!(enter_password(&mut window).writes()[..], [write] if *write != promote_bo());
 }
 
 #[test]
@@ -211,7 +213,7 @@ fn reports_are_listed_after_the_password_and_a_cancel_does_not_ask_again() {
     assert_eq!(window.labels(), [strings::READ_NEEDS_PASSWORD.tr(), "Try again"]);
 
     window.choose("Try again").answer_last(refused(Code::PasswordNeeded, ""));
-    assert!(matches!(enter_password(&mut window).reads()[..], [Request::Reports(_)]));
+    assert_matches!(enter_password(&mut window).reads()[..], [Request::Reports(_)]);
     let report = Report { person: person(BO), ..Report::default() };
     assert!(window.answer_last(Ok(Answer::Reports(page(vec![report], false)))).has("@u2"));
 }
@@ -286,7 +288,7 @@ fn administrator_without_a_required_factor_enrols_and_carries_on() {
     assert!(window.app.banner().is_none());
     assert_eq!(window.form().title, "Recovery codes");
     assert_eq!(window.input(Input::Back).form().title, "People");
-    assert!(matches!(window.reads()[..], [Request::Accounts(_)]));
+    assert_matches!(window.reads()[..], [Request::Accounts(_)]);
     window.answer(asks_health, Ok(Answer::Health(Health::default())));
 }
 

@@ -1,5 +1,7 @@
 //! Attachments: staging, their order among the messages, and downloads.
 
+use std::assert_matches;
+
 use super::window::{START_MS, Window};
 use crate::app::chat::RowId;
 use crate::app::files::{Input, PrepareError};
@@ -109,7 +111,7 @@ fn text_behind_a_long_upload_is_offered_to_go_first() {
     assert_eq!(window.chat().composer.offer(window.app.cx()), None, "most uploads end at once");
     window.wait(window.app.changes_in_ms());
     let (_, text_first) = window.chat().composer.offer(window.app.cx()).unwrap().button.unwrap();
-    assert!(matches!(window.input(text_first).asked()[..], [Command::Resend { key: 1, .. }]));
+    assert_matches!(window.input(text_first).asked()[..], [Command::Resend { key: 1, .. }]);
 }
 
 #[test]

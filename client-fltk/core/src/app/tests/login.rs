@@ -1,5 +1,7 @@
 //! The pages before the login, links with a code, and the end of a login.
 
+use std::assert_matches;
+
 use wire::v2::Code;
 
 use super::window::{START_MS, Window, empty, link, offline, people, refused, secret};
@@ -129,7 +131,7 @@ fn input_is_checked_before_it_is_sent() {
 fn refusals_appear_at_their_field() {
     let mut window = Window::started(Model::default());
     let asked = submit(&mut window, " me ", "long enough");
-    assert!(matches!(asked[..], [Command::SignUp { username, .. }] if username == "me"));
+    assert_matches!(asked[..], [Command::SignUp { username, .. }] if username == "me");
     assert!(submit_valid(&mut window).is_empty(), "one at a time");
     assert_eq!(error_field(window.answer_last(refused(Code::NameTaken, "taken"))), Some(LoginField::Username));
     assert_eq!(error_field(window.input(Input::SwitchForm)), None);
@@ -191,7 +193,7 @@ fn reset_link_works_while_its_owner_is_logged_in_but_not_for_another_account() {
 fn invalid_link_offers_the_login_and_a_failed_lookup_is_repeated() {
     let mut window = open_link(Window::started(Model::default()), refused(Code::BadInvitation, ""));
     assert!(window.app.login_view().head.starts_with("This link is no longer valid"));
-    assert!(matches!(submit_valid(&mut window)[..], [Command::LogIn { .. }]));
+    assert_matches!(submit_valid(&mut window)[..], [Command::LogIn { .. }]);
 
     let mut window = open_link(Window::started(Model::default()), offline());
     assert_eq!(window.app.login_view().submit, "Try again");

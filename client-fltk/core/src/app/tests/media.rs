@@ -1,5 +1,7 @@
 //! Descriptions of pictures, what senders claim about audio and video, and the cost of a shortened message.
 
+use std::assert_matches;
+
 use wire::limits::{FILE_DESCRIPTION_BYTES_MAX, WAVEFORM_LEVELS_MAX};
 
 use super::files::{PHOTO, photo};
@@ -97,7 +99,7 @@ fn video_of_any_claimed_size_gets_a_reasonable_box() {
     for (width, height) in sides.into_iter().flat_map(|width| sides.map(|height| (width, height))) {
         let playback = Playback { width, height, duration_ms: u64::MAX, ..Playback::default() };
         let shape = card("a.mp4", "video/mp4", playback).media.unwrap().shape;
-        assert!(matches!(shape, Shape::Video { size: (64..=480, 64..=480), .. }), "{width} x {height}: {shape:?}");
+        assert_matches!(shape, Shape::Video { size: (64..=480, 64..=480), .. }, "{width} x {height}: {shape:?}");
     }
 }
 
@@ -156,7 +158,7 @@ fn shortened_message_copies_all_of_its_code() {
     let window = showing(Message { text: format!("```\n{code}\n```").into(), ..message(1, BO) });
     let start = window.chat().formatted(FIRST).unwrap().blocks[0].range.start;
     let input = window.chat().copy_code_block(FIRST, start);
-    assert!(matches!(input, Some(chat::Input::Act(crate::app::Action::Copy(copied))) if *copied == *code));
+    assert_matches!(input, Some(chat::Input::Act(crate::app::Action::Copy(copied))) if *copied == *code);
 }
 
 #[test]

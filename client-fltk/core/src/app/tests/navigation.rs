@@ -1,5 +1,7 @@
 //! Going from place to place: Back, links, the browser's history, and the questions on the way.
 
+use std::assert_matches;
+
 use wire::v2::{Request, request};
 
 use super::window::{Window, chess, empty, finds_rooms, page};
@@ -92,7 +94,7 @@ fn link_finds_a_room_on_a_later_page_of_the_directory() {
     let another = ListedRoom { conversation: CHAT, ..chess() };
     let mut window = Window::logged_in();
     window.input(link_to(chess().conversation)).answer(finds_rooms, Ok(Answer::Rooms(page(vec![another], true))));
-    assert!(matches!(window.reads()[..], [Request::Rooms(request::Rooms { skip: 1, .. })]));
+    assert_matches!(window.reads()[..], [Request::Rooms(request::Rooms { skip: 1, .. })]);
     assert_eq!(window.find_rooms(&[chess()]).app.window_title(), "chess – Samira");
 }
 
@@ -138,7 +140,7 @@ fn every_way_out_of_a_form_with_input_asks_first() {
         for way in ways() {
             let mut window = Window::in_room(Role::Owner);
             window.input(screen.clone()).fill(field, "half a thought").input(way);
-            assert!(matches!(window.app.question(), Some(Question::DiscardInput { .. })), "{screen:?}");
+            assert_matches!(window.app.question(), Some(Question::DiscardInput { .. }), "{screen:?}");
             assert!(window.form().fields.iter().any(|field| field.value == "half a thought"));
             assert!(window.submit(field).writes().is_empty(), "Enter belongs to the question");
             assert!(window.read_question().input(Msg::Confirm).writes().is_empty());

@@ -1,5 +1,7 @@
 //! The search in the sidebar, and the first message to somebody whom it has not found yet.
 
+use std::assert_matches;
+
 use wire::limits::ITEMS_PER_REQUEST_MAX;
 use wire::v2::{Request, request};
 
@@ -54,14 +56,14 @@ fn answer_to_an_older_search_is_not_shown() {
     window.search("u7").input(Msg::Answered(older, people(&[8], 1)));
     assert!(window.app.sidebar().listed().is_empty());
     window.answer(finds_people, people(&[7, 70], 3));
-    assert!(matches!(window.app.sidebar().listed()[..], [Listed::Person(_), Listed::Person(_), Listed::More(1)]));
+    assert_matches!(window.app.sidebar().listed()[..], [Listed::Person(_), Listed::Person(_), Listed::More(1)]);
 }
 
 #[test]
 fn double_click_on_show_more_fetches_the_page_once_and_hides_nothing() {
     let mut window = Window::logged_in();
     window.search("u").find_rooms(&[]).answer(finds_people, people(&[7, 8], 3));
-    assert!(matches!(window.input(Input::MorePeople).reads()[..], [Request::Users(request::Users { skip: 2, .. })]));
+    assert_matches!(window.input(Input::MorePeople).reads()[..], [Request::Users(request::Users { skip: 2, .. })]);
     assert!(window.input(Input::MorePeople).reads().is_empty());
     assert_eq!(window.app.sidebar().listed().last(), Some(&Listed::Messages("u")));
 }

@@ -1,5 +1,7 @@
 //! The search for messages.
 
+use std::assert_matches;
+
 use wire::v2::Request;
 
 use super::window::Window;
@@ -49,5 +51,5 @@ fn hit_shows_its_year_and_no_marks() {
     let found = Answer::Found { hits, before: 0, indexing: 0, stale: false, is_local: false };
     let row = search("key").answer_last(Ok(found)).form().rows.remove(0);
     assert!(row.label.contains("July 2024"), "{}", row.label);
-    assert!(matches!(row.kind, RowKind::Hit { text, .. } if text.ends_with("word the key")));
+    assert_matches!(row.kind, RowKind::Hit { text, .. } if text.ends_with("word the key"));
 }

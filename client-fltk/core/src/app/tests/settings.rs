@@ -1,5 +1,7 @@
 //! The settings page.
 
+use std::assert_matches;
+
 use wire::v2::{Code, Request};
 
 use super::window::{Window, disconnected, link, offline, refused};
@@ -70,21 +72,18 @@ fn cancelled_deletion_has_to_be_confirmed_anew() {
     let mut window = in_settings();
     window.input(toggle()).input(delete()).answer_last(Ok(Answer::Lost(Lost::default())));
     window.input(toggle()).input(toggle()).read_question().input(delete());
-    assert!(matches!(window.asked()[..], [Command::DeleteAccount { confirm: false, .. }]));
+    assert_matches!(window.asked()[..], [Command::DeleteAccount { confirm: false, .. }]);
 }
 
 #[test]
 fn account_deletion_shows_the_loss_before_confirming() {
     let delete = || Input::DeleteAccount("secret".into());
     let mut window = in_settings();
-    assert!(matches!(window.input(delete()).asked()[..], [Command::DeleteAccount { confirm: false, .. }]));
+    assert_matches!(window.input(delete()).asked()[..], [Command::DeleteAccount { confirm: false, .. }]);
     window.answer_last(Ok(Answer::Lost(Lost { count: 4, ..Lost::default() })));
     assert_eq!(settings(&window).loss().unwrap().count, 4);
     assert!(window.input(delete()).asked().is_empty(), "nobody can have read it");
-    assert!(matches!(
-        window.read_question().input(delete()).asked()[..],
-        [Command::DeleteAccount { confirm: true, .. }]
-    ));
+    assert_matches!(window.read_question().input(delete()).asked()[..], [Command::DeleteAccount { confirm: true, .. }]);
     window.receive([Delta::Wipe]);
     assert!(window.app.page() == Page::Login && window.app.settings().is_none());
 }
@@ -112,7 +111,7 @@ fn revoked_device_does_not_come_back_with_an_older_list() {
 fn leaving_a_changed_name_asks_and_can_save_it() {
     let mut window = in_settings();
     window.input(Input::TypeNickname("Alice".into())).input(Msg::Back);
-    assert!(matches!(window.app.question(), Some(Question::DiscardInput { may_save: true, .. })));
+    assert_matches!(window.app.question(), Some(Question::DiscardInput { may_save: true, .. }));
     assert_eq!(window.input(Msg::Save).asked(), [&Command::nickname("Alice")]);
     assert_eq!(window.app.tab(), Tab::Chats);
     assert_eq!(window.answer_write(refused(Code::NameRefused, "not this name")).app.notice(), Some("Not this name."));
@@ -122,14 +121,14 @@ fn leaving_a_changed_name_asks_and_can_save_it() {
 fn logout_question_counts_a_waiting_voice_recording() {
     let mut window = in_settings();
     window.input(Msg::WaitingRecordings(1)).input(Msg::LogOut);
-    assert!(matches!(window.app.question(), Some(Question::LogOut { unsent: 1, .. })));
+    assert_matches!(window.app.question(), Some(Question::LogOut { unsent: 1, .. }));
 }
 
 #[test]
 fn logout_question_counts_drafts() {
     let mut window = Window::opened(1);
     window.type_text("half a thought").input(Msg::LogOut);
-    assert!(matches!(window.app.question(), Some(Question::LogOut { drafts: 1, .. })));
+    assert_matches!(window.app.question(), Some(Question::LogOut { drafts: 1, .. }));
 }
 
 #[test]

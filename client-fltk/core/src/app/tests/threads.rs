@@ -1,5 +1,6 @@
 //! Threads: their rows, loading them, their composer, and the way back.
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, SEARCH_HITS_MAX};
@@ -231,7 +232,7 @@ fn eviction_keeps_the_thread_and_drops_what_lies_between_its_rows() {
     assert_eq!(history.serve(&mut window), 0);
 
     let chat = window.input(Msg::Back).chat();
-    assert!(matches!(chat.chat.at(chat.cx.model, 150), Some(RowId::Gap { .. })), "the rest is fetched again");
+    assert_matches!(chat.chat.at(chat.cx.model, 150), Some(RowId::Gap { .. }), "the rest is fetched again");
 }
 
 #[test]

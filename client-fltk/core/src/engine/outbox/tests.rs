@@ -1,5 +1,7 @@
 //! The outbox by itself, without a connection.
 
+use std::assert_matches;
+
 use wire::v2::request;
 
 use super::*;
@@ -77,7 +79,7 @@ fn disk_full_retries_messages_in_order_without_blocking_other_writes() {
 fn a_refused_message_is_not_retried_after_a_later_one_was_stored() {
     let (mut local, mut outbox) = refused_for_a_full_disk();
     answer(&mut local, &mut outbox, &Reply::Sent(Default::default()));
-    assert!(matches!(states(&local)[0], WriteState::Refused(_)));
+    assert_matches!(states(&local)[0], WriteState::Refused(_));
     assert_eq!(outbox.retry_at(), None);
 }
 
@@ -130,7 +132,7 @@ fn invalid_requests_are_not_queued() {
     ] {
         let (mut local, mut outbox) = queued();
         outbox.queue(&mut local, Ticket(2), write.clone());
-        assert!(matches!(local.take_answers()[..], [(2, Err(Failure::NotNow(_)))]), "{write:?}");
+        assert_matches!(local.take_answers()[..], [(2, Err(Failure::NotNow(_)))], "{write:?}");
     }
 }
 
@@ -170,7 +172,7 @@ fn record_of_an_applied_write_is_shown_until_a_later_sync_ends() {
 fn record_of_a_refused_write_is_dropped() {
     let (mut local, mut outbox) = with_record();
     answer(&mut local, &mut outbox, &disk_full());
-    assert!(matches!(local.take_answers()[..], [(2, Err(Failure::Refused(_)))]));
+    assert_matches!(local.take_answers()[..], [(2, Err(Failure::Refused(_)))]);
     assert_eq!((local.model.record("t", 3), outbox.needs_sync()), (0, false));
 }
 

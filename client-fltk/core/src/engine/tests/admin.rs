@@ -1,5 +1,7 @@
 //! Invitations, resets, blocks and retention, as the engine handles them.
 
+use std::assert_matches;
+
 use ::wire::limits::REPLY_TIMEOUT_MS;
 use ::wire::v2::request::{Method, SecurityEvent};
 use serde_json::{Value, json};
@@ -89,8 +91,8 @@ fn lookup_fails_when_no_node_answers() {
     client.command(Command::Invitation(code()));
     client.engine.offline(Millis::from_ms(1), client.now);
     client.turn();
-    assert!(matches!(client.answers[..], [Err(Failure::Offline(_))]));
-    assert!(matches!(client.model.link.state, LinkState::LogInNeeded { .. }));
+    assert_matches!(client.answers[..], [Err(Failure::Offline(_))]);
+    assert_matches!(client.model.link.state, LinkState::LogInNeeded { .. });
 }
 
 #[test]
@@ -269,7 +271,7 @@ fn own_password_change_whose_reply_is_lost_erases_nothing() {
     client.disconnect();
     client.greet();
     client.answer("resume", "error", error(Code::Revoked));
-    assert!(matches!(client.model.link.state, LinkState::LogInNeeded { .. }));
+    assert_matches!(client.model.link.state, LinkState::LogInNeeded { .. });
     assert!(!client.model.conversations.is_empty() && client.engine.identity().token.is_none());
 }
 
@@ -280,7 +282,7 @@ fn read_cannot_change_the_login_and_is_not_done_by_an_unknown_reply() {
     client.assert_quiet();
     client.command(Command::devices());
     client.answer("devices", "from_the_future", json!({}));
-    assert!(matches!(client.answers[..], [Err(Failure::NotNow(_)), Err(Failure::NotNow(_))]), "{:?}", client.answers);
+    assert_matches!(client.answers[..], [Err(Failure::NotNow(_)), Err(Failure::NotNow(_))], "{:?}", client.answers);
 }
 
 #[test]

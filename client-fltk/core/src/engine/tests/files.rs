@@ -1,5 +1,7 @@
 //! Uploads, as the engine handles them.
 
+use std::assert_matches;
+
 use serde_json::json;
 
 use super::rooms::{Client, ROOM};
@@ -62,7 +64,7 @@ fn upload_that_keeps_failing_is_refused_and_the_next_begins() {
             client.turn();
         }
         assert_eq!(transfers, expected, "{outcome:?}");
-        assert!(matches!(client.model.outbox.values().next().unwrap().state, WriteState::Refused(_)));
+        assert_matches!(client.model.outbox.values().next().unwrap().state, WriteState::Refused(_));
     }
 }
 

@@ -5,6 +5,8 @@ mod alarms;
 mod files;
 mod rooms;
 
+use std::assert_matches;
+
 use ::wire::frame::{self, Splitter};
 use ::wire::samira2::PREFACE;
 use ::wire::v2::item::Token;
@@ -66,7 +68,7 @@ fn hello_has_the_time_of_the_device() {
     engine.poll_batch(now);
     let mut bytes = engine.persisted(now).bytes.split_off(PREFACE.len());
     let FromClient { request, .. } = CODEC.decode_v2(frame::body(CODEC, &mut bytes)).unwrap();
-    assert!(matches!(request, Some(Request::Hello(hello)) if hello.time_ms == now.unix_ms));
+    assert_matches!(request, Some(Request::Hello(hello)) if hello.time_ms == now.unix_ms);
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Rooms, as the engine handles them. The tests play the node, and write its frames as JSON.
 
+use std::assert_matches;
 use std::pin::pin;
 use std::task::{Context, Waker};
 
@@ -489,7 +490,7 @@ fn stale_sync_after_a_write_is_repeated_after_any_fresh_reply() {
     // This reply ends the probes for a majority, which would have repeated the sync.
     client.command(Command::read(Request::Users(request::Users { pattern: "", skip: 0, limit: 1 })));
     client.answer("users", "users", json!({}));
-    assert!(matches!(client.answers[..], [Ok(Answer::People { .. })]));
+    assert_matches!(client.answers[..], [Ok(Answer::People { .. })]);
     client.answer("sync", "changes", json!({"cursor": 101}));
     assert_eq!((client.answers.pop(), client.model.outbox.len()), (Some(Ok(Answer::Done)), 0));
 }
@@ -530,9 +531,7 @@ fn removal_keeps_stored_and_refused_messages_readable() {
         [(write, WriteState::Refused(Refusal { code: Code::NotAllowed, text: "not a member".into() }))]
     );
     client.command(history(0, 50));
-    assert!(
-        matches!(client.answers.pop(), Some(Ok(Answer::Messages { messages, more: false, .. })) if messages.len() == 1)
-    );
+    assert_matches!(client.answers.pop(), Some(Ok(Answer::Messages { messages, more: false, .. })) if messages.len() == 1);
     client.assert_quiet();
 }
 
@@ -606,7 +605,7 @@ fn history_change_orphans_the_room_and_sends_nothing_to_its_old_id() {
     let other = summary(json!({"room": {"name": "Other"}}));
     client.answer("sync", "changes", json!({"cursor": 7, "resync": true, "conversations": [other]}));
     client.assert_quiet();
-    assert!(matches!(client.answers[..], [Err(Failure::Refused(_))]));
+    assert_matches!(client.answers[..], [Err(Failure::Refused(_))]);
     let (model, kept) = (&client.model, ORPHANED_ID_MIN + ROOM);
     assert_eq!((&*model.title(kept), &*model.title(ROOM)), ("Lab (kept here)", "Other"));
     assert_eq!(model.notice_text(&model.conversations[&kept].messages[&1]).unwrap(), "bo joined");

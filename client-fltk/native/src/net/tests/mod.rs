@@ -4,6 +4,7 @@ mod mock_contract;
 mod mock_node;
 mod records;
 
+use std::assert_matches;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -226,17 +227,17 @@ fn retries_temporary_refusals_and_reports_permanent_ones() {
     let (first, second) = (al.send("bo", "a"), al.send("bo", "b"));
     assert_eq!((al.answer(first), al.answer(second)), (stored(1), stored(2)));
     let nobody = al.send("cy", "lost");
-    assert!(matches!(al.answer(nobody), Err(Failure::Refused(refusal)) if refusal.code == Code::NoSuchUser));
+    assert_matches!(al.answer(nobody), Err(Failure::Refused(refusal)) if refusal.code == Code::NoSuchUser);
     // A refused message stays visible until it is cancelled, and its sequence number is consumed.
     let key = al.model.outbox.values().find(|outgoing| outgoing.seq == 0).map(|outgoing| outgoing.key).unwrap();
-    assert!(matches!(&al.model.outbox[&key].state, WriteState::Refused(_)));
+    assert_matches!(&al.model.outbox[&key].state, WriteState::Refused(_));
     assert_eq!(al.ask(Command::Discard { key }), Ok(Answer::Done));
     al.stores("bo", "c", 3);
     // This write is refused before its sequence number is checked. A blank consumes the number, and the next write
     // succeeds.
     node.state().refuse_before_seq_check = 1;
     let (odd, fourth) = (al.send("bo", "odd"), al.send("bo", "d"));
-    assert!(matches!(al.answer(odd), Err(Failure::Refused(refusal)) if refusal.code == Code::Malformed));
+    assert_matches!(al.answer(odd), Err(Failure::Refused(refusal)) if refusal.code == Code::Malformed);
     assert_eq!(al.answer(fourth), stored(4));
     assert_eq!(node.texts(1), ["a", "b", "c", "d"]);
 }
@@ -276,14 +277,12 @@ fn invalid_token_requires_login_and_keeps_the_outbox() {
     al.stores("bo", "hello", 1);
     al.lose_token(&node);
     let later = al.send("bo", "later");
-    assert!(matches!(al.ask(Command::devices()), Err(Failure::LogInNeeded(_))));
-    assert!(
-        matches!(al.ask(log_in("al", "wrong")), Err(Failure::Refused(refusal)) if refusal.code == Code::BadCredentials)
-    );
+    assert_matches!(al.ask(Command::devices()), Err(Failure::LogInNeeded(_)));
+    assert_matches!(al.ask(log_in("al", "wrong")), Err(Failure::Refused(refusal)) if refusal.code == Code::BadCredentials);
     assert_eq!(al.ask(log_in("al", "secret")), Ok(Answer::Done));
     // The login is as the same device, so its sequence numbers go on.
     assert_eq!(al.answer(later), stored(2));
-    assert!(matches!(node.state().applied[..], [(first, ..), (second, ..)] if first == second));
+    assert_matches!(node.state().applied[..], [(first, ..), (second, ..)] if first == second);
 }
 
 #[test]
@@ -393,7 +392,7 @@ fn queued_message_to_a_name_expires_before_the_name_is_reusable() {
     let mut al = Program::start(on_disk(&node, &directory));
     al.until("the younger one to be stored", |al| !al.model.outbox.is_empty() && !al.model.outbox.contains_key(&2));
     let refused = &al.model.outbox[&1].state;
-    assert!(matches!(refused, WriteState::Refused(refusal) if refusal.code == Code::NoSuchUser), "{refused:?}");
+    assert_matches!(refused, WriteState::Refused(refusal) if refusal.code == Code::NoSuchUser);
     assert_eq!(node.state().applied.len(), 1);
 }
 
@@ -513,7 +512,7 @@ fn unverifiable_password_is_not_retried_forever() {
     node.add_user("al");
     node.state().stale = true;
     let mut al = Program::start(at(&node));
-    assert!(matches!(al.ask(log_in("al", "wrong")), Err(Failure::Offline(_))));
+    assert_matches!(al.ask(log_in("al", "wrong")), Err(Failure::Offline(_)));
     assert_eq!(node.state().logins, ["login", "login"]);
 }
 
@@ -524,11 +523,11 @@ fn rejects_another_account_while_the_profile_has_messages() {
     node.state().stale = true;
     let other = log_in("bo", "");
     node.set_password("bo", Password::of("").wire());
-    assert!(matches!(al.ask(other.clone()), Err(Failure::NotNow(why)) if why.contains("the messages of al")));
+    assert_matches!(al.ask(other.clone()), Err(Failure::NotNow(why)) if why.contains("the messages of al"));
     assert_eq!(al.texts(1), ["hello"]);
     // A majority does not change this: the messages stay until their owner logs out.
     node.state().stale = false;
-    assert!(matches!(al.ask(other.clone()), Err(Failure::NotNow(why)) if why.contains("the messages of al")));
+    assert_matches!(al.ask(other.clone()), Err(Failure::NotNow(why)) if why.contains("the messages of al"));
     assert_eq!(al.texts(1), ["hello"]);
     assert_eq!(al.ask(Command::LogOut), Ok(Answer::Done));
     assert_eq!(al.ask(other), Ok(Answer::Done));
@@ -541,7 +540,7 @@ fn rejects_signup_while_the_profile_has_messages() {
     let (node, mut al) = al_with_message();
     node.state().rename(al.model.me(), "al-before");
     al.lose_token(&node);
-    assert!(matches!(al.ask(sign_up("al")), Err(Failure::NotNow(why)) if why.contains("the messages of al")));
+    assert_matches!(al.ask(sign_up("al")), Err(Failure::NotNow(why)) if why.contains("the messages of al"));
     assert_eq!(node.state().logins.iter().filter(|login| **login == "signup").count(), 1);
 }
 
@@ -566,13 +565,13 @@ fn orphaned_history_stays_readable_and_is_labelled() {
     al.until("going on", |al| al.texts(1) == ["one", "again"]);
     let to = Target::Conversation(kept);
     let send = Command::Send { to, text: "?".into() };
-    assert!(matches!(al.ask(send), Err(Failure::NotNow(why)) if why.contains("kept here")));
+    assert_matches!(al.ask(send), Err(Failure::NotNow(why)) if why.contains("kept here"));
     al.stores("bo", "to the live conversation", 3);
     drop(al);
     let mut al = Program::resume(&node, &directory);
     assert_eq!(al.texts(kept), ["one", "two", "three"]);
     let old = Command::History { conversation: kept, before: 3, limit: 9 };
-    assert!(matches!(al.ask(old), Ok(Answer::Messages { messages, .. }) if messages.len() == 2));
+    assert_matches!(al.ask(old), Ok(Answer::Messages { messages, .. }) if messages.len() == 2);
 
     // Another loss gives the same numbers to other messages.
     node.roll_back(1);
@@ -595,7 +594,7 @@ fn login_by_a_names_new_owner_keeps_local_messages() {
     node.add_user("al");
     node.set_password("al", Password::of("new").wire());
     al.lose_token(&node);
-    assert!(matches!(al.ask(log_in("al", "new")), Err(Failure::NotNow(why)) if why.contains("the messages of al")));
+    assert_matches!(al.ask(log_in("al", "new")), Err(Failure::NotNow(why)) if why.contains("the messages of al"));
     assert_eq!((al.texts(1), al.model.me()), (vec!["hello".to_owned()], me));
 }
 
@@ -634,7 +633,7 @@ fn history_is_served_from_disk_once_fetched() {
 fn a_profile_belongs_to_one_cluster() {
     let (node, _, al, directory) = al_on_disk_and_bo();
     let second = Driver::start(on_disk(&node, &directory), || ());
-    assert!(matches!(second, Err(StartError::Profile(ProfileError::InUse(_)))));
+    assert_matches!(second, Err(StartError::Profile(ProfileError::InUse(_))));
     drop(al);
     node.close();
     let other = Node::of_cluster(node.state.clone(), "c2");
@@ -672,10 +671,10 @@ fn link_with_a_code_needs_a_known_pin_if_the_profile_has_an_account() {
 #[test]
 fn rejects_remote_server_without_a_pin() {
     let start = |link: &str| Driver::start(linked(link), || ()).map(drop);
-    assert!(matches!(start("192.0.2.1"), Err(StartError::NoPin(_))));
-    assert!(matches!(start("127.0.0.1,ship.example"), Err(StartError::NoPin(_))));
+    assert_matches!(start("192.0.2.1"), Err(StartError::NoPin(_)));
+    assert_matches!(start("127.0.0.1,ship.example"), Err(StartError::NoPin(_)));
     assert!(start("192.0.2.1#abcdefghijklmnopqrstuvwxya").is_ok());
-    assert!(matches!(Driver::start(Settings::default(), || ()), Err(StartError::NoLink)));
+    assert_matches!(Driver::start(Settings::default(), || ()), Err(StartError::NoLink));
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Password resets, suspension, bots, and the role of an administrator.
 
+use std::assert_matches;
+
 use wire::legacy::Request;
 
 use super::super::legacy::answer::Answer;
@@ -80,7 +82,7 @@ async fn suspension_ends_sessions_and_is_disclosed_only_to_the_right_password() 
         || Request::GetChats { user_id: "ann".into() },
     );
     call(log_in()).await.unwrap();
-    assert!(matches!(call(list_chats()).await, Ok(Answer::Chats(_))));
+    assert_matches!(call(list_chats()).await, Ok(Answer::Chats(_)));
 
     node.administer(admin, AdminAct::Suspend, ann).await;
     assert!(node.farewell(ann).contains("suspended"));
@@ -91,7 +93,7 @@ async fn suspension_ends_sessions_and_is_disclosed_only_to_the_right_password() 
         assert_eq!(code(&node.try_login("ann", PASSWORD).await), 226);
         assert!(![0, 226].contains(&code(&node.try_login("ann", &sha256("wrong")).await)));
         assert!(node.legacy_error(login("ann")).await.contains("suspended"));
-        assert!(matches!(call(log_in()).await, Ok(Answer::Refused(why)) if why.contains("suspended")));
+        assert_matches!(call(log_in()).await, Ok(Answer::Refused(why)) if why.contains("suspended"));
     }
     node.administer(admin, AdminAct::Unsuspend, ann).await;
     assert_eq!(code(&node.try_login("ann", PASSWORD).await), 0);

@@ -1,5 +1,6 @@
 //! Tests of reopening, snapshots, and the size of the write-ahead log.
 
+use std::assert_matches;
 use std::path::PathBuf;
 
 use chat_state::resolve::Chat;
@@ -165,17 +166,17 @@ fn invalid_snapshot_is_rejected_and_changes_nothing() {
     for content in [&damaged[..], &bytes[..bytes.len() / 2], &empty, &noise] {
         std::fs::write(&bad, content).unwrap();
         let error = machine.db.install(&bad).unwrap_err();
-        assert!(matches!(error, StateFileError::Unusable(_)), "{error:?}");
+        assert_matches!(error, StateFileError::Unusable(_));
         assert_eq!(machine.db.state_hash(), before);
         assert_eq!(texts(&StateReader::open(&path).unwrap()), ["one", "two", "three"]);
     }
-    assert!(matches!(
+    assert_matches!(
         machine.db.install(&directory.path().join("missing.db")),
         Err(StateFileError::Unusable(OpenError::Sqlite { .. }))
-    ));
+    );
     std::fs::write(&bad, &bytes).unwrap();
     rusqlite::Connection::open(&bad).unwrap().pragma_update(None, "user_version", schema::VERSION + 1).unwrap();
-    assert!(matches!(machine.db.install(&bad), Err(StateFileError::Unusable(OpenError::Newer { .. }))));
+    assert_matches!(machine.db.install(&bad), Err(StateFileError::Unusable(OpenError::Newer { .. })));
 }
 
 #[test]

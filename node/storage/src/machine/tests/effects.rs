@@ -1,5 +1,6 @@
 //! Tests of the change notifications for live sessions.
 
+use std::assert_matches;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::{Arc, Mutex};
@@ -117,9 +118,7 @@ fn no_effects_for_users_without_a_session() {
     assert_eq!(effects(&reports), []);
     audience.enter(BOB);
     m.apply(send());
-    assert!(
-        matches!(&effects(&reports)[..], [(4, users, EffectKind::Message(it))] if it.number == 3 && *users == [BOB])
-    );
+    assert_matches!(&effects(&reports)[..], [(4, users, EffectKind::Message(it))] if it.number == 3 && *users == [BOB]);
     audience.leave(BOB);
     m.apply(send());
     assert_eq!(effects(&reports), []);
@@ -143,7 +142,7 @@ fn session_that_starts_during_apply_is_reported_as_missed() {
     let member = Member { id: 7, address: "127.0.0.1:5555".into(), name: "one".into() };
     m.payload(Payload::Membership(Membership { configs: vec![vec![7]], nodes: vec![member] })).unwrap();
     let reports = reports.lock().unwrap();
-    assert!(matches!(&reports[..], [Applied::Missed(users), Applied::Effects(_)] if *users == [BOB]), "{reports:?}");
+    assert_matches!(&reports[..], [Applied::Missed(users), Applied::Effects(_)] if *users == [BOB], "{reports:?}");
 }
 
 #[test]

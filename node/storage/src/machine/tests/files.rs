@@ -1,5 +1,7 @@
 //! Tests of the rows of files.
 
+use std::assert_matches;
+
 use chat_state::features::{Administer, BeginFile, DiscardFile, SetPolicy};
 use chat_state::op::{EncodedOp, Prepare as _};
 use chat_state::resolve::Chat;
@@ -95,7 +97,7 @@ fn file_is_stored_only_on_a_majority_of_the_remaining_voters() {
     assert_eq!(uploads.store(file, &[1, 2]), refused(NoMajority.into()));
     assert_eq!(uploads.write(send(1, 5)), refused(NoSuchFile.into()));
     assert_eq!(uploads.store(file, &[1, 3]), Outcome::Done);
-    assert!(matches!(uploads.write(send(1, 5)), Outcome::Sent { .. }));
+    assert_matches!(uploads.write(send(1, 5)), Outcome::Sent { .. });
 }
 
 #[test]
@@ -223,7 +225,7 @@ fn description_and_waveform_are_bounded_and_stored() {
     let mut uploads = Uploads::new();
     let file = uploads.begin(1, 5);
     uploads.store(file, &[1, 2]);
-    assert!(matches!(uploads.write(request(longest, "0f").unwrap()), Outcome::Sent { .. }));
+    assert_matches!(uploads.write(request(longest, "0f").unwrap()), Outcome::Sent { .. });
     let (_, stored) = uploads.reader.attached_file(uploads.users[1], file).unwrap().unwrap();
     assert_eq!(stored.description, longest);
     assert_eq!(stored.playback.unwrap().waveform, "0f");

@@ -1,5 +1,7 @@
 //! Tests of normalized name keys: collisions, reservation and lookup.
 
+use std::assert_matches;
+
 use chat_state::credential::StoredCredential;
 use chat_state::features::messages::Recipient;
 use chat_state::features::{SendMessage, SetNickname, Signup};
@@ -80,7 +82,7 @@ fn a_message_for_an_account_never_reaches_the_next_owner_of_its_name() {
     let gone = Outcome::Refused(Refusal::PeerGone { name: "bob".into() });
     assert_eq!(m.write(1, to(2)), gone);
     assert_eq!(m.write(1, to(9)), Outcome::Refused(Refusal::Malformed));
-    assert!(matches!(m.write(1, to(3)), Outcome::Sent { conversation: 2, number: 1, .. }));
+    assert_matches!(m.write(1, to(3)), Outcome::Sent { conversation: 2, number: 1, .. });
 }
 
 #[test]

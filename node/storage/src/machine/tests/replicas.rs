@@ -1,5 +1,7 @@
 //! Determinism: the same log leads to the same state, whatever the commands are and however the entries are grouped.
 
+use std::assert_matches;
+
 use chat_state::features::devices::ResumeDevice;
 use chat_state::op::EncodedOp;
 use chat_state::resolve::Chat;
@@ -315,11 +317,11 @@ fn invalid_entry_fails_and_changes_nothing() {
     let entry = |index, bytes| Entry { log_id: log_id(index), payload: Payload::Batch(bytes) };
 
     let error = machine.db.apply([entry(1, &good), entry(2, &newer)]).unwrap_err();
-    assert!(matches!(error, ApplyError::Entry { index: 2, .. }), "{error}");
+    assert_matches!(error, ApplyError::Entry { index: 2, .. }, "{error}");
     let error = machine.db.apply([entry(1, &good), entry(2, &damaged)]).unwrap_err();
-    assert!(matches!(error, ApplyError::Entry { index: 2, .. }), "{error}");
+    assert_matches!(error, ApplyError::Entry { index: 2, .. }, "{error}");
     let error = machine.db.apply([entry(0, &good)]).unwrap_err();
-    assert!(matches!(error, ApplyError::OutOfOrder { applied: Some(0), got: 0 }), "{error}");
+    assert_matches!(error, ApplyError::OutOfOrder { applied: Some(0), got: 0 }, "{error}");
 
     assert_eq!((machine.db.state_hash(), machine.db.applied()), (hash, applied));
     assert!(machine.db.apply([entry(1, &good)]).is_ok());

@@ -1,5 +1,7 @@
 //! Tests of replies, mentions, edits and reactions.
 
+use std::assert_matches;
+
 use chat_state::message::Details;
 use chat_state::op::Prepare as _;
 use chat_state::resolve::Chat;
@@ -130,7 +132,7 @@ fn hidden_and_foreign_messages_cannot_be_revised() {
     let (id, number, [ann, bob, _]) = (talk.id, talk.number, talk.users);
     talk.refuse(ann, ops::react(id, 1, "👍", true), NoSuchMessage);
     talk.state.accept(ann, ops::set_role(id, &[bob], Role::Out));
-    assert!(matches!(talk.state.write(bob, ops::react(id, number, "👍", true)), Outcome::Refused(Refusal::Room(_))));
+    assert_matches!(talk.state.write(bob, ops::react(id, number, "👍", true)), Outcome::Refused(Refusal::Room(_)));
     assert_eq!(talk.reader.revisions(bob, id, 0, 10).unwrap(), None);
 }
 

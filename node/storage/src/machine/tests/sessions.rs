@@ -1,5 +1,7 @@
 //! Tests of authorization: a session's rights end with its device, and a password's with a password change.
 
+use std::assert_matches;
+
 use chat_state::credential::StoredCredential;
 use chat_state::features::accounts::password_digest;
 use chat_state::resolve::Chat;
@@ -31,7 +33,7 @@ fn a_session_writes_until_its_device_is_logged_out() {
         with_password(ALICE, ops::set_password(&PASSWORD_HASH.encode())),
     ] {
         assert_eq!(enter(&mut m, ALICE, 7, HERE), Outcome::DeviceAdded { device: 7 });
-        assert!(matches!(say(&mut m, 7), Outcome::Sent { .. }));
+        assert_matches!(say(&mut m, 7), Outcome::Sent { .. });
         m.apply(end);
         assert_eq!(say(&mut m, 7), gone);
         // The id of the device never comes back.

@@ -1,5 +1,7 @@
 //! Tests of the rules of webhooks.
 
+use std::assert_matches;
+
 use chat_state::credential::StoredCredential;
 use chat_state::features::SetPolicy;
 use chat_state::features::admin::SetBot;
@@ -88,7 +90,7 @@ fn webhook_depends_on_its_creator() {
     m.accept(bob, add(room, "bob's"));
     m.accept(ann, ops::set_role(room, &[], Role::Out));
     assert_eq!(post(&mut m, "code", None, "a"), refused(Refusal::NoSuchUser));
-    assert!(matches!(post(&mut m, "bob's", None, "a"), Outcome::Posted { .. }));
+    assert_matches!(post(&mut m, "bob's", None, "a"), Outcome::Posted { .. });
     m.apply(suspend(true));
     assert_eq!(post(&mut m, "bob's", None, "a"), refused(AdminRefusal::Suspended.into()));
 }
@@ -97,7 +99,7 @@ fn webhook_depends_on_its_creator() {
 fn webhook_never_owns_a_room_or_keeps_it_open() {
     let (mut m, [ann, bob, room, webhook]) = with_webhook(Room { announce: true, ..PRIVATE });
     let promoted = m.write(ann, ops::set_role(room, &[webhook], Role::Owner));
-    assert!(matches!(promoted, Outcome::Refused(Refusal::Room(RoomRefusal::IsWebhook(_)))));
+    assert_matches!(promoted, Outcome::Refused(Refusal::Room(RoomRefusal::IsWebhook(_))));
     m.accept(ann, ops::set_role(room, &[bob], Role::Out));
     m.accept(ann, ops::set_role(room, &[], Role::Out));
     assert_eq!(m.number(&format!("SELECT size FROM rooms WHERE id = {room}")), 0);

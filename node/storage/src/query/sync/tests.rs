@@ -1,5 +1,6 @@
 //! Tests that a single sync, a chunked sync and live effects give a device the same data.
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
@@ -437,7 +438,7 @@ fn chunk_fits_in_one_reply() {
     let text = "x".repeat(40 << 10);
     for _ in 0..10 {
         let sent = fixture.machine.write(2, ops::send_to(NAMES[0], &text));
-        assert!(matches!(sent, Outcome::Sent { .. }));
+        assert_matches!(sent, Outcome::Sent { .. });
     }
     let mut from = SyncFrom::cursor(0, 100);
     let mut sizes = Vec::new();

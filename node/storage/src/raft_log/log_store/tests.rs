@@ -1,5 +1,6 @@
 //! Tests of the log on a real file: durability, corruption, and space reclamation.
 
+use std::assert_matches;
 use std::sync::mpsc::channel;
 
 use super::*;
@@ -59,7 +60,7 @@ fn corruption_is_detected_on_read_and_at_startup() {
     assert!(fault_latch.reason().is_some_and(|reason| reason.contains("damaged")));
     drop((log, other));
     let reopened = LogStore::open_as(&path, FaultLatch::default(), false, Clock::system(), Entropy::system());
-    assert!(matches!(reopened, Err(OpenError::Damaged(_))));
+    assert_matches!(reopened, Err(OpenError::Damaged(_)));
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Invitations, reset links, the sign-up policy and the first administrator.
 
+use std::assert_matches;
+
 use chat_state::credential::StoredCredential;
 use chat_state::features::rooms::settings::Settings;
 use chat_state::features::{Invite, Register, ResetPassword, SetPassword, SetUp, Signup};
@@ -110,7 +112,7 @@ fn retry_is_recognised_for_a_first_message_but_not_for_the_creation_of_a_room() 
         command(auth, ops::send(chat_state::resolve::Chat::Id(room), "team"))
     };
     assert_eq!(f.post(ann, 1, "team"), 1);
-    assert!(matches!(f.apply(numbered(1, 1)), Outcome::Posted { number: 1, .. }));
+    assert_matches!(f.apply(numbered(1, 1)), Outcome::Posted { number: 1, .. });
     let room = f.create_room(ann, PRIVATE, &[]);
     let delete = f.configure(room, wire::v2::room::Room { gone: true, ..PRIVATE });
     f.write(ann, delete);
