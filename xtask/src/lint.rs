@@ -71,7 +71,8 @@ fn spelling() -> Result<()> {
 }
 
 fn bot_package() -> Result<()> {
-    let interpreter = python(&["ruff==0.17.9", "mypy==2.5.0"])?;
+    // The package runs on Python 3.9, for which mypy 2 cannot check.
+    let interpreter = python(&["ruff==0.17.9", "mypy==1.20.2"])?;
     // The tests install the package's extras in the same environment. Their code is not valid in Python 3.9.
     let mypy = "mypy --strict --python-version=3.9 --no-site-packages --cache-dir=/dev/null";
     for check in ["ruff format --check --no-cache", "ruff check --no-cache", mypy] {
