@@ -13,7 +13,9 @@ use lan_discovery::SERVICE;
 use node_base::env::Clock;
 use node_consensus::raft::election::leader::Leadership;
 use simple_dns::rdata::{NSEC, NsecTypeBitMap, RData, SRV, TXT};
-use simple_dns::{CLASS, Name, Packet, PacketFlag, QTYPE, Question, ResourceRecord, TYPE};
+use simple_dns::{
+    CLASS, Name, Packet, PacketFlag, ParsingOptions, QTYPE, Question, ResourceRecord, TYPE, WritingOptions,
+};
 use socket2::{Domain, Socket, Type};
 use tokio::net::UdpSocket;
 use tokio::time::sleep;
@@ -135,7 +137,7 @@ impl Announcement {
     /// Builds the response to a datagram. Returns `None` unless the datagram is a query for the addresses of the cluster's
     /// host name, or for its DNS-SD service.
     fn answer(&self, datagram: &[u8], kind: QueryKind) -> Option<Vec<u8>> {
-        let query = Packet::parse(datagram).ok().filter(|packet| !packet.has_flags(PacketFlag::RESPONSE))?;
+        let query = parse(datagram).filter(|packet| !packet.has_flags(PacketFlag::RESPONSE))?;
         let is_one_shot = kind == QueryKind::OneShot;
         let id = if is_one_shot { query.id() } else { 0 };
         let ttl = if is_one_shot { ONE_SHOT_TTL_S } else { TTL_S };
@@ -174,7 +176,7 @@ impl Announcement {
         if is_one_shot {
             response.questions.push(question);
         }
-        response.build_bytes_vec().ok()
+        response.build_bytes_vec_with(WritingOptions::new().mdns(true)).ok()
     }
 
     fn can_answer(&self, question: &Question<'_>) -> bool {
@@ -197,6 +199,11 @@ impl Announcement {
         let last_used = bitmap.iter().rposition(|&byte| byte != 0)?;
         Some(bitmap[..=last_used].to_vec())
     }
+}
+
+/// Parses a datagram by the rules of multicast DNS, which allow several questions and use the top bit of a class as a flag.
+fn parse(datagram: &[u8]) -> Option<Packet<'_>> {
+    Packet::parse_with(datagram, ParsingOptions::new().mdns(true).with_derived_budget(datagram.len())).ok()
 }
 
 fn address_data<'a>(address: IpAddr) -> RData<'a> {
@@ -265,16 +272,28 @@ mod tests {
     fn only_a_one_shot_answer_repeats_the_query_and_is_short_lived() {
         for (kind, expected) in [(QueryKind::OneShot, (7, 1, 10, false)), (QueryKind::Multicast, (0, 0, 120, true))] {
             let answer = announcement().answer(&query("Samira-0123.LOCAL", TYPE::A), kind).unwrap();
-            let answer = Packet::parse(&answer).unwrap();
+            let answer = parse(&answer).unwrap();
             let [first, _] = &answer.answers[..] else { panic!("{answer:?}") };
             assert_eq!((answer.id(), answer.questions.len(), first.ttl, first.cache_flush), expected);
         }
     }
 
     #[test]
+    fn query_with_several_questions_is_answered() {
+        // Plain DNS allows only one question, but Apple's devices ask for several record types at once.
+        let mut query = Packet::new_query(0);
+        for kind in [TYPE::HTTPS, TYPE::A, TYPE::AAAA] {
+            query.questions.push(Question::new(Name::new_unchecked(NAME), kind.into(), CLASS::IN.into(), true));
+        }
+        let query = query.build_bytes_vec_with(WritingOptions::new().mdns(true)).unwrap();
+        let answer = announcement().answer(&query, QueryKind::Multicast).unwrap();
+        assert_eq!(parse(&answer).unwrap().answers.len(), 2);
+    }
+
+    #[test]
     fn missing_family_is_denied() {
         let answer = announcement().answer(&query(NAME, TYPE::AAAA), QueryKind::Multicast).unwrap();
-        let answer = Packet::parse(&answer).unwrap();
+        let answer = parse(&answer).unwrap();
         let RData::NSEC(types) = &answer.additional_records.last().unwrap().rdata else { panic!("{answer:?}") };
         assert_eq!((answer.answers.len(), &types.type_bit_maps[0].bitmap[..]), (0, &[0x40][..]));
     }
