@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result};
-use rig::firmware::{self, EMULATED, ESP32C3, MICROBIT};
+use rig::firmware::{self, EMULATED, ESP32C3, MICROBIT, cross_compile};
 
-use crate::cargo::{DENY_WARNINGS, Profile, build_binary, cargo, root, run_tool};
-use crate::set_up::{BARE_METAL, add_target, boards};
+use crate::cargo::{DENY_WARNINGS, Profile, build_binary, root, run_tool};
+use crate::set_up::{BARE_METAL, add_board_target, boards};
 use crate::size::Memory;
 use crate::steps::step;
 use crate::system::FLASH_IMAGE;
@@ -67,7 +67,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
 }
 
 fn esp32c3() -> Result<()> {
-    add_target(ESP32C3)?;
+    add_board_target(ESP32C3)?;
     let program = firmware::build_esp32c3()?;
     println!("Built {}. It contains no secret.", program.display());
     println!("Write settings.txt as docs/embedded.md says, connect the board, and run:\n");
@@ -78,7 +78,7 @@ fn esp32c3() -> Result<()> {
 
 fn microbit(key_file: &Path, room: u64, alarm_room: Option<u64>) -> Result<()> {
     let key = fs::read_to_string(key_file).with_context(|| format!("cannot read {}", key_file.display()))?;
-    add_target(MICROBIT)?;
+    add_board_target(MICROBIT)?;
     FLASH_IMAGE.require()?;
     firmware::build_microbit()?;
     let hex = firmware::microbit_hex(&key, room, alarm_room)?;
@@ -90,35 +90,44 @@ fn microbit(key_file: &Path, room: u64, alarm_room: Option<u64>) -> Result<()> {
     Ok(())
 }
 
+/// Checks that `wire` builds without an operating system, with and without an allocator.
+pub(crate) fn wire_without_std() -> Result<()> {
+    add_board_target(BARE_METAL)?;
+    let mut build = firmware::cargo(root());
+    build.args(["build", "--package=samira-wire", "--no-default-features", "--locked"]);
+    step("wire without std or an allocator", cross_compile(&mut build, BARE_METAL))?;
+    step("wire without std", build.arg("--features=alloc"))
+}
+
 /// Checks the code that the workspace's own checks do not see.
 pub(crate) fn lint() -> Result<()> {
-    let there = || firmware::cargo(&firmware::sources());
-    let strict = ["--locked", DENY_WARNINGS];
-    step("format of the firmware", there().args(["fmt", "--all", "--check"]))?;
+    let sources = firmware::sources();
+    step("format of the firmware", firmware::cargo(&sources).args(["fmt", "--all", "--check"]))?;
     step(
         "clippy on the firmware",
-        there()
-            .args(["clippy", "--release", "--workspace", "--exclude=samira-microbit", "--target", EMULATED])
-            .args(strict),
+        cross_compile(&mut clippy(&sources), EMULATED).args(["--workspace", "--exclude=samira-microbit"]),
     )?;
     step(
         "clippy on the micro:bit firmware",
-        there().args(["clippy", "--release", "--package=samira-microbit", "--target", MICROBIT]).args(strict),
+        cross_compile(&mut clippy(&sources), MICROBIT).arg("--package=samira-microbit"),
     )?;
-    step(
-        "clippy on the firmware with rooms",
-        there().args(["clippy", "--release", "--features", "rooms", "--target", EMULATED]).args(strict),
-    )?;
+    step("clippy on the firmware with rooms", cross_compile(&mut clippy(&sources), EMULATED).arg("--features=rooms"))?;
+
     let wifi = firmware::wifi_sources();
     step("format of the Wi-Fi sensor", firmware::cargo(&wifi).args(["fmt", "--all", "--check"]))?;
-    for program in ["host", "esp32c3"] {
-        let mut clippy = firmware::cargo(&wifi.join(program));
-        step(&format!("clippy on the Wi-Fi sensor for {program}"), clippy.args(["clippy", "--release"]).args(strict))?;
-    }
-    let mut wire = cargo();
-    wire.args(["clippy", "--package", "samira-wire", "--no-default-features", "--target", BARE_METAL]);
-    wire.args(["--features", "embassy,rooms,blocking,defmt,log"]).args(strict);
-    step("wire with every feature for boards", &mut wire)
+    step("clippy on the Wi-Fi sensor for Linux", &mut clippy(&wifi.join("host")))?;
+    step("clippy on the Wi-Fi sensor for the ESP32-C3", cross_compile(&mut clippy(&wifi.join("esp32c3")), ESP32C3))?;
+
+    let mut wire = clippy(root());
+    wire.args(["--package=samira-wire", "--no-default-features", "--features=embassy,rooms,blocking,defmt,log"]);
+    step("wire with every feature for boards", cross_compile(&mut wire, BARE_METAL))
+}
+
+/// A command that runs clippy in `directory`, and fails on a warning.
+fn clippy(directory: &Path) -> Command {
+    let mut cargo = firmware::cargo(directory);
+    cargo.args(["clippy", "--release", "--locked", DENY_WARNINGS]);
+    cargo
 }
 
 /// Runs the tests of the codec and the sessions in Miri, which only nightly Rust has.

@@ -5,7 +5,7 @@ use std::process::Command;
 use anyhow::Result;
 
 use crate::cargo::{DENY_WARNINGS, cargo, files_in, in_workspace, root};
-use crate::set_up::{BARE_METAL, BOT_PACKAGE, add_component, add_target, python, tool};
+use crate::set_up::{BOT_PACKAGE, add_component, add_target, python, tool};
 use crate::steps::{heading, step, timed};
 use crate::system::DESKTOP;
 use crate::{docs, firmware, po, size, test, tidy, web};
@@ -49,7 +49,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     po::run(&["--check"])?;
     bot_package()?;
     step("clippy", cargo().args(["clippy", "--workspace", "--all-targets", "--locked", DENY_WARNINGS]))?;
-    wire_without_std()?;
+    firmware::wire_without_std()?;
     web::lint()?;
     dependencies()?;
 
@@ -85,13 +85,6 @@ fn documentation() -> Result<()> {
     let doc = ["doc", "--workspace", "--no-deps", "--document-private-items", "--locked"];
     step("documentation", cargo().args(doc).env("RUSTDOCFLAGS", "--deny warnings"))?;
     web::lint_documentation()
-}
-
-fn wire_without_std() -> Result<()> {
-    add_target(BARE_METAL)?;
-    let bare = ["build", "--package", "samira-wire", "--no-default-features", "--locked", "--target", BARE_METAL];
-    step("wire without std or an allocator", cargo().args(bare))?;
-    step("wire without std", cargo().args(bare).args(["--features", "alloc"]))
 }
 
 /// Checks that `wire` could be published, and that the example on its front page compiles.

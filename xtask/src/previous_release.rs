@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result};
-use rig::firmware::{EMULATED, SENSOR};
+use rig::firmware::{EMULATED, SENSOR, cross_compile};
 use rig::paths::previous_release;
 
 use crate::cargo::{cargo, empty_directory, root};
@@ -46,7 +46,7 @@ pub(crate) fn prepare() -> Result<()> {
     let mut page = cargo_in(&sources, &target);
     step("its browser client", page.args(["xtask", "web"]).env("SOURCE_DATE_EPOCH", commit_time()?))?;
     let mut sensor = cargo_in(&sources.join(FIRMWARE), &target.join("firmware"));
-    step("its sensor", sensor.args(["build", "--release", "--target", EMULATED]).args(SENSOR))
+    step("its sensor", cross_compile(sensor.args(["build", "--release"]), EMULATED).args(SENSOR))
 }
 
 /// Upgrades three servers of the previous release under writes, while each of its clients is connected. Also upgrades

@@ -13,7 +13,7 @@ use crate::cargo::{VERSION, empty_directory, files_in, root, target_dir};
 use crate::dist::{self, CHECKSUMS};
 use crate::notices::{self, Program};
 use crate::processor::Processor;
-use crate::set_up::{BOT_PACKAGE, add_target, python};
+use crate::set_up::{BOT_PACKAGE, add_board_target, python};
 use crate::steps::{heading, step};
 use crate::system::{FLASH_IMAGE, IMAGE_BUILDER, PYTHON};
 use crate::{docs, image};
@@ -82,9 +82,9 @@ fn wheel(out: &Path) -> Result<()> {
 /// Builds the programs for real boards. They contain no key.
 fn board_images(out: &Path) -> Result<()> {
     heading("boards");
-    add_target(ESP32C3)?;
+    add_board_target(ESP32C3)?;
     fs::copy(firmware::build_esp32c3()?, release_file(out, "sensor-esp32c3.elf"))?;
-    add_target(MICROBIT)?;
+    add_board_target(MICROBIT)?;
     FLASH_IMAGE.require()?;
     firmware::build_microbit()?;
     fs::write(release_file(out, "microbit.bin"), firmware::microbit_without_settings()?)?;

@@ -6,7 +6,7 @@ use std::process::Command;
 use anyhow::{Context, Result};
 
 use crate::cargo::{cargo, root, target_dir};
-use crate::steps::step;
+use crate::steps::{output, step};
 use crate::system::{BOARDS, PYTHON};
 
 /// The microcontroller that `wire` is built for: a Cortex-M4F, without an operating system.
@@ -25,7 +25,7 @@ pub(crate) const BOT_PACKAGE: &str = "./client-fltk/python";
 /// Installs the targets, tools and emulator for microcontrollers.
 pub(crate) fn boards() -> Result<()> {
     for (target, _) in rig::firmware::TARGETS {
-        add_target(target)?;
+        add_board_target(target)?;
     }
     add_component("llvm-tools")?;
     BOARDS.require()
@@ -99,6 +99,14 @@ pub(crate) fn try_conda(name: &str) {
 /// Installs a target with rustup, unless it is installed already.
 pub(crate) fn add_target(name: &str) -> Result<()> {
     rustup_add("target", name, |installed| installed == name)
+}
+
+/// Installs the target of a microcontroller. If rustup does not offer it, this installs the source from which
+/// [`rig::firmware::cross_compile`] builds its libraries.
+pub(crate) fn add_board_target(name: &str) -> Result<()> {
+    let offered = output(Command::new("rustup").args(["target", "list"]).current_dir(root()));
+    let is_missing = offered.is_ok_and(|list| !list.split_whitespace().any(|target| target == name));
+    if is_missing { add_component("rust-src") } else { add_target(name) }
 }
 
 /// Like [`add_target`], for a component. rustup lists those with the host's name appended.

@@ -91,13 +91,31 @@ pub fn cargo(directory: &Path) -> Command {
     command
 }
 
+/// Makes a command of cargo build for the microcontroller `target`. Call it after the subcommand has been added.
+///
+/// Some mirrors of rustup lack the libraries for these targets. Cargo then builds them from the component `rust-src`,
+/// which is an unstable feature, and changes the size of a program a little.
+pub fn cross_compile<'c>(cargo: &'c mut Command, target: &str) -> &'c mut Command {
+    if !has_libraries(target) {
+        cargo.env("RUSTC_BOOTSTRAP", "1").arg("-Zbuild-std=core,alloc");
+    }
+    cargo.args(["--target", target])
+}
+
+/// Whether the toolchain has precompiled libraries for `target`.
+fn has_libraries(target: &str) -> bool {
+    let asked = Command::new("rustc").args(["--print=target-libdir", "--target", target]).output();
+    asked.is_ok_and(|answer| Path::new(String::from_utf8_lossy(&answer.stdout).trim()).exists())
+}
+
 fn without_outer_flags(command: &mut Command) -> &mut Command {
     command.env_remove("RUSTC_WRAPPER").env_remove("RUSTFLAGS").env_remove("CARGO_ENCODED_RUSTFLAGS")
 }
 
 /// Builds the crate in `directory` with further arguments of cargo, and returns the directory of the results.
 pub fn build(directory: &Path, target: &str, arguments: &[&str]) -> Result<PathBuf> {
-    let status = cargo(directory).args(["build", "--quiet", "--release", "--target", target]).args(arguments).status();
+    let mut cargo = cargo(directory);
+    let status = cross_compile(cargo.args(["build", "--quiet", "--release"]), target).args(arguments).status();
     ensure!(status.context("cannot run cargo")?.success(), "{} does not build for {target}", directory.display());
     Ok(output().join(target).join("release"))
 }
