@@ -8,8 +8,6 @@ use auto_launch::{AutoLaunch, AutoLaunchBuilder, WindowsEnableMode};
 use client_core::emoji::SkinTone;
 use serde::{Deserialize, Serialize};
 
-use crate::platform;
-
 const FILE: &str = "window.json";
 
 /// The text sizes that the user can choose, in percent.
@@ -94,12 +92,12 @@ impl Preferences {
 
 /// Returns the system's autostart entry for this profile, which may be enabled or not.
 fn autostart(profile: &Path) -> auto_launch::Result<AutoLaunch> {
-    let [program, directory] = [env::current_exe()?, std::path::absolute(profile)?.components().collect()]
-        .map(|path| platform::quoted(&path.to_string_lossy()));
+    let program = env::current_exe()?;
+    let directory: PathBuf = std::path::absolute(profile)?.components().collect();
     AutoLaunchBuilder::new()
         .set_app_name(&format!("Samira-{}", profile.file_name().unwrap_or_default().display()))
-        .set_app_path(&program)
-        .set_args(&["--background", "--data-dir", &directory])
+        .set_app_path(&program.to_string_lossy())
+        .set_args(&["--background", "--data-dir", &directory.to_string_lossy()])
         .set_windows_enable_mode(WindowsEnableMode::CurrentUser)
         .build()
 }

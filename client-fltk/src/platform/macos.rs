@@ -41,11 +41,6 @@ pub(crate) fn latin_letter(_: i32) -> Option<char> {
     None
 }
 
-/// Escapes a command-line argument for a launch agent, which lists its arguments in XML.
-pub(crate) fn quoted(argument: &str) -> String {
-    argument.replace('&', "&amp;").replace('<', "&lt;")
-}
-
 pub(crate) fn watch_theme(report: impl Fn(Theme)) -> Option<()> {
     let style = Command::new("defaults").args(["read", "-g", "AppleInterfaceStyle"]).output().ok()?.stdout;
     report(if style.starts_with(b"Dark") { Theme::Dark } else { Theme::Light });

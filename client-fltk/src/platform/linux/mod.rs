@@ -40,13 +40,6 @@ pub(crate) fn is_alt_graph() -> bool {
     false
 }
 
-/// Quotes a command-line argument for an autostart entry (Desktop Entry Specification, "The Exec key").
-pub(crate) fn quoted(argument: &str) -> String {
-    let escaped =
-        ['"', '`', '$'].iter().fold(argument.replace('\\', r"\\"), |text, c| text.replace(*c, &format!("\\{c}")));
-    format!("\"{}\"", escaped.replace('\\', r"\\").replace('%', "%%"))
-}
-
 /// Converts one line of drag-and-drop text into a path. The line is either a `file://` URI (RFC 2483) or a plain path.
 pub(crate) fn dropped_path(line: &str) -> PathBuf {
     line.strip_prefix("file://").map_or_else(

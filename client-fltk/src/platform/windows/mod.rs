@@ -125,10 +125,6 @@ pub(crate) fn latin_letter(_: i32) -> Option<char> {
     None
 }
 
-pub(crate) fn quoted(argument: &str) -> String {
-    format!(r#""{argument}""#)
-}
-
 pub(crate) fn watch_theme(report: impl Fn(Theme)) -> Option<()> {
     let key = CURRENT_USER.open(r"Software\Microsoft\Windows\CurrentVersion\Themes\Personalize").ok()?;
     let mut known = None;

@@ -9,7 +9,7 @@ use client_core::model::Target;
 use desktop::accessibility::Reader;
 use desktop::screen::{Screen, Starting, Window, command, staged};
 use harness::cluster::{Cluster, json_answer, run_to_end};
-use harness::device::link;
+use harness::device::{Device, link};
 use harness::machines::cluster_on;
 use harness::netns::Lan;
 use harness::{wait_for, wait_until};
@@ -54,6 +54,32 @@ fn second_start_hands_over_its_link_which_cannot_replace_the_pin() {
     wait_until("the window to close", || !window.is_shown());
     start_again(&[]);
     wait_until("the same process to show a window", || window.is_shown());
+}
+
+#[test]
+fn start_at_login_writes_an_autostart_entry_and_removes_it() {
+    let (reader, screen, cluster) = (&Reader::start(), &Screen::start(ONE), Cluster::start(1));
+    let home = cluster.profile("home");
+    let profile = home.join("Ann & Bob");
+    drop(Device::signed_up(&profile, &cluster.nodes[0], "ann"));
+    let mut client = command(screen, &profile, &[]);
+    client.env("DBUS_SESSION_BUS_ADDRESS", &reader.address).env("HOME", &home).env_remove("XDG_CONFIG_HOME");
+    let window = Starting::new(screen, &profile, &mut client).window();
+    window.focus();
+    window.press("ctrl+3");
+
+    // An argument with a space has exactly one pair of quotes (Desktop Entry Specification, "The Exec key").
+    let entry = home.join(".config/autostart/Samira-Ann & Bob.desktop");
+    wait_until("the switch", || reader.press("Start at login"));
+    let exec = wait_for("the entry", || {
+        fs::read_to_string(&entry).ok()?.lines().find_map(|line| line.strip_prefix("Exec=").map(String::from))
+    });
+    let (program, arguments) = exec.split_once(" --").unwrap();
+    assert!(Path::new(program.trim_matches('"')).is_file(), "{exec}");
+    assert_eq!(arguments, format!(r#"background --data-dir "{}""#, profile.display()));
+
+    wait_until("the switch", || reader.press("Start at login"));
+    wait_until("the entry to go", || !entry.exists());
 }
 
 #[test]
