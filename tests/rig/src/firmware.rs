@@ -93,8 +93,8 @@ pub fn cargo(directory: &Path) -> Command {
 
 /// Makes a command of cargo build for the microcontroller `target`. Call it after the subcommand has been added.
 ///
-/// Some mirrors of rustup lack the libraries for these targets. Cargo then builds them from the component `rust-src`,
-/// which is an unstable feature, and changes the size of a program a little.
+/// Some mirrors of rustup lack the libraries for these targets. Cargo then builds them from the component `rust-src`.
+/// That needs its unstable flag `-Zbuild-std`, and changes the size of a program a little.
 pub fn cross_compile<'c>(cargo: &'c mut Command, target: &str) -> &'c mut Command {
     if !has_libraries(target) {
         cargo.env("RUSTC_BOOTSTRAP", "1").arg("-Zbuild-std=core,alloc");

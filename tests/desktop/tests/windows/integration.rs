@@ -58,7 +58,9 @@ fn second_start_hands_over_its_link_which_cannot_replace_the_pin() {
 
 #[test]
 fn start_at_login_writes_an_autostart_entry_and_removes_it() {
-    let (reader, screen, cluster) = (&Reader::start(), &Screen::start(ONE), Cluster::start(1));
+    let reader = &Reader::start();
+    let screen = &Screen::start(ONE);
+    let cluster = Cluster::start(1);
     let home = cluster.profile("home");
     let profile = home.join("Ann & Bob");
     drop(Device::signed_up(&profile, &cluster.nodes[0], "ann"));

@@ -25,7 +25,7 @@ pub(super) struct Listing {
     read: usize,
 }
 
-/// rustc checks the signature of this function, so it has to be variadic.
+/// rustc rejects an `open` that is not variadic like that of libc, and `calls!` can only define fixed arguments.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn open(name: Name, flags: i32, mut optional: ...) -> i32 {
     let creates = flags & libc::O_CREAT != 0 || flags & libc::O_TMPFILE == libc::O_TMPFILE;
