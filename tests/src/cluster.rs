@@ -326,7 +326,7 @@ impl Node {
         address.filter(|_| self.machine.is_none() && self.typed.is_none())
     }
 
-    pub(crate) fn reserve_port(&self) {
+    fn reserve_port(&self) {
         if let Some(Ok(socket)) = self.local_address().map(ports::reserve) {
             *self.reserved_port.lock().unwrap_or_else(PoisonError::into_inner) = Some(socket);
         }

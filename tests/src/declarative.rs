@@ -4,7 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use crate::cluster::{Cluster, Node};
-use crate::faults::proxy::free_address;
+use crate::ports::free_address;
 
 /// The cluster secret of a new cluster.
 pub const SECRET: &str = "5f1c0e9a7b3d48a2c6e1f0b9d7a35c84";
@@ -18,7 +18,6 @@ pub fn start(count: usize, listed: usize) -> Cluster {
     for number in 1..=count {
         let mut node = cluster.new_node(&format!("n{number}"));
         node.set_address(free_address());
-        node.reserve_port();
         set_secret(&node, SECRET);
         cluster.nodes.push(node);
     }

@@ -59,7 +59,7 @@ pub mod ntfy;
 pub mod oracle;
 pub mod origin;
 pub mod people;
-mod ports;
+pub mod ports;
 pub mod python;
 pub mod rooms;
 pub mod terminal;

@@ -24,6 +24,7 @@ use std::{io, thread};
 use crate::cluster::{Cluster, Join, Node};
 use crate::faults::shaping::{Shape, Switch};
 use crate::netns::Machine;
+use crate::ports::{self, free_address};
 use crate::wait_for;
 
 /// Interval at which a thread that waits for datagrams checks whether the network still exists.
@@ -93,8 +94,10 @@ impl Network {
     /// When no port is free.
     pub fn add_port(&mut self, node: SocketAddr) -> SocketAddr {
         let host = self.machines.first().map_or(Ipv4Addr::LOCALHOST, Machine::ip);
-        let (listener, socket) = wait_for("a port that is free for TCP and UDP", || both_ports(host).ok());
-        let address = listener.local_addr().expect("it is bound");
+        let socket = ports::bind_free(host);
+        socket.set_read_timeout(Some(POLL_INTERVAL)).expect("the timeout is not zero");
+        let address = socket.local_addr().expect("it is bound");
+        let listener = listen(address).expect("the port is reserved");
         let listener = Arc::new(Mutex::new(Some(listener)));
         self.ports.insert(node, ProxyPort { address, listener: listener.clone() });
         let routes = self.routes.clone();
@@ -190,22 +193,6 @@ fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     let listener = TcpListener::bind(address)?;
     listener.set_nonblocking(true)?;
     Ok(listener)
-}
-
-fn both_ports(host: Ipv4Addr) -> io::Result<(TcpListener, UdpSocket)> {
-    let listener = listen((host, 0).into())?;
-    let socket = UdpSocket::bind(listener.local_addr()?)?;
-    socket.set_read_timeout(Some(POLL_INTERVAL))?;
-    Ok((listener, socket))
-}
-
-/// An address whose port is free for TCP and UDP.
-///
-/// # Panics
-/// When no port is free.
-pub fn free_address() -> SocketAddr {
-    let (listener, _socket) = wait_for("a port that is free for TCP and UDP", || both_ports(Ipv4Addr::LOCALHOST).ok());
-    listener.local_addr().expect("it is bound")
 }
 
 /// Starts `count` nodes with such a network between them, and waits until all are voters.

@@ -238,7 +238,7 @@ fn drop_answer(listener: &TcpListener, node: SocketAddr) {
 fn micropython_example_of_the_guide_posts_once_across_failures_and_verifies_the_server() {
     let (cluster, ann, url) = with_webhook(2);
     let lossy = TcpListener::bind("127.0.0.1:0").unwrap();
-    let closed = harness::faults::proxy::free_address();
+    let closed = harness::ports::free_address();
     let servers = [closed, lossy.local_addr().unwrap(), cluster.nodes[1].address()];
     let printed = thread::scope(|scope| {
         scope.spawn(|| drop_answer(&lossy, cluster.nodes[0].address()));
@@ -268,7 +268,7 @@ impl Alertmanager {
         let config = config.replace("route:", "route:\n  group_wait: 0s\n  group_interval: 1s");
         fs::write(directory.join("config.yml"), config).unwrap();
 
-        let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+        let address = harness::ports::free_address();
         let mut command = Command::new("prometheus-alertmanager");
         command.args(["--config.file=config.yml", "--storage.path=.", "--cluster.listen-address="]);
         command.arg(format!("--web.listen-address={address}")).current_dir(&directory).stderr(Stdio::null());

@@ -1,9 +1,9 @@
 //! Tests of accepted and refused joins.
 
 use harness::cluster::{Cluster, Join};
-use harness::faults::proxy::free_address;
 use harness::legacy_client::Client;
 use harness::load::Load;
+use harness::ports::free_address;
 use wire::codec::Codec;
 
 #[test]

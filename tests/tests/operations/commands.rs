@@ -44,7 +44,7 @@ struct Place {
 
 impl Place {
     fn new() -> Self {
-        let port = || harness::faults::proxy::free_address().port();
+        let port = || harness::ports::free_address().port();
         Self { dir: tempfile::tempdir().unwrap(), ports: [port(), port()], code: String::new() }
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::Write;
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -122,7 +122,7 @@ fn prometheus_scrapes_with_the_token_and_accepts_the_alert_rules() {
         "{checked:?}"
     );
 
-    let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let address = harness::ports::free_address();
     let mut prometheus = Command::new("prometheus");
     prometheus.args([
         "--config.file=config.yml",

@@ -1,13 +1,13 @@
 //! The TURN relay for calls: `node calls`, the request `relay`, and the check of `node doctor`.
 
 use std::fs::{self, File};
-use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
+use std::net::{SocketAddr, TcpStream, UdpSocket};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
 use harness::cluster::{Cluster, Node, bare_command, json_answer, run_to_end};
 use harness::v2_client::Client;
-use harness::{Running, example, expect_reply, wait_for, wait_until};
+use harness::{Running, example, expect_reply, wait_until};
 use serde_json::{Value, json};
 use wire::codec::Codec;
 use wire::v2::Request;
@@ -46,10 +46,7 @@ fn assert_findings(node: &Node, expected: &[(&str, &str)]) {
 
 /// An address of the relay whose port is free for TCP and UDP.
 fn free_address() -> SocketAddr {
-    wait_for("a free port", || {
-        let listener = TcpListener::bind((RELAY_IP, 0)).unwrap();
-        UdpSocket::bind(listener.local_addr().unwrap()).ok()?.local_addr().ok()
-    })
+    harness::ports::free_address_on(RELAY_IP.parse().unwrap())
 }
 
 /// Starts coturn with the configuration of the manual. Each of `changes` replaces a text in it.

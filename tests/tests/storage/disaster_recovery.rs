@@ -8,8 +8,8 @@ use client_core::command::{Answer, Command};
 use client_core::model::Target;
 use harness::cluster::{Cluster, Node, bare_command, json_answer, run_to_end};
 use harness::device::Device;
-use harness::faults::proxy::free_address;
 use harness::machines::addresses;
+use harness::ports::free_address;
 use harness::wait_until;
 use serde_json::Value;
 

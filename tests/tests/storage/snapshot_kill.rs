@@ -8,6 +8,7 @@ use harness::faults::disk::BadDisk;
 use harness::history::{fill, purge_log, short_log, writer_client};
 use harness::legacy_client::Client;
 use harness::oracle::Ledger;
+use harness::ports::free_address;
 use harness::wait_until;
 use wire::codec::Codec;
 
@@ -51,7 +52,7 @@ fn joiner(cluster: &mut Cluster) -> (&Cluster, &Node, BadDisk, harness::cluster:
     let mut node = cluster.new_node(&format!("n{}", cluster.nodes.len() + 1));
     let disk = BadDisk::under(&mut node);
     // The address is fixed in advance, because the node may die before it can report one.
-    node.set_address(std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap());
+    node.set_address(free_address());
     let invitation = cluster.nodes[cluster.leader()].invite();
     cluster.nodes.push(node);
     (cluster, cluster.nodes.last().unwrap(), disk, invitation)
