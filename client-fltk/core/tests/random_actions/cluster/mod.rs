@@ -197,9 +197,10 @@ impl Cluster {
         }
     }
 
-    /// Whom a reader takes a row with this label for.
+    /// Whom a reader takes a row with this label for. A blocked person is listed by their user name.
     pub(crate) fn parties_called(&self, label: &str) -> Vec<Party> {
-        let people = self.people.values().filter(|person| label.starts_with(&person.nickname));
+        let is_called = |person: &&Person| label.starts_with(&person.nickname) || label == person.username;
+        let people = self.people.values().filter(is_called);
         let rooms = self.room_names.iter().filter(|(_, name)| label == name);
         people.map(|person| Party::User(person.user)).chain(rooms.map(|&(id, _)| Party::Room(id))).collect()
     }
