@@ -12,6 +12,7 @@ const PAGE = "/";
 const LANGUAGE_CACHE = "language";
 const LANGUAGE_ENTRY = "/language.json";
 const isCatalogue = (url) => url.endsWith(".po");
+const isCode = (url) => /\.(css|js|wasm)$/.test(url);
 
 /** These content types and headers must match those that node/src/http sends. A test compares them. */
 const TYPES = {
@@ -124,9 +125,26 @@ async function uninstall() {
   await Promise.all((await caches.keys()).map((name) => caches.delete(name)));
 }
 
+/** The cached file at `url`, or `undefined` if it is missing or not of this build. */
+async function readCached(url) {
+  return verified(url, await caches.match(url, { cacheName: CACHE }));
+}
+
+/** The promises of `readCached` that the latest load of the page has started, by URL. They go when the browser stops this worker. */
+const preloaded = new Map();
+
+// Reads all code while the browser still parses the page. The page and the engine's worker then share the result, so
+// the WebAssembly module is read and hashed once instead of twice.
+function preloadCode() {
+  for (const url of [...FILES.keys()].filter(isCode)) preloaded.set(url, readCached(url));
+}
+
 async function respond(event, url) {
-  const cached = await verified(url, await caches.match(url, { cacheName: CACHE }));
-  if (cached) return cached;
+  const reading = preloaded.get(url) ?? readCached(url);
+  if (url === PAGE) preloadCode();
+  const cached = await reading;
+  // The body of a response can be read only once.
+  if (cached) return cached.clone();
   const response = await fetch(event.request);
   event.waitUntil(store(url, response.clone()));
   return response;
