@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import test from "node:test";
 import { brotliDecompressSync, gunzipSync } from "node:zlib";
 
@@ -20,6 +20,11 @@ const read = (path) => readFileSync(join(WEB_FILES, path));
 test("the whole client is at most 1.3 MB with Brotli", () => {
   const bytes = downloadBytes(".br") - STORE_SUITE_BYTES;
   assert.ok(bytes <= DOWNLOAD_BYTES_MAX, `${bytes} bytes`);
+});
+
+test("the modules are merged into one script, and the style sheets into one", () => {
+  const code = builtFiles().filter((path) => /\.(css|js)$/.test(path));
+  assert.deepEqual(code.map((path) => basename(path)).sort(), ["index.css", "main.js", "sw.js", "web.js", "worker.js"]);
 });
 
 for (const [suffix, decompress] of [[".br", brotliDecompressSync], [".gz", gunzipSync]]) {

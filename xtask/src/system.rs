@@ -122,6 +122,10 @@ pub(crate) const BROWSERS: Needs = Needs {
     ],
 };
 
+/// The bundler that merges the scripts and the style sheets of the browser client.
+pub(crate) const ESBUILD: Needs =
+    Needs { who: "the release build of the browser client needs", parts: &[(Probe::Program("esbuild"), "esbuild")] };
+
 /// The tools that merge and check PO files.
 pub(crate) const GETTEXT: Needs =
     Needs { who: "the translations need", parts: &[(Probe::Program("msgfmt"), "gettext")] };

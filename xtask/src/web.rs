@@ -11,7 +11,7 @@ use crate::cargo::{Background, DENY_WARNINGS, Profile, build_binary, cargo, file
 use crate::po;
 use crate::set_up::{add_target, is_at_least, try_conda};
 use crate::steps::step;
-use crate::system::{BROWSERS, DESKTOP, SCREEN};
+use crate::system::{BROWSERS, DESKTOP, ESBUILD, SCREEN};
 
 /// The target of the browser client.
 pub(crate) const WASM: &str = "wasm32-unknown-unknown";
@@ -38,10 +38,23 @@ const EVERYDAY_TESTS: [&str; 9] =
 /// How the page is built.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum PageProfile {
-    /// Without optimisation or compression, for loopback.
+    /// Without optimisation, bundling or compression, for loopback.
     Quick,
     /// As it is shipped.
     Release,
+}
+
+impl PageProfile {
+    /// Installs what the build needs.
+    ///
+    /// # Errors
+    /// When something is missing and cannot be installed.
+    pub(crate) fn require_tools(self) -> Result<()> {
+        if self == Self::Release {
+            ESBUILD.require()?;
+        }
+        add_target(WASM)
+    }
 }
 
 #[derive(clap::Args)]
@@ -127,9 +140,9 @@ pub(crate) fn run_bundler(profile: PageProfile) -> Command {
 /// Builds the page into [`files`]. `features` are further arguments of cargo.
 ///
 /// # Errors
-/// When Rust's target for WebAssembly cannot be installed, or the build fails.
+/// When a tool cannot be installed, or the build fails.
 pub(crate) fn build(profile: PageProfile, features: &[&str]) -> Result<()> {
-    add_target(WASM)?;
+    profile.require_tools()?;
     let _bundler = Background::start(&build_bundler(profile));
     step("browser client", build_module(profile).args(features))?;
     step("bundle", &mut run_bundler(profile))

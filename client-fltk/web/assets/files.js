@@ -41,9 +41,12 @@ async function transact(mode, act, name = "files") {
   });
 }
 
-export function receiveBlob({ data: { key, blob } }) {
+function receiveBlob({ data: { key, blob } }) {
   if (key) blob ? inMemory.set(key, blob) : inMemory.delete(key);
 }
+
+/** Runs in the worker, and keeps the blobs that the tab at `port` passes to it. */
+export const receiveBlobsFrom = (port) => port.addEventListener("message", receiveBlob);
 
 /**
  * Stores `blob` under `key`, or deletes the key if `blob` is undefined. `port` is set if the worker keeps everything in

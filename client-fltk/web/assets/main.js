@@ -68,26 +68,8 @@
     // The WebAssembly module will start a worker itself.
   }
 
-  // Request the modules that web.js imports along with it, which saves round trips.
-  Promise.all([
-    import("{{base}}/web.js"),
-    fetch("{{base}}/web_bg.wasm"),
-    import("{{base}}/alarms.js"),
-    import("{{base}}/calls/checks.js"),
-    import("{{base}}/calls/connection.js"),
-    import("{{base}}/calls/devices.js"),
-    import("{{base}}/calls/media.js"),
-    import("{{base}}/calls/sdp.js"),
-    import("{{base}}/calls/sources.js"),
-    import("{{base}}/calls/tones.js"),
-    import("{{base}}/files.js"),
-    import("{{base}}/language.js"),
-    import("{{base}}/media.js"),
-    import("{{base}}/playback.js"),
-    import("{{base}}/player.js"),
-    import("{{base}}/push.js"),
-    import("{{base}}/recorder.js"),
-  ])
+  // Request the WebAssembly module along with its script, which saves a round trip.
+  Promise.all([import("{{base}}/web.js"), fetch("{{base}}/web_bg.wasm")])
     .then(function (loaded) {
       return loaded[0].default({ module_or_path: loaded[1] }).then(function () {
         return new Promise(whenLoaded).then(function () {

@@ -1,6 +1,5 @@
 // Entry point of the engine's worker. Each tab passes in a message port: in the `connect` event if the worker is
 // shared, and in a message otherwise.
-import { receiveBlob } from "./files.js";
 import init, { start_worker } from "./web.js";
 
 // Do not await the module here, because events that arrive before their listener is set would be lost.
@@ -8,6 +7,5 @@ const ready = init();
 
 self.onconnect = self.onmessage = async ({ ports: [port] }) => {
   await ready;
-  port.addEventListener("message", receiveBlob);
   start_worker(port);
 };

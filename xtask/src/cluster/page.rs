@@ -14,7 +14,6 @@ use std::thread::{self, JoinHandle};
 use anyhow::{Context, Result, bail};
 
 use crate::cargo::at_lowest_priority;
-use crate::set_up::add_target;
 use crate::steps::output;
 use crate::web::{self, PageProfile};
 
@@ -38,9 +37,9 @@ impl PageBuild {
     /// Starts to build the module in the background.
     ///
     /// # Errors
-    /// When Rust's target for WebAssembly cannot be installed.
+    /// When a tool cannot be installed.
     pub(super) fn start(profile: PageProfile) -> Result<Self> {
-        add_target(web::WASM)?;
+        profile.require_tools()?;
         let placeholder = Arc::new(Placeholder::new(web::files()));
         let progress = Arc::clone(&placeholder);
         let module = thread::spawn(move || compile(at_lowest_priority(&web::build_module(profile)), &progress));

@@ -1,8 +1,10 @@
 //! `bundle WASM ASSETS OUT`: writes the files that a node serves, as a tree that mirrors their URLs.
 //!
 //! The files in [`ENTRY_POINTS`] have fixed URLs. All others go below `/v/HASH`, where the hash covers the whole build, so
-//! browsers may cache them for good. With the feature `compress`, text and WebAssembly get a `.br` and a `.gz` sibling.
-//! The PO files of `client-fltk/po` go to `/v/HASH/po/TAG.po`. They, the scripts and the style sheets lose their comments.
+//! browsers may cache them for good. The PO files of `client-fltk/po` go to `/v/HASH/po/TAG.po`, without their comments.
+//!
+//! With the feature `compress`, esbuild merges the JavaScript modules into one file and the style sheets into another.
+//! Text and WebAssembly then get a `.br` and a `.gz` sibling.
 //!
 //! In text these placeholders are replaced:
 //!
@@ -15,10 +17,10 @@
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::{env, fs};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use i18n::Catalogue;
 use sha2::{Digest as _, Sha256};
 use wasm_bindgen_cli_support::Bindgen;
@@ -26,6 +28,12 @@ use wasm_bindgen_cli_support::Bindgen;
 /// The files with fixed URLs. They refer to the other files and a node may be serving the directory, so they are
 /// written last, in this order.
 const ENTRY_POINTS: [&str; 3] = ["manifest.webmanifest", "index.html", "sw.js"];
+
+/// The module and the style sheet that import all others.
+const IMPORT_ROOTS: [&str; 2] = ["web.js", "styles/index.css"];
+
+/// The scripts that no module imports. Browsers start them by their URLs.
+const LOADERS: [&str; 3] = ["main.js", "sw.js", "worker.js"];
 
 const TEXT_EXTENSIONS: [&str; 6] = [".css", ".html", ".js", ".po", ".svg", ".webmanifest"];
 
@@ -42,6 +50,9 @@ fn main() -> Result<()> {
     read_tree(&generate_bindings(wasm)?, "", &mut files)?;
     read_tree(assets, "", &mut files)?;
     read_catalogues(&assets.join(CATALOGUES), &mut files)?;
+    if cfg!(feature = "compress") {
+        merge_imports(&mut files, &wasm.with_extension("imports"))?;
+    }
 
     let built = build_time(assets)?;
     let mut hasher = DefaultHasher::new();
@@ -91,8 +102,6 @@ fn read_tree(directory: &Path, prefix: &str, files: &mut Files) -> Result<()> {
         let name = format!("{prefix}{}", entry.file_name().display());
         if path.is_dir() {
             read_tree(&path, &format!("{name}/"), files)?;
-        } else if name.ends_with(".js") || name.ends_with(".css") {
-            files.insert(name, without_comment_lines(&fs::read_to_string(path)?).into());
         } else {
             files.insert(name, fs::read(path)?);
         }
@@ -100,25 +109,28 @@ fn read_tree(directory: &Path, prefix: &str, files: &mut Files) -> Result<()> {
     Ok(())
 }
 
-/// Removes the comments that begin a line of a script or a style sheet, which are a fifth of their download.
-///
-/// All line breaks stay, so the line numbers in a browser's error messages are those of the source. Strings are not
-/// recognised: a line inside a template literal must not begin like a comment.
-fn without_comment_lines(source: &str) -> String {
-    let mut code = String::new();
-    let mut is_in_block = false;
-    for line in source.lines() {
-        let start = line.trim_start();
-        if is_in_block || start.starts_with("/*") {
-            let after_block = start.split_once("*/").map(|(_, rest)| rest);
-            is_in_block = after_block.is_none();
-            code.push_str(after_block.unwrap_or_default());
-        } else if !start.starts_with("//") {
-            code.push_str(line);
-        }
-        code.push('\n');
+/// Merges the modules and the style sheets into their [`IMPORT_ROOTS`], because each request delays the start, also if
+/// the service worker answers it. The directory `scratch` is replaced with esbuild's input.
+fn merge_imports(files: &mut Files, scratch: &Path) -> Result<()> {
+    if scratch.exists() {
+        fs::remove_dir_all(scratch)?;
     }
-    code
+    let is_merged = |path: &str| path.ends_with(".css") || (path.ends_with(".js") && !LOADERS.contains(&path));
+    for (path, content) in files.extract_if(.., |path, _| is_merged(path)) {
+        write_if_changed(&scratch.join(path), &content)?;
+    }
+
+    for root in IMPORT_ROOTS {
+        let mut esbuild = Command::new("esbuild");
+        // Names are not minified, so that stack traces stay readable.
+        esbuild.args(["--bundle", "--format=esm", "--minify-whitespace", "--charset=utf8"]);
+        // wasm-bindgen repeats a key for each use of a module, which is harmless.
+        esbuild.arg("--log-override:duplicate-object-key=silent");
+        let output = esbuild.arg(scratch.join(root)).stderr(Stdio::inherit()).output().context("cannot run esbuild")?;
+        ensure!(output.status.success(), "esbuild cannot bundle {root}");
+        files.insert(root.to_owned(), output.stdout);
+    }
+    Ok(())
 }
 
 /// Adds each PO file in `directory`, named after the tag by which the page knows its language.

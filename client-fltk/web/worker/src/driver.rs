@@ -25,7 +25,7 @@ use crate::net::{self, Socket};
 use crate::protocol::{IN_MEMORY, Stop, ToWorker};
 use crate::store::Store;
 use crate::tabs::Tabs;
-use crate::upload::Uploads;
+use crate::upload::{self, Uploads};
 
 /// Name of the profile's database. Browsers keep one for each origin.
 const DATABASE: &str = "samira";
@@ -56,6 +56,7 @@ pub fn start_worker(port: MessagePort) {
         spawn_local(serve(Rc::clone(&inbox)));
         inbox
     };
+    upload::receive_blobs_from(&port);
     INBOX.with(|inbox| inbox.get_or_init(start).push(Input::Attached(port)));
 }
 

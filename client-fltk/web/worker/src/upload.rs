@@ -7,6 +7,7 @@ use client_core::engine::Engine;
 use client_core::files::{Put, PutEnded};
 use js_sys::{Array, Function};
 use wasm_bindgen::prelude::*;
+use web_sys::MessagePort;
 
 use crate::inbox::{Inbox, Input};
 
@@ -17,6 +18,8 @@ extern "C" {
     #[wasm_bindgen(js_name = keepOnly)]
     fn keep_only(keys: &Array);
     fn evict(first: &str, last: &str);
+    #[wasm_bindgen(js_name = receiveBlobsFrom)]
+    pub(crate) fn receive_blobs_from(port: &MessagePort);
 }
 
 pub(crate) struct Uploads {
