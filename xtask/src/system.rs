@@ -122,7 +122,7 @@ pub(crate) const BROWSERS: Needs = Needs {
     ],
 };
 
-/// The bundler that merges the scripts and the style sheets of the browser client.
+/// The program that merges the scripts and the style sheets of the browser client.
 pub(crate) const ESBUILD: Needs =
     Needs { who: "the release build of the browser client needs", parts: &[(Probe::Program("esbuild"), "esbuild")] };
 

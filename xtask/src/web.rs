@@ -38,7 +38,7 @@ const EVERYDAY_TESTS: [&str; 9] =
 /// How the page is built.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum PageProfile {
-    /// Without optimisation, bundling or compression, for loopback.
+    /// Without optimisation, merging or compression, for loopback.
     Quick,
     /// As it is shipped.
     Release,
@@ -106,7 +106,7 @@ fn cargo_bundler(subcommand: &str, profile: PageProfile) -> Command {
     let mut command = cargo_web(subcommand, &target_dir());
     command.args(["--package", "bundle"]);
     if profile == PageProfile::Release {
-        command.arg("--features=compress");
+        command.arg("--features=release");
     }
     command
 }
@@ -189,7 +189,7 @@ pub(crate) fn install_packages() -> Result<()> {
 
 /// Installs what the tests need. One of them chats with the desktop client.
 pub(crate) fn prepare_tests() -> Result<()> {
-    [BROWSERS, DESKTOP, SCREEN].iter().try_for_each(|needs| needs.require())?;
+    [BROWSERS, DESKTOP, ESBUILD, SCREEN].iter().try_for_each(|needs| needs.require())?;
     add_target(WASM)?;
     // Debian 12 has no ntfy.
     try_conda("ntfy");

@@ -45,7 +45,7 @@ function receiveBlob({ data: { key, blob } }) {
   if (key) blob ? inMemory.set(key, blob) : inMemory.delete(key);
 }
 
-/** Runs in the worker, and keeps the blobs that the tab at `port` passes to it. */
+/** Runs in the engine's worker. Stores each blob that a tab sends through `port` in memory. */
 export const receiveBlobsFrom = (port) => port.addEventListener("message", receiveBlob);
 
 /**

@@ -44,6 +44,9 @@ const DEFAULT_BODY = "New message";
 /** Milliseconds for which a phone alternately vibrates and pauses for an alarm. */
 const ALARM_VIBRATION_MS = [600, 200, 600, 200, 600, 200, 600];
 
+/** Results of `readCached` by URL. Each load of the page replaces them, and they are lost when this service worker stops. */
+const preloaded = new Map();
+
 /**
  * Verifies that `response` has the SHA-256 of this build's file at `url`. If so, returns a copy with trusted headers,
  * and otherwise `undefined`.
@@ -119,6 +122,7 @@ async function activate() {
 // Removes this service worker and everything cached. This is needed because Chromium revokes an accepted certificate
 // warning when it loads anything that was cached under a trusted certificate.
 async function uninstall() {
+  preloaded.clear();
   await self.registration.unregister();
   // Reload each file to remove it from the HTTP cache, which works even if the request fails.
   await Promise.allSettled([...FILES.keys()].map((url) => fetch(url, { cache: "reload" })));
@@ -130,21 +134,22 @@ async function readCached(url) {
   return verified(url, await caches.match(url, { cacheName: CACHE }));
 }
 
-/** The promises of `readCached` that the latest load of the page has started, by URL. They go when the browser stops this worker. */
-const preloaded = new Map();
-
-// Reads all code while the browser still parses the page. The page and the engine's worker then share the result, so
-// the WebAssembly module is read and hashed once instead of twice.
+// Starts to read all code from the cache before the page asks for it. The page and the engine's worker share the result, so
+// the WebAssembly module is read and hashed only once.
 function preloadCode() {
   for (const url of [...FILES.keys()].filter(isCode)) preloaded.set(url, readCached(url));
 }
 
 async function respond(event, url) {
-  const reading = preloaded.get(url) ?? readCached(url);
+  const lookup = preloaded.get(url) ?? readCached(url);
+  // This comes second, so that the page itself does not wait behind its code.
   if (url === PAGE) preloadCode();
-  const cached = await reading;
+  const cached = await lookup;
   // The body of a response can be read only once.
   if (cached) return cached.clone();
+
+  // Forget the miss, so that the next request finds the file that is stored below.
+  preloaded.delete(url);
   const response = await fetch(event.request);
   event.waitUntil(store(url, response.clone()));
   return response;

@@ -3,7 +3,7 @@
 //! The files in [`ENTRY_POINTS`] have fixed URLs. All others go below `/v/HASH`, where the hash covers the whole build, so
 //! browsers may cache them for good. The PO files of `client-fltk/po` go to `/v/HASH/po/TAG.po`, without their comments.
 //!
-//! With the feature `compress`, esbuild merges the JavaScript modules into one file and the style sheets into another.
+//! With the feature `release`, esbuild merges the JavaScript modules into one file and the style sheets into another.
 //! Text and WebAssembly then get a `.br` and a `.gz` sibling.
 //!
 //! In text these placeholders are replaced:
@@ -33,7 +33,7 @@ const ENTRY_POINTS: [&str; 3] = ["manifest.webmanifest", "index.html", "sw.js"];
 const IMPORT_ROOTS: [&str; 2] = ["web.js", "styles/index.css"];
 
 /// The scripts that no module imports. Browsers start them by their URLs.
-const LOADERS: [&str; 3] = ["main.js", "sw.js", "worker.js"];
+const STANDALONE_SCRIPTS: [&str; 3] = ["main.js", "sw.js", "worker.js"];
 
 const TEXT_EXTENSIONS: [&str; 6] = [".css", ".html", ".js", ".po", ".svg", ".webmanifest"];
 
@@ -50,7 +50,7 @@ fn main() -> Result<()> {
     read_tree(&generate_bindings(wasm)?, "", &mut files)?;
     read_tree(assets, "", &mut files)?;
     read_catalogues(&assets.join(CATALOGUES), &mut files)?;
-    if cfg!(feature = "compress") {
+    if cfg!(feature = "release") {
         merge_imports(&mut files, &wasm.with_extension("imports"))?;
     }
 
@@ -109,22 +109,23 @@ fn read_tree(directory: &Path, prefix: &str, files: &mut Files) -> Result<()> {
     Ok(())
 }
 
-/// Merges the modules and the style sheets into their [`IMPORT_ROOTS`], because each request delays the start, also if
-/// the service worker answers it. The directory `scratch` is replaced with esbuild's input.
+/// Merges the modules and the style sheets into their [`IMPORT_ROOTS`], because each request delays the start, even if
+/// the service worker answers it. The directory `scratch` is emptied, and then holds the input of esbuild.
 fn merge_imports(files: &mut Files, scratch: &Path) -> Result<()> {
     if scratch.exists() {
         fs::remove_dir_all(scratch)?;
     }
-    let is_merged = |path: &str| path.ends_with(".css") || (path.ends_with(".js") && !LOADERS.contains(&path));
+    let is_merged =
+        |path: &str| path.ends_with(".css") || (path.ends_with(".js") && !STANDALONE_SCRIPTS.contains(&path));
     for (path, content) in files.extract_if(.., |path, _| is_merged(path)) {
         write_if_changed(&scratch.join(path), &content)?;
     }
 
     for root in IMPORT_ROOTS {
         let mut esbuild = Command::new("esbuild");
-        // Names are not minified, so that stack traces stay readable.
+        // Names are not minified, so that stack traces still name the functions.
         esbuild.args(["--bundle", "--format=esm", "--minify-whitespace", "--charset=utf8"]);
-        // wasm-bindgen repeats a key for each use of a module, which is harmless.
+        // The import object of wasm-bindgen names some modules several times, which is harmless.
         esbuild.arg("--log-override:duplicate-object-key=silent");
         let output = esbuild.arg(scratch.join(root)).stderr(Stdio::inherit()).output().context("cannot run esbuild")?;
         ensure!(output.status.success(), "esbuild cannot bundle {root}");
@@ -201,7 +202,7 @@ fn write_with_siblings(out: &Path, path: &str, content: &[u8]) -> Result<usize> 
     Ok(siblings.iter().flatten().map(Vec::len).fold(content.len(), usize::min))
 }
 
-#[cfg(feature = "compress")]
+#[cfg(feature = "release")]
 fn brotli(mut content: &[u8]) -> Option<Vec<u8>> {
     let best = brotli::enc::BrotliEncoderParams { quality: 11, size_hint: content.len(), ..Default::default() };
     let mut compressed = Vec::new();
@@ -209,12 +210,12 @@ fn brotli(mut content: &[u8]) -> Option<Vec<u8>> {
     Some(compressed)
 }
 
-#[cfg(not(feature = "compress"))]
+#[cfg(not(feature = "release"))]
 fn brotli(_: &[u8]) -> Option<Vec<u8>> {
     None
 }
 
-#[cfg(feature = "compress")]
+#[cfg(feature = "release")]
 fn gzip(content: &[u8]) -> Option<Vec<u8>> {
     let mut compressor = libdeflater::Compressor::new(libdeflater::CompressionLvl::best());
     let mut compressed = vec![0; compressor.gzip_compress_bound(content.len())];
@@ -223,7 +224,7 @@ fn gzip(content: &[u8]) -> Option<Vec<u8>> {
     Some(compressed)
 }
 
-#[cfg(not(feature = "compress"))]
+#[cfg(not(feature = "release"))]
 fn gzip(_: &[u8]) -> Option<Vec<u8>> {
     None
 }
