@@ -21,7 +21,7 @@ use node::operator::confirm;
 use node::os::signals::Signals;
 use node::run::{RunError, run_until};
 use node_base::fairness::rate::Rate;
-use node_consensus::cluster::identity::IdentityError;
+use node_consensus::cluster::identity::{IDENTITY, IdentityError};
 use node_storage::fault::{Cause, Fault};
 use rig::admin::{self, Status};
 use sim_os::{DiskHealth, DiskImage, Machine, Process};
@@ -236,9 +236,17 @@ impl Server {
         self.state().joined_late = true;
     }
 
+    /// Rolls the disk back to an earlier image of it.
     pub(crate) fn restore(&self, image: DiskImage) {
         self.machine.replace_disk(image);
         self.state().has_old_disk = true;
+
+        // An image from before the join is as good as an empty disk, and the cluster secret admits it as a new node.
+        let identity = Path::new(DATA_DIR).join(IDENTITY);
+        let has_identity = self.machine.with_bytes(&identity, |_| ()).is_some();
+        if !has_identity && HAVE_SECRET.load(Relaxed) {
+            self.mark_late_join();
+        }
     }
 
     /// Removes this server from the cluster, however many attempts that takes.
