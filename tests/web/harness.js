@@ -71,7 +71,9 @@ export async function send(page, text) {
 export async function accessibilityViolations(page) {
   // Unlike a script element, `evaluate` is exempt from the page's CSP.
   await page.evaluate(createRequire(import.meta.url)("axe-core").source);
-  const { violations } = await page.evaluate(() => globalThis.axe.run({ resultTypes: ["violations"] }));
+  // By default axe-core also preloads imported style sheets as inline styles, which the CSP forbids. Only an experimental rule reads them.
+  const options = { resultTypes: ["violations"], preload: { assets: ["media"] } };
+  const { violations } = await page.evaluate((options) => globalThis.axe.run(options), options);
   return violations
     .filter(({ impact }) => impact === "serious" || impact === "critical")
     .flatMap(({ id, nodes }) => nodes.map(({ target, failureSummary }) => `${id} at ${target}: ${failureSummary}`));
