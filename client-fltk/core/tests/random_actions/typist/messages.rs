@@ -19,14 +19,18 @@ impl Typist {
         self.type_text(&mut self.aim_at(FieldId::Search), username)?;
         let is_listed = self.find(Area::Sidebar, |item| item.kind == Kind::Entry && item.detail == username).is_ok();
         self.act(Action::Enter)?;
+        // A room can have the same name as the person, and may then open although both are listed.
+        let same_name = self.world.driver.cluster.parties_called(username);
         match self.world.open_party() {
-            Some(guess) if guess != party && !is_listed => self.write_past(guess, party),
+            Some(guess) if guess != party && (!is_listed || same_name.contains(&guess)) => {
+                self.write_past(guess, party)
+            }
             _ => self.write_blindly(Addressee::Party(party)),
         }
     }
 
-    /// Types a message for somebody whom the list did not have yet, so that Enter has opened a `guess`. The keys may wait
-    /// in that composer, but the message must not reach the guess.
+    /// Types a message for somebody who was not listed yet or whose name is ambiguous, so that Enter has opened a `guess`.
+    /// The keys may wait in that composer, but the message must not reach the guess.
     fn write_past(&mut self, guess: Party, meant: Party) -> Outcome {
         self.layout().mode.ok_or(Abandoned)?;
         let mut aim = self.aim_at_composer(Addressee::Party(guess));
