@@ -189,8 +189,8 @@ pub(crate) fn install_packages() -> Result<()> {
 
 /// Installs what the tests need. One of them chats with the desktop client.
 pub(crate) fn prepare_tests() -> Result<()> {
-    [BROWSERS, DESKTOP, ESBUILD, SCREEN].iter().try_for_each(|needs| needs.require())?;
-    add_target(WASM)?;
+    [BROWSERS, DESKTOP, SCREEN].iter().try_for_each(|needs| needs.require())?;
+    PageProfile::Release.require_tools()?;
     // Debian 12 has no ntfy.
     try_conda("ntfy");
     install_packages()

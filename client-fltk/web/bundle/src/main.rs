@@ -83,9 +83,7 @@ fn generate_bindings(wasm: &Path) -> Result<PathBuf> {
     let modified = |path: &Path| fs::metadata(path)?.modified();
     let newest_input = modified(wasm).context("the module is not built")?.max(modified(&env::current_exe()?)?);
     if !modified(&stamp).is_ok_and(|generated| generated > newest_input) {
-        if out.exists() {
-            fs::remove_dir_all(&out)?;
-        }
+        remove_if_exists(&out)?;
         let mut bindgen = Bindgen::new();
         bindgen.input_path(wasm).remove_name_section(true).web(true)?.typescript(false).omit_default_module_path(false);
         bindgen.generate(&out)?;
@@ -112,9 +110,7 @@ fn read_tree(directory: &Path, prefix: &str, files: &mut Files) -> Result<()> {
 /// Merges the modules and the style sheets into their [`IMPORT_ROOTS`], because each request delays the start, even if
 /// the service worker answers it. The directory `scratch` is emptied, and then holds the input of esbuild.
 fn merge_imports(files: &mut Files, scratch: &Path) -> Result<()> {
-    if scratch.exists() {
-        fs::remove_dir_all(scratch)?;
-    }
+    remove_if_exists(scratch)?;
     let is_merged =
         |path: &str| path.ends_with(".css") || (path.ends_with(".js") && !STANDALONE_SCRIPTS.contains(&path));
     for (path, content) in files.extract_if(.., |path, _| is_merged(path)) {
@@ -239,4 +235,11 @@ fn write_if_changed(path: &Path, content: &[u8]) -> Result<()> {
     let temporary = path.with_added_extension("new");
     fs::write(&temporary, content)?;
     Ok(fs::rename(temporary, path)?)
+}
+
+fn remove_if_exists(directory: &Path) -> Result<()> {
+    if directory.exists() {
+        fs::remove_dir_all(directory)?;
+    }
+    Ok(())
 }
