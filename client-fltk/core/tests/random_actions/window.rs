@@ -408,6 +408,11 @@ impl Window {
         }
     }
 
+    /// Whether the window knows that the user has blocked this account.
+    pub(crate) fn is_blocked(&self, user: u64) -> bool {
+        self.app.model.is_blocked(user)
+    }
+
     /// Whom the header of a conversation names.
     fn recipient_of(&self, id: u64) -> Recipient {
         let model = &self.app.model;

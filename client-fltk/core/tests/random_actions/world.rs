@@ -1,7 +1,7 @@
 //! Connects the window to the driver, decides when things happen, and shows everything to the observers.
 
 use client_core::command::{Command, Event, Ticket};
-use client_core::model::{Delta, Write};
+use client_core::model::{Delta, Person, Write};
 use fastrand::Rng;
 use wire::v2::Request;
 
@@ -117,6 +117,16 @@ impl World {
             Recipient::Room(id) => Some(Party::Room(*id)),
             Recipient::Person(username) => self.driver.cluster.user_named(username).map(Party::User),
         }
+    }
+
+    /// Whom a reader takes a row with this label for. A blocked person is listed by their user name.
+    pub(crate) fn parties_called(&self, label: &str) -> Vec<Party> {
+        let cluster = &self.driver.cluster;
+        let is_called = |person: &&Person| {
+            label.starts_with(&person.nickname) || (label == person.username && self.window.is_blocked(person.user))
+        };
+        let people = cluster.people.values().filter(is_called).map(|person| Party::User(person.user));
+        people.chain(cluster.rooms_named(label)).collect()
     }
 
     /// Adds a line to the trace.
@@ -364,7 +374,7 @@ impl World {
         if let Some(party) = self.open_party() {
             self.intents.notice_returned(party, self.window.layout());
         }
-        for violation in self.lists.check(&self.window) {
+        for violation in self.lists.check(&self.window, &self.driver.cluster) {
             self.record(Err(violation));
         }
     }

@@ -197,12 +197,9 @@ impl Cluster {
         }
     }
 
-    /// Whom a reader takes a row with this label for. A blocked person is listed by their user name.
-    pub(crate) fn parties_called(&self, label: &str) -> Vec<Party> {
-        let is_called = |person: &&Person| label.starts_with(&person.nickname) || label == person.username;
-        let people = self.people.values().filter(is_called);
-        let rooms = self.room_names.iter().filter(|(_, name)| label == name);
-        people.map(|person| Party::User(person.user)).chain(rooms.map(|&(id, _)| Party::Room(id))).collect()
+    /// The rooms that have this name, or had it.
+    pub(crate) fn rooms_named(&self, name: &str) -> impl Iterator<Item = Party> {
+        self.room_names.iter().filter(move |(_, given)| given == name).map(|&(id, _)| Party::Room(id))
     }
 
     /// Whether the user has created this room during the test.

@@ -11,6 +11,7 @@ use wire::search::Query;
 use wire::v2::Request;
 
 use super::{Invariant, Violation};
+use crate::cluster::Cluster;
 use crate::screen::{Area, Content, FieldId, Item, Kind, Layout};
 use crate::window::Window;
 
@@ -111,27 +112,28 @@ impl Lists {
         }
     }
 
-    pub(crate) fn check(&mut self, window: &Window) -> Vec<Violation> {
+    pub(crate) fn check(&mut self, window: &Window, cluster: &Cluster) -> Vec<Violation> {
         let layout = window.layout();
+        let is_blocked = |username: &str| cluster.user_named(username).is_some_and(|user| window.is_blocked(user));
         let mut results = Vec::new();
         let search = layout.text(FieldId::Search).unwrap_or_default();
         // Without a search, the rows of the sidebar are costly and have nothing to match.
         if !search.is_empty() || !self.has_synced || self.reads.iter().any(|read| read.name == "users") {
             let items = window.items(Area::Sidebar);
-            results.extend([check_matches(&items, search), self.check_claims(&items, search)]);
+            results.extend([check_matches(&items, search, is_blocked), self.check_claims(&items, search)]);
         }
         if layout.place.panel.is_some() {
             let items = window.items(Area::Panel);
             let filter = layout.field(FieldId::Panel(0)).filter(|field| field.content == Content::Filter);
             let typed = filter.map_or("", |field| &field.text);
-            results.extend([check_matches(&items, typed), self.check_claims(&items, typed)]);
+            results.extend([check_matches(&items, typed, is_blocked), self.check_claims(&items, typed)]);
         }
         if layout.place.has_settings {
             let items = window.items(Area::Settings);
             results.extend([self.check_devices(&items), self.check_claims(&items, "")]);
         }
         if let Some(typed) = mention_being_typed(layout) {
-            results.push(check_matches(&window.items(Area::Completion), typed));
+            results.push(check_matches(&window.items(Area::Completion), typed, is_blocked));
         }
         results.into_iter().filter_map(Result::err).collect()
     }
@@ -174,7 +176,8 @@ impl Lists {
     }
 }
 
-fn check_matches(items: &[Item], typed: &str) -> Result<(), Violation> {
+/// Checks that every entry matches what is typed. `is_blocked` takes a user name.
+fn check_matches(items: &[Item], typed: &str, is_blocked: impl Fn(&str) -> bool) -> Result<(), Violation> {
     let typed = typed.trim().trim_start_matches('@');
     if typed.is_empty() {
         return Ok(());
@@ -182,8 +185,7 @@ fn check_matches(items: &[Item], typed: &str) -> Result<(), Violation> {
     let pattern = Pattern::parse(typed);
     let matches = |text: &str| pattern.matches(text) || Query::parse(typed).matches(text);
     // A blocked person is listed by their user name alone, but can still be found by the display name that is hidden.
-    let hides_name = |item: &Item| item.detail.trim_start_matches('@') == item.label;
-    let is_wrong = |item: &&Item| !hides_name(item) && !matches(&item.label) && !matches(&item.detail);
+    let is_wrong = |item: &&Item| !is_blocked(&item.label) && !matches(&item.label) && !matches(&item.detail);
     match items.iter().filter(|item| item.kind == Kind::Entry).find(is_wrong) {
         Some(item) => Invariant::Matches.violated(format!("{typed:?} is typed, and the list offers {item:?}")),
         None => Ok(()),

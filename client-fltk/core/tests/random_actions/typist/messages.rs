@@ -20,7 +20,7 @@ impl Typist {
         let is_listed = self.find(Area::Sidebar, |item| item.kind == Kind::Entry && item.detail == username).is_ok();
         self.act(Action::Enter)?;
         // A room can have the same name as the person, and may then open although both are listed.
-        let same_name = self.world.driver.cluster.parties_called(username);
+        let same_name: Vec<_> = self.world.driver.cluster.rooms_named(username).collect();
         match self.world.open_party() {
             Some(guess) if guess != party && (!is_listed || same_name.contains(&guess)) => {
                 self.write_past(guess, party)
@@ -244,9 +244,8 @@ impl Typist {
 
     fn reopen(&mut self, party: Party) -> Outcome {
         let items = self.world.window.items(Area::Sidebar);
-        let cluster = &self.world.driver.cluster;
         let index =
-            items.iter().position(|item| item.kind == Kind::Entry && cluster.parties_called(&item.label) == [party]);
+            items.iter().position(|item| item.kind == Kind::Entry && self.world.parties_called(&item.label) == [party]);
         self.act(Action::Click(Area::Sidebar, index.ok_or(Abandoned)?))?;
         if self.world.open_party() == Some(party) { Ok(()) } else { Err(Abandoned) }
     }

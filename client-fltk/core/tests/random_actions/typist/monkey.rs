@@ -192,10 +192,9 @@ impl Typist {
 
     /// Notes that the user has chosen a row, for whatever the panel does with it.
     fn name_item(&mut self, item: &Item) {
-        let cluster = &self.world.driver.cluster;
-        let mut parties = cluster.parties_called(&item.label);
+        let mut parties = self.world.parties_called(&item.label);
         if item.label == strings::NOTES_TO_SELF.tr() {
-            parties.push(Party::User(cluster.me()));
+            parties.push(Party::User(self.world.driver.cluster.me()));
         }
         parties.into_iter().for_each(|party| self.name_for_anything(party));
     }

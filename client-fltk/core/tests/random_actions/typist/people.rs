@@ -54,7 +54,7 @@ impl Typist {
         self.click(Area::Header, strings::MEMBERS.tr())?;
         self.settle()?;
         let (index, member) = self.find(Area::Panel, |item| item.kind == Kind::Entry)?;
-        for party in self.world.driver.cluster.parties_called(&member.label) {
+        for party in self.world.parties_called(&member.label) {
             self.world.intents.name(Deed::ChangeRole(room), party);
         }
         self.act(Action::Click(Area::Panel, index))?;
