@@ -5,10 +5,12 @@
 
 use std::fs::File;
 use std::io::{self, Read, Write as _};
+use std::iter;
 
 use aead_stream::{NewStream as _, StreamBE32, StreamPrimitive as _};
 use chacha20poly1305::XChaCha20Poly1305;
 use node_base::env::Entropy;
+use node_consensus::cluster::passphrase;
 use sha2::{Digest as _, Sha256};
 use zeroize::Zeroizing;
 
@@ -24,6 +26,13 @@ const FSYNC_CHUNKS: u32 = 16;
 /// Bytes of the random part of the nonce. XChaCha20 has a nonce of 24 bytes, of which STREAM uses 4 for the chunk
 /// counter and 1 to mark the last chunk.
 const NONCE_BYTES: usize = 19;
+
+/// The passphrases to try when a backup is opened with `typed`: first that text, and then its
+/// [normal form](passphrase::normalize) if that differs.
+pub(super) fn spellings(typed: &str) -> impl Iterator<Item = Zeroizing<String>> {
+    let normalized = passphrase::normalize(typed).map(Zeroizing::new).filter(|normalized| normalized.as_str() != typed);
+    iter::once(Zeroizing::new(typed.to_owned())).chain(normalized)
+}
 
 /// The key for the backups of one cluster under one passphrase.
 pub(super) struct Key(Zeroizing<[u8; 32]>);

@@ -19,7 +19,7 @@ use node_storage::no_follow;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-use super::encryption::Key;
+use super::encryption::{Key, spellings};
 use super::{BackupError, destination};
 use crate::os::progress::ProgressBar;
 
@@ -181,8 +181,9 @@ pub fn import(disk: &DataDisk, from: &Path, passphrase: Option<&str>) -> Result<
         return Err(BackupError::unusable(link, "it is a symbolic link. Name the directory with the files itself"));
     }
     let cluster_id = export::identity(data)?.cluster_id;
-    let key = passphrase.map(|passphrase| Key::derive(passphrase, &cluster_id));
-    let contents = copy_missing(&listed, (inner.as_deref().unwrap_or(from), key.as_ref()), &directory, disk);
+    let passphrases = passphrase.into_iter().flat_map(spellings);
+    let keys: Vec<Key> = passphrases.map(|passphrase| Key::derive(&passphrase, &cluster_id)).collect();
+    let contents = copy_missing(&listed, (inner.as_deref().unwrap_or(from), &keys), &directory, disk);
     chown_to_owner_of(data, &directory)?;
     contents
 }
@@ -213,9 +214,10 @@ pub(crate) fn import_from(disk: &DataDisk, mut source: impl FileSource) -> Resul
 }
 
 /// Copies each file that `from` has under its id, as nodes and backups do, or under its SHA-256, as exports do.
+/// A file may be encrypted with any of the `keys`.
 pub(super) fn copy_missing(
     listed: &[File],
-    (from, key): (&Path, Option<&Key>),
+    (from, keys): (&Path, &[Key]),
     to: &Directory,
     disk: &DataDisk,
 ) -> Result<Contents, BackupError> {
@@ -223,7 +225,7 @@ pub(super) fn copy_missing(
     let mut contents = Contents::default();
     for file in listed {
         disk.check_temporary(file.size - writer.progress(file))?;
-        if let Some(key) = key {
+        for key in keys {
             let mut written = Ok(0);
             decrypt(key, file, from, |chunk| {
                 if let Ok(offset) = written {

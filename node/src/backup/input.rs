@@ -12,7 +12,7 @@ use zeroize::Zeroizing;
 
 use super::archive::{self, Envelope, Manifest};
 use super::destination::{Temporary, remove_leftovers};
-use super::encryption::Key;
+use super::encryption::{Key, spellings};
 use super::{BackupError, CHANGED, weak_passphrase};
 
 /// A backup that is open for reading. A piped or encrypted backup is first copied to a temporary file, because SQLite
@@ -58,8 +58,8 @@ impl Input {
 
         let mut files_key = None;
         if let Some(envelope) = &manifest.envelope {
-            let phrase = passphrase.map_or_else(ask_for_passphrase, Ok)?;
-            let key = Key::derive(&phrase, &manifest.cluster_id);
+            let typed = passphrase.map_or_else(ask_for_passphrase, Ok)?;
+            let (phrase, key) = find_key(&typed, &manifest, envelope)?;
             let decrypted = decrypt(&path, &manifest, envelope, &key)?;
             path.clone_from(&decrypted.path);
             temporary = Some(decrypted);
@@ -104,11 +104,22 @@ fn ask_for_passphrase() -> Result<Zeroizing<String>, BackupError> {
     ))
 }
 
+/// The spelling of the `typed` passphrase with which the backup was encrypted, and its key.
+fn find_key(typed: &str, manifest: &Manifest, envelope: &Envelope) -> Result<(Zeroizing<String>, Key), BackupError> {
+    for passphrase in spellings(typed) {
+        let key = Key::derive(&passphrase, &manifest.cluster_id);
+        if key.id() == envelope.key {
+            return Ok((passphrase, key));
+        }
+    }
+    Err(BackupError::Passphrase(
+        "the passphrase does not open this backup, or its cluster id was changed. Check it for typing errors: if `setup` \
+         has printed it, it has six groups of four characters",
+    ))
+}
+
 /// Decrypts the backup `file` into a temporary file, and checks that the manifest inside matches the unencrypted `manifest`.
 fn decrypt(file: &Path, manifest: &Manifest, envelope: &Envelope, key: &Key) -> Result<Temporary, BackupError> {
-    if key.id() != envelope.key {
-        return Err(BackupError::Passphrase("the passphrase does not open this backup, or its cluster id was changed"));
-    }
     // The checksum is verified first, so that a damaged backup is not reported as a problem with the temporary file.
     archive::verify(file)?;
     let mut stream = File::open(file).map_err(BackupError::file(file))?.take(envelope.stream_bytes);

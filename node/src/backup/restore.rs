@@ -138,7 +138,7 @@ pub fn restore<E: std::error::Error + Send + Sync + 'static>(
         check_count(
             &from,
             &manifest,
-            files::copy_missing(&listed, (from.path(), files_key.as_ref()), &attachments, &disk)?.files,
+            files::copy_missing(&listed, (from.path(), files_key.as_slice()), &attachments, &disk)?.files,
         )?;
     }
     // Without `node.json` beside it nothing starts with this state.

@@ -399,6 +399,37 @@ fn backup_with_a_passphrase_is_encrypted_and_authenticated_as_a_whole() {
 }
 
 #[test]
+fn generated_passphrase_opens_a_backup_however_it_was_copied() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    send(node, &Upload::random(1, 1000));
+    let out = cluster.profile("out");
+    fs::create_dir_all(&out).unwrap();
+    let backup = out.join("lab.backup").display().to_string();
+    let secret = cluster.profile("secret").display().to_string();
+    let with = |passphrase: &str, words: &[&str]| {
+        fs::write(&secret, passphrase).unwrap();
+        json_answer(&node.cli(&[words, &["--json", "--passphrase-file", &secret]].concat()))
+    };
+    let generated = "021g-2v43-3556-6dx0-kkj5-6c01";
+    let copied = "  O2lG 2V43 3556 6DXO KKJ5 6COI ";
+
+    with(generated, &["backup", &backup]).unwrap();
+    with(copied, &["restore", &backup, "--check"]).unwrap();
+    let refused = with("021g-2v43-3556-6dx0-kkj5-6c02", &["restore", &backup, "--check"]).unwrap_err();
+    assert!(refused.contains("does not open"), "{refused}");
+    fs::remove_dir_all(node.dir.join("files")).unwrap();
+    let files = files_of_backup_in(&out).display().to_string();
+    assert_eq!(with(copied, &["files", "import", &files]).unwrap()["files"], 1);
+
+    // A passphrase that the operator has chosen is used as it is, even if it resembles a generated one.
+    let other = out.join("other.backup").display().to_string();
+    with(copied, &["backup", &other, "--without-files"]).unwrap();
+    with(copied, &["restore", &other, "--check", "--without-files"]).unwrap();
+    with(generated, &["restore", &other, "--check", "--without-files"]).unwrap_err();
+}
+
+#[test]
 fn backup_and_export_hold_the_files() {
     let (cluster, upload) = (Cluster::start(1), Upload::random(1, 100_000));
     let (node, out) = (&cluster.nodes[0], cluster.profile("out"));

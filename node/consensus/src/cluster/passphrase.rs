@@ -16,6 +16,9 @@ pub const FILE: &str = "recovery-passphrase";
 /// The characters of a generated passphrase. This is Crockford's base32, which omits the letters that look like digits.
 const ALPHABET: &[u8; 32] = b"0123456789abcdefghjkmnpqrstvwxyz";
 
+/// Characters of a generated passphrase, without its dashes. Each has five bits.
+const CHARACTERS: usize = 24;
+
 /// The file with the passphrase in the data directory `data`, if there is one.
 pub fn file(data: &Path) -> Option<PathBuf> {
     Some(data.join(FILE)).filter(|path| path.exists())
@@ -26,8 +29,28 @@ pub fn file(data: &Path) -> Option<PathBuf> {
 /// # Errors
 /// The random source failed.
 pub fn generate(entropy: Entropy) -> Result<String, getrandom::Error> {
-    let characters = entropy.bytes::<24>()?.map(|byte| char::from(ALPHABET[usize::from(byte % 32)]));
-    Ok(Vec::from_iter(characters.chunks(4).map(String::from_iter)).join("-"))
+    let characters = entropy.bytes::<CHARACTERS>()?.map(|byte| char::from(ALPHABET[usize::from(byte % 32)]));
+    Ok(in_groups(&characters))
+}
+
+/// Normalizes a generated passphrase that was copied by hand. Returns `None` if `typed` cannot be one.
+///
+/// Case, dashes and spaces are ignored, and the letters O, I and L stand for the digits that they resemble, as in
+/// Crockford's base32.
+pub fn normalize(typed: &str) -> Option<String> {
+    let decode = |character: char| match character.to_ascii_lowercase() {
+        'o' => Some('0'),
+        'i' | 'l' => Some('1'),
+        other => ALPHABET.iter().map(|&byte| char::from(byte)).find(|&valid| valid == other),
+    };
+    let is_separator = |character: char| character == '-' || character.is_whitespace();
+    let characters: Vec<char> =
+        typed.chars().filter(|&character| !is_separator(character)).map(decode).collect::<Option<_>>()?;
+    (characters.len() == CHARACTERS).then(|| in_groups(&characters))
+}
+
+fn in_groups(characters: &[char]) -> String {
+    Vec::from_iter(characters.chunks(4).map(String::from_iter)).join("-")
 }
 
 impl DataDir {
