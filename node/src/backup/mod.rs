@@ -166,7 +166,10 @@ pub enum BackupError {
     #[error(transparent)]
     Copying(CatchUpError),
     /// The target directory is in use.
-    #[error("{path} is not empty (it has {entry:?}): nothing was changed. Choose an empty directory with --data-dir")]
+    #[error(
+        "{path} is not empty (it has {entry:?}): nothing was changed. Rename that directory, after stopping any server \
+         that uses it, or choose an empty one with --data-dir"
+    )]
     NotEmpty {
         /// Name of one thing that is in the way.
         entry: String,
