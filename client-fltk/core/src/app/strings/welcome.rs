@@ -105,6 +105,8 @@ pub const PASSPHRASE_INSTRUCTION: Text =
     text!("1. Find it. It was shown once when the first server was set up, and each server keeps it in this file:");
 pub const PASSPHRASE_FILE: &str = "/var/lib/samira/recovery-passphrase";
 pub const PASSPHRASE_FILE_LABEL: Text = text!("File");
+pub const PASSPHRASE_MISSING: Text =
+    text!("If there is no such file, your servers may make no backups at all. The Servers page shows whether they do.");
 pub const PASSPHRASE_STORAGE: Text = text!("2. Put it in a password manager, or on paper in a safe.");
 pub const PASSPHRASE_WARNING: Text =
     text!("Keep it away from the backups. Anybody who has both can read all messages.");

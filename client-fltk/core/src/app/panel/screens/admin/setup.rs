@@ -108,6 +108,7 @@ impl Page for Passphrase {
         Content::rows(vec![
             Row::statement(strings::PASSPHRASE_INSTRUCTION.tr()),
             Row::quote(strings::PASSPHRASE_FILE, strings::PASSPHRASE_FILE_LABEL.tr()),
+            Row::text(strings::PASSPHRASE_MISSING.tr()),
             Row::statement(strings::PASSPHRASE_STORAGE.tr()),
             Row::warning(strings::PASSPHRASE_WARNING.tr()),
             // This button comes first and so has focus. Otherwise holding Enter on the checklist would tick the step.
