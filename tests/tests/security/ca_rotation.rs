@@ -228,7 +228,7 @@ fn node_and_client_offline_for_a_whole_ca_rotation_recover() {
     ann.resume();
     wait_until("the client to say what it needs", || {
         ann.turn();
-        ann.model.link.outage.as_ref().is_some_and(|outage| outage.why.contains("`node status`"))
+        ann.model.link.outage.as_ref().is_some_and(|outage| outage.why.contains("`samira-node status`"))
     });
     ann.cut();
     let mut ann = Device::start(&cluster.profile("ann"), link(&cluster.nodes[2]));

@@ -60,7 +60,7 @@ const NO_WELCOME: &str = "no welcome from the node: is this a Samira server?";
 
 /// Error for a client link that predates a CA rotation.
 const OLD_LINK: &str = "the link and the server's certificate both predate a CA rotation. If the servers were \
-                        restored from an old backup, run `node ca rotate` there to get a working link";
+                        restored from an old backup, run `samira-node ca rotate` there to get a working link";
 
 /// Refusal of a link that leads to another cluster than the profile's.
 const OTHER_CLUSTER: &str = "this profile belongs to another cluster than that link: choose another with --profile";

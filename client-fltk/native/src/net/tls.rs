@@ -78,7 +78,7 @@ pub fn explain(error: &rustls::Error) -> Option<&'static str> {
     match error {
         rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadEncoding) => Some(
             "this server does not belong to the cluster the client link is for, or the cluster's CA has been rotated: check the \
-             address, or get the link that `node status` shows now and give it with --connect",
+             address, or get the link that `samira-node status` shows now and give it with --connect",
         ),
         rustls::Error::InvalidCertificate(CertificateError::NotValidForName) => Some(
             "this server's cluster id differs from the stored one: if the cluster was recovered or bootstrapped again, use another profile",
