@@ -238,6 +238,12 @@ test("a long conversation on a phone", async (t) => {
     await message(page, "news").getByText("news").tap();
     await menuItem(page, "Reply").waitFor();
   });
+
+  await t.test("after a reload, the list has focus without a frame", async () => {
+    await page.reload();
+    await page.locator(".log:focus-visible").waitFor();
+    assert.equal(await page.getByRole("log").evaluate((log) => getComputedStyle(log).outlineStyle), "none");
+  });
 });
 
 test("conversations in a small window", async (t) => {
