@@ -80,11 +80,15 @@ test("a cluster of the previous release is upgraded under writes", async (t) => 
     await admin.run("alarm", "set", "lab", "roll-call");
     await admin.run("alarm", "raise", "lab", "Fire", "--drill");
     await message(users.page, "[Drill] Fire").waitFor();
-    await admin.run("alarm", "end");
+    await users.cleo.run("history", "room:lab");
   });
 
-  await step(t, "each client is upgraded, and stays logged in", async () => {
+  await step(t, "each client is upgraded, stays logged in, and learns of the alarm that the old one has ignored", async () => {
     await users.upgrade(t);
+    await users.page.getByRole("region", { name: "Alarms", exact: true }).getByRole("alert").getByText("Fire").waitFor();
+    users.cleo.release = CURRENT;
+    assert.match(await users.cleo.run("alarm", "status"), /Fire/);
+    await admin.run("alarm", "end");
     await users.chat("with new clients");
   });
 
@@ -112,10 +116,11 @@ class Users {
     await signUp(users.page, "ann");
     await installed(users.page);
     users.dora = await ChatUser.signUp(t, link, "dora");
+    users.cleo = await ChatUser.signUp(t, link, "cleo");
     const token = (await admin.run("admin", "bot", "add", "pinger")).trim();
     const sensor = await ChatUser.signUp(t, link, "sensor");
     const scribe = await ChatUser.signUp(t, link, "scribe");
-    await admin.run("room", "create", "lab", "ann", "dora", "pinger");
+    await admin.run("room", "create", "lab", "ann", "cleo", "dora", "pinger");
     await openConversation(users.page, "lab");
 
     users.desktop = await users.#openDesktop(t, PREVIOUS);

@@ -30,6 +30,7 @@ pub(crate) fn run(
     let connected = || {
         let mut client = open(false)?;
         client.connect()?;
+        client.wait_for_room_settings()?;
         Ok::<_, CliError>(client)
     };
     match command {
@@ -131,6 +132,7 @@ fn end(client: &mut Client, room: Option<&str>, number: Option<u64>, out: &mut O
 
 fn status(client: &mut Client, room: Option<&str>, out: &mut Output) -> Result<(), CliError> {
     client.connect_or_use_local()?;
+    client.wait_for_room_settings()?;
     let alarms = match room {
         Some(room) => {
             let (id, _) = room::joined_room(client, room)?;

@@ -35,6 +35,7 @@ pub(crate) fn run(command: RoomCommand, mut client: Client, out: &mut Output) ->
         RoomCommand::List { pattern: None, public: false } | RoomCommand::Show(_) => client.connect_or_use_local()?,
         _ => client.connect()?,
     }
+    client.wait_for_room_settings()?;
     match command {
         RoomCommand::Create { name, users, settings } => create(client, &name, &users, settings, out),
         RoomCommand::List { pattern: None, public: false } => list_own(client, out),

@@ -192,7 +192,7 @@ fn wanted(found: &Conversation, model: &Model, view: Option<u64>) -> Vec<Fetch> 
         return fetches;
     };
 
-    if room.outdated {
+    if room.outdated || room.needs_settings_refetch() {
         fetches.push(Fetch::Summary { conversation, revised: found.revisions.latest, read: found.read_by(me) });
     }
 

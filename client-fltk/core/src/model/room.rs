@@ -13,6 +13,14 @@ use wire::v2::room::Role;
 
 use super::{Conversation, Message, Model, Summary, is_orphaned};
 
+/// Version of the [`RoomSettings`] in a profile. Raise it when they get a new field.
+///
+/// A release stores only the fields that it knows, and a sync does not repeat an unchanged room. So after an upgrade,
+/// the engine has to fetch the settings of each room again.
+///
+/// Version 0 is that of release 0.1.0, which has no alarms.
+const SETTINGS_VERSION: u32 = 1;
+
 /// The part of a conversation that only rooms have.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Room {
@@ -22,13 +30,27 @@ pub struct Room {
     pub role: Role,
     /// Whether the unread count or the preview may be wrong until the summary is fetched again.
     pub outdated: bool,
+    /// The [`SETTINGS_VERSION`] of the release that has received the settings.
+    #[serde(default)]
+    settings_version: u32,
 }
 
 impl Room {
     /// Creates a room whose summary is current.
     #[must_use]
     pub fn new(settings: RoomSettings, role: Role) -> Self {
-        Self { settings, role, outdated: false }
+        Self { settings, role, outdated: false, settings_version: SETTINGS_VERSION }
+    }
+
+    /// Whether the user is a member, and the settings lack fields because an older release has stored them.
+    #[must_use]
+    pub fn needs_settings_refetch(&self) -> bool {
+        self.role.is_member() && self.settings_version < SETTINGS_VERSION
+    }
+
+    fn set_settings(&mut self, settings: &RoomSettings) {
+        self.settings.clone_from(settings);
+        self.settings_version = SETTINGS_VERSION;
     }
 
     /// Whether the user may pin messages and mention everybody.
@@ -56,7 +78,7 @@ pub enum RoomChange {
     /// Replaces the settings.
     Settings(RoomSettings),
     /// Takes the unread count and the preview from a summary that was fetched. A push may have overtaken it, so its
-    /// role and settings are ignored.
+    /// role is ignored. Its settings are taken only while [`Room::needs_settings_refetch`] holds, which any push ends.
     Recounted(Box<Summary>),
 }
 
@@ -175,7 +197,7 @@ impl Conversation {
         let room = self.room.get_or_insert_with(|| Room::new(unnamed(), role));
         room.role = role;
         if let Some(settings) = settings {
-            room.settings.clone_from(settings);
+            room.set_settings(settings);
         }
     }
 
@@ -306,8 +328,15 @@ impl Model {
         let Some(found) = self.conversations.get_mut(&conversation) else { return };
         let Some(room) = &mut found.room else { return };
         match change {
-            RoomChange::Settings(settings) => room.settings.clone_from(settings),
-            RoomChange::Recounted(summary) => found.recount(summary, me),
+            RoomChange::Settings(settings) => room.set_settings(settings),
+            RoomChange::Recounted(summary) => {
+                if room.needs_settings_refetch()
+                    && let Some(settings) = &summary.room
+                {
+                    room.set_settings(settings);
+                }
+                found.recount(summary, me);
+            }
         }
     }
 }

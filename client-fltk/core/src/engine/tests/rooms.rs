@@ -345,6 +345,37 @@ fn deleted_preview_is_fetched_again_without_reviving_the_membership() {
     assert_eq!(client.model.may_post(ROOM), Err(ReadOnly::Banned));
 }
 
+/// A client that has synced, and is fetching the summary of a room that release 0.1.0 has stored.
+fn upgraded_client(is_outdated: bool) -> Client {
+    let mut model = Client::in_room(json!({})).model;
+    let row = json!({"settings": model.room(ROOM).unwrap().settings, "role": Role::Member, "outdated": is_outdated});
+    model.conversations.get_mut(&ROOM).unwrap().room = serde_json::from_value(row).unwrap();
+    let mut client = Client::new(model);
+    client.connect();
+    client.answer("sync", "changes", json!({"cursor": 100}));
+    client
+}
+
+#[test]
+fn settings_that_an_older_release_has_stored_are_fetched_once() {
+    let mut client = upgraded_client(false);
+    let room = json!({"name": "Lab", "size": 2, "alarm_mode": 1, "alarm": {"number": 50, "sender": BO, "mode": 1}});
+    client.answer("conversations", "conversations", json!({"conversations": [summary(json!({"room": room}))]}));
+    assert!(client.model.may_raise_alarm(ROOM));
+    assert_eq!(client.model.open_alarms().count(), 1);
+    client.wait(1_000);
+    client.assert_quiet();
+}
+
+#[test]
+fn fetched_settings_do_not_replace_pushed_ones() {
+    // The summary is still needed after the push, for the unread count.
+    let mut client = upgraded_client(true);
+    client.push(json!({"room": {"id": 101, "conversation": ROOM, "room": {"name": "Renamed", "size": 2}}}));
+    client.answer("conversations", "conversations", json!({"conversations": [summary(json!({}))]}));
+    assert_eq!(client.model.title(ROOM), "Renamed");
+}
+
 #[test]
 fn deletions_are_pulled_only_for_a_cache_that_has_missed_some() {
     let mut client = Client::in_room(json!({"revised": 50}));
