@@ -456,16 +456,24 @@ impl Client {
         self.model.link.has_majority()
     }
 
-    /// Waits until the engine has refetched the settings of the rooms that an older release has stored. After the timeout, the
-    /// local data has to do. An attached program does not wait, because an owner of that release would never refetch them.
+    /// Waits until the engine has refetched the settings of the rooms that an older release has stored.
+    ///
+    /// An attached program does not wait, because an owner of that release would never refetch them.
     pub(crate) fn wait_for_room_settings(&mut self) -> Result<(), CliError> {
-        let is_fetching = |client: &Self| client.model.rooms().any(|(_, room)| room.needs_settings_refetch());
-        self.wait(|client| Ok(!client.is_current() || client.is_attached() || !is_fetching(client))).map(drop)
+        if self.is_attached() {
+            return Ok(());
+        }
+        self.wait_for_refetch(|model| !model.rooms().any(|(_, room)| room.needs_settings_refetch()))
     }
 
-    /// Waits until these rooms have their deletions and unread counts. After the timeout, the local data has to do.
+    /// Waits until these rooms have their deletions and unread counts.
     pub(crate) fn settle(&mut self, rooms: &[u64]) -> Result<(), CliError> {
-        self.wait(|client| Ok(!client.is_current() || rooms.iter().all(|&id| client.model.is_settled(id)))).map(drop)
+        self.wait_for_refetch(|model| rooms.iter().all(|&id| model.is_settled(id)))
+    }
+
+    /// Waits for data that the engine fetches by itself. Without a majority, or after the timeout, the local data has to do.
+    fn wait_for_refetch(&mut self, is_complete: impl Fn(&Model) -> bool) -> Result<(), CliError> {
+        self.wait(|client| Ok(!client.is_current() || is_complete(&client.model))).map(drop)
     }
 
     // ---- people ------------------------------------------------------------------------------------------------

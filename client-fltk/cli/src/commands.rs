@@ -552,6 +552,7 @@ fn page_start(before: u64, limit: u64, last_number: u64) -> u64 {
 
 fn conversations(mut client: Client, out: &mut Output) -> Result<(), CliError> {
     client.connect_or_use_local()?;
+    client.wait_for_room_settings()?;
     let rooms: Vec<_> = client.model.rooms().map(|(id, _)| id).collect();
     client.settle(&in_order(&client.model))?;
     let previews = rooms.iter().filter_map(|id| client.model.conversations.get(id)?.newest().cloned());

@@ -80,6 +80,7 @@ test("a cluster of the previous release is upgraded under writes", async (t) => 
     await admin.run("alarm", "set", "lab", "roll-call");
     await admin.run("alarm", "raise", "lab", "Fire", "--drill");
     await message(users.page, "[Drill] Fire").waitFor();
+    // This makes the old `chat` sync, and store the room without the alarm fields that it does not know.
     await users.cleo.run("history", "room:lab");
   });
 

@@ -78,7 +78,8 @@ pub enum RoomChange {
     /// Replaces the settings.
     Settings(RoomSettings),
     /// Takes the unread count and the preview from a summary that was fetched. A push may have overtaken it, so its
-    /// role is ignored. Its settings are taken only while [`Room::needs_settings_refetch`] holds, which any push ends.
+    /// role is ignored. Its settings are taken only while [`Room::needs_settings_refetch`] holds, which means that no
+    /// push or sync has brought newer ones.
     Recounted(Box<Summary>),
 }
 

@@ -16,8 +16,8 @@ pub const FILE: &str = "recovery-passphrase";
 /// The characters of a generated passphrase. This is Crockford's base32, which omits the letters that look like digits.
 const ALPHABET: &[u8; 32] = b"0123456789abcdefghjkmnpqrstvwxyz";
 
-/// Characters of a generated passphrase, without its dashes. Each has five bits.
-const CHARACTERS: usize = 24;
+/// Number of characters in a generated passphrase, without its dashes. Each has five bits.
+const LENGTH: usize = 24;
 
 /// The file with the passphrase in the data directory `data`, if there is one.
 pub fn file(data: &Path) -> Option<PathBuf> {
@@ -29,7 +29,7 @@ pub fn file(data: &Path) -> Option<PathBuf> {
 /// # Errors
 /// The random source failed.
 pub fn generate(entropy: Entropy) -> Result<String, getrandom::Error> {
-    let characters = entropy.bytes::<CHARACTERS>()?.map(|byte| char::from(ALPHABET[usize::from(byte % 32)]));
+    let characters = entropy.bytes::<LENGTH>()?.map(|byte| char::from(ALPHABET[usize::from(byte % 32)]));
     Ok(in_groups(&characters))
 }
 
@@ -46,7 +46,7 @@ pub fn normalize(typed: &str) -> Option<String> {
     let is_separator = |character: char| character == '-' || character.is_whitespace();
     let characters: Vec<char> =
         typed.chars().filter(|&character| !is_separator(character)).map(decode).collect::<Option<_>>()?;
-    (characters.len() == CHARACTERS).then(|| in_groups(&characters))
+    (characters.len() == LENGTH).then(|| in_groups(&characters))
 }
 
 fn in_groups(characters: &[char]) -> String {
