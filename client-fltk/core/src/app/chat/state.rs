@@ -71,6 +71,8 @@ pub struct Chat {
     history: Requests<u64>,
     /// The requests for quoted messages, with their numbers.
     quotes: Requests<u64>,
+    /// The requests that mark messages as read, each with its highest number.
+    read_markers: Requests<u64>,
     /// The request for the real id of a provisional conversation.
     opening: Request,
 }
@@ -224,15 +226,23 @@ impl Chat {
         self.backlog.map_or(loadable, |backlog| loadable.min(backlog.first - 1))
     }
 
+    /// Marks the messages up to `seen` as read, as far as they are [readable](Self::readable).
+    ///
+    /// A view may report the same number at each redraw until the model has changed. Sending all of these would fill the
+    /// driver's queue while that waits for a slow disk.
+    fn mark_read(&mut self, seen: u64, found: &Conversation, me: u64, out: &mut Output) {
+        let upto = seen.min(self.readable(found, me));
+        let is_in_flight = self.read_markers.purposes().any(|&marked| marked >= upto);
+        if upto > found.read(me) && !is_in_flight {
+            self.read_markers.add(Command::MarkRead { conversation: self.id, upto }, upto, out);
+        }
+    }
+
     pub(in crate::app) fn update(&mut self, input: Input, cx: Context<'_>, out: &mut Output) {
         let Some(found) = cx.model.conversations.get(&self.id) else { return };
         match input {
-            Input::Seen(upto) => {
-                let upto = upto.min(self.readable(found, cx.model.me()));
-                if cx.device.has_focus && upto > found.read(cx.model.me()) {
-                    out.send_quietly(Command::MarkRead { conversation: self.id, upto });
-                }
-            }
+            Input::Seen(upto) if cx.device.has_focus => self.mark_read(upto, found, cx.model.me(), out),
+            Input::Seen(_) => {}
             Input::Need { before } if self.can_fetch() => self.fetch(before, out),
             Input::Need { .. } => {}
             Input::ShowBacklog => self.show_backlog(cx.model, found, out),
@@ -345,6 +355,7 @@ impl Chat {
             self.refresh(model, out);
         }
         self.pin.handle_reply(reply);
+        self.read_markers.claim(reply);
         if let Some((number, outcome)) = self.quotes.claim(reply) {
             if !found.messages.contains_key(&number) {
                 let is_deleted = outcome.is_ok() && found.spans.covers(number, number);

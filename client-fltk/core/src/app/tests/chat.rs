@@ -69,6 +69,19 @@ fn opens_at_first_unread_and_marks_read_only_with_focus() {
 }
 
 #[test]
+fn read_marker_is_not_sent_again_until_it_is_answered() {
+    let read_upto = |upto| Command::MarkRead { conversation: CHAT, upto };
+    let mut window = Window::with_messages(3);
+    window.open(CHAT).input(Msg::Focus(true));
+    assert_eq!(window.input(Input::Seen(2)).asked(), [&read_upto(2)]);
+    assert!(window.input(Input::Seen(2)).asked().is_empty());
+    assert_eq!(window.input(Input::Seen(3)).asked(), [&read_upto(3)]);
+
+    window.answer_all(|command| matches!(command, Command::MarkRead { .. }), &offline());
+    assert_eq!(window.input(Input::Seen(3)).asked(), [&read_upto(3)], "a marker that has failed is sent again");
+}
+
+#[test]
 fn view_limit_holds_missed_messages_back_but_not_live_ones() {
     let messages = |numbers: std::ops::RangeInclusive<u64>| numbers.map(RowId::Message);
     let mut window = Window::with_messages(10);
