@@ -89,6 +89,7 @@ test("a cluster of the previous release is upgraded under writes", async (t) => 
     await users.page.getByRole("region", { name: "Alarms", exact: true }).getByRole("alert").getByText("Fire").waitFor();
     users.cleo.release = CURRENT;
     assert.match(await users.cleo.run("alarm", "status"), /Fire/);
+    await users.answerOnDesktop();
     await admin.run("alarm", "end");
     await users.chat("with new clients");
   });
@@ -148,6 +149,18 @@ class Users {
     }
     await desktop.waitForTitle("lab – Samira");
     return desktop;
+  }
+
+  /** Answers the roll call in the desktop client's banner, as soon as that appears. */
+  async answerOnDesktop() {
+    await waitFor("the desktop client to answer the alarm", async () => {
+      await this.desktop.press("F6");
+      await this.desktop.press("space");
+      // Without a banner, the space has gone into the composer.
+      await this.desktop.press("BackSpace");
+      const rollCall = await this.admin.json("alarm", "status", "lab");
+      return rollCall.some(({ username, answer }) => username === "dora" && answer === "safe");
+    });
   }
 
   /** Each client writes, and each receives. A client that was logged out would fail here. */
