@@ -78,8 +78,8 @@ pub enum RoomChange {
     /// Replaces the settings.
     Settings(RoomSettings),
     /// Takes the unread count and the preview from a summary that was fetched. A push may have overtaken it, so its
-    /// role is ignored. Its settings are taken only while [`Room::needs_settings_refetch`] holds, which means that no
-    /// push or sync has brought newer ones.
+    /// role is ignored. Its settings are taken only while [`Room::needs_settings_refetch`] holds. They cannot replace
+    /// newer ones, because a push or sync with settings ends that state.
     Recounted(Box<Summary>),
 }
 

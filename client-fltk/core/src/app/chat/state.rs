@@ -355,6 +355,7 @@ impl Chat {
             self.refresh(model, out);
         }
         self.pin.handle_reply(reply);
+        // A failure needs no notice, because the messages merely stay unread until a view reports them again.
         self.read_markers.claim(reply);
         if let Some((number, outcome)) = self.quotes.claim(reply) {
             if !found.messages.contains_key(&number) {
