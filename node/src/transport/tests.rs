@@ -411,6 +411,8 @@ impl Rig {
 
     fn with(config: Config) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        // Without the server's limit on the send buffer, the kernel may take a whole outbox at once.
+        listener::set_options(&listener).unwrap();
         let address = listener.local_addr().unwrap();
         let (to_service, batches) = mpsc::channel(64);
         let poll_loop = PollLoop::new(config, vec![listener], to_service).unwrap();
