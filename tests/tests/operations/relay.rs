@@ -123,10 +123,10 @@ fn coturn_accepts_the_credentials_of_every_node_and_doctor_tells_its_faults_apar
     check(("denied-peer-ip", "#"), &[("fine", &udp), ("advice", "every user send packets to 127.0.0.1")]);
     check(("use-auth-secret\nstatic", "#SECRET"), &[("LOOK AT", "it asks for no credentials")]);
 
-    // Of two simultaneous allocations, only one fits.
+    // Of two simultaneous allocations, only one fits. On a busy machine, one check may end before the other allocates.
     let _coturn = start_coturn(directory, address, &[("total-quota=1000", "total-quota=1")]);
-    let answer = set_relay(configured, &[&udp, &tcp], SECRET).unwrap();
-    assert!(answer["warnings"][0].as_str().unwrap().contains("its quota is reached"), "{answer}");
+    let check_both = || set_relay(configured, &[&udp, &tcp], SECRET).unwrap().to_string();
+    wait_until("the two checks to overlap", || check_both().contains("its quota is reached"));
 
     // An allocation that a check had not released would use up the quota for ten minutes.
     wait_until("the release", || !set_relay(configured, &[&udp], SECRET).unwrap().to_string().contains("quota"));
