@@ -55,6 +55,21 @@ export async function startFirefox(t, { roots = [], ...options } = {}) {
   return browser;
 }
 
+/**
+ * Runs in each page and service worker, and keeps the list of notifications from being read while one is being shown.
+ * Chromium would drop that one from the list, so a test that polls for it would wait forever.
+ */
+function serializeNotifications() {
+  const prototype = globalThis.ServiceWorkerRegistration?.prototype;
+  if (!prototype) return;
+  for (const method of ["showNotification", "getNotifications"]) {
+    const real = prototype[method];
+    prototype[method] = function (...args) {
+      return navigator.locks.request("notifications", () => real.apply(this, args));
+    };
+  }
+}
+
 class Browser {
   /** Playwright's context of the running browser. */
   context;
@@ -93,7 +108,11 @@ class Browser {
         throw new Error(`CSP violation of ${violatedDirective}: ${blockedURI} ${sample}`);
       });
     });
-    if (this.context.browser().browserType() === chromium) await this.#inspect();
+    if (this.context.browser().browserType() !== chromium) return;
+    await this.#inspect();
+    await this.context.addInitScript(serializeNotifications);
+    // This fails if the worker has ended already.
+    this.context.on("serviceworker", (worker) => worker.evaluate(serializeNotifications).catch(() => {}));
   }
 
   /** Learns the process id, and listens to shared workers, which Playwright ignores. */
