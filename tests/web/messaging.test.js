@@ -106,16 +106,19 @@ test("everyday messaging in a room", async (t) => {
     await waitFor("the choice", () => level.isChecked());
     await openConversation(page, "bob");
     await installed(page);
+    await page.waitForFunction(() => !document.title.startsWith("("));
     await page.evaluate(() => {
       globalThis.shown = [];
+      globalThis.listings = 0;
       const { prototype } = ServiceWorkerRegistration;
       prototype.showNotification = async (title, { body, tag }) => shown.push({ body, tag, close: () => shown.pop() });
-      prototype.getNotifications = async () => [...shown];
+      prototype.getNotifications = async () => (listings++, [...shown]);
     });
     const { number } = await bob.write("send", { conversation, text: "@ann look", mentions: [ann.id] });
     await bob.send(conversation, "plain");
     await conversations(page).getByText("@1").waitFor();
     await page.waitForFunction(() => shown.length === 1 && shown[0].body === "bob: @ann look");
+    assert.equal(await page.evaluate(() => listings), 0, "Chromium would lose track of a notification that appears meanwhile");
     await ann.ask("mark", { marks: [{ conversation, read: number + 1 }] });
     await page.waitForFunction(() => shown.length === 0);
     await conversations(page).getByText("@1").waitFor({ state: "detached" });

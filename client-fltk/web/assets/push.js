@@ -22,9 +22,22 @@ export function unsubscribe() {
   installed().then((it) => it?.pushManager.getSubscription()).then((it) => it?.unsubscribe()).catch(() => {});
 }
 
-/** Sets the badge of the app, and closes the pushed notifications of all conversations but the `unread` ones. */
+/** The count and the ids of the last call of `showUnread`. */
+let previous;
+
+/**
+ * Sets the badge of the app, and closes the pushed notifications of all conversations but the `unread` ones. That is a
+ * list of ids, each followed by a space.
+ */
 export function showUnread(count, unread) {
   navigator.setAppBadge?.(count).catch(() => {});
-  const close = (shown = []) => shown.filter(({ data, tag }) => data?.isPushed && !unread.split(" ").includes(tag)).forEach((it) => it.close());
+  const ids = unread.split(" ");
+  const hasOnlyGrown = previous?.ids.every((id) => ids.includes(id)) && (count > previous.count || ids.length > previous.ids.length);
+  previous = { count, ids };
+  // A new message leaves nothing to close, and its own notification is about to be shown. If the list is read at that
+  // moment, Chromium drops the notification from it, and the page can then no longer close it.
+  if (hasOnlyGrown) return;
+
+  const close = (shown = []) => shown.filter(({ data, tag }) => data?.isPushed && !ids.includes(tag)).forEach((it) => it.close());
   installed().then((it) => it?.getNotifications()).then(close, () => {});
 }
