@@ -34,18 +34,18 @@ pub(crate) fn run(args: &Args) -> Result<()> {
         PODMAN.require().and_then(|()| BROWSERS.require()).and_then(|()| web::install_packages())?;
     }
     let dist = root().join("target/dist");
-    stage(Processor::host()?, &args.out.clone().unwrap_or_else(|| dist.join("image")))?;
+    let programs = stage(Processor::host()?, &args.out.clone().unwrap_or_else(|| dist.join("image")))?;
     if args.test {
-        step(
-            "containers",
-            Command::new("node").arg("--test-reporter=spec").args([root().join("tests/web/image.js"), dist]),
-        )?;
+        let mut test = Command::new("node");
+        test.arg("--test-reporter=spec").args([root().join("tests/web/image.js"), dist]);
+        // The test needs `chat`, which was built with the server.
+        step("containers", test.env("SAMIRA_TEST_PROGRAMS", programs))?;
     }
     Ok(())
 }
 
-/// Builds the server, and puts the files of the image into `out`.
-fn stage(processor: Processor, out: &Path) -> Result<()> {
+/// Builds the server, and puts the files of the image into `out`. Returns the directory of the built programs.
+fn stage(processor: Processor, out: &Path) -> Result<PathBuf> {
     let programs = processor.build_server()?;
     for directory in ["root/usr/bin", "root/etc/ssl/certs", LICENCES, "state/samira"] {
         fs::create_dir_all(out.join(directory))?;
@@ -54,7 +54,8 @@ fn stage(processor: Processor, out: &Path) -> Result<()> {
     fs::copy(format!("/{CA_BUNDLE}"), out.join("root").join(CA_BUNDLE)).context("install ca-certificates")?;
 
     let target = processor.static_target();
-    notices::write_with_own_licences(&[Program::new("node", &target), Program::PAGE], &out.join(LICENCES))
+    notices::write_with_own_licences(&[Program::new("node", &target), Program::PAGE], &out.join(LICENCES))?;
+    Ok(programs)
 }
 
 /// Builds the image, and saves it for `docker load` in the file `archive`, to whose name gzip appends ".gz".
