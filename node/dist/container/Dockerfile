@@ -1,4 +1,4 @@
-# From the root of the repository: docker build --file node/dist/container/Dockerfile --tag samira:0.2.0 .
+# From the root of the repository: docker build --file node/dist/container/Dockerfile --tag samira:0.3.0 .
 
 FROM docker.io/library/rust:1.100-bookworm AS build
 WORKDIR /src

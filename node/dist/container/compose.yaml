@@ -1,7 +1,7 @@
 # Three servers behind one port. See docs/operations/containers.md.
 
 x-server: &server
-  image: samira:0.2.0
+  image: samira:0.3.0
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]

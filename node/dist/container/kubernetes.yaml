@@ -32,7 +32,7 @@ spec:
             matchLabels: { app: samira }
       containers:
         - name: samira
-          image: samira:0.2.0
+          image: samira:0.3.0
           env:
             - { name: SAMIRA_WEB_URL, value: "https://chat.example.org:5555" }
             - { name: SAMIRA_PEERS, value: "samira-0.samira-peers:5555,samira-1.samira-peers:5555,samira-2.samira-peers:5555" }
