@@ -185,23 +185,6 @@ test("following OpenLDAP", async (t) => {
   });
 });
 
-test("while a voter runs the previous release, people log in and guesses are limited", async (t) => {
-  const cluster = await startCluster(t, { env: { SAMIRA_TEST_CLUSTER_VERSION: 1 } });
-  const slapd = await startSlapd(t, ["ann", "bob"]);
-  const [node] = cluster.nodes;
-  await assert.rejects(slapd.set(node, { "cert-file": slapd.file("cert"), "key-file": slapd.file("key") }), /older release/);
-  await slapd.set(node, { attempts: 2 });
-  assert.equal((await bind(t, node, "ann", { name: "bob" })).username, "ann");
-  await Promise.all([guess(t, node, "bob"), guess(t, node, "BOB")]);
-  await assert.rejects(bind(t, node, "bob"), NOT_CHECKED);
-
-  // After the upgrade, the next sync learns the names at the directory.
-  delete node.env.SAMIRA_TEST_CLUSTER_VERSION;
-  await restart(cluster);
-  await node.command("sign-in", "ldap", "sync");
-  assert.equal((await account(node, "ann")).source_name, "ann");
-});
-
 // Provisioning sets the owners of files.
 test("Samba", { skip: !/4294967295/.test(await readFile("/proc/self/uid_map")) && "needs root" }, async (t) => {
   const samba = await startSamba(t, ["ann", "bob", "cy"]);

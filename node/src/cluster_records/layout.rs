@@ -4,10 +4,8 @@
 //! public part and its encrypted secret. The envelope and each of the two parts begin with a layout version byte.
 //! Version 1 is the layout of release 0.1.0: the byte 1, then the value in postcard, and nothing after that.
 //!
-//! To change the fields of a record, give the changed part the version byte 2, keep the decoder for version 1, and
-//! write version 2 only once the cluster version has reached that of the release which introduces it. From then on,
-//! older releases refuse to run in the cluster (ADR 33). Appending a field to version 1 does not work, because every
-//! release refuses trailing bytes.
+//! To change the fields of a record, give the changed part the version byte 2, and keep the decoder for version 1, which
+//! databases and backups still hold. Appending a field to version 1 does not work, because stored values lack it.
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

@@ -41,7 +41,7 @@ impl fmt::Display for RecordId {
 
 /// A cluster record. The implementing type is the record's public part, which is stored without encryption.
 ///
-/// The serialized form of this type and of [`Record::Secret`] is stored on disk and read by other releases, so no field
+/// The serialized form of this type and of [`Record::Secret`] is stored on disk and read by later releases, so no field
 /// may be added, removed or reordered. [`super::layout`] describes how to introduce another form.
 pub trait Record: Serialize + DeserializeOwned {
     /// The id under which the record is stored.

@@ -21,7 +21,7 @@ use node_consensus::raft::Consensus;
 use node_storage::lower_thread_priority;
 use tokio::sync::{Mutex, OwnedMutexGuard, mpsc, oneshot};
 use wire::replication::command::Outcome;
-use wire::replication::op::{Auth, VERSION_0_2};
+use wire::replication::op::Auth;
 
 use crate::backup::BackupError;
 use crate::backup::download::{Download, strong_passphrase};
@@ -110,9 +110,6 @@ impl Downloads {
 impl BackupSource for Downloads {
     fn check(&self) -> BoxFuture<'_, Result<(), DownloadRefusal>> {
         Box::pin(async {
-            if self.consensus.leadership.cluster_version() < VERSION_0_2 {
-                return Err(DownloadRefusal::NeedsUpgrade);
-            }
             if self.used_tickets.try_lock().is_err() {
                 return Err(DownloadRefusal::Busy);
             }

@@ -94,7 +94,7 @@ pub enum Interruption {
     /// Argon2 failed for a password of the original system.
     #[error("a password cannot be hashed")]
     Hashing,
-    /// The cluster refused a batch.
+    /// The cluster refused a batch or a reservation.
     #[error("{reason}")]
     Refused {
         /// The text in the node's reply.
@@ -154,11 +154,8 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
 
     // The reservations come after all items, because an account that a login has linked would not get its flags. They
     // come before the files, because a person who logs in without a reservation gets a second account.
-    let directory_refused = target.reserve_for_directory(&data, finished).map_err(stopped)?;
-    if directory_refused.is_some() {
-        data.logins.retain(|_, login| !matches!(login, SourceLogin::Directory { .. }));
-    }
-    report.logins = Logins { directory_refused, ..Logins::of(&data, state, Some(finished))? };
+    target.reserve_for_directory(&data, finished).map_err(stopped)?;
+    report.logins = Logins::of(&data, state, Some(finished))?;
 
     if data.kept().files > 0 {
         copy_files(directory, attachments, &files_directory).map_err(stopped)?;
@@ -380,24 +377,23 @@ impl Target<'_> {
         }
     }
 
-    /// Reserves the new accounts of the people who log in through the LDAP directory. Returns the reason if the cluster
-    /// refuses, as it does while one of its servers runs 0.1.0.
+    /// Reserves the new accounts of the people who log in through the LDAP directory.
     ///
     /// A reservation is idempotent, so each run proposes all of them, and thereby completes an interrupted one.
-    fn reserve_for_directory(&self, data: &Dataset, import: ImportProgress) -> Result<Option<String>, ImportError> {
+    fn reserve_for_directory(&self, data: &Dataset, import: ImportProgress) -> Result<(), ImportError> {
         let reservations = unclaimed::reservations(data, self.state, import)?;
         if reservations.is_empty() {
-            return Ok(None);
+            return Ok(());
         }
         let bar = ProgressBar::new("Reserving accounts", reservations.len() as u64);
         for (done, Reservation { user, key }) in (1..).zip(reservations) {
             let answer: BatchAnswer = self.ask(&Request::ReserveForDirectory { user, key: key.to_owned() })?;
-            if answer.refused.is_some() {
-                return Ok(answer.refused);
+            if let Some(reason) = answer.refused {
+                return Err(Interruption::Refused { reason }.into());
             }
             bar.set(done);
         }
-        Ok(None)
+        Ok(())
     }
 
     /// Creates a reset link for each imported person who may log in, has no password, and does not log in through the

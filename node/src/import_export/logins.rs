@@ -43,8 +43,6 @@ pub struct Logins {
     pub directory: Vec<String>,
     /// The people of the directory whose accounts an earlier import has created. This import leaves those alone.
     pub directory_imported_earlier: Vec<String>,
-    /// Why the cluster has refused to reserve accounts, if it has. The people of the directory then get reset links.
-    pub directory_refused: Option<String>,
     /// The people who logged in through another service, each as `NAME (SERVICE)`.
     pub other_services: Vec<String>,
 }
@@ -75,15 +73,6 @@ impl Logins {
             ),
             &self.directory_imported_earlier,
         );
-        if let Some(reason) = &self.directory_refused {
-            write!(
-                text,
-                "\nWarning: the accounts of the people who log in through the directory are not reserved for them: \
-                 {reason}. They get reset links instead, and must open those before they log in. Or run this command \
-                 again once all servers are upgraded."
-            )
-            .expect("text grows");
-        }
         append_names(
             text,
             &format!(

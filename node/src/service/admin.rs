@@ -143,7 +143,7 @@ impl Operator<'_> {
             Action::ListAccounts { pattern, skip } => json(self.accounts(&pattern, skip).await?),
             Action::ShowAccount { account } => json(self.account(&account).await?),
             Action::AddAccount(new) => json(self.add_account(new).await?),
-            Action::Administer(request) => json(self.administer(request).await?),
+            Action::Administer(request) => json(self.request(request).await?),
             Action::Rename { user, ref username, ref name } => {
                 json(self.request(request::Rename { user, username, name, seq: 0 }).await?)
             }

@@ -61,9 +61,6 @@ pub(crate) trait Cluster: Clone + Send + Sync + 'static {
     /// Whether the room with this id is an alarm room, as of this node's last applied entry.
     fn is_alarm_room(&self, room: u64) -> bool;
 
-    /// The newest cluster version that all voters are known to support (docs/adr/0033).
-    fn version(&self) -> u16;
-
     /// Whether this process made a write.
     fn made(&self, by: Writer) -> bool;
 
@@ -152,8 +149,6 @@ pub(crate) struct MemberHealth {
     pub(crate) is_reached: bool,
     /// Its release, if it has reported one.
     pub(crate) release: Option<String>,
-    /// Whether its release is new enough to send a report.
-    pub(crate) can_report: bool,
     /// The state of its machine, if it has answered.
     pub(crate) report: Option<NodeReport>,
 }

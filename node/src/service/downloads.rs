@@ -19,9 +19,6 @@ pub enum DownloadRefusal {
     /// The operator has not allowed downloads.
     #[error("this server does not allow downloads of backups: its operator can set --backup-download")]
     Off,
-    /// The cluster version lacks the op that audits a download.
-    #[error("all servers must be upgraded before a backup can be downloaded")]
-    NeedsUpgrade,
     /// The node sends one backup at a time.
     #[error("another backup is being downloaded. Try again when it is complete")]
     Busy,

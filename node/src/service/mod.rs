@@ -60,7 +60,6 @@ use tokio::time::MissedTickBehavior;
 use wire::codec::Codec;
 use wire::replication::command::{Command, Writer};
 use wire::replication::entry::Member;
-use wire::replication::op::VERSION_0_2;
 use wire::replication::rpc::{GossipEvent, NodeReport};
 use wire::v2::call::OwnedSignal;
 
@@ -252,12 +251,11 @@ impl RealCluster {
 
     /// The members, each with its entry in `reports`.
     fn members(&self, mut reports: BTreeMap<u64, NodeReport>) -> Vec<MemberHealth> {
-        let Consensus { leadership, settings, rollback_guard, .. } = &*self.consensus;
+        let Consensus { leadership, settings, .. } = &*self.consensus;
         let describe = |(member, is_voter): (Member, bool)| MemberHealth {
             is_voter,
             is_reached: leadership.reaches(member.id),
             release: settings.release_of(member.id),
-            can_report: rollback_guard.cluster_version([member.id]) >= VERSION_0_2,
             report: reports.remove(&member.id),
             node: self.address_of(member),
         };
@@ -266,10 +264,6 @@ impl RealCluster {
 }
 
 impl Cluster for RealCluster {
-    fn version(&self) -> u16 {
-        self.consensus.leadership.cluster_version()
-    }
-
     fn submit(&self, command: &Command<'_>, ticket: Ticket, linger: Duration) -> Result<(), ProposeError> {
         self.consensus.proposer.submit(command, ticket, linger)
     }
@@ -473,9 +467,6 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
                 Some((node, gossip)) = gossip_rx.recv() => {
                     self.v2.handle_gossip(&mut self.sessions, node, &gossip);
                     self.backend.login_throttle.handle_gossip(&gossip);
-                    if let Some(sources) = self.backend.cluster.sources() {
-                        sources.handle_gossip(&gossip);
-                    }
                 }
                 Some(signal) = signal_rx.recv() => {
                     self.v2.push_signal(&mut self.sessions, &signal);

@@ -5,10 +5,10 @@ use chat_state::op::EncodedOp;
 use chat_state::room::Webhook;
 use chat_state::state::Lookup as _;
 use markup::format::MENTION_SIGNS;
-use markup::mentions::{Audience, Mentions};
+use markup::mentions::Mentions;
 use wire::limits::MENTIONS_MAX;
 use wire::replication::command::{Outcome, Refusal};
-use wire::replication::op::{Auth, VERSION_0_2};
+use wire::replication::op::Auth;
 use wire::v2::Code;
 use wire::v2::item::MENTION_ALL;
 
@@ -89,11 +89,6 @@ impl Webhooks {
 
         let post = PostWebhook { digest: request.digest, key: request.key, text: request.text, mentions_all };
         let op = if people.is_empty() {
-            EncodedOp::new(&post)
-        } else if self.0.cluster.consensus.leadership.cluster_version() < VERSION_0_2 {
-            // An alert that notifies nobody is better than one that is refused until the upgrade is complete.
-            let without_people = Audience { includes_all: mentions_all, ..Audience::default() };
-            unreached = without_people.find(request.text).unreached;
             EncodedOp::new(&post)
         } else {
             EncodedOp::new(&PostWebhookWithMentions { post, people })

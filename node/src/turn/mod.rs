@@ -1,8 +1,6 @@
 //! The optional TURN relay for calls (ADR 80). The relay is another program, such as coturn. Nodes store its URLs and its
 //! secret in a cluster record, issue credentials for it, and check it.
 //!
-//! The record needs no cluster version: release 0.1.0 stores and reseals records that it does not know (ADR 64).
-//!
 //! * [`url`]: the relay's URLs.
 //! * [`credentials`]: the shared secret, and the credentials that are derived from it.
 //! * [`check`]: the TURN client of `node doctor`. It uses [`connection`] for the sockets, and [`stun`] for the messages.

@@ -534,7 +534,6 @@ fn peer_requests_match_the_goldens() {
         GossipEvent::Typing { conversation: 3, user: 7, on: true, audience: vec![7, 8] },
         GossipEvent::LoginFailed { account: 71, network, device: 0 },
         GossipEvent::Notified { account: 71 },
-        GossipEvent::Bound { entry: 71, is_right: true },
     ];
     let room_typing = vec![GossipEvent::RoomTyping { room: 9, user: 7, on: true }];
     for (name, request) in [

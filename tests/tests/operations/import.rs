@@ -144,7 +144,7 @@ fn account_with_a_second_factor_is_named_and_gets_a_reset_link_in_place_of_its_p
         assert!(warning.contains("two-factor authentication") && warning.contains(": ann"), "{warning}");
     }
 
-    // 0.1.0 rejects unknown keys and versions, and treats this value as a damaged hash.
+    // Programs that read exports rely on this version and this value (docs/operations/import-export.md).
     let lines = fs::read_to_string(&file).unwrap();
     assert!(lines.starts_with(r#"{"type":"samira","version":1}"#), "{lines}");
     assert!(lines.contains(r#""password_hash":"$argon2id$withheld$second-factor","created_ms""#), "{lines}");

@@ -15,7 +15,6 @@ use harness::http::{Response, request};
 use harness::v2_client::Client;
 use harness::{administrator, expect_reply, wait_for, wait_until};
 use wire::codec::Codec;
-use wire::replication::op::VERSION_0_2;
 use wire::v2::admin::{AdminAct, BackupState, Severity};
 use wire::v2::request::{Administer, Nothing};
 use wire::v2::{Code, Reply, Request};
@@ -173,16 +172,6 @@ fn download_that_would_fail_gets_a_reason_instead_of_a_url() {
     let directory = fs::read_dir(node.dir.join("files")).unwrap().next().unwrap().unwrap().path();
     fs::remove_file(directory.join(file.to_string())).unwrap();
     assert!(refusal(&mut root).contains("lacks 1"));
-}
-
-#[test]
-fn download_is_refused_until_all_servers_are_upgraded() {
-    let place = tempfile::tempdir().unwrap();
-    let cluster = Cluster::start_prepared(1, |node| {
-        allow_downloads(node, place.path());
-        node.env.push(("SAMIRA_TEST_CLUSTER_VERSION".into(), (VERSION_0_2 - 1).to_string().into()));
-    });
-    assert_eq!(backup_url(&mut administrator::log_in(&cluster.nodes[0])), Err(Code::NotYet));
 }
 
 #[test]

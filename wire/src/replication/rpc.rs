@@ -337,13 +337,6 @@ pub enum GossipEvent {
         /// Whether the user types.
         on: bool,
     },
-    /// A password was checked at the directory.
-    Bound {
-        /// Hash of the entry.
-        entry: u64,
-        /// Whether the password was right.
-        is_right: bool,
-    },
 }
 
 /// Reply of a node to a [`PeerRequest`].

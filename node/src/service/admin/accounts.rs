@@ -2,7 +2,6 @@
 
 use admin_cli::Credential;
 use chat_state::credential::StoredCredential;
-use chat_state::features::ResetSecondFactor;
 use chat_state::features::admin::invitations::code_digest;
 use chat_state::features::admin::{Administer, ResetPassword, SetBot};
 use chat_state::features::settings::check_nickname;
@@ -10,10 +9,9 @@ use chat_state::features::signup::{Register, Signup};
 use chat_state::op::EncodedOp;
 use wire::names::{self, Pattern};
 use wire::replication::op::Auth;
-use wire::v2::admin::{AdminAct, OwnedAccountInfo as Account};
+use wire::v2::admin::OwnedAccountInfo as Account;
 use wire::v2::item::OwnedPerson as Person;
 use wire::v2::owned::Twin as _;
-use wire::v2::request;
 
 use super::error::OperatorError;
 use super::protocol::{NewAccount, Secret};
@@ -63,15 +61,6 @@ impl Operator<'_> {
             return Err(OperatorError::OnlySimilarUser { name: name.to_owned(), similar: account.person.username });
         }
         Ok(account)
-    }
-
-    /// Carries out an act that an administrator could also request.
-    pub(super) async fn administer(&self, request: request::Administer) -> Result<(), OperatorError> {
-        if request.act == AdminAct::ResetSecondFactor.number() {
-            // This op also works while a voter runs release 0.1.0.
-            return self.write(EncodedOp::new(&ResetSecondFactor(request.user))).await;
-        }
-        self.request(request).await
     }
 
     /// Creates an account. Returns the token of a bot, a reset link for a person without a password, and otherwise `None`.

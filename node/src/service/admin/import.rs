@@ -1,13 +1,12 @@
 //! Proposes the batches and reservations that `node import` sends.
 
-use chat_state::features::import::Item;
 use chat_state::features::{Import, ReserveForDirectory};
 use chat_state::op::EncodedOp;
 use data_encoding::BASE64;
 use node_consensus::raft::io::propose::ProposeError;
 use serde::{Deserialize, Serialize};
 use wire::replication::command::{Outcome, Refusal};
-use wire::replication::op::{Auth, VERSION_0_2};
+use wire::replication::op::Auth;
 
 use crate::service::backend::{Backend, Cluster};
 
@@ -31,11 +30,6 @@ impl<C: Cluster> Backend<C> {
         let Some(op) = decode_batch(batch) else {
             return Ok(BatchAnswer { refused: Some("the batch is malformed or too large".to_owned()) });
         };
-        // The op is as old as release 0.1.0, so the proposer cannot tell that some of its items are newer.
-        let needs_0_2 = op.decode::<Import<'_>>().is_some_and(|import| import.items.iter().any(Item::needs_0_2));
-        if needs_0_2 && self.cluster.version() < VERSION_0_2 {
-            return Ok(BatchAnswer { refused: Some(ProposeError::NotYet.to_string()) });
-        }
 
         let refused = match self.propose(&op.command(Auth::Operator)).await {
             Ok(Outcome::Refused(Refusal::NameTaken)) => {
@@ -43,7 +37,7 @@ impl<C: Cluster> Backend<C> {
             }
             Ok(Outcome::Refused(refusal)) => Some(format!("the cluster refused a batch ({refusal:?})")),
             Ok(_) => None,
-            Err(error @ (ProposeError::DiskFull | ProposeError::NotYet)) => Some(error.to_string()),
+            Err(error @ ProposeError::DiskFull) => Some(error.to_string()),
             Err(error) => return Err(error),
         };
         Ok(BatchAnswer { refused })
@@ -55,11 +49,9 @@ impl<C: Cluster> Backend<C> {
     /// The proposal failed in a way that a retry may fix. The account may nevertheless have been reserved.
     pub(crate) async fn reserve_for_directory(&self, user: u64, key: &str) -> Result<BatchAnswer, ProposeError> {
         let op = EncodedOp::new(&ReserveForDirectory { user, key });
-        let refused = match self.propose(&op.command(Auth::Operator)).await {
-            Ok(Outcome::Refused(refusal)) => Some(format!("the cluster refused a reservation ({refusal:?})")),
-            Ok(_) => None,
-            Err(error @ ProposeError::NotYet) => Some(error.to_string()),
-            Err(error) => return Err(error),
+        let refused = match self.propose(&op.command(Auth::Operator)).await? {
+            Outcome::Refused(refusal) => Some(format!("the cluster refused a reservation ({refusal:?})")),
+            _ => None,
         };
         Ok(BatchAnswer { refused })
     }

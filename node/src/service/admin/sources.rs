@@ -5,10 +5,8 @@ use chat_state::features::admin::invitations::code_digest;
 use chat_state::features::{External, MakeLoginLink, SetPolicy};
 use chat_state::op::EncodedOp;
 use chat_state::state::Lookup as _;
-use node_consensus::raft::io::propose::ProposeError;
 use sign_in::ldap::{self, Directory, Entry, Key, Standing};
 use sign_in::oidc::{self, Provider, RequiredClaim};
-use wire::replication::op::VERSION_0_2;
 use wire::v2::admin::{Setting, SignupMode};
 use wire::v2::request::Method;
 
@@ -82,10 +80,6 @@ impl Operator<'_> {
 
     async fn set_directory(&self, access: DirectoryAccess, steps: &mut Steps) -> Result<(), OperatorError> {
         let DirectoryAccess { directory, password: Secret(password), certificate } = access;
-        // A server of release 0.1.0 would not present the certificate, and its logins would fail.
-        if certificate.is_some() && self.backend.cluster.consensus.leadership.cluster_version() < VERSION_0_2 {
-            return Err(ProposeError::NotYet.into());
-        }
         let client = self.sources().ldap_client_with(directory.clone(), password.clone(), certificate.clone());
         test_directory(&client, Key::Any, steps).await?;
 

@@ -1,7 +1,6 @@
 //! Authentication: passwords, login throttling and bearer tokens. Writes are authorized in apply.
 
 pub(crate) mod bearer;
-mod bind_throttle;
 pub(crate) mod blocklist;
 pub(super) mod codes;
 pub(super) mod login_throttle;

@@ -39,8 +39,7 @@ pub(in crate::service) fn follow_op(
     })
 }
 
-/// Updates the account of `identity` if the names of `person` differ from the `remembered` ones. While a voter runs
-/// release 0.1.0, names stay as they are.
+/// Updates the account of `identity` if the names of `person` differ from the `remembered` ones.
 ///
 /// # Errors
 /// The write fails.
@@ -54,8 +53,6 @@ pub(in crate::service) async fn follow<C: Cluster>(
     if remembered == Some(&names) {
         return Ok(());
     }
-    match backend.write(Auth::Operator, &follow_op(identity, &names, None)).await {
-        Ok(_) | Err(ProposeError::NotYet) => Ok(()),
-        Err(error) => Err(error),
-    }
+    backend.write(Auth::Operator, &follow_op(identity, &names, None)).await?;
+    Ok(())
 }

@@ -16,10 +16,7 @@ use sign_in::ClientCertificate;
 use sign_in::ldap::{self, Directory, DirectoryError};
 use sign_in::oidc::{self, Provider, ProviderError};
 use tokio::sync::watch;
-use wire::replication::command::AdminRefusal;
-use wire::replication::rpc::GossipEvent;
 
-use super::bind_throttle::{BindThrottle, CounterId, Throttled};
 use crate::cluster_records::{Record, RecordId, Records, UnreadableRecord};
 use crate::network::outbound::{Outbound, printable};
 use crate::web_identity::Site;
@@ -123,7 +120,6 @@ pub(crate) struct Sources {
 struct State {
     login_rate: TokenBuckets<LoginClient>,
     log_rate: TokenBuckets<LogLine>,
-    bind_throttle: BindThrottle,
     warnings: Warnings,
 }
 
@@ -141,7 +137,6 @@ impl Sources {
         let state = State {
             login_rate: TokenBuckets::new(LOGIN_RATE),
             log_rate: TokenBuckets::new(LOG_RATE),
-            bind_throttle: BindThrottle::new(),
             warnings: Warnings::default(),
         };
         Sources { records, clock, outbound, site, preferred_url: Arc::default(), state: state.into() }
@@ -254,44 +249,6 @@ impl Sources {
         self.state().log_rate.take(line, 1, self.clock.monotonic()).is_ok()
     }
 
-    /// Counts an attempt as release 0.1.0 does, and returns the gossip that lets the other nodes count it too. `subject` is
-    /// that of the entry which the typed `name` has found, if any.
-    ///
-    /// # Errors
-    /// The name or the entry has had `budget` wrong passwords.
-    pub(crate) fn count_in_memory(
-        &self,
-        name: &str,
-        subject: Option<&[u8]>,
-        budget: u8,
-    ) -> Result<Vec<GossipEvent>, AdminRefusal> {
-        let now = self.clock.monotonic();
-        let mut gossip = Vec::new();
-        for counter in counters(name, subject) {
-            if let Err(Throttled { retry_after }) = self.state().bind_throttle.count_attempt(counter, budget, now) {
-                return Err(AdminRefusal::LoginPaused { retry_ms: retry_after.as_millis() as u64 });
-            }
-            gossip.push(counter.attempt_event());
-        }
-        Ok(gossip)
-    }
-
-    /// Resets the counts of [`Sources::count_in_memory`], and returns the gossip that lets the other nodes do the same.
-    pub(crate) fn reset_in_memory(&self, name: &str, subject: Option<&[u8]>) -> Vec<GossipEvent> {
-        let gossip = Vec::from_iter(counters(name, subject).map(CounterId::success_event));
-        self.handle_gossip(&gossip);
-        gossip
-    }
-
-    /// Updates this node's counters of failed LDAP binds from the events in `gossip`.
-    pub(crate) fn handle_gossip(&self, gossip: &[GossipEvent]) {
-        let now = self.clock.monotonic();
-        let mut state = self.state();
-        for event in gossip {
-            state.bind_throttle.handle_event(event, now);
-        }
-    }
-
     /// Stores a warning about `source` for `node status`, in place of any earlier warning about the same source.
     pub(crate) fn set_warning(&self, source: Source, text: &str) {
         self.state().warnings.set(source, text, self.clock.monotonic());
@@ -310,10 +267,6 @@ impl Sources {
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-fn counters(name: &str, subject: Option<&[u8]>) -> impl Iterator<Item = CounterId> {
-    [CounterId::of_name(name)].into_iter().chain(subject.map(CounterId::of_entry))
 }
 
 /// Describes a guessing network for administrators and operators. Clients show the first sentence in a banner.

@@ -150,7 +150,6 @@ impl From<&ProposeError> for Answer {
             ProposeError::Overloaded | ProposeError::RateLimited(_) => text::BUSY.into(),
             ProposeError::DiskFull => text::DISK_FULL.into(),
             ProposeError::QuotaReached => text::QUOTA_REACHED.into(),
-            ProposeError::NotYet => text::NotStored(&error.to_string()).to_string().into(),
             ProposeError::NotStored { missing } => text::NotStored(condition(missing)).to_string().into(),
             ProposeError::Unknown { missing } => text::OutcomeUnknown(condition(missing)).to_string().into(),
             ProposeError::Stopping => text::STOPPING.into(),

@@ -76,8 +76,6 @@ struct Inner {
     gate: Option<oneshot::Receiver<()>>,
     submitted: usize,
     has_free_space: bool,
-    /// Tag of an op that a voter does not support.
-    unsupported: Option<u16>,
     relay: Option<turn::Relay>,
 }
 
@@ -98,10 +96,6 @@ impl Inner {
 }
 
 impl Cluster for FakeCluster {
-    fn version(&self) -> u16 {
-        wire::replication::op::CLUSTER_VERSION
-    }
-
     async fn file_progress(&self, _: chat_state::file::File) -> node_consensus::files::replicate::Progress {
         node_consensus::files::replicate::Progress::Bytes(0)
     }
@@ -120,9 +114,6 @@ impl Cluster for FakeCluster {
 
     fn submit(&self, command: &Command<'_>, ticket: Ticket, _linger: Duration) -> Result<(), ProposeError> {
         let mut inner = self.inner.lock().unwrap();
-        if matches!(command, Command::Write { op, .. } if Some(op.tag) == inner.unsupported) {
-            return Err(ProposeError::NotYet);
-        }
         inner.submitted += 1;
         if let Some(error) = inner.failing.clone() {
             // The real proposer reports overload at once and every other error as an outcome.
@@ -186,14 +177,7 @@ impl Cluster for FakeCluster {
     }
 
     async fn health(&self, _: bool) -> Health {
-        let member = |node| MemberHealth {
-            node,
-            is_voter: true,
-            is_reached: true,
-            release: None,
-            can_report: false,
-            report: None,
-        };
+        let member = |node| MemberHealth { node, is_voter: true, is_reached: true, release: None, report: None };
         let members = self.nodes().into_iter().map(member).collect();
         let warnings = (!self.has_free_space()).then(|| "the disk of alpha is nearly full".to_owned());
         Health { members, warnings: warnings.into_iter().collect(), jump: None, allows_download: false }
@@ -279,7 +263,6 @@ impl Server {
             gate: None,
             submitted: 0,
             has_free_space: true,
-            unsupported: None,
             relay: None,
         };
         let cluster = FakeCluster { clock, inner: Arc::new(Mutex::new(inner)) };

@@ -379,17 +379,3 @@ async fn presence_is_visible_only_to_contacts() {
     server.send_text(&mut bob, "alice", "hello").await;
     assert_eq!(online(&mut server).await, 2);
 }
-
-#[tokio::test]
-async fn write_above_the_cluster_version_consumes_its_number_and_gets_not_yet() {
-    let mut server = Server::start().await;
-    let mut alice = server.sign_up(Codec::Samira2, "alice").await;
-    server.with(|inner| inner.unsupported = Some(wire::replication::op::tag_of("nickname")));
-    alice.seq += 1;
-    let reply = server.request(alice.client, "nickname", json!({"nickname": "Al", "seq": alice.seq})).await;
-    assert_eq!(reply["error"]["code"], 220, "{reply}");
-    assert_eq!(server.send_text(&mut alice, "alice", "the next write").await["sent"]["number"], 1);
-    // Under the number of that message, it must not be acknowledged as a retry.
-    let reply = server.request(alice.client, "nickname", json!({"nickname": "Al", "seq": alice.seq})).await;
-    assert_eq!(reply["error"]["code"], 219, "{reply}");
-}

@@ -24,7 +24,6 @@ use super::rejection::Rejection;
 use super::requester::{Done, Requester};
 use super::{health, render};
 use crate::service::backend::{Backend, Cluster, Read};
-use crate::service::downloads::DownloadRefusal;
 
 /// Accounts, invitations or audit rows in one reply. Each is about as long as a person or two.
 const ROWS_PER_REPLY_MAX: usize = PEOPLE_PER_REPLY_MAX;
@@ -150,13 +149,7 @@ async fn backup_url<C: Cluster>(backend: &Backend<C>, who: Identity, power: Powe
     if let Some(rejection) = rejection.await?.value {
         return Err(rejection);
     }
-    backend.cluster.backup_url(who.device).await.map_err(|refusal| {
-        let code = match refusal {
-            DownloadRefusal::NeedsUpgrade => Code::NotYet,
-            DownloadRefusal::Off | DownloadRefusal::Busy | DownloadRefusal::Backup(_) => Code::NotAllowed,
-        };
-        Rejection::new(code, causes(&refusal))
-    })
+    backend.cluster.backup_url(who.device).await.map_err(|refusal| Rejection::new(Code::NotAllowed, causes(&refusal)))
 }
 
 /// Converts the refusal of an administrator's read. After a `stale` read, the promotion may be missing here.

@@ -5,7 +5,6 @@ use chat_state::features::conversations::check_peer_name;
 use chat_state::features::{DiscardFile, Void};
 use chat_state::op::{EncodedOp, Prepare, check_list};
 use wire::limits::{CONVERSATIONS_PER_REPLY_MAX, ITEMS_PER_REQUEST_MAX, PEOPLE_PER_REPLY_MAX, WATCHED_MAX};
-use wire::replication::op::VERSION_0_2;
 use wire::v2::call::Signal;
 use wire::v2::item::Mark;
 use wire::v2::{Code, Request, request};
@@ -81,33 +80,6 @@ macro_rules! idempotent_write {
     };
 }
 wire::with_idempotent_writes!(idempotent_write);
-
-/// Removes from the attachments of a request what a voter of release 0.1.0 cannot store, if the cluster still has one. A
-/// recording plays without its `playback`.
-///
-/// # Errors
-/// The refused write if an attachment has a description, which must not be dropped silently.
-pub(super) fn adapt_files(
-    request: &mut Request<'_>,
-    cluster_version: impl FnOnce() -> u16,
-) -> Result<(), Box<IdempotentWrite>> {
-    let (seq, files) = match request {
-        Request::Send(send) => (send.seq, &mut send.files),
-        Request::Report(report) => (report.seq, &mut report.screenshots),
-        _ => return Ok(()),
-    };
-    if files.is_empty() || cluster_version() >= VERSION_0_2 {
-        return Ok(());
-    }
-    if files.iter().any(|file| !file.description.is_empty()) {
-        let why = Rejection::new(Code::NotYet, "a picture can have a description once all servers are upgraded");
-        return Err(Box::new(IdempotentWrite::refused(seq, why)));
-    }
-    for file in files {
-        file.playback = None;
-    }
-    Ok(())
-}
 
 /// Plans a request.
 ///

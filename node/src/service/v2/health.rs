@@ -93,7 +93,7 @@ fn node(member: &MemberHealth) -> NodeHealth<'_> {
     };
     let Some(report) = &member.report else {
         // If the report is only late, the client must ask again.
-        return NodeHealth { examining: member.is_reached && member.can_report, ..known };
+        return NodeHealth { examining: member.is_reached, ..known };
     };
     NodeHealth {
         size: report.disk_bytes,

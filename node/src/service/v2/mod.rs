@@ -61,7 +61,7 @@ use node_consensus::raft::io::propose::ProposeError;
 use rejection::Rejection;
 use requester::{Done, HeldWrite, Requester, Update};
 use retries::UsedNumbers;
-use wire::replication::command::{Outcome, Refusal};
+use wire::replication::command::Outcome;
 use wire::replication::rpc::GossipEvent;
 use wire::session::server::{Identity, Server, Step};
 use wire::v2::event::{self, Nodes};
@@ -203,17 +203,13 @@ impl<C: Cluster> V2<C> {
                 // A request that is wrong has only used up its sequence number, with a write that apply calls
                 // malformed. The reply is then the refusal that was found first. Under a used number that write gets
                 // the first outcome, and wire.md gives each cause its own reply: an invalid write repeats the outcome,
-                // a message without space may be a retry, and a write that the cluster does not support yet is none.
+                // and a message without space may be a retry.
                 let answer = match (answer, wrong) {
                     (Err(rejection), Some(wrong)) if rejection.code == Code::Malformed => Err(wrong),
                     (Ok(_), Some(Rejection { code: Code::DiskFull | Code::QuotaReached, .. })) => {
                         trace_hooks::reached(EdgeCase::UsedSeqWithoutSpace);
                         self.used_numbers.note(device, seq);
                         Err(Rejection::new(Code::Undecided, "the outcome is unknown: retry the write"))
-                    }
-                    // The number belongs to a write that has another kind of reply than this one could have.
-                    (Ok(Reply::Sent(_) | Reply::Removed(_)), Some(Rejection { code: Code::NotYet, .. })) => {
-                        Err(Rejection::from(&Refusal::NumberTaken))
                     }
                     (answer, _) => answer,
                 };

@@ -176,8 +176,7 @@ impl From<&Refusal> for Rejection {
             // Other refusals come before the write is proposed. The log has only their number, and not their reason.
             Refusal::Malformed => (
                 Code::Malformed,
-                "unknown user id, or a retry of a write that was refused (invalid value, full disk, quota or pending \
-                 upgrade)".into(),
+                "unknown user id, or a retry of a write that was refused (invalid value, full disk or quota)".into(),
             ),
             // Only commands of the nodes themselves end with these refusals.
             Refusal::CodeUnknown
@@ -402,10 +401,6 @@ impl From<&ProposeError> for Rejection {
             ProposeError::DiskFull => {
                 Rejection::new(Code::DiskFull, "the servers' disk is nearly full: ask whoever runs them")
             }
-            ProposeError::NotYet => Rejection::new(
-                Code::NotYet,
-                "a server of this cluster runs an older release, which lacks this feature: ask whoever runs it to upgrade",
-            ),
             ProposeError::NotStored { missing } => {
                 Rejection::later(Code::Unavailable, format!("not stored: {missing}"), RETRY_LATER_MS)
             }

@@ -87,16 +87,10 @@ impl<C: Cluster> V2<C> {
 
     pub(super) fn step(&mut self, session: &mut V2Session, step: Step<'_>) {
         match step {
-            Step::Execute { id, mut request } => {
-                let plan = match dispatch::adapt_files(&mut request, || self.work.backend.cluster.version()) {
-                    Ok(()) => dispatch::plan(&request, session.secure),
-                    Err(refused) => Ok(Plan::Write(*refused)),
-                };
-                match plan {
-                    Ok(plan) => self.execute(session, id, plan),
-                    Err(rejection) => self.answer(session, id, &Err(rejection)),
-                }
-            }
+            Step::Execute { id, request } => match dispatch::plan(&request, session.secure) {
+                Ok(plan) => self.execute(session, id, plan),
+                Err(rejection) => self.answer(session, id, &Err(rejection)),
+            },
             Step::Refuse { id, error } => {
                 if error.code == Code::ReadOnly {
                     self.recheck(session);
@@ -295,7 +289,7 @@ impl<C: Cluster> V2<C> {
         };
         Ok(match admitted.and_then(|()| submit(&write.op, write.wrong)) {
             // A retry would not help, and later writes, such as a deletion that frees space, must not wait behind it.
-            Err(error @ (ProposeError::DiskFull | ProposeError::QuotaReached | ProposeError::NotYet)) => {
+            Err(error @ (ProposeError::DiskFull | ProposeError::QuotaReached)) => {
                 let void = IdempotentWrite::refused(seq, error.into());
                 submit(&void.op, void.wrong)
             }

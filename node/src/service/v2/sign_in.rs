@@ -206,22 +206,18 @@ async fn sign_in<C: Cluster>(
     }
 }
 
-/// Proposes the write that logs a device in. For a provider it carries the time of the login there, unless a voter still
-/// runs release 0.1.0, to which every login is recent.
+/// Proposes the write that logs a device in. For a provider it carries the time of the login there.
 async fn propose_login<C: Cluster>(
     backend: &Backend<C>,
     auth: Auth,
     sign_in: SignIn<'_>,
     credential: &Credential,
 ) -> Result<Outcome, ProposeError> {
-    if let Credential::Provider { authenticated_ms, .. } = *credential {
-        let op = ProviderSignIn { sign_in: sign_in.clone(), authenticated_ms };
-        match backend.write(auth, &EncodedOp::new(&op)).await {
-            Err(ProposeError::NotYet) => {}
-            outcome => return outcome,
-        }
-    }
-    backend.write(auth, &EncodedOp::new(&sign_in)).await
+    let op = match *credential {
+        Credential::Provider { authenticated_ms, .. } => EncodedOp::new(&ProviderSignIn { sign_in, authenticated_ms }),
+        Credential::Stored(_) | Credential::LoginLink => EncodedOp::new(&sign_in),
+    };
+    backend.write(auth, &op).await
 }
 
 /// The account that the first factor of a login has identified, and the credential that was verified.

@@ -85,9 +85,6 @@ pub enum ProposeError {
     /// The sender has stored as much text as one account may. Nothing was queued.
     #[error("storage quota exceeded")]
     QuotaReached,
-    /// The write needs a cluster version that a voter is known to lack. Nothing was queued.
-    #[error("a server of this cluster runs an older release, which lacks this feature")]
-    NotYet,
     /// No majority answered in time, and no leader received the write. It is certainly not stored.
     #[error("not stored: {missing}")]
     NotStored {
@@ -152,16 +149,12 @@ impl Proposer {
     ///
     /// # Errors
     /// [`ProposeError::Overloaded`] if the queue is full, [`ProposeError::Stopping`] at the end,
-    /// [`ProposeError::NotYet`] if a voter does not know the command, [`ProposeError::NotStored`] if one may not.
+    /// [`ProposeError::NotStored`] if a voter may not know the command.
     pub fn submit(&self, command: &Command<'_>, ticket: Ticket, linger: Duration) -> Result<(), ProposeError> {
         let since = command.since();
         if since > self.rollback_guard.active_cluster_version() {
-            return Err(if self.rollback_guard.has_voter_below(since) {
-                ProposeError::NotYet
-            } else {
-                let missing = "the versions of the other servers are not known yet".to_owned();
-                ProposeError::NotStored { missing }
-            });
+            let missing = "the versions of the other servers are not known yet".to_owned();
+            return Err(ProposeError::NotStored { missing });
         }
         // Nodes whose clocks agree propose at the same moment, so their entries share an fsync and a transaction. A wrong
         // clock loses only that saving.

@@ -117,8 +117,8 @@ fn directory_key(user: &Value) -> String {
     if is_escaped { key.replace('\\', "") } else { key }
 }
 
-/// Makes the people whose directory key is too long, or is shared with somebody else, use a reset link instead. A
-/// shared key could give one of them the other's account.
+/// Makes the people whose directory key is missing, too long, or shared with somebody else use a reset link instead.
+/// A shared key could give one of them the other's account.
 fn drop_unusable_directory_keys(logins: &mut BTreeMap<u64, SourceLogin>) {
     let mut holders = BTreeMap::<String, u64>::new();
     for login in logins.values() {
@@ -128,7 +128,7 @@ fn drop_unusable_directory_keys(logins: &mut BTreeMap<u64, SourceLogin>) {
     }
     for login in logins.values_mut() {
         if let SourceLogin::Directory { key } = login
-            && (key.len() > DIRECTORY_KEY_BYTES_MAX || holders[key.as_str()] > 1)
+            && (key.is_empty() || key.len() > DIRECTORY_KEY_BYTES_MAX || holders[key.as_str()] > 1)
         {
             *login = SourceLogin::Service("ldap, without a usable id".to_owned());
         }

@@ -130,24 +130,6 @@ async fn new_rooms_joins_and_added_users_count_as_new_conversations() {
 }
 
 #[tokio::test]
-async fn room_writes_get_not_yet_before_the_cluster_version_is_raised() {
-    let (mut node, [ann]) = Node::with_users(["ann"]).await;
-    for (name, content) in [
-        ("create", json!({"room": {"name": "team"}})),
-        ("configure", json!({"conversation": 1, "room": {"name": "team"}})),
-        ("set_role", json!({"conversation": 1, "role": 3})),
-    ] {
-        node.server.with(|inner| inner.unsupported = Some(wire::replication::op::tag_of(name)));
-        node.check_refused(ann, name, content, 220).await;
-    }
-    // Under the number of a room's message, such a write must not be acknowledged as a retry.
-    let room = node.create(ann, json!({"name": "team"}), &[]).await;
-    node.post(ann, room, "hello").await;
-    *node.seqs.get_mut(&ann.client.conn).unwrap() -= 1;
-    assert_eq!(code(&node.try_write(ann, "set_role", set_role(room, &[], Role::Out)).await), 219);
-}
-
-#[tokio::test]
 async fn retried_write_gets_its_first_reply_and_is_not_applied_again() {
     let (mut node, [ann, bob]) = Node::with_users(["ann", "bob"]).await;
     let room = node.create(ann, json!({"name": "team"}), &[]).await;

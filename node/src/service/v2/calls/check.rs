@@ -5,7 +5,6 @@ use node_storage::query::calls::{CallRefusal, CallScope};
 use node_storage::query::{QueryError, StateReader};
 use wire::limits::{CALL_PARTICIPANTS_MAX, SIGNAL_DATA_BYTES_MAX};
 use wire::replication::command::{AdminRefusal, Refusal};
-use wire::replication::op::VERSION_0_2;
 use wire::session::server::Identity;
 use wire::v2::Code;
 use wire::v2::call::{OwnedSignal, Signal, SignalKind};
@@ -22,7 +21,7 @@ pub(in crate::service::v2) struct Authorized {
     pub(in crate::service::v2) excluded: Vec<u64>,
 }
 
-/// Runs the checks that need no query: the bounds, the cluster version and the rate limits.
+/// Runs the checks that need no query: the bounds and the rate limits.
 ///
 /// # Errors
 /// [`Rejection`] when one of them fails.
@@ -33,9 +32,6 @@ pub(in crate::service::v2) fn admit<C: Cluster>(
 ) -> Result<(), Rejection> {
     backend.rate_limits.signal(user, signal.data.len())?;
     let kind = validate(signal).map_err(|text| Rejection::new(Code::Malformed, text))?;
-    if backend.cluster.version() < VERSION_0_2 {
-        return Err(Rejection::new(Code::NotYet, "calls work once all servers are upgraded"));
-    }
     if !kind.has_data() {
         backend.rate_limits.signal_to_all(user, signal.conversation)?;
     }

@@ -4,7 +4,6 @@ use chat_state::credential::StoredCredential;
 use chat_state::features::{ClaimReservation, External, Signup};
 use chat_state::op::EncodedOp;
 use chat_state::state::Lookup as _;
-use node_consensus::raft::io::propose::ProposeError;
 use sign_in::Identity;
 use sign_in::ldap::Key;
 use wire::limits::NAME_RESERVATION_MS;
@@ -113,13 +112,10 @@ async fn create<C: Cluster>(backend: &Backend<C>, person: &Verified, request: &O
     let identity = person.credential.as_deref();
     let names = source_names::of(&person.identity);
     let nickname = if names.nickname.is_empty() { username } else { &names.nickname };
-    let (op, op_of_0_1) = Signup::with_keys_in(username, nickname, identity, |signup| {
-        (source_names::follow_op(identity, &names, Some(signup)), EncodedOp::new(&External::Provision(signup)))
+    let op = Signup::with_keys_in(username, nickname, identity, |signup| {
+        source_names::follow_op(identity, &names, Some(signup))
     });
-    match backend.write(Auth::Operator, &op).await {
-        Err(ProposeError::NotYet) => commit(backend, &op_of_0_1).await,
-        outcome => answer::of_outcome(&outcome?).map(drop),
-    }
+    commit(backend, &op).await
 }
 
 /// Returns the user name for a new account. It is the person's name at the source whenever that is valid and free. Only

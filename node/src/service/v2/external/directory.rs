@@ -11,7 +11,6 @@ use chat_state::features::{AcceptAttempt, CountAttempt};
 use chat_state::op::EncodedOp;
 use chat_state::sign_in::Target;
 use node_base::limits::AUTH_FAILURE_DELAY;
-use node_consensus::raft::io::propose::ProposeError;
 use sign_in::ldap::{self, Entry, Key};
 use wire::replication::command::{AdminRefusal, Outcome, Refusal};
 use wire::replication::op::Auth;
@@ -190,36 +189,18 @@ impl Counted {
             return Ok(decision);
         }
 
-        match backend.write(Auth::Operator, &EncodedOp::new(&self.op())).await {
-            Ok(Outcome::Refused(Refusal::Admin(refusal))) => Ok(Decision::Refuse(refusal)),
-            Ok(Outcome::Refused(refusal)) => Err(Rejection::from(&refusal)),
-            Ok(_) => Ok(decision),
-            Err(ProposeError::NotYet) => {
-                match sources(backend)?.count_in_memory(&self.name, self.subject().as_deref(), self.budget) {
-                    Ok(gossip) => backend.cluster.send_gossip(gossip),
-                    Err(refusal) => return Ok(Decision::Refuse(refusal)),
-                }
-                Ok(decision)
-            }
-            Err(error) => Err(Rejection::from(&error)),
+        match backend.write(Auth::Operator, &EncodedOp::new(&self.op())).await? {
+            Outcome::Refused(Refusal::Admin(refusal)) => Ok(Decision::Refuse(refusal)),
+            Outcome::Refused(refusal) => Err(Rejection::from(&refusal)),
+            _ => Ok(decision),
         }
     }
 
     /// Resets the count, after the directory has accepted the password.
     async fn accept<C: Cluster>(&self, backend: &Backend<C>) -> Result<(), Rejection> {
         let op = AcceptAttempt { target: self.op().target, network: &self.network };
-        match backend.write(Auth::Operator, &EncodedOp::new(&op)).await {
-            Ok(_) => {}
-            Err(ProposeError::NotYet) => {
-                backend.cluster.send_gossip(sources(backend)?.reset_in_memory(&self.name, self.subject().as_deref()));
-            }
-            Err(error) => return Err(Rejection::from(&error)),
-        }
+        backend.write(Auth::Operator, &EncodedOp::new(&op)).await?;
         Ok(())
-    }
-
-    fn subject(&self) -> Option<Vec<u8>> {
-        self.identity.as_ref()?.subject()
     }
 }
 
