@@ -10,11 +10,9 @@ use client_core::model::Text;
 use client_native::net::driver::Settings;
 use client_native::profile::DATABASE;
 use client_native::store::Store;
-use wire::v2::Code;
 
 use crate::CliError;
 use crate::client::Client;
-use crate::output::warn;
 
 /// Carries out `login` in a profile that is deleted immediately, so that only the key holds the new device's token.
 /// Returns the id of the device and the text of its key.
@@ -30,13 +28,7 @@ pub(crate) fn add(mut settings: Settings, login: Command, timeout: Duration) -> 
     let directory = temporary.path().join("profile");
     let mut client = Client::open_exclusive(Settings { directory: Some(directory.clone()), ..settings }, timeout)?;
     client.ask(login)?;
-    match client.write(Command::declare_board()) {
-        Err(CliError::RefusedWith(Code::NotYet | Code::UnknownRequest, _)) => warn(
-            "a server still runs release 0.1.0, so this key works only with `--serial`. For the main port, make another one \
-             after the upgrade",
-        ),
-        outcome => drop(outcome?),
-    }
+    client.write(Command::declare_board())?;
     drop(client);
 
     let store = store(&directory.join(DATABASE))?;

@@ -247,13 +247,7 @@ class Client:
         """Asks a server whom a text mentions, so that a bot follows the same rule as all clients."""
         if not isinstance(text, str) or not any(sign in text for sign in AT_SIGNS):
             return []
-        try:
-            found = self._backend.request("mentions", {"conversation": conversation, "text": text}, deadline)
-        except Refused as refusal:
-            if refusal.code != codes.UNKNOWN_REQUEST:
-                raise
-            log.warning("this server runs an older release, so a message without `mentions=` mentions nobody")
-            return []
+        found = self._backend.request("mentions", {"conversation": conversation, "text": text}, deadline)
         # The words themselves are a part of the message, and so stay out of the log.
         if count := len(found.get("unreached", [])):
             log.warning("%d @word(s) of a message in conversation %d will notify nobody", count, conversation)

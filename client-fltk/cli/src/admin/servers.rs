@@ -41,9 +41,6 @@ pub(super) fn health(client: &mut Client, out: &mut Output) -> Result<(), CliErr
     if !results.is_complete() {
         warn(strings::CHECKS_UNFINISHED.tr());
     }
-    if servers::needs_upgrade(&health) {
-        warn(strings::CHECKS_NEED_UPGRADE.tr());
-    }
     let lines = health_lines(&health, &results, Clock::start().unix_ms());
     out.either(&health_json(&health, &results), &lines.join("\n"));
     Ok(())
@@ -87,9 +84,6 @@ pub(super) fn download(client: &mut Client, path: &Path, out: &mut Output) -> Re
     }
     if path.exists() {
         return Err(CliError::Refused(format!("{} exists already: name a new file", path.display())));
-    }
-    if servers::needs_upgrade(&read(client, Command::health())?) {
-        return Err(CliError::Refused(strings::BACKUPS_NEED_UPGRADE.to_string()));
     }
     let Answer::Location(from) = client.ask(Command::locate_backup())? else { return Err(unexpected_answer()) };
     if !out.json {

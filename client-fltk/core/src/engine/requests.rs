@@ -98,7 +98,7 @@ impl Engine {
     /// Sends the signal of a call. It is not queued, because it would be outdated by the time that it is sent.
     fn signal(&mut self, ticket: Ticket, signal: Box<OwnedSignal>) {
         let is_known = !is_orphaned(signal.conversation) && !is_provisional(signal.conversation);
-        if !is_known || !self.local.model.link.has_calls || !self.wire.has_capacity() {
+        if !is_known || !self.wire.has_capacity() {
             return self.local.answer(ticket, Err(Failure::Busy("the signal cannot be sent now".to_owned())));
         }
         self.ask(&Request::Signal(signal.wire()), Purpose::Command(ticket, Command::Signal(signal.clone())));

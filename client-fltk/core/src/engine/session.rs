@@ -70,7 +70,6 @@ impl Engine {
             origin: welcome.url.parse().ok(),
             needs_root: page.ends_with(TRUST_PATH),
             shared_address: shared_address.parse().ok(),
-            has_calls: welcome.calls,
             ..self.local.model.link.clone()
         }));
         self.local.set_cluster_time(welcome.time_ms);

@@ -76,9 +76,6 @@ pub struct Link {
     /// Milliseconds by which the cluster's time is ahead of this device's clock; 0 until a node has answered.
     #[serde(default)]
     pub clock_offset_ms: i64,
-    /// True if the node that answers, or answered last, supports calls.
-    #[serde(default)]
-    pub has_calls: bool,
 }
 
 impl Link {

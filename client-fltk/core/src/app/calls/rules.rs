@@ -12,7 +12,7 @@ pub(super) fn may_call(conversation: u64, cx: Context<'_>) -> bool {
     let is_allowed = cx.policy().is_none_or(|policy| allows_calls(policy.calls, policy.direct_messages));
     let has_somebody = model.room(conversation).is_some() || model.peer(conversation).is_some_and(|peer| !peer.bot);
     let is_confirmed = model.unconfirmed_name(conversation).is_none();
-    model.link.has_calls && is_allowed && has_somebody && is_confirmed && rooms::may_write(model, conversation)
+    is_allowed && has_somebody && is_confirmed && rooms::may_write(model, conversation)
 }
 
 /// Whether a call in this conversation may notify. One that may not is still shown in the window.

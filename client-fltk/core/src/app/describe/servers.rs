@@ -126,8 +126,6 @@ pub fn summary(health: &Health, checks: &[Check], incomplete: Option<&str>) -> S
         strings::health_problems(problems as u64)
     } else if let Some(why) = incomplete {
         why.to_owned()
-    } else if needs_upgrade(health) {
-        strings::HEALTH_NEEDS_UPGRADE.to_string()
     } else if servers == 1 {
         strings::HEALTH_SINGLE_NODE.to_string()
     } else {
@@ -170,7 +168,7 @@ fn disk_size(bytes: u64) -> String {
     }
 }
 
-/// What the backups of a server are doing; `None` if it is unreachable, or runs release 0.1.0.
+/// What the backups of a server are doing; `None` if it is unreachable, or its report is late.
 pub fn backup_state(node: &NodeHealth) -> Option<BackupState> {
     BackupState::from_number(node.backup)
 }
@@ -194,12 +192,8 @@ pub fn newest_backup(time_ms: u64, now_ms: u64) -> String {
     strings::last_backup(&strings::day(time_ms, now_ms), &strings::clock(time_ms))
 }
 
-/// Explains why a backup cannot be started: a server needs an upgrade, or backups are off on all servers that have
-/// answered. Returns `None` if neither is the case.
+/// Explains why a backup cannot be started, if backups are off on all servers that have answered.
 pub fn why_no_backups(health: &Health) -> Option<&'static str> {
-    if needs_upgrade(health) {
-        return Some(strings::BACKUPS_NEED_UPGRADE.tr());
-    }
     let states = Vec::from_iter(health.nodes.iter().filter_map(backup_state));
     if states.is_empty() || states.iter().any(|&state| state != BackupState::Off) {
         return None;
@@ -214,11 +208,6 @@ pub fn why_no_backups(health: &Health) -> Option<&'static str> {
 /// Whether any server is making a backup.
 pub fn is_backing_up(health: &Health) -> bool {
     health.nodes.iter().any(|node| backup_state(node) == Some(BackupState::Running))
-}
-
-/// Whether a reachable server is too old to report on itself. A newer one whose report is late has `examining` set.
-pub fn needs_upgrade(health: &Health) -> bool {
-    health.nodes.iter().any(|node| node.online && node.backup == 0 && !node.examining)
 }
 
 /// A jump of the servers' clocks, which pauses automatic deletion until an administrator confirms the new date.

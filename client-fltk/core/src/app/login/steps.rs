@@ -32,7 +32,7 @@ impl ProviderVisit {
     /// Encodes the fields for the browser's storage, one on each line.
     ///
     /// During an upgrade, the browser may return from the provider to a node that serves the page of another release. The
-    /// order of the lines must therefore stay that of release 0.1.0, and a new field must go at the end.
+    /// order of the lines must therefore stay the same, and a new field must go at the end.
     fn encode(&self) -> String {
         let ProviderVisit { state, verifier, invitation, name, wants_link, resumption } = self;
         format!("{state}\n{verifier}\n{invitation}\n{wants_link}\n{name}\n{resumption}")

@@ -42,7 +42,7 @@ impl App {
                 out.send(Command::mark_unread(conversation, true, cx.model.me()));
             }
             Action::MarkUnreadFrom { conversation, number } => {
-                // The first write shows the mark at once, and is the only one that a cluster of release 0.1.0 can store.
+                // A queued write shows only one record before it is stored, so the mark and its position each need one.
                 workspace.leave_if_open(conversation, cx, out);
                 out.send(Command::mark_unread(conversation, true, cx.model.me()));
                 out.send_quietly(Command::mark_unread_from(conversation, number));

@@ -72,7 +72,6 @@ pub const CALLS_OFF_WITH_DIRECT_MESSAGES: Text =
     text!("Calls are off while direct messages are limited, because a call leaves nothing that could be reported.");
 pub const DIRECT_MESSAGES_LIMITED: Text = text!("Direct messages are limited now. This also turns calls off.");
 pub const CALLS_STILL_OFF: Text = text!("Saved. Calls stay off until direct messages are no longer limited.");
-pub const CALLS_NEED_UPGRADE: Text = text!("Calls and meetings can be set up once the servers are upgraded.");
 pub const MEETING_URL: Text = text!("Meeting URL");
 pub const MEETING_URL_DETAIL: Text = text!("For larger meetings at Jitsi or a similar service.");
 pub const MEETING_URL_HINT: &str = "https://meet.example.org/{id}";

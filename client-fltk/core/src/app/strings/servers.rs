@@ -10,8 +10,6 @@ pub const SERVERS_ABOUT: Text = text!("Their state, problems and backups");
 pub const HEALTH_NO_MAJORITY: Text = text!("Too many servers are down. Nobody can send.");
 pub const HEALTH_SINGLE_NODE: Text = text!("The server is working. It is the only one, so chat stops if it fails.");
 pub const HEALTH_JOINING: Text = text!("A server is still joining. Keep the others running.");
-pub const HEALTH_NEEDS_UPGRADE: Text =
-    text!("Chat is working, but a server must be upgraded before it can be checked.");
 pub const SERVER_WORKING: Text = text!("Working");
 pub const SERVER_JOINING: Text = text!(context: "server", "Joining");
 pub const SERVER_UNREACHABLE: Text = text!("Unreachable");
@@ -21,8 +19,6 @@ pub const ADVICE_HEADING: Text = text!("Advice");
 pub const CHECKS_HEADING: Text = text!("Checks");
 pub const CHECKING_SERVERS: Text = text!("Checking the servers…");
 pub const CHECKS_UNFINISHED: Text = text!("A server has not finished its checks, so some results are missing.");
-pub const CHECKS_NEED_UPGRADE: Text =
-    text!("Servers with an older version are not checked. They must be upgraded first.");
 pub const CHECK_AGAIN: Text = text!("Check again");
 pub const HIDE_PASSED_CHECKS: Text = text!("Hide passed checks");
 
@@ -45,8 +41,6 @@ pub const BACKUPS_HEADING: Text = text!("Backups");
 pub const BACKUPS_OFF: Text = text!("No backups are made. Whoever runs the servers has to choose a place for them.");
 pub const BACKUPS_OFF_WHERE_KNOWN: Text =
     text!("No server that has answered makes backups. Whoever runs the servers has to choose a place for them.");
-pub const BACKUPS_NEED_UPGRADE: Text =
-    text!("All servers must be upgraded before you can start or download a backup here.");
 pub const SERVER_WITHOUT_BACKUPS: Text = text!("Makes no backups");
 pub const NO_BACKUP_YET: Text = text!("No backup yet");
 pub const BACKUPS_FAILING: Text = text!("Backups are failing");

@@ -18,11 +18,11 @@ use crate::model::{Delta, Link, LinkState, Message, Role};
 const CALL: u64 = 77;
 const OTHER_CHAT: u64 = CHAT + 1;
 
-/// A browser with the conversation with Bo open, at a node that supports calls.
+/// A browser with the conversation with Bo open.
 fn browser() -> Window {
     let mut window = Window::opened(0);
     window.app.device.has_webrtc = true;
-    let link = Link { has_calls: true, address: "chat.lab:5555".into(), ..window.app.model.link.clone() };
+    let link = Link { address: "chat.lab:5555".into(), ..window.app.model.link.clone() };
     window.receive([Delta::Link(link)]);
     window
 }
@@ -93,9 +93,12 @@ fn two_missed_calls_are_recorded_when_their_messages_are_stored_late() {
 fn refused_call_posts_nothing_and_says_why() {
     let mut window = browser();
     call(&mut window);
-    window.answer(is_signal, refused(Code::NotYet, "calls work once all servers are upgraded"));
+    window.answer(is_signal, refused(Code::LimitReached, "you have called several times just now: wait for a minute"));
     assert!(has_media_command(&window, MediaCommand::Stop));
-    assert_eq!(window.wait(60_000).app.ended_call().unwrap().text, "Calls work once all servers are upgraded.");
+    assert_eq!(
+        window.wait(60_000).app.ended_call().unwrap().text,
+        "You have called several times just now: wait for a minute."
+    );
     assert!(!window.all_asked().any(is_send));
 }
 
@@ -298,8 +301,7 @@ fn setting_the_clock_back_does_not_keep_a_call_ringing() {
 }
 
 #[test]
-fn buttons_need_the_node_and_the_policy() {
-    assert!(Window::opened(0).app.call_buttons().is_none());
+fn buttons_follow_the_policy() {
     for (calls, direct_messages, is_offered) in [(1, 0, true), (0, 0, false), (1, 1, false)] {
         let mut window = browser();
         window.set_policy(Policy { calls, direct_messages, ..Policy::default() });

@@ -33,7 +33,6 @@ fn ukrainian_has_the_right_forms_for_members_and_months() {
     });
 }
 
-/// These are the texts of release 0.1.0, which must stay in the catalogue as long as its servers are supported.
 #[test]
 fn refusals_are_explained_in_every_language_and_keep_their_values() {
     let refusals = [

@@ -25,10 +25,9 @@ fn asks_for_policy(window: &Window) -> bool {
     window.all_asked().any(|command| *command == ask_policy())
 }
 
-/// An administrator on the policy page of a cluster that knows calls.
+/// An administrator on the policy page.
 fn at_policy(policy: Policy) -> Window {
     let mut window = at("Policy");
-    window.app.model.link.has_calls = true;
     window.answer_all(|command| *command == ask_policy(), &Ok(Answer::Policy(policy)));
     window
 }
@@ -115,11 +114,4 @@ fn administrator_is_told_that_limiting_direct_messages_turns_calls_off() {
     assert!(window.has(strings::CALLS_OFF_WITH_DIRECT_MESSAGES.tr()));
     window.choose(strings::ALLOW_CALLS.tr()).answer_write(Ok(Answer::Done));
     assert_eq!(window.status(), strings::CALLS_STILL_OFF.tr());
-}
-
-#[test]
-fn server_of_release_0_1_0_offers_no_settings_for_calls() {
-    let mut window = at_policy(Policy::default());
-    window.app.model.link.has_calls = false;
-    assert!(window.has(strings::CALLS_NEED_UPGRADE.tr()) && !window.has(strings::ALLOW_CALLS.tr()));
 }

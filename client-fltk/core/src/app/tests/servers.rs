@@ -14,14 +14,20 @@ use crate::model::{Delta, LinkState};
 
 const JUMP_REPORT: &str = "Automatic deletion is paused, because the date has jumped. Run `node confirm-date`";
 
-/// A server of release 0.1.0, which reports nothing about its machine.
-fn old_node(name: &str) -> NodeHealth {
+/// A server that has reported nothing about its machine.
+fn unreported_node(name: &str) -> NodeHealth {
     NodeHealth { name: name.into(), address: format!("{name}:1"), voter: true, online: true, ..NodeHealth::default() }
 }
 
 fn node(name: &str, backup: BackupState) -> NodeHealth {
     let gb = 1_000_000_000;
-    NodeHealth { release: "0.2.0".into(), size: 64 * gb, free: 12 * gb, backup: backup.number(), ..old_node(name) }
+    NodeHealth {
+        release: "0.2.0".into(),
+        size: 64 * gb,
+        free: 12 * gb,
+        backup: backup.number(),
+        ..unreported_node(name)
+    }
 }
 
 fn cluster(backup: BackupState) -> Health {
@@ -147,16 +153,6 @@ fn summary_does_not_call_all_servers_working_while_one_is_joining_or_unchecked()
 }
 
 #[test]
-fn old_server_is_reported_as_needing_an_upgrade() {
-    for first in [old_node("n1"), node("n1", BackupState::Idle)] {
-        let window = showing(&Health { nodes: vec![first, old_node("n2")], download: true, ..Health::default() });
-        assert!(!window.has(strings::CHECKS_UNFINISHED.tr()) && !window.has(strings::CHECKING_SERVERS.tr()));
-        assert!(summary(&window).contains("upgraded"));
-        assert!(!window.has("Back up now") && !window.has("Download a backup"));
-    }
-}
-
-#[test]
 fn covered_page_does_not_snooze_the_banner() {
     let mut health = examining(Health { time_ms: START_MS + 400 * DAY_MS, ..cluster(BackupState::Idle) });
     let mut window = showing(&health);
@@ -167,15 +163,12 @@ fn covered_page_does_not_snooze_the_banner() {
 }
 
 #[test]
-fn old_and_unreachable_servers_show_only_what_is_known() {
-    let down = NodeHealth { online: false, ..old_node("n2") };
-    let window = showing(&Health { nodes: vec![old_node("n1"), down.clone()], ..Health::default() });
-    assert_eq!(summary(&window), "1 of 2 servers cannot be reached. Tell whoever runs them.");
-    assert_eq!(detail(&window, "n1"), "n1:1");
-    assert_eq!(window.form().rows[1].kind, RowKind::Item { tag: "Unreachable".into(), is_alert: true });
-    assert!(!window.has("Back up now") && !window.has(strings::DOWNLOAD_NOT_ALLOWED.tr()));
-
+fn unreachable_server_shows_only_what_is_known() {
+    let down = NodeHealth { online: false, ..unreported_node("n2") };
     let window = showing(&Health { nodes: vec![node("n1", BackupState::Off), down], ..Health::default() });
+    assert_eq!(summary(&window), "1 of 2 servers cannot be reached. Tell whoever runs them.");
+    assert_eq!(detail(&window, "n2"), "n2:1");
+    assert_eq!(window.form().rows[1].kind, RowKind::Item { tag: "Unreachable".into(), is_alert: true });
     assert!(window.has(strings::BACKUPS_OFF_WHERE_KNOWN.tr()) && window.has(strings::DOWNLOAD_NOT_ALLOWED.tr()));
     assert!(!window.has("Back up now") && !window.has("Download a backup"));
 }

@@ -106,11 +106,10 @@ impl Examination {
         (!self.results.is_complete()).then_some(strings::CHECKS_UNFINISHED.tr())
     }
 
-    fn progress_row(&self, health: &admin::Health) -> Row {
+    fn progress_row(&self) -> Row {
         match self.ended_ms.filter(|_| !self.is_pending()) {
             None => Row::text(strings::CHECKING_SERVERS.tr()),
             Some(_) if !self.results.is_complete() => Row::warning(strings::CHECKS_UNFINISHED.tr()),
-            Some(_) if servers::needs_upgrade(health) => Row::text(strings::CHECKS_NEED_UPGRADE.tr()),
             Some(ended_ms) => Row::text(strings::checked_at(&strings::clock(ended_ms))),
         }
     }
@@ -269,7 +268,7 @@ impl Health {
             (strings::PROBLEMS_HEADING.tr(), problems),
             (strings::ADVICE_HEADING.tr(), advice),
             (strings::BACKUPS_HEADING.tr(), self.backup_rows(health, cx)),
-            (strings::CHECKS_HEADING.tr(), self.examination_rows(health, &with_severity(Severity::Fine))),
+            (strings::CHECKS_HEADING.tr(), self.examination_rows(&with_severity(Severity::Fine))),
         ];
         for (heading, section) in sections.into_iter().filter(|(_, section)| !section.is_empty()) {
             rows.push(Row::heading(heading));
@@ -279,9 +278,6 @@ impl Health {
     }
 
     fn backup_rows(&self, health: &admin::Health, cx: Context<'_>) -> Vec<Row> {
-        if servers::needs_upgrade(health) {
-            return vec![Row::text(strings::BACKUPS_NEED_UPGRADE.tr())];
-        }
         let mut rows = Vec::new();
         if let Some(why) = servers::why_no_backups(health) {
             rows.push(Row::text(why));
@@ -302,8 +298,8 @@ impl Health {
         rows
     }
 
-    fn examination_rows(&self, health: &admin::Health, passed: &[&Check]) -> Vec<Row> {
-        let mut rows = vec![self.examination.progress_row(health), Row::link(strings::CHECK_AGAIN.tr(), Event::Reload)];
+    fn examination_rows(&self, passed: &[&Check]) -> Vec<Row> {
+        let mut rows = vec![self.examination.progress_row(), Row::link(strings::CHECK_AGAIN.tr(), Event::Reload)];
         if passed.is_empty() {
             return rows;
         }

@@ -53,21 +53,18 @@ fn sizes(
 }
 
 /// The section about calls and meetings.
-fn call_rows(policy: &Policy, cx: Context<'_>) -> Vec<Row> {
-    let mut rows = vec![Row::heading(strings::CALLS_HEADING.tr())];
-    // A server of release 0.1.0 knows neither setting.
-    if !cx.model.link.has_calls {
-        rows.push(Row::text(strings::CALLS_NEED_UPGRADE.tr()));
-        return rows;
-    }
-
+fn call_rows(policy: &Policy) -> Vec<Row> {
     let is_on = policy.calls != 0;
     let are_direct_messages_limited = policy.direct_messages != 0;
     let mut toggle = set(Setting::Calls, (!is_on).into(), purpose::switch(strings::ALLOW_CALLS.tr(), !is_on));
     if !is_on && are_direct_messages_limited {
         toggle = toggle.reporting(strings::CALLS_STILL_OFF.tr());
     }
-    rows.push(Row::switch(strings::ALLOW_CALLS.tr(), strings::ALLOW_CALLS_ABOUT.tr(), is_on, toggle));
+
+    let mut rows = vec![
+        Row::heading(strings::CALLS_HEADING.tr()),
+        Row::switch(strings::ALLOW_CALLS.tr(), strings::ALLOW_CALLS_ABOUT.tr(), is_on, toggle),
+    ];
     if are_direct_messages_limited {
         rows.push(Row::warning(strings::CALLS_OFF_WITH_DIRECT_MESSAGES.tr()));
     }
@@ -127,7 +124,7 @@ fn policy_rows(policy: &Policy, cx: Context<'_>) -> Vec<Row> {
         ),
         restriction(strings::LIMIT_WEBHOOKS.tr(), strings::LIMIT_WEBHOOKS_ABOUT.tr(), Setting::Webhooks, policy),
     ];
-    rows.extend(call_rows(policy, cx));
+    rows.extend(call_rows(policy));
     rows.extend([
         Row::heading(strings::TWO_FACTOR.tr()),
         two_factor(strings::TWO_FACTOR_OPTIONAL.tr(), "", 0),
