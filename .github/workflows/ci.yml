@@ -21,13 +21,13 @@ jobs:
       image: rust:1.100-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v6
-      - uses: actions/cache@v5
+      - uses: actions/checkout@v7
+      - uses: actions/cache@v6
         with:
           path: ~/.cache/samira-ci
           key: ci-${{ hashFiles('Cargo.lock', 'client-fltk/web/Cargo.lock') }}
           restore-keys: ci-
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version-file: tests/web/package.json
       # Git and Firefox refuse directories that belong to another user.

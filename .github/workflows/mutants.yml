@@ -19,7 +19,7 @@ jobs:
       image: rust:1.100-bookworm
       options: --init
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       # Git refuses directories that belong to another user.
       - run: chown -R root .
       - run: cargo xtask mutants

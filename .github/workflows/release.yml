@@ -17,7 +17,7 @@ jobs:
       image: rust:1.100-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       # Git refuses directories that belong to another user.
       - run: chown -R root .
       - run: cargo xtask release --tag "$GITHUB_REF_NAME"
